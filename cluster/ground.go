@@ -36,14 +36,15 @@ func (g *guard) part(p int, now limiter.Instant) (on *ground, ok bool) {
 		return nil, false
 	}
 	owner, m := c.ownerOf(p), &g.acts
+	comes := !c.table.Has(p) && g.bringer(p) != ""
 	switch {
 	case owner == c.view.Self:
-		if m = &g.owns; !g.renewing && now.Mono < m.until.Load() {
+		if m = &g.owns; !g.renewing && (comes || now.Mono < m.until.Load()) {
 			return nil, false
 		}
 	case c.table.Has(p) && g.actsFor(p) && (s.whole() || s.has(owner) || s.ring.Owner(p) != s.self):
 		return &ground{followers: 1, free: 1, all: s.all, table: c.table}, true // until it has been brought to who is to have it
-	case s.whole() || s.has(owner) || s.ring.Owner(p) != s.self || !c.table.Has(p) && g.bringer(p) != "":
+	case s.whole() || s.has(owner) || s.ring.Owner(p) != s.self || comes:
 		return nil, false
 	}
 	on = &ground{followers: max(1, int(m.followers.Load())), free: max(1, int(m.clear.Load())), all: s.all}
