@@ -28,9 +28,9 @@ its place anew.
 
 A node that is alive is not evicted: stop it with SIGTERM. Neither does a node evict
 that reaches fewer than half of the others, as it may be the one that is cut off;
---force is for the survivors of a cluster that has lost most of its nodes. Keys that
-get another owner are counted from nothing there. It is administration: a node that
-listens beyond loopback asks for a token.`,
+--force is for the survivors of a cluster that has lost most of its nodes. Its
+counters are gone on with from their copies; those without one begin anew. It is
+administration: a node that listens beyond loopback asks for a token.`,
 		Example: `  murmurate members evict n3
   murmurate members evict n3 --force --server http://10.0.0.7:7380 --token-file admin.token`,
 		Args: arguments("ID"),
