@@ -78,7 +78,7 @@ func placeOf(results []limiter.Result) receipt.Place {
 	switch source := results[0].Source; {
 	case denied:
 		return receipt.Nobody
-	case source.ByOwner():
+	case source.Whole():
 		return receipt.Owner
 	case source == limiter.SourceShare:
 		return receipt.Share

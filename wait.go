@@ -182,7 +182,7 @@ func (w *waiter) look(ctx context.Context) policy.Decision {
 // hopeless says why waiting after d does not help, if it does not. What only
 // a share or the failure mode said may be other in a moment.
 func hopeless(ctx context.Context, d *policy.Decision) error {
-	if d.Allowed || !d.Source.ByOwner() {
+	if d.Allowed || !d.Source.Whole() {
 		return nil
 	}
 	if d.RetryAfter == limiter.Never {

@@ -182,7 +182,7 @@ func (g *gate) answer(w http.ResponseWriter, r *http.Request, next http.Handler,
 	switch {
 	case !d.Allowed:
 		g.deny(w, r, d, limits)
-	case !d.Source.ByOwner() && d.Source != limiter.SourceNone && r.Context().Err() != nil:
+	case !d.Source.Whole() && d.Source != limiter.SourceNone && r.Context().Err() != nil:
 		// To leave, or to bring too little time, must not open the limiter.
 		g.unserved(d)
 		refuse(w, r, newProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))

@@ -57,6 +57,10 @@ func (s Source) String() string {
 // ByOwner reports whether the key's owner decided.
 func (s Source) ByOwner() bool { return s <= SourceSketch }
 
+// Whole reports whether the key's own counters decided, wherever they are: not a share
+// of the limit, and no failure mode.
+func (s Source) Whole() bool { return s <= SourceStandby }
+
 // Result is one limit's answer to one call, with its cool-down if it has begun
 // one. Durations are rounded up to whole nanoseconds and saturate instead of
 // overflowing.

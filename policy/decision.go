@@ -73,7 +73,7 @@ func (l *LimitResult) Resets(now time.Time) (at time.Time, ok bool) {
 // others, the key is blocked, or in a cool-down.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
-	if l.Source != limiter.SourceOwner || l.Cooling || blocked {
+	if !l.Source.Whole() || l.Source == limiter.SourceSketch || l.Cooling || blocked {
 		return 0, false
 	}
 	return max(l.Capacity-l.Remaining, 0), true

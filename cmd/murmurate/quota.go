@@ -56,7 +56,7 @@ the node that counts KEY is out of reach.`,
 			if err != nil {
 				return err
 			}
-			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceNone.String()} // a sketch counts no quota
+			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()} // a sketch counts no quota
 			if !slices.Contains(known, d.Source) {
 				return &unreachableError{fmt.Sprintf("what KEY has used is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", d.Source)}
 			}
