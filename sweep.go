@@ -46,7 +46,7 @@ func (n *Node) sweep() {
 }
 
 func (n *Node) sweepPause() time.Duration {
-	if n.Keys() < sweepBudget {
+	if n.Keys() < sweepBudget && (n.copies == nil || n.copies.Len() < sweepBudget) {
 		return restInterval
 	}
 	return sweepInterval

@@ -19,6 +19,8 @@ type guard struct {
 	// owns and acts are until when, of Instant.Mono, this node has a mandate as the
 	// owner of partitions, and as one who acts for the lost ones.
 	owns, acts mandate
+	// looked is when the last look at the members began that has ended, of Instant.Mono.
+	looked atomic.Int64
 	// acting marks the partitions that are here because their owner is lost. Nil:
 	// there are none.
 	acting atomic.Pointer[partitions]
@@ -52,6 +54,11 @@ type guard struct {
 	copied map[int]source
 	// orphans are the copies that their owner, which has restarted, needs.
 	orphans partitions
+	// sifted is on which side, and when, the copies were last looked through for those.
+	sifted struct {
+		on *side
+		at time.Time
+	}
 }
 
 // partitions is a set of them.

@@ -73,6 +73,7 @@ func (g *guard) beatLocked(now time.Time) {
 	if g.c.closed {
 		return
 	}
+	defer g.looked.Store(g.c.clock.Now().Mono)
 	view := g.c.view
 	s := sideOf(view, func(id string) bool { return view.present(id) || g.Heard(id, view.boots[id]) }, now)
 	if before := g.side.Load(); before.same(s) {
@@ -94,7 +95,7 @@ func (g *guard) beatLocked(now time.Time) {
 	if view.Role != RoleOwner {
 		return
 	}
-	g.orphan(s)
+	g.orphan(s, now)
 	g.own(s, now)
 	if !s.whole() {
 		g.campaign(s, now)
@@ -185,7 +186,11 @@ func (g *guard) mandated(now limiter.Instant, partition int) bool {
 	if g.rules(now, partition) {
 		return true
 	}
-	g.beat(time.Now()) // this process may have been held up, and nobody else
+	// This process may have been held up, and nobody else. But on the smaller side of a cut
+	// every check comes here, and a look costs a hundred times as much as a check.
+	if now.Mono-g.looked.Load() >= int64(quickPulse) {
+		g.beat(time.Now())
+	}
 	return g.rules(now, partition)
 }
 

@@ -109,7 +109,7 @@ func (w *scribe) deliver(d delivery) {
 func (w *scribe) lose(to *post, l *letter) {
 	for _, p := range l.partitions {
 		if l.kind == parcelCopy && w.copied[p] == to.peer {
-			delete(w.copied, p)
+			w.copied[p] = nil
 		}
 	}
 	w.asked, w.stuck = append(w.asked, l.asked...), true

@@ -37,7 +37,7 @@ type scribe struct {
 	boot uint64
 	// copied says which partitions have a whole copy, or one on its way, and over which
 	// session they get it: another session is another boot, or a loss.
-	copied map[int]Peer
+	copied [ring.Partitions]Peer
 	// lacking is set if some may have none, and again is when to look for those.
 	lacking bool
 	again   *time.Timer
@@ -49,7 +49,7 @@ type scribe struct {
 }
 
 func newScribe(g *guard) *scribe {
-	return &scribe{guard: g, posts: make(map[Peer]*post), copied: make(map[int]Peer), delivered: make(chan delivery)}
+	return &scribe{guard: g, posts: make(map[Peer]*post), delivered: make(chan delivery)}
 }
 
 func (w *scribe) run() {
@@ -122,7 +122,8 @@ func (w *scribe) compose() {
 			add(to, p, state)
 		}
 	})
-	if w.lacking {
+	lacked := w.lacking
+	if lacked {
 		w.lacking = false
 		w.complete(now, standbys, add)
 	}
@@ -130,7 +131,7 @@ func (w *scribe) compose() {
 	for to, l := range letters {
 		w.send(to, l)
 	}
-	if !w.lacking {
+	if lacked && !w.lacking {
 		w.release(standbys)
 	}
 }
@@ -143,15 +144,16 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 			room[to] = copyBytes - to.size
 		}
 	}
+	stranded := false // some standby is out of reach
 	for p := range ring.Partitions {
 		to := standbys[w.ring.Owner(p)]
 		switch {
 		case !w.c.table.Has(p):
-			if w.c.moving[p] == "" && !w.c.kept[p] { // what is on its way may not arrive
-				delete(w.copied, p)
+			if w.copied[p] != nil && w.c.moving[p] == "" && !w.c.kept[p] { // what is on its way may not arrive
+				w.copied[p] = nil
 			}
 		case to == nil:
-			w.lack()
+			stranded = true
 		case w.copied[p] == to.peer:
 		case room[to] <= 0:
 			w.lacking = true // until there is, which is when a letter has arrived
@@ -161,6 +163,9 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 			room[to] -= len(state)
 			w.copied[p] = to.peer
 		}
+	}
+	if stranded {
+		w.lack()
 	}
 }
 
@@ -179,7 +184,10 @@ func (w *scribe) release(standbys []*post) {
 			keeps[to.peer] = new(partitions)
 		}
 	}
-	for p, peer := range w.copied {
+	for p, peer := range &w.copied {
+		if peer == nil {
+			continue
+		}
 		if kept := keeps[peer]; kept != nil {
 			kept[p] = true
 		}
@@ -202,14 +210,14 @@ func (w *scribe) release(standbys []*post) {
 // turn goes by the side that this node is on, and reports whether there is anybody to
 // write to.
 func (w *scribe) turn() bool {
-	s := w.guard.side.Load()
+	s := w.side.Load()
 	if s == nil || s == w.written {
 		return w.ring != nil
 	}
 	w.written, w.ring, w.lacking = s, nil, true
 	if boot, placed := w.c.view.boots[w.c.view.Self]; placed && boot != w.boot {
 		w.boot = boot
-		clear(w.copied)
+		clear(w.copied[:])
 	}
 	others := slices.DeleteFunc(slices.Clone(s.members), func(id string) bool { return id == w.c.view.Self })
 	if len(others) > 0 {

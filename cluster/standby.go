@@ -1,5 +1,7 @@
 package cluster
 
+import "time"
+
 // source is whose partition a copy is of.
 type source struct {
 	id   string
@@ -30,10 +32,13 @@ func (g *guard) copy(from string, p *parcel) byte {
 
 // orphan notes that another member needs copies, because the one that has written them is
 // lost before it has brought that one the partitions, or copies of them.
-func (g *guard) orphan(s *side) {
-	if s.whole() && len(g.c.view.keepers) < len(s.members) {
-		return // all are there, and nobody but this node is leaving
+func (g *guard) orphan(s *side, now time.Time) {
+	// That one who is leaving is lost makes no other side.
+	leavers := len(g.c.view.keepers) >= s.all
+	if !leavers && (s.whole() || s == g.sifted.on && now.Sub(g.sifted.at) < copyAgain) {
+		return
 	}
+	g.sifted.on, g.sifted.at = s, now
 	lost, any := make(map[source]bool), false
 	for p, of := range g.copied {
 		keeper := g.c.keeperOf(p)
