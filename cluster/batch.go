@@ -23,6 +23,7 @@ type batch struct {
 	parcel
 	acted   []int // those that this node has for a lost owner, or only a copy of
 	encoded []byte
+	frozen  time.Time // since when its partitions answer nobody
 }
 
 // pack withdraws some of the member's partitions that are here, or copies of such, nil
@@ -30,6 +31,7 @@ type batch struct {
 func (c *Custody) pack(to string) *batch {
 	began, now := time.Now(), c.clock.Now()
 	b, size := c.newBatch(), 0
+	b.frozen = began
 	for p := range ring.Partitions {
 		if c.keeperOf(p) != to || !c.table.Has(p) && (c.moving[p] != "" || !c.has(p)) {
 			continue

@@ -33,6 +33,8 @@ type courier struct {
 	// batch is withdrawn, and not known to have come. Nil: there is none.
 	batch *batch
 	again time.Duration // when to try again after the next failure
+	// brought is what has come since there was last nothing left to bring.
+	brought handover
 }
 
 func (k *courier) run() {
@@ -62,6 +64,7 @@ func (k *courier) deliver() (again time.Duration) {
 		case peer == nil: // a batch that is left by now may have come
 			return lookAgain
 		case parcel == nil:
+			k.brought.report(k.custody.log, k.to)
 			return 0
 		case !k.bring(peer, parcel):
 			k.again = min(max(2*k.again, againSoon), againLater)
@@ -101,6 +104,7 @@ func (k *courier) bring(peer Peer, parcel []byte) bool {
 	case taken && k.batch == nil:
 		k.told = k.telling
 	case taken:
+		k.brought.add(k.batch, time.Now())
 		k.custody.arrived(k.batch)
 		k.batch = nil
 	case err == nil || errors.Is(err, ErrNotSent):

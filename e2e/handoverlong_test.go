@@ -40,7 +40,7 @@ func given(t *testing.T, name string) int {
 }
 
 // TestLongMillion fills one node with counters that are used up, and has a
-// second one take its half while some of them are asked for.
+// second one take its half, and then the rest, while some of them are asked for.
 func TestLongMillion(t *testing.T) {
 	long(t)
 	const batch = 1000
@@ -79,10 +79,19 @@ func TestLongMillion(t *testing.T) {
 		moved = second.keys()
 		return moved > counters/3 && moved+first.keys() == counters
 	})
-	took := time.Since(began)
+	fmt.Printf("%d of %d counters moved within %v of the second node's start\n", moved, counters, time.Since(began).Round(time.Millisecond))
+	f.end(first)
 	got := load.end()
-	fmt.Printf("%d of %d counters moved within %v of the second node's start\nmeanwhile: %s\n",
-		moved, counters, took.Round(time.Millisecond), got.report(0))
+	for line := range strings.Lines(first.said()) {
+		if strings.Contains(line, "counters handed over") {
+			fmt.Print(line)
+		}
+	}
+	fmt.Println("meanwhile:", got.report(0))
+	got.inTime(t)
+	if has := second.keys(); has != counters {
+		t.Errorf("the node that is left has %d counters", has)
+	}
 	if got.admitted() > 0 || len(got.failed) > 0 {
 		t.Errorf("%d checks of used up counters were admitted, %d failed", got.admitted(), len(got.failed))
 	}
@@ -115,8 +124,10 @@ func TestLongCrashes(t *testing.T) {
 	load.start(t, f.nodes...)
 	next := time.NewTicker(every)
 	defer next.Stop()
+	var kills []time.Time
 	for range times {
 		<-next.C
+		kills = append(kills, time.Now())
 		n := f.nodes[rand.IntN(len(f.nodes))]
 		load.kill(n)
 		f.nodes = without(f.nodes, n)
@@ -128,6 +139,27 @@ func TestLongCrashes(t *testing.T) {
 	for _, err := range got.failed[:min(len(got.failed), 10)] {
 		t.Error(err)
 	}
+	got.inTime(t)
+	forgiven := make(map[int]int)
+	for name, k := range got.keys {
+		excess := max(len(k.counted)-3, 0)
+		forgiven[excess]++
+		if most := justBefore(kills, k.counted, got.stood); excess > most {
+			t.Errorf("I6: %s was admitted %d times too often beside shares, and %d times just before a crash", name, excess, most)
+		}
+	}
+	fmt.Println("the same without what shares admitted:", listed(forgiven))
+}
+
+// justBefore counts the admissions that a standby need not have heard of when their owner
+// was killed: those of the last 20 ms and a round trip.
+func justBefore(kills, admissions []time.Time, roundTrip time.Duration) (n int) {
+	for _, at := range admissions {
+		if slices.ContainsFunc(kills, func(kill time.Time) bool { return kill.Sub(at).Abs() <= 20*time.Millisecond+roundTrip }) {
+			n++
+		}
+	}
+	return n
 }
 
 // TestLongStop stops a node for ten seconds while the others are asked. What
@@ -153,12 +185,14 @@ func TestLongStop(t *testing.T) {
 		k := got.keys[key]
 		a := others[0].check(fmt.Sprintf(`{"policy":"stop","key":%q,"peek":true}`, key))
 		used := limit - int(a.Remaining)
-		differ[used-(k.admitted-k.elsewhere)]++
-		if used > k.admitted {
+		differ[used-k.admitted]++
+		// The last that the node admitted before it stopped may not have reached its standby.
+		if used > k.admitted || used < k.admitted-1 {
 			t.Errorf("%s was admitted %d times, and %d are counted", key, k.admitted, used)
 		}
 	}
-	fmt.Printf("a node stopped for 10 s: %s\ncounted beyond what owners have admitted: %s\n", got.report(limit), listed(differ))
+	fmt.Printf("a node stopped for 10 s: %s\ncounted beyond what was admitted: %s\n", got.report(limit), listed(differ))
+	got.inTime(t)
 	if len(got.failed) > 0 {
 		t.Errorf("%d checks failed: %v", len(got.failed), got.failed[0])
 	}

@@ -64,7 +64,8 @@ type tally struct {
 
 type perKey struct {
 	asked, admitted int
-	elsewhere       int // decided by others than the owner
+	elsewhere       int         // decided by others than the owner
+	counted         []time.Time // when admissions were answered, but for those of shares
 }
 
 // numbered are n keys.
@@ -242,6 +243,9 @@ func (l *traffic) ask(key string) {
 		l.tally.sources[a.Source]++
 		if a.Allowed {
 			k.admitted++
+			if a.Source != "share" {
+				k.counted = append(k.counted, began.Add(took))
+			}
 		}
 		if a.Source != "owner" {
 			k.elsewhere++
@@ -314,6 +318,16 @@ func (c *tally) exact(t *testing.T, limit int) {
 		if want := min(k.asked, limit); k.admitted != want && k.elsewhere == 0 {
 			t.Errorf("%s was admitted %d times, want %d", name, k.admitted, want)
 		}
+	}
+}
+
+// inTime checks that no answer took longer than the deadline that users have, the way
+// there and back, and what the machine stood still.
+func (c *tally) inTime(t *testing.T) {
+	t.Helper()
+	const deadline, way = 50 * time.Millisecond, 25 * time.Millisecond
+	if c.slowest > deadline+way+c.stood {
+		t.Errorf("an answer took %v", c.slowest)
 	}
 }
 
