@@ -21,7 +21,7 @@ func TestOneAuthority(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			testcluster.RunWith(t, 5, testcluster.Options{Seed: seed}, func(t *testing.T, c *testcluster.Cluster) {
-				quarrels(t, c, rand.New(rand.NewPCG(seed, 0))) //nolint:gosec // to be repeated, not to be secret
+				quarrels(t, c, rand.New(rand.NewPCG(seed, 0)))
 			})
 		})
 	}

@@ -2,12 +2,15 @@ package murmurate_test
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/testcert"
 )
 
@@ -17,16 +20,6 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 	t.Parallel()
 	oldCert, oldKey := testcert.SelfSigned(t)
 	cert, key := testcert.SelfSigned(t)
-	files := func(cert, key []byte) murmurate.TLSFiles {
-		dir := t.TempDir()
-		f := murmurate.TLSFiles{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "cert.pem")}
-		for name, text := range map[string][]byte{f.Cert: cert, f.Key: key} {
-			if err := os.WriteFile(name, text, 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		return f
-	}
 	var cluster []*murmurate.Node
 	join := func(f murmurate.TLSFiles) *murmurate.Node {
 		o := murmurate.Options{Name: fmt.Sprint("n", len(cluster)), Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: f}
@@ -51,8 +44,8 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 			return false
 		})
 	}
-	join(files(oldCert, oldKey))
-	join(files(oldCert, oldKey))
+	join(pemFiles(t, oldCert, oldKey))
+	join(pemFiles(t, oldCert, oldKey))
 	eventually(t, "the two nodes to reach each other", allReached)
 	for _, step := range [][3][]byte{
 		{oldCert, oldKey, slices.Concat(oldCert, cert)},
@@ -68,7 +61,7 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 	if !allReached() {
 		t.Error("a session has ended with its certificates")
 	}
-	join(files(cert, key))
+	join(pemFiles(t, cert, key))
 	eventually(t, "the third to reach all, and to be reached", allReached)
 }
 
@@ -79,4 +72,47 @@ func TestSetCertificatesFaults(t *testing.T) {
 	if err := n.SetCertificates(cert, key, cert); err == nil {
 		t.Error("a node that has no certificates has got some")
 	}
+}
+
+// scenario 57: broken TLS between peers silently admitted everything.
+func TestPeersThatDistrustEachOtherSaySo(t *testing.T) {
+	t.Parallel()
+	var log lockedBuilder
+	options := func(name string) murmurate.Options {
+		cert, key := testcert.SelfSigned(t)
+		return murmurate.Options{Name: name, Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: pemFiles(t, cert, key)}
+	}
+	first, second := options("n1"), options("n2")
+	first.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	n := start(t, first)
+	second.Join = []string{n.GossipAddr().String()}
+	start(t, second)
+	eventually(t, "the log to name the cause", func() bool { return strings.Contains(log.String(), "certificate") })
+	eventually(t, "readiness to say so", func() bool {
+		return slices.ContainsFunc(n.Readiness().Conditions, func(c cluster.Condition) bool { return c.Name == "peers" && !c.OK })
+	})
+	for i := range 20 { // keys of both
+		admitted := 0
+		for range 30 {
+			if d, _ := n.Take(t.Context(), fmt.Sprint("k", i), hourly(10)); d.Allowed {
+				admitted++
+			}
+		}
+		if admitted > 15 {
+			t.Errorf("k%d was admitted %d times by a limit of 10", i, admitted)
+		}
+	}
+}
+
+// pemFiles writes a certificate that is its own authority.
+func pemFiles(t *testing.T, cert, key []byte) murmurate.TLSFiles {
+	t.Helper()
+	dir := t.TempDir()
+	f := murmurate.TLSFiles{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "cert.pem")}
+	for name, text := range map[string][]byte{f.Cert: cert, f.Key: key} {
+		if err := os.WriteFile(name, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return f
 }

@@ -114,6 +114,8 @@ func TestNodesShareWhatIsFree(t *testing.T) {
 
 // Whoever is killed renews no more: the slot is back a TTL after the last
 // renewal, to the millisecond.
+//
+// scenario 38: slots leaked after a crash.
 func TestKilledHolder(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {

@@ -78,7 +78,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options: o, clock: cluster.NewClock(), outages: outages{log: o.Logger}, denials: denials{log: o.Logger},
+		options: o, clock: cluster.NewClockBy(o.WallClock), outages: outages{log: o.Logger}, denials: denials{log: o.Logger},
 		news: make(chan struct{}, 1), settling: make(chan struct{}, maxSettling), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)

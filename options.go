@@ -66,6 +66,9 @@ type Options struct {
 	// Network is where the node listens and how it reaches others. Nil: the
 	// machine's.
 	Network Network
+	// WallClock is the time of day that windows follow from the start on, by running at
+	// most 1/1000 fast or slow. It is for tests that step it. Nil: time.Now.
+	WallClock func() time.Time
 	// Deadline bounds a check that has to ask another node. 0: DefaultDeadline.
 	Deadline time.Duration
 	// NoStandby has nodes not keep copies of each other's counters, nor act for each
@@ -146,6 +149,9 @@ func (o Options) withDefaults() (Options, error) {
 	set(&o.Version, Version())
 	if o.Deadline == 0 {
 		o.Deadline = DefaultDeadline
+	}
+	if o.WallClock == nil {
+		o.WallClock = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

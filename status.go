@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // Members lists the cluster as this node sees it, itself included, by id.
@@ -52,6 +53,17 @@ func (n *Node) OwnerOf(policyName, key string) (string, error) {
 		return "", err
 	}
 	return n.view().OwnerID(s), nil
+}
+
+// IsAuthority reports whether this node decides for key in the named policy by its
+// whole limits at the moment: as its owner, or in place of one that is lost. The error
+// is a policy.ErrInput.
+func (n *Node) IsAuthority(policyName, key string) (bool, error) {
+	s, err := n.subjectOf(policyName, key)
+	if err != nil {
+		return false, err
+	}
+	return n.custody == nil || n.custody.Rules(ring.Partition(s.Point())), nil
 }
 
 // Fingerprint is what people are shown instead of key in the named policy:

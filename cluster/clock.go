@@ -30,8 +30,11 @@ type Clock struct {
 type slew struct{ at, from, target int64 }
 
 // NewClock starts at the wall clock's time.
-func NewClock() *Clock {
-	return newClock(func() int64 { return time.Now().UnixNano() })
+func NewClock() *Clock { return NewClockBy(time.Now) }
+
+// NewClockBy starts at the machine's time, and follows wall from then on.
+func NewClockBy(wall func() time.Time) *Clock {
+	return newClock(func() int64 { return wall().UnixNano() })
 }
 
 func newClock(wall func() int64) *Clock {

@@ -16,6 +16,8 @@ import (
 //
 // The test is a fiftieth of its size unless E2E_LONG is set. Then it is also
 // about time and memory.
+//
+// scenario 50: a flood of new keys evicted everybody's counters.
 func TestFlood(t *testing.T) {
 	scale := 50
 	if os.Getenv("E2E_LONG") != "" {

@@ -260,6 +260,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
+// scenario 53: clearing up stopped the world.
 func TestSweepIsBounded(t *testing.T) {
 	t.Parallel()
 	const n = 20_000

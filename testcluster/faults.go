@@ -66,6 +66,13 @@ func (c *Cluster) Slow(name string, extra time.Duration) {
 	c.must(name).host.Slow(extra)
 }
 
+// StepClock sets a node's wall clock forward by so much, or back if that is negative,
+// until the node ends.
+func (c *Cluster) StepClock(name string, by time.Duration) {
+	c.t.Helper()
+	c.must(name).ahead.Add(int64(by))
+}
+
 // known returns the address of a node that was started at some time.
 func (c *Cluster) known(name string) netip.Addr {
 	c.t.Helper()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate"
@@ -46,6 +47,7 @@ type Node struct {
 	*murmurate.Node
 	options         NodeOptions
 	host            *memnet.Host
+	ahead           *atomic.Int64 // ns by which its wall clock is
 	running, paused bool
 	ended           chan struct{} // closed when it has let go of its DataDir
 }
@@ -85,12 +87,14 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	}
 	host := c.network.Host(c.address(name))
 	options.Network = network{host}
+	ahead := new(atomic.Int64)
+	options.WallClock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	node, err := murmurate.Start(c.t.Context(), options)
 	if err != nil {
 		host.Crash()
 		return nil, fault(name, err)
 	}
-	n := &Node{Node: node, options: o, host: host, running: true, ended: make(chan struct{})}
+	n := &Node{Node: node, options: o, host: host, ahead: ahead, running: true, ended: make(chan struct{})}
 	c.nodes[name] = n
 	c.running = append(c.running, n)
 	return n, nil

@@ -45,6 +45,8 @@ func TestSecretTLS(t *testing.T) {
 }
 
 // TestNoCertificateNoEntry: who cannot show a certificate reaches no counter.
+//
+// scenario 56: whoever reached the peer port could overwrite counters.
 func TestNoCertificateNoEntry(t *testing.T) {
 	t.Parallel()
 	count := &counter{}

@@ -18,6 +18,8 @@ type call struct {
 	// begun and ended are instants of the virtual clock. The owner, if it
 	// decided, did so at some instant from begun to ended.
 	begun, ended time.Time
+	// skew is how far from those the clock of windows may have been.
+	skew time.Duration
 	// era is the number of the era that the call fell into as a whole, and 0
 	// if there is none.
 	era int
@@ -43,6 +45,16 @@ func (c *call) counted() counted {
 
 // cost is the units that the call asks for.
 func (c *call) cost() int64 { return max(c.request.Cost, 1) }
+
+// skewFor is how far off the clock may have been by which l has counted the call.
+func (c *call) skewFor(l *limiter.Limit) time.Duration {
+	switch l.Algorithm {
+	case limiter.FixedWindow, limiter.SlidingWindow, limiter.Quota:
+		return c.skew
+	default:
+		return 0
+	}
+}
 
 // ask makes one call through m and waits for its answer.
 func (r *run) ask(m *member, op limiter.Op, p *policy.Policy, request policy.Request) *call {
@@ -79,6 +91,7 @@ func (r *run) end(c *call, restless int, began moment) {
 	defer r.mu.Unlock()
 	defer c.via.busy.Done()
 	c.ended = time.Now()
+	c.skew = r.health.skew(c.ended)
 	c.void = c.via.restless != restless
 	c.era, c.sound = r.health.through(began)
 	if began.stretch == r.health.stretch {

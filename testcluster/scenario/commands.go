@@ -27,6 +27,7 @@ func init() { // here, because the parsers lead back to the table
 		"restart": {"NODE [moved]", parseRestart, true},
 		"pause":   {"NODE", parsePause, true},
 		"resume":  {"NODE", parseResume, true},
+		"clock":   {"NODE DURATION [back]", parseClock, true},
 
 		"cut":       {"NODES|NODES or NODES>NODES", parseCut, true},
 		"heal":      {"", parseHeal, true},
@@ -44,7 +45,7 @@ func init() { // here, because the parsers lead back to the table
 		"load":  {"KEY rate=N/s for=DURATION [keys=N] [policy=NAME] [cost=N] [via=NODES]", parseLoad, true},
 
 		"advance":   {"DURATION", parseAdvance, true},
-		"await":     {"agree [within=DURATION], owner KEY NODE [via=NODE] [within=DURATION], or load", parseAwait, false},
+		"await":     {"agree [within=DURATION], health, owner KEY NODE [via=NODE] [within=DURATION], or load [of=KEY]", parseAwait, false},
 		"owner":     {"KEY [policy=NAME] [via=NODE]", parseOwner, false},
 		"members":   {"[via=NODE]", parseMembers, false},
 		"readiness": {"[via=NODE]", parseReadiness, false},

@@ -33,6 +33,7 @@
 //	                             like kill -9, without its memory; at its old
 //	                             address, or another
 //	pause NODE, resume NODE      all that it sends and is sent is held up
+//	clock NODE 1h [back]         its wall clock steps
 //
 // The network:
 //
@@ -56,12 +57,14 @@
 //	                             beside the commands that follow; over the keys
 //	                             KEY0 to KEYN-1 if keys is said
 //	await load                   until every load has ended; what they came to
+//	await load of=KEY            the same for the last one of that key
 //
 // Time and looks:
 //
 //	advance 5s
 //	await agree [within=10s]     all agree on the owners, and all that run are
 //	                             ready and reach each other
+//	await health                 and all is well again, so that I1 holds
 //	await owner KEY NODE [via=NODE] [within=10s]
 //	key NAME owner=NODE          NAME stands for the first of NAME0, NAME1, ...
 //	                             that NODE owns
@@ -87,6 +90,9 @@
 //   - I1 While all is well, nodes that join and leave included, owners decide
 //     every check, and in every interval they admit no more than the limit
 //     (invariant_exact.go).
+//   - I3 No two nodes decide for a key by its whole limit (invariant_authority.go),
+//     and with on_cut=conserve all together keep to it (invariant_share.go).
+//   - I8 All of these hold whatever the wall clocks do.
 //   - I4 The members agree on one owner of each key; a check is charged at
 //     most once, sent on at most once, and not charged if it is denied
 //     (invariant_owner.go, invariant_charge.go).
@@ -103,7 +109,8 @@
 //
 // # Random runs and mutations
 //
-// [Random] writes a scenario of one minute from a seed. A run that breaks an
+// [Random] writes a scenario of one minute from a seed: faults upon faults, which
+// the invariants judge, and between them drills, of which the outcome is known. A run that breaks an
 // invariant is printed, and left in a file that -file plays:
 //
 //	go test ./testcluster/scenario -run TestRandom -seeds=200 -seed=1

@@ -34,6 +34,10 @@ type health struct {
 	// What the scenario does to the network now.
 	cut, lossy, late bool
 	slow             map[string]bool
+	// stepped is when a wall clock was first stepped; zero if none was.
+	stepped time.Time
+	// well is when the last healthy spell ended.
+	well time.Time
 	// changed is when something was last done.
 	changed time.Time
 	// mended is since when all is well again, though counters may still be with
@@ -74,12 +78,23 @@ func (h *health) disturbed(boots bool) {
 	}
 	h.planned = planned
 	h.sound = h.planned
-	h.healthy = false
 	h.changed = time.Now()
+	if h.healthy {
+		h.healthy, h.well = false, h.changed
+	}
 	h.agreeBy = time.Time{}
 	if !h.parted() {
 		h.agreeBy = h.changed.Add(agreeWithin)
 	}
+}
+
+// skew is how far the clocks of windows on two nodes can be apart at now: each follows
+// a wall clock that was stepped by a thousandth of the time since.
+func (h *health) skew(now time.Time) time.Duration {
+	if h.stepped.IsZero() {
+		return 0
+	}
+	return 2 * now.Sub(h.stepped) / 1000
 }
 
 // parted reports whether the members cannot be expected to agree.

@@ -20,6 +20,7 @@ func (r *run) newInvariants() []invariant {
 		newShares(r),
 		&charged{run: r},
 		&oneOwner{run: r},
+		&oneAuthority{run: r},
 		&forwardedOnce{run: r},
 	}
 }

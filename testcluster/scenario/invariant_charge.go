@@ -68,7 +68,8 @@ func (i *charged) decided(c *call) error {
 // when c was decided.
 func (i *charged) possible(c *call, l *limiter.Limit) int64 {
 	horizon := int64(math.MinInt64) // a bucket's debt can be of any age
-	begun := c.begun.UnixNano()
+	skew := int64(c.skewFor(l))
+	begun := c.begun.UnixNano() - skew
 	period := int64(l.Period)
 	switch l.Algorithm {
 	case limiter.FixedWindow, limiter.Quota:
@@ -92,7 +93,7 @@ func (i *charged) possible(c *call, l *limiter.Limit) int64 {
 	i.calls[id] = slices.DeleteFunc(i.calls[id], func(s *span) bool { return s.cost == 0 })
 	sum := int64(0)
 	for _, s := range i.calls[id] {
-		if s.ended >= horizon {
+		if s.ended >= horizon-skew {
 			sum += s.cost
 		}
 	}

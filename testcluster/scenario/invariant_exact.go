@@ -18,7 +18,7 @@ type exact struct {
 }
 
 func newExact(r *run) *exact {
-	return &exact{run: r, meters: meters{fresh: func(l *limiter.Limit) *meter { return &meter{limit: l, times: 1} }}}
+	return &exact{run: r, meters: meters{fresh: func(_ *policy.Policy, l *limiter.Limit) *meter { return &meter{limit: l, times: 1} }}}
 }
 
 func (i *exact) begun(c *call) { i.meters.begun(c) }

@@ -9,15 +9,20 @@ import (
 // oneOwner is a part of I4: while all agree, they agree on the owner of each
 // key that was used, it is placed, and none but it takes itself for the owner.
 type oneOwner struct {
+	watched
+	run *run
+}
+
+// watched is for invariants to embed that look at some of the keys in use.
+type watched struct {
 	unconcerned
-	run  *run
 	keys map[counted]bool
 }
 
 // maxKeysWatched bounds the keys whose owners are looked at.
 const maxKeysWatched = 64
 
-func (i *oneOwner) decided(c *call) error {
+func (i *watched) decided(c *call) error {
 	if i.keys == nil {
 		i.keys = make(map[counted]bool)
 	}

@@ -4,12 +4,14 @@ import (
 	"fmt"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // shares is a bound for cuts and crashes, however many: within a stretch a key is
 // admitted at most three times its limit. One is that of whoever decides by the
 // whole limit; one is the shares of all askers, who have lost the owner and do not
 // know yet who acts for it; and one is the parts of those who act without a mandate.
+// With on_cut=conserve it is once the limit (I3).
 // Each share of a leaky bucket serves one unit of its own beside that.
 //
 // The shares of clients are left out: a client that is cut off does not know
@@ -22,8 +24,11 @@ type shares struct {
 
 func newShares(r *run) *shares {
 	i := &shares{run: r}
-	i.meters.fresh = func(l *limiter.Limit) *meter {
+	i.meters.fresh = func(p *policy.Policy, l *limiter.Limit) *meter {
 		m := &meter{limit: l, times: 3}
+		if p.OnCut == policy.Conserve {
+			m.times = 1
+		}
 		if l.Algorithm == limiter.LeakyBucket {
 			m.extra = int64(len(r.names))
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // meters are those of all counters within one era, or another such time.
@@ -14,7 +15,7 @@ type meters struct {
 	// been charged before.
 	from map[counted]time.Time
 	// fresh makes the meter of a limit.
-	fresh func(*limiter.Limit) *meter
+	fresh func(*policy.Policy, *limiter.Limit) *meter
 }
 
 // farOff is longer than any scenario.
@@ -49,11 +50,12 @@ func (m *meters) take(c *call, within, era int) error {
 	}
 	if m.byID[id] == nil {
 		for i := range c.policy.Limits {
-			m.byID[id] = append(m.byID[id], m.fresh(&c.policy.Limits[i]))
+			m.byID[id] = append(m.byID[id], m.fresh(c.policy, &c.policy.Limits[i]))
 		}
 	}
 	for _, one := range m.byID[id] {
-		if err := one.add(c.begun, c.ended, c.cost()); err != nil {
+		skew := c.skewFor(one.limit)
+		if err := one.add(c.begun.Add(-skew), c.ended.Add(skew), c.cost()); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,8 @@ const randomTime = 60 * time.Second
 
 // Random returns the text of a scenario that follows from seed: a minute of
 // checks through some nodes, while nodes come, go, crash and stop, and the
-// network fails and heals. It expects nothing of its own; the invariants do.
+// network fails and heals. The invariants judge that; only its drills expect
+// something of their own.
 func Random(seed uint64) string {
 	g := &generator{
 		random: rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // to be repeated, not to be secret
@@ -23,6 +24,7 @@ func Random(seed uint64) string {
 	g.say("seed %d", seed)
 	g.policies()
 	g.beginning()
+	g.drill()
 	for g.left > 0 {
 		g.act()
 	}
@@ -45,6 +47,11 @@ type generator struct {
 	// What was done to the network.
 	cut, late, lossy, twice bool
 	slow                    string
+	// unheard: a node has left while others may not have heard it, so all may never be
+	// well again.
+	unheard bool
+	// daily is the limit of the policies that drills go by, and drills how many there were.
+	daily, drills int
 }
 
 func (g *generator) say(format string, args ...any) {
@@ -61,12 +68,16 @@ func (g *generator) chance(percent int) bool { return g.random.IntN(100) < perce
 
 // pass lets up to most seconds go by, at least 0.1.
 func (g *generator) pass(most int) {
-	d := time.Duration(g.between(1, most*10)) * 100 * time.Millisecond
+	g.advance(time.Duration(g.between(1, most*10)) * 100 * time.Millisecond)
+}
+
+func (g *generator) advance(d time.Duration) {
 	g.say("advance %v", d)
 	g.left -= d
 }
 
-// policies declares one policy of each algorithm, and one with two limits.
+// policies declares one policy of each algorithm, one that is conserved, one with two
+// limits, and those of the drills.
 func (g *generator) policies() {
 	n := func(low, high int) int { return g.between(low, high) }
 	for _, p := range []string{
@@ -76,6 +87,7 @@ func (g *generator) policies() {
 		fmt.Sprintf("first fixed_window %d/%ds align=first", n(1, 60), n(1, 10)),
 		fmt.Sprintf("sliding sliding_window %d/%ds", n(1, 60), n(1, 10)),
 		fmt.Sprintf("log sliding_log %d/%ds", n(1, 60), n(1, 10)),
+		fmt.Sprintf("conserved fixed_window %d/%ds on_cut=conserve", n(1, 60), n(1, 10)),
 	} {
 		name, _, _ := strings.Cut(p, " ")
 		g.names = append(g.names, name)
@@ -84,6 +96,10 @@ func (g *generator) policies() {
 	g.names = append(g.names, "pair")
 	g.say("policy pair token_bucket %d/s name=narrow", n(1, 5))
 	g.say("policy pair fixed_window %d/%ds name=wide", n(20, 100), n(5, 20))
+	g.daily = n(20, 60)
+	g.say("policy daily fixed_window %d/24h align=first", g.daily)
+	g.say("policy strict fixed_window %d/24h align=first on_cut=conserve", g.daily)
+	g.say("policy login fixed_window 3/1s align=first cooldown=%v", drillCooldown)
 }
 
 // beginning starts the nodes and the loads.

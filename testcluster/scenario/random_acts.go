@@ -13,7 +13,8 @@ func (g *generator) act() {
 		g.pause, g.resume, g.kill, g.restart, g.restart,
 		g.start, g.stop,
 		g.delay, g.lose, g.duplicate, g.slowDown,
-		g.calm,
+		g.stepClock,
+		g.calm, g.drill,
 	}
 	if acts[g.random.IntN(len(acts))]() {
 		g.pass(4)
@@ -95,7 +96,7 @@ func (g *generator) spare(owner bool) (string, bool) {
 	name := g.one(choice)
 	g.running = without(g.running, name)
 	if name == g.slow {
-		g.slow = "" // its host goes with it
+		g.slowDown() // no longer
 	}
 	return name, true
 }
@@ -170,6 +171,7 @@ func (g *generator) stop() bool {
 	name, ok := g.spare(true)
 	if ok {
 		g.say("stop %s", name)
+		g.unheard = g.unheard || g.cut || g.lossy || g.slow != "" || len(g.paused) > 0
 	}
 	return ok
 }
@@ -209,6 +211,11 @@ func (g *generator) slowDown() bool {
 	}
 	g.slow = g.one(g.running)
 	g.say("slow %s %dms", g.slow, g.between(5, 300))
+	return true
+}
+
+func (g *generator) stepClock() bool {
+	g.say("clock %s %s%s", g.one(g.running), g.one([]string{"1s", "1m", "1h", "25h"}), g.one([]string{"", " back"}))
 	return true
 }
 

@@ -53,10 +53,11 @@ type run struct {
 	keys     map[string]string // bound to owners, by their name in the file
 	nodes    *testcluster.Cluster
 
-	loads   sync.WaitGroup
-	tally   *tally // of the loads since the last await load
-	ending  chan struct{}
-	watcher sync.WaitGroup
+	loads     sync.WaitGroup
+	tally     *tally              // of the loads since the last await load
+	lastLoads map[string]*oneLoad // by their keys
+	ending    chan struct{}
+	watcher   sync.WaitGroup
 
 	// mu guards what follows.
 	mu         sync.Mutex
@@ -73,7 +74,7 @@ const lookEvery = 100 * time.Millisecond
 // play runs the steps in order, and looks at the cluster beside them.
 func (r *run) play() {
 	r.ending = make(chan struct{})
-	r.tally = newTally()
+	r.tally, r.lastLoads = newTally(), make(map[string]*oneLoad)
 	r.watcher.Go(r.watch)
 	defer func() {
 		close(r.ending)

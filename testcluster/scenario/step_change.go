@@ -45,6 +45,15 @@ func parseResume(w *words) step {
 	return &change{w.node("the node"), []memberState{paused}, (*run).resume}
 }
 
+func parseClock(w *words) step {
+	back := w.flag("back")
+	name, by := w.node("the node"), w.duration("the step", w.argument("the step"))
+	if back {
+		by = -by
+	}
+	return &change{name, []memberState{running, paused}, func(r *run, m *member) { r.stepClock(m, by) }}
+}
+
 var stateNames = map[memberState]string{running: "runs", paused: "is paused", killed: "was killed", stopped: "has left"}
 
 func (c *change) run(r *run) (answer, error) {
@@ -131,4 +140,14 @@ func (r *run) resume(m *member) {
 	m.state = running
 	m.restless++
 	r.health.disturbed(false)
+}
+
+// stepClock ends no healthy spell: the limits hold whatever the clocks do.
+func (r *run) stepClock(m *member, by time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.health.stepped.IsZero() {
+		r.health.stepped = time.Now()
+	}
+	r.nodes.StepClock(m.name, by)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -42,7 +43,12 @@ func (l *load) run(r *run) (answer, error) {
 	}
 	request := l.request(r)
 	tally := r.tally // later loads have another
+	own := &oneLoad{tally: newTally(), done: make(chan struct{})}
+	r.lastLoads[l.key] = own
 	r.loads.Go(func() {
+		var calls sync.WaitGroup
+		defer close(own.done)
+		defer calls.Wait()
 		begun := time.Now()
 		for i := 0; time.Duration(i)*l.every < l.time && !r.over(); i++ {
 			time.Sleep(time.Until(begun.Add(time.Duration(i) * l.every)))
@@ -55,7 +61,11 @@ func (l *load) run(r *run) (answer, error) {
 				one.Key = fmt.Sprint(request.Key, i%l.keys)
 			}
 			m := nodes[i%len(nodes)]
-			r.loads.Go(func() { tally.add(r.ask(m, limiter.Take, p, one)) })
+			calls.Go(func() {
+				c := r.ask(m, limiter.Take, p, one)
+				tally.add(c)
+				own.tally.add(c)
+			})
 		}
 	})
 	return nil, nil
@@ -79,4 +89,22 @@ func (awaitLoads) run(r *run) (answer, error) {
 	a := r.tally.answer()
 	r.tally = newTally()
 	return a, nil
+}
+
+// oneLoad is a load that has begun.
+type oneLoad struct {
+	tally *tally
+	done  chan struct{} // closed when it has ended
+}
+
+// awaitLoad is awaitLoads for the last load of one key, while others go on.
+type awaitLoad struct{ key string }
+
+func (a awaitLoad) run(r *run) (answer, error) {
+	l := r.lastLoads[a.key]
+	if l == nil {
+		return nil, fmt.Errorf("there was no load of %s", a.key)
+	}
+	<-l.done
+	return l.tally.answer(), nil
 }

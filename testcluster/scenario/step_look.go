@@ -24,13 +24,18 @@ func (a *advance) run(r *run) (answer, error) {
 func parseAwait(w *words) step {
 	switch what := w.argument("what to wait for"); what {
 	case "load":
+		if key := w.option("of", ""); key != "" {
+			return awaitLoad{key}
+		}
 		return awaitLoads{}
+	case "health":
+		return awaitHealth{}
 	case "agree":
 		return &awaitAgree{w.within()}
 	case "owner":
 		return &awaitOwner{ownerOf: parseOwnerOf(w), owner: w.node("the owner"), within: w.within()}
 	default:
-		w.refuse("cannot wait for %q: agree, owner or load", what)
+		w.refuse("cannot wait for %q: agree, health, owner or load", what)
 		return nil
 	}
 }
@@ -60,6 +65,13 @@ func (a *awaitAgree) run(r *run) (answer, error) {
 	var said answer
 	said.add("after", time.Since(began))
 	return said, err
+}
+
+// awaitHealth lets time run until all is well, so that I1 holds.
+type awaitHealth struct{}
+
+func (awaitHealth) run(r *run) (answer, error) {
+	return nil, r.await(agreeWithin+settlesIn+bringsIn, lookEvery, "all is well", r.healthy)
 }
 
 // conditions lists what the nodes say is not well.
