@@ -85,7 +85,8 @@ type Custody struct {
 	// handed lists the durable counters of batches that are on their way or have come,
 	// and that their new holder has not written down yet.
 	handed map[batchID][]limiter.CounterID
-	// remains are the partitions of which something was found on disk.
+	// remains are the partitions of which something was found on disk, or that were kept
+	// when they became another's.
 	remains map[int]struct{}
 	// kept are the partitions that this node has closed until it knows who else has
 	// something of them.

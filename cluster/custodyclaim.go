@@ -64,7 +64,12 @@ func (c *Custody) claim(now time.Time) {
 	c.missing = 0
 	for p := range ring.Partitions {
 		switch {
-		case self < 0 || c.view.Ring.Owner(p) != self || c.table.Has(p):
+		case c.table.Has(p):
+			c.kept[p] = false // somebody has brought it
+		case self < 0 || c.view.Ring.Owner(p) != self:
+			if c.kept[p] { // it is another's by now, who is brought what is here of it
+				c.kept[p], c.remains[p] = false, struct{}{}
+			}
 		case waits || held[p] || c.moving[p] != "":
 			c.missing++
 		default:

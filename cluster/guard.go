@@ -21,9 +21,8 @@ type guard struct {
 	owns, acts mandate
 	// looked is when the last look at the members began that has ended, of Instant.Mono.
 	looked atomic.Int64
-	// acting marks the partitions that are here because their owner is lost. Nil:
-	// there are none.
-	acting atomic.Pointer[partitions]
+	// acting marks the partitions that are here because their owner is lost.
+	acting [ring.Partitions]atomic.Bool
 	// renewing is set while this node asks anew who has its counters.
 	renewing bool
 
@@ -69,9 +68,9 @@ type partitions [ring.Partitions]bool
 // limit that must not be exceeded is free.
 type mandate struct{ until, followers, clear atomic.Int64 }
 
-func (m *mandate) count(followers, free int) {
-	m.followers.Store(int64(followers))
-	m.clear.Store(int64(free))
+func (m *mandate) count(f following) {
+	m.followers.Store(int64(f.members))
+	m.clear.Store(int64(f.free))
 }
 
 func newGuard(c *Custody, o *StandbyOptions) *guard {
@@ -128,17 +127,10 @@ func (g *guard) sort() {
 
 // inherit notes that partitions of lost members are this node's own by now.
 func (g *guard) inherit() {
-	acting := g.acting.Load()
-	if acting == nil {
-		return
-	}
-	left, any := *acting, false
-	for p := range left {
-		left[p] = left[p] && g.c.ownerOf(p) != g.c.view.Self
-		any = any || left[p]
-	}
-	if g.acting.Store(&left); !any {
-		g.acting.Store(nil)
+	for p := range ring.Partitions {
+		if g.actsFor(p) && g.c.ownerOf(p) == g.c.view.Self {
+			g.retire(p)
+		}
 	}
 }
 

@@ -105,12 +105,12 @@ func (g *guard) beatLocked(now time.Time) {
 
 // own renews this node's mandate as an owner, if it can.
 func (g *guard) own(s *side, now time.Time) {
-	view, followers, free, woos := g.c.view, 0, 0, false
+	view, followers, woos := g.c.view, following{}, false
 	for _, id := range view.Ring.Members() {
 		peer, word := view.sessions[id], g.loyal[id]
 		switch {
 		case id == view.Self:
-			followers, free = followers+1, free+1
+			s.count(&followers, id, true)
 			continue
 		case peer == nil || !peer.Fresh(freshFor):
 			delete(g.loyal, id)
@@ -118,17 +118,17 @@ func (g *guard) own(s *side, now time.Time) {
 		case word.over != peer:
 			woos = true
 		case word.clear:
-			followers, free = followers+1, free+1
+			s.count(&followers, id, true)
 			continue
 		default:
-			followers++
+			s.count(&followers, id, false)
 		}
 		g.c.running.Go(func() { g.woo(id, peer) })
 	}
 	if g.woos.Swap(woos) != woos {
 		signal(g.stir)
 	}
-	g.owns.count(followers, free)
+	g.owns.count(followers)
 	mono, until := g.c.clock.Now().Mono, g.owns.until.Load()
 	switch {
 	case !s.prevails(followers, now):

@@ -161,7 +161,7 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 			state := w.c.table.Copy(now, p)
 			add(to, p, state).marked[p] = true
 			room[to] -= len(state)
-			w.copied[p] = to.peer
+			w.copied[p], to.told = to.peer, false // if it is not to keep this one after all, it must hear that
 		}
 	}
 	if stranded {

@@ -27,8 +27,8 @@ type side struct {
 	ring *ring.Ring
 	// self is this node's place in it, -1 if it has none.
 	self int
-	// first is set if the member with the smallest id is there.
-	first bool
+	// first is the smallest id of all that are placed, there or not.
+	first string
 	since time.Time
 }
 
@@ -41,7 +41,9 @@ func sideOf(v *View, there func(id string) bool, now time.Time) *side {
 			s.members = append(s.members, id)
 		}
 	}
-	s.first = len(placed) > 0 && slices.Contains(s.members, placed[0])
+	if len(placed) > 0 {
+		s.first = placed[0]
+	}
 	h := binary.BigEndian.AppendUint64(nil, v.Epoch)
 	for _, id := range s.members {
 		h = append(binary.AppendUvarint(h, uint64(len(id))), id...)
@@ -76,8 +78,25 @@ func (s *side) has(id string) bool {
 // count as more than half: the other half, with the smallest id, does at once.
 const evenPatience = 30 * time.Second
 
-// prevails reports whether so many members that follow one authority are more than
-// half of all.
-func (s *side) prevails(followers int, now time.Time) bool {
-	return 2*followers > s.all || 2*followers == s.all && (s.first || now.Sub(s.since) >= evenPatience)
+// following is the members that follow one authority, itself included.
+type following struct {
+	members int
+	free    int  // those that owe it nothing
+	first   bool // the one with the smallest id is among them
+}
+
+// count adds a member to f.
+func (s *side) count(f *following, id string, free bool) {
+	f.members++
+	f.first = f.first || id == s.first
+	if free {
+		f.free++
+	}
+}
+
+// prevails reports whether f is more than half of all, or counts as that. To be in touch
+// with a member is not enough: it may follow another.
+func (s *side) prevails(f following, now time.Time) bool {
+	alone := f.members == len(s.members) && now.Sub(s.since) >= evenPatience
+	return 2*f.members > s.all || 2*f.members == s.all && (f.first || alone)
 }

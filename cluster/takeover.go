@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // takeOverTime bounds how long everybody else waits while copies are taken over. The
 // rest follows at the next look.
@@ -39,18 +36,12 @@ func (g *guard) takeOver(s *side) {
 // act notes which of these partitions, which are here now, are so because their owner
 // is lost.
 func (g *guard) act(taken []int) {
-	own := func(p int) bool { return g.c.ownerOf(p) == g.c.view.Self }
-	if g == nil || !slices.ContainsFunc(taken, func(p int) bool { return !own(p) }) {
-		return // those of the owner are no others' any more: see inherit
-	}
-	acting := new(partitions)
-	if before := g.acting.Load(); before != nil {
-		*acting = *before
+	if g == nil {
+		return
 	}
 	for _, p := range taken {
-		acting[p] = !own(p)
+		g.acting[p].Store(g.c.ownerOf(p) != g.c.view.Self)
 	}
-	g.acting.Store(acting)
 }
 
 // phase changes whenever somebody else is to have partitions: with the epoch, and with
@@ -89,22 +80,10 @@ func (g *guard) adopt(p int) {
 }
 
 // actsFor reports whether the partition is here because its owner is lost.
-func (g *guard) actsFor(p int) bool {
-	if g == nil {
-		return false
-	}
-	acting := g.acting.Load()
-	return acting != nil && acting[p]
-}
+func (g *guard) actsFor(p int) bool { return g != nil && g.acting[p].Load() }
 
 // retire notes that this node has not got a partition any more.
-func (g *guard) retire(p int) {
-	if g.actsFor(p) {
-		left := *g.acting.Load()
-		left[p] = false
-		g.acting.Store(&left)
-	}
-}
+func (g *guard) retire(p int) { g.acting[p].Store(false) }
 
 // actorFor is the member that decides for a partition: its owner, or if that is lost to
 // this node who acts for it.

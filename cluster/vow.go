@@ -28,19 +28,17 @@ func (g *guard) campaign(s *side, now time.Time) {
 	if s.self < 0 || !g.vow(s, now) {
 		return
 	}
-	followers, free := 1, 1 // itself
+	var followers following
+	s.count(&followers, g.c.view.Self, true)
 	for _, id := range s.members {
 		if word, vows := g.vows[id]; vows && now.Sub(word.asked) < vowFresh {
-			followers++
-			if word.clear {
-				free++
-			}
+			s.count(&followers, id, word.clear)
 		}
 		if peer := g.c.view.sessions[id]; peer != nil {
 			g.c.running.Go(func() { g.ask(s, id, peer) })
 		}
 	}
-	g.acts.count(followers, free)
+	g.acts.count(followers)
 	if s.prevails(followers, now) {
 		g.acts.until.Store(g.c.clock.Now().Mono + int64(actsFor))
 	}
