@@ -66,6 +66,9 @@ func (c *Custody) claim(now time.Time) {
 		switch {
 		case c.table.Has(p):
 			c.kept[p] = false // somebody has brought it
+			if c.guard != nil && c.guard.orphans[p] && c.view.Ring.Owner(p) == self {
+				c.guard.adopt(p) // or that copy would follow it some day, out of date
+			}
 		case self < 0 || c.view.Ring.Owner(p) != self:
 			if c.kept[p] { // it is another's by now, who is brought what is here of it
 				c.kept[p], c.remains[p] = false, struct{}{}

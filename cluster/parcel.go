@@ -58,6 +58,8 @@ const (
 	// something as a part of the limits, or has counters, that the sender does not know of
 	// yet.
 	answerOwes
+	// answerLacks: the parcel counts, but the receiver has not got all copies that it is to keep.
+	answerLacks
 )
 
 // parcel is a decoded one.

@@ -27,8 +27,8 @@ type post struct {
 
 // delivery is what became of the first letter of a queue.
 type delivery struct {
-	to    *post
-	taken bool
+	to     *post
+	answer byte // 0: none
 }
 
 // busy reports whether any letter is on its way.
@@ -80,7 +80,7 @@ func (w *scribe) dispatch(to *post) {
 	w.c.running.Go(func() {
 		answer := posted(to.peer, time.Now().Add(parcelDeadline), first)
 		select {
-		case w.delivered <- delivery{to, answer == answerTaken}:
+		case w.delivered <- delivery{to, answer}:
 		case <-w.c.ending:
 		}
 	})
@@ -90,17 +90,20 @@ func (w *scribe) dispatch(to *post) {
 func (w *scribe) deliver(d delivery) {
 	l := d.to.queue[0]
 	d.to.queue, d.to.size = d.to.queue[1:], d.to.size-l.size
-	if d.taken {
+	switch d.answer {
+	case answerTaken:
 		for _, q := range l.asked {
 			q.answer <- struct{}{}
 		}
-	} else {
+	case answerLacks:
+		w.copyAnew(d.to)
+	default:
 		w.lose(d.to, l)
 	}
 	if len(d.to.queue) > 0 {
 		w.dispatch(d.to)
 	}
-	if w.lacking && d.taken {
+	if w.lacking && d.answer == answerTaken {
 		w.again.Reset(0) // there may be room now
 	}
 }
@@ -114,5 +117,15 @@ func (w *scribe) lose(to *post, l *letter) {
 	}
 	w.asked, w.stuck = append(w.asked, l.asked...), true
 	to.told = to.told && l.kind != parcelKeeps
+	w.lack()
+}
+
+// copyAnew has all that a member stands by for copied once more.
+func (w *scribe) copyAnew(to *post) {
+	for p, peer := range &w.copied {
+		if peer == to.peer && w.c.table.Has(p) {
+			w.copied[p] = nil
+		}
+	}
 	w.lack()
 }

@@ -16,6 +16,10 @@ const (
 	copyEvery = 20 * time.Millisecond
 	// copyAgain is when to try again to copy what could not be.
 	copyAgain = 250 * time.Millisecond
+	// auditEvery is how often, at least, standbys say whether they have their copies; after a
+	// change it is copyAgain, and doubles. While two nodes have a partition, as after a cut,
+	// the copy of one takes the place of the other's, who does not hear of that.
+	auditEvery = 8 * time.Second
 	// copyBytes is how much of whole partitions goes at one time to one member, and
 	// queueBytes how much waits for one. If it is more, its partitions are copied anew
 	// when there is room.
@@ -55,6 +59,8 @@ func newScribe(g *guard) *scribe {
 func (w *scribe) run() {
 	w.again = time.NewTimer(copyEvery)
 	defer w.again.Stop()
+	audit, auditIn := time.NewTimer(auditEvery), auditEvery
+	defer audit.Stop()
 	// gathered ends the time for which changes are waited for, so that few letters
 	// tell many. Nil: there are none.
 	var gathered <-chan time.Time
@@ -70,8 +76,16 @@ func (w *scribe) run() {
 		case q := <-w.questions:
 			w.asked = append(w.asked, q)
 		case <-w.due: // partitions have come or gone, or members
-			w.lacking = true
+			w.lacking, auditIn = true, copyAgain
+			audit.Reset(auditIn)
 			gathered = later(gathered)
+		case <-audit.C:
+			for _, to := range w.posts {
+				to.told, w.lacking = false, true
+				gathered = later(gathered)
+			}
+			auditIn = min(2*auditIn, auditEvery)
+			audit.Reset(auditIn)
 		case <-w.c.table.News():
 			gathered = later(gathered)
 		case <-w.again.C:

@@ -73,16 +73,19 @@ func (g *guard) recover(p int) bool {
 }
 
 // keep drops the copies that a member has made and does not list, because it writes
-// them to another one by now, or has not got the partitions any more.
+// them to another one by now, or has not got the partitions any more. The answer says
+// whether those that it lists are here.
 func (g *guard) keep(from string, list []int) byte {
-	kept := new(partitions)
+	kept, answer := new(partitions), answerTaken
 	for _, p := range list {
-		kept[p] = true
+		if kept[p] = true; !g.hasCopy(p, from) {
+			answer = answerLacks
+		}
 	}
 	for p, of := range g.copied {
 		if of.id == from && !kept[p] && !g.orphans[p] {
 			g.drop(p)
 		}
 	}
-	return answerTaken
+	return answer
 }

@@ -53,13 +53,26 @@ func (g *guard) witness(partition int, call *limiter.Call, results []limiter.Res
 	if g == nil || !charges || !occupies && !call.Conserve || slices.ContainsFunc(results, denied) {
 		return nil
 	}
+	conserve, on := call.Conserve, g.side.Load() // the call's memory is another's by then
 	return func(within time.Duration) error {
 		err := g.witnessed(partition, within)
-		if call.Conserve {
-			return err
+		switch {
+		case !conserve:
+			return nil // better a slot that a crash may forget than none
+		case err == nil && g.lostSince(on):
+			return errNoWitness // the standby of then may be on another side, and not know
 		}
-		return nil // better a slot that a crash may forget than none
+		return err
 	}
+}
+
+// lostSince reports whether a member of that side is lost by now.
+func (g *guard) lostSince(then *side) bool {
+	now := g.side.Load()
+	if then == nil || now == then || now.whole() {
+		return false
+	}
+	return slices.ContainsFunc(then.members, func(id string) bool { return !now.has(id) })
 }
 
 func denied(r limiter.Result) bool { return !r.Allowed }

@@ -65,7 +65,12 @@ func (e *slot) outlasts(other *slot) bool {
 	a, b := &e.state, &other.state
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		return cmp.Or(cmp.Compare(e.expires, other.expires), cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b), cmp.Compare(a.c, b.c)) > 0
+		debt, last := cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b)), cmp.Compare(a.c, b.c)
+		expires := cmp.Compare(e.expires, other.expires) // which is coarse, and rounded up on each way
+		if debt*last >= 0 {                              // one owes no less since no earlier, so the rate makes no difference
+			return cmp.Or(debt, last, expires) > 0
+		}
+		return cmp.Or(expires, debt) > 0
 	case SlidingWindow:
 		return cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b), cmp.Compare(a.c, b.c)) > 0
 	case SlidingLog:
