@@ -8,16 +8,9 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Outcomes of a decision, as an [Observer] hears them.
-const (
-	outcomeAllowed      = "allowed"
-	outcomeDenied       = "denied"
-	outcomeShadowDenied = "shadow_denied"
-	outcomeError        = "error"
-)
-
 // scratch is the memory of one check in flight.
 type scratch struct {
+	what    asking
 	applied []policy.Applied
 	call    limiter.Call
 	results []limiter.Result
@@ -125,42 +118,68 @@ func (n *Node) Reset(ctx context.Context, policyName, key string) (policy.Decisi
 }
 
 // do decides r.
-func (n *Node) do(ctx context.Context, what asking, r *policy.Request) (policy.Decision, error) {
-	if what.named {
-		if err := n.spell(r); err != nil {
-			return policy.Decision{}, err
-		}
-	}
+func (n *Node) do(ctx context.Context, what asking, r *policy.Request) (d policy.Decision, err error) {
 	s := scratches.Get().(*scratch)
 	defer s.release()
-	applied, err := n.Policies().Apply(s.applied[:0], r, n.matching(what.named))
-	s.applied = applied
-	if err != nil {
-		return policy.Decision{}, err
+	if err := n.resolve(what, r, s); err != nil {
+		return d, err
 	}
-	if what.draft, err = n.draft(r, applied); err != nil {
-		return policy.Decision{}, err
+	if len(s.applied) != 1 {
+		return n.every(ctx, s.what, r, s.applied)
 	}
-	if len(applied) != 1 {
-		return n.every(ctx, what, r, applied)
-	}
-	a := &applied[0]
-	d, uncounted := a.Uncounted()
-	if uncounted && what.op != limiter.Reset {
-		n.finish(what, &d)
-	} else {
-		s.prepare(what, r, n.subject(a, what.named), a)
+	if n.begin(r, s, &d) {
 		if err = n.ask(ctx, s); err != nil {
-			n.undecided(ctx, mode(a, r), err, s)
+			n.undecided(ctx, mode(&s.applied[0], r), err, s)
 		}
-		d = a.Plan.Decide(a.Cost, s.results)
-		d.OnUnreachable = mode(a, r)
-		n.finish(what, &d, s)
-	}
-	if what.op == limiter.Take || what.draft != nil { // a look or a reset decides about nobody
-		n.observe(r, a, &d)
+		n.conclude(r, s, &d)
 	}
 	return d, err
+}
+
+// resolve finds the policies that apply to r, and the receipt that it asks for. The error
+// is a policy.ErrInput.
+func (n *Node) resolve(what asking, r *policy.Request, s *scratch) (err error) {
+	if what.named {
+		if err := n.spell(r); err != nil {
+			return err
+		}
+	}
+	if s.applied, err = n.Policies().Apply(s.applied[:0], r, n.matching(what.named)); err != nil {
+		return err
+	}
+	s.what = what
+	s.what.draft, err = n.draft(r, s.applied)
+	return err
+}
+
+// begin prepares the call for a request that one policy applies to, and reports whether
+// there is one. Otherwise nothing is counted, and d is the decision.
+func (n *Node) begin(r *policy.Request, s *scratch, d *policy.Decision) bool {
+	a := &s.applied[0]
+	if free, uncounted := a.Uncounted(); uncounted && s.what.op != limiter.Reset {
+		*d = free
+		n.finish(s.what, d)
+		n.announce(r, s, d)
+		return false
+	}
+	s.prepare(s.what, r, n.subject(a, s.what.named), a)
+	return true
+}
+
+// conclude makes d of the results of that call.
+func (n *Node) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
+	a := &s.applied[0]
+	a.Plan.DecideInto(d, a.Cost, s.results)
+	d.OnUnreachable = mode(a, r)
+	n.finish(s.what, d, s)
+	n.announce(r, s, d)
+}
+
+// announce tells of d, unless it is a look or a reset, which decide about nobody.
+func (n *Node) announce(r *policy.Request, s *scratch, d *policy.Decision) {
+	if s.what.op == limiter.Take || s.what.draft != nil {
+		n.observe(r, &s.applied[0], d)
+	}
 }
 
 // release gives s back, without the keys that it held.
@@ -212,67 +231,4 @@ func (n *Node) ask(ctx context.Context, s *scratch) error {
 		return ErrClosed
 	}
 	return n.router.Do(ctx, &s.call, s.results)
-}
-
-// observe tells of one policy's decision.
-func (n *Node) observe(r *policy.Request, a *policy.Applied, d *policy.Decision) {
-	o, name := n.options.Observer, label(r, d)
-	o.Decision(name, outcome(d), d.Source)
-	if d.Source == limiter.SourceSketch {
-		n.outages.crowded(func() string { return n.view().OwnerID(n.subject(a, false)) })
-	}
-	if a.UnknownTier {
-		o.UnknownTier(name)
-	}
-	if r.Limit == nil { // the names of others are the callers'
-		n.observeQuotas(a.Plan, d)
-	}
-	if !d.Denied() {
-		return
-	}
-	for i := range d.Limits {
-		l := &d.Limits[i]
-		if l.Allowed || l.Source == limiter.SourceFailClosed {
-			continue
-		}
-		limit := a.Plan.Policy().Limits[i].Name
-		o.Denied(name, limit)
-		if r.Limit != nil {
-			limit = policy.InlineName // its callers may give it any number of names
-		}
-		n.denials.report(denial{name, limit, d.Shadow}, l.RetryAfter, func() limiter.Subject { return n.subject(a, false) })
-	}
-}
-
-// observeQuotas tells how much of the quotas of plan the key has used, if their
-// owner said so.
-func (n *Node) observeQuotas(plan *policy.Plan, d *policy.Decision) {
-	for i := range d.Limits {
-		l := &d.Limits[i]
-		if used, ok := l.Used(); ok && l.Algorithm == limiter.Quota && l.Capacity > 0 {
-			n.options.Observer.QuotaUsed(d.Policy, plan.Policy().Limits[i].Name, float64(used)/float64(l.Capacity), l.ResetAfter)
-		}
-	}
-}
-
-// label is the policy label of a metric. Names that callers make up are
-// unbounded, so all inline limits share one.
-func label(r *policy.Request, d *policy.Decision) string {
-	if r.Limit != nil {
-		return policy.InlineName
-	}
-	return d.Policy
-}
-
-// outcome is the result label of a metric.
-func outcome(d *policy.Decision) string {
-	switch {
-	case d.Allowed && d.Denied():
-		return outcomeShadowDenied
-	case d.Allowed:
-		return outcomeAllowed
-	case d.Source == limiter.SourceFailClosed:
-		return outcomeError
-	}
-	return outcomeDenied
 }

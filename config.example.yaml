@@ -54,6 +54,8 @@ cluster:
     ca: ""
   deadline: 50ms            # how long a check may wait for another node (1ms to 10s) before on_unreachable applies
   standby: true             # nodes keep copies of each other's counters, and act for one that is lost
+  token_leases: true        # borrow tokens of hot buckets, and admit from them without a hop
+  denied_cache: true        # repeat an owner's denial while it holds, a second at most
   evict_after: 5m           # a node out of reach of most others for so long loses its place to them
 
 limiter:

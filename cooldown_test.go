@@ -132,7 +132,7 @@ func TestCooldownIsTheOwners(t *testing.T) {
 	}
 	for i, node := range nodes {
 		d, err := node.Allow(t.Context(), "login", key)
-		if err != nil || d.Allowed || d.RetryAfter <= day-time.Hour || d.RetryAfter >= day || d.Source != limiter.SourceOwner {
+		if err != nil || d.Allowed || d.RetryAfter <= day-time.Hour || d.RetryAfter >= day || !d.Source.ByOwner() {
 			t.Errorf("node %d: %v, %+v", i, err, d)
 		}
 	}

@@ -25,8 +25,9 @@ limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter
 transport                        < limiter
-cluster                          < limiter ring
+cluster                          < limiter ring internal/hotkey
 journal                          < limiter
+internal/hotkey                  < limiter
 internal/leak                    <
 internal/memnet                  <
 internal/race                    <
@@ -59,7 +60,7 @@ cmd/murmurate < github.com/spf13/cobra github.com/KimMachineGun/automemlimit
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy"}
+var pure = []string{"limiter", "ring", "policy", "internal/hotkey"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()

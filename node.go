@@ -113,7 +113,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	view := func() *cluster.View { return n.view() } // known once the membership is
 	n.share = cluster.NewShare(n.shares, n.clock, view)
 	n.owner = cluster.NewOwner(cluster.OwnerOptions{
-		Table: n.owned, Clock: n.clock, Custody: n.custody, Journal: n.data.kept(), Share: n.share,
+		Table: n.owned, Clock: n.clock, Custody: n.custody, Journal: n.data.kept(), Share: n.share, HotKeys: n.options.hotKeys(),
 	})
 	n.router = cluster.NewRouter(cluster.RouterOptions{
 		View:     view,

@@ -75,6 +75,12 @@ type Options struct {
 	// other: what a node has counted is lost if it crashes. It must be the same on
 	// every node.
 	NoStandby bool
+	// NoTokenLeases has the node ask a key's owner for every admission, and not borrow
+	// tokens of buckets that it asks for often.
+	NoTokenLeases bool
+	// NoDeniedCache has the node ask a key's owner for every denial, and not repeat one
+	// for up to a second.
+	NoDeniedCache bool
 	// EvictAfter is how long a member may be out of reach of more than half of
 	// the owners before they take its place and its keys, at least 1 s; see
 	// also Node.Evict. 0: cluster.DefaultEvictAfter, 5 minutes.
@@ -208,6 +214,11 @@ func (o *Options) validate() error {
 		fault("TLS: Cert, Key and CA go together")
 	}
 	return errors.Join(faults...)
+}
+
+// hotKeys is how the node spares other owners.
+func (o *Options) hotKeys() cluster.HotKeys {
+	return cluster.HotKeys{Leases: !o.Alone && !o.NoTokenLeases, Denials: !o.Alone && !o.NoDeniedCache}
 }
 
 // listenIP returns the IP of an address to listen on.

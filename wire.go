@@ -48,7 +48,19 @@ type session struct{ client *transport.Client }
 
 // Do implements cluster.Peer.
 func (s session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
-	err := s.client.Do(ctx, deadline, call, results)
+	return peerError(s.client.Do(ctx, deadline, call, results))
+}
+
+// DoEach implements cluster.Peer.
+func (s session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	s.client.DoEach(ctx, deadline, jobs)
+	for _, j := range jobs {
+		j.Err = peerError(j.Err)
+	}
+}
+
+// peerError is an error of the transport's as the cluster knows it.
+func peerError(err error) error {
 	if refused, ok := errors.AsType[*transport.RefusedError](err); ok {
 		switch refused.Code {
 		case transport.CodeElsewhere, transport.CodeNotOwner:

@@ -55,6 +55,11 @@ func (c *Clock) Now() limiter.Instant {
 	return limiter.Instant{Mono: mono, Wall: mono + ahead}
 }
 
+// timeAt is the time at which Instant.Mono is mono.
+func (c *Clock) timeAt(mono int64) time.Time {
+	return c.start.Add(time.Duration(mono - c.start.UnixNano()))
+}
+
 // ahead is how far Wall is ahead of Mono at Mono time mono. It changes by at
 // most 1/slewRate of the time that passes, so Wall never runs back.
 func (s *slew) ahead(mono int64) int64 {

@@ -134,3 +134,7 @@ func (l *link) Do(ctx context.Context, deadline time.Time, call *limiter.Call, r
 		return ctx.Err()
 	}
 }
+
+func (l *link) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	doEach(ctx, deadline, l, jobs)
+}

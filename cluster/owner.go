@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 
+	"github.com/murmurate/murmurate/internal/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -21,6 +22,8 @@ type OwnerOptions struct {
 	// Share decides while this node may only spend a part of the limits. Nil: it
 	// never may.
 	Share *Share
+	// HotKeys is for the Routers of this Owner, which tells them what others are short of.
+	HotKeys HotKeys
 }
 
 // Owner decides the calls whose counters this node has. It knows no router: a
@@ -31,11 +34,12 @@ type Owner struct {
 	custody *Custody
 	journal Journal
 	share   *Share
+	hot     *hotkey.Cache // nil: there are no hot keys
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
-	return &Owner{table: o.Table, clock: o.Clock, custody: o.Custody, journal: o.Journal, share: o.Share}
+	return &Owner{table: o.Table, clock: o.Clock, custody: o.Custody, journal: o.Journal, share: o.Share, hot: o.HotKeys.cache()}
 }
 
 // Do decides a call. It returns an *[ElsewhereError] if this node has not got the
@@ -95,7 +99,24 @@ func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, re
 			return doPart(o.table, now, call, results, followers, all)
 		}
 	}
+	if call.Loan.Want > 0 {
+		return o.lend(now, partition, call, results)
+	}
 	return o.table.Do(now, call, results)
+}
+
+// lend is count for a call that asks for a lease. Who acts for a lost owner gives none.
+func (o *Owner) lend(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {
+	if o.custody != nil && o.custody.guard.actsFor(partition) {
+		plain := *call
+		plain.Loan.Want = 0
+		return o.table.Do(now, &plain, results)
+	}
+	err := o.table.Do(now, call, results)
+	if err == nil && results[0].Lent == 0 && o.hot != nil {
+		o.hot.Refused(call, now.Mono)
+	}
+	return err
 }
 
 // has reports whether this node has the counters of subject.

@@ -21,6 +21,8 @@ type Peer interface {
 	// for this call; the call may have been charged if its bytes were sent.
 	// Do never sends a call twice.
 	Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error
+	// DoEach is Do for many calls at one time. Each is given the Err that Do would return.
+	DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job)
 	// Post brings the peer a parcel for its Custody, and returns the answer by the
 	// deadline or when ctx ends. ErrNotSent: it was not taken. With every other
 	// error it may have been. Post never sends a parcel twice.

@@ -23,11 +23,12 @@ const (
 	ForwardFull        Forwarded = "full"
 	ForwardUnreachable Forwarded = "unreachable"
 	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
+	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
 )
 
 // Forwards lists every outcome.
 func Forwards() []Forwarded {
-	return []Forwarded{ForwardOK, ForwardRedirected, ForwardFull, ForwardUnreachable, ForwardCancelled}
+	return []Forwarded{ForwardOK, ForwardRedirected, ForwardFull, ForwardUnreachable, ForwardCancelled, ForwardReturned}
 }
 
 // RouterOptions configures a Router.
@@ -70,19 +71,27 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 // doBy is Do with a deadline. Without one it has the router's, which costs no
 // look at the clock unless there is something to wait for.
 func (r *Router) doBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
-	v := r.view()
-	to := r.decider(v, call.Subject)
-	if r.owner.has(call.Subject) {
-		err := r.own(deadline, call, results)
-		if !isElsewhere(err) {
+	own := r.owner.has(call.Subject)
+	if own && !r.owner.contested(call.Subject) {
+		if err := r.own(deadline, call, results); !isElsewhere(err) {
 			return err
 		}
-		to = v.Self // which has just handed them over, and knows to whom
+	}
+	v, clock := r.view(), r.owner.clock
+	to := v.Self // which has the counters, or has just handed them over and knows to whom
+	if !own {
+		to = r.decider(v, call.Subject)
+	}
+	q := v.question(clock.Now().Mono, call, results)
+	if q.Own = own; r.recall(&q, own || v.reaches(to)) {
+		return nil
 	}
 	if deadline.IsZero() {
-		deadline = time.Now().Add(r.deadline)
+		deadline = clock.timeAt(q.At).Add(r.deadline)
 	}
-	return r.seek(ctx, deadline, to, call, results)
+	err := r.seek(ctx, deadline, to, call, results)
+	r.learn(&q, clock.Now().Mono, err)
+	return err
 }
 
 // decider is the id of the member that decides for subject, as far as this node
@@ -98,7 +107,15 @@ func (r *Router) decider(v *View, subject limiter.Subject) string {
 // own decides call here.
 func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	kept, err := r.owner.Do(call, results)
-	if err == nil && kept != nil {
+	if err == nil && kept == nil {
+		return nil
+	}
+	return r.outlive(deadline, kept, err)
+}
+
+// outlive waits for what Owner.Do has returned.
+func (r *Router) outlive(deadline time.Time, kept Kept, err error) error {
+	if err == nil {
 		within := r.deadline
 		if !deadline.IsZero() {
 			within = time.Until(deadline)
@@ -115,8 +132,14 @@ func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.R
 // with the member to. As long as nobody has decided nothing was charged, so
 // asking on cannot count twice.
 func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
+	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
+	return r.follow(ctx, deadline, to, &j)
+}
+
+// follow is seek for a job of which the member to has been asked.
+func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *limiter.Job) error {
+	call, err := j.Call, j.Err
 	for asked := 1; ; asked++ {
-		err := r.ask(ctx, deadline, to, call, results)
 		elsewhere, is := errors.AsType[*ElsewhereError](err)
 		if !is {
 			return err
@@ -128,7 +151,7 @@ func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *
 		if asked == maxAsked || !r.wait(ctx, deadline, call.Subject, to, next, asked) {
 			return &UnreachableError{Member: to, Err: err}
 		}
-		to = next
+		to, err = next, r.ask(ctx, deadline, next, call, j.Results)
 	}
 }
 
@@ -167,6 +190,12 @@ func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *l
 		return &UnreachableError{Member: to, Err: ErrNoSession}
 	}
 	err := v.sessions[to].Do(ctx, deadline, call, results)
+	return r.forwarded(ctx, to, err)
+}
+
+// forwarded tells what became of a call to a member, and returns the router's error for
+// the session's.
+func (r *Router) forwarded(ctx context.Context, to string, err error) error {
 	switch {
 	case err == nil:
 		r.observe(ForwardOK)

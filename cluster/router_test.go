@@ -370,3 +370,14 @@ func TestForwardIsGivenTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+func (p *fakePeer) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	doEach(ctx, deadline, p, jobs)
+}
+
+// doEach is DoEach for a peer that takes one call at a time.
+func doEach(ctx context.Context, deadline time.Time, p Peer, jobs []*limiter.Job) {
+	for _, j := range jobs {
+		j.Err = p.Do(ctx, deadline, j.Call, j.Results)
+	}
+}

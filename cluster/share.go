@@ -96,6 +96,7 @@ func doPart(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 func shareCall(call *limiter.Call, k, n int) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
+	local.Loan = limiter.Loan{} // a part lends nothing
 	local.Charges = make([]limiter.Charge, len(call.Charges))
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))

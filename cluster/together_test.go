@@ -338,3 +338,7 @@ func TestShareHolds(t *testing.T) {
 		}
 	}
 }
+
+func (p *scriptedPeer) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	doEach(ctx, deadline, p, jobs)
+}

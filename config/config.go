@@ -104,6 +104,10 @@ type Cluster struct {
 	Deadline time.Duration `yaml:"deadline"`
 	// Standby has nodes keep copies of each other's counters.
 	Standby bool `yaml:"standby"`
+	// TokenLeases has the node borrow tokens of buckets that it asks for often.
+	TokenLeases bool `yaml:"token_leases"`
+	// DeniedCache has the node repeat an owner's denial for up to a second.
+	DeniedCache bool `yaml:"denied_cache"`
 	// EvictAfter is how long a node may be out of reach of most others before
 	// they take its place.
 	EvictAfter time.Duration `yaml:"evict_after"`
@@ -149,14 +153,16 @@ func Default() *Config {
 			AuthTokens:     []string{},
 		},
 		Cluster: Cluster{
-			Gossip:     "127.0.0.1:7381",
-			Peer:       "127.0.0.1:7382",
-			Join:       []string{},
-			Label:      "murmurate",
-			Role:       "owner",
-			Deadline:   50 * time.Millisecond,
-			Standby:    true,
-			EvictAfter: 5 * time.Minute,
+			Gossip:      "127.0.0.1:7381",
+			Peer:        "127.0.0.1:7382",
+			Join:        []string{},
+			Label:       "murmurate",
+			Role:        "owner",
+			Deadline:    50 * time.Millisecond,
+			Standby:     true,
+			TokenLeases: true,
+			DeniedCache: true,
+			EvictAfter:  5 * time.Minute,
 		},
 		Limiter: Limiter{MaxKeys: 10_000_000},
 		Log:     Log{Level: "info", Format: "text"},

@@ -86,6 +86,8 @@ var settingFields = map[string]about{
 	"Cluster.insecure":     {text: "Permits gossip and peer beyond loopback without a secret, on a network where everybody is trusted."},
 	"Cluster.tls":          {text: "Your own certificates for peer connections, all three files or none. None: derived from secret."},
 	"Cluster.deadline":     {text: "How long a check may wait for another node before its policy's on_unreachable applies: 1ms to 10s.", pattern: durationPattern},
+	"Cluster.token_leases": {text: "Whether this node borrows tokens of a bucket that it asks another node for often, and admits from those without a hop. The limit stays exact."},
+	"Cluster.denied_cache": {text: "Whether this node repeats the denial of another node for as long as it holds, a second at most. A reset through another node is seen that much later."},
 	"Cluster.standby":      {text: "Whether nodes keep copies of each other's counters and act for each other: the same on every node. Without it the counters of a node that crashes are lost."},
 	"Cluster.evict_after":  {text: "How long a node may be out of reach of more than half of the others before they take its place and its keys: at least 1s. One that comes back later claims its place anew.", pattern: durationPattern},
 

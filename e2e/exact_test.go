@@ -89,7 +89,7 @@ func TestReplayedTrafficIsExact(t *testing.T) {
 			switch {
 			case err != nil:
 				t.Error(err)
-			case a.Source != "owner":
+			case !a.exact():
 				elsewhere.Add(1)
 			case a.Allowed:
 				admitted.Add(1)

@@ -36,7 +36,7 @@ func TestKilledOwner(t *testing.T) {
 			switch a.Source {
 			case "share":
 				shares.Add(1)
-			case "owner", "standby":
+			case "owner", "lease", "denied_cache", "standby":
 				owners.Add(1)
 			default:
 				t.Errorf("source %q", a.Source)
@@ -207,7 +207,7 @@ func TestNoiseOnThePorts(t *testing.T) {
 			t.Errorf("%s sees %d members", n.name, n.active())
 		}
 		a := n.check(fmt.Sprintf(`{"policy":"default","key":"after-noise-%d"}`, i))
-		if a.Source != "owner" {
+		if !a.exact() {
 			t.Errorf("%s: source %q", n.name, a.Source)
 		}
 	}
@@ -225,7 +225,7 @@ func TestTermination(t *testing.T) {
 	var checks atomic.Int64
 	ask := func(n *node, i int) error {
 		a, err := check(n.http, fmt.Sprintf(`{"policy":"default","key":"%s-%d"}`, n.name, i))
-		if err == nil && a.Source != "owner" {
+		if err == nil && !a.exact() {
 			t.Errorf("%s: source %q while a node was leaving", n.name, a.Source)
 		}
 		checks.Add(1)

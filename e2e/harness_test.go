@@ -350,3 +350,8 @@ func freeAddr(t *testing.T) string {
 	defer l.Close()
 	return l.Addr().String()
 }
+
+// exact reports whether the key's owner has decided, now or a moment ago.
+func (a answer) exact() bool {
+	return a.Source == "owner" || a.Source == "lease" || a.Source == "denied_cache"
+}

@@ -58,7 +58,7 @@ func TestLongKill(t *testing.T) {
 			s := &stats[at]
 			s.times = append(s.times, a.Elapsed)
 			switch a.Source {
-			case "owner":
+			case "owner", "lease", "denied_cache":
 				s.owner++
 			case "share":
 				s.share++

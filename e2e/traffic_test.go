@@ -247,7 +247,7 @@ func (l *traffic) ask(key string) {
 				k.counted = append(k.counted, began.Add(took))
 			}
 		}
-		if a.Source != "owner" {
+		if !a.exact() {
 			k.elsewhere++
 		}
 	}
@@ -311,7 +311,7 @@ func (c *tally) exact(t *testing.T, limit int) {
 	if len(c.failed) > 0 {
 		t.Errorf("%d checks failed", len(c.failed))
 	}
-	if c.sources["owner"] != c.checks() && c.stood < stoodStill {
+	if c.sources["owner"]+c.sources["denied_cache"] != c.checks() && c.stood < stoodStill {
 		t.Errorf("%d checks were decided by %v, want the owner alone", c.checks(), c.sources)
 	}
 	for name, k := range c.keys {

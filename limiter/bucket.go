@@ -82,3 +82,9 @@ func nextUnit(debt wide, remaining uint64, t terms) time.Duration {
 	// A debt leaves less than the capacity, so the subtraction is safe.
 	return debt.minus(product(t.capacity-remaining-1, t.period)).durationUp(t.count)
 }
+
+// RefillTime is how long l takes to earn so many units at its steady rate, rounded up.
+func (l *Limit) RefillTime(units int64) time.Duration {
+	t := l.terms()
+	return product(uint64(max(units, 0)), t.period).durationUp(t.count)
+}

@@ -139,6 +139,18 @@ type Call struct {
 	Receipt ReceiptID
 	// Charged is the cost that the charge to Settle had. Other calls have none.
 	Charged int64
+	// Loan is what a call that is [Call.Lendable] borrows or brings back. In others it
+	// means nothing.
+	Loan Loan
+}
+
+// Job is one of many calls that are decided each by itself, with the place for its answer.
+type Job struct {
+	Call *Call
+	// Results has one element for each charge. It is void if there is an Err.
+	Results []Result
+	// Err is why the call was not decided.
+	Err error
 }
 
 // MaxCharges bounds the limits of one call.

@@ -164,14 +164,19 @@ func (r *reader) holds() subjectHolds {
 	return subjectHolds{
 		subject: Subject{Lo: r.lo(), Hi: r.word()},
 		open: list(r, func() hold {
-			return hold{
+			h := hold{
 				id:       HoldID{r.word(), r.word()},
 				lapses:   r.rest(int64(MaxLapse)),
 				reserved: int(r.number(3 * MaxCharges)), // a counter, a block and a receipt for each
+				lender:   refill{r.number(MaxCount), r.number(maxPeriod)},
 				units: list(r, func() heldUnits {
 					return heldUnits{r.word(), Algorithm(r.byte()), r.number(math.MaxInt64)}
 				}),
 			}
+			if h.isLoan() && (len(h.units) != 1 || h.units[0].algorithm != TokenBucket) {
+				r.fail()
+			}
+			return h
 		}),
 	}
 }

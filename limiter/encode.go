@@ -134,6 +134,8 @@ func (w *writer) holds(h *subjectHolds) {
 		w.words(one.id.Hi, one.id.Lo)
 		w.rest(one.lapses)
 		w.number(int64(one.reserved))
+		w.number(one.lender.count)
+		w.number(one.lender.period)
 		w.number(int64(len(one.units)))
 		for _, u := range one.units {
 			w.words(u.tag)

@@ -26,6 +26,7 @@ func (t *Table) state(now Instant, partition int, then func(s *shard, mine func(
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
+	s.sweepHolds(now) // a loan that is over goes as the charge that it is
 	p := s.pack(now, mine)
 	then(s, mine)
 	s.mu.Unlock()

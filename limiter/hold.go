@@ -30,6 +30,7 @@ type hold struct {
 	lapses   int64 // Instant.Mono from which it counts no more
 	reserved int   // counters, log blocks and places of receipts that charging it may take
 	units    []heldUnits
+	lender   refill // of a loan, which has one element in units
 }
 
 // heldUnits is a hold's part in one counter.

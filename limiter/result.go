@@ -13,6 +13,11 @@ type Source uint8
 const (
 	// SourceOwner is the key's owner: exact.
 	SourceOwner Source = iota
+	// SourceLease is tokens that the owner has lent to the asking node, and charged: exact.
+	SourceLease
+	// SourceDeniedCache is a denial of the owner's that the asking node remembers, for a
+	// second at most.
+	SourceDeniedCache
 	// SourceSketch is the key's owner too, which is full of live counters and
 	// counts the key together with others: it may deny too early, never too late.
 	SourceSketch
@@ -32,18 +37,20 @@ const (
 )
 
 var sourceNames = [...]string{
-	SourceOwner:      "owner",
-	SourceSketch:     "sketch",
-	SourceStandby:    "standby",
-	SourceShare:      "share",
-	SourceFailOpen:   "fail_open",
-	SourceFailClosed: "fail_closed",
-	SourceNone:       "none",
+	SourceOwner:       "owner",
+	SourceLease:       "lease",
+	SourceDeniedCache: "denied_cache",
+	SourceSketch:      "sketch",
+	SourceStandby:     "standby",
+	SourceShare:       "share",
+	SourceFailOpen:    "fail_open",
+	SourceFailClosed:  "fail_closed",
+	SourceNone:        "none",
 }
 
 // Sources lists every source in order.
 func Sources() []Source {
-	return []Source{SourceOwner, SourceSketch, SourceStandby, SourceShare, SourceFailOpen, SourceFailClosed, SourceNone}
+	return []Source{SourceOwner, SourceLease, SourceDeniedCache, SourceSketch, SourceStandby, SourceShare, SourceFailOpen, SourceFailClosed, SourceNone}
 }
 
 // String returns the name used in JSON and in metrics, such as "owner".
@@ -54,7 +61,7 @@ func (s Source) String() string {
 	return "unknown"
 }
 
-// ByOwner reports whether the key's owner decided.
+// ByOwner reports whether the key's owner decided, now or a moment ago.
 func (s Source) ByOwner() bool { return s <= SourceSketch }
 
 // Whole reports whether the key's own counters decided, wherever they are: not a share
@@ -76,6 +83,8 @@ type Result struct {
 	Cooling bool
 	// Source says where the answer came from.
 	Source Source
+	// Lent is the tokens that the call's [Loan] was given. They are not among Remaining.
+	Lent int32
 	// Limit is the limit's Count.
 	Limit int64
 	// Remaining is how many cost-1 calls would pass now, never negative. It

@@ -16,7 +16,7 @@ func (s *shard) holdsOn(subject Subject, now Instant) []hold {
 func (s *shard) dropLapsed(subject Subject, now Instant) []hold {
 	open := s.book.open[subject]
 	live := slices.DeleteFunc(open, func(h hold) bool {
-		lapsed := h.lapses <= now.Mono
+		lapsed := h.lapses <= now.Mono && !h.isLoan() // see lapseLoans
 		if lapsed {
 			s.release(&h)
 		}
@@ -57,6 +57,15 @@ func (s *shard) hold(now Instant, call *Call, results []Result) error {
 	if len(h.units) == 0 {
 		return nil
 	}
+	err := s.openHold(call.Subject, open, h)
+	if err == nil {
+		s.describe(now, call, results)
+	}
+	return err
+}
+
+// openHold adds h to the holds that are open on subject, or returns ErrFull.
+func (s *shard) openHold(subject Subject, open []hold, h hold) error {
 	if len(open) >= maxSubjectHolds || !s.budget.holds.take(1) {
 		return ErrFull
 	}
@@ -67,9 +76,8 @@ func (s *shard) hold(now Instant, call *Call, results []Result) error {
 	if s.book == nil {
 		s.book = newHoldBook()
 	}
-	s.book.open[call.Subject] = append(open, h)
-	s.changes.hold(call.Subject)
-	s.describe(now, call, results)
+	s.book.open[subject] = append(open, h)
+	s.changes.hold(subject)
 	return nil
 }
 
@@ -184,6 +192,7 @@ func (s *shard) sweepHolds(now Instant) {
 		return
 	}
 	for subject := range s.book.open {
+		s.lapseLoans(subject, now)
 		s.holdsOn(subject, now)
 	}
 	s.book.forgetOld(now.Mono)

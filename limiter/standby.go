@@ -101,6 +101,7 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	defer s.mu.Unlock()
 	now = t.latest.after(now.clamp(), s.clock)
 	s.clock = now
+	s.lapseLoans(call.Subject, now)
 	s.peek(now, call, results)
 	return nil
 }

@@ -161,9 +161,17 @@ func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
 	}
 	now = t.latest.after(now, s.clock)
 	s.clock = now
+	if s.book != nil {
+		s.lapseLoans(call.Subject, now)
+	}
 	switch call.Op {
 	case Take:
-		err := s.take(now, call, results)
+		var err error
+		if call.Loan.any() && call.Lendable() {
+			err = s.borrow(now, call, results)
+		} else {
+			err = s.take(now, call, results)
+		}
 		if err != nil && last {
 			return s.takeRoughly(now, call, results)
 		}

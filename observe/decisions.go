@@ -29,9 +29,9 @@ var results = [...]string{ResultAllowed, ResultDenied, ResultShadowDenied, Resul
 // usual holds the sources that each result normally comes from. Their series
 // are there from the start, so that the first event shows in a rate.
 var usual = map[string][]limiter.Source{
-	ResultAllowed:      {limiter.SourceOwner, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare, limiter.SourceFailOpen, limiter.SourceNone},
-	ResultDenied:       {limiter.SourceOwner, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare},
-	ResultShadowDenied: {limiter.SourceOwner, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare},
+	ResultAllowed:      {limiter.SourceOwner, limiter.SourceLease, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare, limiter.SourceFailOpen, limiter.SourceNone},
+	ResultDenied:       {limiter.SourceOwner, limiter.SourceDeniedCache, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare},
+	ResultShadowDenied: {limiter.SourceOwner, limiter.SourceDeniedCache, limiter.SourceSketch, limiter.SourceStandby, limiter.SourceShare},
 	ResultError:        {limiter.SourceFailClosed},
 }
 

@@ -115,17 +115,27 @@ func (d *Decision) denied(l *LimitResult) bool { return !l.Allowed && (d.Allowed
 
 // Decide folds the results of one call, in the order of [Plan.Charges], into
 // a Decision. cost is as given to Charges.
-func (p *Plan) Decide(cost int64, results []limiter.Result) Decision {
+func (p *Plan) Decide(cost int64, results []limiter.Result) (d Decision) {
+	p.DecideInto(&d, cost, results)
+	return d
+}
+
+// DecideInto is Decide that writes over d, and uses the memory of d.Limits if that is enough.
+func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
+	limits := d.Limits
+	if cap(limits) < len(results) {
+		limits = make([]LimitResult, len(results))
+	}
 	if cost == 0 {
 		cost = p.policy.cost()
 	}
-	d := Decision{
+	*d = Decision{
 		Policy:        p.policy.Name,
 		Cost:          cost,
 		Shadow:        p.policy.Shadow,
 		OnUnreachable: p.policy.OnUnreachable,
 		DenyStatus:    p.policy.DenyStatus,
-		Limits:        make([]LimitResult, len(results)),
+		Limits:        limits[:len(results)],
 	}
 	for i := range results {
 		l := &p.policy.Limits[i]
@@ -137,7 +147,6 @@ func (p *Plan) Decide(cost int64, results []limiter.Result) Decision {
 	if closest := d.conclude(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
 		d.DenyStatus = QuotaDenyStatus
 	}
-	return d
 }
 
 // conclude makes the top of one policy's decision of its limits. It returns the

@@ -31,6 +31,9 @@ func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
 	if speaks >= protocolV3 {
 		b = appendCooldowns(b, call)
 	}
+	if speaks >= protocolV4 {
+		b = appendLoan(b, &call.Loan)
+	}
 	if speaks >= protocolV4 && call.Conserve {
 		b[0] |= flagConserve
 	}
@@ -43,7 +46,7 @@ func hasReceipt(call *limiter.Call) bool {
 	return call.Op == limiter.Settle || call.Receipt != limiter.ReceiptID{}
 }
 
-// appendCall writes what a call asks, but for its cool-downs and Conserve. It does
+// appendCall writes what a call asks, but for its cool-downs, Loan and Conserve. It does
 // not depend on when it is sent.
 func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if n := len(call.Charges); n == 0 || n > limiter.MaxCharges {
@@ -117,7 +120,7 @@ type callSpace struct {
 func (s *callSpace) decode(body []byte, z *zones) bool {
 	d := decoder{rest: body}
 	op := d.uint8()
-	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve))
+	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
 	s.call.Conserve = op&flagConserve != 0
 	s.call.Subject = limiter.Subject{Hi: d.uint64(), Lo: d.uint64()}
 	s.call.Hold, s.call.Lapse = limiter.HoldID{}, 0
@@ -153,6 +156,10 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	}
 	s.call.Patient = false
 	if op&flagCooldowns != 0 && !decodeCooldowns(&d, &s.call) {
+		return false
+	}
+	s.call.Loan = limiter.Loan{}
+	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
 	}
 	return d.whole()

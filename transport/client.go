@@ -113,16 +113,16 @@ func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call,
 	}
 	c.stats.calls.Add(1)
 	p.timer.Reset(time.Until(deadline))
-	err := ErrDeadline
-	select {
-	case <-p.finished:
-		p.timer.Stop()
+	err := p.await(ctx, p.timer.C)
+	p.timer.Stop()
+	if err == nil {
 		return c.collect(p, results)
-	case <-p.timer.C:
-	case <-ctx.Done():
-		p.timer.Stop()
-		err = ctx.Err()
 	}
+	return c.giveUp(s, p, results, err)
+}
+
+// giveUp ends the wait for a call, for the reason err.
+func (c *Client) giveUp(s *session, p *pending, results []limiter.Result, err error) error {
 	switch s.leave(p) {
 	case leftFinished: // the answer came first after all
 		<-p.finished

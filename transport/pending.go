@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -47,6 +48,23 @@ func newPending() *pending {
 func (p *pending) finish(err error) {
 	p.progress, p.err = done, err
 	p.finished <- struct{}{}
+}
+
+// await waits until the call is finished, or returns why it does not any longer.
+func (p *pending) await(ctx context.Context, late <-chan time.Time) error {
+	select {
+	case <-p.finished: // which costs a third of the choice between three
+		return nil
+	default:
+	}
+	select {
+	case <-p.finished:
+		return nil
+	case <-late:
+		return ErrDeadline
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // callQueue is a list of pending calls in order of arrival, from which any

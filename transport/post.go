@@ -104,7 +104,7 @@ func (s *session) join(next *part) (err error) {
 		s.parcels.shift()
 		s.nudge() // the window has room, or the last answer was awaited
 	}
-	s.alive(p.sentAt)
+	s.alive(s.client.clock.now(), p.sentAt)
 	code := Code(min(next.note, 255))
 	if p.progress == sent {
 		if p.answer == nil { // decodePart has bounded what is still to come

@@ -55,7 +55,7 @@ func TestAnsweredAfterAStop(t *testing.T) {
 	c := Client{clock: newClock()}
 	s := &session{client: &c, health: health{silence: time.Hour}}
 	c.session.Store(s)
-	s.alive(c.clock.now())
+	s.alive(c.clock.now(), c.clock.now())
 	if !c.Answered(time.Minute) {
 		t.Fatal("not answered just now")
 	}
@@ -64,7 +64,7 @@ func TestAnsweredAfterAStop(t *testing.T) {
 	if c.Answered(time.Minute) {
 		t.Error("answered within a minute, two minutes later")
 	}
-	if s.alive(sentAt); c.Answered(time.Minute) {
+	if s.alive(s.client.clock.now(), sentAt); c.Answered(time.Minute) {
 		t.Error("an answer that waited counts as new")
 	}
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -67,11 +68,14 @@ const (
 	flagAllowed   = 1
 	flagContended = 2 // a denial that only open holds cause
 	flagCooling   = 3 // a denial that begins a cool-down or falls into one
+	flagLent      = 4 // an admission with a loan, whose tokens (uvarint) follow the source
 )
 
 func appendResult(b []byte, r *limiter.Result) []byte {
 	var flags byte
 	switch {
+	case r.Allowed && r.Lent > 0:
+		flags = flagLent
 	case r.Allowed:
 		flags = flagAllowed
 	case r.Contended:
@@ -80,6 +84,9 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 		flags = flagCooling
 	}
 	b = append(b, flags, byte(r.Source))
+	if flags == flagLent {
+		b = binary.AppendUvarint(b, uint64(r.Lent))
+	}
 	b = binary.AppendUvarint(b, uint64(r.Limit))
 	b = binary.AppendUvarint(b, uint64(r.Remaining))
 	b = binary.AppendVarint(b, int64(r.RetryAfter))
@@ -91,7 +98,10 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 func decodeResult(d *decoder, r *limiter.Result) {
 	flags := d.uint8()
 	r.Allowed, r.Contended, r.Cooling = flags == flagAllowed, flags == flagContended, flags == flagCooling
-	r.Source = limiter.Source(d.uint8())
+	r.Source, r.Lent = limiter.Source(d.uint8()), 0
+	if flags == flagLent {
+		r.Allowed, r.Lent = true, int32(min(d.uvarint(), math.MaxInt32))
+	}
 	r.Limit = int64(d.uvarint())
 	r.Remaining = int64(d.uvarint())
 	r.RetryAfter = time.Duration(d.varint())

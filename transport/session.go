@@ -60,7 +60,15 @@ func (p *pending) prepare(call *limiter.Call, results []limiter.Result, speaks u
 func (s *session) enqueue(p *pending) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.client.clock.now()
+	err := s.accept(p, s.client.clock.now())
+	if err == nil {
+		s.nudge()
+	}
+	return err
+}
+
+// accept puts a call into the queue. The caller holds the lock.
+func (s *session) accept(p *pending, now time.Duration) error {
 	switch {
 	case s.speaks < p.needs:
 		return ErrOldPeer
@@ -73,7 +81,6 @@ func (s *session) enqueue(p *pending) error {
 	}
 	p.progress = queued
 	s.queue.push(p)
-	s.nudge()
 	return nil
 }
 

@@ -40,13 +40,8 @@ func (s *session) read() error {
 func (s *session) replies(body []byte, r *reply) error {
 	d := decoder{rest: body}
 	digest := d.uint64()
-	for len(d.rest) > 0 {
-		if err := r.next(&d); err != nil {
-			return err
-		}
-		if err := s.answer(r); err != nil {
-			return err
-		}
+	if err := s.answerAll(&d, r); err != nil {
+		return err
 	}
 	if d.bad {
 		return errMalformed
@@ -55,14 +50,31 @@ func (s *session) replies(body []byte, r *reply) error {
 	return nil
 }
 
-func (s *session) answer(r *reply) error {
+// answerAll takes the lock and reads the clock once for a whole frame.
+func (s *session) answerAll(d *decoder, r *reply) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now := s.client.clock.now()
+	for len(d.rest) > 0 {
+		if err := r.next(d); err != nil {
+			return err
+		}
+		if err := s.answer(r, now); err != nil {
+			return err
+		}
+	}
+	if s.queue.n > 0 || s.leaving {
+		s.nudge() // the window has room, or the last answer was awaited
+	}
+	return nil
+}
+
+func (s *session) answer(r *reply, now time.Duration) error {
 	p := s.slots.take(r.slot)
 	if p == nil {
 		return fmt.Errorf("%w: an answer to nothing", errMalformed)
 	}
-	s.alive(p.sentAt)
+	s.alive(now, p.sentAt)
 	var err error
 	switch {
 	case r.code != CodeOK:
@@ -73,9 +85,6 @@ func (s *session) answer(r *reply) error {
 	}
 	p.results = append(p.results[:0], r.results...)
 	s.settle(p, err)
-	if s.queue.n > 0 || s.leaving {
-		s.nudge() // the window has room, or the last answer was awaited
-	}
 	return nil
 }
 
@@ -87,7 +96,7 @@ func (s *session) pong(body []byte) error {
 	s.mu.Lock()
 	at, ok := s.pings.answer(seq)
 	if ok {
-		s.alive(at)
+		s.alive(s.client.clock.now(), at)
 	}
 	s.mu.Unlock()
 	if !ok {
@@ -99,8 +108,8 @@ func (s *session) pong(body []byte) error {
 
 // alive notes that what was sent at sentAt has been answered. The caller
 // holds the lock.
-func (s *session) alive(sentAt time.Duration) {
-	s.health.answered(s.client.clock.now(), sentAt, s.slots.used > 0 || s.parcels.begun() || s.pings.open())
+func (s *session) alive(now, sentAt time.Duration) {
+	s.health.answered(now, sentAt, s.slots.used > 0 || s.parcels.begun() || s.pings.open())
 }
 
 // compare has the placement sent if the peer's digest differs from ours.

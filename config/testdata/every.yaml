@@ -23,6 +23,8 @@ cluster:
   insecure: true
   deadline: 1.5s
   standby: false
+  token_leases: false
+  denied_cache: false
   evict_after: 1h
 limiter: {max_keys: 2M}
 log: {level: debug, format: json}

@@ -78,7 +78,8 @@
 //
 // An answer is a list of words and NAME=VALUE. An expectation need not name
 // all of them, and may bound a number or a duration: slowest<=50ms,
-// redirected>=1, source!=owner. Run the test with -update to have what was
+// redirected>=1, source!=owner. Of many checks, exact is those that owners
+// decided, at once, by a lease or by a denial that was remembered. Run the test with -update to have what was
 // said written into the files in place of what was expected; an arrow with
 // nothing behind it is filled in. Bounds are never rewritten.
 //

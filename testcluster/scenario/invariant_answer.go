@@ -27,7 +27,7 @@ func (i *answers) decided(c *call) error {
 	for j := range c.decision.Limits {
 		got, limit := &c.decision.Limits[j].Result, &c.policy.Limits[j]
 		err = errors.Join(err, inRange(got, limit, c.cost()))
-		whole := got.Source.Whole() && (c.sound > 0 || c.policy.OnCut != policy.Conserve)
+		whole := got.Source.Whole() && !lends(limit) && (c.sound > 0 || c.policy.OnCut != policy.Conserve)
 		if c.op == limiter.Reset && c.err == nil && whole && got.Remaining != limit.Capacity() {
 			err = errors.Join(err, fmt.Errorf("%d of %d remain after a reset", got.Remaining, limit.Capacity()))
 		}

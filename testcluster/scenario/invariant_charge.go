@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -47,12 +48,15 @@ func (i *charged) decided(c *call) error {
 		}
 	}
 	i.shared = i.shared || c.decision.Source == limiter.SourceShare
-	byOwner := c.err == nil && !c.void && c.decision.Source <= limiter.SourceStandby
+	byOwner := c.err == nil && !c.void && c.decision.Source.Whole()
 	if !byOwner || c.op == limiter.Reset || c.policy.OnCut == policy.Conserve { // which may only show what remains of a part
 		return nil
 	}
 	for j := range c.decision.Limits {
 		l := &c.policy.Limits[j]
+		if lends(l) || c.decision.Source == limiter.SourceDeniedCache {
+			continue // what remains is that less what is out on lease, or that of a moment ago
+		}
 		if c.policy.Cooldown.For > 0 && !c.decision.Limits[j].Allowed {
 			continue // nothing remains during a cool-down, whatever was used
 		}
@@ -98,4 +102,9 @@ func (i *charged) possible(c *call, l *limiter.Limit) int64 {
 		}
 	}
 	return sum
+}
+
+// lends reports whether tokens of l can be out on lease.
+func lends(l *limiter.Limit) bool {
+	return l.Algorithm == limiter.TokenBucket && l.RefillTime(200) <= time.Second
 }

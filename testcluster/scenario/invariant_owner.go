@@ -76,7 +76,7 @@ func (i *forwardedOnce) looked() error {
 		m := i.run.members[name]
 		ends := 0
 		for _, outcome := range cluster.Forwards() {
-			if outcome != cluster.ForwardRedirected {
+			if outcome != cluster.ForwardRedirected && outcome != cluster.ForwardReturned {
 				ends += m.heard.total(outcome)
 			}
 		}

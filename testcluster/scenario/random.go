@@ -77,7 +77,7 @@ func (g *generator) advance(d time.Duration) {
 }
 
 // policies declares one policy of each algorithm, one that is conserved, one with two
-// limits, and those of the drills.
+// limits, one that lends, and those of the drills.
 func (g *generator) policies() {
 	n := func(low, high int) int { return g.between(low, high) }
 	for _, p := range []string{
@@ -96,6 +96,7 @@ func (g *generator) policies() {
 	g.names = append(g.names, "pair")
 	g.say("policy pair token_bucket %d/s name=narrow", n(1, 5))
 	g.say("policy pair fixed_window %d/%ds name=wide", n(20, 100), n(5, 20))
+	g.say("policy hot token_bucket %d/s burst=%d", n(200, 400), n(40, 100))
 	g.daily = n(20, 60)
 	g.say("policy daily fixed_window %d/24h align=first", g.daily)
 	g.say("policy strict fixed_window %d/24h align=first on_cut=conserve", g.daily)

@@ -3,12 +3,13 @@ package scenario
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // act does something, and lets time go by.
 func (g *generator) act() {
 	acts := []func() bool{
-		g.burst, g.burst, g.reset, g.look, g.batch,
+		g.burst, g.burst, g.reset, g.look, g.batch, g.hammer,
 		g.cutSome, g.cutSome, g.heal, g.heal,
 		g.pause, g.resume, g.kill, g.restart, g.restart,
 		g.start, g.stop,
@@ -29,6 +30,13 @@ func (g *generator) burst() bool {
 	}
 	g.say("take u%d0 policy=%s times=%d cost=%d via=all%s", i, g.names[i], g.between(1, 80), g.between(1, 3), parallel)
 	return true
+}
+
+// hammer has two nodes borrow from one bucket, while whatever comes next is done.
+func (g *generator) hammer() bool {
+	g.say("load h policy=hot rate=%d/s for=1s via=%s,%s", g.between(250, 900), g.one(g.running), g.one(g.running))
+	g.advance(300 * time.Millisecond)
+	return false // no more time is to go by
 }
 
 func (g *generator) reset() bool {

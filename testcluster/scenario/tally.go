@@ -47,6 +47,7 @@ func (t *tally) answer() answer {
 	a.add("sent", t.sent)
 	a.add("admitted", t.admitted)
 	a.add("denied", t.denied)
+	a.add("exact", t.sources[limiter.SourceOwner]+t.sources[limiter.SourceLease]+t.sources[limiter.SourceDeniedCache])
 	for _, s := range limiter.Sources() {
 		if n := t.sources[s]; n > 0 || s == limiter.SourceOwner || s == limiter.SourceShare {
 			a.add(s.String(), n)

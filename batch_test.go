@@ -1,0 +1,50 @@
+package murmurate_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// A batch takes one round trip, and counts exactly while its keys move.
+func TestBatchesWhileANodeJoins(t *testing.T) {
+	t.Parallel()
+	const rounds = 300
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		c.Delay(time.Millisecond, 0)
+		n, requests := c.Node("n1"), []policy.Request{{Policy: "unknown", Key: "k"}}
+		for _, key := range keys(100) {
+			requests = append(requests, policy.Request{Policy: "tokens", Key: key})
+		}
+		round := func(want int64) {
+			outcomes := n.CheckAll(t.Context(), requests)
+			if !errors.Is(outcomes[0].Err, policy.ErrInput) {
+				t.Errorf("an unknown policy: %v", outcomes[0].Err)
+			}
+			for i, o := range outcomes[1:] {
+				if o.Err != nil || o.Decision.Limits[0].Remaining != want {
+					t.Errorf("key %d: %+v, %v; want %d remaining", i, o.Decision.Result, o.Err, want)
+					return
+				}
+			}
+		}
+		began, done := time.Now(), make(chan struct{})
+		if round(rounds); time.Since(began) != 2*time.Millisecond {
+			t.Errorf("a batch took %v where a round trip is 2ms", time.Since(began))
+		}
+		go func() {
+			defer close(done)
+			for left := int64(rounds - 1); left >= 0 && !t.Failed(); left-- {
+				round(left)
+			}
+		}()
+		c.Start("n4", testcluster.NodeOptions{})
+		<-done
+		if c.Node("n4").Keys() == 0 {
+			t.Error("no key has moved meanwhile")
+		}
+	}, tokens(rounds+1))
+}

@@ -1,0 +1,124 @@
+package limiter
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// LoanLife is how long tokens stay out on a loan. What has not come back by then counts
+// as spent.
+const LoanLife = 100 * time.Millisecond
+
+// Loan is a lease of tokens, asked for or ended beside a Take of one [TokenBucket]: the
+// asker spends them by itself. The zero value does neither.
+//
+// Tokens that are out count as spent and do not refill, so what is in the bucket and what
+// is out never exceed the burst together. Whenever they are spent, the bucket admits no
+// more than without loans.
+type Loan struct {
+	// ID names the new loan.
+	ID HoldID
+	// Want is the tokens asked for beside the call's cost. The table lends at most a quarter
+	// of the burst, and nothing unless the call is admitted and leaves the bucket more than
+	// a quarter full: see [Result.Lent].
+	Want int64
+	// Back names a loan that ends first. One that has ended already is ignored.
+	Back HoldID
+	// Unused is the tokens of Back that were not spent, and will not be.
+	Unused int64
+}
+
+// Lendable reports whether c can have a Loan: it is a Take of one token bucket, without a
+// cool-down or a receipt.
+func (c *Call) Lendable() bool {
+	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} &&
+		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0
+}
+
+// any reports whether l asks for a loan or ends one.
+func (l *Loan) any() bool { return uint64(l.Want)|l.Back.Hi|l.Back.Lo != 0 }
+
+// refill is the rate of the bucket that has lent the units of a hold, by which they are
+// charged if nobody brings them back. The zero value: the hold is no loan.
+type refill struct{ count, period int64 }
+
+func (h *hold) isLoan() bool { return h.lender.period > 0 }
+
+// borrow is take for a call with a Loan.
+func (s *shard) borrow(now Instant, call *Call, results []Result) error {
+	open := s.holdsOn(call.Subject, now)
+	if at := indexOf(open, call.Loan.Back); at >= 0 && open[at].isLoan() {
+		s.endLoan(now, call.Subject, at, max(call.Loan.Unused, 0))
+	}
+	err := s.take(now, call, results)
+	if err == nil && results[0].Allowed {
+		s.lend(now, call, results)
+	}
+	return err
+}
+
+// lend opens the loan that an admitted call asks for, as far as there are tokens and room.
+func (s *shard) lend(now Instant, call *Call, results []Result) {
+	c, left := &call.Charges[0], results[0].Remaining
+	t := c.Limit.terms()
+	quarter := int64(t.capacity / 4)
+	units := min(call.Loan.Want, quarter, math.MaxInt32)
+	open := s.holdsOn(call.Subject, now)
+	// Half of the holds are left for the calls that cannot do without.
+	if units <= 0 || left <= quarter || len(open) >= maxSubjectHolds/2 || s.budget.holds.used.Load() >= maxHolds/2 ||
+		call.Loan.ID == (HoldID{}) || indexOf(open, call.Loan.ID) >= 0 {
+		return
+	}
+	err := s.openHold(call.Subject, open, hold{
+		id: call.Loan.ID, lapses: now.Mono + int64(LoanLife), reserved: 1,
+		units: []heldUnits{{c.Tag, TokenBucket, units}}, lender: refill{int64(t.count), int64(t.period)},
+	})
+	if err == nil {
+		s.describe(now, call, results)
+		results[0].Lent = int32(units)
+	}
+}
+
+// lapseLoans charges the loans of subject that are over. It may move the shard's slots.
+func (s *shard) lapseLoans(subject Subject, now Instant) {
+	over := func(h hold) bool { return h.isLoan() && h.lapses <= now.Mono }
+	for s.book != nil {
+		at := slices.IndexFunc(s.book.open[subject], over)
+		if at < 0 {
+			return
+		}
+		s.endLoan(now, subject, at, 0)
+	}
+}
+
+// endLoan removes one of the subject's holds, a loan, and charges what was used of it at
+// the last instant at which that can have been.
+func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
+	open := s.book.open[subject]
+	h := open[at]
+	s.keepHolds(subject, slices.Delete(open, at, at+1))
+	s.changes.hold(subject)
+	defer s.release(&h)
+
+	limit := Limit{Algorithm: TokenBucket, Count: h.lender.count, Period: time.Duration(h.lender.period)}
+	id := identify(subject, h.units[0].tag)
+	i := s.slots.find(id, TokenBucket)
+	if i < 0 { // it was reset, or has expired: the loan has reserved room
+		if !s.slots.room(1) {
+			s.rebuild(now, 1)
+		}
+		s.budget.add(1)
+		i = s.slots.insert(id, TokenBucket)
+	}
+	e := s.slots.at(i)
+	q := request{now: Instant{Mono: min(now.Mono, h.lapses)}, limit: &limit}
+	if !e.unused() {
+		q.now.Mono = max(q.now.Mono, bucketOf(e.state).last)
+	}
+	e.state = charged(e.state, &q, max(h.units[0].cost-unused, 0))
+	var r Result
+	judge(e.state, &q, &r)
+	e.expires = max(e.expires, expiry(q.now.Mono, r.ResetAfter))
+	s.note(e)
+}

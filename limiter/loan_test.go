@@ -1,0 +1,76 @@
+package limiter_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// loanStep is one call on a bucket of 100 that earns a token a millisecond.
+type loanStep struct {
+	ms, cost     int64
+	op           limiter.Op
+	id, back     uint64
+	want, unused int64
+	// What it answers.
+	lent      int32
+	remaining int64
+}
+
+// I2: what is in the bucket and what is out never exceed the burst together, wherever the
+// partition goes meanwhile.
+func TestLoans(t *testing.T) {
+	t.Parallel()
+	first := loanStep{cost: 1, id: 1, want: 20, lent: 20, remaining: 79}
+	for name, steps := range map[string][]loanStep{
+		"refill stops at burst less what is out": {first, {ms: 50, remaining: 80}},
+		"a quarter at most":                      {{cost: 1, id: 1, want: 90, lent: 25, remaining: 74}},
+		"only while more than a quarter is left": {{cost: 75, id: 1, want: 5, remaining: 25}, {ms: 2, cost: 1, id: 2, want: 5, lent: 5, remaining: 21}},
+		"not beside a denial":                    {{cost: 50, remaining: 50}, {cost: 51, id: 1, want: 5, remaining: 50}},
+		"one id once":                            {first, {cost: 1, id: 1, want: 20, remaining: 78}},
+		"what is unused comes back, once":        {first, {ms: 50, back: 1, unused: 15, remaining: 95}, {ms: 50, back: 1, unused: 15, remaining: 95}},
+		"no more comes back than went":           {first, {back: 1, unused: 1000, remaining: 99}},
+		"what does not is spent at its end":      {first, {ms: 99, remaining: 80}, {ms: 105, remaining: 85}, {ms: 120, remaining: 100}},
+		"too late to bring it back":              {first, {ms: 100, back: 1, unused: 20, remaining: 80}},
+		"back and anew in one call":              {first, {ms: 20, cost: 1, back: 1, id: 2, want: 10, lent: 10, remaining: 69}},
+		"a reset leaves it out":                  {first, {op: limiter.Reset, remaining: 80}, {ms: 110, remaining: 90}},
+		"a look borrows nothing":                 {{op: limiter.Peek, cost: 1, id: 1, want: 20, remaining: 100}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			playLoans(t, steps, false)
+			playLoans(t, steps, true)
+		})
+	}
+}
+
+func playLoans(t *testing.T, steps []loanStep, moves bool) {
+	t.Helper()
+	l := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1000, Period: time.Second, Burst: 100}
+	table := limiter.NewTable(limiter.TableOptions{Partitions: 1})
+	for i, s := range steps {
+		now := limiter.At(s.ms * int64(time.Millisecond))
+		if moves {
+			state := table.Withdraw(now, 0)
+			table = limiter.NewTable(limiter.TableOptions{Partitions: 1})
+			if err := table.Deposit(now, 0, state); err != nil {
+				t.Fatal(err)
+			}
+		}
+		call := limiter.Call{
+			Op: s.op, Charges: []limiter.Charge{{Limit: l, Cost: s.cost}},
+			Loan: limiter.Loan{ID: limiter.HoldID{Lo: s.id}, Want: s.want, Back: limiter.HoldID{Lo: s.back}, Unused: s.unused},
+		}
+		got := make([]limiter.Result, 1)
+		if err := table.Do(now, &call, got); err != nil || got[0].Lent != s.lent || got[0].Remaining != s.remaining {
+			t.Errorf("step %d, moving %t: %+v, %v; want %d lent and %d remaining", i+1, moves, got[0], err, s.lent, s.remaining)
+		}
+	}
+	for range 2 { // a loan that ends leaves a counter
+		table.Sweep(limiter.At(int64(time.Minute)), 1<<20)
+	}
+	if table.Len() != 0 {
+		t.Errorf("%d places are taken a minute later", table.Len())
+	}
+}

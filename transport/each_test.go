@@ -1,0 +1,40 @@
+package transport
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// The calls of DoEach leave in one frame, and each comes to its own end.
+func TestEachCallHasItsOwnEnd(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c, server := dialed(t, ClientOptions{Queue: 3})
+		jobs := make([]*limiter.Job, 5)
+		for i := range jobs {
+			jobs[i] = &limiter.Job{Call: call(uint64(i), 1), Results: make([]limiter.Result, 1)}
+		}
+		jobs[1].Results = nil // which cannot be sent
+		began, done := time.Now(), make(chan struct{})
+		go func() {
+			defer close(done)
+			c.DoEach(t.Context(), began.Add(20*time.Millisecond), jobs)
+		}()
+		slots, _ := server.entries()
+		if len(slots) != 3 {
+			t.Fatalf("%d calls in the frame, want as many as the queue takes", len(slots))
+		}
+		server.answer(c.options.Placement.Digest(), slots[0], slots[2])
+		<-done
+		if took := time.Since(began); took != 20*time.Millisecond || jobs[1].Err == nil {
+			t.Errorf("took %v; the call without room for its result: %v", took, jobs[1].Err)
+		}
+		for i, want := range map[int]error{0: nil, 2: ErrDeadline, 3: nil, 4: ErrQueueFull} {
+			if j := jobs[i]; !errors.Is(j.Err, want) {
+				t.Errorf("call %d: %+v, %v; want %v", i, j.Results[0], j.Err, want)
+			}
+		}
+	})
+}

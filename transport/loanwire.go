@@ -1,0 +1,35 @@
+package transport
+
+import (
+	"encoding/binary"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// flagLoan is set in the op of a call that ends in a loan, behind any cool-downs: the id
+// of the new one and the tokens wanted (uvarint), the id of the one that ends and the
+// tokens unused (uvarint).
+const flagLoan = 0x10
+
+// appendLoan completes the body of a call, if it has a loan. A peer that knows none is
+// asked without, and lends nothing.
+func appendLoan(body []byte, l *limiter.Loan) []byte {
+	if *l == (limiter.Loan{}) {
+		return body
+	}
+	body[0] |= flagLoan
+	return appendTokens(appendTokens(body, l.ID, l.Want), l.Back, l.Unused)
+}
+
+func appendTokens(b []byte, id limiter.HoldID, tokens int64) []byte {
+	b = binary.LittleEndian.AppendUint64(b, id.Hi)
+	b = binary.LittleEndian.AppendUint64(b, id.Lo)
+	return binary.AppendUvarint(b, uint64(tokens))
+}
+
+// decodeLoan reads a loan and reports whether it makes sense.
+func decodeLoan(d *decoder, l *limiter.Loan) bool {
+	l.ID, l.Want = limiter.HoldID{Hi: d.uint64(), Lo: d.uint64()}, int64(d.uvarint())
+	l.Back, l.Unused = limiter.HoldID{Hi: d.uint64(), Lo: d.uint64()}, int64(d.uvarint())
+	return l.Want >= 0 && l.Unused >= 0 && *l != limiter.Loan{}
+}
