@@ -104,7 +104,7 @@ func (w *scribe) deliver(d delivery) {
 		w.dispatch(d.to)
 	}
 	if w.lacking && d.answer == answerTaken {
-		w.again.Reset(0) // there may be room now
+		w.again.Reset(copyEvery / 4) // there may be room now
 	}
 }
 

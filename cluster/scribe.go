@@ -89,7 +89,7 @@ func (w *scribe) run() {
 		case <-w.c.table.News():
 			gathered = later(gathered)
 		case <-w.again.C:
-			gathered = later(gathered)
+			compose = true
 		}
 		switch {
 		case compose || len(w.asked) > 0 && !w.stuck && !w.busy():
@@ -155,7 +155,7 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 	room := make(map[*post]int, len(standbys))
 	for _, to := range standbys {
 		if to != nil {
-			room[to] = copyBytes - to.size
+			room[to] = min(batchBytes, copyBytes-to.size) // frozen partitions wait meanwhile, here and there
 		}
 	}
 	stranded := false // some standby is out of reach
