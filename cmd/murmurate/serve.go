@@ -114,6 +114,9 @@ type served struct {
 func (sh *shell) serve(ctx context.Context, cfg *config.Config, s served) error {
 	log, level := newLogger(sh.stderr, cfg.Log)
 	limitMemory(log)
+	if sh.getenv("GOGC") == "" {
+		paceCollector()
+	}
 	logWarnings(log, cfg, time.Now())
 	d, err := startUnlessSignalled(ctx, cfg, log, s.signals)
 	if d == nil || err != nil {
