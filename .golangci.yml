@@ -51,7 +51,7 @@ linters:
         - name: superfluous-else
   exclusions:
     rules:
-      - path-except: ^(limiter|ring|policy)/
+      - path-except: ^(limiter|ring|policy|internal/hotkey)/
         linters: [forbidigo]
       - path: _test\.go$
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]

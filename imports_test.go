@@ -29,6 +29,7 @@ cluster                          < limiter ring internal/hotkey
 journal                          < limiter
 internal/hotkey                  < limiter
 internal/leak                    <
+internal/load                    <
 internal/memnet                  <
 internal/race                    <
 internal/testcert                <
@@ -40,7 +41,7 @@ observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
 testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster
-cmd/murmurate                    < . config httpapi observe cluster limiter policy
+cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/load
 `
 
 // thirdPartyRules says which package may import which module. Each module
@@ -56,7 +57,8 @@ internal/memnet < github.com/hashicorp/memberlist
 httpapi       < github.com/dunglas/httpsfv
 observe       < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
-cmd/murmurate < github.com/spf13/cobra github.com/KimMachineGun/automemlimit
+cmd/murmurate < github.com/spf13/cobra github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term
+internal/load < github.com/HdrHistogram/hdrhistogram-go
 `
 
 // pure packages take the time as an argument and start no goroutine.

@@ -60,13 +60,15 @@ func takes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []limiter
 	b.ReportAllocs()
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
-		at := int(starts.Add(1)) * len(order) / 7
+		at := int(starts.Add(1)) * len(order) / 7 % len(order)
 		now := ticks.Load()
 		call := limiter.Call{Charges: []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: 1}}}
 		results := make([]limiter.Result, 1)
 		for pb.Next() {
-			call.Subject = order[at%len(order)]
-			at++
+			call.Subject = order[at]
+			if at++; at == len(order) {
+				at = 0
+			}
 			now += 100
 			if err := table.Do(limiter.At(1_700_000_000_000_000_000+now), &call, results); err != nil {
 				b.Error(err)
@@ -119,8 +121,10 @@ func BenchmarkHarness(b *testing.B) {
 	var sum uint64
 	at, now := 0, int64(0)
 	for b.Loop() {
-		subject := order[at%len(order)]
-		at++
+		subject := order[at]
+		if at++; at == len(order) {
+			at = 0
+		}
 		now += 100
 		sum += subject.Lo + uint64(limiter.At(now).Wall)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,8 +32,9 @@ const (
 
 // client asks a running node over HTTP.
 type client struct {
-	server    string // base URL
-	tokenFile string // file that holds the token for administration, or empty
+	server    string       // base URL
+	tokenFile string       // file that holds the token for administration, or empty
+	via       *http.Client // nil: http.DefaultClient
 }
 
 // flags adds the flags that say which node to ask and as whom.
@@ -66,7 +68,7 @@ func (c *client) do(ctx context.Context, method, target string, body any) (answe
 	if err != nil {
 		return answer{}, err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := cmp.Or(c.via, http.DefaultClient).Do(request)
 	if err != nil {
 		return answer{}, c.unreachable(err)
 	}

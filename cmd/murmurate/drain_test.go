@@ -17,9 +17,9 @@ import (
 	"time"
 )
 
-// load is what a number of clients do, each as fast as it is answered, until
+// crowd is what a number of clients do, each as fast as it is answered, until
 // their connections are refused.
-type load struct {
+type crowd struct {
 	addr   string
 	reuse  bool // send requests on one connection until it is to be closed
 	warm   sync.WaitGroup
@@ -34,8 +34,8 @@ const loadClients = 16
 
 // startLoad sets the clients on addr; warm is done once each has been
 // answered, and ending once all have ended.
-func startLoad(addr string, reuse bool) *load {
-	l := &load{addr: addr, reuse: reuse, lost: make(chan error, loadClients)}
+func startLoad(addr string, reuse bool) *crowd {
+	l := &crowd{addr: addr, reuse: reuse, lost: make(chan error, loadClients)}
 	l.warm.Add(loadClients)
 	for i := range loadClients {
 		request := fmt.Sprintf("POST /v1/check HTTP/1.1\r\nHost: node\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
@@ -61,7 +61,7 @@ func startLoad(addr string, reuse bool) *load {
 
 // connect opens a connection, and sends request on it once, or with reuse
 // until it is to be closed.
-func (l *load) connect(request string, answered func()) error {
+func (l *crowd) connect(request string, answered func()) error {
 	conn, err := net.DialTimeout("tcp", l.addr, patience)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (l *load) connect(request string, answered func()) error {
 	return nil
 }
 
-func (l *load) count(response *http.Response) {
+func (l *crowd) count(response *http.Response) {
 	l.answered.Add(1)
 	if response.Close {
 		l.parted.Add(1)
