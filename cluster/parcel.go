@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -117,6 +118,7 @@ func decodeParcel(b []byte) (p parcel, ok bool) {
 	if p.kind < parcelReport || p.kind > parcelWoo || count > ring.Partitions {
 		return p, false
 	}
+	p.partitions, p.states = slices.Grow(p.partitions, int(count)), slices.Grow(p.states, int(count))
 	for range count {
 		number := min(d.uvarint(), 2*ring.Partitions)
 		partition := int(number / 2)

@@ -65,7 +65,10 @@ func (w *scribe) run() {
 	// tell many. Nil: there are none.
 	var gathered <-chan time.Time
 	for {
-		compose := false
+		compose, news := false, w.c.table.News()
+		if gathered != nil {
+			news = nil // or nearly every check would wake this goroutine
+		}
 		select {
 		case <-w.c.ending:
 			return
@@ -86,7 +89,7 @@ func (w *scribe) run() {
 			}
 			auditIn = min(2*auditIn, auditEvery)
 			audit.Reset(auditIn)
-		case <-w.c.table.News():
+		case <-news:
 			gathered = later(gathered)
 		case <-w.again.C:
 			compose = true
@@ -116,7 +119,6 @@ func (w *scribe) compose() {
 	defer c.mu.Unlock()
 	now := c.clock.Now()
 	if !w.turn() {
-		c.table.Changed(now, nil)
 		w.lacking = false
 		w.answer(nil, nil)
 		return
@@ -134,6 +136,8 @@ func (w *scribe) compose() {
 	c.table.Changed(now, func(p int, state []byte) {
 		if to := standbys[w.ring.Owner(p)]; to != nil && w.copied[p] == to.peer {
 			add(to, p, state)
+		} else if w.copied[p] != nil { // that copy is out of date from now on
+			w.copied[p], w.lacking = nil, true
 		}
 	})
 	lacked := w.lacking
@@ -236,6 +240,9 @@ func (w *scribe) turn() bool {
 	others := slices.DeleteFunc(slices.Clone(s.members), func(id string) bool { return id == w.c.view.Self })
 	if len(others) > 0 {
 		w.ring, _ = w.rings.of(others) // fewer members than a ring that there is
+	}
+	if w.c.table.Track(w.ring != nil); w.ring == nil {
+		clear(w.copied[:])
 	}
 	for peer := range w.posts {
 		if !slices.ContainsFunc(others, func(id string) bool { return w.c.view.sessions[id] == peer }) {

@@ -24,7 +24,9 @@ func (g *guard) copy(from string, p *parcel) byte {
 			g.c.log.Error("the copy of a member's counters cannot be read", "member", from, "partition", partition, "error", err)
 			return answerMalformed
 		}
-		g.copied[partition] = of
+		if before != of {
+			g.copied[partition] = of
+		}
 		g.orphans[partition] = false
 	}
 	return answerTaken

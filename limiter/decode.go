@@ -84,7 +84,7 @@ func decode(now Instant, encoded []byte, mine func(lo uint64) bool) (*parcel, er
 	if r.byte() != stateVersion {
 		return nil, ErrState
 	}
-	p := new(parcel)
+	p := parcels.Get().(*parcel)
 	for len(r.left) > 0 {
 		switch kind := r.byte(); kind {
 		case recordHolds:

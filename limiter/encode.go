@@ -42,7 +42,11 @@ func (w *writer) wall(t int64)    { w.words(uint64(t)) }
 
 // encode is the state that p is at now.
 func (p *parcel) encode(now Instant) []byte {
-	w := writer{now: now.Mono, buf: make([]byte, 0, 1+slotBytes*len(p.slots))}
+	return p.append(make([]byte, 0, 1+slotBytes*len(p.slots)), now)
+}
+
+func (p *parcel) append(b []byte, now Instant) []byte {
+	w := writer{now: now.Mono, buf: b}
 	w.byte(stateVersion)
 	if p.changes {
 		w.byte(recordChanges)

@@ -46,6 +46,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	if err != nil {
 		return err
 	}
+	defer p.recycle()
 	if p.changes {
 		return ErrState // without what has not changed
 	}

@@ -1,6 +1,9 @@
 package limiter
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // parcel is counters and all that is beside them, on the way from a shard or to
 // one. Its times are those of that shard's clock.
@@ -14,6 +17,15 @@ type parcel struct {
 	charges []counterCharges // each with all of its counter
 	ended   []endedHold
 	settled []settledCharge
+}
+
+// parcels are empty ones: a standby reads one for nearly every call that it hears of.
+var parcels = sync.Pool{New: func() any { return new(parcel) }}
+
+// recycle ends the use of p. Only the memory of its slots is used again.
+func (p *parcel) recycle() {
+	*p = parcel{slots: p.slots[:0]}
+	parcels.Put(p)
 }
 
 type subjectHolds struct {

@@ -1,6 +1,9 @@
 package limiter
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Copy is what Withdraw would give, and leaves the partition as it is. Changes
 // of it that [Table.Changed] has not told yet are forgotten, as they are in the
@@ -17,13 +20,36 @@ func (t *Table) Copy(now Instant, partition int) (state []byte) {
 // It costs next to nothing if there are none. It must not run twice at once, and
 // holds no lock while it calls visit, which may keep the state.
 func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
+	var room changesRoom
 	for i := range t.changed {
 		if t.changed[i].Load() == 0 {
 			continue
 		}
 		for word := t.changed[i].Swap(0); word != 0; word &= word - 1 {
-			t.tellChanges(now.clamp(), &t.shards[i*64+bits.TrailingZeros64(word)], visit)
+			t.tellChanges(now.clamp(), &t.shards[i*64+bits.TrailingZeros64(word)], &room, visit)
 		}
+	}
+}
+
+// Track has a table that was made with Track stop noting changes, while there is nobody to
+// tell them, or begin again. It must not run beside Changed.
+func (t *Table) Track(on bool) {
+	if t.changed == nil {
+		return
+	}
+	for i := range t.shards {
+		s := &t.shards[i]
+		s.mu.Lock()
+		if !on {
+			s.forgetChanges(func(uint64) bool { return true })
+			s.changes = nil
+		} else if s.changes == nil {
+			s.changes = newChanges(t, i)
+		}
+		s.mu.Unlock()
+	}
+	for i := 0; !on && i < len(t.changed); i++ {
+		t.changed[i].Store(0)
 	}
 }
 
@@ -38,25 +64,51 @@ type partitionChanges struct {
 	parcel
 }
 
-func (t *Table) tellChanges(now Instant, s *shard, visit func(partition int, state []byte)) {
+// changesRoom is the memory that one call of Changed uses from shard to shard: most
+// partitions have a change or two.
+type changesRoom struct {
+	made []*partitionChanges
+	used int
+	// states has room for the next ones. What was given away is never written again.
+	states []byte
+}
+
+func (r *changesRoom) next(partition uint, open bool) *parcel {
+	if r.used == len(r.made) {
+		r.made = append(r.made, new(partitionChanges))
+	}
+	p := r.made[r.used]
+	*p = partitionChanges{partition, open, parcel{changes: true, slots: p.slots[:0]}}
+	r.used++
+	return &p.parcel
+}
+
+func (r *changesRoom) encode(p *parcel, now Instant) []byte {
+	if cap(r.states) < 2*slotBytes*(1+len(p.slots)) {
+		r.states = make([]byte, 0, slotBytes*(32+len(p.slots)))
+	}
+	state := p.append(r.states, now)
+	r.states = state[len(state):]
+	return slices.Clip(state)
+}
+
+func (t *Table) tellChanges(now Instant, s *shard, room *changesRoom, visit func(partition int, state []byte)) {
 	s.mu.Lock()
 	now = t.advance(s, now)
-	var all []*partitionChanges
+	room.used = 0
 	s.packChanges(now, func(lo uint64) *parcel {
 		partition := t.partitions.of(lo)
-		for _, p := range all { // a shard has few partitions, or few counters
+		for _, p := range room.made[:room.used] { // a shard has few partitions, or few counters
 			if p.partition == partition {
 				return &p.parcel
 			}
 		}
-		p := &partitionChanges{partition, t.partitions.isOpen(partition), parcel{changes: true}}
-		all = append(all, p)
-		return &p.parcel
+		return room.next(partition, t.partitions.isOpen(partition))
 	})
 	s.mu.Unlock()
-	for _, p := range all {
+	for _, p := range room.made[:room.used] {
 		if p.open && visit != nil {
-			visit(int(p.partition), p.encode(now))
+			visit(int(p.partition), room.encode(&p.parcel, now))
 		}
 	}
 }
@@ -74,6 +126,7 @@ func (t *Table) Update(now Instant, partition int, state []byte) error {
 	if err != nil {
 		return err
 	}
+	defer p.recycle()
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -143,7 +143,7 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	}
 	now = now.clamp()
 	err := t.do(now, call, results, false)
-	if errors.Is(err, ErrFull) && (t.reclaim(now) || call.Op == Take) {
+	if err != nil && errors.Is(err, ErrFull) && (t.reclaim(now) || call.Op == Take) {
 		err = t.do(now, call, results, true)
 	}
 	return err
