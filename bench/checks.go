@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/load"
@@ -85,7 +84,7 @@ var runs = []run{
 
 // checks has the runs take turns, after one round that warms up and does not count.
 func (l *lab) checks() (err error) {
-	chosen := slices.DeleteFunc(slices.Clone(runs), func(r run) bool { return !strings.Contains(r.name, l.only) && r.name != floor })
+	chosen := slices.DeleteFunc(slices.Clone(runs), func(r run) bool { return !l.only.MatchString(r.name) })
 	started := make(map[string]*system)
 	for _, r := range chosen {
 		if started[r.system] == nil {

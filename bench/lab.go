@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -21,7 +22,7 @@ import (
 type lab struct {
 	rounds  int
 	length  time.Duration
-	only    string
+	only    regexp.Regexp
 	figures figures
 
 	ctx     context.Context

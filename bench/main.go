@@ -14,6 +14,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -35,7 +36,7 @@ func main() {
 	names := flag.String("groups", "table,memory,checks,hot", "what to measure; the page keeps its other figures")
 	flag.IntVar(&l.rounds, "rounds", leastRounds, "how often each figure is measured")
 	flag.DurationVar(&l.length, "length", 2*time.Second, "of one run")
-	flag.StringVar(&l.only, "only", "", "a part of the names of the runs of the group checks to make; nothing is written then")
+	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "a pattern for the names of the runs of the group checks to make; nothing is written then")
 	flag.Parse()
 	if err := l.run(strings.FieldsFunc(*names, func(r rune) bool { return r == ',' })); err != nil {
 		log.Fatal(err)
@@ -65,7 +66,7 @@ func (l *lab) run(names []string) error {
 		l.stopAll()
 	}
 	fmt.Print(l.figures.aims(), "\n", l.figures.runs(), "\n", l.figures.others())
-	if l.rounds < leastRounds || l.only != "" {
+	if l.rounds < leastRounds || l.only.String() != "" {
 		return nil
 	}
 	return l.publish()

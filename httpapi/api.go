@@ -15,7 +15,8 @@ type Node interface {
 	// nothing was decided or charged. With any other error the decision has
 	// been made by the policy's failure mode.
 	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
-	// CheckAll decides many, in their order; each outcome is as of Check.
+	// CheckAll decides many, in their order; each outcome is as of Check. It does not
+	// keep rs.
 	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
 	// Settle charges what a check with a receipt has really cost in place of
 	// its estimate, once. policy.ErrInput: the receipt or the cost is wrong,

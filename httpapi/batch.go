@@ -23,24 +23,24 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	items, err := decodeBatch(body)
+	x.items, err = decodeBatch(x.items, body)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	requests, set := make([]policy.Request, 0, len(items)), a.node.Policies()
+	items, set := x.items, a.node.Policies()
 	for i := range items {
 		item := &items[i]
 		if item.err == nil {
 			item.err = item.complete(a.client.prefixes, set)
 		}
 		if item.err == nil {
-			requests = append(requests, item.Request)
+			x.checks = append(x.checks, item.Request)
 		}
 	}
 	var outcomes []policy.Outcome
-	if len(requests) > 0 {
-		outcomes = a.node.CheckAll(r.Context(), requests)
+	if len(x.checks) > 0 {
+		outcomes = a.node.CheckAll(r.Context(), x.checks)
 	}
 	x.answer = appendResults(x.answer, items, outcomes)
 	h := w.Header()
@@ -58,11 +58,13 @@ func appendResults(b []byte, items []batchItem, outcomes []policy.Outcome) []byt
 		if i > 0 {
 			b = append(b, ',')
 		}
-		item, outcome := &items[i], policy.Outcome{Err: items[i].err}
-		if item.err == nil {
-			outcome, outcomes = outcomes[0], outcomes[1:]
+		item := &items[i]
+		if item.err != nil {
+			b = appendItemError(b, i, item.err)
+			continue
 		}
-		if errors.Is(outcome.Err, policy.ErrInput) {
+		outcome := &outcomes[0]
+		if outcomes = outcomes[1:]; errors.Is(outcome.Err, policy.ErrInput) {
 			b = appendItemError(b, i, outcome.Err)
 			continue
 		}

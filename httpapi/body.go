@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 const (
@@ -20,6 +22,9 @@ const (
 type exchange struct {
 	request bytes.Buffer
 	answer  []byte
+	// items are those of a batch, and checks those of them that are decided.
+	items  []batchItem
+	checks []policy.Request
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
@@ -32,7 +37,9 @@ func (x *exchange) release() {
 		return
 	}
 	x.request.Reset()
-	x.answer = x.answer[:0]
+	clear(x.items)
+	clear(x.checks)
+	x.answer, x.items, x.checks = x.answer[:0], x.items[:0], x.checks[:0]
 	exchanges.Put(x)
 }
 

@@ -201,23 +201,25 @@ type batchItem struct {
 	err error
 }
 
-// decodeBatch reads the body of a batch. Only faults of the batch itself are
-// errors; those of an item stay with the item.
-func decodeBatch(data []byte) ([]batchItem, error) {
+// decodeBatch reads the body of a batch into the memory of items. Only faults of the
+// batch itself are errors; those of an item stay with the item.
+func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 	r, err := newReader(data, `{"checks":[`+exampleCheck+`]}`)
 	if err != nil {
 		return nil, err
 	}
-	var items []batchItem
+	items = items[:0]
 	err = r.object(batchNames, func(name string) error {
 		return r.array(name, func(i int) error {
 			if i == maxBatch {
 				return errTooMany
 			}
-			var item batchItem
-			// A reader of its own: after a fault it stands anywhere.
-			item.checkRequest, item.err = (&reader{data: r.value()}).check(checkNames)
-			items = append(items, item)
+			begins := r.pos
+			c, err := r.check(checkNames)
+			if items = append(items, batchItem{c, err}); err != nil { // after which r stands anywhere
+				r.pos = begins
+				r.value()
+			}
 			return nil
 		})
 	})

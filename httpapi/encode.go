@@ -3,9 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -97,7 +95,7 @@ func ceil(d, unit time.Duration) int64 {
 // escape, so they are only copied.
 func appendString(b []byte, label, s string) []byte {
 	b = append(b, label...)
-	if strings.ContainsFunc(s, special) {
+	if !plain(s) {
 		quoted, _ := json.Marshal(s) // a string cannot fail
 		return append(b, quoted...)
 	}
@@ -106,6 +104,12 @@ func appendString(b []byte, label, s string) []byte {
 	return append(b, '"')
 }
 
-func special(r rune) bool {
-	return r < ' ' || r >= utf8.RuneSelf || r == '"' || r == '\\' || r == '<' || r == '>' || r == '&'
+// plain reports whether s stands between quotes as it is, in JSON and in a structured field.
+func plain(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
+			return false
+		}
+	}
+	return true
 }

@@ -34,7 +34,7 @@ func newFieldWriter(fields Fields, policies func() *policy.Set) *fieldWriter {
 		legacy:         on(Legacy),
 		x:              on(X),
 		policy:         policyField{policies: policies},
-		state:          newStateField(on(IETF12)),
+		state:          stateField{twice: on(IETF12)},
 		retryAfterDate: fields.RetryAfterDate,
 		now:            time.Now,
 	}
@@ -61,11 +61,12 @@ func (f *fieldWriter) write(h http.Header, d *policy.Decision, denies bool) {
 // only: they are in force, but what remains of them is not known. Those that
 // a share stood in for appear with the share's numbers. Of more than maxShown
 // limits, the fields tell of those that are closest to denying.
-func (f *fieldWriter) writeLimits(h http.Header, policyName string, limits []limitFields) {
+func (f *fieldWriter) writeLimits(to http.Header, policyName string, limits []limitFields) {
+	h := &header{fields: to}
 	if f.ietf {
 		limits := shown(limits)
-		set(h, "Ratelimit-Policy", f.policy.of(policyName, limits))
-		set(h, "Ratelimit", f.state.of(limits))
+		h.set("Ratelimit-Policy", f.policy.of(policyName, limits))
+		h.set("Ratelimit", f.state.of(limits))
 	}
 	if !f.legacy && !f.x {
 		return
@@ -82,27 +83,38 @@ func (f *fieldWriter) writeLimits(h http.Header, policyName string, limits []lim
 	}
 }
 
+// header sets several fields, whose values share one allocation.
+type header struct {
+	fields http.Header
+	room   []string
+}
+
 // set sets a field whose name is in canonical form already. An empty list is
 // a field that is not sent (RFC 9651, section 3.1).
-func set(h http.Header, name, value string) {
-	if value != "" {
-		h[name] = []string{value}
+func (h *header) set(name, value string) {
+	if value == "" {
+		return
+	}
+	if len(h.room) == 0 {
+		h.room = make([]string, 5) // as many as the usual dialects have
+	}
+	h.room[0] = value
+	h.fields[name], h.room = h.room[:1:1], h.room[1:]
+}
+
+func writeLegacy(h *header, l *limitFields) {
+	h.set("Ratelimit-Limit", strconv.FormatInt(clamp(l.quota), 10))
+	h.set("Ratelimit-Remaining", strconv.FormatInt(clamp(l.remaining), 10))
+	if seconds, ok := l.until(); ok {
+		h.set("Ratelimit-Reset", strconv.FormatInt(seconds, 10))
 	}
 }
 
-func writeLegacy(h http.Header, l *limitFields) {
-	set(h, "Ratelimit-Limit", strconv.FormatInt(clamp(l.quota), 10))
-	set(h, "Ratelimit-Remaining", strconv.FormatInt(clamp(l.remaining), 10))
+func (f *fieldWriter) writeX(h *header, l *limitFields) {
+	h.set("X-Ratelimit-Limit", strconv.FormatInt(clamp(l.quota), 10))
+	h.set("X-Ratelimit-Remaining", strconv.FormatInt(clamp(l.remaining), 10))
 	if seconds, ok := l.until(); ok {
-		set(h, "Ratelimit-Reset", strconv.FormatInt(seconds, 10))
-	}
-}
-
-func (f *fieldWriter) writeX(h http.Header, l *limitFields) {
-	set(h, "X-Ratelimit-Limit", strconv.FormatInt(clamp(l.quota), 10))
-	set(h, "X-Ratelimit-Remaining", strconv.FormatInt(clamp(l.remaining), 10))
-	if seconds, ok := l.until(); ok {
-		set(h, "X-Ratelimit-Reset", strconv.FormatInt(f.moment(seconds), 10))
+		h.set("X-Ratelimit-Reset", strconv.FormatInt(f.moment(seconds), 10))
 	}
 }
 
@@ -116,3 +128,6 @@ func (f *fieldWriter) moment(seconds int64) int64 {
 }
 
 func clamp(n int64) int64 { return min(max(n, 0), maxInteger) }
+
+// set is header.set for a single field.
+func set(h http.Header, name, value string) { (&header{h, make([]string, 1)}).set(name, value) }

@@ -132,7 +132,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	}
 	const good = `{"key":"good"}`
 	f.Fuzz(func(t *testing.T, item []byte) {
-		items, err := decodeBatch([]byte(`{"checks":[` + good + `,` + string(item) + `,` + good + `]}`))
+		items, err := decodeBatch(nil, []byte(`{"checks":[`+good+`,`+string(item)+`,`+good+`]}`))
 		if err != nil || !json.Valid(item) {
 			return // not one item
 		}

@@ -1,55 +1,42 @@
 package httpapi
 
-import (
-	"sync"
+import "github.com/dunglas/httpsfv"
 
-	"github.com/dunglas/httpsfv"
-)
-
-// stateField makes RateLimit: every limit that was evaluated.
+// stateField makes RateLimit: every limit that was evaluated. It differs from answer to
+// answer, and a list of httpsfv's, whose parameters are maps, costs more than the check.
 type stateField struct {
 	twice bool // name the parameters as revision 12 of the draft does, too
-	// The parameters of a member are used again and again: they are maps, and
-	// making those for every answer costs more than all the rest of it. They
-	// keep their order, so members with and without times do not share them.
-	timed, timeless *sync.Pool
-}
-
-func newStateField(twice bool) stateField {
-	pool := func() *sync.Pool { return &sync.Pool{New: func() any { return httpsfv.NewParams() }} }
-	return stateField{twice, pool(), pool()}
 }
 
 func (f *stateField) of(limits []limitFields) string {
-	list := make(httpsfv.List, 0, len(limits))
+	b := make([]byte, 0, 128)
 	for i := range limits {
 		l := &limits[i]
 		if l.uncounted {
 			continue
 		}
-		seconds, timed := l.until()
-		pool := f.timeless
-		if timed {
-			pool = f.timed
+		if len(b) > 0 {
+			b = append(b, ", "...)
 		}
-		params := pool.Get().(*httpsfv.Params)
-		defer pool.Put(params)
-		params.Add("r", clamp(l.remaining))
-		if timed {
-			params.Add("t", seconds)
+		if plain(l.name) {
+			b = append(append(append(b, '"'), l.name...), '"')
+		} else if name := marshal(httpsfv.List{httpsfv.NewItem(l.name)}); name != "" {
+			b = append(b, name...)
+		} else {
+			return ""
 		}
-		if f.twice {
-			repeat(params, "r", "a")
-			repeat(params, "t", "w")
+		if b = appendState(b, l, ";r=", ";t="); f.twice {
+			b = appendState(b, l, ";a=", ";w=")
 		}
-		list = append(list, httpsfv.Item{Value: l.name, Params: params})
 	}
-	return marshal(list)
+	return string(b)
 }
 
-// repeat adds the value of a parameter under another name too.
-func repeat(params *httpsfv.Params, name, as string) {
-	if value, ok := params.Get(name); ok {
-		params.Add(as, value)
+// appendState appends what remains of l, and until when, as parameters of those names.
+func appendState(b []byte, l *limitFields, remaining, until string) []byte {
+	b = appendInt(b, remaining, clamp(l.remaining))
+	if seconds, timed := l.until(); timed {
+		b = appendInt(b, until, seconds)
 	}
+	return b
 }
