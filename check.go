@@ -98,7 +98,8 @@ func (n *Node) Take(ctx context.Context, key string, limit limiter.Limit) (polic
 // where the policy looks first, such as header:x-api-key=k1. The Decision is
 // that of the counter closest to denying. After an error other than
 // policy.ErrInput nothing is known to be reset. As for Peek and OwnerOf, key
-// may be its Fingerprint instead.
+// may be its Fingerprint instead. Another node that has just denied the key may
+// go on doing so for up to a second.
 func (n *Node) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	keys, err := n.Policies().LookupKeys(policyName, key)
 	if err != nil {

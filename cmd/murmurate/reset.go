@@ -20,7 +20,9 @@ func newReset(sh *shell) *cobra.Command {
 		Long: `Reset makes the counters of KEY in one policy as if unused, on whichever node
 they are: those of checks that give KEY, and those of requests of which the policy
 makes its key, such as header:x-api-key=KEY. It is administration: a node that
-listens beyond loopback asks for a token.`,
+listens beyond loopback asks for a token.
+
+Another node that has just denied KEY may go on doing so for up to a second.`,
 		Example: "  murmurate reset user:42 --policy api --token-file admin.token",
 		Args:    arguments("KEY"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
