@@ -2,9 +2,11 @@ package murmurate_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -47,4 +49,25 @@ func TestBatchesWhileANodeJoins(t *testing.T) {
 			t.Error("no key has moved meanwhile")
 		}
 	}, tokens(rounds+1))
+}
+
+// Bursts that the bucket holds are admitted, though the first check of each asks for a lease
+// that the others cannot wait for.
+func TestLeasesSpareBursts(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		key := keyOf(t, c.Node("n1").Node, "fast", "n1")
+		burst, denied := slices.Repeat([]policy.Request{{Policy: "fast", Key: key}}, 100), 0
+		for i := range 200 {
+			for _, o := range c.Nodes()[1+i%2].CheckAll(t.Context(), burst) {
+				if !o.Decision.Allowed {
+					denied++
+				}
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
+		if denied > 200 {
+			t.Errorf("%d of 20,000 were denied at half the rate", denied)
+		}
+	}, named("fast", limiter.PerSecond(10_000).WithBurst(100)))
 }

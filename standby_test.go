@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -34,6 +35,30 @@ func TestStandbyIsTakenAtItsWord(t *testing.T) {
 		defer cancel()
 		if _, err := n.WaitN(ctx, "tokens", key, 1001); !errors.Is(err, murmurate.ErrNever) {
 			t.Errorf("waiting for more than the limit: %v", err)
+		}
+	}, tokens(1000))
+}
+
+// What a client has spent as its share while an owner did not answer is charged to who has
+// the key after that one's eviction.
+func TestSharesCountAfterAnEviction(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		client := c.Start("c1", testcluster.NodeOptions{Role: cluster.RoleClient}).Node
+		time.Sleep(2 * time.Second)
+		key := keyOf(t, client, "tokens", "n1")
+		c.Pause("n1")
+		if d, _ := client.AllowN(t.Context(), "tokens", key, 50); !d.Allowed || d.Source != limiter.SourceShare {
+			t.Fatalf("%+v", d)
+		}
+		c.Kill("n1")
+		time.Sleep(15 * time.Second)
+		if err := c.Node("n2").Evict("n1", true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		if got := left(t, client, "tokens", key); got > 955 { // and what 17 s refill
+			t.Errorf("%d of 1000 are left after 50", got)
 		}
 	}, tokens(1000))
 }

@@ -43,9 +43,21 @@ type arrears struct {
 type debt struct {
 	// charges are its limits, at a cost of 1.
 	charges []limiter.Charge
-	// unsure is when this node asked the owner last for some of it and had no answer in
-	// time, so that it may have been charged. Zero: never.
-	unsure time.Time
+	// unsure is the last call for some of it that may have been charged. Zero: none.
+	unsure unanswered
+}
+
+// unanswered is a call to an owner that had no answer in time.
+type unanswered struct {
+	owner string
+	at    time.Time
+}
+
+// reached reports whether the owner was only slow: if the session to it has not been up all
+// the time since, nothing reached it.
+func (u unanswered) reached(v *View) bool {
+	peer := v.sessions[u.owner]
+	return peer != nil && peer.Lasts() > time.Since(u.at)
 }
 
 func newArrears(clock *Clock) *arrears {
@@ -55,9 +67,9 @@ func newArrears(clock *Clock) *arrears {
 	}
 }
 
-// owe remembers what call has charged a share. unsure says that its owner may have
+// owe remembers what call has charged a share. unsure is not zero if its owner may have
 // charged it, too.
-func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure bool) {
+func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure unanswered) {
 	admitted := !slices.ContainsFunc(results, denied)
 	owed := *call
 	switch call.Op {
@@ -70,23 +82,19 @@ func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure bool)
 	default:
 		return
 	}
-	var asked time.Time
-	if unsure {
-		asked = time.Now()
-	}
 	if admitted {
-		a.add(&owed, asked)
+		a.add(&owed, unsure)
 	}
 }
 
-func (a *arrears) add(owed *limiter.Call, unsure time.Time) {
+func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.table.Do(a.clock.Now(), owed, make([]limiter.Result, len(owed.Charges))) != nil {
 		return // there is no room for more
 	}
 	d := a.debts[owed.Subject]
-	if unsure.After(d.unsure) {
+	if unsure.at.After(d.unsure.at) {
 		d.unsure = unsure
 	}
 	for _, c := range owed.Charges {
@@ -125,7 +133,7 @@ func (a *arrears) remind() {
 
 // take is what is owed of a key, which is then the caller's to pay. unsure is that of
 // the debt. No charges: it is so long ago that it does not count any more.
-func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure time.Time) {
+func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure unanswered) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	d, now := a.debts[subject], a.clock.Now()
@@ -206,8 +214,7 @@ func (s *Share) Pay(ctx context.Context, r *Router) {
 }
 
 // pay charges what is spent of one key, if somebody counts it by its whole limit. What
-// the owner may have charged already, because it was only slow to answer, is forgotten:
-// if the session to it was not up all the time since, nothing reached it.
+// the owner may have charged already, because it was only slow to answer, is forgotten.
 func (a *arrears) pay(ctx context.Context, r *Router, subject limiter.Subject, charges []limiter.Charge) {
 	results := make([]limiter.Result, len(charges))
 	look := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: charges}
@@ -215,9 +222,7 @@ func (a *arrears) pay(ctx context.Context, r *Router, subject limiter.Subject, c
 		return
 	}
 	owed, unsure := a.take(subject)
-	v := r.view()
-	if owner := v.sessions[v.OwnerID(subject)]; len(owed.Charges) == 0 ||
-		!unsure.IsZero() && results[0].Source != limiter.SourceStandby && owner != nil && owner.Lasts() > time.Since(unsure) {
+	if len(owed.Charges) == 0 || results[0].Source != limiter.SourceStandby && unsure.reached(r.view()) {
 		return
 	}
 	err := r.Do(ctx, &owed, make([]limiter.Result, len(owed.Charges)))

@@ -83,7 +83,7 @@ func (s *Share) part(call *limiter.Call, results []limiter.Result, on *ground) e
 	if err != nil || !fits {
 		return err
 	}
-	return s.spend(call, results, on.part(call), on.all, false)
+	return s.spend(call, results, on.part(call), on.all, unanswered{})
 }
 
 // part is how many members' parts call may spend.

@@ -99,24 +99,15 @@ func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, re
 			return doPart(o.table, now, call, results, followers, all)
 		}
 	}
-	if call.Loan.Want > 0 {
-		return o.lend(now, partition, call, results)
-	}
-	return o.table.Do(now, call, results)
-}
-
-// lend is count for a call that asks for a lease. Who acts for a lost owner gives none.
-func (o *Owner) lend(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {
-	if o.custody != nil && o.custody.guard.actsFor(partition) {
+	switch {
+	case call.Loan.Want > 0 && o.custody != nil && o.custody.guard.actsFor(partition): // who lends nothing
 		plain := *call
 		plain.Loan.Want = 0
 		return o.table.Do(now, &plain, results)
+	case o.hot != nil:
+		return o.hot.Decide(o.table, now, call, results)
 	}
-	err := o.table.Do(now, call, results)
-	if err == nil && results[0].Lent == 0 && o.hot != nil {
-		o.hot.Refused(call, now.Mono)
-	}
-	return err
+	return o.table.Do(now, call, results)
 }
 
 // has reports whether this node has the counters of subject.

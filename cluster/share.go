@@ -50,14 +50,18 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	case call.Conserve && call.Op != limiter.Settle:
 		return ErrConserved
 	}
-	return s.spend(call, results, 1, n, unsure)
+	var asked unanswered
+	if unsure {
+		asked = unanswered{s.view().OwnerID(call.Subject), time.Now()}
+	}
+	return s.spend(call, results, 1, n, asked)
 }
 
 // ErrConserved means that all sides of a cut together must not exceed a limit, so
 // that nobody spends a share of it by himself.
 var ErrConserved = errors.New("the limit is not to be exceeded while the network is cut")
 
-func (s *Share) spend(call *limiter.Call, results []limiter.Result, k, n int, unsure bool) error {
+func (s *Share) spend(call *limiter.Call, results []limiter.Result, k, n int, unsure unanswered) error {
 	if err := doPart(s.table, s.clock.Now(), call, results, k, n); err != nil {
 		return err
 	}

@@ -39,11 +39,16 @@ func (c *Call) Lendable() bool {
 // any reports whether l asks for a loan or ends one.
 func (l *Loan) any() bool { return uint64(l.Want)|l.Back.Hi|l.Back.Lo != 0 }
 
-// refill is the rate of the bucket that has lent the units of a hold, by which they are
-// charged if nobody brings them back. The zero value: the hold is no loan.
+// refill is the latest rate of the bucket that has lent the units of a hold, by which they
+// are charged in the end. The zero value: the hold is no loan.
 type refill struct{ count, period int64 }
 
 func (h *hold) isLoan() bool { return h.lender.period > 0 }
+
+// lends reports whether h is a loan of the counter of c.
+func (h *hold) lends(c *Charge) bool {
+	return h.isLoan() && h.units[0].tag == c.Tag && c.Limit.Algorithm == TokenBucket
+}
 
 // borrow is take for a call with a Loan.
 func (s *shard) borrow(now Instant, call *Call, results []Result) error {
@@ -89,6 +94,35 @@ func (s *shard) lapseLoans(subject Subject, now Instant) {
 			return
 		}
 		s.endLoan(now, subject, at, 0)
+	}
+}
+
+// rerateLoans has the loans of a call's buckets go by their counts as it gives them. By one
+// that was higher, the end of a loan would forgive what has been charged since.
+func (s *shard) rerateLoans(call *Call) {
+	open := s.book.open[call.Subject]
+	for i := range open {
+		for j := range call.Charges {
+			h, c := &open[i], &call.Charges[j]
+			if count := int64(c.Limit.terms().count); h.lends(c) && c.Cost > 0 && call.Op != Peek && count > 0 && count != h.lender.count {
+				h.lender.count = count
+				s.changes.hold(call.Subject)
+			}
+		}
+	}
+}
+
+// awaitLoans puts off the retry of a denial that only the end of loans can lift: their place
+// in the bucket does not refill before.
+func awaitLoans(now Instant, open []hold, c *Charge, r *Result) {
+	out, last := int64(0), now.Mono
+	for i := range open {
+		if h := &open[i]; h.lends(c) {
+			out, last = min(out+h.units[0].cost, maxSpent), max(last, h.lapses)
+		}
+	}
+	if r.RetryAfter > 0 && max(c.Cost, 1) > c.Limit.Capacity()-out {
+		r.RetryAfter += min(time.Duration(last-now.Mono), math.MaxInt64-r.RetryAfter)
 	}
 }
 

@@ -1,6 +1,7 @@
 package limiter_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -13,7 +14,9 @@ type loanStep struct {
 	op           limiter.Op
 	id, back     uint64
 	want, unused int64
+	count        int64 // a second, if the limit is another
 	// What it answers.
+	retryMS   int64
 	lent      int32
 	remaining int64
 }
@@ -24,18 +27,20 @@ func TestLoans(t *testing.T) {
 	t.Parallel()
 	first := loanStep{cost: 1, id: 1, want: 20, lent: 20, remaining: 79}
 	for name, steps := range map[string][]loanStep{
-		"refill stops at burst less what is out": {first, {ms: 50, remaining: 80}},
-		"a quarter at most":                      {{cost: 1, id: 1, want: 90, lent: 25, remaining: 74}},
-		"only while more than a quarter is left": {{cost: 75, id: 1, want: 5, remaining: 25}, {ms: 2, cost: 1, id: 2, want: 5, lent: 5, remaining: 21}},
-		"not beside a denial":                    {{cost: 50, remaining: 50}, {cost: 51, id: 1, want: 5, remaining: 50}},
-		"one id once":                            {first, {cost: 1, id: 1, want: 20, remaining: 78}},
-		"what is unused comes back, once":        {first, {ms: 50, back: 1, unused: 15, remaining: 95}, {ms: 50, back: 1, unused: 15, remaining: 95}},
-		"no more comes back than went":           {first, {back: 1, unused: 1000, remaining: 99}},
-		"what does not is spent at its end":      {first, {ms: 99, remaining: 80}, {ms: 105, remaining: 85}, {ms: 120, remaining: 100}},
-		"too late to bring it back":              {first, {ms: 100, back: 1, unused: 20, remaining: 80}},
-		"back and anew in one call":              {first, {ms: 20, cost: 1, back: 1, id: 2, want: 10, lent: 10, remaining: 69}},
-		"a reset leaves it out":                  {first, {op: limiter.Reset, remaining: 80}, {ms: 110, remaining: 90}},
-		"a look borrows nothing":                 {{op: limiter.Peek, cost: 1, id: 1, want: 20, remaining: 100}},
+		"refill stops at burst less what is out":    {first, {ms: 50, remaining: 80}},
+		"a quarter at most":                         {{cost: 1, id: 1, want: 90, lent: 25, remaining: 74}},
+		"only while more than a quarter is left":    {{cost: 75, id: 1, want: 5, remaining: 25}, {ms: 2, cost: 1, id: 2, want: 5, lent: 5, remaining: 21}},
+		"not beside a denial":                       {{cost: 50, remaining: 50}, {cost: 51, id: 1, want: 5, remaining: 50, retryMS: 1}},
+		"one id once":                               {first, {cost: 1, id: 1, want: 20, remaining: 78}},
+		"what is unused comes back, once":           {first, {ms: 50, back: 1, unused: 15, remaining: 95}, {ms: 50, back: 1, unused: 15, remaining: 95}},
+		"no more comes back than went":              {first, {back: 1, unused: 1000, remaining: 99}},
+		"what does not is spent at its end":         {first, {ms: 99, remaining: 80}, {ms: 105, remaining: 85}, {ms: 120, remaining: 100}},
+		"too late to bring it back":                 {first, {ms: 100, back: 1, unused: 20, remaining: 80}},
+		"back and anew in one call":                 {first, {ms: 20, cost: 1, back: 1, id: 2, want: 10, lent: 10, remaining: 69}},
+		"a reset leaves it out":                     {first, {op: limiter.Reset, remaining: 80}, {ms: 110, remaining: 90}},
+		"who needs its place waits for its end":     {first, {ms: 50, cost: 90, remaining: 80, retryMS: 60}, {ms: 110, cost: 90}},
+		"its end forgives nothing of a lower limit": {first, {count: 1, cost: 79}, {ms: 200, count: 1, cost: 1, retryMS: 800}},
+		"a look borrows nothing":                    {{op: limiter.Peek, cost: 1, id: 1, want: 20, remaining: 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -58,19 +63,20 @@ func playLoans(t *testing.T, steps []loanStep, moves bool) {
 				t.Fatal(err)
 			}
 		}
+		l.Count = cmp.Or(s.count, 1000)
 		call := limiter.Call{
 			Op: s.op, Charges: []limiter.Charge{{Limit: l, Cost: s.cost}},
 			Loan: limiter.Loan{ID: limiter.HoldID{Lo: s.id}, Want: s.want, Back: limiter.HoldID{Lo: s.back}, Unused: s.unused},
 		}
 		got := make([]limiter.Result, 1)
-		if err := table.Do(now, &call, got); err != nil || got[0].Lent != s.lent || got[0].Remaining != s.remaining {
-			t.Errorf("step %d, moving %t: %+v, %v; want %d lent and %d remaining", i+1, moves, got[0], err, s.lent, s.remaining)
+		if err := table.Do(now, &call, got); err != nil || got[0].Lent != s.lent || got[0].Remaining != s.remaining || got[0].RetryAfter.Milliseconds() != s.retryMS {
+			t.Errorf("step %d, moving %t: %+v, %v; want %+v", i+1, moves, got[0], err, s)
 		}
 	}
 	for range 2 { // a loan that ends leaves a counter
-		table.Sweep(limiter.At(int64(time.Minute)), 1<<20)
+		table.Sweep(limiter.At(int64(time.Hour)), 1<<20)
 	}
 	if table.Len() != 0 {
-		t.Errorf("%d places are taken a minute later", table.Len())
+		t.Errorf("%d places are taken an hour later", table.Len())
 	}
 }

@@ -44,6 +44,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 		} else {
 			s.ask(at, &q, &results[i])
 		}
+		if q.held > 0 {
+			awaitLoans(now, open, c, &results[i])
+		}
 		if c.Cooldown > 0 {
 			s.coolDown(now, call.Subject, c, &results[i])
 		}

@@ -163,6 +163,7 @@ func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
 	s.clock = now
 	if s.book != nil {
 		s.lapseLoans(call.Subject, now)
+		s.rerateLoans(call)
 	}
 	switch call.Op {
 	case Take:

@@ -88,7 +88,7 @@ func (s *simulation) check(node int, call *limiter.Call) {
 	way := time.Duration(0)
 	switch {
 	case q.Own && s.now >= cache.Contested(call.Subject):
-		s.count(call, s.do(s.owners, call))
+		s.decide(owner, q)
 		return
 	case cache.Answer(q):
 		s.count(call, q.Results[0])
@@ -99,16 +99,20 @@ func (s *simulation) check(node int, call *limiter.Call) {
 		s.received[owner]++
 	}
 	s.after(way, func() {
-		q.Results[0] = s.do(s.owners, call)
-		if s.count(call, q.Results[0]); call.Loan.Want > 0 && q.Results[0].Lent == 0 {
-			s.caches[owner].Refused(call, s.now)
-		}
+		s.decide(owner, q)
 		s.after(way, func() {
 			if lease, granted := cache.Learn(q, s.now, true); granted {
 				s.after(time.Duration(lease.Ends-s.now), func() { s.giveBack(lease, owner, way) })
 			}
 		})
 	})
+}
+
+func (s *simulation) decide(owner int, q *hotkey.Question) {
+	if err := s.caches[owner].Decide(s.owners, limiter.At(s.now), q.Call, q.Results); err != nil {
+		s.err = err
+	}
+	s.count(q.Call, q.Results[0])
 }
 
 func (s *simulation) giveBack(lease hotkey.Lease, owner int, way time.Duration) {

@@ -5,8 +5,11 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"os"
+	"os/signal"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +40,8 @@ when it was due. --server may name several nodes, with commas; they are asked in
 
 The checks are real: they are counted under the policy, and show in the metrics. Their
 keys are made up for each run (bench-RANDOM-N), so nobody's limit is spent.
-The exit code is 1 if any check got no decision.`,
+Ctrl-C ends it early, with the figures so far. The exit code is 1 if any check
+got no decision.`,
 		Example: `  murmurate bench
   murmurate bench --rate 0 --duration 30s
   murmurate bench --policy api --keys 1 --server http://10.0.0.1:7380,http://10.0.0.2:7380`,
@@ -46,7 +50,9 @@ The exit code is 1 if any check got no decision.`,
 			if err := b.validate(); err != nil {
 				return err
 			}
-			return b.run(cmd.Context(), sh)
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			return b.run(ctx, sh)
 		}),
 	}
 	b.node.flags(sh, cmd)

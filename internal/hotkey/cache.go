@@ -25,14 +25,19 @@ type Cache struct {
 	options Options
 	keys    [places]atomic.Pointer[key]
 	heat    heat
+	// reset is when the last one through this node ended. A denial that was on its way then
+	// may be older.
+	reset atomic.Int64
 }
 
 // key is what is known of one subject.
 type key struct {
 	subject limiter.Subject
-	// needed is until when it keeps its place, and contested until when other nodes are
-	// known to be short of it.
-	needed, contested atomic.Int64
+	// needed is until when it keeps its place.
+	needed atomic.Int64
+	// contested and wary are its owner's: until when other nodes are short of it, and until
+	// when it lends only if it must.
+	contested, wary atomic.Int64
 
 	mu     sync.Mutex
 	denial denial
@@ -94,12 +99,18 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 	if k := q.borrower; k != nil {
 		k.mu.Lock()
 		granted = k.bucket.learn(q, now, exact)
+		if r := &q.Results[0]; exact && !r.Allowed && !c.options.NoDenials {
+			r.RetryAfter = max(r.RetryAfter, k.bucket.ration.rest(now))
+		}
 		k.mu.Unlock()
 		l = Lease{Ends: q.At + leaseLife, key: k, id: q.Call.Loan.ID}
 		q.borrower, q.Call.Loan, q.Results[0].Lent = nil, limiter.Loan{}, 0
 	}
 	switch {
-	case q.Call.Op == limiter.Reset || q.Call.Op == limiter.Settle:
+	case q.Call.Op == limiter.Reset:
+		c.reset.Store(now)
+		c.forget(q.Call.Subject)
+	case q.Call.Op == limiter.Settle:
 		c.forget(q.Call.Subject)
 	case exact && !q.Own && !c.options.NoDenials && concerns(q.Call):
 		c.remember(q, now)

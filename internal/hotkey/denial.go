@@ -48,7 +48,7 @@ func (c *Cache) remember(q *Question, now int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	d := &k.denial
-	if d.until = 0; until <= now {
+	if d.until = 0; until <= now || q.At <= c.reset.Load() {
 		return
 	}
 	k.need(until)

@@ -90,3 +90,15 @@ func TestMemoryAgreesWithTheOwner(t *testing.T) {
 		t.Error("nothing was answered from memory")
 	}
 }
+
+func TestADenialThatAResetHasOvertakenIsNotRemembered(t *testing.T) {
+	t.Parallel()
+	c := hotkey.New(hotkey.Options{})
+	denied, reset := question(start, limiter.PerHour(10), 1), question(start+ms, limiter.PerHour(10), 1)
+	denied.Results[0].RetryAfter, reset.Call.Op = time.Minute, limiter.Reset
+	c.Learn(reset, start+2*ms, true)
+	c.Learn(denied, start+3*ms, true)
+	if c.Answer(question(start+4*ms, limiter.PerHour(10), 1)) {
+		t.Error("denied from memory after the reset")
+	}
+}

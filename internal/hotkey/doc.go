@@ -9,6 +9,6 @@
 //     remember. Nodes that have emptied it leave it alone until it can lend again (ration.go).
 //
 // The package reads no clock and sends nothing: its user puts [Cache.Answer] before each
-// call to an owner, and [Cache.Learn] behind it. Times are nanoseconds of a monotonic
+// call to an owner, and [Cache.Learn] behind it; an owner has [Cache.Decide]. Times are nanoseconds of a monotonic
 // clock, and more than 0.
 package hotkey

@@ -17,15 +17,23 @@ const (
 	burstPerMember = 4
 )
 
-// leasable reports whether call may be admitted from a lease. One that all sides of a cut
-// must keep to is not: it waits for the owner's standby.
+// lends reports whether call is of a bucket that may have leases. One that all sides of a cut
+// must keep to has none: its calls wait for the owner's standby.
+func lends(call *limiter.Call) bool {
+	l := call.Charges[0].Limit
+	return l.Algorithm == limiter.TokenBucket && !call.Conserve && l.RefillTime(leastRate) <= time.Second
+}
+
+// great reports whether c costs more than any lease has.
+func great(c *limiter.Charge) bool { return c.Cost > c.Limit.Capacity()/4 }
+
+// leasable reports whether call may be admitted from a lease.
 func leasable(call *limiter.Call, members int) bool {
-	if !call.Lendable() || call.Conserve {
+	if !call.Lendable() || !lends(call) {
 		return false
 	}
 	c := &call.Charges[0]
-	burst := c.Limit.Capacity()
-	return c.Cost > 0 && c.Cost <= burst/4 && burst >= burstPerMember*int64(members) && c.Limit.RefillTime(leastRate) <= time.Second
+	return c.Cost > 0 && !great(c) && c.Limit.Capacity() >= burstPerMember*int64(members)
 }
 
 // bucket is what a node knows of a token bucket that it borrows from.

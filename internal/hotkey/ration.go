@@ -12,10 +12,6 @@ import (
 // lease. They do so only while the bucket cannot be more than half full: the tokens that
 // they leave are spent a moment later, and none runs over.
 
-// contestedFor is how long the owner takes its turn like the others after one of them has
-// been refused a lease.
-const contestedFor = int64(2 * limiter.LoanLife)
-
 // ration is how a node holds back. The zero value does not.
 type ration struct {
 	// scarce is until when the bucket is at most half full, if it was emptied.
@@ -23,6 +19,9 @@ type ration struct {
 	// next is when the owner is asked again.
 	next int64
 }
+
+// rest is how long the pause lasts from now; 0 or less if there is none.
+func (r ration) rest(now int64) time.Duration { return time.Duration(min(r.next, r.scarce) - now) }
 
 // pause sets the time for the question after the one that is asked now: 10 to 20 ms, by
 // chance so that no node is always first, and before an emptied bucket is half full.
@@ -48,7 +47,7 @@ func (b *bucket) reckon(asked int64) {
 
 // pauses denies q if the owner is not to be asked yet, and reports whether it does.
 func (b *bucket) pauses(q *Question) bool {
-	wait := time.Duration(min(b.ration.next, b.ration.scarce) - q.At)
+	wait := b.ration.rest(q.At)
 	if wait <= 0 {
 		return false
 	}
@@ -59,28 +58,4 @@ func (b *bucket) pauses(q *Question) bool {
 	r.RetryAfter = max(wait, b.limit.RefillTime(lacks)-time.Duration(q.At-b.heard))
 	r.ResetAfter = max(r.ResetAfter, r.RetryAfter)
 	return true
-}
-
-// Refused tells an owner's Cache that call has asked for a lease at now, and got none.
-func (c *Cache) Refused(call *limiter.Call, now int64) {
-	k := c.enter(call.Subject, now)
-	if k == nil {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if call.Loan.ID != k.bucket.asking { // otherwise it is this node's own
-		k.contested.Store(now + contestedFor)
-		k.need(now + contestedFor)
-	}
-}
-
-// Contested is until when other nodes are short of a subject whose counters this one has;
-// 0 if they never were. Until then its own calls go through the Cache too, or it would take
-// every token that they leave.
-func (c *Cache) Contested(subject limiter.Subject) (until int64) {
-	if k := c.find(subject); k != nil {
-		return k.contested.Load()
-	}
-	return 0
 }

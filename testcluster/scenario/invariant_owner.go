@@ -22,7 +22,7 @@ type watched struct {
 // maxKeysWatched bounds the keys whose owners are looked at.
 const maxKeysWatched = 64
 
-func (i *watched) decided(c *call) error {
+func (i *watched) decided(c *call) error { //nolint:unparam // as invariant has it
 	if i.keys == nil {
 		i.keys = make(map[counted]bool)
 	}
