@@ -29,8 +29,9 @@ func rolls(t *testing.T, size, keys, perSecond int) {
 	f := newFleet(t, size, alike(configured(t, thrice)))
 	load := &traffic{perSecond: perSecond, keys: numbered(keys), body: thriceBody}
 	load.start(t, f.nodes...)
-	f.roll(load.add)
 	load.turns(1)
+	f.roll(load.add)
+	load.turns(3) // so that a fresh start would show
 	load.end().exact(t, 3)
 }
 
@@ -45,13 +46,14 @@ func scales(t *testing.T, size, keys, perSecond int) {
 	f := newFleet(t, size, alike(configured(t, thrice)))
 	load := &traffic{perSecond: perSecond, keys: numbered(keys), body: thriceBody}
 	load.start(t, f.nodes...)
+	load.turns(1)
 	for i := range size {
 		load.add(f.begin(fmt.Sprintf("n%d", size+i+1)))
 	}
 	for _, n := range slices.Clone(f.nodes[size:]) {
 		f.end(n)
 	}
-	load.turns(1)
+	load.turns(3) // so that a fresh start would show
 	load.end().exact(t, 3)
 }
 

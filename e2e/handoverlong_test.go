@@ -18,14 +18,14 @@ import (
 func TestLongRollingRestart(t *testing.T) {
 	long(t)
 	for _, size := range []int{3, 8} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { rolls(t, size, 10_000, 1000) })
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { rolls(t, size, 10_000, 2000) })
 	}
 }
 
 func TestLongScaling(t *testing.T) {
 	long(t)
 	for _, size := range []int{3, 8} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { scales(t, size, 10_000, 1000) })
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { scales(t, size, 10_000, 2000) })
 	}
 }
 
