@@ -147,6 +147,12 @@ func through(t *testing.T, addr, method, path string, header ...string) *http.Re
 	for i := 0; i+1 < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
+	return roundTrip(t, req)
+}
+
+// roundTrip sends a request, and reads its answer to the end.
+func roundTrip(t *testing.T, req *http.Request) *http.Response {
+	t.Helper()
 	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)

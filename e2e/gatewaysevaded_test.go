@@ -188,7 +188,13 @@ func TestGatewaysPassTheLargestAnswerOn(t *testing.T) {
 			t.Parallel()
 			addr, limiter := g.before(t, config, application(t, new(atomic.Int64), body))
 			for i, want := range []int{200, 200, 200, 429} {
-				resp := through(t, addr, "GET", "/")
+				// Without a body: Go's proxies, Caddy among them, can break a long answer off if
+				// it begins before they have seen the end of the request's.
+				req, err := http.NewRequest(http.MethodGet, "http://"+addr, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				resp := roundTrip(t, req)
 				if size := len(resp.Header.Get("RateLimit") + resp.Header.Get("RateLimit-Policy")); resp.StatusCode != want || size < 5_500 {
 					t.Errorf("request %d: status %d, want %d, %d bytes of fields", i+1, resp.StatusCode, want, size)
 				}
