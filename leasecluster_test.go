@@ -29,8 +29,9 @@ func keyOf(t testing.TB, n *murmurate.Node, policyName, owner string) string {
 }
 
 // crowd has many holders at one time take and give back slots of one key for as
-// long as hold says, and checks that never more than the limit have one.
-func crowd(t *testing.T, nodes []*murmurate.Node, holders int, limit int64, hold func() time.Duration) {
+// long as hold says, and checks that never more than the limit have one. It returns
+// how many had at most.
+func crowd(t *testing.T, nodes []*murmurate.Node, holders int, limit int64, hold func() time.Duration) int64 {
 	var running, most, served atomic.Int64
 	var all sync.WaitGroup
 	for i := range holders {
@@ -52,14 +53,15 @@ func crowd(t *testing.T, nodes []*murmurate.Node, holders int, limit int64, hold
 		})
 	}
 	all.Wait()
-	if most.Load() != limit || served.Load() != int64(holders) {
-		t.Errorf("%d of %d were served, %d at once, want %d", served.Load(), holders, most.Load(), limit)
+	if most.Load() > limit || served.Load() != int64(holders) {
+		t.Errorf("%d of %d were served, %d at once, at most %d", served.Load(), holders, most.Load(), limit)
 	}
 	for _, n := range nodes {
 		if got := free(t, n, "api", "crowd"); got != limit {
 			t.Errorf("%d of %d slots are free in the end", got, limit)
 		}
 	}
+	return most.Load()
 }
 
 // 1,000 holders of random length share 100 slots over three nodes.
@@ -71,7 +73,9 @@ func TestCrowdOverThreeNodes(t *testing.T) {
 		for _, n := range c.Nodes() {
 			nodes = append(nodes, n.Node)
 		}
-		crowd(t, nodes, 1000, 100, func() time.Duration { return rand.N(2 * time.Second) })
+		if most := crowd(t, nodes, 1000, 100, func() time.Duration { return rand.N(2 * time.Second) }); most != 100 {
+			t.Errorf("%d had a slot at one time, of 100 that there are", most)
+		}
 	}, atOnce("api", 100))
 }
 

@@ -127,7 +127,7 @@ func TestNodesOfOneProcessShareNothing(t *testing.T) {
 // A request's own failure mode goes before the policy's.
 func TestRequestBringsItsFailureMode(t *testing.T) {
 	t.Parallel()
-	nodes := nodes(t, 2, policies(t, policy.Policy{Name: "p", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}))
+	nodes := nodes(t, 2, policies(t, policy.Policy{Name: "p", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}), withoutStandby)
 	key := ownedBy(t, nodes[1], "p")
 	nodes[1].Kill()
 	modes := func(m policy.Unreachable) *policy.Unreachable { return &m }

@@ -3,6 +3,7 @@ package murmurate_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,7 +42,9 @@ func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Op
 	}
 	for _, n := range nodes {
 		eventually(t, n.Name()+" to be ready among all", func() bool {
-			return n.Readiness().Ready && !n.Readiness().Alone && len(n.Members()) == size && n.Digest() == nodes[0].Digest()
+			r := n.Readiness() // which on a slow machine is ready before all is well
+			well := !slices.ContainsFunc(r.Conditions, func(c cluster.Condition) bool { return !c.OK })
+			return r.Ready && well && !r.Alone && len(n.Members()) == size && n.Digest() == nodes[0].Digest()
 		})
 	}
 	return nodes
@@ -135,7 +138,7 @@ func TestFailureModes(t *testing.T) {
 		policy.Policy{Name: "allow", Limits: limits, OnUnreachable: policy.Allow},
 		policy.Policy{Name: "deny", Limits: limits, OnUnreachable: policy.Deny},
 	)
-	nodes := threeNodes(t, set)
+	nodes := nodes(t, 3, set, withoutStandby)
 	asked, dead := nodes[0], nodes[2]
 	keys := map[string]string{"local": ownedBy(t, dead, "local"), "allow": ownedBy(t, dead, "allow"), "deny": ownedBy(t, dead, "deny")}
 	dead.Kill()

@@ -29,9 +29,8 @@ type batch struct {
 // pack withdraws some of the member's partitions that are here, or copies of such, nil
 // if there are none. The caller holds mu.
 func (c *Custody) pack(to string) *batch {
-	began, now := time.Now(), c.clock.Now()
+	now := c.clock.Now()
 	b, size := c.newBatch(), 0
-	b.frozen = began
 	for p := range ring.Partitions {
 		if c.keeperOf(p) != to || !c.table.Has(p) && (c.moving[p] != "" || !c.has(p)) {
 			continue
@@ -41,7 +40,7 @@ func (c *Custody) pack(to string) *batch {
 			kind = parcelReturn
 		}
 		if len(b.partitions) == 0 {
-			b.kind = kind
+			b.kind, b.frozen = kind, time.Now() // the search for the first has held up none
 		} else if b.kind != kind {
 			continue // in the next one
 		}
@@ -52,7 +51,7 @@ func (c *Custody) pack(to string) *batch {
 		state := c.withdraw(now, p)
 		c.moving[p] = to
 		b.add(p, state, c.keptOf(p))
-		if size += len(state); size >= batchBytes || time.Since(began) >= batchTime {
+		if size += len(state); size >= batchBytes || time.Since(b.frozen) >= batchTime {
 			break
 		}
 	}
