@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/ring"
@@ -44,7 +45,11 @@ func (c *Custody) Receive(from string, b []byte) (answer []byte) {
 	for _, partition := range p.partitions {
 		has[partition] = struct{}{}
 	}
-	c.reports[from] = has
+	if c.reports[from] = has; len(has) == 0 && !slices.Contains(c.view.keepers, from) {
+		// Nobody waits for it, and clients come and go without a new epoch to clear it.
+		delete(c.reports, from)
+		delete(c.lost, from)
+	}
 	c.claim(time.Now())
 	return []byte{answerTaken}
 }
