@@ -86,9 +86,10 @@ func TestChurnLeavesNothingBehind(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		before := churn(0, 10)
-		after := churn(10, 10+cycles)
-		t.Logf("after 10 cycles %+v, after %d more %+v", before, cycles, after)
+		first := 10 + cycles/5 // and that of its copies
+		before := churn(0, first)
+		after := churn(first, first+cycles)
+		t.Logf("after %d cycles %+v, after %d more %+v", first, before, cycles, after)
 		if after.goroutines > before.goroutines || after.series != before.series || after.members != 1 {
 			t.Errorf("something is left behind")
 		}

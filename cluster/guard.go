@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -99,6 +100,7 @@ func (g *guard) follow(now time.Time, newEpoch bool) {
 		g.sort()
 		g.inherit()
 	}
+	maps.DeleteFunc(g.loyal, func(id string, word allegiance) bool { return g.c.view.sessions[id] != word.over })
 	signal(g.due)
 	g.beatLocked(now)
 }
