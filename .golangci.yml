@@ -34,6 +34,7 @@ linters:
       excludes:
         - G115 # conversions between integer sizes are checked where bounds matter
         - G104 # errcheck does this
+        - G705 # no answer is HTML, and its taint analysis differs from run to run
     nolintlint:
       require-explanation: true
       require-specific: true
