@@ -56,6 +56,8 @@ linters:
         linters: [forbidigo]
       - path: _test\.go$
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]
+      - path: ^config/files\.go$ # whether gosec follows a path to here varies, too
+        linters: [nolintlint]
       - path: ^limiter/limitertest/
         linters: [forbidigo]
 formatters:

@@ -72,8 +72,10 @@ func TestPoliciesOfARequestChargeAllOrNone(t *testing.T) {
 		apart := 0
 		for round := range 100 {
 			shop := fmt.Sprintf("/shop/%d", round)
-			if _, err := nodes[0].Reset(t.Context(), "site", "any"); err != nil {
-				t.Fatal(err)
+			for _, n := range nodes { // each of which may remember a denial for a second
+				if _, err := n.Reset(t.Context(), "site", "any"); err != nil {
+					t.Fatal(err)
+				}
 			}
 			user := func(name string) visitor { return visitor{path: shop, user: fmt.Sprint(name, round)} }
 			crowd := func(v visitor) (admitted int64) {
