@@ -105,17 +105,27 @@ func (b *batch) sealed() *batch {
 }
 
 // arrived ends the way of a batch that has come.
-func (c *Custody) arrived(b *batch) {
+func (c *Custody) arrived(b *batch, by *courier) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.endWay(b, by)
+}
+
+// endWay notes that a batch is not on its way any more. Other couriers have passed over its
+// partitions meanwhile: what is here of those, be it a copy, may be for them. The caller
+// holds mu.
+func (c *Custody) endWay(b *batch, by *courier) {
 	for _, p := range b.partitions {
 		delete(c.moving, p)
+		if k := c.couriers[c.keeperOf(p)]; k != nil && k != by && c.has(p) { // by goes on in its own time
+			signal(k.wake)
+		}
 	}
 	c.notify()
 }
 
 // restore puts a batch back that has not come to a member.
-func (c *Custody) restore(b *batch, to string) {
+func (c *Custody) restore(b *batch, by *courier) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.handed, b.id)
@@ -125,14 +135,8 @@ func (c *Custody) restore(b *batch, to string) {
 		if err := c.table.Deposit(now, p, b.states[i]); err != nil {
 			c.log.Error("counters that could not be handed over are lost", "partition", p, "error", err)
 		}
-		delete(c.moving, p)
-		// It may be another one's by now. The courier who has failed tries again in his
-		// own time.
-		if k := c.couriers[c.keeperOf(p)]; k != nil && k.to != to {
-			signal(k.wake)
-		}
 	}
-	c.notify()
+	c.endWay(b, by)
 }
 
 // take takes over a batch, if this node is to have all that is in it and can decide by

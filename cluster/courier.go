@@ -81,7 +81,7 @@ func (k *courier) next() ([]byte, Peer) {
 	defer c.mu.Unlock()
 	peer := c.view.sessions[k.to]
 	switch {
-	case peer == nil || !peer.Reachable():
+	case c.couriers[k.to] != k || peer == nil || !peer.Reachable(): // two must not serve one member
 		return nil, nil
 	case k.batch == nil && k.told != c.guard.phase(c.view):
 		k.telling = c.guard.phase(c.view)
@@ -105,7 +105,7 @@ func (k *courier) bring(peer Peer, parcel []byte) bool {
 		k.told = k.telling
 	case taken:
 		k.brought.add(k.batch, time.Now())
-		k.custody.arrived(k.batch)
+		k.custody.arrived(k.batch, k)
 		k.batch = nil
 	case err == nil || errors.Is(err, ErrNotSent):
 		k.takeBack()
@@ -118,7 +118,7 @@ func (k *courier) bring(peer Peer, parcel []byte) bool {
 // or whose member is lost with it.
 func (k *courier) takeBack() {
 	if k.batch != nil {
-		k.custody.restore(k.batch, k.to)
+		k.custody.restore(k.batch, k)
 		k.batch = nil
 	}
 }

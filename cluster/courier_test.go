@@ -38,7 +38,7 @@ func TestBatchInDoubtIsNobodyElses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := NewClock()
 		begin := func() (*limiter.Table, *Custody) {
-			table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+			table := closedTable()
 			c := NewCustody(CustodyOptions{Table: table, Clock: clock})
 			t.Cleanup(c.Close)
 			return table, c
@@ -71,4 +71,72 @@ func TestBatchInDoubtIsNobodyElses(t *testing.T) {
 			t.Errorf("afterwards %d partitions are open on both nodes; all are where they belong: %v", n, b.Settled())
 		}
 	})
+}
+
+// doorstep is a session whose member takes all parcels. If there is an outcome, a batch
+// waits for that.
+type doorstep struct {
+	fakePeer
+	outcome chan error
+}
+
+func (p *doorstep) Post(_ context.Context, _ time.Time, b []byte) ([]byte, error) {
+	if b[0] == parcelBatch && p.outcome != nil {
+		if err := <-p.outcome; err != nil {
+			return nil, err
+		}
+	}
+	return []byte{answerTaken}, nil
+}
+
+// A courier passes over what is on its way with another, and rests. Whatever is here of that
+// when the way has ended must not stay for good.
+func TestNothingStaysBehindABatch(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		meanwhile func(*testing.T, *Custody)
+		outcome   error
+	}{
+		"it fails, and its member has a new courier": {func(t *testing.T, a *Custody) {
+			a.Follow(testView(t, nil, "b"))
+			a.Follow(testView(t, map[string]Peer{"b": new(doorstep)}, "b"))
+		}, ErrNotSent},
+		"it arrives, and another member needs a copy": {func(t *testing.T, a *Custody) {
+			copies := parcel{kind: parcelCopy, epoch: testView(t, nil, "b").Epoch, partitions: []int{0}, marked: partitions{true}}
+			copies.states = [][]byte{closedTable().Copy(limiter.At(0), 0)}
+			if answer := a.Receive("d", copies.encode()); answer[0] != answerTaken {
+				t.Errorf("the copy is answered %d", answer)
+			}
+			v := testView(t, map[string]Peer{"b": new(doorstep), "c": new(doorstep)}, "c")
+			v.evicted = map[string]bool{"d": true}
+			a.Follow(v)
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				a := NewCustody(CustodyOptions{Table: closedTable(), Clock: NewClock(), Standby: &StandbyOptions{
+					Copies: closedTable(), Heard: func(string, uint64) bool { return false },
+					Owes: func(func(int) bool) bool { return false }, Renew: func() {},
+				}})
+				defer a.Close()
+				a.Follow(testView(t, nil, "a"))
+				slow := &doorstep{outcome: make(chan error)}
+				a.Follow(testView(t, map[string]Peer{"b": slow}, "b"))
+				synctest.Wait()
+				c.meanwhile(t, a)
+				synctest.Wait()
+				slow.outcome <- c.outcome
+				close(slow.outcome)
+				synctest.Wait()
+				if trouble := a.Trouble(); trouble != "" {
+					t.Error("nothing goes on any more, and the node is " + trouble)
+				}
+			})
+		})
+	}
+}
+
+func closedTable() *limiter.Table {
+	return limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 }

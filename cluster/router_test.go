@@ -251,7 +251,7 @@ func TestCallOvertakesTheCounters(t *testing.T) {
 	f.custody.moving[p] = "b"
 	f.custody.mu.Unlock()
 	time.AfterFunc(10*time.Millisecond, func() {
-		f.custody.arrived(&batch{parcel: parcel{partitions: []int{p}}})
+		f.custody.arrived(&batch{parcel: parcel{partitions: []int{p}}}, nil)
 	})
 	call, results := take(subject, perHour(1))
 	if err := f.router.Do(t.Context(), call, results); err != nil || b.n != 2 {
