@@ -17,18 +17,21 @@ type changes struct {
 	news chan<- struct{} // of the table, with room for one
 
 	counters []counterID            // those that exist are marked as noted
+	few      [5]counterID           // the memory of counters while they fit
 	lists    map[counterID]struct{} // of the holders, or of the open charges, of these
 	holds    map[Subject]struct{}   // those open on these
 	ended    []endedHold
 	settled  []settledCharge
 }
 
-// fewChanges are those for which a shard keeps room.
-const fewChanges = 64
+// keptChanges are those for which a shard keeps room.
+const keptChanges = 64
 
 // newChanges is for the i-th shard of a table.
 func newChanges(t *Table, i int) *changes {
-	return &changes{hint: &t.changed[i/64], bit: 1 << (i % 64), news: t.news}
+	c := &t.changes[i]
+	*c = changes{hint: &t.changed[i/64], bit: 1 << (i % 64), news: t.news, counters: c.few[:0]}
+	return c
 }
 
 // note notes that a call has changed the counter at e, or is about to remove it.
@@ -117,6 +120,15 @@ func (s *shard) forgetChanges(mine func(lo uint64) bool) {
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return mine(s.lo) })
 }
 
+// prefetchChanged asks for the first of the counters that packChanges will read.
+func (s *shard) prefetchChanged() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range s.changes.counters[:min(len(s.changes.counters), keptChanges)] {
+		s.location.prefetch(id.hash())
+	}
+}
+
 // packChanges packs what has changed, each into the parcel of its subject's Lo,
 // and forgets it.
 func (s *shard) packChanges(now Instant, parcelOf func(lo uint64) *parcel) {
@@ -144,10 +156,10 @@ func (s *shard) packChanges(now Instant, parcelOf func(lo uint64) *parcel) {
 			p.settled = append(p.settled, settled)
 		}
 	}
-	*c = changes{hint: c.hint, bit: c.bit, news: c.news, counters: c.counters[:0]}
-	if cap(c.counters) > fewChanges {
-		c.counters = nil
+	if len(c.counters) <= len(c.few) || cap(c.counters) > keptChanges {
+		c.counters = c.few[:]
 	}
+	c.counters, c.lists, c.holds, c.ended, c.settled = c.counters[:0], nil, nil, nil, nil
 }
 
 // packChanged packs a counter as it is, which may be gone. Of one that went and

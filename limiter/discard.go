@@ -39,13 +39,11 @@ func (s *shard) discard(mine func(lo uint64) bool) {
 	}
 }
 
-// discardTold removes everything of which p tells how it is now.
+// discardTold removes everything of which p tells how it is now, but for the counters
+// that merge overwrites.
 func (s *shard) discardTold(p *parcel) {
 	for _, id := range p.gone {
 		s.dropCounter(id)
-	}
-	for i := range p.slots {
-		s.dropCounter(p.slots[i].counter())
 	}
 	for i := range p.holds {
 		s.dropHolds(p.holds[i].subject)

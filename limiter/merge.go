@@ -11,7 +11,7 @@ func (s *shard) merge(now Instant, p *parcel) {
 		s.rebuild(now, len(p.slots))
 	}
 	for i := range p.slots {
-		s.mergeSlot(now, &p.slots[i], &p.logs)
+		s.mergeSlot(now, &p.slots[i], p)
 	}
 	if len(p.holds)+len(p.ended) > 0 {
 		s.mergeHolds(p)
@@ -32,15 +32,15 @@ func (s *shard) merge(now Instant, p *parcel) {
 	}
 }
 
-// mergeSlot makes the counter that of e, unless the one that is there outlasts
-// it.
-func (s *shard) mergeSlot(now Instant, e *slot, logs *logSlab) {
+// mergeSlot makes the counter that of e, a slot of p, unless the one that is there
+// outlasts it. A change counts in any case.
+func (s *shard) mergeSlot(now Instant, e *slot, p *parcel) {
 	at := s.slots.find(e.id, e.algorithm)
 	switch {
 	case at < 0:
 		at = s.slots.insert(e.id, e.algorithm)
 		s.budget.add(1)
-	case !s.slots.at(at).expires.over(now.Mono) && !e.outlasts(s.slots.at(at)):
+	case !p.changes && !s.slots.at(at).expires.over(now.Mono) && !e.outlasts(s.slots.at(at)):
 		return
 	case e.algorithm == SlidingLog:
 		s.budget.give(s.logs.drop(loadLog(s.slots.at(at).state)))
@@ -53,7 +53,7 @@ func (s *shard) mergeSlot(now Instant, e *slot, logs *logSlab) {
 			s.logs = new(logSlab)
 		}
 		used := s.logs.used()
-		to.state = logs.move(loadLog(e.state), s.logs).state()
+		to.state = p.logs.move(loadLog(e.state), s.logs).state()
 		s.budget.add(s.logs.used() - used)
 	}
 }

@@ -27,6 +27,7 @@ type shardFields struct {
 	holders  *holderBook  // nil while nobody has a slot
 	changes  *changes     // nil if the table does not track them
 	sketches *sketchBook  // nil while nobody was counted without a slot
+	location *location    // of slots
 }
 
 // peek answers every charge as the counters are, and reports whether all
@@ -95,14 +96,24 @@ func (c *Charge) plain() bool {
 // beside no holds: it judges once.
 func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
-	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
-	i := s.find(call.Subject, c)
-	if i >= 0 {
-		e := s.slots.at(i)
-		e.state = judge(e.state, &q, r)
-		s.keep(e, &q, r)
-		return nil
+	i := s.slots.find(identify(call.Subject, c.Tag), c.Limit.Algorithm)
+	if i < 0 {
+		return s.takeFirst(now, call, r)
 	}
+	var q request // a literal would be made aside and copied, which stalls for a tenth of a take
+	q.now, q.limit, q.cost, q.take = now, c.Limit, c.Cost, true
+	e := s.slots.at(i)
+	if e.algorithm != TokenBucket || !takeNarrow(&e.state, now.Mono, c, r) {
+		e.state = judge(e.state, &q, r)
+	}
+	s.keep(e, &q, r)
+	return nil
+}
+
+// takeFirst is takeOne for a counter that has no slot.
+func (s *shard) takeFirst(now Instant, call *Call, r *Result) error {
+	c := &call.Charges[0]
+	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
 	known := s.guess(now, call.Subject, c)
 	next := judge(known, &q, r)
 	if !r.Allowed || c.Cost == 0 {
@@ -293,6 +304,7 @@ func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	dropped = s.dropExpired(now, 0, s.slots.len())
 	s.slots = s.slots.rebuilt(n)
+	s.location.set(&s.slots)
 	return dropped
 }
 

@@ -80,10 +80,16 @@ const (
 func tagOf(hash uint64) uint64 { return controlFull | hash>>20&0x7f }
 
 // home is the group where the search for a hash begins.
-func (s *slots) home(hash uint64) int {
-	hi, _ := bits.Mul64(hash, uint64(len(s.control)))
+func (s *slots) home(hash uint64) int { return homeAmong(hash, len(s.control)) }
+
+func homeAmong(hash uint64, groups int) int {
+	hi, _ := bits.Mul64(hash, uint64(groups))
 	return int(hi)
 }
+
+// halfOf is the half of a group, 0 or 1, in which a hash gets its slot if there is room. So
+// most slots can be fetched before their control word has come.
+func halfOf(hash uint64) int { return int(hash >> 19 & 1) }
 
 // len is the number of slots, full or not.
 func (s *slots) len() int { return len(s.entries) }
@@ -133,7 +139,9 @@ func (s *slots) insert(id identity, a Algorithm) int {
 			g = 0
 		}
 	}
-	place := bits.TrailingZeros64(^s.control[g]&everyHigh) / 8
+	first := halfOf(hash) * groupSize / 2
+	free := bits.RotateLeft64(^s.control[g]&everyHigh, -8*first)
+	place := (first + bits.TrailingZeros64(free)/8) % groupSize
 	i := g*groupSize + place
 	if s.controlAt(i) == controlEmpty {
 		s.filled++

@@ -25,8 +25,17 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 		if t.changed[i].Load() == 0 {
 			continue
 		}
+		shards := make([]*shard, 0, 64)
 		for word := t.changed[i].Swap(0); word != 0; word &= word - 1 {
-			t.tellChanges(now.clamp(), &t.shards[i*64+bits.TrailingZeros64(word)], &room, visit)
+			at := i*64 + bits.TrailingZeros64(word)
+			t.prefetchShard(at)
+			shards = append(shards, &t.shards[at])
+		}
+		for _, s := range shards {
+			s.prefetchChanged()
+		}
+		for _, s := range shards {
+			t.tellChanges(now.clamp(), s, &room, visit)
 		}
 	}
 }

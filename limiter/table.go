@@ -41,6 +41,8 @@ type TableOptions struct {
 // starts no goroutine: its owner calls [Table.Sweep] now and then.
 type Table struct {
 	shards     []shard
+	locations  []location // of each shard's slots
+	changes    []changes  // of each shard; nil if they are not tracked
 	partitions partitions
 	changed    []atomic.Uint64 // a bit for each shard with changes; nil if they are not tracked
 	news       chan struct{}   // has room for one signal: there are some
@@ -62,7 +64,9 @@ func NewTable(o TableOptions) *Table {
 	}
 	t := &Table{partitions: newPartitions(o)}
 	t.shards = make([]shard, shardsFor(most, t.partitions.len()))
+	t.locations = make([]location, len(t.shards))
 	if o.Track {
+		t.changes = make([]changes, len(t.shards))
 		t.changed = make([]atomic.Uint64, (len(t.shards)+63)/64)
 		t.news = make(chan struct{}, 1)
 	}
@@ -72,7 +76,7 @@ func NewTable(o TableOptions) *Table {
 	t.latest.init()
 	for i := range t.shards {
 		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}
-		t.shards[i].budget = &t.budget
+		t.shards[i].budget, t.shards[i].location = &t.budget, &t.locations[i]
 		if o.Track {
 			t.shards[i].changes = newChanges(t, i)
 		}
@@ -138,10 +142,13 @@ func shardsFor(keys, partitions int) int {
 // any of them, nothing was charged and results are void. A Reset of what is in a
 // sketch needs a counter too.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
+	now = now.clamp()
+	if len(results) == 1 && call.usual() && t.takeUsual(now, call, &results[0]) {
+		return nil
+	}
 	if err := call.check(len(results)); err != nil {
 		return err
 	}
-	now = now.clamp()
 	err := t.do(now, call, results, false)
 	if err != nil && errors.Is(err, ErrFull) && (t.reclaim(now) || call.Op == Take) {
 		err = t.do(now, call, results, true)
@@ -159,8 +166,7 @@ func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
 	if !t.partitions.isOpen(partition) {
 		return ErrElsewhere
 	}
-	now = t.latest.after(now, s.clock)
-	s.clock = now
+	now = t.advance(s, now)
 	if s.book != nil {
 		s.lapseLoans(call.Subject, now)
 		s.rerateLoans(call)
@@ -205,7 +211,10 @@ func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
 func (t *Table) shardOf(s Subject) *shard { return t.shard(t.partitions.of(s.Lo)) }
 
 // shard holds all counters of a partition.
-func (t *Table) shard(partition uint) *shard { return &t.shards[partition&uint(len(t.shards)-1)] }
+func (t *Table) shard(partition uint) *shard { return &t.shards[t.index(partition)] }
+
+// index is that of a partition's shard.
+func (t *Table) index(partition uint) int { return int(partition) & (len(t.shards) - 1) }
 
 // Len is the number of live counters and cool-downs, those included that have
 // expired and are not swept yet, the blocks of sliding logs and the slots of

@@ -1,0 +1,59 @@
+package limiter
+
+import (
+	"sync/atomic"
+	"unsafe"
+)
+
+// Among many keys a call spends most of its time waiting for memory: for the shard, then
+// for a control word, then for the slot. Asked for ahead they come at one time, and so do
+// those of the next calls of a batch.
+
+// PrefetchDistance is how many calls of a batch [Table.Prefetch] should be ahead.
+const PrefetchDistance = 6
+
+// Prefetch has the processor fetch the counter of a subject with the given [Charge.Tag],
+// without waiting for it. It takes no lock, and makes no difference to any answer.
+func (t *Table) Prefetch(subject Subject, tag uint64) {
+	i := t.index(t.partitions.of(subject.Lo))
+	t.prefetchShard(i)
+	t.locations[i].prefetch(identify(subject, tag).hash())
+}
+
+// PrefetchChanges is Prefetch for the [Table.Update] with a state of [Table.Changed],
+// which seldom tells of more than one counter. Any bytes will do.
+func (t *Table) PrefetchChanges(state []byte) {
+	r := reader{left: state}
+	if r.byte() == stateVersion && r.byte() == recordChanges && Algorithm(r.byte()).known() {
+		t.Prefetch(Subject{Lo: r.word(), Hi: r.word()}, 0) // which has the tag folded in
+	}
+}
+
+func (t *Table) prefetchShard(i int) {
+	prefetch(addressOf(&t.shards[i]), unsafe.Sizeof(shardFields{}))
+	if t.changes != nil {
+		prefetch(addressOf(&t.changes[i]), unsafe.Sizeof(changes{}))
+	}
+}
+
+// location says where the slots of a shard are, to those who have not got its lock. They may
+// see half of a move: the addresses are only ever given to prefetch.
+type location struct{ control, entries, groups atomic.Uintptr }
+
+func (l *location) set(s *slots) {
+	l.control.Store(addressOf(unsafe.SliceData(s.control))) //nolint:gosec // see addressOf
+	l.entries.Store(addressOf(unsafe.SliceData(s.entries))) //nolint:gosec // see addressOf
+	l.groups.Store(uintptr(len(s.control)))
+}
+
+// prefetch asks for the control word of a hash, and for the slots that it prefers.
+func (l *location) prefetch(hash uint64) {
+	const word, half = 8, groupSize / 2 * unsafe.Sizeof(slot{})
+	g := uintptr(homeAmong(hash, int(l.groups.Load())))
+	prefetch(l.entries.Load()+(2*g+uintptr(halfOf(hash)))*half, half)
+	prefetch(l.control.Load()+g*word, word)
+}
+
+func addressOf[T any](p *T) uintptr {
+	return uintptr(unsafe.Pointer(p)) //nolint:gosec // it never becomes a pointer again
+}

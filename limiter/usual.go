@@ -1,0 +1,28 @@
+package limiter
+
+// usual reports whether c is what nearly every call is: a well-formed Take of one plain
+// limit, without a receipt or a loan.
+func (c *Call) usual() bool {
+	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.any() {
+		return false
+	}
+	only := &c.Charges[0]
+	return only.Limit != nil && only.Limit.Algorithm.known() && only.plain() && only.Cost >= 0
+}
+
+// takeUsual is the short way of [Table.Do] for a usual call. If it reports false it has
+// charged nothing: the partition is closed, the table full, or there are holds to consider.
+func (t *Table) takeUsual(now Instant, call *Call, r *Result) (decided bool) {
+	c, partition := &call.Charges[0], t.partitions.of(call.Subject.Lo)
+	id, i := identify(call.Subject, c.Tag), t.index(partition)
+	if l := &t.locations[i]; l.groups.Load() > 1 { // or the table is so small that it is at hand
+		l.prefetch(id.hash())
+	}
+	s := &t.shards[i]
+	s.mu.Lock()
+	if s.book == nil && t.partitions.isOpen(partition) {
+		decided = s.takeOne(t.advance(s, now), call, r) == nil
+	}
+	s.mu.Unlock()
+	return decided
+}
