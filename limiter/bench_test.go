@@ -37,6 +37,8 @@ func sequence(next func(*rand.Rand) uint64, keys []limiter.Subject) []limiter.Su
 
 func uniform(r *rand.Rand) uint64 { return r.Uint64N(manyKeys) }
 
+func hot(*rand.Rand) uint64 { return 0 }
+
 func zipf() func(*rand.Rand) uint64 {
 	var z *rand.Zipf
 	return func(r *rand.Rand) uint64 {
@@ -92,12 +94,33 @@ func BenchmarkTakeFew(b *testing.B) {
 
 func BenchmarkTakeMillion(b *testing.B) {
 	keys := subjects(manyKeys)
-	for name, next := range map[string]func(*rand.Rand) uint64{"uniform": uniform, "zipf": zipf()} {
+	for name, next := range map[string]func(*rand.Rand) uint64{"uniform": uniform, "zipf": zipf(), "hot": hot} {
 		order := sequence(next, keys)
 		b.Run(name, func(b *testing.B) {
 			table := limiter.NewTable(limiter.TableOptions{})
 			fill(b, table, limitOf(limiter.TokenBucket), keys)
 			takes(b, table, limitOf(limiter.TokenBucket), order)
+		})
+	}
+}
+
+// BenchmarkTakeAhead is a take in a batch, of whose keys the next ones are known.
+func BenchmarkTakeAhead(b *testing.B) {
+	l := limitOf(limiter.TokenBucket)
+	for _, n := range []uint64{100_000, manyKeys, 10_000_000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			table, keys := limiter.NewTable(limiter.TableOptions{}), subjects(int(n))
+			fill(b, table, l, keys)
+			order := sequence(func(r *rand.Rand) uint64 { return r.Uint64N(n) }, keys)
+			call, results := callOf(limiter.Take, somebody, l, 1), make([]limiter.Result, 1)
+			last := len(order) - 1 // of a power of two
+			for i := 0; b.Loop(); i++ {
+				table.Prefetch(order[(i+limiter.PrefetchDistance)&last], call.Charges[0].Tag)
+				call.Subject = order[i&last]
+				if err := table.Do(limiter.At(1_700_000_000_000_000_000+100*int64(i)), call, results); err != nil {
+					b.Fatal(err)
+				}
+			}
 		})
 	}
 }

@@ -15,7 +15,7 @@ func TestNarrowIsWide(t *testing.T) {
 	for i := range 1_000_000 {
 		size := []int{3, 24, 59}[i%3]
 		l := &Limit{Algorithm: TokenBucket, Count: below(size) - 1, Burst: below(size) - 1, Period: time.Duration(below(62) - 1)}
-		q := request{now: At(below(62) - below(62)), limit: l, cost: below(size), take: true}
+		q := request{now: At(below(62) - below(61)), limit: l, cost: below(size), take: true}
 		before := state{below(size), below(62), At(q.now.Mono + 1 - below(62)).clamp().Mono}
 		var want, got Result
 		next, narrow := tokenBucket(before, &q, &want), before

@@ -24,7 +24,8 @@ func (t *Table) Prefetch(subject Subject, tag uint64) {
 // which seldom tells of more than one counter. Any bytes will do.
 func (t *Table) PrefetchChanges(state []byte) {
 	r := reader{left: state}
-	if r.byte() == stateVersion && r.byte() == recordChanges && Algorithm(r.byte()).known() {
+	version, first, second := r.byte(), r.byte(), r.byte()
+	if version == stateVersion && first == recordChanges && Algorithm(second).known() {
 		t.Prefetch(Subject{Lo: r.word(), Hi: r.word()}, 0) // which has the tag folded in
 	}
 }
@@ -46,12 +47,22 @@ func (l *location) set(s *slots) {
 	l.groups.Store(uintptr(len(s.control)))
 }
 
-// prefetch asks for the control word of a hash, and for the slots that it prefers.
-func (l *location) prefetch(hash uint64) {
-	const word, half = 8, groupSize / 2 * unsafe.Sizeof(slot{})
+// The sizes of a control word, and of half of its group.
+const (
+	controlBytes = groupSize
+	halfBytes    = groupSize / 2 * unsafe.Sizeof(slot{})
+)
+
+// of is where the control word of a hash is, and the slots that it prefers.
+func (l *location) of(hash uint64) (control, half uintptr) {
 	g := uintptr(homeAmong(hash, int(l.groups.Load())))
-	prefetch(l.entries.Load()+(2*g+uintptr(halfOf(hash)))*half, half)
-	prefetch(l.control.Load()+g*word, word)
+	return l.control.Load() + g*controlBytes, l.entries.Load() + (2*g+uintptr(halfOf(hash)))*halfBytes
+}
+
+func (l *location) prefetch(hash uint64) {
+	control, half := l.of(hash)
+	prefetch(half, halfBytes)
+	prefetch(control, controlBytes)
 }
 
 func addressOf[T any](p *T) uintptr {
