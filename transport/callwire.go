@@ -21,12 +21,12 @@ const flagReceipt = 0x40
 // together must not exceed.
 const flagConserve = 0x20
 
-// encodeCall writes call into buf for a peer that speaks the given version of the
+// encodeCall appends call to buf for a peer that speaks the given version of the
 // protocol. What an older one does not know, and can decide without, is left out.
 func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
-	b, err := appendCall(buf[:0], call)
+	b, err := appendCall(buf[len(buf):], call) // by itself, as flags go into its first byte
 	if err != nil {
-		return b, err
+		return buf, err
 	}
 	if speaks >= protocolV3 {
 		b = appendCooldowns(b, call)
@@ -37,7 +37,7 @@ func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
 	if speaks >= protocolV4 && call.Conserve {
 		b[0] |= flagConserve
 	}
-	return b, nil
+	return append(buf, b...), nil // where it is, if there was room
 }
 
 // hasReceipt reports whether the call has the id of a receipt, or lacks it

@@ -55,7 +55,7 @@ type Client struct {
 	options ClientOptions
 	log     *sampledLog
 	clock   clock
-	pool    sync.Pool // of *pending
+	pool    sync.Pool // of *group
 	session atomic.Pointer[session]
 	last    atomic.Pointer[error]
 	cancel  context.CancelFunc
@@ -75,7 +75,7 @@ func Dial(o ClientOptions) *Client {
 	c := &Client{
 		options: o,
 		clock:   newClock(),
-		pool:    sync.Pool{New: func() any { return newPending() }},
+		pool:    sync.Pool{New: func() any { return newGroup() }},
 		done:    make(chan struct{}),
 	}
 	c.log = newSampledLog(o.Logger, c.clock)
@@ -94,55 +94,39 @@ func Dial(o ClientOptions) *Client {
 // sent), a *[RefusedError] (answered, nothing charged), and others for calls
 // that cannot be sent at all. No call is ever sent twice.
 func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	s := c.session.Load()
-	if s == nil {
-		return ErrDown
-	}
-	p := c.pool.Get().(*pending)
-	if err := p.prepare(call, results, s.speaks); err != nil {
-		c.pool.Put(p)
-		return err
-	}
-	p.deadline = deadline.Sub(c.clock.start)
-	if err := s.enqueue(p); err != nil {
-		c.pool.Put(p)
-		return err
-	}
-	c.stats.calls.Add(1)
-	p.timer.Reset(time.Until(deadline))
-	err := p.await(ctx, p.timer.C)
-	p.timer.Stop()
-	if err == nil {
-		return c.collect(p, results)
-	}
-	return c.giveUp(s, p, results, err)
+	j := limiter.Job{Call: call, Results: results}
+	c.DoEach(ctx, deadline, []*limiter.Job{&j})
+	return j.Err
 }
 
-// giveUp ends the wait for a call, for the reason err.
-func (c *Client) giveUp(s *session, p *pending, results []limiter.Result, err error) error {
-	switch s.leave(p) {
-	case leftFinished: // the answer came first after all
-		<-p.finished
-		return c.collect(p, results)
-	case leftQueued:
-		c.pool.Put(p)
-	case leftSent: // the session puts it back
+// DoEach is [Client.Do] for many calls, which leave together and are waited for together.
+// Each has the Err that Do would have returned.
+func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	s, err := c.session.Load(), ctx.Err()
+	if err != nil || s == nil {
+		for _, j := range jobs {
+			j.Err = cmp.Or(err, ErrDown)
+		}
+		return
 	}
-	c.stats.late.Add(1)
-	return err
-}
-
-// collect takes the outcome of a finished call.
-func (c *Client) collect(p *pending, results []limiter.Result) error {
-	err := p.err
+	g := c.pool.Get().(*group)
+	g.deadline = deadline.Sub(c.clock.start)
+	for _, j := range jobs {
+		g.add(j.Call, j.Results, s.speaks)
+	}
+	if accepted, left := s.enqueue(g); accepted > 0 {
+		c.stats.calls.Add(uint64(accepted))
+		if err = g.await(ctx, left); err != nil {
+			c.stats.late.Add(uint64(s.leave(g, err)))
+		}
+	}
+	for i, j := range jobs {
+		j.Err = g.calls[i].err
+	}
 	if err == nil {
-		copy(results, p.results)
+		g.reset()
+		c.pool.Put(g)
 	}
-	c.pool.Put(p)
-	return err
 }
 
 // Reachable reports whether the session is up now: the connection stands,

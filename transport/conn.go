@@ -127,7 +127,10 @@ func (c *conn) flush() error {
 func (c *conn) calls(body []byte, arrived time.Duration) error {
 	s, d := c.server, decoder{rest: body}
 	c.theirs = d.uint64()
+	ahead := lookahead{d, s.options.Prefetch}
+	ahead.advance(limiter.PrefetchDistance)
 	for n := 0; len(d.rest) > 0; n++ {
+		ahead.advance(1)
 		e, err := nextEntry(&d)
 		if err != nil {
 			return err

@@ -38,3 +38,22 @@ func TestEachCallHasItsOwnEnd(t *testing.T) {
 		}
 	})
 }
+
+// A caller that has left uses its memory for the next check.
+func TestLateAnswerLeavesTheCallersMemory(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c, server := dialed(t, ClientOptions{})
+		results, left := []limiter.Result{{Remaining: 7}}, make(chan error)
+		go func() { left <- c.Do(t.Context(), time.Now().Add(time.Millisecond), call(1, 1), results) }()
+		late, _ := server.entries()
+		if err := <-left; !errors.Is(err, ErrDeadline) {
+			t.Fatal(err)
+		}
+		next := asking(c, 10*time.Millisecond)
+		server.entries()
+		server.answer(c.options.Placement.Digest(), late...)
+		if err := <-next; !errors.Is(err, ErrDeadline) || results[0].Remaining != 7 {
+			t.Errorf("the next call, which nobody answers: %v; the results of the first: %+v", err, results)
+		}
+	})
+}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"context"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -11,8 +10,8 @@ import (
 //
 //	queued -> sent -> done        an answer, or the end of the session
 //	queued -> done                the session ended, or too late to send
-//	queued -> (the caller's)      withdrawn at its deadline, never sent
-//	sent   -> abandoned           the caller left; the session keeps it
+//	queued -> abandoned           the caller left; it is never sent
+//	sent   -> abandoned           the caller left; the session keeps its slot
 type progress uint8
 
 const (
@@ -22,48 +21,27 @@ const (
 	abandoned
 )
 
-// pending is one call on its way. Whoever brings it to its end puts it back
-// into the pool: the caller, or the session if the caller left before.
+// pending is one call on its way.
 type pending struct {
 	next, prev *pending // in the session's queue
+	group      *group
 	progress   progress
-	call       []byte        // encoded; the caller's own memory is never touched after it left
-	deadline   time.Duration // on the client's clock
+	call       []byte // encoded
 	sentAt     time.Duration
-	charges    int
-	needs      uint8 // the least protocol version in which it can be said
-	results    []limiter.Result
+	results    []limiter.Result // the caller's, so not to be touched once it is abandoned
 	err        error
-	finished   chan struct{} // holds one token once progress is done
-	timer      *time.Timer
 }
 
-func newPending() *pending {
-	p := &pending{finished: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
-	p.timer.Stop()
-	return p
-}
-
-// finish hands the call back to its caller.
-func (p *pending) finish(err error) {
-	p.progress, p.err = done, err
-	p.finished <- struct{}{}
-}
-
-// await waits until the call is finished, or returns why it does not any longer.
-func (p *pending) await(ctx context.Context, late <-chan time.Time) error {
-	select {
-	case <-p.finished: // which costs a third of the choice between three
-		return nil
-	default:
+// finish brings the call to its end with results or err, unless its caller has left. After the
+// last of a group that is the caller's again.
+func (p *pending) finish(results []limiter.Result, err error) {
+	if p.progress == abandoned {
+		return
 	}
-	select {
-	case <-p.finished:
-		return nil
-	case <-late:
-		return ErrDeadline
-	case <-ctx.Done():
-		return ctx.Err()
+	copy(p.results, results)
+	p.progress, p.err = done, err
+	if p.group.open--; p.group.open == 0 {
+		p.group.finished <- struct{}{}
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // ServerOptions configure a [Server].
@@ -26,6 +28,9 @@ type ServerOptions struct {
 	Self Identity
 	// Handler decides calls. Required.
 	Handler Handler
+	// Prefetch hears of counters a moment before Handler is asked about them, as
+	// [limiter.Table.Prefetch] would like to. Nil: nobody does.
+	Prefetch func(subject limiter.Subject, tag uint64)
 	// Placement is this node's. Required.
 	Placement Placement
 	// Parcels takes in parcels. Nil: they are refused with CodeInvalid.

@@ -5,8 +5,6 @@ import (
 	"net"
 	"sync"
 	"time"
-
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // Why a session ends, beside the errors of its connection.
@@ -42,71 +40,6 @@ type session struct {
 	asked    bool // a ping is due, whether the session is idle or not
 	leaving  bool // the peer said goodbye
 	over     bool // nothing more is accepted
-}
-
-// prepare encodes the call into p, for a peer that speaks the given version of
-// the protocol.
-func (p *pending) prepare(call *limiter.Call, results []limiter.Result, speaks uint8) (err error) {
-	if len(results) != len(call.Charges) {
-		return errors.New("transport: one result for each charge is needed")
-	}
-	p.charges = len(results)
-	p.needs = protocolOf(call)
-	p.call, err = encodeCall(p.call, call, speaks)
-	return err
-}
-
-// enqueue accepts a call for sending, if the session is up.
-func (s *session) enqueue(p *pending) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := s.accept(p, s.client.clock.now())
-	if err == nil {
-		s.nudge()
-	}
-	return err
-}
-
-// accept puts a call into the queue. The caller holds the lock.
-func (s *session) accept(p *pending, now time.Duration) error {
-	switch {
-	case s.speaks < p.needs:
-		return ErrOldPeer
-	case s.over || s.leaving || !s.health.up(now):
-		return ErrDown
-	case p.deadline <= now:
-		return ErrDeadline
-	case s.queue.n >= s.client.options.Queue:
-		return ErrQueueFull
-	}
-	p.progress = queued
-	s.queue.push(p)
-	return nil
-}
-
-// left says where a call was when its caller left.
-type left uint8
-
-const (
-	leftQueued   left = iota // it is the caller's again, and is never sent
-	leftSent                 // it stays with the session until it is answered
-	leftFinished             // it is the caller's: the answer was there already
-)
-
-// leave gives a call up.
-func (s *session) leave(p *pending) left {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch p.progress {
-	case queued:
-		s.queue.remove(p)
-		return leftQueued
-	case done:
-		return leftFinished
-	default:
-		p.progress = abandoned
-		return leftSent
-	}
 }
 
 func (s *session) up() bool {
@@ -176,7 +109,7 @@ func (s *session) run() error {
 	s.dropQueue()
 	for slot := range s.slots.calls {
 		if p := s.slots.take(uint64(slot)); p != nil {
-			s.settle(p, ErrBroken)
+			p.finish(nil, ErrBroken)
 		}
 	}
 	s.parcels.breakOff()
@@ -187,16 +120,7 @@ func (s *session) run() error {
 func (s *session) dropQueue() {
 	for p := s.queue.first; p != nil; p = s.queue.first {
 		s.queue.remove(p)
-		p.finish(ErrDown)
+		p.finish(nil, ErrDown)
 	}
 	s.parcels.dropWaiting()
-}
-
-// settle brings a sent call to its end. The caller holds the lock.
-func (s *session) settle(p *pending, err error) {
-	if p.progress == abandoned {
-		s.client.pool.Put(p)
-		return
-	}
-	p.finish(err)
 }

@@ -75,16 +75,15 @@ func (s *session) answer(r *reply, now time.Duration) error {
 		return fmt.Errorf("%w: an answer to nothing", errMalformed)
 	}
 	s.alive(now, p.sentAt)
-	var err error
-	switch {
+	switch charges := len(p.results); {
 	case r.code != CodeOK:
-		err = &RefusedError{Code: r.code, Holder: r.holder}
-	case len(r.results) != p.charges:
-		s.settle(p, ErrBroken)
-		return fmt.Errorf("%w: %d results for %d limits", errMalformed, len(r.results), p.charges)
+		p.finish(nil, &RefusedError{Code: r.code, Holder: r.holder})
+	case len(r.results) != charges:
+		p.finish(nil, ErrBroken)
+		return fmt.Errorf("%w: %d results for %d limits", errMalformed, len(r.results), charges)
+	default:
+		p.finish(r.results, nil)
 	}
-	p.results = append(p.results[:0], r.results...)
-	s.settle(p, err)
 	return nil
 }
 

@@ -96,9 +96,9 @@ func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []by
 			break
 		}
 		s.queue.remove(p)
-		left := p.deadline - now
+		left := p.group.deadline - now
 		if left < time.Microsecond {
-			p.finish(ErrDeadline)
+			p.finish(nil, ErrDeadline)
 			continue
 		}
 		if n == 0 {

@@ -335,8 +335,8 @@ func TestTooLateToSend(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now := c.clock.now()
-		late, good := newPending(), newPending()
-		late.deadline, good.deadline = now, now+time.Second
+		late, good := &pending{group: newGroup()}, &pending{group: newGroup()}
+		late.group.deadline, good.group.deadline = now, now+time.Second
 		s.queue.push(late)
 		s.queue.push(good)
 		if frame := s.appendBatch(nil, 0, now); len(frame) == 0 || s.slots.used != 1 || good.progress != sent {

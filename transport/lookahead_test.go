@@ -1,0 +1,32 @@
+package transport
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func TestLookaheadTellsOfTakes(t *testing.T) {
+	t.Parallel()
+	conserved, held := call(2, 1), call(3, 1)
+	conserved.Conserve, held.Op = true, limiter.Hold
+	frame := appendEntry(nil, 0, time.Second, []byte{0})
+	for _, c := range []*limiter.Call{call(1, 1), conserved, held, call(4, 1), call(5, 1)} {
+		encoded, err := encodeCall(nil, c, maxProtocol)
+		if err != nil {
+			t.Fatal(err)
+		}
+		frame = appendEntry(frame, 0, time.Second, encoded)
+	}
+	var told []uint64
+	ahead := lookahead{decoder{rest: frame[:len(frame)-1]}, func(s limiter.Subject, tag uint64) {
+		if tag == held.Charges[0].Tag {
+			told = append(told, s.Lo)
+		}
+	}}
+	if ahead.advance(100); !slices.Equal(told, []uint64{1, 2, 4}) {
+		t.Errorf("told of %v", told)
+	}
+}
