@@ -2,6 +2,7 @@ package murmurate
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -22,7 +23,13 @@ const (
 // spoil the others. The checks of one batch are decided in no particular
 // order among themselves; those for one other node travel together.
 func (n *Node) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
-	outcomes := make([]policy.Outcome, len(rs))
+	return n.CheckAllInto(ctx, nil, rs)
+}
+
+// CheckAllInto is CheckAll in the memory of old outcomes, which it overwrites, the Limits of
+// their decisions included. Given what it has returned before, it seldom allocates.
+func (n *Node) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
+	outcomes := slices.Grow(old[:0], len(rs))[:len(rs)]
 	b := batches.Get().(*batch)
 	defer batches.Put(b)
 	for from := 0; from < len(rs); from += batchPart {
@@ -59,7 +66,9 @@ func (b *batch) decide(ctx context.Context, n *Node, rs []policy.Request, outcom
 		if o.Err = b.jobs[k].Err; o.Err != nil {
 			n.undecided(ctx, mode(&s.applied[0], &rs[i]), o.Err, s)
 		}
-		o.Decision.Limits, limits = limits[:0:len(s.results)], limits[len(s.results):]
+		if need := len(s.results); cap(o.Decision.Limits) < need {
+			o.Decision.Limits, limits = limits[:0:need], limits[need:]
+		}
 		n.conclude(&rs[i], s, &o.Decision)
 	}
 	joint.Wait()
@@ -69,8 +78,8 @@ func (b *batch) decide(ctx context.Context, n *Node, rs []policy.Request, outcom
 	clear(rs)
 }
 
-// sort answers what needs no counter and lists the rest. It returns how many limits the
-// jobs have.
+// sort answers what needs no counter and lists the rest. It returns for how many limits
+// of the jobs the outcomes have no room.
 func (b *batch) sort(n *Node, rs []policy.Request, outcomes []policy.Outcome) (limits int) {
 	b.single, b.joint, b.jobs = b.single[:0], b.joint[:0], b.jobs[:0]
 	for i := range rs {
@@ -78,24 +87,35 @@ func (b *batch) sort(n *Node, rs []policy.Request, outcomes []policy.Outcome) (l
 		op := opOf(r)
 		switch o.Err = n.resolve(asking{op: op, named: byFingerprint(op, r)}, r, s); {
 		case o.Err != nil:
+			o.Decision = policy.Decision{}
 		case len(s.applied) != 1:
 			b.joint = append(b.joint, i)
 		case n.begin(r, s, &o.Decision):
 			b.single = append(b.single, i)
 			b.jobs = append(b.jobs, limiter.Job{Call: &s.call, Results: s.results, Err: ErrClosed}) // unless it is asked
-			limits += len(s.results)
+			if cap(o.Decision.Limits) < len(s.results) {
+				limits += len(s.results)
+			}
 		}
 	}
 	return limits
 }
 
-// decideJoint decides the requests of several policies, which take several steps each.
+// decideJoint decides the requests of several policies, which take several steps each. Only
+// those that have something to wait for go to workers.
 func (b *batch) decideJoint(ctx context.Context, n *Node, outcomes []policy.Outcome) {
-	inParallel(len(b.joint), func(k int) {
-		i := b.joint[k]
-		s := &b.scratches[i]
-		outcomes[i].Decision, outcomes[i].Err = n.every(ctx, s.what, &b.requests[i], s.applied)
-	})
+	var waiting []func()
+	for _, i := range b.joint {
+		r, s, o := &b.requests[i], &b.scratches[i], &outcomes[i]
+		j := n.prepareJoint(s.what, r, s.applied)
+		decide := func() { o.Decision, o.Err = n.decideJoint(ctx, r, s.applied, j) }
+		if n.router.Immediate(j.asks) {
+			decide()
+		} else {
+			waiting = append(waiting, decide)
+		}
+	}
+	inParallel(len(waiting), func(k int) { waiting[k]() })
 }
 
 // inParallel does what is to be done for 0 to n-1, and returns when all is done.

@@ -2,8 +2,11 @@ package murmurate_test
 
 import (
 	"errors"
+	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -70,4 +73,35 @@ func TestLeasesSpareBursts(t *testing.T) {
 			t.Errorf("%d of 20,000 were denied at half the rate", denied)
 		}
 	}, named("fast", limiter.PerSecond(10_000).WithBurst(100)))
+}
+
+// Nothing of an earlier batch shows in one that has its memory, whatever stood in a place before.
+func TestCheckAllIntoIsCheck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		narrow, twin := hourly(2), named("twin", hourly(3))
+		narrow.Name, twin.Match.Path = "narrow", "/tokens"
+		list := []policy.Policy{tokens(5), twin, named("pair", hourly(9), narrow)}
+		batched, single := alone(t, list...), alone(t, list...)
+		kinds := []policy.Request{
+			{Policy: "tokens"}, {Policy: "pair"}, {Policy: "pair", Peek: true}, {Policy: "unknown"},
+			{Attributes: visitor{path: "/tokens"}}, {Attributes: visitor{path: "/free"}},
+		}
+		var outcomes []policy.Outcome
+		random := rand.New(rand.NewPCG(1, 2))
+		for range 50 {
+			var requests []policy.Request
+			for _, key := range keys(random.IntN(300)) {
+				r := kinds[random.IntN(len(kinds))]
+				r.Key = key
+				requests = append(requests, r)
+			}
+			outcomes = batched.CheckAllInto(t.Context(), outcomes, requests)
+			for i, r := range requests {
+				if d, err := single.Check(t.Context(), r); !reflect.DeepEqual(outcomes[i], policy.Outcome{Decision: d, Err: err}) {
+					t.Fatalf("%+v:\n%+v, want\n%+v, %v", r, outcomes[i], d, err)
+				}
+			}
+		}
+	})
 }

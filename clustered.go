@@ -114,6 +114,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, kn
 		Listener:  listener,
 		Self:      self,
 		Handler:   peerHandler{n.owner},
+		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.custody,
 		Placement: known,
 		Feed:      n.overrides,

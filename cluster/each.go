@@ -20,7 +20,11 @@ func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) {
 	defer e.release()
 	e.router, e.ctx, e.view, e.now = r, ctx, r.view(), r.owner.clock.Now().Mono
 	e.deadline = r.owner.clock.timeAt(e.now).Add(r.deadline)
+	for i := range limiter.PrefetchDistance {
+		e.prefetch(jobs, i)
+	}
 	for i := range jobs {
+		e.prefetch(jobs, i+limiter.PrefetchDistance)
 		if j := &jobs[i]; r.owner.has(j.Call.Subject) {
 			e.own(j)
 		} else {
@@ -66,6 +70,16 @@ func (e *each) release() {
 	}
 	*e = each{ways: e.ways[:0]}
 	eaches.Put(e)
+}
+
+// prefetch asks for the counters of the i-th job, if there is one.
+func (e *each) prefetch(jobs []limiter.Job, i int) {
+	if i < len(jobs) {
+		call := jobs[i].Call
+		for k := range call.Charges {
+			e.router.owner.Prefetch(call.Subject, call.Charges[k].Tag)
+		}
+	}
 }
 
 // own decides a call whose counters are here.

@@ -91,6 +91,13 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err
 	return nil, nil
 }
 
+// Prefetch is [limiter.Table.Prefetch], if this node has the counters.
+func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) {
+	if o.has(subject) {
+		o.table.Prefetch(subject, tag)
+	}
+}
+
 // count has the table decide. Where all sides of a cut together must not exceed the
 // limits, that is by the part of those who follow this node.
 func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {

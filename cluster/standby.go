@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
 
 // source is whose partition a copy is of.
 type source struct {
@@ -13,6 +17,9 @@ func (g *guard) copy(from string, p *parcel) byte {
 	now := g.c.clock.Now()
 	boot, placed := g.c.view.boots[from]
 	for i, partition := range p.partitions {
+		if ahead := i + limiter.PrefetchDistance; ahead < len(p.states) {
+			g.Copies.PrefetchChanges(p.states[ahead])
+		}
 		before, of := g.copied[partition], source{from, boot}
 		if !placed && before.id == from { // it is leaving
 			of = before

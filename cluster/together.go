@@ -235,3 +235,11 @@ func (t *together) ask(ctx context.Context, asks []*Ask, op limiter.Op) (failed 
 	}
 	return failed
 }
+
+// Immediate reports whether DoAll would, as things are, take or look for asks without waiting
+// for another member or for a disk.
+func (r *Router) Immediate(asks []Ask) bool {
+	return !slices.ContainsFunc(asks, func(a Ask) bool {
+		return !r.owner.has(a.Call.Subject) || a.Call.Conserve || durable(a.Call)
+	})
+}
