@@ -16,7 +16,7 @@ type Node interface {
 	// been made by the policy's failure mode.
 	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
 	// CheckAll decides many, in their order; each outcome is as of Check. It does not
-	// keep rs.
+	// keep rs. If there is a CheckAllInto as murmurate.Node has, batches go to that.
 	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
 	// Settle charges what a check with a receipt has really cost in place of
 	// its estimate, once. policy.ErrInput: the receipt or the cost is wrong,

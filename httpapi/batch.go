@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync"
 
 	"github.com/murmurate/murmurate/policy"
 )
@@ -38,16 +40,37 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 			x.checks = append(x.checks, item.Request)
 		}
 	}
-	var outcomes []policy.Outcome
 	if len(x.checks) > 0 {
-		outcomes = a.node.CheckAll(r.Context(), x.checks)
+		x.outcomes = a.checkAll(r.Context(), x.outcomes, x.checks)
 	}
-	x.answer = appendResults(x.answer, items, outcomes)
+	writeResults(w, items, x.outcomes)
+}
+
+// checkAll uses the memory of old outcomes again, if the node can.
+func (a *API) checkAll(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
+	if n, ok := a.node.(interface {
+		CheckAllInto(context.Context, []policy.Outcome, []policy.Request) []policy.Outcome
+	}); ok {
+		return n.CheckAllInto(ctx, old, rs)
+	}
+	return a.node.CheckAll(ctx, rs)
+}
+
+// batchAnswers are apart from the exchanges: of many batches that wait for other nodes few are
+// being answered, so these stay in the processor's cache.
+var batchAnswers = sync.Pool{New: func() any { return new([]byte) }}
+
+func writeResults(w http.ResponseWriter, items []batchItem, outcomes []policy.Outcome) {
+	answer := batchAnswers.Get().(*[]byte)
+	*answer = appendResults((*answer)[:0], items, outcomes)
 	h := w.Header()
 	h["Content-Type"] = jsonType
 	h["Cache-Control"] = noStore
-	h.Set("Content-Length", strconv.Itoa(len(x.answer)))
-	_, _ = w.Write(x.answer) // the client has gone: nobody to tell
+	h.Set("Content-Length", strconv.Itoa(len(*answer)))
+	_, _ = w.Write(*answer) // the client has gone: nobody to tell
+	if cap(*answer) <= maxPooled {
+		batchAnswers.Put(answer)
+	}
 }
 
 // appendResults appends the answer to a batch. outcomes are those of the

@@ -16,6 +16,8 @@ const (
 	// maxPooled bounds the memory that a request leaves behind for the next.
 	// A batch of 1,000 needs more, which is then garbage.
 	maxPooled = 64 << 10
+	// maxPooledItems is the same for the checks of a batch.
+	maxPooledItems = 256
 )
 
 // exchange is the memory of one request and its answer.
@@ -23,8 +25,9 @@ type exchange struct {
 	request bytes.Buffer
 	answer  []byte
 	// items are those of a batch, and checks those of them that are decided.
-	items  []batchItem
-	checks []policy.Request
+	items    []batchItem
+	checks   []policy.Request
+	outcomes []policy.Outcome // of the checks
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
@@ -33,7 +36,7 @@ func newExchange() *exchange { return exchanges.Get().(*exchange) }
 
 // release gives x back. Nothing may point into its buffers any more.
 func (x *exchange) release() {
-	if x.request.Cap() > maxPooled || cap(x.answer) > maxPooled {
+	if x.request.Cap() > maxPooled || cap(x.answer) > maxPooled || cap(x.items) > maxPooledItems {
 		return
 	}
 	x.request.Reset()

@@ -28,7 +28,7 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 	b = appendMillis(b, `,"retry_after_ms":`, d.RetryAfter)
 	b = appendMillis(b, `,"reset_after_ms":`, d.ResetAfter)
 	b = appendMillis(b, `,"delay_ms":`, d.Delay)
-	b = appendString(b, `,"source":`, d.Source.String())
+	b = appendPlain(b, `,"source":`, d.Source.String())
 	b = appendBool(b, `,"shadow":`, d.Shadow)
 	b = append(b, `,"denied_by":[`...)
 	separator := ""
@@ -61,7 +61,7 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 	b = appendMillis(b, `,"reset_after_ms":`, l.ResetAfter)
 	b = appendMillis(b, `,"next_unit_ms":`, l.NextUnit)
 	b = appendMillis(b, `,"window_ms":`, l.Window)
-	b = appendString(b, `,"unit":`, l.Unit.String())
+	b = appendPlain(b, `,"unit":`, l.Unit.String())
 	return append(b, '}')
 }
 
@@ -70,7 +70,21 @@ func appendBool(b []byte, label string, v bool) []byte {
 }
 
 func appendInt(b []byte, label string, v int64) []byte {
-	return strconv.AppendInt(append(b, label...), v, 10)
+	return appendDigits(append(b, label...), v)
+}
+
+// appendDigits is strconv.AppendInt without the buffer in between, which costs more than the
+// digits: a decision has twelve numbers.
+func appendDigits(b []byte, v int64) []byte {
+	switch n := uint64(v); {
+	case n < 10:
+		return append(b, '0'+byte(n))
+	case n < 100:
+		return append(b, '0'+byte(n/10), '0'+byte(n%10))
+	case v > 0:
+		return append(appendDigits(b, v/100), '0'+byte(n/10%10), '0'+byte(n%10))
+	}
+	return strconv.AppendInt(b, v, 10)
 }
 
 // appendMillis rounds up, so that who waits that long has waited enough.
@@ -94,14 +108,16 @@ func ceil(d, unit time.Duration) int64 {
 // appendString writes s as the json package would. Names hold nothing to
 // escape, so they are only copied.
 func appendString(b []byte, label, s string) []byte {
-	b = append(b, label...)
-	if !plain(s) {
-		quoted, _ := json.Marshal(s) // a string cannot fail
-		return append(b, quoted...)
+	if plain(s) {
+		return appendPlain(b, label, s)
 	}
-	b = append(b, '"')
-	b = append(b, s...)
-	return append(b, '"')
+	quoted, _ := json.Marshal(s) // a string cannot fail
+	return append(append(b, label...), quoted...)
+}
+
+// appendPlain is appendString for a word that is known to be plain.
+func appendPlain(b []byte, label, s string) []byte {
+	return append(append(append(append(b, label...), '"'), s...), '"')
 }
 
 // plain reports whether s stands between quotes as it is, in JSON and in a structured field.

@@ -13,15 +13,15 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// reader walks a JSON text that json.Valid has accepted, so it never judges
+// reader walks a JSON text that newReader has accepted, so it never judges
 // the grammar and only looks where values begin and end.
 //
 // The json package alone cannot be strict: decoding into a struct takes
 // "KEY" for "key", the last of two equal names, and U+FFFD for what is not
 // UTF-8, so that two keys could share one counter. Its Decoder.Token is no
 // better at strings and costs 3.2 µs and 45 allocations for a check of 45
-// bytes; decoding into a struct costs 1.3 µs and 11. json.Valid and this
-// reader take 0.4 µs together, and allocate only the strings that they return.
+// bytes; decoding into a struct costs 1.3 µs and 11. This reader takes less
+// than 0.4 µs, and allocates only the strings that it returns.
 type reader struct {
 	data []byte
 	pos  int
@@ -30,7 +30,7 @@ type reader struct {
 // newReader judges data as JSON. The error says where it is not, and if there
 // is nothing shows example.
 func newReader(data []byte, example string) (reader, error) {
-	if json.Valid(data) {
+	if simple(data) || json.Valid(data) {
 		return reader{data: data}, nil
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
@@ -240,14 +240,14 @@ func (r *reader) more(end byte) bool {
 
 // quoted steps over a string and returns it with its quotes.
 func (r *reader) quoted() []byte {
-	start := r.pos
-	for r.pos++; r.data[r.pos] != '"'; r.pos++ {
-		if r.data[r.pos] == '\\' {
-			r.pos++
+	rest, end := r.data[r.pos:], 1
+	for ; rest[end] != '"'; end++ {
+		if rest[end] == '\\' {
+			end++
 		}
 	}
-	r.pos++
-	return r.data[start:r.pos]
+	r.pos += end + 1
+	return rest[:end+1]
 }
 
 // literal steps over a number, true, false or null and returns it.

@@ -1,0 +1,39 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+)
+
+const usualBatch = `{"checks":[{"key":"é","cost":10,"peek":true}, {"cost": 0, "key": null, "attributes": {"a": ""}}]}` + "\n"
+
+// The reader relies on it: what is simple is JSON. Here with every text that is one byte away
+// from a usual one, or cut short.
+func TestSimpleIsJSON(t *testing.T) {
+	t.Parallel()
+	usual := []byte(usualBatch)
+	if !simple(usual) {
+		t.Fatal("a usual batch is not simple")
+	}
+	for i := range usual {
+		simpleIsJSON(t, usual[:i])
+		simpleIsJSON(t, slices.Concat(usual[:i], usual[i+1:]))
+		for c := range 256 {
+			simpleIsJSON(t, slices.Concat(usual[:i], []byte{byte(c)}, usual[i:]))
+			simpleIsJSON(t, slices.Concat(usual[:i], []byte{byte(c)}, usual[i+1:]))
+		}
+	}
+}
+
+func FuzzSimple(f *testing.F) {
+	f.Add([]byte(usualBatch))
+	f.Fuzz(func(t *testing.T, data []byte) { simpleIsJSON(t, data) })
+}
+
+func simpleIsJSON(t *testing.T, data []byte) {
+	t.Helper()
+	if simple(data) && !json.Valid(data) {
+		t.Errorf("%q is taken for JSON", data)
+	}
+}
