@@ -11,7 +11,7 @@ import (
 // Where a batch of partitions is closed: those in it answer nobody until it has
 // come.
 const (
-	batchBytes = 64 << 10
+	batchBytes = 32 << 10
 	batchTime  = 500 * time.Microsecond
 )
 
