@@ -23,8 +23,8 @@ const (
 	// reach that do not follow this node yet.
 	calmPulse  = 50 * time.Millisecond
 	quickPulse = 5 * time.Millisecond
-	// lonePulse is that of a node without others.
-	lonePulse = time.Second
+	// lonePulse is that of a node without others: no lapse, when one comes.
+	lonePulse = shortLapse / 2
 	// freshFor is the age of what a follower of an owner has answered, and ownsFor how
 	// long that is good for: together less than the 300 ms.
 	freshFor = 200 * time.Millisecond
@@ -180,8 +180,8 @@ func (g *guard) strength(partition int) (free, all int) {
 	return int(m.clear.Load()), s.all
 }
 
-// mandated reports whether this node may decide by the whole limit for a partition
-// that it has.
+// mandated reports whether this node may decide by the whole limit for a partition,
+// once it has it.
 func (g *guard) mandated(now limiter.Instant, partition int) bool {
 	if g.rules(now, partition) {
 		return true

@@ -51,7 +51,8 @@ func NewOwner(o OwnerOptions) *Owner {
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err error) {
 	now := o.clock.Now()
 	partition := ring.Partition(call.Subject.Point())
-	if c := o.custody; c != nil && c.guard != nil && (!c.table.Has(partition) || !c.guard.mandated(now, partition)) {
+	// The mandate first, which that renews: with one, counters that are not here yet are asked for.
+	if c := o.custody; c != nil && c.guard != nil && (!c.guard.mandated(now, partition) || !c.table.Has(partition)) {
 		on, mine := c.guard.part(partition, now)
 		switch {
 		case mine && durable(call):
