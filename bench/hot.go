@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,6 +18,9 @@ const (
 	hotRuns = 4
 	// hammerRate is the checks a second of a key that is denied.
 	hammerRate = 20_000
+	// hammerBatch is how many of them come in one request: one by one a processor may not answer
+	// so many.
+	hammerBatch = 4
 )
 
 // The figures of hot keys.
@@ -56,24 +60,19 @@ func (l *lab) hotKeys() error {
 	return nil
 }
 
-// crowd is checks of one key.
+// crowd is checks of one hot key.
 type crowd struct {
-	policy string
-	key    int64
-	rate   float64
-	lasts  time.Duration
-	node   func(n int64) int64 // that gets the n-th
+	key   int64
+	rate  float64
+	lasts time.Duration
+	node  func(n int64) int64 // that gets the n-th
 }
 
 // offer returns what came of a crowd, and how many of it were admitted.
 func (l *lab) offer(s *system, c crowd) (*load.Result, float64) {
-	var nodes [][]conn
-	for _, addr := range s.http {
-		conns, leave := connect(addr, connections)
-		defer leave()
-		nodes = append(nodes, conns)
-	}
-	body := fmt.Appendf(nil, `{"policy":%q,"key":%q}`, c.policy, appendKey(nil, c.key))
+	nodes, leave := connectAll(s.http)
+	defer leave()
+	body := fmt.Appendf(nil, `{"policy":"hot","key":%q}`, appendKey(nil, c.key))
 	var admitted atomic.Int64
 	got := load.Run(l.ctx, load.Options{Callers: connections, Rate: c.rate, Duration: c.lasts}, func(caller int, n int64) error {
 		answer, err := nodes[c.node(n)][caller].post(single.path, body)
@@ -92,7 +91,7 @@ func (l *lab) tenfold(s *system, key int64) error {
 	if err != nil {
 		return err
 	}
-	got, admitted := l.offer(s, crowd{"hot", key, 10 * hotRate, l.length, func(n int64) int64 { return n % 3 }})
+	got, admitted := l.offer(s, crowd{key, 10 * hotRate, l.length, func(n int64) int64 { return n % 3 }})
 	if got.Err != nil {
 		return got.Err
 	}
@@ -108,7 +107,7 @@ func (l *lab) tenfold(s *system, key int64) error {
 // moving sends one node eight checks in ten, and every two seconds another one.
 func (l *lab) moving(s *system, key int64) error {
 	const rate = hotRate * 9 / 10
-	got, admitted := l.offer(s, crowd{"hot", key, rate, 6 * time.Second, func(n int64) int64 { return (n/(2*rate) + max(n%10-7, 0)) % 3 }})
+	got, admitted := l.offer(s, crowd{key, rate, 6 * time.Second, func(n int64) int64 { return (n/(2*rate) + max(n%10-7, 0)) % 3 }})
 	l.figures.add(hotMoving, 100*admitted/float64(got.Calls))
 	return got.Err
 }
@@ -120,13 +119,43 @@ func (l *lab) hammer(s *system, key int64) error {
 		return err
 	}
 	busy, err := during(s.processes[:1], func() error {
-		got, _ := l.offer(s, crowd{"once", key, hammerRate, l.length, func(n int64) int64 { return 1 + n%2 }})
-		l.figures.add(hammered, float64(got.Calls)/got.Took.Seconds())
+		got := l.deny(s, key)
+		l.figures.add(hammered, hammerBatch*float64(got.Calls)/got.Took.Seconds())
 		return got.Err
 	})
 	l.figures.add(ownerIdle, 100*alone.cpu.Seconds()/l.length.Seconds())
 	l.figures.add(ownerBusy, 100*busy.cpu.Seconds()/l.length.Seconds())
 	return err
+}
+
+// deny has the second and the third node deny a key, but for its first check.
+func (l *lab) deny(s *system, key int64) *load.Result {
+	nodes, leave := connectAll(s.http[1:])
+	defer leave()
+	once := batch
+	once.before = `{"policy":"once","key":"`
+	body := once.body(nil, slices.Repeat([]int64{key}, hammerBatch))
+	return load.Run(l.ctx, load.Options{Callers: connections, Rate: hammerRate / hammerBatch, Duration: l.length}, func(caller int, n int64) error {
+		answer, err := nodes[n%2][caller].post(once.path, body)
+		if err == nil && bytes.Count(answer, []byte(`{"allowed":false`)) < hammerBatch-1 {
+			err = fmt.Errorf("not denied: %.400s", answer)
+		}
+		return err
+	})
+}
+
+// connectAll is connect for each address.
+func connectAll(addrs []string) (nodes [][]conn, leave func()) {
+	var leaves []func()
+	for _, addr := range addrs {
+		conns, leave := connect(addr, connections)
+		nodes, leaves = append(nodes, conns), append(leaves, leave)
+	}
+	return nodes, func() {
+		for _, leave := range leaves {
+			leave()
+		}
+	}
 }
 
 // forwards is how many calls the nodes have sent each other.

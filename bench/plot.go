@@ -14,7 +14,7 @@ import (
 func (f figures) plot(file, of string, names []string) error {
 	p := plot.New()
 	p.Title.Text = strings.TrimPrefix(of, ": ")
-	var labels []string
+	var labels plotter.XYLabels
 	for _, name := range slices.Backward(names) {
 		if len(f[name+of]) == 0 {
 			return nil
@@ -24,14 +24,22 @@ func (f figures) plot(file, of string, names []string) error {
 		if err != nil {
 			return err
 		}
-		bar.Horizontal, bar.XMin, bar.LineStyle.Width, bar.Color = true, float64(len(labels)), 0, color.Gray{Y: 0xb0}
+		bar.Horizontal, bar.XMin, bar.LineStyle.Width, bar.Color = true, float64(labels.Len()), 0, color.Gray{Y: 0xb0}
 		if strings.Contains(name, ours) {
 			bar.Color = color.RGBA{R: 0x1f, G: 0x6f, B: 0xb5, A: 0xff}
 		}
 		p.Add(bar)
-		labels = append(labels, name+": "+digits(value))
+		labels.XYs = append(labels.XYs, plotter.XY{X: value, Y: bar.XMin})
+		labels.Labels = append(labels.Labels, digits(value)+" ("+name+")")
 	}
-	p.NominalY(labels...)
-	p.HideX()
+	// Behind the bars, and with room to spare: whoever looks may have a wider font.
+	text, err := plotter.NewLabels(labels)
+	if err != nil {
+		return err
+	}
+	text.Offset = vg.Point{X: 5, Y: -3}
+	p.Add(text)
+	p.X.Max *= 1.7
+	p.HideAxes()
 	return p.Save(vg.Points(480), vg.Points(float64(30+22*len(names))), dataDir+file)
 }

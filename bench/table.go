@@ -14,7 +14,7 @@ func (l *lab) table() error {
 	}
 	for range l.rounds {
 		for _, b := range []struct{ pattern, cpus string }{
-			{"TakeHot/token_bucket|TakeMillion|Harness|MemoryRead", "1"},
+			{"TakeHot/token_bucket|TakeMillion|TakeAhead|Harness|MemoryRead", "1"},
 			{"TakeMillion/uniform", "2"},
 			{"TakeAmong", "2"}, // so that the collector has a processor while the table grows
 		} {
