@@ -93,9 +93,17 @@ type memberList struct{ clusterStatus }
 func (l memberList) text(w *strings.Builder) {
 	rows := [][]string{{"ID", "ADDRESS", "STATE", "REACHABLE", "VERSION", "OWNED", "KEYS"}}
 	for _, m := range l.Members {
-		rows = append(rows, []string{l.name(m), m.Address, m.State, yesNo(m.Reachable), m.Version, percent(m.Owned), m.keys()})
+		rows = append(rows, []string{l.name(m), m.Address, m.State, m.reach(), m.Version, percent(m.Owned), m.keys()})
 	}
 	table(w, rows)
+}
+
+// reach says nothing of a client: nobody calls those.
+func (m *memberStatus) reach() string {
+	if !m.Reachable && m.State == "active" && m.Owned == 0 {
+		return "-"
+	}
+	return yesNo(m.Reachable)
 }
 
 func (m *memberStatus) keys() string {

@@ -1,0 +1,16 @@
+package main
+
+import "testing"
+
+func TestOnlyOwnersAreOutOfReach(t *testing.T) {
+	t.Parallel()
+	for want, m := range map[string]memberStatus{
+		"yes": {State: "active", Owned: 0.5, Reachable: true},
+		"no":  {State: "active", Owned: 0.5},
+		"-":   {State: "active"},
+	} {
+		if got := m.reach(); got != want {
+			t.Errorf("%+v: %q, want %q", m, got, want)
+		}
+	}
+}
