@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -16,12 +17,16 @@ const (
 	batchPart = 128
 	// batchWorkers bounds the checks by several policies of one batch, and the renewals of
 	// leases, that wait for other nodes at the same time.
-	batchWorkers = 64
+	batchWorkers = batchPart
+	// inPassing is for how long such checks are decided one after the other: also one that needs
+	// no other node pauses if it meets the holds of others.
+	inPassing = time.Millisecond
 )
 
 // CheckAll decides rs and answers in their order. One bad request does not
 // spoil the others. The checks of one batch are decided in no particular
-// order among themselves; those for one other node travel together.
+// order among themselves; those for one other node travel together. A long
+// batch is decided 128 checks at a time, each part within Options.Deadline.
 func (n *Node) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
 	return n.CheckAllInto(ctx, nil, rs)
 }
@@ -105,11 +110,12 @@ func (b *batch) sort(n *Node, rs []policy.Request, outcomes []policy.Outcome) (l
 // those that have something to wait for go to workers.
 func (b *batch) decideJoint(ctx context.Context, n *Node, outcomes []policy.Outcome) {
 	var waiting []func()
+	began := time.Now()
 	for _, i := range b.joint {
 		r, s, o := &b.requests[i], &b.scratches[i], &outcomes[i]
 		j := n.prepareJoint(s.what, r, s.applied)
 		decide := func() { o.Decision, o.Err = n.decideJoint(ctx, r, s.applied, j) }
-		if n.router.Immediate(j.asks) {
+		if n.router.Immediate(j.asks) && time.Since(began) < inPassing {
 			decide()
 		} else {
 			waiting = append(waiting, decide)

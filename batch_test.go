@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,4 +105,31 @@ func TestCheckAllIntoIsCheck(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Checks by several policies pause when they meet the hold of another node: not one after the other.
+func TestBatchPausesOnce(t *testing.T) {
+	t.Parallel()
+	twin := named("twin", hourly(200))
+	twin.Match.Path = "/tokens"
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		c.Delay(8*time.Millisecond, 0)
+		takes := func(rs ...policy.Request) time.Duration {
+			began := time.Now()
+			c.Node("n1").CheckAll(t.Context(), rs)
+			return time.Since(began)
+		}
+		local := policy.Request{Key: "k", Attributes: visitor{path: "/tokens"}, Peek: true}
+		for takes(local) > 0 {
+			local.Key += "k"
+		}
+		local.Peek = false
+		var other sync.WaitGroup
+		defer other.Wait()
+		other.Go(func() { c.Node("n2").CheckAll(t.Context(), []policy.Request{local}) })
+		time.Sleep(9 * time.Millisecond) // its first hold is open
+		if took := takes(slices.Repeat([]policy.Request{local}, 60)...); took == 0 || took > 5*time.Millisecond {
+			t.Errorf("the batch took %v, where a pause is 1ms", took)
+		}
+	}, tokens(1), twin)
 }
