@@ -131,6 +131,9 @@ func (c *Custody) Follow(v *View) {
 		return
 	}
 	now := time.Now()
+	if c.guard != nil && c.view != nil && len(c.view.Ring.Members()) == 1 {
+		c.guard.beatLocked(now) // which it seldom does alone: the mandate must last until a second one follows
+	}
 	newEpoch := c.view == nil || c.view.Epoch != v.Epoch
 	if newEpoch {
 		clear(c.reports)
@@ -312,17 +315,30 @@ func (c *Custody) elsewhere(subject limiter.Subject) *ElsewhereError {
 	return &ElsewhereError{Holder: c.guard.bringer(p)}
 }
 
-// arrival waits until the counters of subject have come, or until it is clear that
-// they go to another member, and reports whether that was by the deadline.
+// reported reports whether a member within reach has told that it has the partition. The
+// caller holds mu.
+func (c *Custody) reported(p int) bool {
+	for id, has := range c.reports {
+		if _, there := has[p]; there && c.view.reaches(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// arrival waits until the counters of subject have come from a member, or until it is clear
+// that they go to another one or are with another one, and reports whether that was by the
+// deadline.
 //
 // The second is so when a call has overtaken them on their way from here: the one
 // that they go to, who has been told that they are here, has sent it back.
-func (c *Custody) arrival(ctx context.Context, deadline time.Time, subject limiter.Subject) bool {
+func (c *Custody) arrival(ctx context.Context, deadline time.Time, subject limiter.Subject, from string) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	p := ring.Partition(subject.Point())
 	return c.await(ctx, func() bool {
-		return c.table.Has(p) || c.view != nil && c.moving[p] == "" && c.keeperOf(p) != c.view.Self
+		_, brings := c.reports[from][p]
+		return c.table.Has(p) || c.view != nil && c.moving[p] == "" && (c.keeperOf(p) != c.view.Self || !brings && c.reported(p))
 	}) == nil
 }
 

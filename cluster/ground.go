@@ -56,6 +56,8 @@ func (g *guard) part(p int, now limiter.Instant) (on *ground, ok bool) {
 		on.table = g.Copies
 	case lost < comesWithin:
 		return nil, false
+	case owner == c.view.Self && 2*len(s.members) > s.all && c.reported(p):
+		return nil, false // it is back, and is brought the counters once it is followed
 	default:
 		on.since = limiter.Instant{Mono: now.Mono - int64(lost), Wall: now.Wall - int64(lost)}
 	}

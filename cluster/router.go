@@ -161,7 +161,7 @@ func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *l
 func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.Subject, to, next string, asked int) bool {
 	self := r.view().Self
 	if next == self && to != self {
-		return r.owner.custody.arrival(ctx, deadline, subject)
+		return r.owner.custody.arrival(ctx, deadline, subject, to)
 	}
 	if next != to && asked < maxAsked/2 {
 		return true
