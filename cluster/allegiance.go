@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"time"
 
 	"github.com/murmurate/murmurate/ring"
@@ -10,35 +11,72 @@ import (
 type allegiance struct {
 	over  Peer      // the session over which it was given
 	asked time.Time // when it was asked for
-	clear bool      // it owes nothing
+	pledge
+}
+
+// request asks a member to follow this node, and returns its word if it does so in time.
+func (g *guard) request(peer Peer, request *parcel, within time.Duration) (word allegiance, follows bool) {
+	g.c.mu.Lock()
+	word.granted = g.lien
+	g.c.mu.Unlock()
+	word.granted.attach(request)
+	word.over, word.asked = peer, time.Now()
+	answer, err := peer.Post(context.Background(), word.asked.Add(within), request.encode())
+	if err != nil || len(answer) == 0 {
+		return word, false
+	}
+	word.clear = answer[0] == answerTaken
+	copy(word.encumbered[:], answer[1:])
+	return word, word.clear || answer[0] == answerOwes
+}
+
+// note makes word that of the member, unless there is a later one, and reports whether it says
+// anything new. The caller holds mu.
+func (g *guard) note(words map[string]allegiance, id string, word *allegiance) bool {
+	before := words[id]
+	if word.asked.Before(before.asked) {
+		return false
+	}
+	after := before
+	after.over, after.asked, after.clear = word.over, word.asked, word.clear
+	if word.granted.number == g.lien.number { // an earlier one may have been given up since
+		after.granted = word.granted
+	}
+	after.encumber(&word.encumbered, g.c.clock.Now())
+	words[id] = after
+	return before.over != after.over || before.pledge != after.pledge
 }
 
 // woo asks a member whether it follows this node as the owner of its partitions.
-func (g *guard) woo(id string, peer Peer) {
-	g.c.mu.Lock()
-	request := parcel{kind: parcelWoo, epoch: g.c.view.Epoch}
-	g.c.mu.Unlock()
-	asked := time.Now()
-	answer := posted(peer, asked.Add(freshFor), request.encode())
+func (g *guard) woo(epoch uint64, id string, peer Peer) {
+	word, follows := g.request(peer, &parcel{kind: parcelWoo, epoch: epoch}, freshFor)
 	g.c.mu.Lock()
 	defer g.c.mu.Unlock()
-	before := g.loyal[id]
-	word := allegiance{over: peer, asked: asked, clear: answer == answerTaken}
-	if answer != answerTaken && answer != answerOwes || !peer.Fresh(freshFor) || g.c.view.sessions[id] != peer || asked.Before(before.asked) {
-		return
-	}
-	if g.loyal[id] = word; before.over != peer || before.clear != word.clear {
+	delete(g.wooing, peer)
+	if follows && peer.Fresh(freshFor) && g.c.view.sessions[id] == peer && g.note(g.loyal, id, &word) {
 		g.beatLocked(time.Now())
 	}
 }
 
 // follows answers an owner that asks whether this node follows it.
-func (g *guard) follows(owner string, now time.Time) byte {
+func (g *guard) follows(owner string, request *parcel, now time.Time) []byte {
 	s := g.side.Load()
 	if s == nil || !s.has(owner) || g.vowed.on != nil && !g.vowed.on.has(owner) && now.Before(g.vowed.until) {
-		return answerOtherEpoch
+		return []byte{answerOtherEpoch}
 	}
-	return g.owes(owner)
+	return g.pledgeTo(owner, request)
+}
+
+// pledgeTo answers a member that this node is free to follow. It does once that one knows the
+// newest generations.
+func (g *guard) pledgeTo(member string, request *parcel) []byte {
+	if !g.knows(member, g.briefing.sided) {
+		return []byte{answerOtherEpoch}
+	}
+	g.grant(member, request)
+	encumbered := g.encumbered(member)
+	encumbered = encumbered.and(g.allotted(member))
+	return append([]byte{g.owes(member)}, encumbered.bytes()...)
 }
 
 // owes is answerOwes if this node has spent something of partitions that the member is

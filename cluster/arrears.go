@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,8 +16,6 @@ import (
 // network that comes and goes, add up to any number of limits.
 
 const (
-	// payEvery spaces the attempts.
-	payEvery = 100 * time.Millisecond
 	// maxArrears bounds the counters that are remembered. What is spent of others is
 	// forgiven.
 	maxArrears = 1 << 16
@@ -37,6 +33,8 @@ type arrears struct {
 	table *limiter.Table
 	debts map[limiter.Subject]debt
 	owed  atomic.Int64 // how many there are
+	// paying counts the debts that are on their way, by partition.
+	paying map[int]int
 }
 
 // debt says of one key what there is in the table.
@@ -45,6 +43,8 @@ type debt struct {
 	charges []limiter.Charge
 	// unsure is the last call for some of it that may have been charged. Zero: none.
 	unsure unanswered
+	// conserve is that of the calls.
+	conserve bool
 }
 
 // unanswered is a call to an owner that had no answer in time.
@@ -63,7 +63,7 @@ func (u unanswered) reached(v *View) bool {
 func newArrears(clock *Clock) *arrears {
 	return &arrears{
 		clock: clock, news: make(chan struct{}, 1),
-		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxArrears}), debts: make(map[limiter.Subject]debt),
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxArrears}), debts: make(map[limiter.Subject]debt), paying: make(map[int]int),
 	}
 }
 
@@ -94,6 +94,7 @@ func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 		return // there is no room for more
 	}
 	d := a.debts[owed.Subject]
+	d.conserve = owed.Conserve
 	if unsure.at.After(d.unsure.at) {
 		d.unsure = unsure
 	}
@@ -139,7 +140,7 @@ func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure unans
 	d, now := a.debts[subject], a.clock.Now()
 	delete(a.debts, subject)
 	a.owed.Store(int64(len(a.debts)))
-	owed = limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: newHoldID()}
+	owed = limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: newHoldID(), Conserve: d.conserve}
 	results := make([]limiter.Result, len(d.charges))
 	whole := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: d.charges}
 	if a.table.Do(now, &whole, results) != nil {
@@ -155,78 +156,32 @@ func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure unans
 	return owed, d.unsure
 }
 
-// fold charges what is owed of a key to table, which has its counters here: the next call
-// must find them as they are.
-func (a *arrears) fold(now limiter.Instant, table *limiter.Table, subject limiter.Subject) {
+// owes reports whether something is owed of a key.
+func (a *arrears) owes(subject limiter.Subject) bool {
 	if a.owed.Load() == 0 {
-		return
+		return false
 	}
 	a.mu.Lock()
+	defer a.mu.Unlock()
 	_, owes := a.debts[subject]
-	a.mu.Unlock()
-	if !owes {
-		return
-	}
-	call, unsure := a.take(subject)
-	if len(call.Charges) > 0 && table.Do(now, &call, make([]limiter.Result, len(call.Charges))) != nil {
-		a.add(&call, unsure) // they have just gone
-	}
+	return owes
 }
 
 // Owes reports whether this node has spent something of keys in such partitions, and not
 // yet paid it.
 func (s *Share) Owes(of func(partition int) bool) bool {
 	a := s.arrears
-	if a.owed.Load() == 0 {
-		return false
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for p := range a.paying {
+		if of(p) {
+			return true
+		}
+	}
 	for subject := range a.debts {
 		if of(ring.Partition(subject.Point())) {
 			return true
 		}
 	}
 	return false
-}
-
-// Pay charges what this node has spent as shares to whoever counts the keys, until
-// ctx ends.
-func (s *Share) Pay(ctx context.Context, r *Router) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.arrears.news:
-		}
-		for subject, d := range s.arrears.due() {
-			if ctx.Err() == nil {
-				s.arrears.pay(ctx, r, subject, d.charges)
-			}
-		}
-		s.arrears.remind()
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(payEvery):
-		}
-	}
-}
-
-// pay charges what is spent of one key, if somebody counts it by its whole limit. What
-// the owner may have charged already, because it was only slow to answer, is forgotten.
-func (a *arrears) pay(ctx context.Context, r *Router, subject limiter.Subject, charges []limiter.Charge) {
-	results := make([]limiter.Result, len(charges))
-	look := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: charges}
-	if err := r.Do(ctx, &look, results); err != nil || results[0].Source >= limiter.SourceShare {
-		return
-	}
-	owed, unsure := a.take(subject)
-	if len(owed.Charges) == 0 || results[0].Source != limiter.SourceStandby && unsure.reached(r.view()) {
-		return
-	}
-	err := r.Do(ctx, &owed, make([]limiter.Result, len(owed.Charges)))
-	if isElsewhere(err) || errors.Is(err, ErrNoSession) || errors.Is(err, ErrNoOwner) {
-		a.add(&owed, unsure) // surely nobody has charged it
-	}
 }

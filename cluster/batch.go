@@ -32,7 +32,7 @@ func (c *Custody) pack(to string) *batch {
 	now := c.clock.Now()
 	b, size := c.newBatch(), 0
 	for p := range ring.Partitions {
-		if c.keeperOf(p) != to || !c.table.Has(p) && (c.moving[p] != "" || !c.has(p)) {
+		if !c.table.Has(p) && (c.moving[p] != "" || !c.has(p)) || c.keeperOf(p) != to {
 			continue
 		}
 		kind := parcelBatch
@@ -48,6 +48,7 @@ func (c *Custody) pack(to string) *batch {
 		if !c.table.Has(p) || c.guard.actsFor(p) {
 			b.acted = append(b.acted, p)
 		}
+		b.stamp(p, c.guard.generationOf(p))
 		state := c.withdraw(now, p)
 		c.moving[p] = to
 		b.add(p, state, c.keptOf(p))
@@ -75,12 +76,11 @@ func (c *Custody) withdraw(now limiter.Instant, p int) []byte {
 		state := c.table.Withdraw(now, p)
 		if c.guard != nil {
 			c.guard.retire(p)
+			c.guard.hold(p, 0)
 		}
 		return state
 	}
-	c.guard.orphans[p] = false
-	delete(c.guard.copied, p)
-	return c.guard.Copies.Withdraw(now, p)
+	return c.guard.drop(p)
 }
 
 func (c *Custody) newBatch() *batch {
@@ -135,6 +135,7 @@ func (c *Custody) restore(b *batch, by *courier) {
 		if err := c.table.Deposit(now, p, b.states[i]); err != nil {
 			c.log.Error("counters that could not be handed over are lost", "partition", p, "error", err)
 		}
+		c.guard.merged(p, b.generations[p])
 	}
 	c.endWay(b, by)
 }
@@ -162,6 +163,7 @@ func (c *Custody) take(from string, b *parcel) byte {
 		if b.kind == parcelReturn && !had && c.ownerOf(p) == c.view.Self {
 			c.shelve(p)
 		}
+		c.guard.merged(p, b.generations[p])
 	}
 	if b.marked != (partitions{}) {
 		c.doubt(&b.marked)

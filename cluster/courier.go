@@ -27,8 +27,8 @@ type courier struct {
 	wake      chan struct{} // has room for one signal: there may be something to do
 	dismissed chan struct{} // closed when the member is gone
 
-	// telling is what the report goes by that the member is given at the moment, and
-	// told the same for the last that it has; 0: none.
+	// telling is the edition of the report that the member is given at the moment, and
+	// told the same for the last that it has; 0: none. Custody.mu guards told.
 	telling, told uint64
 	// batch is withdrawn, and not known to have come. Nil: there is none.
 	batch *batch
@@ -83,9 +83,10 @@ func (k *courier) next() ([]byte, Peer) {
 	switch {
 	case c.couriers[k.to] != k || peer == nil || !peer.Reachable(): // two must not serve one member
 		return nil, nil
-	case k.batch == nil && k.told != c.guard.phase(c.view):
-		k.telling = c.guard.phase(c.view)
+	case k.batch == nil && k.told != c.guard.edition(c.view):
+		k.telling = c.guard.edition(c.view)
 		report := parcel{kind: parcelReport, epoch: c.view.Epoch, partitions: c.partitionsFor(k.to)}
+		c.guard.brief(k.to, &report)
 		return report.encode(), peer
 	case k.batch == nil:
 		k.batch = c.pack(k.to)
@@ -102,7 +103,7 @@ func (k *courier) bring(peer Peer, parcel []byte) bool {
 	taken := err == nil && len(answer) == 1 && answer[0] == answerTaken
 	switch {
 	case taken && k.batch == nil:
-		k.told = k.telling
+		k.reported()
 	case taken:
 		k.brought.add(k.batch, time.Now())
 		k.custody.arrived(k.batch, k)
@@ -112,6 +113,14 @@ func (k *courier) bring(peer Peer, parcel []byte) bool {
 	}
 	// Otherwise a batch may have come: bringing it again tells.
 	return taken
+}
+
+// reported notes that the member has its report.
+func (k *courier) reported() {
+	k.custody.mu.Lock()
+	defer k.custody.mu.Unlock()
+	k.told = k.telling
+	k.custody.wake()
 }
 
 // takeBack makes the partitions of a batch this node's again that has not come,

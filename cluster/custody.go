@@ -202,6 +202,8 @@ func (c *Custody) Trouble() string {
 		return "waiting for the counters of this node's keys"
 	case c.guard != nil && !c.guard.governs():
 		return "cut off from most members: this node's keys have a part of their limits"
+	case c.guard != nil && c.guard.behind:
+		return "others have newer counters of some of this node's keys: those have a part of their limits"
 	case c.foreign():
 		return "bringing others the counters of their keys"
 	}
@@ -256,12 +258,17 @@ func (c *Custody) await(ctx context.Context, done func() bool) error {
 	}
 }
 
-// notify wakes those who wait. The caller holds mu.
+// notify says that partitions have come or gone. The caller holds mu.
 func (c *Custody) notify() {
 	if c.guard != nil {
 		c.guard.detains = nil
 		signal(c.guard.due)
 	}
+	c.wake()
+}
+
+// wake has those who wait look again. The caller holds mu.
+func (c *Custody) wake() {
 	close(c.changed)
 	c.changed = make(chan struct{})
 }
@@ -348,6 +355,7 @@ func (c *Custody) Close() {
 	if !c.closed {
 		c.closed = true
 		close(c.ending)
+		c.wake()
 	}
 	c.mu.Unlock()
 	c.running.Wait()

@@ -39,7 +39,7 @@ func (c *Custody) Receive(from string, b []byte) (answer []byte) {
 	case brings:
 		return []byte{c.take(from, &p)}
 	case p.kind != parcelReport:
-		return []byte{c.guard.receive(from, &p)}
+		return c.guard.receive(from, &p)
 	}
 	has := make(map[int]struct{}, len(p.partitions))
 	for _, partition := range p.partitions {
@@ -50,6 +50,7 @@ func (c *Custody) Receive(from string, b []byte) (answer []byte) {
 		delete(c.reports, from)
 		delete(c.lost, from)
 	}
+	c.guard.briefed(from, &p)
 	c.claim(time.Now())
 	return []byte{answerTaken}
 }
@@ -89,6 +90,7 @@ func (c *Custody) claim(now time.Time) {
 			c.kept[p] = false
 		}
 	}
+	c.guard.writeOff(held)
 	switch {
 	case !unheard && c.missing == 0:
 		c.doubts.Store(nil)

@@ -8,7 +8,8 @@ import (
 
 // A node without a mandate decides by the part of those who follow it, beginning with
 // what the counters, or a copy of them, leave. If both are lost to it, it takes the
-// counters for used up when that happened.
+// counters for used up when that happened. Outdated ones are good for no more than its own
+// share.
 
 // comesWithin is how long partitions may take to come to who is to act for their owner,
 // if somebody else on its side has done so.
@@ -16,18 +17,15 @@ const comesWithin = 100 * time.Millisecond
 
 // ground is what such a decision goes by.
 type ground struct {
-	followers, all int // members
-	// free is the same without those who owe this node something, for limits that all
-	// sides together must not exceed.
-	free int
+	parts, all int // of so many members
 	// table has the counters or a copy. Nil: they are lost since then.
 	table *limiter.Table
 	since limiter.Instant
 }
 
-// part is what this node goes by for a partition of which it has no mandate or no
+// part is what this node goes by for a call of which it has no mandate, or not the newest
 // counters. ok is false if it is not its to decide, or not yet.
-func (g *guard) part(p int, now limiter.Instant) (on *ground, ok bool) {
+func (g *guard) part(p int, call *limiter.Call, now limiter.Instant) (on *ground, ok bool) {
 	c := g.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,33 +33,54 @@ func (g *guard) part(p int, now limiter.Instant) (on *ground, ok bool) {
 	if c.view == nil || s == nil {
 		return nil, false
 	}
-	owner, m := c.ownerOf(p), &g.acts
-	comes := !c.table.Has(p) && g.bringer(p) != ""
-	switch {
-	case owner == c.view.Self:
-		if m = &g.owns; !g.renewing && (comes || now.Mono < m.until.Load()) {
-			return nil, false
-		}
-	case c.table.Has(p) && g.actsFor(p) && (s.whole() || s.has(owner) || s.ring.Owner(p) != s.self):
-		return &ground{followers: 1, free: 1, all: s.all, table: c.table}, true // until it has been brought to who is to have it
-	case s.whole() || s.has(owner) || s.ring.Owner(p) != s.self || comes:
+	followers := g.partOf(p, now)
+	if followers == nil {
 		return nil, false
 	}
-	on = &ground{followers: max(1, int(m.followers.Load())), free: max(1, int(m.clear.Load())), all: s.all}
-	_, copied := g.copied[p]
-	switch lost := time.Since(s.since); {
-	case (c.table.Has(p) || c.kept[p]) && !c.doubtful(p):
-		on.table = c.table
-	case copied:
-		on.table = g.Copies
+	lost, l := time.Since(s.since), &g.lineage[p]
+	unknown := min(int64(lost), max(now.Mono-l.heard, 0)) // for how long nobody else has spent those parts
+	on = &ground{parts: followers.parts(p, call, now, true), all: s.all, since: limiter.Instant{Mono: now.Mono - unknown, Wall: now.Wall - unknown}}
+	switch table, generation := g.best(p); {
+	case table != nil && generation >= l.newest:
+		on.table = table
+	case table != nil && !call.Conserve && !outlived(call, on.since, now):
+		on.table, on.parts = table, 1 // the share that any node has
 	case lost < comesWithin:
 		return nil, false
-	case owner == c.view.Self && 2*len(s.members) > s.all && c.reported(p):
+	case c.ownerOf(p) == c.view.Self && 2*len(s.members) > s.all && c.reported(p):
 		return nil, false // it is back, and is brought the counters once it is followed
-	default:
-		on.since = limiter.Instant{Mono: now.Mono - int64(lost), Wall: now.Wall - int64(lost)}
 	}
 	return on, true
+}
+
+// partOf is by whose part this node decides for a partition, nil if it does not.
+func (g *guard) partOf(p int, now limiter.Instant) *following {
+	c := g.c
+	comes := !c.table.Has(p) && g.bringer(p) != ""
+	switch keeps := c.keeperOf(p) == c.view.Self; {
+	case c.ownerOf(p) == c.view.Self:
+		left := g.outdated(p) && (c.table.Has(p) || c.kept[p]) && !c.reported(p)
+		if g.renewing || left || !comes && now.Mono >= g.owns.until.Load() {
+			return g.owns.followers.Load()
+		}
+	case !keeps && c.table.Has(p) && g.actsFor(p):
+		return &following{members: 1, own: g.pledge} // until it has been brought to who is to have it
+	case keeps && !comes:
+		return g.acts.followers.Load()
+	}
+	return nil
+}
+
+// best is the table that has the newest of what is here of a partition, nil if nothing is.
+func (g *guard) best(p int) (_ *limiter.Table, generation uint64) {
+	c, l := g.c, &g.lineage[p]
+	if (c.table.Has(p) || c.kept[p]) && l.held >= l.copied && (l.held > 0 || !c.doubtful(p)) {
+		return c.table, l.held
+	}
+	if _, copied := g.copied[p]; copied {
+		return g.Copies, l.copied
+	}
+	return nil, 0
 }
 
 // look is what the counters answer to a peek of call, by local, which is the call with
@@ -85,15 +104,7 @@ func (s *Share) part(call *limiter.Call, results []limiter.Result, on *ground) e
 	if err != nil || !fits {
 		return err
 	}
-	return s.spend(call, results, on.part(call), on.all, unanswered{})
-}
-
-// part is how many members' parts call may spend.
-func (on *ground) part(call *limiter.Call) int {
-	if call.Conserve {
-		return on.free
-	}
-	return on.followers
+	return s.spend(call, results, on.parts, on.all, unanswered{})
 }
 
 // fits reports whether the counters leave what call asks for beside what was spent of
@@ -106,7 +117,7 @@ func (s *Share) fits(call *limiter.Call, results []limiter.Result, on *ground) (
 	}
 	now, peek := s.clock.Now(), *call
 	peek.Op = limiter.Peek
-	local, _ := shareCall(call, on.part(call), on.all)
+	local, _ := shareCall(call, on.parts, on.all)
 	counted := local // by which all sides together stay within the limit
 	if !call.Conserve {
 		counted = call // by which each does, as far as it knows
@@ -115,7 +126,7 @@ func (s *Share) fits(call *limiter.Call, results []limiter.Result, on *ground) (
 	if err != nil {
 		return false, err
 	}
-	if err := doPart(s.table, now, &peek, results, on.part(call), on.all); err != nil {
+	if err := doPart(s.table, now, &peek, results, on.parts, on.all); err != nil {
 		return false, err
 	}
 	fits := call.Op != limiter.Peek

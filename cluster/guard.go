@@ -22,8 +22,12 @@ type guard struct {
 	owns, acts mandate
 	// looked is when the last look at the members began that has ended, of Instant.Mono.
 	looked atomic.Int64
-	// acting marks the partitions that are here because their owner is lost.
-	acting [ring.Partitions]atomic.Bool
+	// unsettled is until when, of Instant.Mono, cuts may go unnoticed that have come as another
+	// one has healed.
+	unsettled atomic.Int64
+	// standing says of each partition whether it is here because its owner is lost, and whether
+	// there are newer counters than are here. Every check reads both.
+	standing [ring.Partitions]struct{ acting, outdated atomic.Bool }
 	// renewing is set while this node asks anew who has its counters.
 	renewing bool
 
@@ -39,6 +43,9 @@ type guard struct {
 	loyal map[string]allegiance
 	woos  atomic.Bool
 
+	// wooing are the sessions over which such a question is on its way.
+	wooing map[Peer]bool
+
 	// detains are the members of whom this node has partitions that they are to have. Nil:
 	// something has changed since the last look.
 	detains map[string]bool
@@ -48,7 +55,22 @@ type guard struct {
 	// vows are those of members that follow this node for their sake.
 	vows map[string]allegiance
 
+	// lien is this node's on the parts of its followers, and liens are those of others on
+	// its own. pledge is what that leaves it of its own part.
+	lien   lien
+	liens  map[string]lien
+	pledge pledge
+
+	lineage  [ring.Partitions]lineage
+	briefing briefing
+	// behind is set if partitions that are here may be outdated. wanted are those of which it
+	// asks for copies.
+	behind bool
+	wanted partitionSet
+
 	rings rings
+	// allotment is who is to have which partitions, by this view and side. Nil: not yet looked at.
+	allotment map[string]*partitionSet
 
 	// copied says whose partitions the copies are of.
 	copied map[int]source
@@ -64,24 +86,24 @@ type guard struct {
 // partitions is a set of them.
 type partitions [ring.Partitions]bool
 
-// mandate is until when a node may decide by the whole limit, and how many members
-// follow it, itself included. Those who are clear owe it nothing: only their part of a
-// limit that must not be exceeded is free.
-type mandate struct{ until, followers, clear atomic.Int64 }
-
-func (m *mandate) count(f following) {
-	m.followers.Store(int64(f.members))
-	m.clear.Store(int64(f.free))
+// mandate is until when a node may decide by the whole limit, and who follows it.
+type mandate struct {
+	until     atomic.Int64
+	followers atomic.Pointer[following] // never nil
 }
 
 func newGuard(c *Custody, o *StandbyOptions) *guard {
 	if o == nil {
 		return nil
 	}
-	return &guard{
+	g := &guard{
 		StandbyOptions: *o, c: c, due: make(chan struct{}, 1), stir: make(chan struct{}, 1), questions: make(chan question),
 		loyal: make(map[string]allegiance), vows: make(map[string]allegiance), copied: make(map[int]source),
+		wooing: make(map[Peer]bool), liens: make(map[string]lien), briefing: briefing{edition: 1, sides: make(map[string]uint64)},
 	}
+	g.owns.followers.Store(new(following))
+	g.acts.followers.Store(new(following))
+	return g
 }
 
 // begin starts what goes on in the background. The caller holds mu.
@@ -92,6 +114,7 @@ func (g *guard) begin() {
 
 // follow goes by the custody's new view.
 func (g *guard) follow(now time.Time, newEpoch bool) {
+	g.allotment = nil
 	if newEpoch {
 		if g.renewing {
 			g.renewing = false
@@ -99,6 +122,8 @@ func (g *guard) follow(now time.Time, newEpoch bool) {
 		}
 		g.sort()
 		g.inherit()
+		g.carryLiens()
+		clear(g.briefing.sides)
 	}
 	maps.DeleteFunc(g.loyal, func(id string, word allegiance) bool { return g.c.view.sessions[id] != word.over })
 	signal(g.due)
@@ -136,24 +161,24 @@ func (g *guard) inherit() {
 	}
 }
 
-// drop forgets the copy of a partition.
-func (g *guard) drop(p int) {
-	g.Copies.Withdraw(g.c.clock.Now(), p)
+// drop takes the copy of a partition out.
+func (g *guard) drop(p int) (state []byte) {
 	delete(g.copied, p)
-	g.orphans[p] = false
+	g.orphans[p], g.lineage[p].copied = false, 0
+	return g.Copies.Withdraw(g.c.clock.Now(), p)
 }
 
 // receive takes in a parcel that is for the guard.
-func (g *guard) receive(from string, p *parcel) byte {
+func (g *guard) receive(from string, p *parcel) (answer []byte) {
 	switch {
 	case g == nil:
-		return answerMalformed
+		return []byte{answerMalformed}
 	case p.kind == parcelFollow:
 		return g.vowTo(from, p, time.Now())
 	case p.kind == parcelWoo:
-		return g.follows(from, time.Now())
+		return g.follows(from, p, time.Now())
 	case p.kind == parcelKeeps:
-		return g.keep(from, p.partitions)
+		return []byte{g.keep(from, p)}
 	}
-	return g.copy(from, p)
+	return []byte{g.copy(from, p)}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -85,58 +86,85 @@ func (g *guard) beatLocked(now time.Time) {
 		if before != nil && slices.Equal(before.members, s.members) {
 			s.since = before.since
 		}
-		g.side.Store(s)
-		g.acts.until.Store(0) // which was for what others have now
-		clear(g.vows)
-		signal(g.stir)
-		g.c.rouse()
-		g.c.notify()
+		g.changeSide(s)
 	}
 	if view.Role != RoleOwner {
 		return
 	}
 	g.orphan(s, now)
+	g.draw(s, now)
+	g.pledge.encumbered = g.encumbered(view.Self)
 	g.own(s, now)
 	if !s.whole() {
+		g.stayOn(s, now)
 		g.campaign(s, now)
 		g.takeOver(s)
 	}
+	g.catchUp(s, now)
+	g.debrief(s)
+}
+
+// changeSide goes by another side from now on.
+func (g *guard) changeSide(s *side) {
+	if before := g.side.Swap(s); before != nil && slices.ContainsFunc(s.members, func(id string) bool { return !before.has(id) }) {
+		g.unsettled.Store(g.c.clock.Now().Mono + int64(freshFor+ownsFor+calmPulse))
+	}
+	g.allotment = nil
+	g.acts.until.Store(0) // which was for what others have now
+	clear(g.vows)
+	g.pledge = pledge{encumbered: g.encumbered(g.c.view.Self), since: g.c.clock.Now()}
+	g.acts.followers.Store(g.alone(s))
+	g.publish()
+	g.briefing.sided = g.briefing.edition
+	maps.DeleteFunc(g.briefing.sides, func(id string, _ uint64) bool { return !s.has(id) && !g.c.view.reaches(id) })
+	signal(g.stir)
+	g.c.notify()
 }
 
 // own renews this node's mandate as an owner, if it can.
 func (g *guard) own(s *side, now time.Time) {
-	view, followers, woos := g.c.view, following{}, false
+	view, followers, woos := g.c.view, g.alone(s), false
 	for _, id := range view.Ring.Members() {
 		peer, word := view.sessions[id], g.loyal[id]
 		switch {
 		case id == view.Self:
-			s.count(&followers, id, true)
 			continue
 		case peer == nil || !peer.Fresh(freshFor):
 			delete(g.loyal, id)
 			continue
 		case word.over != peer:
 			woos = true
-		case word.clear:
-			s.count(&followers, id, true)
-			continue
 		default:
-			s.count(&followers, id, false)
+			followers.add(s, id, &word.pledge)
+			if word.clear && word.encumbered.empty() && word.granted.number == g.lien.number {
+				continue
+			}
 		}
-		g.c.running.Go(func() { g.woo(id, peer) })
+		if !g.wooing[peer] {
+			g.wooing[peer] = true
+			g.c.running.Go(func() { g.woo(view.Epoch, id, peer) })
+		}
 	}
 	if g.woos.Swap(woos) != woos {
 		signal(g.stir)
 	}
-	g.owns.count(followers)
+	g.owns.followers.Store(followers)
 	mono, until := g.c.clock.Now().Mono, g.owns.until.Load()
 	switch {
 	case !s.prevails(followers, now):
 	case s.all > 1 && until > 0 && time.Duration(mono-until) > shortLapse:
 		g.renew() // others may have acted for it
 	default:
-		g.owns.until.Store(mono + int64(ownsFor))
+		g.extend(&g.owns, mono, ownsFor)
 	}
+}
+
+// extend has a mandate last so long from now, of Instant.Mono, and reports whether it had lapsed.
+func (g *guard) extend(m *mandate, now int64, by time.Duration) (lapsed bool) {
+	if lapsed = m.until.Swap(now+int64(by)) <= now; lapsed && g.side.Load().all > 1 {
+		signal(g.due) // copies that were written without one began no generation
+	}
+	return lapsed
 }
 
 // renew has this node take its place anew, and so be brought its counters from
@@ -165,8 +193,8 @@ func (g *guard) governs() bool {
 
 // strength is the part of a limit that this node may spend, for a partition that it has,
 // if all sides of a cut together must not exceed it: that of the members who follow it
-// and owe it nothing.
-func (g *guard) strength(partition int) (free, all int) {
+// and owe it nothing, and whose parts nobody else has spent.
+func (g *guard) strength(partition int, call *limiter.Call, now limiter.Instant) (free, all int) {
 	if g == nil {
 		return 1, 1
 	}
@@ -177,7 +205,7 @@ func (g *guard) strength(partition int) (free, all int) {
 	if g.actsFor(partition) {
 		m = &g.acts
 	}
-	return int(m.clear.Load()), s.all
+	return m.followers.Load().parts(partition, call, now, false), s.all
 }
 
 // mandated reports whether this node may decide by the whole limit for a partition,
@@ -207,5 +235,5 @@ func (g *guard) rules(now limiter.Instant, partition int) bool {
 // Rules reports whether this node decides for a partition by the whole limit at the
 // moment, as far as it knows without a look at the members. No two nodes do.
 func (c *Custody) Rules(partition int) bool {
-	return c.table.Has(partition) && (c.guard == nil || c.guard.rules(c.clock.Now(), partition))
+	return c.table.Has(partition) && (c.guard == nil || c.guard.rules(c.clock.Now(), partition) && !c.guard.outdated(partition))
 }

@@ -10,8 +10,8 @@ import (
 // The range of membership protocols that this program speaks. Nodes whose
 // ranges do not meet do not become members of one cluster.
 const (
-	protocolMin = 1
-	protocolMax = 1
+	protocolMin = 2
+	protocolMax = 2
 )
 
 // Bounds of what a node says of itself, so that it fits into the 512 bytes

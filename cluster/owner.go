@@ -52,17 +52,19 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err
 	now := o.clock.Now()
 	partition := ring.Partition(call.Subject.Point())
 	// The mandate first, which that renews: with one, counters that are not here yet are asked for.
-	if c := o.custody; c != nil && c.guard != nil && (!c.guard.mandated(now, partition) || !c.table.Has(partition)) {
-		on, mine := c.guard.part(partition, now)
+	if c := o.custody; c != nil && c.guard != nil && (!c.guard.mandated(now, partition) || !c.table.Has(partition) || c.guard.outdated(partition)) {
+		on, mine := c.guard.part(partition, call, now)
 		switch {
 		case mine && durable(call):
 			return nil, errNoMandate
 		case mine:
 			return nil, o.share.part(call, results, on)
+		case c.guard.outdated(partition):
+			return nil, c.elsewhere(call.Subject)
 		}
 	}
 	if o.share != nil && o.table.Has(partition) {
-		o.share.arrears.fold(now, o.table, call.Subject)
+		o.fold(now, partition, call.Subject)
 	}
 	keeps := durable(call)
 	switch {
@@ -103,7 +105,7 @@ func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) {
 // limits, that is by the part of those who follow this node.
 func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {
 	if call.Conserve && o.custody != nil && call.Op != limiter.Settle && !durable(call) {
-		if followers, all := o.custody.guard.strength(partition); followers < all {
+		if followers, all := o.custody.guard.strength(partition, call, now); followers < all {
 			return doPart(o.table, now, call, results, followers, all)
 		}
 	}

@@ -12,7 +12,8 @@ import (
 //
 //	kind    1 byte
 //	epoch   8 bytes, of the sender's placement
-//	id      16 bytes, of a batch; otherwise 0
+//	id      16 bytes, of a batch; otherwise the hash of the sender's side and the
+//	        number of its lien, where they matter
 //	count   uvarint
 //	count times:
 //	  partition  uvarint, doubled, and 1 more if it is marked: in a batch as in doubt,
@@ -21,10 +22,16 @@ import (
 //	durable count  uvarint
 //	so many times:
 //	  counter    25 bytes: subject, tag, algorithm
+//	generation count  uvarint
+//	so many times:
+//	  partition, generation  uvarint each
+//	set     uvarint length, bytes of a partitionSet
 //
-// Integers are big-endian. Nothing may follow. The answer is one byte.
+// Integers are big-endian. Nothing may follow. The answer is one byte. Who answers that it
+// follows the sender adds the set of partitions on its part of which others have a lien.
 const (
-	// parcelReport lists the receiver's partitions that the sender has.
+	// parcelReport lists the receiver's partitions that the sender has. Its set is
+	// those of which the sender wants the newest copies.
 	parcelReport byte = 1 + iota
 	// parcelBatch hands partitions over. Its durable counters are on the sender's
 	// disk.
@@ -36,7 +43,7 @@ const (
 	// or what has changed in them.
 	parcelCopy
 	// parcelFollow asks the receiver to follow the sender, where it acts for members
-	// that are lost to both. The id begins with the hash of the side.
+	// that are lost to both. Its set is the sender's lien.
 	parcelFollow
 	// parcelKeeps lists the partitions of which the receiver is to keep the copies that
 	// the sender has made, and no others of his.
@@ -44,7 +51,8 @@ const (
 	// parcelReturn brings copies of partitions whose counters a restart has cost. They
 	// count once it is clear that nobody else has something newer.
 	parcelReturn
-	// parcelWoo asks the receiver whether it follows the sender as an owner.
+	// parcelWoo asks the receiver whether it follows the sender as an owner. Its set is
+	// the sender's lien.
 	parcelWoo
 )
 
@@ -72,13 +80,25 @@ type parcel struct {
 	states     [][]byte // for each partition; they alias what was decoded
 	marked     partitions
 	durable    []limiter.CounterID
+	// generations are those of the whole states in it or that it lists, by partition; in a
+	// report the newest that the sender knows of.
+	generations map[int]uint64
+	set         partitionSet
+}
+
+// stamp says the generation of a partition.
+func (p *parcel) stamp(partition int, generation uint64) {
+	if p.generations == nil {
+		p.generations = make(map[int]uint64)
+	}
+	p.generations[partition] = generation
 }
 
 // counterBytes is the length of a durable counter's name.
 const counterBytes = 25
 
 func (p *parcel) encode() []byte {
-	size := 64 + 4*len(p.partitions) + counterBytes*len(p.durable)
+	size := 64 + 4*len(p.partitions) + counterBytes*len(p.durable) + 8*len(p.generations)
 	for _, state := range p.states {
 		size += len(state)
 	}
@@ -106,7 +126,12 @@ func (p *parcel) encode() []byte {
 		b = binary.BigEndian.AppendUint64(b, id.Tag)
 		b = append(b, byte(id.Algorithm))
 	}
-	return b
+	b = binary.AppendUvarint(b, uint64(len(p.generations)))
+	for partition, generation := range p.generations {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(partition)), generation)
+	}
+	set := p.set.bytes()
+	return append(binary.AppendUvarint(b, uint64(len(set))), set...)
 }
 
 // decodeParcel reports whether b makes sense.
@@ -137,5 +162,24 @@ func decodeParcel(b []byte) (p parcel, ok bool) {
 			Subject: limiter.Subject{Hi: d.uint64(), Lo: d.uint64()}, Tag: d.uint64(), Algorithm: limiter.Algorithm(d.byte()),
 		})
 	}
+	p.generations = d.generations()
+	copy(p.set[:], d.bytes(len(p.set)))
 	return p, !d.failed && len(d.b) == 0
+}
+
+// generations reads those of a parcel, nil for none.
+func (d *decoder) generations() map[int]uint64 {
+	count := d.uvarint()
+	if d.failed = d.failed || count > ring.Partitions; d.failed || count == 0 {
+		return nil
+	}
+	generations := make(map[int]uint64, count)
+	for range count {
+		partition := d.uvarint()
+		if d.failed = d.failed || partition >= ring.Partitions; d.failed {
+			return nil
+		}
+		generations[int(partition)] = d.uvarint()
+	}
+	return generations
 }

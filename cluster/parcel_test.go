@@ -12,6 +12,7 @@ func samplesOfParcels() []parcel {
 	return []parcel{
 		{kind: parcelReport, epoch: 7, partitions: []int{0, 17, 4092}, states: [][]byte{{}, {}, {}}},
 		{kind: parcelBatch, epoch: 1 << 63, id: batchID{1, 15: 2}, partitions: []int{3, 4}, states: [][]byte{{1, 2}, {}}, durable: []limiter.CounterID{id, id}},
+		{kind: parcelReport, epoch: 7, generations: map[int]uint64{0: 1, 4092: 1 << 50}, set: partitionSet{1, 511: 16}},
 		{kind: parcelKept, epoch: 7, id: batchID{9}},
 	}
 }

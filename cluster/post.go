@@ -70,6 +70,9 @@ func (l *letter) join(later *letter) bool {
 	for p, whole := range later.marked {
 		l.marked[p] = l.marked[p] || whole
 	}
+	for p, generation := range later.generations {
+		l.stamp(p, generation)
+	}
 	l.size, l.asked = l.size+later.size, append(l.asked, later.asked...)
 	return true
 }
@@ -92,6 +95,9 @@ func (w *scribe) deliver(d delivery) {
 	d.to.queue, d.to.size = d.to.queue[1:], d.to.size-l.size
 	switch d.answer {
 	case answerTaken:
+		if l.kind == parcelCopy {
+			w.announce(l.generations)
+		}
 		for _, q := range l.asked {
 			q.answer <- struct{}{}
 		}

@@ -42,6 +42,11 @@ type scribe struct {
 	// copied says which partitions have a whole copy, or one on its way, and over which
 	// session they get it: another session is another boot, or a loss.
 	copied [ring.Partitions]Peer
+	// stamped is the generation of each of those, and whether it began with that copy.
+	stamped [ring.Partitions]struct {
+		generation uint64
+		raised     bool
+	}
 	// lacking is set if some may have none, and again is when to look for those.
 	lacking bool
 	again   *time.Timer
@@ -120,7 +125,7 @@ func (w *scribe) compose() {
 	now := c.clock.Now()
 	if !w.turn() {
 		w.lacking = false
-		w.answer(nil, nil)
+		w.answer(now, nil, nil)
 		return
 	}
 	letters, standbys := make(map[*post]*letter), w.standbys()
@@ -145,7 +150,7 @@ func (w *scribe) compose() {
 		w.lacking = false
 		w.complete(now, standbys, add)
 	}
-	w.answer(standbys, letters)
+	w.answer(now, standbys, letters)
 	for to, l := range letters {
 		w.send(to, l)
 	}
@@ -172,12 +177,12 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 			}
 		case to == nil:
 			stranded = true
-		case w.copied[p] == to.peer:
+		case w.current(now, p, to):
 		case room[to] <= 0:
 			w.lacking = true // until there is, which is when a letter has arrived
 		default:
 			state := w.c.table.Copy(now, p)
-			add(to, p, state).marked[p] = true
+			w.stamp(now, p, add(to, p, state))
 			room[to] -= len(state)
 			w.copied[p], to.told = to.peer, false // if it is not to keep this one after all, it must hear that
 		}
@@ -185,6 +190,24 @@ func (w *scribe) complete(now limiter.Instant, standbys []*post, add func(*post,
 	if stranded {
 		w.lack()
 	}
+}
+
+// current reports whether the member has a whole copy of the partition, or is about to, that says
+// which generation it is.
+func (w *scribe) current(now limiter.Instant, p int, to *post) bool {
+	last := w.stamped[p]
+	return w.copied[p] == to.peer && last.generation == w.lineage[p].held && (last.raised || !w.leads(now, p))
+}
+
+// stamp marks the whole copy of a partition in a letter. If this node decides for it, all other
+// copies are outdated by that.
+func (w *scribe) stamp(now limiter.Instant, p int, l *letter) {
+	last := &w.stamped[p]
+	if last.raised = w.leads(now, p); last.raised {
+		w.raise(now, p)
+	}
+	last.generation, l.marked[p] = w.lineage[p].held, true
+	l.stamp(p, last.generation)
 }
 
 // lack notes that some partition has no copy, and cannot have one for now.
@@ -219,6 +242,7 @@ func (w *scribe) release(standbys []*post) {
 		for p, kept := range to.keeps {
 			if kept {
 				l.partitions = append(l.partitions, p)
+				l.stamp(p, w.stamped[p].generation)
 			}
 		}
 		w.send(to, l)

@@ -78,25 +78,9 @@ func (s *side) has(id string) bool {
 // count as more than half: the other half, with the smallest id, does at once.
 const evenPatience = 30 * time.Second
 
-// following is the members that follow one authority, itself included.
-type following struct {
-	members int
-	free    int  // those that owe it nothing
-	first   bool // the one with the smallest id is among them
-}
-
-// count adds a member to f.
-func (s *side) count(f *following, id string, free bool) {
-	f.members++
-	f.first = f.first || id == s.first
-	if free {
-		f.free++
-	}
-}
-
 // prevails reports whether f is more than half of all, or counts as that. To be in touch
 // with a member is not enough: it may follow another.
-func (s *side) prevails(f following, now time.Time) bool {
+func (s *side) prevails(f *following, now time.Time) bool {
 	alone := f.members == len(s.members) && now.Sub(s.since) >= evenPatience
 	return 2*f.members > s.all || 2*f.members == s.all && (f.first || alone)
 }

@@ -27,6 +27,9 @@ func (g *guard) copy(from string, p *parcel) byte {
 		if before != of && !p.marked[partition] {
 			return answerOtherEpoch // the copy that this belongs to is not here
 		}
+		if p.marked[partition] && !g.replace(from, partition, p.generations[partition], now) {
+			continue
+		}
 		if err := g.Copies.Update(now, partition, p.states[i]); err != nil {
 			g.c.log.Error("the copy of a member's counters cannot be read", "member", from, "partition", partition, "error", err)
 			return answerMalformed
@@ -37,6 +40,20 @@ func (g *guard) copy(from string, p *parcel) byte {
 		g.orphans[partition] = false
 	}
 	return answerTaken
+}
+
+// replace notes that the copy of a partition is of another generation from now on, unless the one
+// that is here is newer. Then its writer has been left behind, and is told so.
+func (g *guard) replace(writer string, p int, generation uint64, now limiter.Instant) bool {
+	if generation < g.lineage[p].copied {
+		g.briefing.due = true
+		return false
+	}
+	g.lineage[p].copied = generation
+	if g.hear(p, generation, now) {
+		g.passOn(p, writer)
+	}
+	return true
 }
 
 // orphan notes that another member needs copies, because the one that has written them is
@@ -83,11 +100,11 @@ func (g *guard) recover(p int) bool {
 
 // keep drops the copies that a member has made and does not list, because it writes
 // them to another one by now, or has not got the partitions any more. The answer says
-// whether those that it lists are here.
-func (g *guard) keep(from string, list []int) byte {
+// whether those that it lists are here, or outdated.
+func (g *guard) keep(from string, list *parcel) byte {
 	kept, answer := new(partitions), answerTaken
-	for _, p := range list {
-		if kept[p] = true; !g.hasCopy(p, from) {
+	for _, p := range list.partitions {
+		if kept[p] = true; !g.hasCopy(p, from) && list.generations[p] >= g.lineage[p].newest {
 			answer = answerLacks
 		}
 	}

@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/ring"
+)
 
 // takeOverTime bounds how long everybody else waits while copies are taken over. The
 // rest follows at the next look.
@@ -40,19 +44,22 @@ func (g *guard) act(taken []int) {
 		return
 	}
 	for _, p := range taken {
-		g.acting[p].Store(g.c.ownerOf(p) != g.c.view.Self)
+		g.standing[p].acting.Store(g.c.ownerOf(p) != g.c.view.Self)
 	}
 }
 
-// phase changes whenever somebody else is to have partitions: with the epoch, and with
-// the side that this node is on.
-func (g *guard) phase(v *View) uint64 {
-	if g != nil {
-		if s := g.side.Load(); s != nil {
-			return s.hash
+// stayOn has this node act for an owner to which it cannot bring partitions, as to one that has
+// joined behind a cut. Members that reach that one follow it for those, and not this node.
+func (g *guard) stayOn(s *side, now time.Time) {
+	c := g.c
+	if min(now.Sub(s.since), now.Sub(c.since)) < lostPatience {
+		return
+	}
+	for p := range g.allotted(c.view.Self).all() {
+		if c.table.Has(p) && !g.actsFor(p) && c.ownerOf(p) != c.view.Self {
+			g.standing[p].acting.Store(true)
 		}
 	}
-	return v.Epoch
 }
 
 // bringer is the member that has written the copy of a partition and is there, so that
@@ -71,19 +78,19 @@ func (g *guard) bringer(p int) string {
 
 // adopt makes the copy of a partition the partition.
 func (g *guard) adopt(p int) {
-	now := g.c.clock.Now()
-	if err := g.c.table.Deposit(now, p, g.Copies.Withdraw(now, p)); err != nil {
+	generation := g.lineage[p].copied
+	state := g.drop(p)
+	if err := g.c.table.Deposit(g.c.clock.Now(), p, state); err != nil {
 		g.c.log.Error("the copy of a partition cannot be read", "partition", p, "error", err)
 	}
-	delete(g.copied, p)
-	g.orphans[p] = false
+	g.merged(p, generation)
 }
 
 // actsFor reports whether the partition is here because its owner is lost.
-func (g *guard) actsFor(p int) bool { return g != nil && g.acting[p].Load() }
+func (g *guard) actsFor(p int) bool { return g != nil && g.standing[p].acting.Load() }
 
 // retire notes that this node has not got a partition any more.
-func (g *guard) retire(p int) { g.acting[p].Store(false) }
+func (g *guard) retire(p int) { g.standing[p].acting.Store(false) }
 
 // actorFor is the member that decides for a partition: its owner, or if that is lost to
 // this node who acts for it.
@@ -99,4 +106,23 @@ func (g *guard) actorFor(owner string, partition int) string {
 		return s.ring.Members()[i]
 	}
 	return owner
+}
+
+// allotted is the partitions that a member is to have now. The caller holds mu, and does not
+// change the set.
+func (g *guard) allotted(id string) *partitionSet {
+	if g.allotment == nil {
+		g.allotment = make(map[string]*partitionSet)
+		for p := range ring.Partitions {
+			keeper := g.c.keeperOf(p)
+			if g.allotment[keeper] == nil {
+				g.allotment[keeper] = new(partitionSet)
+			}
+			g.allotment[keeper].add(p)
+		}
+	}
+	if set := g.allotment[id]; set != nil {
+		return set
+	}
+	return new(partitionSet)
 }

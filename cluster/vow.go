@@ -28,33 +28,36 @@ func (g *guard) campaign(s *side, now time.Time) {
 	if s.self < 0 || !g.vow(s, now) {
 		return
 	}
-	var followers following
-	s.count(&followers, g.c.view.Self, true)
 	for _, id := range s.members {
-		if word, vows := g.vows[id]; vows && now.Sub(word.asked) < vowFresh {
-			s.count(&followers, id, word.clear)
-		}
 		if peer := g.c.view.sessions[id]; peer != nil {
 			g.c.running.Go(func() { g.ask(s, id, peer) })
 		}
 	}
-	g.acts.count(followers)
-	if s.prevails(followers, now) {
-		g.acts.until.Store(g.c.clock.Now().Mono + int64(actsFor))
+	g.tally(s, now)
+}
+
+// tally counts the vows, and reports whether they have given this node a mandate that it had not.
+func (g *guard) tally(s *side, now time.Time) bool {
+	followers := g.alone(s)
+	for id, word := range g.vows {
+		if now.Sub(word.asked) < vowFresh {
+			followers.add(s, id, &word.pledge)
+		}
 	}
+	g.acts.followers.Store(followers)
+	return s.prevails(followers, now) && g.extend(&g.acts, g.c.clock.Now().Mono, actsFor)
 }
 
 // ask asks one member to follow this node. It does not wait for the answers before
 // it: on a slow network a vow would be over before the next.
 func (g *guard) ask(s *side, id string, peer Peer) {
-	asked := time.Now()
 	request := parcel{kind: parcelFollow, epoch: s.epoch}
 	binary.BigEndian.PutUint64(request.id[:], s.hash)
-	answer := posted(peer, asked.Add(vowFresh), request.encode())
+	word, follows := g.request(peer, &request, vowFresh)
 	g.c.mu.Lock()
 	defer g.c.mu.Unlock()
-	if (answer == answerTaken || answer == answerOwes) && g.side.Load() == s && asked.After(g.vows[id].asked) {
-		g.vows[id] = allegiance{over: peer, asked: asked, clear: answer == answerTaken}
+	if follows && g.side.Load() == s && g.note(g.vows, id, &word) && g.tally(s, time.Now()) {
+		g.takeOver(s)
 	}
 }
 
@@ -69,10 +72,10 @@ func (g *guard) vow(s *side, now time.Time) bool {
 }
 
 // vowTo answers a member that asks to be followed.
-func (g *guard) vowTo(who string, p *parcel, now time.Time) byte {
+func (g *guard) vowTo(who string, p *parcel, now time.Time) []byte {
 	s := g.side.Load()
 	if s == nil || s.hash != binary.BigEndian.Uint64(p.id[:]) || !g.vow(s, now) {
-		return answerOtherEpoch
+		return []byte{answerOtherEpoch}
 	}
-	return g.owes(who)
+	return g.pledgeTo(who, p)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -50,20 +51,32 @@ func (g *guard) witnessed(partition int, within time.Duration) error {
 func (g *guard) witness(partition int, call *limiter.Call, results []limiter.Result) Kept {
 	occupies := call.Op == limiter.Acquire || call.Op == limiter.Occupy
 	charges := occupies || call.Op == limiter.Take || call.Op == limiter.Confirm
-	if g == nil || !charges || !occupies && !call.Conserve || slices.ContainsFunc(results, denied) {
+	if g == nil || !charges || !occupies && !call.Conserve || call.Op != limiter.Confirm && slices.ContainsFunc(results, denied) {
 		return nil
 	}
 	conserve, on := call.Conserve, g.side.Load() // the call's memory is another's by then
 	return func(within time.Duration) error {
+		deadline := time.Now().Add(within)
 		err := g.witnessed(partition, within)
 		switch {
 		case !conserve:
 			return nil // better a slot that a crash may forget than none
-		case err == nil && g.lostSince(on):
+		case err == nil && !g.published(deadline), err == nil && g.lostSince(on):
 			return errNoWitness // the standby of then may be on another side, and not know
 		}
 		return err
 	}
+}
+
+// published waits, while members are lost, until the others know that the copies which those have
+// are outdated, and reports whether that was by the deadline. They might follow one of those next.
+func (g *guard) published(deadline time.Time) bool {
+	if s := g.side.Load(); s == nil || s.whole() {
+		return true
+	}
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	return g.c.await(ctx, func() bool { return g.c.closed || g.allKnow(g.briefing.raised) }) == nil
 }
 
 // lostSince reports whether a member of that side is lost by now.
@@ -79,7 +92,7 @@ func denied(r limiter.Result) bool { return !r.Allowed }
 
 // answer has those who ask wait for the letters that tell what they ask for, or
 // answers them.
-func (w *scribe) answer(standbys []*post, letters map[*post]*letter) {
+func (w *scribe) answer(at limiter.Instant, standbys []*post, letters map[*post]*letter) {
 	asked, now := w.asked, time.Now()
 	w.asked = nil
 	for _, q := range asked {
@@ -98,8 +111,9 @@ func (w *scribe) answer(standbys []*post, letters map[*post]*letter) {
 			w.asked, w.stuck = append(w.asked, q), true
 		case to == nil: // it may be back, or another one's turn, in a moment
 			w.asked, w.stuck = append(w.asked, q), true
-		case w.copied[q.partition] != to.peer: // not yet
-			w.asked = append(w.asked, q)
+		case !w.current(at, q.partition, to): // not yet
+			w.asked, w.lacking = append(w.asked, q), true
+			w.stuck = w.stuck || w.c.kept[q.partition] // which is not copied
 		case letters[to] != nil:
 			letters[to].asked = append(letters[to].asked, q)
 		case len(to.queue) > 0:

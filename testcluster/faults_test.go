@@ -93,6 +93,8 @@ func reachesNot(c *testcluster.Cluster, asker, owner string) bool {
 	return true
 }
 
+// What is lost holds up a connection for 200 ms. When that meets both of an owner's at one time
+// it is cut off for a moment, and says so.
 func TestCountsAreExactOverABadNetwork(t *testing.T) {
 	o := testcluster.Options{Policies: []policy.Policy{limited(40)}, Seed: 7, Deadline: 10 * time.Second}
 	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {
@@ -104,12 +106,20 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 		}
 		c.Slow("n3", 20*time.Millisecond)
 		c.Await(30*time.Second, "the cluster to form", whole(c))
+		degraded := 0
 		for round := range 20 {
 			c.Await(30*time.Second, "the sessions to be up", c.Connected)
-			if got := crowd(t, c.Nodes(), fmt.Sprint(round), 200); got != 40 {
-				t.Errorf("round %d: admitted %d, want 40", round, got)
+			got := gather(t, c.Nodes(), fmt.Sprint(round), 200)
+			if got.shares > 0 {
+				degraded++
+			}
+			if got.shares == 0 && got.admitted != 40 || got.admitted > 40+3*(40/3) {
+				t.Errorf("round %d: admitted %d of 40, and shares answered %d times", round, got.admitted, got.shares)
 			}
 			time.Sleep(time.Second)
+		}
+		if degraded > 5 {
+			t.Errorf("shares answered in %d of 20 rounds", degraded)
 		}
 	})
 }

@@ -1,9 +1,9 @@
 package testcluster_test
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,19 +78,37 @@ func keyOf(t *testing.T, n *testcluster.Node, owner string) string {
 // admitted.
 func crowd(t *testing.T, nodes []*testcluster.Node, key string, calls int) int64 {
 	t.Helper()
-	var admitted atomic.Int64
+	got := gather(t, nodes, key, calls)
+	if got.err != nil {
+		t.Error(got.err)
+	}
+	return got.admitted
+}
+
+// outcome is what became of a crowd's calls.
+type outcome struct {
+	admitted, shares int64
+	err              error // one of them
+}
+
+// gather is crowd where owners may be out of reach.
+func gather(t *testing.T, nodes []*testcluster.Node, key string, calls int) (got outcome) {
+	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for i := range calls {
 		asking.Go(func() {
 			d, err := nodes[i%len(nodes)].Check(t.Context(), policy.Request{Policy: "api", Key: key})
-			if err != nil {
-				t.Error(err)
-			}
+			mu.Lock()
+			defer mu.Unlock()
+			got.err = cmp.Or(got.err, err)
 			if d.Allowed {
-				admitted.Add(1)
+				got.admitted++
+			}
+			if d.Source == limiter.SourceShare {
+				got.shares++
 			}
 		})
 	}
 	asking.Wait()
-	return admitted.Load()
+	return got
 }

@@ -19,6 +19,8 @@ const (
 	// owner that is lost and have been paid what was spent until then.
 	copiedIn = 100 * time.Millisecond
 	actedIn  = time.Second
+	// backIn is when members reach each other again after a short cut.
+	backIn = 3 * time.Second
 	// forgottenIn is longer than gossip looks for those it has lost.
 	forgottenIn   = 50 * time.Second
 	drillCooldown = 4 * time.Second
@@ -43,7 +45,10 @@ func (g *generator) drill() bool {
 		return false
 	}
 	g.random.Shuffle(len(d.placed), func(i, j int) { d.placed[i], d.placed[j] = d.placed[j], d.placed[i] })
-	drills := []func(){d.crashes, d.firstMoment, d.comeback, d.standstill, d.minority, d.conserved, d.unanswered, d.longCut, d.join, d.cooldown}
+	drills := []func(){
+		d.crashes, d.firstMoment, d.comeback, d.standstill, d.minority, d.conserved, d.steps, d.changeSides,
+		d.unanswered, d.longCut, d.join, d.cooldown,
+	}
 	drills[g.random.IntN(len(drills))]()
 	return true
 }
@@ -148,6 +153,34 @@ func (d *drill) conserved() {
 	d.advance(actedIn)
 	d.askAll("strict", d.placed[0], 1, 0)
 	d.askAll("strict", d.last(), 1, 0)
+}
+
+// steps is I3 for a cut that heals in steps: an owner that is back with all but one does not
+// admit again what was admitted in its place.
+func (d *drill) steps() {
+	d.part(1)
+	d.advance(actedIn)
+	d.askAll("daily", d.last(), d.daily, drillKeys)
+	d.advance(copiedIn)
+	d.say("heal")
+	d.say("cut %s|%s", d.placed[0], d.last())
+	d.advance(backIn)
+	d.askAll("daily", d.placed[1], d.daily/2+1, 0)
+	d.restore()
+	d.askAll("daily", d.placed[0], 1, 0)
+}
+
+// changeSides is I3 for a member that goes from one side to the other: its part is spent once.
+func (d *drill) changeSides() {
+	d.bind("strict")
+	d.part(2)
+	d.advance(actedIn)
+	spent := d.daily * 2 / len(d.placed)
+	d.say("take %s policy=strict times=%d via=%s -> admitted=%d", d.key, d.daily, d.placed[0], spent)
+	d.say("heal")
+	d.part(1)
+	d.advance(backIn)
+	d.say("take %s policy=strict times=%d via=%s -> admitted<=%d", d.key, d.daily, d.last(), d.daily-spent)
 }
 
 // unanswered is I4: checks whose answers are lost are charged once at most.
