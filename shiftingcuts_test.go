@@ -23,7 +23,7 @@ const (
 	shiftNoticed = 4 * time.Second
 )
 
-// I3, I13: cuts that change their shape, or heal in steps, keep to the bounds of one cut,
+// I3, I13: cuts that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {
 	if race.Enabled {
@@ -146,13 +146,16 @@ func (s *shifts) ask(policyName string, keys int) {
 
 func (s *shifts) judge() {
 	var breaches []string
+	var most int64
 	for key, admissions := range s.admitted {
 		var total int64
 		for _, a := range admissions {
 			total += a.units
 		}
+		most = max(most, total)
 		d, err := s.c.Nodes()[0].Peek(s.t.Context(), key.policy, key.String())
-		counted, breach := shiftLimit-d.Remaining, ""
+		counted := shiftLimit - d.Remaining
+		var breach string
 		switch conserved := key.policy == "conserve"; {
 		case err != nil || d.Source >= limiter.SourceStandby:
 			breach = fmt.Sprintf("not back with its owner (%v, %v)", d.Source, err)
@@ -167,6 +170,7 @@ func (s *shifts) judge() {
 		}
 		breaches = append(breaches, fmt.Sprintf("%s: %v was admitted %d, and counts %d: %v", breach, key, total, counted, admissions))
 	}
+	s.t.Logf("at most %.2f times the limit", float64(most)/shiftLimit)
 	if len(breaches) > 0 {
 		s.t.Errorf("%d of %d keys, such as\n%s\n%s", len(breaches), len(s.admitted), slices.Min(breaches), slices.Max(breaches))
 	}

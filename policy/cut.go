@@ -12,7 +12,7 @@ type Cut uint8
 const (
 	// Available lets the side with more than half of the members go on with the
 	// whole limit. Every other side spends its members' part of it. Together they
-	// admit at most 1.5 times the limit.
+	// admit at most 1.5 times the limit, while no member changes sides.
 	Available Cut = iota
 	// Conserve lets every side spend its members' part only, so that together they
 	// never admit more than the limit. The part of a member that is gone is
