@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -33,4 +35,37 @@ func TestSlotsOutliveCrashes(t *testing.T) {
 			t.Errorf("%d slots are free when one was released", got)
 		}
 	}, atOnce("api", slots))
+}
+
+// I12: slots that the smaller side of a cut has granted count when it has healed, and are renewed
+// and released as any others.
+func TestSlotsOutliveCuts(t *testing.T) {
+	t.Parallel()
+	slots := atOnce("api", 9)
+	slots.OnCut = policy.Conserve
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		many, few := c.Node("n1").Node, c.Node("n3").Node
+		c.Cut([]string{"n1", "n2"}, []string{"n3"})
+		time.Sleep(limiter.DefaultTTL + time.Second) // slots of which a side knows nothing count as taken for so long
+		leases := make(map[string]murmurate.Lease)
+		for _, owner := range []string{"n1", "n3"} {
+			key := keyOf(t, many, "api", owner)
+			for range 6 {
+				acquire(t, many, of("api", key))
+			}
+			release(t, acquire(t, few, of("api", key)))
+			leases[key] = acquire(t, few, of("api", key))
+		}
+		c.Heal()
+		time.Sleep(10*time.Second + limiter.DefaultTTL)
+		for key, lease := range leases {
+			if got := free(t, many, "api", key); got != 2 || lease.Err() != nil {
+				t.Errorf("%d slots are free, want 2; the lease: %v", got, lease.Err())
+			}
+			release(t, lease)
+			if got := free(t, many, "api", key); got != 3 {
+				t.Errorf("%d slots are free when it is released, want 3", got)
+			}
+		}
+	}, slots)
 }

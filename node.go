@@ -50,6 +50,7 @@ type Node struct {
 	settling chan struct{} // holds a token for each settlement in the background
 
 	closes   atomic.Bool   // somebody has called Close
+	repaid   atomic.Bool   // it has waited for its debts to be paid
 	closing  chan struct{} // closed when Close begins
 	ended    chan struct{} // closed when Close is done
 	closed   error         // what Close returns, once ended

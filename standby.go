@@ -25,11 +25,19 @@ func (n *Node) payArrears() {
 		defer close(ended)
 		n.share.Pay(ctx, quiet)
 	}()
-	n.onClose("arrears", func(context.Context) error {
+	n.onClose("arrears", func(closing context.Context) error {
+		n.repay(closing)
 		cancel()
 		<-ended
 		return nil
 	})
+}
+
+// repay waits, the first time, for what is owed to be paid.
+func (n *Node) repay(ctx context.Context) {
+	if n.repaid.CompareAndSwap(false, true) {
+		n.custody.Repay(ctx)
+	}
 }
 
 // standby is what this node and others do for each other. Nil: nothing.
@@ -44,7 +52,7 @@ func (n *Node) standby() *cluster.StandbyOptions {
 			ago, ok := n.peers.Heard(id, latest)
 			return ok && ago < lostAfter
 		},
-		Owes:  func(of func(partition int) bool) bool { return n.share.Owes(of) },
+		Debts: func(yield func(int, bool) bool) { n.share.Debts(yield) },
 		Renew: func() { n.members.Renew() },
 	}
 }

@@ -116,10 +116,14 @@ func (n *Node) Evict(id string, force bool) error {
 // Drain takes the node out of the ring: it is no longer ready, brings the
 // counters of its keys to the others, and goes on answering checks by asking
 // them. It returns when the members within reach have them, or when ctx ends.
+//
+// A node that has spent shares while others were out of reach first has that charged,
+// for which it waits 4 s at most.
 func (n *Node) Drain(ctx context.Context) error {
 	if n.members == nil {
 		return nil
 	}
+	n.repay(ctx)
 	if err := n.members.Drain(ctx); err != nil {
 		return err
 	}

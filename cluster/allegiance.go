@@ -75,12 +75,17 @@ func (g *guard) pledgeTo(member string, request *parcel) []byte {
 	}
 	g.grant(member, request)
 	encumbered := g.encumbered(member)
+	for p, conserve := range g.Debts {
+		if conserve {
+			encumbered.add(p)
+		}
+	}
 	encumbered = encumbered.and(g.allotted(member))
 	return append([]byte{g.owes(member)}, encumbered.bytes()...)
 }
 
-// owes is answerOwes if this node has spent something of partitions that the member is
-// to have, or has one of them, and otherwise answerTaken.
+// owes is answerOwes if this node has a partition that the member is to have, and otherwise
+// answerTaken.
 func (g *guard) owes(to string) byte {
 	if g.detains == nil {
 		g.detains = make(map[string]bool)
@@ -90,7 +95,7 @@ func (g *guard) owes(to string) byte {
 			}
 		}
 	}
-	if g.detains[to] || g.Owes(func(p int) bool { return g.c.keeperOf(p) == to }) {
+	if g.detains[to] {
 		return answerOwes
 	}
 	return answerTaken

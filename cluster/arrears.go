@@ -33,8 +33,8 @@ type arrears struct {
 	table *limiter.Table
 	debts map[limiter.Subject]debt
 	owed  atomic.Int64 // how many there are
-	// paying counts the debts that are on their way, by partition.
-	paying map[int]int
+	// open counts them by partition, with those whose payment is on its way.
+	open [ring.Partitions]struct{ all, conserved int32 }
 }
 
 // debt says of one key what there is in the table.
@@ -45,6 +45,9 @@ type debt struct {
 	unsure unanswered
 	// conserve is that of the calls.
 	conserve bool
+	// slots are those that a side's part has granted. Their holders renew them with whoever has
+	// the key.
+	slots map[limiter.LeaseID]slot
 }
 
 // unanswered is a call to an owner that had no answer in time.
@@ -63,7 +66,7 @@ func (u unanswered) reached(v *View) bool {
 func newArrears(clock *Clock) *arrears {
 	return &arrears{
 		clock: clock, news: make(chan struct{}, 1),
-		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxArrears}), debts: make(map[limiter.Subject]debt), paying: make(map[int]int),
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxArrears}), debts: make(map[limiter.Subject]debt),
 	}
 }
 
@@ -73,8 +76,8 @@ func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure unans
 	admitted := !slices.ContainsFunc(results, denied)
 	owed := *call
 	switch call.Op {
-	case limiter.Take:
-		owed.Op, owed.Hold = limiter.Confirm, newHoldID() // whatever the limits say
+	case limiter.Take, limiter.Acquire, limiter.Occupy:
+		owed = confirmation(call)
 	case limiter.Confirm, limiter.Settle:
 	case limiter.Reset:
 		a.take(call.Subject)
@@ -87,14 +90,31 @@ func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure unans
 	}
 }
 
+// confirmation charges what call does, but for slots, whatever the limits say.
+func confirmation(call *limiter.Call) limiter.Call {
+	owed := *call
+	owed.Op, owed.Hold, owed.Lease, owed.TTL = limiter.Confirm, newHoldID(), limiter.LeaseID{}, 0
+	return owed
+}
+
+// restore is for a payment that was taken and not made.
+func (a *arrears) restore(owed *limiter.Call, unsure unanswered) {
+	a.add(new(confirmation(owed)), unsure)
+	a.track(owed)
+}
+
 func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.table.Do(a.clock.Now(), owed, make([]limiter.Result, len(owed.Charges))) != nil {
 		return // there is no room for more
 	}
-	d := a.debts[owed.Subject]
-	d.conserve = owed.Conserve
+	d, known := a.debts[owed.Subject]
+	if known {
+		a.count(owed.Subject, d.conserve, -1)
+	}
+	d.conserve = d.conserve || owed.Conserve
+	a.count(owed.Subject, d.conserve, 1)
 	if unsure.at.After(d.unsure.at) {
 		d.unsure = unsure
 	}
@@ -108,6 +128,14 @@ func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 	a.debts[owed.Subject] = d
 	a.owed.Store(int64(len(a.debts)))
 	signal(a.news)
+}
+
+// count adds n to the open debts. The caller holds mu.
+func (a *arrears) count(subject limiter.Subject, conserve bool, n int32) {
+	open := &a.open[ring.Partition(subject.Point())]
+	if open.all += n; conserve {
+		open.conserved += n
+	}
 }
 
 // due lists some of those to whom something is owed.
@@ -133,18 +161,24 @@ func (a *arrears) remind() {
 }
 
 // take is what is owed of a key, which is then the caller's to pay. unsure is that of
-// the debt. No charges: it is so long ago that it does not count any more.
-func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure unanswered) {
+// the debt. No payments: it is so long ago that it does not count any more.
+func (a *arrears) take(subject limiter.Subject) (payments []limiter.Call, unsure unanswered) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	d, now := a.debts[subject], a.clock.Now()
+	d, known := a.debts[subject]
+	if !known {
+		return nil, unsure
+	}
+	now := a.clock.Now()
+	a.count(subject, d.conserve, -1)
 	delete(a.debts, subject)
 	a.owed.Store(int64(len(a.debts)))
-	owed = limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: newHoldID(), Conserve: d.conserve}
+	payments = d.occupations(subject, now)
+	owed := limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: newHoldID(), Conserve: d.conserve}
 	results := make([]limiter.Result, len(d.charges))
 	whole := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: d.charges}
 	if a.table.Do(now, &whole, results) != nil {
-		return owed, d.unsure
+		return payments, d.unsure
 	}
 	for i, c := range d.charges {
 		if c.Cost = c.Limit.Capacity() - results[i].Remaining; c.Cost > 0 {
@@ -153,7 +187,10 @@ func (a *arrears) take(subject limiter.Subject) (owed limiter.Call, unsure unans
 	}
 	whole.Op = limiter.Reset
 	_ = a.table.Do(now, &whole, results) // which it has just answered
-	return owed, d.unsure
+	if len(owed.Charges) > 0 {
+		payments = append(payments, owed)
+	}
+	return payments, d.unsure
 }
 
 // owes reports whether something is owed of a key.
@@ -167,21 +204,16 @@ func (a *arrears) owes(subject limiter.Subject) bool {
 	return owes
 }
 
-// Owes reports whether this node has spent something of keys in such partitions, and not
-// yet paid it.
-func (s *Share) Owes(of func(partition int) bool) bool {
+// Debts yields the partitions of which this node has spent something that it has not
+// yet paid, and whether that may be of a limit that all sides together must not exceed. Nothing
+// can be spent meanwhile.
+func (s *Share) Debts(yield func(partition int, conserve bool) bool) {
 	a := s.arrears
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for p := range a.paying {
-		if of(p) {
-			return true
+	for p, open := range &a.open {
+		if open.all > 0 && !yield(p, open.conserved > 0) {
+			return
 		}
 	}
-	for subject := range a.debts {
-		if of(ring.Partition(subject.Point())) {
-			return true
-		}
-	}
-	return false
 }

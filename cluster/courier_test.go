@@ -117,7 +117,7 @@ func TestNothingStaysBehindABatch(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := NewCustody(CustodyOptions{Table: closedTable(), Clock: NewClock(), Standby: &StandbyOptions{
 					Copies: closedTable(), Heard: func(string, uint64) bool { return false },
-					Owes: func(func(int) bool) bool { return false }, Renew: func() {},
+					Debts: func(func(int, bool) bool) {}, Renew: func() {},
 				}})
 				defer a.Close()
 				a.Follow(testView(t, nil, "a"))

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -35,9 +36,8 @@ type StandbyOptions struct {
 	// Heard reports whether the member's own session to this node is alive. A boot of
 	// a higher incarnation than latest is not meant. Required.
 	Heard func(id string, latest uint64) bool
-	// Owes reports whether this node has spent something of such partitions that it has
-	// not paid. Required.
-	Owes func(of func(partition int) bool) bool
+	// Debts is [Share.Debts]. Required.
+	Debts iter.Seq2[int, bool]
 	// Renew takes this node's place anew, in a new epoch. Required.
 	Renew func()
 }

@@ -17,11 +17,11 @@ type following struct {
 
 // pledge is what one member's part of the limits is worth to the node that it follows.
 type pledge struct {
-	// clear: the member owes that node nothing.
+	// clear: the member has no counters that this node is to have.
 	clear bool
 	// granted is that node's lien on it.
 	granted lien
-	// encumbered are the partitions of which others may have spent it, before since.
+	// encumbered are the partitions of which the member or others may have spent it, before since.
 	encumbered partitionSet
 	since      limiter.Instant
 }
@@ -36,7 +36,7 @@ func (w *pledge) encumber(set *partitionSet, now limiter.Instant) {
 
 // free reports whether nothing that others may have spent of the part counts against call.
 func (w *pledge) free(p int, call *limiter.Call, now limiter.Instant) bool {
-	return !w.encumbered.has(p) || outlived(call, w.since, now)
+	return !w.encumbered.has(p) || outlived(call, w.since, now) && !hasSlots(call) // which can be renewed for any time
 }
 
 // outlived reports whether the limits of call have forgotten by now whatever was spent until then.

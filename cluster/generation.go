@@ -61,7 +61,7 @@ func (g *guard) hear(p int, generation uint64, now limiter.Instant) bool {
 
 // leads reports whether it is for this node to begin generations of a partition.
 func (g *guard) leads(now limiter.Instant, p int) bool {
-	return g.rules(now, p) && !g.outdated(p) && g.c.keeperOf(p) == g.c.view.Self
+	return g.rules(now, p) && !g.outdated(p) && !g.mandateFor(p).presumed.Load() && g.c.keeperOf(p) == g.c.view.Self
 }
 
 // raise begins a generation. That it is at least the wall clock, in milliseconds, puts it

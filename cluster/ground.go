@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -33,7 +34,7 @@ func (g *guard) part(p int, call *limiter.Call, now limiter.Instant) (on *ground
 	if c.view == nil || s == nil {
 		return nil, false
 	}
-	followers := g.partOf(p, now)
+	followers := g.partOf(p, call, now)
 	if followers == nil {
 		return nil, false
 	}
@@ -54,13 +55,13 @@ func (g *guard) part(p int, call *limiter.Call, now limiter.Instant) (on *ground
 }
 
 // partOf is by whose part this node decides for a partition, nil if it does not.
-func (g *guard) partOf(p int, now limiter.Instant) *following {
+func (g *guard) partOf(p int, call *limiter.Call, now limiter.Instant) *following {
 	c := g.c
 	comes := !c.table.Has(p) && g.bringer(p) != ""
 	switch keeps := c.keeperOf(p) == c.view.Self; {
 	case c.ownerOf(p) == c.view.Self:
 		left := g.outdated(p) && (c.table.Has(p) || c.kept[p]) && !c.reported(p)
-		if g.renewing || left || !comes && now.Mono >= g.owns.until.Load() {
+		if g.renewing || left || g.onCredit(p, call) || !comes && now.Mono >= g.owns.until.Load() {
 			return g.owns.followers.Load()
 		}
 	case !keeps && c.table.Has(p) && g.actsFor(p):
@@ -104,7 +105,13 @@ func (s *Share) part(call *limiter.Call, results []limiter.Result, on *ground) e
 	if err != nil || !fits {
 		return err
 	}
-	return s.spend(call, results, on.parts, on.all, unanswered{})
+	if err := s.spend(call, results, on.parts, on.all, unanswered{}); err != nil {
+		return err
+	}
+	if call.Op == limiter.Release || !slices.ContainsFunc(results, denied) {
+		s.arrears.track(call)
+	}
+	return nil
 }
 
 // fits reports whether the counters leave what call asks for beside what was spent of

@@ -90,6 +90,9 @@ type partitions [ring.Partitions]bool
 type mandate struct {
 	until     atomic.Int64
 	followers atomic.Pointer[following] // never nil
+	// presumed is set if that is by half of the members, who take the others for dead. Those may
+	// have a mandate, too.
+	presumed atomic.Bool
 }
 
 func newGuard(c *Custody, o *StandbyOptions) *guard {
@@ -119,6 +122,7 @@ func (g *guard) follow(now time.Time, newEpoch bool) {
 		if g.renewing {
 			g.renewing = false
 			g.owns.until.Store(0)
+			g.owns.presumed.Store(false)
 		}
 		g.sort()
 		g.inherit()

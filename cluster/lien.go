@@ -31,7 +31,7 @@ func (g *guard) draw(s *side, now time.Time) {
 		lapse := time.Duration(at.Mono - g.owns.until.Load())
 		patient := 2*len(s.members) > s.all && (now.Sub(s.since) < mandateWithin || lapse >= 0 && lapse < mandateWithin)
 		for p := range g.allotted(c.view.Self).all() {
-			decides := c.table.Has(p) && g.rules(at, p) && !g.outdated(p)
+			decides := c.table.Has(p) && g.rules(at, p) && !g.outdated(p) && !g.mandateFor(p).presumed.Load()
 			if !decides && (!patient || g.lien.partitions.has(p)) {
 				needed.add(p)
 			}
@@ -40,12 +40,11 @@ func (g *guard) draw(s *side, now time.Time) {
 	if needed == g.lien.partitions {
 		return
 	}
-	g.Owes(func(p int) bool {
+	for p := range g.Debts {
 		if g.lien.partitions.has(p) {
 			needed.add(p)
 		}
-		return false // to be shown all
-	})
+	}
 	if needed == g.lien.partitions {
 		return
 	}

@@ -152,7 +152,7 @@ func (g *guard) own(s *side, now time.Time) {
 	mono, until := g.c.clock.Now().Mono, g.owns.until.Load()
 	switch {
 	case !s.prevails(followers, now):
-	case s.all > 1 && until > 0 && time.Duration(mono-until) > shortLapse:
+	case s.all > 1 && until > 0 && (time.Duration(mono-until) > shortLapse || g.owns.presumed.Load() && !s.presumes(followers)):
 		g.renew() // others may have acted for it
 	default:
 		g.extend(&g.owns, mono, ownsFor)
@@ -161,6 +161,7 @@ func (g *guard) own(s *side, now time.Time) {
 
 // extend has a mandate last so long from now, of Instant.Mono, and reports whether it had lapsed.
 func (g *guard) extend(m *mandate, now int64, by time.Duration) (lapsed bool) {
+	m.presumed.Store(g.side.Load().presumes(m.followers.Load()))
 	if lapsed = m.until.Swap(now+int64(by)) <= now; lapsed && g.side.Load().all > 1 {
 		signal(g.due) // copies that were written without one began no generation
 	}
@@ -198,14 +199,31 @@ func (g *guard) strength(partition int, call *limiter.Call, now limiter.Instant)
 	if g == nil {
 		return 1, 1
 	}
-	s, m := g.side.Load(), &g.owns
+	s := g.side.Load()
 	if s == nil || s.all < 2 {
 		return 1, 1
 	}
+	return g.mandateFor(partition).followers.Load().parts(partition, call, now, false), s.all
+}
+
+// mandateFor is the one by which this node decides for a partition that it has.
+func (g *guard) mandateFor(partition int) *mandate {
 	if g.actsFor(partition) {
-		m = &g.acts
+		return &g.acts
 	}
-	return m.followers.Load().parts(partition, call, now, false), s.all
+	return &g.owns
+}
+
+// onCredit reports whether call is not charged to the counters, mandate or not: the other half of
+// the members may charge theirs, and of two counters only one stays. Of slots all do.
+func (g *guard) onCredit(partition int, call *limiter.Call) bool {
+	return call.Conserve && g.mandateFor(partition).presumed.Load() && !durable(call) && !hasSlots(call)
+}
+
+// decides reports whether this node charges call to its counters.
+func (g *guard) decides(now limiter.Instant, partition int, call *limiter.Call) bool {
+	// The mandate first, which that renews: with one, counters that are not here yet are asked for.
+	return g.mandated(now, partition) && g.c.table.Has(partition) && !g.outdated(partition) && !g.onCredit(partition, call)
 }
 
 // mandated reports whether this node may decide by the whole limit for a partition,

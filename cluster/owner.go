@@ -51,8 +51,7 @@ func NewOwner(o OwnerOptions) *Owner {
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err error) {
 	now := o.clock.Now()
 	partition := ring.Partition(call.Subject.Point())
-	// The mandate first, which that renews: with one, counters that are not here yet are asked for.
-	if c := o.custody; c != nil && c.guard != nil && (!c.guard.mandated(now, partition) || !c.table.Has(partition) || c.guard.outdated(partition)) {
+	if c := o.custody; c != nil && c.guard != nil && !c.guard.decides(now, partition, call) {
 		on, mine := c.guard.part(partition, call, now)
 		switch {
 		case mine && durable(call):

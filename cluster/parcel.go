@@ -28,7 +28,7 @@ import (
 //	set     uvarint length, bytes of a partitionSet
 //
 // Integers are big-endian. Nothing may follow. The answer is one byte. Who answers that it
-// follows the sender adds the set of partitions on its part of which others have a lien.
+// follows the sender adds the set of partitions of which it or others may have spent its part.
 const (
 	// parcelReport lists the receiver's partitions that the sender has. Its set is
 	// those of which the sender wants the newest copies.
@@ -63,9 +63,8 @@ const (
 	answerOtherEpoch
 	// answerMalformed: nothing counts.
 	answerMalformed
-	// answerOwes: the parcel counts, and the receiver follows the sender. But it has spent
-	// something as a part of the limits, or has counters, that the sender does not know of
-	// yet.
+	// answerOwes: the parcel counts, and the receiver follows the sender. But it has
+	// counters that the sender is to have.
 	answerOwes
 	// answerLacks: the parcel counts, but the receiver has not got all copies that it is to keep.
 	answerLacks

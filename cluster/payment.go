@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // A payment can meet the next cut, and then nobody knows whether it counts. Of most limits it is
@@ -31,7 +30,7 @@ func (s *Share) Pay(ctx context.Context, r *Router) {
 		}
 		for subject, d := range s.arrears.due() {
 			if ctx.Err() == nil && r.owner.settled() {
-				s.arrears.pay(ctx, r, subject, d.charges)
+				s.arrears.pay(ctx, r, subject, &d)
 			}
 		}
 		s.arrears.remind()
@@ -45,38 +44,43 @@ func (s *Share) Pay(ctx context.Context, r *Router) {
 
 // pay charges what is spent of one key, if somebody counts it by its whole limit. What
 // the owner may have charged already, because it was only slow to answer, is forgotten.
-func (a *arrears) pay(ctx context.Context, r *Router, subject limiter.Subject, charges []limiter.Charge) {
-	results := make([]limiter.Result, len(charges))
-	look := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: charges}
+func (a *arrears) pay(ctx context.Context, r *Router, subject limiter.Subject, d *debt) {
+	results := make([]limiter.Result, len(d.charges))
+	look := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: d.charges, Conserve: d.conserve}
 	if err := r.Do(ctx, &look, results); err != nil || results[0].Source >= limiter.SourceShare {
 		return
 	}
 	defer a.underWay(subject)()
-	owed, unsure := a.take(subject)
-	if len(owed.Charges) == 0 || results[0].Source != limiter.SourceStandby && unsure.reached(r.view()) {
-		return
+	payments, unsure := a.take(subject)
+	charged := results[0].Source != limiter.SourceStandby && unsure.reached(r.view())
+	for i := range payments {
+		if owed := &payments[i]; (!charged || owed.Op == limiter.Occupy) && !transfer(ctx, r, owed) {
+			a.restore(owed, unsure)
+		}
 	}
-	whole, deadline := owed, time.Now().Add(payWithin)
-	whole.Conserve, results = false, make([]limiter.Result, len(owed.Charges)) // it would be charged to a part
+}
+
+// transfer makes one payment, and reports whether that is the end of it.
+func transfer(ctx context.Context, r *Router, owed *limiter.Call) bool {
+	whole, deadline := *owed, time.Now().Add(payWithin)
+	whole.Conserve = false // it would be charged to a part
+	results := make([]limiter.Result, len(owed.Charges))
 	err := r.doBy(ctx, deadline, &whole, results)
-	if err == nil && owed.Conserve && results[0].Source != limiter.SourceShare {
-		err = r.doBy(ctx, deadline, &owed, results) // which charges nothing more, and waits for the standby
+	switch {
+	case !owed.Conserve:
+		return !isElsewhere(err) && !errors.Is(err, ErrNoSession) && !errors.Is(err, ErrNoOwner) // or surely nobody has charged it
+	case err == nil && results[0].Source != limiter.SourceShare:
+		err = r.doBy(ctx, deadline, owed, results) // which charges nothing more, and waits for the standby
 	}
-	notCharged := isElsewhere(err) || errors.Is(err, ErrNoSession) || errors.Is(err, ErrNoOwner)
-	if notCharged || err != nil && owed.Conserve {
-		a.add(&owed, unsure)
-	}
+	return err == nil
 }
 
 // underWay has a key count as owed until done is called.
 func (a *arrears) underWay(subject limiter.Subject) (done func()) {
-	p := ring.Partition(subject.Point())
-	count := func(n int) {
+	count := func(n int32) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.paying[p] += n; a.paying[p] == 0 {
-			delete(a.paying, p)
-		}
+		a.count(subject, true, n)
 	}
 	count(1)
 	return func() { count(-1) }
@@ -94,21 +98,58 @@ func (o *Owner) fold(now limiter.Instant, partition int, subject limiter.Subject
 	if !a.owes(subject) {
 		return
 	}
-	done := a.underWay(subject)
-	owed, unsure := a.take(subject)
-	switch {
-	case len(owed.Charges) == 0:
-	case o.table.Do(now, &owed, make([]limiter.Result, len(owed.Charges))) != nil:
-		a.add(&owed, unsure) // they have just gone
-	case owed.Conserve && o.custody != nil && o.custody.guard != nil:
-		kept, again := o.custody.guard.witness(partition, &owed, nil), owed
-		go func() { // which ends with the custody
-			defer done()
-			if kept(payWithin) != nil {
-				a.add(&again, unsure)
-			}
-		}()
+	defer a.underWay(subject)()
+	payments, unsure := a.take(subject)
+	for i := range payments {
+		switch owed := &payments[i]; {
+		case o.table.Do(now, owed, make([]limiter.Result, len(owed.Charges))) != nil:
+			a.restore(owed, unsure) // they have just gone
+		case owed.Conserve && o.custody != nil && o.custody.guard != nil:
+			kept, done := o.custody.guard.witness(partition, owed, nil), a.underWay(subject)
+			go func() { // which ends with the custody
+				defer done()
+				if kept(payWithin) != nil {
+					a.restore(owed, unsure)
+				}
+			}()
+		}
+	}
+}
+
+// debtFarewell is how long a node that is to leave waits to pay what it owes: about as long as
+// members take to find each other after a cut.
+const debtFarewell = 4 * time.Second
+
+// Repay gives a node that is to leave the time to pay what it has spent as shares, 4 s at most,
+// and half of what ctx leaves. One that is cut off from most members waits only for the sake of
+// limits that all sides together must not exceed. What it owes after that is forgiven.
+func (c *Custody) Repay(ctx context.Context) {
+	if c.guard == nil {
 		return
 	}
-	done()
+	within := debtFarewell
+	if deadline, ok := ctx.Deadline(); ok {
+		within = min(within, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for c.guard.indebted() {
+		select {
+		case <-ctx.Done():
+			c.log.Warn("leaving with debts: what this node has admitted while others were out of reach is not charged")
+			return
+		case <-time.After(payEvery / 4):
+		}
+	}
+}
+
+// indebted reports whether this node owes something that is worth the wait.
+func (g *guard) indebted() bool {
+	s := g.side.Load()
+	for _, conserve := range g.Debts {
+		if conserve || s != nil && 2*len(s.members) > s.all {
+			return true
+		}
+	}
+	return false
 }

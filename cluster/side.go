@@ -84,3 +84,6 @@ func (s *side) prevails(f *following, now time.Time) bool {
 	alone := f.members == len(s.members) && now.Sub(s.since) >= evenPatience
 	return 2*f.members > s.all || 2*f.members == s.all && (f.first || alone)
 }
+
+// presumes reports whether f, if it prevails, does so only because it has waited.
+func (s *side) presumes(f *following) bool { return 2*f.members == s.all && !f.first }
