@@ -14,7 +14,12 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-var shiftSeeds = flag.Uint64("shifts", 8, "how many seeds TestShiftingCuts plays")
+var shiftSeeds = flag.Uint64("shifts", 4, "how many seeds TestShiftingCuts plays")
+
+// tellingShifts are seeds that are always played. In them a lien ends before its grantor has heard of
+// the newest counters (46), a payment meets a cut (159), and an owner hears that it is acted for
+// before it notices the cut (287, 410).
+var tellingShifts = []uint64{46, 159, 287, 410}
 
 const (
 	shiftLimit = 420 // which 3 to 7 members divide without a rest
@@ -31,7 +36,10 @@ func TestShiftingCuts(t *testing.T) {
 	}
 	daily := []limiter.Limit{{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: shiftLimit, Period: 24 * time.Hour}}
 	policies := []policy.Policy{{Name: "available", Limits: daily}, {Name: "conserve", Limits: daily, OnCut: policy.Conserve}}
-	for seed := range *shiftSeeds {
+	for seed := range max(*shiftSeeds, slices.Max(tellingShifts)+1) {
+		if seed >= *shiftSeeds && !slices.Contains(tellingShifts, seed) {
+			continue
+		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			size := []int{5, 3, 5, 4, 5, 7, 5, 6}[seed%8]
@@ -50,6 +58,7 @@ type shifts struct {
 	c        *testcluster.Cluster
 	random   *rand.Rand
 	began    time.Time
+	reshaped time.Duration // when the last cut began
 	admitted map[shiftKey][]admission
 }
 
@@ -118,7 +127,8 @@ func (s *shifts) reshape() {
 	} else {
 		s.c.Cut(some, others)
 	}
-	s.t.Logf("%v: cut %v from %v (instead: %t, one way: %t)", time.Since(s.began), some, others, instead, oneWay)
+	s.reshaped = time.Since(s.began)
+	s.t.Logf("%v: cut %v from %v (instead: %t, one way: %t)", s.reshaped, some, others, instead, oneWay)
 }
 
 // ask takes of so many keys, each through any node.
@@ -148,9 +158,12 @@ func (s *shifts) judge() {
 	var breaches []string
 	var most int64
 	for key, admissions := range s.admitted {
-		var total int64
+		var total, atRisk int64
 		for _, a := range admissions {
 			total += a.units
+			if key.policy == "available" && a.source == limiter.SourceShare && a.at < s.reshaped {
+				atRisk += a.units // it is paid once at most, and that may have met the next cut
+			}
 		}
 		most = max(most, total)
 		d, err := s.c.Nodes()[0].Peek(s.t.Context(), key.policy, key.String())
@@ -159,9 +172,9 @@ func (s *shifts) judge() {
 		switch conserved := key.policy == "conserve"; {
 		case err != nil || d.Source >= limiter.SourceStandby:
 			breach = fmt.Sprintf("not back with its owner (%v, %v)", d.Source, err)
-		case conserved && total > shiftLimit, total > 2*shiftLimit:
+		case conserved && total > shiftLimit, total > 3*shiftLimit: // the limit, all sides' parts, and all askers' shares
 			breach = "too much"
-		case counted < min(total, shiftLimit):
+		case counted < min(total-atRisk, shiftLimit):
 			breach = "forgotten"
 		case !conserved && counted > total: // a conserved check that has failed may have been charged
 			breach = "doubled"

@@ -3,6 +3,8 @@ package cluster
 import (
 	"encoding/binary"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/ring"
 )
@@ -15,8 +17,10 @@ type briefing struct {
 	edition uint64
 	due     bool
 	// sided is the edition with which this node came to its side, and raised the first that has
-	// all generations that it has begun.
+	// all generations that it has begun while it was shaken.
 	sided, raised uint64
+	// shaken is until when, of Instant.Mono, it is so although all are back.
+	shaken atomic.Int64
 	// sides says of the members in touch on which side they were when they last reported.
 	sides map[string]uint64
 	// paid are the partitions on which this node has given up its lien, until all have had a
@@ -48,28 +52,31 @@ func (g *guard) announce(generations map[int]uint64) {
 	}
 	g.c.mu.Lock()
 	defer g.c.mu.Unlock()
-	now := g.c.clock.Now()
+	b, now := &g.briefing, g.c.clock.Now()
 	for p, generation := range generations {
-		if g.hear(p, generation, now); generation > 0 && generation == g.lineage[p].newest {
-			g.briefing.due, g.briefing.raised = true, g.briefing.edition+1
-		}
+		g.hear(p, generation, now)
+		b.due = b.due || generation > 0 && generation == g.lineage[p].newest
 	}
-	if g.briefing.due && !g.side.Load().whole() { // checks wait for that
+	if b.due && g.shaken() { // checks wait for that
 		g.publish()
+		b.raised = b.edition
 	}
+}
+
+// shakenFor is how long it may take, when members are back, until others are the standbys and
+// the former ones have dropped their copies.
+const shakenFor = 2 * time.Second
+
+// shaken reports whether members are lost, or were a moment ago. It needs no lock.
+func (g *guard) shaken() bool {
+	s := g.side.Load()
+	return s != nil && !s.whole() || g.c.clock.Now().Mono < g.briefing.shaken.Load()
 }
 
 // knows reports whether a member has the report of that edition, or a later one.
 func (g *guard) knows(id string, edition uint64) bool {
 	k := g.c.couriers[id]
 	return k != nil && k.told >= edition
-}
-
-// allKnow is knows for all whom this node can count on.
-func (g *guard) allKnow(edition uint64) bool {
-	return !slices.ContainsFunc(g.side.Load().members, func(id string) bool {
-		return g.c.view.present(id) && !g.knows(id, edition)
-	})
 }
 
 // debrief reports what is due, and forgets what all have been told.

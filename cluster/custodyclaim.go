@@ -84,13 +84,13 @@ func (c *Custody) claim(now time.Time) {
 		default:
 			if c.guard == nil || !c.guard.recover(p) {
 				c.table.Open(p)
+				c.guard.merged(p, 0)
 			}
 			delete(c.remains, p)
 			opened[p] = !c.kept[p]
 			c.kept[p] = false
 		}
 	}
-	c.guard.writeOff(held)
 	switch {
 	case !unheard && c.missing == 0:
 		c.doubts.Store(nil)

@@ -12,7 +12,12 @@ type following struct {
 	members int
 	first   bool // the one with the smallest id is among them
 	own     pledge
-	others  []pledge
+	others  []follower
+}
+
+type follower struct {
+	id string
+	pledge
 }
 
 // pledge is what one member's part of the limits is worth to the node that it follows.
@@ -59,7 +64,7 @@ func (g *guard) alone(s *side) *following {
 func (f *following) add(s *side, id string, w *pledge) {
 	f.members++
 	f.first = f.first || id == s.first
-	f.others = append(f.others, *w)
+	f.others = append(f.others, follower{id, *w})
 }
 
 // parts is how many members' parts of a partition call may spend. If that is on credit, and

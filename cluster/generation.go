@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // A mandate says that nobody else decides now. It does not say that nobody else has
@@ -39,6 +38,7 @@ func (g *guard) hold(p int, generation uint64) {
 	l := &g.lineage[p]
 	l.held = generation
 	g.standing[p].outdated.Store(l.held < l.newest)
+	g.behind = g.behind || l.held < l.newest && g.c.table.Has(p)
 }
 
 // merged notes that counters of a generation were added to those that are here.
@@ -86,12 +86,15 @@ func (g *guard) generationOf(p int) uint64 {
 // copies: they are asked for.
 func (g *guard) catchUp(s *side, now time.Time) {
 	c, at := g.c, g.c.clock.Now()
-	if s.whole() && !g.behind {
-		return
+	if s.whole() {
+		if !g.behind && g.caughtUp == s {
+			return
+		}
+		g.writeOff(s, now)
 	}
 	var wanted partitionSet
 	waited := min(now.Sub(s.since), now.Sub(c.since)) >= wantAfter
-	g.behind = false
+	g.behind, g.caughtUp = false, s
 	for p := range g.allotted(c.view.Self).all() {
 		if !g.outdated(p) || !c.table.Has(p) {
 			continue
@@ -121,22 +124,24 @@ func (g *guard) offer(to string, wanted *partitionSet) {
 	}
 }
 
-// writeOff goes on with outdated counters of this node's own, if all members are in touch with
-// each other and none is about to bring others: the newest are lost for good.
-func (g *guard) writeOff(coming *partitions) {
-	if g == nil {
+// writeOff goes on with outdated counters of this node's own, if all members follow it, are in touch
+// with each other, and none is about to bring others: the newest are lost for good.
+func (g *guard) writeOff(s *side, now time.Time) {
+	c := g.c
+	apart := func(id string) bool { return g.briefing.sides[id] != s.hash }
+	if g.owns.followers.Load().members < s.all || slices.ContainsFunc(c.view.keepers, apart) {
 		return
 	}
-	c, s := g.c, g.side.Load()
-	united := s != nil && s.whole() && !slices.ContainsFunc(c.view.keepers, func(id string) bool { return g.briefing.sides[id] != s.hash })
-	for p := range ring.Partitions {
-		switch {
-		case !g.outdated(p) || !c.table.Has(p):
-		case united && !coming[p] && c.ownerOf(p) == c.view.Self:
+	coming, some := c.held(now), false
+	recent := c.clock.Now().Mono - int64(mandateWithin) // news can come before the cut that it is of is noticed
+	for p := range g.allotted(c.view.Self).all() {
+		if l := &g.lineage[p]; g.outdated(p) && c.table.Has(p) && !coming[p] && l.heard < recent {
 			g.recover(p)
-			g.merged(p, g.lineage[p].newest)
-		default:
-			g.behind = true
+			g.merged(p, l.newest)
+			some = true
 		}
+	}
+	if some {
+		c.notify()
 	}
 }

@@ -65,8 +65,9 @@ type guard struct {
 	briefing briefing
 	// behind is set if partitions that are here may be outdated. wanted are those of which it
 	// asks for copies.
-	behind bool
-	wanted partitionSet
+	behind   bool
+	wanted   partitionSet
+	caughtUp *side // on which that was last looked at
 
 	rings rings
 	// allotment is who is to have which partitions, by this view and side. Nil: not yet looked at.

@@ -106,13 +106,18 @@ func (g *guard) beatLocked(now time.Time) {
 
 // changeSide goes by another side from now on.
 func (g *guard) changeSide(s *side) {
-	if before := g.side.Swap(s); before != nil && slices.ContainsFunc(s.members, func(id string) bool { return !before.has(id) }) {
-		g.unsettled.Store(g.c.clock.Now().Mono + int64(freshFor+ownsFor+calmPulse))
+	now := g.c.clock.Now()
+	if before := g.side.Load(); before != nil && !before.whole() {
+		g.briefing.shaken.Store(now.Mono + int64(shakenFor))
+		if slices.ContainsFunc(s.members, func(id string) bool { return !before.has(id) }) {
+			g.unsettled.Store(now.Mono + int64(freshFor+ownsFor+calmPulse))
+		}
 	}
+	g.side.Store(s)
 	g.allotment = nil
 	g.acts.until.Store(0) // which was for what others have now
 	clear(g.vows)
-	g.pledge = pledge{encumbered: g.encumbered(g.c.view.Self), since: g.c.clock.Now()}
+	g.pledge = pledge{encumbered: g.encumbered(g.c.view.Self), since: now}
 	g.acts.followers.Store(g.alone(s))
 	g.publish()
 	g.briefing.sided = g.briefing.edition

@@ -55,28 +55,30 @@ func (g *guard) witness(partition int, call *limiter.Call, results []limiter.Res
 		return nil
 	}
 	conserve, on := call.Conserve, g.side.Load() // the call's memory is another's by then
+	followers := g.mandateFor(partition).followers.Load()
 	return func(within time.Duration) error {
 		deadline := time.Now().Add(within)
 		err := g.witnessed(partition, within)
 		switch {
 		case !conserve:
 			return nil // better a slot that a crash may forget than none
-		case err == nil && !g.published(deadline), err == nil && g.lostSince(on):
+		case err == nil && !g.published(followers, deadline), err == nil && g.lostSince(on):
 			return errNoWitness // the standby of then may be on another side, and not know
 		}
 		return err
 	}
 }
 
-// published waits, while members are lost, until the others know that the copies which those have
-// are outdated, and reports whether that was by the deadline. They might follow one of those next.
-func (g *guard) published(deadline time.Time) bool {
-	if s := g.side.Load(); s == nil || s.whole() {
+// published waits, while members are lost or just back, until the followers know which copies are
+// outdated, and reports whether that was by the deadline. They might follow who has those next.
+func (g *guard) published(to *following, deadline time.Time) bool {
+	if !g.shaken() {
 		return true
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	return g.c.await(ctx, func() bool { return g.c.closed || g.allKnow(g.briefing.raised) }) == nil
+	untold := func(f follower) bool { return !g.knows(f.id, g.briefing.raised) }
+	return g.c.await(ctx, func() bool { return g.c.closed || !slices.ContainsFunc(to.others, untold) }) == nil
 }
 
 // lostSince reports whether a member of that side is lost by now.
