@@ -52,7 +52,9 @@ func (g *guard) woo(epoch uint64, id string, peer Peer) {
 	word, follows := g.request(peer, &parcel{kind: parcelWoo, epoch: epoch}, freshFor)
 	g.c.mu.Lock()
 	defer g.c.mu.Unlock()
-	delete(g.wooing, peer)
+	if g.wooing[peer]--; g.wooing[peer] == 0 {
+		delete(g.wooing, peer)
+	}
 	if follows && peer.Fresh(freshFor) && g.c.view.sessions[id] == peer && g.note(g.loyal, id, &word) {
 		g.beatLocked(time.Now())
 	}
@@ -70,7 +72,7 @@ func (g *guard) follows(owner string, request *parcel, now time.Time) []byte {
 // pledgeTo answers a member that this node is free to follow. It does once that one knows the
 // newest generations.
 func (g *guard) pledgeTo(member string, request *parcel) []byte {
-	if !g.knows(member, g.briefing.sided) {
+	if g.withholds(member) {
 		return []byte{answerOtherEpoch}
 	}
 	g.grant(member, request)

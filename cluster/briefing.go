@@ -79,6 +79,12 @@ func (g *guard) knows(id string, edition uint64) bool {
 	return k != nil && k.told >= edition
 }
 
+// withholds reports whether this node may know of generations that a member does not, because it
+// has not reported to it since it came to this side. Of two members neither can tell of a third.
+func (g *guard) withholds(member string) bool {
+	return g.side.Load().all > 2 && !g.knows(member, g.briefing.sided)
+}
+
 // debrief reports what is due, and forgets what all have been told.
 func (g *guard) debrief(s *side) {
 	b := &g.briefing

@@ -43,8 +43,8 @@ type guard struct {
 	loyal map[string]allegiance
 	woos  atomic.Bool
 
-	// wooing are the sessions over which such a question is on its way.
-	wooing map[Peer]bool
+	// wooing counts such questions that are on their way, by session.
+	wooing map[Peer]int
 
 	// detains are the members of whom this node has partitions that they are to have. Nil:
 	// something has changed since the last look.
@@ -103,7 +103,7 @@ func newGuard(c *Custody, o *StandbyOptions) *guard {
 	g := &guard{
 		StandbyOptions: *o, c: c, due: make(chan struct{}, 1), stir: make(chan struct{}, 1), questions: make(chan question),
 		loyal: make(map[string]allegiance), vows: make(map[string]allegiance), copied: make(map[int]source),
-		wooing: make(map[Peer]bool), liens: make(map[string]lien), briefing: briefing{edition: 1, sides: make(map[string]uint64)},
+		wooing: make(map[Peer]int), liens: make(map[string]lien), briefing: briefing{edition: 1, sides: make(map[string]uint64)},
 	}
 	g.owns.followers.Store(new(following))
 	g.acts.followers.Store(new(following))

@@ -145,8 +145,9 @@ func (g *guard) own(s *side, now time.Time) {
 				continue
 			}
 		}
-		if !g.wooing[peer] {
-			g.wooing[peer] = true
+		// A newcomer refuses until it knows the epoch. On a connection that stalls more questions do harm.
+		if g.wooing[peer] == 0 || now.Sub(g.c.since) < mandateWithin {
+			g.wooing[peer]++
 			g.c.running.Go(func() { g.woo(view.Epoch, id, peer) })
 		}
 	}
