@@ -28,6 +28,11 @@ type arrears struct {
 	clock *Clock
 	news  chan struct{} // has room for one signal: there are some
 
+	// folds keeps a call from overtaking a debt on its way into this node's own counters. folding
+	// is set meanwhile: it may have been the last.
+	folds   sync.Mutex
+	folding atomic.Bool
+
 	mu sync.Mutex
 	// table counts what is owed, by the whole limits.
 	table *limiter.Table
@@ -195,9 +200,6 @@ func (a *arrears) take(subject limiter.Subject) (payments []limiter.Call, unsure
 
 // owes reports whether something is owed of a key.
 func (a *arrears) owes(subject limiter.Subject) bool {
-	if a.owed.Load() == 0 {
-		return false
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	_, owes := a.debts[subject]

@@ -53,7 +53,7 @@ func outlived(call *limiter.Call, then, now limiter.Instant) bool {
 
 // alone is this node without followers.
 func (g *guard) alone(s *side) *following {
-	f := &following{own: g.pledge}
+	f := &following{own: g.pledge, others: make([]follower, 0, max(len(s.members)-1, 0))}
 	if s.has(g.c.view.Self) {
 		f.members, f.first = 1, g.c.view.Self == s.first
 	}

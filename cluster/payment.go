@@ -95,6 +95,13 @@ func (o *Owner) settled() bool {
 // them as they are.
 func (o *Owner) fold(now limiter.Instant, partition int, subject limiter.Subject) {
 	a := o.share.arrears
+	if a.owed.Load() == 0 && !a.folding.Load() {
+		return
+	}
+	a.folds.Lock()
+	defer a.folds.Unlock()
+	a.folding.Store(true)
+	defer a.folding.Store(false)
 	if !a.owes(subject) {
 		return
 	}
