@@ -68,7 +68,7 @@ func (f *following) add(s *side, id string, w *pledge) {
 }
 
 // parts is how many members' parts of a partition call may spend. If that is on credit, and
-// not charged to the counters, it takes a lien on them.
+// not charged to the counters, only those count on which this node has a lien.
 func (f *following) parts(p int, call *limiter.Call, now limiter.Instant, onCredit bool) (n int) {
 	if !call.Conserve || f.own.free(p, call, now) { // any node has its own share of the others
 		n = min(f.members, 1)

@@ -115,7 +115,7 @@ func (o *Owner) fold(now limiter.Instant, partition int, subject limiter.Subject
 			kept, done := o.custody.guard.witness(partition, owed, nil), a.underWay(subject)
 			go func() { // which ends with the custody
 				defer done()
-				if kept(payWithin) != nil {
+				if kept != nil && kept(payWithin) != nil {
 					a.restore(owed, unsure)
 				}
 			}()
