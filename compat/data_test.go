@@ -1,0 +1,147 @@
+package compat
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// The data is written and read on virtual time, which always starts on
+// 2000-01-01, so the recorded quotas never expire.
+
+const customers = 60
+
+var (
+	nodeNames = []string{"n1", "n2", "n3"}
+	plan      = policy.Policy{Name: "plan", Limits: []limiter.Limit{monthly(100)}}
+)
+
+func monthly(count int64) limiter.Limit {
+	return limiter.Limit{
+		Name: "month", Algorithm: limiter.Quota, Count: count, Period: 30 * 24 * time.Hour,
+		Align: limiter.AlignCalendar, Calendar: limiter.Month, Durable: true,
+	}
+}
+
+func TestDataDirectories(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		synctest.Test(t, recordData)
+		return
+	}
+	for _, file := range recordings(t, "data.zip") {
+		archive, err := zip.OpenReader(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer archive.Close()
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, archive); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Hour)
+			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
+			for range 2 { // the second start reads what the first may have migrated
+				startNodes(c, dir, nodeNames[:1])
+				checkPlacement(t, c.Node("n1"))
+				startNodes(c, dir, nodeNames[1:])
+				for _, n := range c.Nodes() {
+					checkData(t, n)
+				}
+				for _, name := range nodeNames {
+					c.Kill(name)
+				}
+			}
+		})
+	}
+}
+
+func startNodes(c *testcluster.Cluster, dir string, names []string) {
+	for _, name := range names {
+		c.Start(name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), Secret: "the secret of the recorded cluster"})
+	}
+	c.Await(time.Minute, "the nodes to agree", func() bool { return c.Agree() && c.Connected() })
+	time.Sleep(5 * time.Second)
+}
+
+// recordData archives the directories of running nodes, as a crash leaves them.
+func recordData(t *testing.T) {
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
+	startNodes(c, dir, nodeNames)
+	n := c.Node("n1")
+	for i := range int64(customers) {
+		must(n.AllowN(t.Context(), "plan", fmt.Sprint("customer-", i), i+1))
+	}
+	must(n.SetOverride("plan", "blocked", policy.Override{Blocked: true}, 0))
+	must(n.SetOverride("plan", "unlimited", policy.Override{Unlimited: true}, 48*time.Hour))
+	must(n.SetOverride("plan", "raised", policy.Override{Limits: []limiter.Limit{monthly(500)}}, 0))
+	must(n.AllowN(t.Context(), "plan", "raised", 300))
+	must(n.SetOverride("plan", "unblocked", policy.Override{Blocked: true}, 0))
+	must(n.RemoveOverride("plan", "unblocked"))
+	time.Sleep(5 * time.Second)
+	synctest.Wait()
+
+	var buf bytes.Buffer
+	archive := zip.NewWriter(&buf)
+	must(nil, archive.AddFS(os.DirFS(dir)))
+	must(nil, archive.Close())
+	must(nil, os.WriteFile(filepath.Join(*recordDir, "data.zip"), buf.Bytes(), 0o644))
+}
+
+// checkPlacement checks that a node knows the other members from its disk alone.
+func checkPlacement(t *testing.T, n *testcluster.Node) {
+	t.Helper()
+	var placed []string
+	for _, m := range n.Members() {
+		if m.Placed {
+			placed = append(placed, m.ID)
+		}
+	}
+	if !slices.Equal(placed, nodeNames) {
+		t.Errorf("placement is %v, want %v", placed, nodeNames)
+	}
+}
+
+func checkData(t *testing.T, n *testcluster.Node) {
+	t.Helper()
+	wantRemaining := func(r policy.Request, want int64) {
+		t.Helper()
+		r.Peek = true
+		if d, err := n.Check(t.Context(), r); err != nil || d.Remaining != want {
+			t.Errorf("%s: %s has %d remaining (%v), want %d", n.Name(), r.Key, d.Remaining, err, want)
+		}
+	}
+	for i := range int64(customers) {
+		wantRemaining(policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i)}, 100-(i+1))
+	}
+	wantRemaining(policy.Request{Policy: "plan", Key: "raised"}, 500-300)
+	wantRemaining(policy.Request{Policy: "plan", Key: "unblocked"}, 100)
+	if d, err := n.Allow(t.Context(), "plan", "blocked"); err != nil || d.Allowed {
+		t.Errorf("%s: blocked key: allowed %t, error %v", n.Name(), d.Allowed, err)
+	}
+	o, _, err := n.Override("plan", "unlimited")
+	if err != nil || !o.Override.Unlimited || o.Expires.Round(time.Hour) != 47*time.Hour {
+		t.Errorf("%s: override is %+v (%v), want unlimited for 47 more hours", n.Name(), o, err)
+	}
+	if got := len(n.Overrides()); got != 3 {
+		t.Errorf("%s has %d overrides, want 3", n.Name(), got)
+	}
+}

@@ -1,0 +1,142 @@
+// Package compat checks that released interfaces and data still work. See README.md.
+package compat
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var recordDir = flag.String("record", "", "write recordings to this directory instead of checking them")
+
+var binary string
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "murmurate-compat-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	binary = filepath.Join(dir, "murmurate")
+	if out, err := exec.Command("go", "build", "-o", binary, "../cmd/murmurate").CombinedOutput(); err != nil {
+		panic(fmt.Sprintf("go build: %v\n%s", err, out))
+	}
+	m.Run()
+}
+
+// run runs the binary with only the given environment.
+func run(t *testing.T, env []string, args ...string) (stdout string, exitCode int) {
+	t.Helper()
+	cmd := exec.Command(binary, args...)
+	cmd.Env = append([]string{}, env...)
+	out, err := cmd.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		t.Logf("murmurate %s: %v: %s", strings.Join(args, " "), err, exit.Stderr)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+// recordings returns the path of the named recording for every release.
+func recordings(t *testing.T, name string) []string {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join("testdata", "*", name))
+	if len(files) == 0 {
+		t.Fatalf("no release has a recording %s", name)
+	}
+	return files
+}
+
+// facts is a set of one-line observations about the binary.
+type facts map[string]bool
+
+func (f facts) addf(format string, args ...any) { f[fmt.Sprintf(format, args...)] = true }
+
+// compare reports every recorded fact that f lacks.
+func (f facts) compare(t *testing.T, name string) {
+	t.Helper()
+	if *recordDir != "" {
+		text := strings.Join(slices.Sorted(maps.Keys(f)), "\n") + "\n"
+		if err := os.WriteFile(filepath.Join(*recordDir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	for _, file := range recordings(t, name) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if line = strings.TrimSpace(line); !f[line] {
+				t.Errorf("%s: no longer true: %s", file, line)
+			}
+		}
+	}
+}
+
+func parseJSON(t *testing.T, text string) map[string]any {
+	t.Helper()
+	var v map[string]any
+	if err := json.Unmarshal([]byte(text), &v); err != nil {
+		t.Fatalf("%v in %q", err, text)
+	}
+	return v
+}
+
+// walk calls visit for every scalar in a JSON value, with a path such as ".limits[].name".
+func walk(path string, v any, visit func(path string, scalar any)) {
+	switch v := v.(type) {
+	case map[string]any:
+		for name, child := range v {
+			walk(path+"."+name, child, visit)
+		}
+	case []any:
+		for _, child := range v {
+			walk(path+"[]", child, visit)
+		}
+	default:
+		visit(path, v)
+	}
+}
+
+// addSchema adds the properties and enumerations of a JSON Schema. It follows
+// references within root, so the facts do not depend on how the schema is factored.
+func (f facts) addSchema(path string, root map[string]any, node any) {
+	schema, _ := node.(map[string]any)
+	if schema == nil {
+		return
+	}
+	if ref, ok := schema["$ref"].(string); ok {
+		target := root
+		for _, name := range strings.Split(ref, "/")[1:] {
+			target = target[name].(map[string]any)
+		}
+		f.addSchema(path, root, target)
+	}
+	properties, _ := schema["properties"].(map[string]any)
+	for name, child := range properties {
+		f.addf("%s.%s", path, name)
+		f.addSchema(path+"."+name, root, child)
+	}
+	values, _ := schema["enum"].([]any)
+	for _, value := range values {
+		f.addf("%s can be %#v", path, value)
+	}
+	f.addSchema(path+"[]", root, schema["items"])
+	for _, keyword := range []string{"anyOf", "oneOf", "allOf"} {
+		alternatives, _ := schema[keyword].([]any)
+		for _, child := range alternatives {
+			f.addSchema(path, root, child)
+		}
+	}
+}
