@@ -1,11 +1,8 @@
 package e2e
 
 import (
-	"bufio"
-	"compress/gzip"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,31 +13,6 @@ import (
 
 // roomy keeps a busy machine from turning slowness into shares.
 const roomy = "MURMURATE_CLUSTER_DEADLINE=1s"
-
-// addresses returns the client address of every request of the access log.
-func addresses(t *testing.T) []string {
-	t.Helper()
-	file, err := os.Open("testdata/access.log.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	log, err := gzip.NewReader(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var found []string
-	lines := bufio.NewScanner(log)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		address, _, _ := strings.Cut(lines.Text(), " ")
-		found = append(found, address)
-	}
-	if err := lines.Err(); err != nil {
-		t.Fatal(err)
-	}
-	return found
-}
 
 // inParallel calls do(0..n-1) with at most width under way.
 func inParallel(n, width int, do func(i int)) {
@@ -56,13 +28,17 @@ func inParallel(n, width int, do func(i int)) {
 	workers.Wait()
 }
 
-// TestReplayedTrafficIsExact replays a real access log, spread over three
+// TestReplayedTrafficIsExact replays an access log, spread over three
 // nodes: each address is admitted as often as it asked, up to its limit, and
 // not once more.
 func TestReplayedTrafficIsExact(t *testing.T) {
 	t.Parallel()
+	t.Run("generated", func(t *testing.T) { replayExactly(t, addresses(t, generatedLog())) })
+	t.Run("public", func(t *testing.T) { replayExactly(t, addresses(t, publicLog(t))) })
+}
+
+func replayExactly(t *testing.T, log []string) {
 	nodes := cluster(t, 3, setup{env: []string{roomy}})
-	log := addresses(t)
 	if len(log) != 10_000 {
 		t.Fatalf("the access log has %d requests, not 10,000", len(log))
 	}
