@@ -9,7 +9,8 @@
 # named after its setting: MURMURATE_HTTP_LISTEN is http.listen; the elements
 # of a list stand between commas. The secrets can be kept in files of their
 # own, whose names go to MURMURATE_CLUSTER_SECRET_FILE,
-# MURMURATE_CLUSTER_IDENTITY_KEY_FILE and MURMURATE_HTTP_AUTH_TOKENS_FILE.
+# MURMURATE_CLUSTER_IDENTITY_KEY_FILE, MURMURATE_HTTP_AUTH_TOKENS_FILE and
+# MURMURATE_HTTP_CHECK_TOKENS_FILE.
 #
 # A duration has a unit (50ms). A size may end in k, M or G (10M).
 #
@@ -33,6 +34,8 @@ http:
   ipv4_prefix: 32           # how many bits of a client's address make its key: 32 is one address,
   ipv6_prefix: 64           # 64 the smallest network that a customer is given
   auth_tokens: []           # who sends one as "Authorization: Bearer TOKEN" may administer; at least 16 bytes each
+  check_tokens: []          # when set, every route except the health probes needs one of these or an admin token
+  inline_limits: true       # false: requests must use a policy and cannot define their own limit
   tls:
     cert: ""                # PEM files; with both, listen and admin_listen speak HTTPS
     key: ""

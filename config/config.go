@@ -60,6 +60,12 @@ type HTTP struct {
 	IPv6Prefix int `yaml:"ipv6_prefix"`
 	// AuthTokens are the bearer tokens that permit administration.
 	AuthTokens []string `yaml:"auth_tokens" secret:"true"`
+	// CheckTokens are the bearer tokens that permit checks. If there are any,
+	// every route but the health probes needs one of them or of AuthTokens.
+	CheckTokens []string `yaml:"check_tokens" secret:"true"`
+	// InlineLimits lets a request define its own limit instead of naming a
+	// policy. Default sets it to true.
+	InlineLimits bool `yaml:"inline_limits"`
 	// TLS serves HTTPS. The zero value serves plain HTTP.
 	TLS ServerTLS `yaml:"tls"`
 }
@@ -151,6 +157,8 @@ func Default() *Config {
 			IPv4Prefix:     32,
 			IPv6Prefix:     64,
 			AuthTokens:     []string{},
+			CheckTokens:    []string{},
+			InlineLimits:   true,
 		},
 		Cluster: Cluster{
 			Gossip:      "127.0.0.1:7381",

@@ -31,7 +31,7 @@ var clientVariables = []string{prefix + "SERVER", prefix + "TOKEN_FILE"}
 
 // readEnv finds the settings in an environment of NAME=VALUE entries. A
 // variable with an empty value counts as not set.
-func readEnv(environ []string) ([]assignment, []Fault) {
+func readEnv(environ []string, f *files) ([]assignment, []Fault) {
 	given := make(map[string]string)
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")
@@ -52,7 +52,7 @@ func readEnv(environ []string) ([]assignment, []Fault) {
 			known = append(known, file)
 			if path := given[file]; path != "" {
 				a.from = file
-				secret, err := readSecret(path)
+				secret, err := readSecret(path, f)
 				if err == nil && written != "" {
 					err = fmt.Errorf("is given by %s too: keep one of the two", name)
 				}
@@ -78,8 +78,8 @@ func readEnv(environ []string) ([]assignment, []Fault) {
 }
 
 // readSecret returns what the file at path holds, without space around it.
-func readSecret(path string) (string, error) {
-	data, err := readFile(path)
+func readSecret(path string, f *files) (string, error) {
+	data, err := f.readFileOrPipe(path)
 	if err != nil {
 		return "", fmt.Errorf("the file %s %w", path, err)
 	}

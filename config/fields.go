@@ -69,6 +69,8 @@ var settingFields = map[string]about{
 	"HTTP.ipv4_prefix":      {text: "How many bits of a client's IPv4 address make its key.", min: 1, max: 32},
 	"HTTP.ipv6_prefix":      {text: "How many bits of a client's IPv6 address make its key.", min: 1, max: 128},
 	"HTTP.auth_tokens":      {text: "Bearer tokens that permit administration, at least 16 bytes each."},
+	"HTTP.check_tokens":     {text: "Bearer tokens that permit checks, at least 16 bytes each. When set, every route except the health probes needs a check token or an admin token."},
+	"HTTP.inline_limits":    {text: "Whether a request may define its own limit instead of naming a policy."},
 	"HTTP.tls":              {text: "Serves HTTPS on listen and admin_listen. Without cert: plain HTTP."},
 
 	"ServerTLS.cert":      {text: "PEM file of the certificate, with its chain. Goes with key."},

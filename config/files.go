@@ -18,7 +18,11 @@ import (
 type files struct {
 	contents map[string]content // by path
 	lists    map[string]content // by path of the directory
+	pipes    pipes
 }
+
+// pipes holds, by path, the content of files that can be read only once.
+type pipes map[string][]byte
 
 // content stands for what a file holds, or for why it cannot be read.
 type content struct {
@@ -34,7 +38,7 @@ func contentOf(data []byte, err error) content {
 }
 
 func newFiles() *files {
-	return &files{contents: make(map[string]content), lists: make(map[string]content)}
+	return &files{contents: make(map[string]content), lists: make(map[string]content), pipes: make(pipes)}
 }
 
 var errNotRegular = errors.New("cannot be read: it is no regular file")
@@ -49,6 +53,24 @@ func (f *files) read(path string) (data []byte, err error) {
 		return nil, errNotRegular // to open a pipe could take for ever
 	}
 	return readFile(path)
+}
+
+// readFileOrPipe is like read, but also accepts a pipe, such as /dev/stdin. A
+// pipe is read once and is not watched.
+func (f *files) readFileOrPipe(path string) ([]byte, error) {
+	if data, ok := f.pipes[path]; ok {
+		return data, nil
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() { //nolint:gosec // as in readFile
+		return f.read(path)
+	}
+	data, err := readFile(path)
+	if err == nil {
+		f.pipes[path] = data
+	} else {
+		f.contents[path] = contentOf(nil, errNotRegular) // watch for a file to replace it
+	}
+	return data, err
 }
 
 // policyFiles is what the files of policies_dir end in.

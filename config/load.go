@@ -34,7 +34,7 @@ func Load(s Source) (*Config, error) {
 // load goes on from the configuration file. What it reads besides, it reads
 // through f.
 func load(d *document, s Source, f *files) (*Config, error) {
-	env, envFaults := readEnv(s.Env)
+	env, envFaults := readEnv(s.Env, f)
 	flags, flagFaults := readFlags(s.Flags)
 	set := slices.Concat(env, flags)
 	o := origins(d, set)

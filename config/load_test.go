@@ -102,6 +102,7 @@ func TestEverySetting(t *testing.T) {
 			IPv4Prefix:     24,
 			IPv6Prefix:     56,
 			AuthTokens:     []string{"0123456789abcdef", "fedcba9876543210=="},
+			CheckTokens:    []string{"check-0123456789"},
 		},
 		Cluster: Cluster{
 			Gossip:      "10.0.0.1:7481",
@@ -290,6 +291,7 @@ func TestPrintReadsBack(t *testing.T) {
 		"MURMURATE_CLUSTER_SECRET=a secret of sixteen bytes or more",
 		"MURMURATE_CLUSTER_IDENTITY_KEY=an identity key of its own",
 		"MURMURATE_HTTP_AUTH_TOKENS=0123456789abcdef,fedcba9876543210==",
+		"MURMURATE_HTTP_CHECK_TOKENS=check-0123456789",
 	}
 	for _, c := range []struct {
 		name string
@@ -338,7 +340,7 @@ func TestPrintHidesEverySecret(t *testing.T) {
 			}
 		}
 	}
-	if secrets != 3 {
+	if secrets != 4 {
 		t.Errorf("%d settings are secret", secrets)
 	}
 	if !reflect.DeepEqual(*c, before) {

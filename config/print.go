@@ -21,9 +21,11 @@ func (c *Config) Redacted() *Config {
 	}
 	hide(&shown.Cluster.Secret)
 	hide(&shown.Cluster.IdentityKey)
-	shown.HTTP.AuthTokens = slices.Clone(c.HTTP.AuthTokens)
-	for i := range shown.HTTP.AuthTokens {
-		hide(&shown.HTTP.AuthTokens[i])
+	for _, tokens := range []*[]string{&shown.HTTP.AuthTokens, &shown.HTTP.CheckTokens} {
+		*tokens = slices.Clone(*tokens)
+		for i := range *tokens {
+			hide(&(*tokens)[i])
+		}
 	}
 	return &shown
 }

@@ -51,8 +51,13 @@ var bearerToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
 func (v *validator) secrets() {
 	v.secret("cluster.secret", v.Cluster.Secret)
 	v.secret("cluster.identity_key", v.Cluster.IdentityKey)
-	for i, token := range v.HTTP.AuthTokens {
-		path := fmt.Sprintf("http.auth_tokens[%d]", i)
+	v.tokens("http.auth_tokens", v.HTTP.AuthTokens)
+	v.tokens("http.check_tokens", v.HTTP.CheckTokens)
+}
+
+func (v *validator) tokens(setting string, tokens []string) {
+	for i, token := range tokens {
+		path := fmt.Sprintf("%s[%d]", setting, i)
 		if token == "" {
 			v.report(path, "must not be empty; %s", makeSecret)
 		} else if v.secret(path, token) && !bearerToken.MatchString(token) {

@@ -1,43 +1,31 @@
 package config
 
-import (
-	"os"
-	"sync"
-)
-
 // Watch loads one configuration again and again, and knows when its files say
-// something else: the configuration file, those of policies_dir, and the
-// certificates. It compares what they hold, so it makes no difference how a
+// something else: the configuration file, those of policies_dir, the
+// certificates, and the secrets that _FILE variables name.
+//
+// It compares what they hold, so it makes no difference how a
 // change came about: by writing, by renaming, by a symbolic link on the way
 // that leads elsewhere now, as Kubernetes has it, or by a remote file system
 // that tells nobody. It starts nothing: whoever owns it looks from time to
 // time. Not for concurrent use.
 type Watch struct {
-	source  Source
-	regular bool                   // the configuration file can be read twice
-	once    func() ([]byte, error) // reads one that cannot
-	sound   *files                 // of the last configuration without faults
-	loaded  *files                 // of what was loaded last, sound or not
-	looked  *files                 // what was there at the last look
+	source Source
+	pipes  pipes  // files that can be read only once
+	sound  *files // of the last configuration without faults
+	loaded *files // of what was loaded last, sound or not
+	looked *files // what was there at the last look
 }
 
 // NewWatch watches the files of s. Load is to be called before the others.
 func NewWatch(s Source) *Watch {
 	return &Watch{
-		source:  s,
-		regular: isRegular(s.File),
-		once:    sync.OnceValues(func() ([]byte, error) { return readFile(s.File) }),
-		sound:   newFiles(),
-		loaded:  newFiles(),
-		looked:  newFiles(),
+		source: s,
+		pipes:  make(pipes),
+		sound:  newFiles(),
+		loaded: newFiles(),
+		looked: newFiles(),
 	}
-}
-
-// isRegular reports whether path leads to a file. What comes through a pipe
-// is there once.
-func isRegular(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
 }
 
 // HasFiles reports whether what was loaded last came from any file that can
@@ -69,6 +57,7 @@ func atOneTime(load func(f *files)) (loaded, now *files) {
 }
 
 func (w *Watch) load(f *files) (*Config, error) {
+	f.pipes = w.pipes
 	c, err := w.loadThrough(f)
 	if err == nil {
 		w.sound = f
@@ -88,14 +77,10 @@ func (w *Watch) loadThrough(f *files) (*Config, error) {
 
 // readFile reads the configuration file, if there is one.
 func (w *Watch) readFile(f *files) ([]byte, error) {
-	switch {
-	case w.source.File == "":
+	if w.source.File == "" {
 		return nil, nil
-	case w.regular:
-		return f.read(w.source.File)
-	default:
-		return w.once()
 	}
+	return f.readFileOrPipe(w.source.File)
 }
 
 // Changed reports, once, that the files hold something else than what was

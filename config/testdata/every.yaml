@@ -11,6 +11,8 @@ http:
   ipv4_prefix: 24
   ipv6_prefix: 56
   auth_tokens: [0123456789abcdef, fedcba9876543210==]
+  check_tokens: [check-0123456789]
+  inline_limits: false
 cluster:
   gossip: 10.0.0.1:7481
   peer: "[2001:db8::1]:7482"
