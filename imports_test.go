@@ -27,6 +27,7 @@ policy                           < limiter
 transport                        < limiter
 cluster                          < limiter ring internal/hotkey
 journal                          < limiter
+internal/configfile              <
 internal/hotkey                  < limiter
 internal/leak                    <
 internal/load                    <
@@ -40,7 +41,7 @@ httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
 testcluster/scenario             < . testcluster cluster limiter policy
-config                           < . policy limiter cluster
+config                           < . policy limiter cluster internal/configfile
 cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/load
 `
 
@@ -57,7 +58,8 @@ internal/memnet < github.com/hashicorp/memberlist
 httpapi       < github.com/dunglas/httpsfv
 observe       < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
-cmd/murmurate < github.com/spf13/cobra github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term
+internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
+cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term
 internal/load < github.com/HdrHistogram/hdrhistogram-go
 `
 

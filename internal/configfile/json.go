@@ -1,0 +1,74 @@
+package configfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+)
+
+// parseJSON parses data that json.Valid accepts, which also bounds its depth.
+func parseJSON(data []byte) (Node, *Error) {
+	r := jsonReader{decoder: json.NewDecoder(bytes.NewReader(data)), lines: lineCounter{data: data}}
+	r.decoder.UseNumber()
+	n, err := r.value()
+	if err != nil {
+		return Node{}, errorf(int(n.Line), "invalid JSON: %v", err)
+	}
+	return n, nil
+}
+
+// jsonError says why json.Valid rejects data.
+func jsonError(data []byte) *Error {
+	line, err := 0, json.Unmarshal(data, new(struct{}))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		line = lineAt(data, max(int(syntax.Offset)-1, 0))
+	}
+	return errorf(line, "invalid JSON: %v", err)
+}
+
+type jsonReader struct {
+	decoder *json.Decoder
+	lines   lineCounter
+	stack   []Node // the children of the open lists and maps
+}
+
+func (r *jsonReader) value() (Node, error) {
+	token, err := r.decoder.Token()
+	n := Node{Line: r.lines.at(int(r.decoder.InputOffset()))}
+	switch token := token.(type) {
+	case string:
+		n.Kind, n.Value = Text, token
+	case bool:
+		n.Kind, n.Value = Text, strconv.FormatBool(token)
+	case json.Number:
+		n.Kind, n.Value = Number, string(token)
+	case json.Delim:
+		if n.Kind = List; token == '{' {
+			n.Kind = Map
+		}
+		n.Children, err = r.children(n.Kind)
+	}
+	return n, err
+}
+
+func (r *jsonReader) children(of Kind) ([]Node, error) {
+	start := len(r.stack)
+	for r.decoder.More() {
+		child, err := r.value()
+		if err == nil && of == Map {
+			key := child
+			child, err = r.value()
+			child.Key, child.Line = key.Value, key.Line
+		}
+		if err != nil {
+			return nil, err
+		}
+		r.stack = append(r.stack, child)
+	}
+	children := slices.Clone(r.stack[start:])
+	r.stack = r.stack[:start]
+	_, err := r.decoder.Token() // the closing bracket
+	return children, err
+}

@@ -1,0 +1,118 @@
+package configfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Braces end an unquoted value inside [] or {}, so [${VAR}] is not valid YAML.
+// People write it anyway. These private-use characters stand in for the braces
+// of placeholders while such a file is parsed.
+const openBrace, closeBrace = "\ue000", "\ue001"
+
+var (
+	placeholder   = regexp.MustCompile(`\$\{(\w+(?::-[^{}\n]*)?)\}`)
+	restoreBraces = strings.NewReplacer(openBrace, "{", closeBrace, "}")
+	// The library rejects any version directive but 1.1.
+	version12 = regexp.MustCompile(`^((?:\s|#[^\n]*\n)*%YAML 1\.)2`)
+)
+
+func parseYAML(data []byte) (Node, *Error) {
+	if i := bytes.IndexFunc(data, forbiddenInYAML); i >= 0 { // the library would not give the line
+		r, _ := utf8.DecodeRune(data[i:])
+		return Node{}, errorf(lineAt(data, i), "invalid YAML: the character %U is not allowed: remove it", r)
+	}
+	if version12.Match(data) {
+		data = version12.ReplaceAll(data, []byte("${1}1"))
+	}
+	if n, ok := parseBatched(data, batchBytes); ok {
+		return n, nil
+	}
+	c := newConverter(len(data))
+	document, err := yamlDocument(data)
+	if err != nil && placeholder.Match(data) && !bytes.ContainsAny(data, openBrace+closeBrace) {
+		c.masked = true
+		document, err = yamlDocument(placeholder.ReplaceAll(data, []byte("$$"+openBrace+"${1}"+closeBrace)))
+	}
+	if document == nil {
+		return Node{}, err
+	}
+	return c.convert(document, 0)
+}
+
+// forbiddenInYAML follows YAML 1.2.2, section 5.1.
+func forbiddenInYAML(r rune) bool {
+	switch {
+	case r < ' ':
+		return r != '\t' && r != '\n' && r != '\r'
+	case r >= 0x7f && r < 0xa0:
+		return r != 0x85 // next line
+	}
+	return r == 0xfffe || r == 0xffff
+}
+
+// yamlDocument returns the only document of data that is not empty, or nil.
+func yamlDocument(data []byte) (*yaml.Node, *Error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	var found *yaml.Node
+	for {
+		var next yaml.Node
+		switch err := decoder.Decode(&next); {
+		case errors.Is(err, io.EOF):
+			return found, nil
+		case err != nil:
+			return nil, yamlError(data, err)
+		case next.Content[0].ShortTag() == "!!null":
+		case found != nil:
+			return nil, errorf(next.Line, "a second YAML document begins here: merge the two, or give each policy its own file in policies_dir")
+		default:
+			found = next.Content[0]
+		}
+	}
+}
+
+var (
+	errorParts = regexp.MustCompile(`^(?:yaml: )?(?:line ([0-9]+): )?(.*)$`)
+	// The library counts the lines of its parser's errors from 0, and leaves
+	// out the line when it is the first.
+	countsFrom0 = regexp.MustCompile(`^did not find expected (node content|key|',' or '[]}]'|'-' indicator|<document start>)|` +
+		`^found (undefined tag handle|duplicate %(YAML|TAG) directive|incompatible YAML document)`)
+	onLine1       = regexp.MustCompile(`^(mapping values|block|found|could not find|did not find) `)
+	unknownAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
+	aliasForm     = regexp.MustCompile(`\*[\w-]+`)
+)
+
+func yamlError(data []byte, err error) *Error {
+	line, detail := 0, err.Error()
+	if parts := errorParts.FindStringSubmatch(detail); parts != nil {
+		line, _ = strconv.Atoi(parts[1]) // 0 if there is none
+		detail = parts[2]
+	}
+	if countsFrom0.MatchString(detail) || line == 0 && onLine1.MatchString(detail) {
+		line++
+	}
+	switch anchor := unknownAnchor.FindStringSubmatch(detail); {
+	case anchor != nil:
+		for _, at := range aliasForm.FindAllIndex(data, -1) {
+			if string(data[at[0]+1:at[1]]) == anchor[1] {
+				line = lineAt(data, at[0])
+				break
+			}
+		}
+		detail += " (define an anchor before its first use)"
+	case strings.Contains(detail, "cannot start any token"):
+		detail += " (YAML is indented with spaces, not tabs; quote a value that begins with a special character)"
+	case strings.Contains(detail, "alphabetic or numeric character"):
+		detail += " (quote a value that begins with * or &)"
+	case strings.HasSuffix(detail, "',' or '}'"):
+		detail += " (quote a value that has braces in it)"
+	}
+	return errorf(line, "invalid YAML: %s", detail)
+}
