@@ -3,23 +3,24 @@
 # Every setting of murmurate with its default, and a few policies as examples.
 #
 #   murmurate serve --config config.example.yaml
-#   murmurate config validate config.example.yaml     every fault, with its line
+#   murmurate config validate config.example.yaml     lists errors with their lines
 #
 # Flags win over environment variables, those over this file. A variable is
-# named after its setting: MURMURATE_HTTP_LISTEN is http.listen; the elements
-# of a list stand between commas. The secrets can be kept in files of their
+# named after its setting: MURMURATE_HTTP_LISTEN is http.listen; separate
+# list elements with commas. The secrets can be kept in files of their
 # own, whose names go to MURMURATE_CLUSTER_SECRET_FILE,
 # MURMURATE_CLUSTER_IDENTITY_KEY_FILE, MURMURATE_HTTP_AUTH_TOKENS_FILE and
 # MURMURATE_HTTP_CHECK_TOKENS_FILE.
 #
 # A duration has a unit (50ms). A size may end in k, M or G (10M).
+# With --expand-env, values may contain ${VAR} and ${VAR:-default}.
 #
-# Policies, policies_dir, log.level and the certificates change without a
+# Policies, policies_dir, tokens, log.level and certificates change without a
 # restart: on SIGHUP, or when a file has changed.
 
 node:
   name: ""                  # unique in the cluster and the same after a restart; "" is HOSTNAME-GOSSIPPORT
-  data_dir: ""              # a directory of this node's own for what outlives a restart: quotas, and overrides set at run time; "" keeps nothing
+  data_dir: ""              # where this node stores quotas and run-time overrides; "" stores nothing
 
 http:
   listen: 127.0.0.1:7380    # where checks are answered; ":7380" is every address
@@ -28,12 +29,12 @@ http:
                             # draft too; legacy is RateLimit-Limit, -Remaining and -Reset; x is X-RateLimit-Limit and so
                             # on, with -Reset in Unix time. Or [none]
   retry_after: seconds      # how a denial says when to come back; or date
-  trusted_proxies: []       # addresses and CIDRs of reverse proxies, such as 10.0.0.0/8; whoever else names a client's address is
-                            # not believed
-  client_ip_header: x-forwarded-for   # where they name it; or forwarded (RFC 7239); no other field is looked at
+  trusted_proxies: []       # addresses and CIDRs of reverse proxies, such as 10.0.0.0/8; only they may report
+                            # a client's address
+  client_ip_header: x-forwarded-for   # or forwarded (RFC 7239); other headers are ignored
   ipv4_prefix: 32           # how many bits of a client's address make its key: 32 is one address,
   ipv6_prefix: 64           # 64 the smallest network that a customer is given
-  auth_tokens: []           # who sends one as "Authorization: Bearer TOKEN" may administer; at least 16 bytes each
+  auth_tokens: []           # admin tokens, sent as "Authorization: Bearer TOKEN"; at least 16 bytes each
   check_tokens: []          # when set, every route except the health probes needs one of these or an admin token
   inline_limits: true       # false: requests must use a policy and cannot define their own limit
   tls:
@@ -45,7 +46,7 @@ cluster:
   gossip: 127.0.0.1:7381    # where nodes find each other (TCP and UDP); an IP address, 0.0.0.0 is every one
   peer: 127.0.0.1:7382      # where nodes send each other checks (TCP)
   advertise: ""             # the IP address at which the others reach this node; "" is the address listened on
-  join: []                  # gossip addresses of other nodes, or a DNS name for all of them, looked up again and again
+  join: []                  # gossip addresses of other nodes, or a DNS name for all of them, looked up periodically
   label: murmurate          # clusters with different labels never mix
   role: owner               # a client asks and forwards, but counts no keys
   secret: ""                # the same on every node; needed as soon as gossip or peer is not on loopback
@@ -56,10 +57,10 @@ cluster:
     key: ""
     ca: ""
   deadline: 50ms            # how long a check may wait for another node (1ms to 10s) before on_unreachable applies
-  standby: true             # nodes keep copies of each other's counters, and act for one that is lost
+  standby: true             # nodes replicate counters and take over from a failed node
   token_leases: true        # borrow tokens of hot buckets, and admit from them without a hop
   denied_cache: true        # repeat an owner's denial while it holds, a second at most
-  evict_after: 5m           # a node out of reach of most others for so long loses its place to them
+  evict_after: 5m           # evict a node that most others cannot reach for this long
 
 limiter:
   max_keys: 10M             # most counters held at once; new keys beyond it are counted together
@@ -68,7 +69,7 @@ log:
   level: info               # debug, info, warn or error
   format: text              # or json
 
-policies_dir: ""            # more policies: every *.yaml, *.yml and *.json in it is one; from where this file is
+policies_dir: ""            # one more policy per .yaml, .yml, .json or .toml file; relative to this file
 
 # A policy selects requests and says what they are charged. A check that names
 # a policy is charged by that one. Other requests are charged by every policy
@@ -80,7 +81,7 @@ policies_dir: ""            # more policies: every *.yaml, *.yml and *.json in i
 # of s, second, min, minute, h, hour, d, day, week, month, year. count and
 # period may also stand apart.
 policies:
-  # Bursts are welcome, floods are not, and who pays may do more.
+  # Allow bursts, stop floods, and give paying customers more.
   - name: api
     match:                            # all of it must hold; what is left out is always so
       path: /v1/**                    # * is one segment, ** any number, "{name}" one for path:NAME in key (in quotes)
@@ -92,18 +93,18 @@ policies:
       - name: burst
         algorithm: token_bucket       # holds up to burst, refills at rate
         rate: 20/s
-        burst: 40                     # left out: the count, here 20
+        burst: 40                     # default: the count, here 20
       - name: minute
         algorithm: sliding_window     # smooth at the edges, at the price of two numbers per key
         rate: 600/min
       - name: monthly
         algorithm: quota              # a plan's long counter: denied with 403, and on disk unless durable says false
         rate: 1M/month                # windows named day and longer follow the calendar
-        timezone: America/Sao_Paulo   # left out: UTC
-        anchor: 5                     # the day on which the month begins; left out: 1
-        durable: false                # true needs node.data_dir; left out: true for quotas
+        timezone: America/Sao_Paulo   # default: UTC
+        anchor: 5                     # the day on which the month begins; default: 1
+        durable: false                # true needs node.data_dir; default: true for quotas
         unit: requests                # or bytes, or tokens; what is counted, for those who read the answers
-    durable: false                    # that of the limits above that do not say; left out: true for quotas
+    durable: false                    # the default for the limits above; default: true for quotas
     tiers:
       by: header:X-Plan               # or attr:NAME; let only your own gateway set it
       sets:
@@ -132,20 +133,20 @@ policies:
     key: [cookie:device | ip]
     limits:
       - {algorithm: sliding_log, rate: 5/15m}   # remembers every call, so at most 10,000
-    cooldown:                         # who was denied stays denied for so long; or cooldown: 30m; left out: not at all
+    cooldown:                         # keep denying a key for this long; or cooldown: 30m; default: not at all
       for: 30m
-      extend: true                    # each attempt meanwhile begins it anew; left out: false
-    on_unreachable: deny              # allow: pass uncounted; left out: local, this node's share of the limit
-    on_cut: conserve                  # all sides of a cut network together keep the limit; left out: available, most go on with all of it
+      extend: true                    # each attempt restarts the cooldown; default: false
+    on_unreachable: deny              # allow: pass uncounted; default: local, this node's share of the limit
+    on_cut: conserve                  # keep the total within the limit during a partition; default: available
 
   # Ten uploads at once for each user: POST /v1/acquire, /v1/renew, /v1/release.
   - name: uploads
     match: {path: /v1/uploads, method: [PUT]}
     key: [header:X-Api-Key]
     limits:
-      - {algorithm: concurrency, count: 10, ttl: 1m}   # left out: 30s without a renewal
+      - {algorithm: concurrency, count: 10, ttl: 1m}   # default: 30s without a renewal
 
-  # Calls to a slow backend, evenly spaced: who is admitted is told how long to wait.
+  # Calls to a slow backend, evenly spaced: an admitted caller is told how long to wait.
   - name: reports
     match:
       path: /v1/reports/**
@@ -156,8 +157,8 @@ policies:
     limits:
       - algorithm: leaky_bucket
         rate: 2/s
-        burst: 10                     # how many may wait; left out: none
-    deny_status: 503                  # the HTTP status of a denial; left out: 429
+        burst: 10                     # how many may wait; default: none
+    deny_status: 503                  # the HTTP status of a denial; default: 429
 
   # Tried out first: counts and reports whom it would deny, and denies nobody.
   - name: signup

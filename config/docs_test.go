@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -37,9 +38,7 @@ func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 		if warnings := c.Warnings(); warnings != nil {
 			t.Errorf("%v in\n%s", warnings, block[1])
 		}
-		for path := range d.written {
-			written[listIndex.ReplaceAllString(path, "")] = true
-		}
+		notePaths(&d.tree, "", written)
 	}
 	for _, path := range policyPaths(root.fields["policies"].elem, "policies") {
 		if name := path[strings.LastIndexByte(path, '.')+1:]; !strings.Contains(string(page), "`"+name) {
@@ -143,7 +142,16 @@ func TestExamplesOfTheSecurityPage(t *testing.T) {
 	}
 }
 
-var listIndex = regexp.MustCompile(`\[[0-9]+\]`)
+// notePaths adds the paths below n, without list indexes, to paths.
+func notePaths(n *configfile.Node, path string, paths map[string]bool) {
+	if n.Key != "" {
+		path = join(path, n.Key)
+		paths[path] = true
+	}
+	for i := range n.Children {
+		notePaths(&n.Children[i], path, paths)
+	}
+}
 
 // policyPaths are the settings below s, which is at path.
 func policyPaths(s *schema, path string) []string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/configfile"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -25,36 +26,25 @@ func (s setting) variable() string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(s.path, ".", "_"))
 }
 
-// clientVariables stand for flags of the commands that ask a node. They say
-// nothing of the node that is configured here.
-var clientVariables = []string{prefix + "SERVER", prefix + "TOKEN_FILE"}
+// commandVariables stand for command-line flags, not for settings.
+var commandVariables = []string{prefix + "CONFIG", prefix + "SERVER", prefix + "TOKEN_FILE"}
 
-// readEnv finds the settings in an environment of NAME=VALUE entries. A
-// variable with an empty value counts as not set.
-func readEnv(environ []string, f *files) ([]assignment, []Fault) {
-	given := make(map[string]string)
-	for _, entry := range environ {
-		name, value, _ := strings.Cut(entry, "=")
-		if strings.HasPrefix(name, prefix) {
-			given[name] = value
-		}
-	}
+// readEnv finds the settings among environment variables. An empty variable
+// counts as not set.
+func readEnv(given map[string]string, f *files) ([]assignment, []Fault) {
 	var set []assignment
 	var faults []Fault
-	known := slices.Clone(clientVariables)
 	for _, s := range settings() {
 		name := s.variable()
-		known = append(known, name)
 		a := assignment{setting: s, from: name}
 		written := given[name]
 		if s.secret {
 			file := name + "_FILE"
-			known = append(known, file)
 			if path := given[file]; path != "" {
 				a.from = file
-				secret, err := readSecret(path, f)
+				secret, err := s.readSecret(path, f)
 				if err == nil && written != "" {
-					err = fmt.Errorf("is given by %s too: keep one of the two", name)
+					err = fmt.Errorf("is also set by %s: remove one of the two", name)
 				}
 				if err != nil {
 					faults = append(faults, Fault{Var: file, Path: s.path, Detail: err.Error()})
@@ -74,14 +64,18 @@ func readEnv(environ []string, f *files) ([]assignment, []Fault) {
 		a.value = value
 		set = append(set, a)
 	}
-	return set, append(faults, unknownVariables(given, known)...)
+	return set, faults
 }
 
 // readSecret returns what the file at path holds, without space around it.
-func readSecret(path string, f *files) (string, error) {
+func (s setting) readSecret(path string, f *files) (string, error) {
 	data, err := f.readFileOrPipe(path)
 	if err != nil {
 		return "", fmt.Errorf("the file %s %w", path, err)
+	}
+	// Only tokens are text. Other secrets are key material, where every byte counts.
+	if decoded, invalid := configfile.DecodeText(data); s.kind == list && invalid == nil {
+		data = decoded
 	}
 	secret := strings.TrimSpace(string(data))
 	if secret == "" {
@@ -90,21 +84,29 @@ func readSecret(path string, f *files) (string, error) {
 	return secret, nil
 }
 
-func unknownVariables(given map[string]string, known []string) []Fault {
+// unknownVariables warns of MURMURATE_ variables that are neither settings nor
+// used in placeholders.
+func unknownVariables(given map[string]string, used map[string]bool) []Fault {
+	known := slices.Clone(commandVariables)
+	for _, s := range settings() {
+		if known = append(known, s.variable()); s.secret {
+			known = append(known, s.variable()+"_FILE")
+		}
+	}
 	short := make([]string, len(known)) // without what all have in common, which would make any two look alike
 	for i := range known {
 		short[i] = strings.TrimPrefix(known[i], prefix)
 	}
 	var faults []Fault
 	for name, value := range given {
-		if value == "" || slices.Contains(known, name) || fromKubernetes(name, value) {
+		if !strings.HasPrefix(name, prefix) || value == "" || used[name] || slices.Contains(known, name) || fromKubernetes(name, value) {
 			continue
 		}
-		detail := "is not a setting"
+		detail := "unknown variable, ignored"
 		if near := policy.Nearest(strings.TrimPrefix(name, prefix), short); near != "" {
 			detail += fmt.Sprintf(" (did you mean %q?)", prefix+near)
 		}
-		faults = append(faults, Fault{Var: name, Detail: detail})
+		faults = append(faults, Fault{Var: printable(name), Detail: detail})
 	}
 	return faults
 }

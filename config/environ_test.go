@@ -42,27 +42,20 @@ func TestBadEnvironment(t *testing.T) {
 		env  []string
 		want []string
 	}{
-		{"misspelt", []string{"MURMURATE_HTTP_LISTN=:80"},
-			[]string{`MURMURATE_HTTP_LISTN: is not a setting (did you mean "MURMURATE_HTTP_LISTEN"?)`}},
-		{"misspelt file", []string{"MURMURATE_CLUSTER_SECRET_FIEL=/x"},
-			[]string{`MURMURATE_CLUSTER_SECRET_FIEL: is not a setting (did you mean "MURMURATE_CLUSTER_SECRET_FILE"?)`}},
-		{"unlike any", []string{"MURMURATE_DATA_DIR=/var", "MURMURATE_POLICIES=x"},
-			[]string{"MURMURATE_DATA_DIR: is not a setting", "MURMURATE_POLICIES: is not a setting"}},
-		{"file of what is no secret", []string{"MURMURATE_HTTP_LISTEN_FILE=/x"}, []string{"MURMURATE_HTTP_LISTEN_FILE: is not a setting (did you mean \"MURMURATE_HTTP_LISTEN\"?)"}},
-		{"types", []string{"MURMURATE_LIMITER_MAX_KEYS=1.5", "MURMURATE_CLUSTER_INSECURE=1", "MURMURATE_CLUSTER_DEADLINE=50"}, []string{
+		{"types", []string{"MURMURATE_LIMITER_MAX_KEYS=1.5", "MURMURATE_CLUSTER_INSECURE=2", "MURMURATE_CLUSTER_DEADLINE=50"}, []string{
 			"MURMURATE_CLUSTER_DEADLINE: cluster.deadline: needs a unit: write 50ms or 50s",
-			`MURMURATE_CLUSTER_INSECURE: cluster.insecure: must be true or false, got "1"`,
+			`MURMURATE_CLUSTER_INSECURE: cluster.insecure: must be true or false, got "2"`,
 			`MURMURATE_LIMITER_MAX_KEYS: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1.5"`}},
 		{"values", []string{"MURMURATE_LOG_LEVEL=loud", "MURMURATE_CLUSTER_JOIN=n1,n2:x", "MURMURATE_CLUSTER_SECRET=abc"}, []string{
 			`MURMURATE_CLUSTER_JOIN: cluster.join[1]: must be HOST:PORT such as 10.0.0.1:7381, with the gossip port of another node, got "n2:x"`,
-			"MURMURATE_CLUSTER_SECRET: cluster.secret: must have at least 16 bytes, got 3; make one with: openssl rand -base64 32",
+			"MURMURATE_CLUSTER_SECRET: cluster.secret: must have at least 16 bytes, got 3; generate one with: openssl rand -base64 32",
 			`MURMURATE_LOG_LEVEL: log.level: must be debug, info, warn or error, got "loud"`}},
 		{"secret twice", []string{"MURMURATE_CLUSTER_SECRET=a secret of a good length", "MURMURATE_CLUSTER_SECRET_FILE=" + good}, []string{
-			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: is given by MURMURATE_CLUSTER_SECRET too: keep one of the two"}},
+			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: is also set by MURMURATE_CLUSTER_SECRET: remove one of the two"}},
 		{"empty file", []string{"MURMURATE_CLUSTER_SECRET_FILE=" + empty}, []string{
 			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: the file " + empty + " is empty"}},
 		{"short secret in a file", []string{"MURMURATE_CLUSTER_SECRET_FILE=" + short}, []string{
-			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: must have at least 16 bytes, got 3; make one with: openssl rand -base64 32"}},
+			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: must have at least 16 bytes, got 3; generate one with: openssl rand -base64 32"}},
 		{"no file, and no fault for the lack of a secret", []string{"MURMURATE_CLUSTER_SECRET_FILE=/no/such/file", "MURMURATE_CLUSTER_GOSSIP=10.0.0.1:7381"}, []string{
 			"MURMURATE_CLUSTER_SECRET_FILE: cluster.secret: the file /no/such/file cannot be read: no such file or directory"}},
 	} {
@@ -87,7 +80,7 @@ func TestBadFlags(t *testing.T) {
 	want := strings.Join([]string{
 		`FILE:3: http.listn: unknown setting (did you mean "listen"?)`,
 		"--gossip: cluster.gossip: 10.0.0.1:7381 is not on loopback, and anybody who reaches it could join: set cluster.secret, the same on every node " +
-			"(make one with: openssl rand -base64 32), or cluster.insecure: true where everybody on the network is trusted",
+			"(generate one with: openssl rand -base64 32), or cluster.insecure: true on a trusted network",
 		`--http: http.listen: must be HOST:PORT such as 127.0.0.1:7380 or [::1]:7380, got "nowhere"`,
 		`MURMURATE_LOG_LEVEL: log.level: must be debug, info, warn or error, got "loud"`,
 		"flag limiter.max_keys: limiter.max_keys: must be 1 to 1000000000",
@@ -108,11 +101,11 @@ func TestClashesOfLayers(t *testing.T) {
 		want       string
 	}{
 		{"a flag and a default", "", nil, map[string]any{"http.listen": "127.0.0.1:7382"},
-			"--http: http.listen: 127.0.0.1:7382 is taken by cluster.peer (127.0.0.1:7382): choose another port"},
+			"--http: http.listen: 127.0.0.1:7382 is already used by cluster.peer (127.0.0.1:7382): choose another port"},
 		{"a variable and the file", "cluster: {peer: '127.0.0.1:99'}", []string{"MURMURATE_HTTP_LISTEN=127.0.0.1:99"}, nil,
-			"MURMURATE_HTTP_LISTEN: http.listen: 127.0.0.1:99 is taken by cluster.peer (127.0.0.1:99): choose another port"},
+			"MURMURATE_HTTP_LISTEN: http.listen: 127.0.0.1:99 is already used by cluster.peer (127.0.0.1:99): choose another port"},
 		{"a flag and a variable", "", []string{"MURMURATE_CLUSTER_PEER=127.0.0.1:99"}, map[string]any{"cluster.gossip": "127.0.0.1:99"},
-			"--gossip: cluster.gossip: 127.0.0.1:99 is taken by cluster.peer (127.0.0.1:99): choose another port"},
+			"--gossip: cluster.gossip: 127.0.0.1:99 is already used by cluster.peer (127.0.0.1:99): choose another port"},
 		{"the file, hidden", "http: {listen: '127.0.0.1:7381'}", nil, map[string]any{"http.listen": "127.0.0.1:99"}, ""},
 	} {
 		if got := faultText(t, Source{File: write(t, "c.yaml", c.file), Env: c.env, Flags: c.flags}); got != c.want {
@@ -130,7 +123,7 @@ func TestVariablesAreJudgedBesideFaultsOfTheFile(t *testing.T) {
 	})
 	want := strings.Join([]string{
 		`FILE:1: clustr: unknown setting (did you mean "cluster"?)`,
-		"FILE:2: http.headers[1]: must be one value, got a list",
+		"FILE:2: http.headers[1]: expected a string, got a list",
 		`MURMURATE_CLUSTER_ROLE: cluster.role: must be owner or client, got "ownr" (did you mean "owner"?)`,
 		`MURMURATE_HTTP_HEADERS: http.headers[1]: must be ietf, legacy, x, ietf12 or none, got "legcy" (did you mean "legacy"?)`,
 	}, "\n")
@@ -142,7 +135,7 @@ func TestVariablesAreJudgedBesideFaultsOfTheFile(t *testing.T) {
 // What Kubernetes adds for Services named murmurate and murmurate-peer.
 func TestKubernetesVariablesAreNoFault(t *testing.T) {
 	t.Parallel()
-	mustLoad(t, Source{Env: []string{
+	c := mustLoad(t, Source{Env: []string{
 		"MURMURATE_SERVICE_HOST=10.96.0.7",
 		"MURMURATE_SERVICE_PORT=7380",
 		"MURMURATE_SERVICE_PORT_HTTP=7380",
@@ -154,9 +147,23 @@ func TestKubernetesVariablesAreNoFault(t *testing.T) {
 		"MURMURATE_PEER_SERVICE_HOST=10.96.0.8",
 		"MURMURATE_PEER_PORT=udp://10.96.0.8:7381",
 	}})
-	got := faultText(t, Source{Env: []string{"MURMURATE_HTTP_PORT=7380"}})
-	if want := "MURMURATE_HTTP_PORT: is not a setting"; got != want {
-		t.Errorf("a port that looks like a setting: got %q, want %q", got, want)
+	if warnings := c.Warnings(); warnings != nil {
+		t.Errorf("warnings: %v", warnings)
+	}
+}
+
+func TestUnknownVariablesWarn(t *testing.T) {
+	t.Parallel()
+	for name, hint := range map[string]string{
+		"MURMURATE_HTTP_LISTN":          ` (did you mean "MURMURATE_HTTP_LISTEN"?)`,
+		"MURMURATE_HTTP_LISTEN_FILE":    ` (did you mean "MURMURATE_HTTP_LISTEN"?)`,
+		"MURMURATE_CLUSTER_SECRET_FIEL": ` (did you mean "MURMURATE_CLUSTER_SECRET_FILE"?)`,
+		"MURMURATE_DATA_DIR":            "", "MURMURATE_POLICIES": "", "MURMURATE_HTTP_PORT": "",
+	} {
+		got := mustLoad(t, Source{Env: []string{name + "=7380"}}).Warnings()
+		if want := name + ": unknown variable, ignored" + hint; len(got) != 1 || got[0].String() != want {
+			t.Errorf("warnings = %v, want %s", got, want)
+		}
 	}
 }
 
@@ -172,7 +179,7 @@ func TestVariablesAreDistinct(t *testing.T) {
 		}
 		seen[name] = path
 	}
-	for _, name := range clientVariables {
+	for _, name := range commandVariables {
 		add(name, "a client")
 	}
 	for _, s := range settings() {

@@ -47,11 +47,17 @@ type Faults struct { //nolint:errname // plural: it is many faults
 	List []Fault
 }
 
-// Error is one line for each fault.
+// maxPrinted is the number of errors that Faults.Error lists.
+const maxPrinted = 50
+
+// Error lists the first 50 errors, one per line, and counts the rest.
 func (f *Faults) Error() string {
-	lines := make([]string, len(f.List))
-	for i := range f.List {
-		lines[i] = f.List[i].String()
+	var lines []string
+	for _, fault := range f.List[:min(len(f.List), maxPrinted)] {
+		lines = append(lines, fault.String())
+	}
+	if more := len(f.List) - maxPrinted; more > 0 {
+		lines = append(lines, fmt.Sprintf("... and %d more (%d errors in total)", more, len(f.List)))
 	}
 	return strings.Join(lines, "\n")
 }

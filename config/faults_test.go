@@ -9,7 +9,7 @@ import (
 func TestBadFiles(t *testing.T) {
 	t.Parallel()
 	const noSecret = "is not on loopback, and anybody who reaches it could join: set cluster.secret, the same on every node " +
-		"(make one with: openssl rand -base64 32), or cluster.insecure: true where everybody on the network is trusted"
+		"(generate one with: openssl rand -base64 32), or cluster.insecure: true on a trusted network"
 	for _, c := range []struct {
 		name, file string
 		want       []string
@@ -22,10 +22,10 @@ func TestBadFiles(t *testing.T) {
 		{"dotted", "http.listen: :80\n", []string{`1: http.listen: unknown setting; the settings here are node, http, cluster, limiter, log, policies_dir, policies`}},
 		{"empty name", "\"\": 1\n", []string{`1: unknown setting; the settings here are node, http, cluster, limiter, log, policies_dir, policies`}},
 		{"unprintable name", "\"a\\nb\": 1\n", []string{`1: a\nb: unknown setting; the settings here are node, http, cluster, limiter, log, policies_dir, policies`}},
-		{"name that is a list", "? [http]\n: x\n", []string{`1: a setting's name must be plain text, got a list`}},
+		{"name that is a list", "? [http]\n: x\n", []string{`1: expected the name of a setting, got a list or map; quote a value that begins with {{`}},
 		{"number as a name", "1: x\n", []string{`1: 1: unknown setting; the settings here are node, http, cluster, limiter, log, policies_dir, policies`}},
-		{"given twice", "log: {level: info}\nhttp: {}\nlog: {format: json}\n", []string{"3: log: is set already on line 1"}},
-		{"given twice inside", "log:\n  level: info\n  level: warn\n", []string{"3: log.level: is set already on line 2"}},
+		{"given twice", "log: {level: info}\nhttp: {}\nlog: {format: json}\n", []string{"3: log: is already set on line 1"}},
+		{"given twice inside", "log:\n  level: info\n  level: warn\n", []string{"3: log.level: is already set on line 2"}},
 		{"misspelt beside the setting that was meant", "log: {levl: a, level: loud}\ncluster: {role: ownr, rol: x}\n", []string{
 			`1: log.levl: unknown setting (did you mean "level"?)`,
 			`1: log.level: must be debug, info, warn or error, got "loud"`,
@@ -44,79 +44,90 @@ func TestBadFiles(t *testing.T) {
 			"1: log.level: unknown setting; the settings here are node, http, cluster, limiter, log, policies_dir, policies",
 			`2: log.level: must be debug, info, warn or error, got "loud"`}},
 		{"given twice, the first time wrongly", "policies:\n- name: a\n  limits: x\n  limits: []\n", []string{
-			`3: policies[0].limits: must be a list (- ... on a line of its own, or [a, b]), got "x"`,
-			"4: policies[0].limits: is set already on line 3"}},
+			`3: policies[0].limits: expected a list such as [{name: ..., algorithm: ...}], got "x"`,
+			"4: policies[0].limits: is already set on line 3"}},
 		{"name that is a list beside others", "log: {? [a] : x, level: loud}\n", []string{
-			"1: log: a setting's name must be plain text, got a list",
-			`1: log.level: must be debug, info, warn or error, got "loud"`}},
+			"1: expected the name of a setting, got a list or map; quote a value that begins with {{"}},
 		{"misspelt means the setting that was meant", "policies:\n- nme: a\n  limts: []\n", []string{
 			`2: policies[0].nme: unknown setting (did you mean "name"?)`,
 			`3: policies[0].limts: unknown setting (did you mean "limits"?)`}},
 
 		// Types
-		{"text for a group", "http: on\n", []string{`1: http: must be settings by name (listen: ...), got "on"`}},
-		{"list for a group", "http: [a]\n", []string{`1: http: must be settings by name (listen: ...), got a list`}},
-		{"list as the file", "- a\n", []string{`1: must be settings by name (node: ...), got a list`}},
-		{"text as the file", "hello\n", []string{`1: must be settings by name (node: ...), got "hello"`}},
-		{"text for a list", "cluster: {join: n2:7381}\n", []string{`1: cluster.join: must be a list (- ... on a line of its own, or [a, b]), got "n2:7381"`}},
-		{"group for a list", "policies:\n  api: {limits: []}\n", []string{"2: policies: must be a list (- ... on a line of its own, or [a, b]), got settings by name"}},
-		{"list for text", "log:\n  level: [info]\n", []string{"2: log.level: must be one value, got a list"}},
-		{"group for text", "log:\n  level: {a: b}\n", []string{"2: log.level: must be one value, got settings by name"}},
+		{"text for a group", "http: on\n", []string{`1: http: expected a map (listen: ...), got "on"`}},
+		{"list for a group", "http: [a]\n", []string{`1: http: expected a map (listen: ...), got a list`}},
+		{"list as the file", "- a\n", []string{`1: expected a map (node: ...), got a list`}},
+		{"text as the file", "hello\n", []string{`1: expected a map (node: ...), got "hello"`}},
+		{"text for a list", "cluster: {join: 'n2,n3'}\n", []string{`1: cluster.join: is one value with a comma in it: write a list, such as [a, b]`}},
+		{"group for a list", "policies:\n  api: {limits: []}\n", []string{"1: policies: expected a list such as [{name: ..., match: ...}], got a map"}},
+		{"list for text", "log:\n  level: [info]\n", []string{"2: log.level: expected a string, got a list"}},
+		{"group for text", "log:\n  level: {a: b}\n", []string{"2: log.level: expected a string, got a map"}},
 		{"text for a policy", "policies:\n- api\n- name: b\n  limits: [{algorithm: sliding_log}]\n", []string{
-			`2: policies[0]: must be settings by name (name: ...), got "api"`,
+			`2: policies[0]: expected a map (name: ...), got "api"`,
 			"4: policies[1].limits[0].rate: is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day"}},
-		{"nothing in a list", "http: {headers: [~]}\ncluster: {join: [a,, ]}\n", []string{"2: is no YAML: did not find expected node content"}},
+		{"nothing in a list", "http: {headers: [~]}\ncluster: {join: [a,, ]}\n", []string{"2: invalid YAML: did not find expected node content"}},
 		{"null in a list", "http: {headers: [~]}\n", []string{"1: http.headers[0]: is empty: remove it, or give it a value"}},
 		{"fraction", "limiter: {max_keys: 1.5}\n", []string{`1: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1.5"`}},
-		{"exponent", "limiter: {max_keys: 1e6}\n", []string{`1: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1e6"`}},
+		{"exponent", "limiter: {max_keys: 1e-6}\n", []string{`1: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1e-6"`}},
 		{"octal", "limiter: {max_keys: 0100}\n", []string{`1: limiter.max_keys: must not begin with 0, got "0100"`}},
 		{"negative", "limiter: {max_keys: -1}\n", []string{`1: limiter.max_keys: must not be negative, got "-1"`}},
-		{"truth as text", "cluster: {insecure: yes}\n", []string{`1: cluster.insecure: must be true or false, got "yes"`}},
+		{"truth as text", "cluster: {insecure: maybe}\n", []string{`1: cluster.insecure: must be true or false, got "maybe"`}},
 		{"no unit", "cluster: {deadline: 50}\n", []string{"1: cluster.deadline: needs a unit: write 50ms or 50s"}},
 		{"zero without a unit", "cluster: {deadline: 0}\n", []string{"1: cluster.deadline: needs a unit: write 0s"}},
-		{"no duration", "cluster: {deadline: soon}\n", []string{`1: cluster.deadline: must be a duration such as 50ms or 1.5s, got "soon"`}},
+		{"no duration", "cluster: {deadline: soon}\n", []string{`1: cluster.deadline: must be a duration such as 50ms, 1.5s, 15min or 7d, got "soon"`}},
+
+		{"space in a key source", "policies: {name: a, key: [header: X-Api-Key], limits: {algorithm: sliding_log, rate: 5/s}}", []string{
+			`1: policies[0].key[0]: expected a string, got a map; remove the space in "header: X-Api-Key"`}},
+		{"thousands or decimals", "limiter: {max_keys: 1.000}", []string{
+			`1: limiter.max_keys: "1.000" has an ambiguous separator: write a whole number without it, such as 1000`}},
+
+		// JSON and TOML
+		{"lines in JSON", "{\"log\": {\n\"format\": \"a\\/b\",\n\"format\": null}}", []string{
+			`2: log.format: must be text or json, got "a/b"`, "3: log.format: is already set on line 2"}},
+		{"lines in TOML", "[[policies]]\nname = 'a'\n[[policies.limits]]\nalgorithm = 'sliding_log'\nrate = '5/M'\n\n[[policies]]\nname = 'b'\n", []string{
+			`5: policies[0].limits[0].rate: the period "M" could be a minute or a month: write min or month`,
+			"7: policies[1].limits: a policy needs at least one limit"}},
 
 		// YAML
-		{"no YAML", "log: {level: info\nhttp: {}\n", []string{"2: is no YAML: did not find expected ',' or '}' (quote a value that has braces in it)"}},
+		{"place for anchors", "defaults: &a {level: warn}\nlog: *a\n", []string{"1: defaults: unknown setting; if it only holds YAML anchors, rename it to x-defaults"}},
+		{"no YAML", "log: {level: info\nhttp: {}\n", []string{"2: invalid YAML: did not find expected ',' or '}' (quote a value that has braces in it)"}},
 		{"a pattern without quotes", "policies:\n- name: a\n  match: {path: /{tenant}/**}\n", []string{
-			"3: is no YAML: did not find expected ',' or '}' (quote a value that has braces in it)"}},
-		{"no YAML on the first line", "log: level: info\n", []string{"1: is no YAML: mapping values are not allowed in this context"}},
-		{"no YAML later", "log:\n  level: info\nhttp: listen: x\n", []string{"3: is no YAML: mapping values are not allowed in this context"}},
-		{"open bracket", "http: {headers: [ietf\n", []string{"2: is no YAML: did not find expected ',' or ']'"}},
-		{"unknown anchor", "http: *a\n", []string{" is no YAML: unknown anchor 'a' referenced"}},
-		{"control characters", "http:\n  listen: \x01\n", []string{"2: is no YAML: the character U+0001 is not allowed: remove it"}},
-		{"control characters of Latin-1", "\n\u0085 \u0080", []string{"2: is no YAML: the character U+0080 is not allowed: remove it"}},
-		{"no character", "\ufffe", []string{"1: is no YAML: the character U+FFFE is not allowed: remove it"}},
-		{"Latin-1", "node:\n  name: caf\xe9\n", []string{"2: is no text in UTF-8 (byte 0xe9): save it in that encoding"}},
-		{"UTF-16", "\xff\xfeh\x00", []string{"1: is no text in UTF-8 (byte 0xff): save it in that encoding"}},
-		{"UTF-16 without a mark", "h\x00t\x00", []string{"1: is no text in UTF-8 (byte 0x00): save it in that encoding"}},
-		{"binary", "\x7fELF\x02", []string{"1: is no YAML: the character U+007F is not allowed: remove it"}},
+			"3: invalid YAML: did not find expected ',' or '}' (quote a value that has braces in it)"}},
+		{"no YAML on the first line", "log: level: info\n", []string{"1: invalid YAML: mapping values are not allowed in this context"}},
+		{"no YAML later", "log:\n  level: info\nhttp: listen: x\n", []string{"3: invalid YAML: mapping values are not allowed in this context"}},
+		{"open bracket", "http: {headers: [ietf\n", []string{"2: invalid YAML: did not find expected ',' or ']'"}},
+		{"unknown anchor", "http: *a\n", []string{"1: invalid YAML: unknown anchor 'a' referenced (define an anchor before its first use)"}},
+		{"control characters", "http:\n  listen: \x01\n", []string{"2: invalid YAML: the character U+0001 is not allowed: remove it"}},
+		{"control characters of Latin-1", "\n\u0085 \u0080", []string{"2: invalid YAML: the character U+0080 is not allowed: remove it"}},
+		{"no character", "\ufffe", []string{"1: invalid YAML: the character U+FFFE is not allowed: remove it"}},
+		{"Latin-1", "node:\n  name: caf\xe9\n", []string{"2: invalid UTF-8 text (byte 0xe9): save the file as UTF-8"}},
+		{"truncated UTF-16", "\xff\xfeh", []string{"1: invalid UTF-16 text: save the file as UTF-8"}},
+		{"UTF-16 without a mark", "h\x00t\x00", []string{"1: invalid UTF-8 text (byte 0x00): save the file as UTF-8"}},
+		{"binary", "\x7fELF\x02", []string{"1: invalid YAML: the character U+007F is not allowed: remove it"}},
 		{"a mark, a replacement character and an emoji", "\ufeffnode: {name: \ufffd\U0001f426}\n", []string{
 			`1: node.name: must be at most 128 letters, digits, '.', '_' or '-', beginning with a letter or digit, got "�🐦"`}},
-		{"tab", "log:\n\tlevel: info\n", []string{"2: is no YAML: found character that cannot start any token (YAML is indented with spaces, not tabs; quote a value that begins with a special character)"}},
-		{"two documents", "log: {level: info}\n---\nlog: {level: warn}\n", []string{"2: a second document begins here, but a file is one document"}},
-		{"alias", "http: {listen: &a ':80'}\ncluster:\n  label: *a\n", []string{"3: cluster.label: aliases (*name) are not supported: write the value out"}},
-		{"alias of itself", "http: &a\n  tls: *a\n", []string{"2: http.tls: aliases (*name) are not supported: write the value out"}},
-		{"merge", "log: &a {level: info}\nhttp:\n  <<: *a\n", []string{"3: http: merging (<<) is not supported: write the settings out"}},
+		{"tab", "log:\n\tlevel: info\n", []string{"2: invalid YAML: found character that cannot start any token (YAML is indented with spaces, not tabs; quote a value that begins with a special character)"}},
+		{"two documents", "log: {level: info}\n---\nlog: {level: warn}\n", []string{"2: a second YAML document begins here: merge the two, or give each policy its own file in policies_dir"}},
+		{"alias", "http: {listen: &a ':80'}\ncluster:\n  role: *a\n", []string{`3: cluster.role: must be owner or client, got ":80"`}},
+		{"alias of itself", "http: &a\n  tls: *a\n", []string{"2: the alias *a is inside its own anchor: write the value out"}},
+		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir"}},
 		{"merge beside other settings", "policies:\n- &a {name: a, limits: [{algorithm: sliding_log, rate: 5/s}]}\n- {<<: *a, name: b, on_unreachable: x}\n", []string{
-			"3: policies[1]: merging (<<) is not supported: write the settings out",
 			`3: policies[1].on_unreachable: must be local, allow or deny, got "x"`}},
-		{"tag", "limiter: {max_keys: !!int \"5\"}\n", []string{"1: limiter.max_keys: tags (!!int) are not supported: leave it out"}},
+		{"tag", "limiter: {max_keys: !size \"5\"}\n", []string{"1: this YAML tag is not supported: remove it, or quote a value that begins with !"}},
 
 		// Values
 		{"node name", "node: {name: a b}\n", []string{`1: node.name: must be at most 128 letters, digits, '.', '_' or '-', beginning with a letter or digit, got "a b"`}},
-		{"choices", "log:\n  level: inof\n  format: xml\ncluster: {role: Owner}\nhttp: {headers: [ietf, y, ietf], retry_after: dat}\n", []string{
+		{"choices", "log:\n  level: inof\n  format: xml\ncluster: {role: Ownr}\nhttp: {headers: [ietf, y, ietf], retry_after: dat}\n", []string{
 			`2: log.level: must be debug, info, warn or error, got "inof" (did you mean "info"?)`,
 			`3: log.format: must be text or json, got "xml"`,
-			`4: cluster.role: must be owner or client, got "Owner" (did you mean "owner"?)`,
+			`4: cluster.role: must be owner or client, got "Ownr" (did you mean "owner"?)`,
 			`5: http.headers[1]: must be ietf, legacy, x, ietf12 or none, got "y"`,
-			`5: http.headers[2]: "ietf" is in the list already`,
+			`5: http.headers[2]: "ietf" is listed twice`,
 			`5: http.retry_after: must be seconds or date, got "dat" (did you mean "date"?)`}},
 		{"no headers beside some", "http:\n  headers:\n  - legacy\n  - none\n  - none\n  - ieft12\n", []string{
-			`4: http.headers[1]: "none" stands alone: remove it, or all the others`,
-			`5: http.headers[2]: "none" is in the list already`,
+			`4: http.headers[1]: "none" cannot be combined with other values: remove it, or all the others`,
+			`5: http.headers[2]: "none" is listed twice`,
 			`6: http.headers[3]: must be ietf, legacy, x, ietf12 or none, got "ieft12" (did you mean "ietf12"?)`}},
-		{"no headers twice", "http: {headers: [none, none]}\n", []string{`1: http.headers[1]: "none" is in the list already`}},
+		{"no headers twice", "http: {headers: [none, none]}\n", []string{`1: http.headers[1]: "none" is listed twice`}},
 		{"clients", "http:\n  trusted_proxies: [10.0.0.1, '2001:db8::/32', none, 10.0.0.1/8, 10.0.0.0/33, 'fe80::1%eth0', '::ffff:10.0.0.0/104']\n" +
 			"  client_ip_header: x-real-ip\n  ipv4_prefix: 0\n  ipv6_prefix: 129\n", []string{
 			`2: http.trusted_proxies[2]: must be an address without zone, or a CIDR such as 10.0.0.0/8, got "none"`,
@@ -141,7 +152,7 @@ policies:
   - {name: z, algorithm: fixed_window, rate: 5/month, anchor: 99999999999999999999}
 `, []string{
 			"1: limiter.max_keys: must be 1 to 1000000000",
-			"4: policies[0].cost.default: must be at most 1000000000000000, which is the most that a limit can hold",
+			"4: policies[0].cost.default: must be at most 1000000000000000, the largest capacity of a limit",
 			"6: policies[0].limits[0].rate: the count must be 0 to 1000000000000000",
 			"7: policies[0].limits[1].count: must be 0 to 1000000000000000",
 			"7: policies[0].limits[1].burst: must be 0 to 1000000000000000",
@@ -172,27 +183,27 @@ policies:
 			"2: cluster.gossip: 0.0.0.0:7381 " + noSecret, "3: cluster.peer: [::]:7382 " + noSecret}},
 		{"open, and said so", "cluster: {gossip: '0.0.0.0:7381', peer: 10.1.2.3:7382, insecure: true}\n", nil},
 		{"open with a secret", "cluster: {gossip: '0.0.0.0:7381', peer: 10.1.2.3:7382, secret: sixteen bytes...}\n", nil},
-		{"open with a faulty secret", "cluster:\n  gossip: 0.0.0.0:7381\n  secret: [x]\n", []string{"3: cluster.secret: must be one value, got a list"}},
+		{"open with a faulty secret", "cluster:\n  gossip: 0.0.0.0:7381\n  secret: [x]\n", []string{"3: cluster.secret: expected a string, got a list"}},
 		{"mapped loopback", "cluster: {gossip: '[::ffff:127.0.0.1]:7381', peer: '127.8.8.8:7382'}\n", nil},
 		{"http anywhere", "http: {listen: ':7380'}\n", nil},
 		{"administration anywhere", "http: {admin_listen: 'admin.example:7384'}\n", []string{
-			"1: http.admin_listen: admin.example:7384 is not on loopback, and anybody who reaches it could reset counters: set http.auth_tokens (make one with: openssl rand -base64 32)"}},
+			"1: http.admin_listen: admin.example:7384 is not on loopback, and anybody who reaches it could reset counters: set http.auth_tokens (generate one with: openssl rand -base64 32)"}},
 		{"administration on loopback", "http: {admin_listen: 'localhost:7384'}\n", nil},
 		{"administration with a token", "http: {admin_listen: ':7384', auth_tokens: [0123456789abcdef]}\n", nil},
 		{"short secrets", "cluster: {secret: abc, identity_key: '0123456789abcde'}\nhttp: {auth_tokens: [abc, '', 'with a space inside']}\n", []string{
-			"1: cluster.secret: must have at least 16 bytes, got 3; make one with: openssl rand -base64 32",
-			"1: cluster.identity_key: must have at least 16 bytes, got 15; make one with: openssl rand -base64 32",
-			"2: http.auth_tokens[0]: must have at least 16 bytes, got 3; make one with: openssl rand -base64 32",
-			"2: http.auth_tokens[1]: must not be empty; make one with: openssl rand -base64 32",
-			"2: http.auth_tokens[2]: must consist of letters, digits and -._~+/ with = at the end only; make one with: openssl rand -base64 32"}},
+			"1: cluster.secret: must have at least 16 bytes, got 3; generate one with: openssl rand -base64 32",
+			"1: cluster.identity_key: must have at least 16 bytes, got 15; generate one with: openssl rand -base64 32",
+			"2: http.auth_tokens[0]: must have at least 16 bytes, got 3; generate one with: openssl rand -base64 32",
+			"2: http.auth_tokens[1]: must not be empty; generate one with: openssl rand -base64 32",
+			"2: http.auth_tokens[2]: must consist of letters, digits and -._~+/ with = at the end only; generate one with: openssl rand -base64 32"}},
 		{"one port twice", "http: {listen: ':7381'}\ncluster: {peer: '127.0.0.1:7381'}\n", []string{
-			"1: http.listen: :7381 is taken by cluster.gossip (127.0.0.1:7381): choose another port",
-			"2: cluster.peer: 127.0.0.1:7381 is taken by http.listen (:7381): choose another port",
-			"2: cluster.peer: 127.0.0.1:7381 is taken by cluster.gossip (127.0.0.1:7381): choose another port"}},
+			"1: http.listen: :7381 is already used by cluster.gossip (127.0.0.1:7381): choose another port",
+			"2: cluster.peer: 127.0.0.1:7381 is already used by http.listen (:7381): choose another port",
+			"2: cluster.peer: 127.0.0.1:7381 is already used by cluster.gossip (127.0.0.1:7381): choose another port"}},
 		{"one port twice, in another order", "cluster: {peer: '127.0.0.1:99'}\nhttp: {listen: '127.0.0.1:99'}\n", []string{
-			"2: http.listen: 127.0.0.1:99 is taken by cluster.peer (127.0.0.1:99): choose another port"}},
+			"2: http.listen: 127.0.0.1:99 is already used by cluster.peer (127.0.0.1:99): choose another port"}},
 		{"the port of a default", "http:\n  listen: 127.0.0.1:7381\ncluster:\n  gossip: ~\n", []string{
-			"2: http.listen: 127.0.0.1:7381 is taken by cluster.gossip (127.0.0.1:7381): choose another port"}},
+			"2: http.listen: 127.0.0.1:7381 is already used by cluster.gossip (127.0.0.1:7381): choose another port"}},
 		{"one port on two addresses", "cluster: {peer: '127.0.0.2:7381'}\n", nil},
 		{"free ports", "http: {listen: '127.0.0.1:0'}\ncluster: {gossip: '127.0.0.1:0', peer: '127.0.0.1:0'}\n", nil},
 
@@ -228,7 +239,7 @@ policies:
 			`9: policies[1].limits[0].algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota, got "token_bukcet" (did you mean "token_bucket"?)`,
 			`11: policies[1].limits[1].name: "x" is already the name of another limit of this policy`,
 			`13: policies[1].limits[1].rate: the period "m" could be a minute or a month: write min or month`,
-			`14: policies[1].limits[1].timezone: there is no time zone "Europe/Pariss"; write a name of the IANA database such as America/Sao_Paulo (did you mean "Europe/Paris"?)`,
+			`14: policies[1].limits[1].timezone: unknown time zone "Europe/Pariss"; use an IANA name such as America/Sao_Paulo (did you mean "Europe/Paris"?)`,
 			`15: policies[2].name: "api" is already the name of another policy (FILE:4)`,
 			`17: policies[2].limits[0].name: is required where a policy has several limits`,
 			"19: policies[2].limits[0].period: needs a unit: write 5s, 5m or 5h",
@@ -265,7 +276,7 @@ policies:
 
 		{"everything of a policy that selects requests", `policies:
 - name: api
-  match: {pth: /v1, host: "a.example.com:80", method: [get], header: [{nme: X-Beta}, {name: X Y}]}
+  match: {pth: /v1, host: "a.example.com:80", method: [get it], header: [{nme: X-Beta}, {name: X Y}]}
   key: [header:X-Api-Key | ipp, path:tenant]
   limits: [{name: burst, algorithm: token_bucket, rate: 10/s}]
   tiers:
@@ -292,9 +303,9 @@ policies:
 `, []string{
 			`3: policies[0].match.pth: unknown setting (did you mean "path"?)`,
 			`3: policies[0].match.header[0].nme: unknown setting (did you mean "name"?)`,
-			`3: policies[0].match.method[0]: methods are compared exactly, in upper case: write "GET", not "get"`,
+			`3: policies[0].match.method[0]: must be a method such as GET, got "GET IT"`,
 			`3: policies[0].match.host: "a.example.com:80" is compared without port, brackets and final dot: write "a.example.com"`,
-			`3: policies[0].match.header[1].name: header needs the name of one, such as X-Api-Key or session, got "X Y"`,
+			`3: policies[0].match.header[1].name: header needs a valid name, such as X-Api-Key or session, got "X Y"`,
 			`7: policies[0].tiers.by: must be header:NAME or attr:NAME, or several with | between them, got "plan"`,
 			`9: policies[0].tiers.sets[0].limits[0].name: must be that of one of the policy's limits (burst), got "brust" (did you mean "burst"?)`,
 			`10: policies[0].tiers.sets[1].limits[0].rate: must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "1"`,
@@ -308,10 +319,10 @@ policies:
 			`16: policies[0].cost.default: must be at least 1, got 0`,
 			`17: policies[0].deny_status: must be an HTTP status from 400 to 599, got 302`,
 			`20: policies[1].key[0]: path:tenat needs a segment {tenat} in match.path (did you mean "tenant"?)`,
-			`22: policies[1].cost: must be settings by name (default: ...), got a list`,
+			`22: policies[1].cost: expected a map (default: ...), got a list`,
 			`23: policies[1].deny_status: must be an HTTP status from 400 to 599, got 0`,
 			`25: policies[1].overrides[0]: give one of limits, unlimited: true and blocked: true, not several`,
-			`26: policies[1].overrides[1].key: is in overrides[0] already`}},
+			`26: policies[1].overrides[1].key: duplicates overrides[0]`}},
 		{"a cut", "policies: [{name: a, limits: [{algorithm: sliding_log, rate: 5/s}], on_cut: conserved}]\n", []string{
 			`1: policies[0].on_cut: must be available or conserve, got "conserved" (did you mean "conserve"?)`}},
 		{"what there is not", "policies: [{name: a, limits: [{algorithm: sliding_log, rate: 5/s}], on_restart: forget}]\n", []string{
@@ -330,13 +341,13 @@ policies:
 - {name: i, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: 0s}
 `, []string{
 			"2: policies[0].cooldown.for: needs a unit: write 5ms or 5s",
-			"3: policies[1].cooldown.for: must be 0s, which is none, to 8784h0m0s (366 days), got -1s",
-			"4: policies[2].cooldown.for: must be 0s, which is none, to 8784h0m0s (366 days), got 9000h0m0s",
-			"5: policies[3].cooldown.for: is required beside extend: how long the key stays denied, such as 5m",
-			"6: policies[4].cooldown.for: is required beside extend: how long the key stays denied, such as 5m",
+			"3: policies[1].cooldown.for: must be from 0s (off) to 8784h0m0s (366 days), got -1s",
+			"4: policies[2].cooldown.for: must be from 0s (off) to 8784h0m0s (366 days), got 9000h0m0s",
+			"5: policies[3].cooldown.for: is required with extend: how long the key stays denied, such as 5m",
+			"6: policies[4].cooldown.for: is required with extend: how long the key stays denied, such as 5m",
 			"7: policies[5].cooldown.for: needs a unit: write 5ms or 5s",
 			`8: policies[6].cooldown.fro: unknown setting (did you mean "for"?)`,
-			"9: policies[7].cooldown: must be settings by name (for: ...), got a list",
+			"9: policies[7].cooldown: expected a map (for: ...), got a list",
 			"9: policies[7].extend: unknown setting; the settings here are name, match, key, limits, tiers, overrides, exempt, cost, shadow, cooldown, on_unreachable, on_cut, durable, deny_status"}},
 		{"a policy that cannot be durable", `node: {data_dir: d}
 policies:
@@ -351,14 +362,14 @@ policies:
 			`6: policies[3].limits[0].algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota, got "fixd_window" (did you mean "fixed_window"?)`,
 			"8: policies[5].limits[0].durable: only fixed_window and quota can be durable"}},
 		{"limits that cannot be read, and who refers to them", "policies: [{name: a, limits: 5, tiers: {by: attr:plan, sets: [{name: pro, limits: [{name: x, algorithm: sliding_log, rate: 5/s}]}]}}]\n", []string{
-			`1: policies[0].limits: must be a list (- ... on a line of its own, or [a, b]), got "5"`}},
+			`1: policies[0].limits: expected a list such as [{name: ..., algorithm: ...}], got "5"`}},
 
 		// Everything at once, in the order of the lines
 		{"ten faults", `node:
   nme: n1
 http:
   listen: nowhere
-  headers: ietf
+  headers: ietf, x
 cluster:
   gossip: 0.0.0.0:7381
   join: [n2]
@@ -377,12 +388,12 @@ policies:
 `, []string{
 			`2: node.nme: unknown setting (did you mean "name"?)`,
 			`4: http.listen: must be HOST:PORT such as 127.0.0.1:7380 or [::1]:7380, got "nowhere"`,
-			`5: http.headers: must be a list (- ... on a line of its own, or [a, b]), got "ietf"`,
-			"9: cluster.secret: must have at least 16 bytes, got 5; make one with: openssl rand -base64 32",
+			`5: http.headers: is one value with a comma in it: write a list, such as [a, b]`,
+			"9: cluster.secret: must have at least 16 bytes, got 5; generate one with: openssl rand -base64 32",
 			"10: cluster.deadline: needs a unit: write 50ms or 50s",
 			`12: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "0.5"`,
 			`14: log.level: must be debug, info, warn or error, got "verbose"`,
-			"15: log.level: is set already on line 14",
+			"15: log.level: is already set on line 14",
 			`19: policies[0].limits[0].rate: must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "100"`,
 			`20: policies[0].shadow: must be true or false, got "maybe"`}},
 	} {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -41,18 +42,39 @@ func newFiles() *files {
 	return &files{contents: make(map[string]content), lists: make(map[string]content), pipes: make(pipes)}
 }
 
-var errNotRegular = errors.New("cannot be read: it is no regular file")
+var errNotRegular = errors.New("cannot be read: not a regular file")
 
 // read reads a file that can be read again. Its errors leave the name out.
-func (f *files) read(path string) (data []byte, err error) {
-	defer func() { f.contents[path] = contentOf(data, err) }()
-	switch info, err := os.Stat(path); { //nolint:gosec // as in readFile
-	case err != nil:
-		return nil, unreadable(err)
-	case !info.Mode().IsRegular():
-		return nil, errNotRegular // to open a pipe could take for ever
+func (f *files) read(path string) ([]byte, error) {
+	var data bytes.Buffer
+	if err := f.copy(&data, path); err != nil {
+		return nil, err
 	}
-	return readFile(path)
+	return data.Bytes(), nil
+}
+
+// note records the content of a file without holding it in memory.
+func (f *files) note(path string) { _ = f.copy(io.Discard, path) } // copy records the error too
+
+// copy writes a regular file to w, and records its content or the error.
+func (f *files) copy(w io.Writer, path string) error {
+	sum := sha256.New()
+	info, err := os.Stat(path) //nolint:gosec // as in copyFile
+	switch {
+	case err != nil:
+		err = unreadable(err)
+	case !info.Mode().IsRegular():
+		err = errNotRegular // opening a pipe could block forever
+	case info.Size() > maxFile:
+		err = errTooLarge
+	default:
+		if buffer, ok := w.(*bytes.Buffer); ok {
+			buffer.Grow(int(info.Size()) + 1) // never nil, even for an empty file
+		}
+		err = copyFile(io.MultiWriter(w, sum), path)
+	}
+	f.contents[path] = contentOf(sum.Sum(nil), err)
+	return err
 }
 
 // readFileOrPipe is like read, but also accepts a pipe, such as /dev/stdin. A
@@ -61,20 +83,20 @@ func (f *files) readFileOrPipe(path string) ([]byte, error) {
 	if data, ok := f.pipes[path]; ok {
 		return data, nil
 	}
-	if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() { //nolint:gosec // as in readFile
+	if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() { //nolint:gosec // as in copyFile
 		return f.read(path)
 	}
-	data, err := readFile(path)
-	if err == nil {
-		f.pipes[path] = data
-	} else {
-		f.contents[path] = contentOf(nil, errNotRegular) // watch for a file to replace it
+	var data bytes.Buffer
+	if err := copyFile(&data, path); err != nil {
+		f.note(path) // watch for a file to replace it
+		return nil, err
 	}
-	return data, err
+	f.pipes[path] = data.Bytes()
+	return data.Bytes(), nil
 }
 
 // policyFiles is what the files of policies_dir end in.
-var policyFiles = []string{".yaml", ".yml", ".json"}
+var policyFiles = []string{".yaml", ".yml", ".json", ".toml"}
 
 // list returns the names of the policy files in a directory, sorted. Hidden
 // entries are none: what begins with two dots is how Kubernetes keeps the
@@ -100,7 +122,7 @@ func (f *files) again() *files {
 	for dir := range f.lists {
 		names, _ := now.list(dir) // errors are remembered, here and below
 		for _, name := range names {
-			_, _ = now.read(filepath.Join(dir, name))
+			now.note(filepath.Join(dir, name))
 		}
 	}
 	now.add(f)
@@ -111,7 +133,7 @@ func (f *files) again() *files {
 func (f *files) add(other *files) {
 	for path := range other.contents {
 		if _, done := f.contents[path]; !done {
-			_, _ = f.read(path) // the error is remembered
+			f.note(path)
 		}
 	}
 }
@@ -122,30 +144,31 @@ func (f *files) equal(other *files) bool {
 }
 
 // maxFile bounds what is read of any file.
-const maxFile = 16 << 20
+const maxFile = 128 << 20
 
-// readFile reads a file that the operator named. Its errors leave the name out.
-func readFile(path string) ([]byte, error) {
+var errTooLarge = fmt.Errorf("cannot be read: larger than %d MiB", maxFile>>20)
+
+// copyFile writes a file that the operator named to w. Its errors omit the name.
+func copyFile(w io.Writer, path string) error {
 	info, err := os.Stat(path) //nolint:gosec // as below
 	if err == nil && info.Mode().Type() == fs.ModeNamedPipe && !isOpen(path) {
-		return nil, errPipe
+		return errPipe
 	}
 	f, err := os.Open(path) //nolint:gosec // reading the operator's files is what this package is for
 	if err != nil {
-		return nil, unreadable(err)
+		return unreadable(err)
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	switch {
+	switch n, err := io.Copy(w, io.LimitReader(f, maxFile+1)); {
 	case err != nil:
-		return nil, unreadable(err)
-	case len(data) > maxFile:
-		return nil, fmt.Errorf("cannot be read: larger than %d MiB", maxFile>>20)
+		return unreadable(err)
+	case n > maxFile:
+		return errTooLarge
 	}
-	return data, nil
+	return nil
 }
 
-var errPipe = errors.New("cannot be read: it is a named pipe, which could take for ever; give a file, or /dev/stdin")
+var errPipe = errors.New("cannot be read: it is a named pipe, which could block forever; use a file or /dev/stdin")
 
 // isOpen reports whether path leads to what the process was given open, such as
 // the pipe of a shell's <(command). That has a writer, or had one.

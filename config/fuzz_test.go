@@ -21,6 +21,7 @@ func FuzzLoad(f *testing.F) {
 	}
 	for _, text := range []string{
 		"", "~", "- a", "http: &a\n  tls: *a", "a: &x [*x]", "policies: [~, {}, [], x]", "log: {level: info}\n---\n...",
+		`{"log": {"level": "W\u0041RN"}}`, "[[policies]]\nname = 'a'\nlimits = {algorithm = 'sliding_log', rate = '1K per 15min'}", "cluster: {label: ${A:-b}}",
 		"? {a: b}\n: c", "!!map {log: !x {}}", "policies:\n- limits:\n  - {rate: 5/s, count: 0x5, burst: ~}", "\xff\xfeh\x00", "\t",
 	} {
 		f.Add([]byte(text))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -17,6 +18,13 @@ func JSONSchema() ([]byte, error) {
 	file := w.group(root, "")
 	file.Schema = "https://json-schema.org/draft/2020-12/schema"
 	file.Title = "Configuration of murmurate"
+	file.Patterned = map[string]bool{ignoredName.String(): true}
+	w.defs["placeholder"] = &jsonSchema{Type: "string", Pattern: placeholderPattern}
+	w.defs["boolean"] = &jsonSchema{AnyOf: []*jsonSchema{
+		{Type: "boolean"},
+		{Type: "integer", Minimum: new(int64(0)), Maximum: new(int64(1))},
+		{Type: "string", Pattern: whole(anyCase(slices.Concat(trueWords, falseWords)...))},
+	}}
 	file.Defs = w.defs
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
@@ -43,6 +51,7 @@ type jsonSchema struct {
 	Required    []string               `json:"required,omitempty"`
 	AnyOf       []*jsonSchema          `json:"anyOf,omitempty"`
 	Properties  map[string]*jsonSchema `json:"properties,omitempty"`
+	Patterned   map[string]bool        `json:"patternProperties,omitempty"`
 	Additional  *bool                  `json:"additionalProperties,omitempty"`
 	Defs        map[string]*jsonSchema `json:"$defs,omitempty"`
 }
@@ -73,7 +82,7 @@ func (w *schemaWriter) group(s *schema, path string) *jsonSchema {
 	for _, c := range conditions[s.goType] {
 		way := &jsonSchema{Required: c.names}
 		if c.field != "" {
-			way.Properties = map[string]*jsonSchema{c.field: {Enum: []string{c.value}}}
+			way.Properties = map[string]*jsonSchema{c.field: scalar(text, &about{choices: []string{c.value}})}
 		}
 		j.AnyOf = append(j.AnyOf, way)
 	}
@@ -89,12 +98,16 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 		j = w.group(s, path)
 		j.Type = []string{"object", "null"} // everything in it may be commented out
 	case list:
-		j = &jsonSchema{Type: []string{"array", "null"}, Items: w.element(s.elem, &told)}
+		several := &jsonSchema{Type: []string{"array", "null"}}
 		if told.nonempty {
-			j.Type, j.MinItems = "array", 1
+			several.Type, several.MinItems = "array", 1
 		}
+		one := w.element(s.elem, &told)
+		j = &jsonSchema{Items: one, AnyOf: []*jsonSchema{several, one}}
 	default:
-		j = scalar(s.kind, &told)
+		if j = scalar(s.kind, &told); !told.required {
+			j.AnyOf = append(j.AnyOf, &jsonSchema{Type: "null"})
+		}
 	}
 	if s.short != "" {
 		short := s.fields[s.short]
@@ -120,24 +133,22 @@ func (w *schemaWriter) element(s *schema, told *about) *jsonSchema {
 	return &jsonSchema{Ref: "#/$defs/" + name}
 }
 
-// few is the largest number that nobody writes with k, M or G.
-const few = 999
-
-// scalar is that of one value.
+// scalar returns the schema of one value, as a list of its forms.
 func scalar(k kind, told *about) *jsonSchema {
-	j := &jsonSchema{Type: "string", Enum: told.choices, Pattern: told.pattern}
+	var forms []*jsonSchema
 	switch {
 	case k == truth:
-		j.Type = "boolean"
+		forms = []*jsonSchema{{Ref: "#/$defs/boolean"}}
 	case k == number:
-		j.Type, j.Minimum, j.Maximum = "integer", &told.min, &told.max
-		if told.max > few {
-			j.Type, j.Pattern = []string{"integer", "string"}, sizePattern
-		}
-	case k == text && j.Enum == nil && j.Pattern == "":
-		j.Type = []string{"string", "number"} // YAML takes a key of digits for a number
+		forms = []*jsonSchema{{Type: []string{"integer", "string"}, Minimum: &told.min, Maximum: &told.max, Pattern: sizePattern}}
+	case told.choices != nil: // editors complete from the enum
+		forms = []*jsonSchema{{Enum: told.choices}, {Type: "string", Pattern: whole(anyCase(told.choices...))}}
+	case told.pattern != "":
+		forms = []*jsonSchema{{Type: "string", Pattern: told.pattern}}
+	default: // YAML reads unquoted text such as 123 or true as another type
+		return &jsonSchema{AnyOf: []*jsonSchema{{Type: []string{"string", "number", "boolean"}}}}
 	}
-	return j
+	return &jsonSchema{AnyOf: append(forms, &jsonSchema{Ref: "#/$defs/placeholder"})}
 }
 
 // defaults are those of the settings, as they are written, by path.

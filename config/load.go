@@ -11,18 +11,21 @@ import (
 // Source is where a configuration comes from. The zero value gives the
 // defaults.
 type Source struct {
-	// File is the path of the configuration file. Empty: none.
+	// File is the path of the configuration file, in YAML, JSON or TOML.
+	// Empty: none.
 	File string
 	// Env is the environment as os.Environ gives it. MURMURATE_HTTP_LISTEN
 	// sets http.listen; elements of a list stand between commas.
 	// MURMURATE_CLUSTER_SECRET_FILE, and the like of the other secrets,
-	// names a file that holds the value. A MURMURATE_ variable that is no
-	// setting is a fault, except what Kubernetes adds for a Service of that
-	// name.
+	// names a file that holds the value. An unknown MURMURATE_ variable causes a
+	// warning, unless Kubernetes added it for a Service of that name.
 	Env []string
 	// Flags are the values of the flags that were given, by the path of
 	// their setting, such as "cluster.join".
 	Flags map[string]any
+	// ExpandEnv replaces ${VAR} and ${VAR:-default} by variables of Env in the
+	// values of File and of the files in policies_dir. $${ is a literal ${.
+	ExpandEnv bool
 }
 
 // Load reads a configuration: flags, then environment, then file, then
@@ -34,7 +37,8 @@ func Load(s Source) (*Config, error) {
 // load goes on from the configuration file. What it reads besides, it reads
 // through f.
 func load(d *document, s Source, f *files) (*Config, error) {
-	env, envFaults := readEnv(s.Env, f)
+	d.decodeFile(newExpander(s))
+	env, envFaults := readEnv(d.env.vars, f)
 	flags, flagFaults := readFlags(s.Flags)
 	set := slices.Concat(env, flags)
 	o := origins(d, set)
@@ -45,14 +49,16 @@ func load(d *document, s Source, f *files) (*Config, error) {
 		}
 	}
 	faults = slices.Concat(faults, d.faults, envFaults, flagFaults)
-	c, err := merge(d.values, set)
+	c, err := merge(d.config, set)
 	if err != nil { // the values are of the right types already: only a gap in the schema leads here
 		return nil, &Faults{List: append(faults, Fault{File: d.file, Detail: err.Error()})}
 	}
+	var problems, warnings []problem
 	if !d.broken {
-		for _, p := range c.problems(o, f) {
-			faults = append(faults, o.fault(p))
-		}
+		problems, warnings = c.validate(o, f)
+	}
+	for _, p := range problems {
+		faults = append(faults, o.fault(p))
 	}
 	if len(faults) > 0 {
 		d.sort(faults)
@@ -62,33 +68,30 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	for i := range c.validities {
 		c.validities[i].place = o.locate(c.validities[i].path)
 	}
-	for _, w := range c.policyWarnings() {
-		c.warnings = append(c.warnings, o.fault(w))
+	c.warnings = slices.Concat(d.warnings, unknownVariables(d.env.vars, d.env.used))
+	for _, w := range warnings {
+		c.warnings = append(c.warnings, o.warning(w))
 	}
 	d.sort(c.warnings)
 	return c, nil
 }
 
-// merge lays the assignments, in their order, over the file and the file
-// over the defaults. All values are typed as the schema says.
-func merge(file map[string]any, set []assignment) (*Config, error) {
+// merge lays the assignments, in their order, over the settings of file. The
+// policies bypass viper: only files set them, and they can be very large.
+func merge(file *Config, set []assignment) (*Config, error) {
 	v := viper.New()
-	defaults := reflect.ValueOf(Default()).Elem()
+	base := reflect.ValueOf(file).Elem()
 	for _, s := range settings() {
-		v.SetDefault(s.path, defaults.FieldByIndex(s.index).Interface())
-	}
-	if err := v.MergeConfigMap(file); err != nil {
-		return nil, err
+		v.SetDefault(s.path, base.FieldByIndex(s.index).Interface())
 	}
 	for _, a := range set {
 		if a.value != nil {
 			v.Set(a.path, a.value)
 		}
 	}
-	c := new(Config)
+	c := &Config{Policies: file.Policies}
 	err := v.UnmarshalExact(c, func(dc *mapstructure.DecoderConfig) {
 		dc.TagName = "yaml"
-		dc.Squash = true // of embedded groups
 		dc.WeaklyTypedInput = false
 		dc.DecodeHook = nil
 	})

@@ -260,9 +260,9 @@ func TestExampleEqualsTheDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := readDocument("example", text).lines
+	d := readDocument("example", text)
 	for _, s := range settings() {
-		if lines[s.path] == 0 {
+		if !d.written(s.path) {
 			t.Errorf("the example leaves out %s", s.path)
 		}
 	}
@@ -347,7 +347,7 @@ func TestPrintHidesEverySecret(t *testing.T) {
 		t.Error("Print changed the configuration")
 	}
 	shown := faultText(t, Source{File: write(t, "c.yaml", "cluster:\n  secret: (hidden)\n")})
-	if want := "FILE:2: cluster.secret: (hidden) is what a printed configuration shows instead of a secret: put the secret here"; shown != want {
+	if want := "FILE:2: cluster.secret: (hidden) is how config print masks a secret: put the secret here"; shown != want {
 		t.Errorf("got %s\nwant %s", shown, want)
 	}
 }

@@ -52,10 +52,8 @@ func (o *origin) unsound(path string) bool {
 // follows reports whether a fault at path may only show that something else
 // could not be read: a part of what is there, or what it refers to.
 func (o *origin) follows(path string) bool {
-	for p := range o.doc.unsound {
-		if strings.HasPrefix(p, path+".") || strings.HasPrefix(p, path+"[") {
-			return true
-		}
+	if o.doc.above[path] {
+		return true
 	}
 	place := policyPlace.FindStringSubmatch(path)
 	switch {
@@ -74,15 +72,7 @@ var policyPlace = regexp.MustCompile(`^(policies\[[0-9]+\])\.(key|tiers\.sets|ov
 
 // unsoundNames reports whether the names in the list at path are not all known.
 func (o *origin) unsoundNames(path string) bool {
-	if o.unsound(path) {
-		return true
-	}
-	for p := range o.doc.unsound {
-		if rest, ok := strings.CutPrefix(p, path+"["); ok && (strings.HasSuffix(rest, "].name") || strings.HasSuffix(rest, "]")) {
-			return true
-		}
-	}
-	return false
+	return o.unsound(path) || o.doc.unnamed[path]
 }
 
 // later reports whether a was set after b: defaults come first, then the
@@ -97,8 +87,8 @@ func (o *origin) rank(path string) (layer, order int) {
 	if s, ok := o.set[path]; ok {
 		return 2, s.order
 	}
-	if o.doc.written[path] {
-		return 1, o.doc.lines[path]
+	if o.doc.written(path) {
+		return 1, o.doc.line(path)
 	}
 	return 0, 0
 }
@@ -106,12 +96,21 @@ func (o *origin) rank(path string) (layer, order int) {
 // fault gives a problem the place of the nearest thing that somebody wrote.
 func (o *origin) fault(p problem) Fault {
 	f := o.locate(p.path)
-	f.Detail = p.detail
+	if f.Detail = p.detail; f.Var == "" {
+		f.Detail = o.doc.env.explain(p.path, p.detail)
+	}
 	if p.other != "" {
 		if other := o.locate(p.other); other.File != "" {
 			f.Detail += fmt.Sprintf(" (%s:%d)", other.File, other.Line)
 		}
 	}
+	return f
+}
+
+// warning is fault for a problem that leaves the value valid.
+func (o *origin) warning(p problem) Fault {
+	f := o.locate(p.path)
+	f.Detail = o.doc.env.hide(p.detail)
 	return f
 }
 
@@ -124,12 +123,8 @@ func (o *origin) locate(path string) Fault {
 			return f
 		}
 	}
-	for at := path; at != ""; at = parent(at) {
-		if line := o.doc.lines[at]; line > 0 {
-			f.Line = line
-			f.File, f.Path = o.doc.place(path)
-			return f
-		}
+	if line := o.doc.line(path); line > 0 {
+		return o.doc.at(line, path, "")
 	}
 	return f
 }

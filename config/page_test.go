@@ -9,24 +9,104 @@ import (
 )
 
 // pageHead begins docs/configuration.md.
-var pageHead = strings.ReplaceAll(`# Settings
+var pageHead = strings.NewReplacer("'", "`", "´", "'").Replace(`# Settings
 
-<!-- Written by "go generate ./config": change config/fields.go instead. -->
+<!-- Written by "go generate ./config": edit config/fields.go or config/page_test.go. -->
 
-Every setting outside of policies; those have [a page of their own](policies.md).
-['config.example.yaml'](../config.example.yaml) is a file with all of them.
+This page describes the configuration file and the node settings. Policies have
+[their own page](policies.md), and ['config.example.yaml'](../config.example.yaml)
+shows every setting.
 
-The value of a setting is that of its flag, else of its environment variable,
-else of the file, else its default. A variable has the elements of a list between
-commas; a secret may also be in a file, whose name goes to 'VARIABLE_FILE'. A
-duration has a unit ('50ms', '1.5s', '2m'), and a number may end in k, M or G
-('10M'). When the file changes, or on SIGHUP, settings that say "live" change at
-once, as policies do; the others change with a restart.
+'''sh
+murmurate config validate murmurate.yaml   # lists the first 50 errors, with lines
+murmurate config print murmurate.yaml      # the effective settings, secrets hidden
+murmurate serve --config murmurate.yaml    # or set MURMURATE_CONFIG
+'''
 
-An editor with a YAML language server completes and checks a file whose first line
-is '# yaml-language-server: $schema=config.schema.json', with the path of
-['config.schema.json'](../config.schema.json). 'murmurate config schema' prints it.
-`, "'", "`")
+Flags take precedence over environment variables, and variables over the file. In
+a variable, separate list elements with commas. To read a secret from a file, put
+the path in its variable with '_FILE' appended. An unknown 'MURMURATE_' variable
+causes a warning. Policies and the settings marked "live" reload on SIGHUP or when
+one of their files changes; the others need a restart.
+
+## File formats
+
+A file is YAML, JSON or TOML, detected from its content. It is encoded in UTF-8, or
+in UTF-16 with a byte order mark, and may be up to 128 MiB.
+
+YAML anchors and merges work within one file. Top-level names that begin with 'x-',
+'.' or '_' are ignored, so they can hold anchors. Aliases may expand a file to
+200,000 values plus one for each of its bytes.
+
+'''yaml
+x-bucket: &bucket {algorithm: token_bucket, rate: 100 per minute}
+policies:
+  - {name: search, limits: *bucket}
+  - {name: upload, limits: {<<: *bucket, burst: 10}}
+'''
+
+For completion in an editor, start a YAML file with
+'# yaml-language-server: $schema=config.schema.json', or give a JSON file a
+'"$schema"' member. 'murmurate config schema' prints
+['config.schema.json'](../config.schema.json).
+
+## Values
+
+| Type | Accepted | Rejected as ambiguous |
+|---|---|---|
+| number | '1000', '1k', '1K', '1.5M', '1_000', '1e3', '1.0' | '1,000', '1.000', '5m', '010' |
+| duration | '50ms', '1h30m', '15min', '7 days' | '50', '5M' |
+| rate | '5/15min', '100/sec', '100 per minute', '100rps', '10r/s', '10r/m' (per minute, as in nginx) | '5/m', '5/M', '5/60', '5/3 months' |
+| boolean | 'true', 'yes', 'on', '1' and their opposites, in any case | |
+| keyword, method, key source | any letter case | |
+| list | '[a, b]', or a single value | 'a, b' without brackets |
+
+The names of settings, policies, limits and tiers are case-sensitive.
+
+## Environment variables in files
+
+With '--expand-env', 'serve', 'config validate' and 'config print' substitute
+variables in the file and in 'policies_dir'. Reloads use the environment that the
+process started with.
+
+| Written | Result |
+|---|---|
+| '${VAR}' | The value of VAR. It is an error if VAR is unset. |
+| '${VAR:-default}' | The value of VAR, or the default if VAR is unset or empty. |
+| '$${VAR}' | The literal text '${VAR}'. Any other '$' needs no escape. |
+
+Substitution happens after parsing and only in values, so a variable cannot add
+settings or list elements. In JSON and TOML, quote placeholders even for numbers. A
+value that expands to nothing counts as omitted; for secrets, TLS files and policies
+you must allow that by writing '${VAR:-}'. Errors name the variable instead of quoting its
+value, unless the value is shorter than five bytes. 'config print' shows expanded
+values, except in secret settings.
+
+Without the flag, a placeholder is literal text and causes a warning. A secret or
+token that is only a placeholder is an error.
+
+### If a cluster ran with a placeholder as its secret
+
+Quotas and run-time overrides are stored by key fingerprint. Fingerprints derive from
+'cluster.identity_key', or from 'cluster.secret' if there is no identity key. If that
+was the literal text '${CLUSTER_SECRET}', keep the text as the identity key. Stop all
+nodes, export a real 'CLUSTER_SECRET', and start each node with:
+
+'''sh
+export MURMURATE_CLUSTER_IDENTITY_KEY=´${CLUSTER_SECRET}´
+murmurate serve --config murmurate.yaml --expand-env
+'''
+
+Writing 'identity_key: $${CLUSTER_SECRET}' in the file has the same effect. If
+'node.data_dir' was a placeholder too, the data is in a directory with that literal
+name: move it first.
+
+Nodes with different secrets cannot communicate. To restart one node at a time, use
+'secret: $${CLUSTER_SECRET}' with '--expand-env', and change the secret later.
+
+The old text is easy to guess, and it also signs lease and receipt tokens. Replace the
+identity key when you can afford to restart quotas and set overrides again.
+`)
 
 func TestGeneratedSettingsPage(t *testing.T) {
 	t.Parallel()
@@ -38,11 +118,11 @@ func TestGeneratedSettingsPage(t *testing.T) {
 		within := parent(s.path)
 		if within != group {
 			group = within
-			fmt.Fprintf(&page, "\n## %s\n\n", cmp.Or(group, "At the top"))
+			fmt.Fprintf(&page, "\n## %s\n\n", cmp.Or(group, "Top level"))
 			if group != "" {
 				fmt.Fprintf(&page, "%s\n\n", fields[groupAt(group).about].text)
 			}
-			page.WriteString("| setting | says | type | default | changes | variable |\n|---|---|---|---|---|---|\n")
+			page.WriteString("| setting | description | type | default | changes | variable |\n|---|---|---|---|---|---|\n")
 		}
 		value, err := json.Marshal(values[s.path])
 		if err != nil {

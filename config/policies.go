@@ -28,9 +28,10 @@ func (c *Config) PolicySet() (*policy.Set, error) {
 // be read.
 func (c *Config) policies(o *origin) (*policy.Set, []*policy.InputError) {
 	var faults []*policy.InputError
+	zones := make(map[string]*time.Location)
 	built := make([]policy.Policy, len(c.Policies))
 	for i := range c.Policies {
-		b := builder{path: fmt.Sprintf("policies[%d]", i), origin: o, keeps: c.Node.DataDir != "" || c.Cluster.Role == string(cluster.RoleClient)}
+		b := builder{path: fmt.Sprintf("policies[%d]", i), origin: o, zones: zones, keeps: c.Node.DataDir != "" || c.Cluster.Role == string(cluster.RoleClient)}
 		built[i] = b.build(&c.Policies[i])
 		faults = append(faults, b.faults...)
 	}
@@ -44,11 +45,7 @@ func (c *Config) policies(o *origin) (*policy.Set, []*policy.InputError) {
 func (c *Config) Warnings() []Fault { return c.warnings }
 
 // policyWarnings are the warnings of the policies, which are valid.
-func (c *Config) policyWarnings() []problem {
-	set, err := c.PolicySet()
-	if err != nil {
-		return nil
-	}
+func (c *Config) policyWarnings(set *policy.Set) []problem {
 	bits := policy.AddressBits{IPv4: c.HTTP.IPv4Prefix, IPv6: c.HTTP.IPv6Prefix}
 	var warnings []problem
 	for i := range set.Policies() {
@@ -65,6 +62,7 @@ type builder struct {
 	origin *origin
 	keeps  bool // the node has a place for durable counters, or owns none
 	faults []*policy.InputError
+	zones  map[string]*time.Location // those loaded so far
 }
 
 func (b *builder) fault(field, format string, args ...any) {
@@ -87,10 +85,11 @@ func (b *builder) build(written *Policy) policy.Policy {
 		limits := b.limits(fmt.Sprintf("tiers.sets[%d].limits", i), set.Limits, written.Durable)
 		p.Tiers.Sets = append(p.Tiers.Sets, policy.TierSet{Name: set.Name, Limits: limits})
 	}
+	p.Overrides = slices.Grow(p.Overrides, len(written.Overrides))
 	for i, o := range written.Overrides {
 		p.Overrides = append(p.Overrides, policy.Override{
 			Key: o.Key, KeyPrefix: o.KeyPrefix, Unlimited: o.Unlimited, Blocked: o.Blocked,
-			Limits: b.limits(fmt.Sprintf("overrides[%d].limits", i), o.Limits, written.Durable),
+			Limits: b.limits(indexed("overrides", i)+".limits", o.Limits, written.Durable),
 		})
 	}
 	if written.Durable != nil && *written.Durable && noneCanBeDurable(written) {
@@ -143,10 +142,10 @@ var standIn = limiter.Limit{Algorithm: limiter.SlidingWindow, Period: time.Secon
 func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) []limiter.Limit {
 	limits := make([]limiter.Limit, len(specs))
 	for i := range specs {
-		spec, at := &specs[i], fmt.Sprintf("%s[%d]", path, i)
-		limit, err := spec.Limit()
+		spec, at := &specs[i], indexed(path, i)
+		limit, err := b.limit(*spec)
 		// Without a burst that could not be read the limit holds too little.
-		if err != nil || b.origin.unsound(b.path+"."+at+".burst") {
+		if err != nil || spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst") {
 			limit = standIn
 			limit.Name = spec.Name
 		}
@@ -158,7 +157,7 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) [
 			limit.Durable = limit.Algorithm == limiter.Quota
 		}
 		if limit.Durable && !b.keeps {
-			b.fault(at+".durable", "needs node.data_dir, a directory in which the counter outlives the node; or write durable: false, and it starts afresh with the node")
+			b.fault(at+".durable", "needs node.data_dir to store the counter; set it, or write durable: false to let the counter reset on restart")
 		}
 		limits[i] = limit
 		for _, f := range policy.InputErrors(err) {
@@ -168,6 +167,22 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) [
 	return limits
 }
 
+// limit is spec.Limit, but it loads each time zone only once. Loading a zone
+// reads a file, and the result takes kilobytes.
+func (b *builder) limit(spec policy.LimitSpec) (limiter.Limit, error) {
+	zone := b.zones[spec.Timezone]
+	if zone != nil {
+		spec.Timezone = "UTC" // needs no loading
+	}
+	limit, err := spec.Limit()
+	if zone != nil {
+		limit.Zone = zone
+	} else if limit.Zone != nil {
+		b.zones[spec.Timezone] = limit.Zone
+	}
+	return limit, err
+}
+
 func (b *builder) cost(written *Cost) policy.Cost {
 	cost := policy.Cost{ByMethod: written.ByMethod, Attr: written.Attr}
 	if given := written.Default; given != nil {
@@ -175,7 +190,7 @@ func (b *builder) cost(written *Cost) policy.Cost {
 		case *given < 1:
 			b.fault("cost.default", "must be at least 1, got %d", *given)
 		case *given > limiter.MaxCount:
-			b.fault("cost.default", "must be at most %d, which is the most that a limit can hold", int64(limiter.MaxCount))
+			b.fault("cost.default", "must be at most %d, the largest capacity of a limit", int64(limiter.MaxCount))
 		default:
 			cost.Default = *given
 		}

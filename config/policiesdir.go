@@ -3,9 +3,10 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
+	"reflect"
+	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 const policiesDirPath = "policies_dir"
@@ -13,7 +14,7 @@ const policiesDirPath = "policies_dir"
 // policiesDir is where more policies are, or empty: what the file says, or
 // the last of set. A relative path begins at the directory of the file.
 func (d *document) policiesDir(set []assignment) string {
-	dir, _ := d.values[policiesDirPath].(string)
+	dir := d.config.PoliciesDir
 	for _, a := range set {
 		if a.path == policiesDirPath {
 			dir, _ = a.value.(string)
@@ -30,7 +31,7 @@ func (d *document) policiesDir(set []assignment) string {
 func (d *document) readPoliciesDir(dir string, f *files) error {
 	names, err := f.list(dir)
 	if err != nil {
-		return fmt.Errorf("the directory %s %w; it may be empty, but it must be there", dir, err)
+		return fmt.Errorf("the directory %s %w; it must exist, even if it is empty", dir, err)
 	}
 	for _, name := range names {
 		file := filepath.Join(dir, name)
@@ -40,41 +41,34 @@ func (d *document) readPoliciesDir(dir string, f *files) error {
 	return nil
 }
 
-// readPolicy reads a file that is one policy, if reading it had no error. A
-// policy with faults takes a place all the same, so that each has its own.
+// readPolicy adds the policy in a file; err is the error from reading the file.
+// An invalid policy still takes an index, so that each file has its own path.
 func (d *document) readPolicy(file string, data []byte, err error) {
-	list, _ := d.values["policies"].([]any)
-	path := fmt.Sprintf("policies[%d]", len(list))
-	d.roots[path] = file
-	values := map[string]any{}
-	defer func() {
-		d.values["policies"] = append(slices.Clip(list), values)
-		d.settle()
-	}()
-	if err != nil {
-		d.fault(0, path, "%v", err)
+	s := root.fields["policies"].elem
+	tree, syntax := configfile.Parse(file, data)
+	nested := tree.Get("policies") != nil
+	if strings.EqualFold(filepath.Ext(file), ".toml") && len(tree.Children) > 0 && !nested && !hasSetting(&tree, s) {
+		// Earlier releases ignored TOML files, so other tools' files may be here.
+		d.warnings = append(d.warnings, Fault{File: file, Detail: "ignored: the file has no policy settings, such as name and limits"})
 		return
 	}
-	n := d.parse(data, path)
+	path, line := indexed("policies", len(d.config.Policies)), int(tree.Line)
+	d.roots[path] = &policyFile{file, tree}
+	var p Policy
 	switch {
-	case n == nil && d.unsound[path]:
-	case n == nil || n.ShortTag() == "!!null":
+	case err != nil:
+		d.fault(0, path, "%v", err)
+	case syntax != nil:
+		d.fault(syntax.Line, path, "%s", syntax.Detail)
+	case tree.Kind == configfile.Null:
 		d.fault(0, path, "is empty: put a policy there, or remove the file")
-	case n.Kind == yaml.SequenceNode:
-		d.fault(n.Line, path, "is a list, but a file in policies_dir is one policy: put each into a file of its own")
-	case nested(n):
-		d.fault(n.Line, path, "a file in policies_dir is one policy: write its settings (name: ...) without policies: around them")
+	case tree.Kind == configfile.List:
+		d.fault(line, path, "is a list, but a file in policies_dir is one policy: put each into a file of its own")
+	case nested:
+		d.fault(line, path, "a file in policies_dir is one policy: write its settings (name: ...) without policies: around them")
 	default:
-		d.lines[path] = n.Line
-		if v, ok := d.read(n, root.fields["policies"].elem, path).(map[string]any); ok {
-			values = v
-		}
+		d.decode(&tree, s, path, reflect.ValueOf(&p).Elem())
+		d.settle()
 	}
-}
-
-// nested reports whether n holds policies as a configuration file does.
-func nested(n *yaml.Node) bool {
-	return n.Kind == yaml.MappingNode && slices.ContainsFunc(n.Content, func(c *yaml.Node) bool {
-		return c.Kind == yaml.ScalarNode && c.Value == "policies"
-	})
+	d.config.Policies = append(d.config.Policies, p)
 }

@@ -123,17 +123,17 @@ func TestFaultsOfPoliciesDir(t *testing.T) {
 			`DIR/p/a.yaml:5: shadwo: unknown setting (did you mean "shadow"?)`,
 			"DIR/p/b.yaml: is empty: put a policy there, or remove the file",
 			"DIR/p/c.yaml:1: is a list, but a file in policies_dir is one policy: put each into a file of its own",
-			"DIR/p/d.json:2: is no YAML: did not find expected ',' or '}' (quote a value that has braces in it)",
+			"DIR/p/d.json:1: invalid JSON: unexpected end of JSON input",
 			"DIR/p/e.yaml:1: a file in policies_dir is one policy: write its settings (name: ...) without policies: around them",
 			"DIR/p/f.yaml: is empty: put a policy there, or remove the file",
-			"DIR/p/g.yaml:3: a second document begins here, but a file is one document",
+			"DIR/p/g.yaml:3: a second YAML document begins here: merge the two, or give each policy its own file in policies_dir",
 			"DIR/p/i.yaml: " + unread + "no such file or directory",
-			"DIR/p/j.yaml: " + unread + "it is no regular file",
+			"DIR/p/j.yaml: " + unread + "not a regular file",
 			"DIR/p/k.yaml:3: limits: a policy needs at least one limit",
 			`DIR/p/k.yaml:4: tiers.by: must be header:NAME or attr:NAME, or several with | between them, got "ip"`,
-			"DIR/p/k.yaml:4: tiers.sets: is required beside by: at least one tier with a name and limits",
-			`DIR/p/l.yaml:1: must be settings by name (name: ...), got "just text"`,
-			"DIR/p/m.yaml:1: is no text in UTF-8 (byte 0x00): save it in that encoding",
+			"DIR/p/k.yaml:4: tiers.sets: is required with by: at least one tier with a name and limits",
+			`DIR/p/l.yaml:1: expected a map (name: ...), got "just text"`,
+			"DIR/p/m.yaml:1: invalid UTF-8 text (byte 0x00): save the file as UTF-8",
 		}},
 		{"the same name twice", map[string]string{
 			"c.yaml":   "policies_dir: p\n\npolicies:\n- {name: api, limits: [{algorithm: token_bucket, rate: 5/s}]}\n",
@@ -146,14 +146,14 @@ func TestFaultsOfPoliciesDir(t *testing.T) {
 			`DIR/p/a.yaml:2: name: must be a letter followed by at most 63 letters, digits, '_', '.' or '-', got ""`,
 		}},
 		{"beside policies that cannot be read", map[string]string{"c.yaml": "policies: x\npolicies_dir: p\n", "p/a.yaml": "name: a\nlimits: []\n"}, []string{
-			`DIR/c.yaml:1: policies: must be a list (- ... on a line of its own, or [a, b]), got "x"`,
+			`DIR/c.yaml:1: policies: expected a list such as [{name: ..., match: ...}], got "x"`,
 			"DIR/p/a.yaml:2: limits: a policy needs at least one limit",
 		}},
 		{"no directory", map[string]string{"c.yaml": "policies_dir: q\n"}, []string{
-			"DIR/c.yaml:1: policies_dir: the directory DIR/q cannot be read: no such file or directory; it may be empty, but it must be there",
+			"DIR/c.yaml:1: policies_dir: the directory DIR/q cannot be read: no such file or directory; it must exist, even if it is empty",
 		}},
 		{"a file", map[string]string{"c.yaml": "policies_dir: c.yaml\n"}, []string{
-			"DIR/c.yaml:1: policies_dir: the directory DIR/c.yaml cannot be read: not a directory; it may be empty, but it must be there",
+			"DIR/c.yaml:1: policies_dir: the directory DIR/c.yaml cannot be read: not a directory; it must exist, even if it is empty",
 		}},
 	} {
 		dir := tree(t, c.files)
@@ -167,7 +167,7 @@ func TestFaultsOfPoliciesDir(t *testing.T) {
 		}
 	}
 	_, err := Load(Source{Env: []string{"MURMURATE_POLICIES_DIR=/no/such"}})
-	const want = "MURMURATE_POLICIES_DIR: policies_dir: the directory /no/such cannot be read: no such file or directory; it may be empty, but it must be there"
+	const want = "MURMURATE_POLICIES_DIR: policies_dir: the directory /no/such cannot be read: no such file or directory; it must exist, even if it is empty"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)
 	}

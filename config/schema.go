@@ -2,8 +2,8 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -28,6 +28,8 @@ type schema struct {
 	kind   kind
 	secret bool
 	about  string             // of a setting: where fields has it, TYPE.NAME
+	doc    about              // of a setting and of its elements: its entry in fields
+	field  []int              // of a setting: its index in the struct of its group
 	elem   *schema            // of a list
 	goType string             // of a group: the name of its struct
 	short  string             // of a group: the name of the setting that may be written alone
@@ -65,7 +67,10 @@ func schemaOf(t reflect.Type) *schema {
 		if field.Anonymous { // its settings stand among the others
 			within := schemaOf(field.Type)
 			s.names = append(s.names, within.names...)
-			maps.Copy(s.fields, within.fields)
+			for name, of := range within.fields {
+				of.field = slices.Concat(field.Index, of.field)
+				s.fields[name] = of
+			}
 			continue
 		}
 		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
@@ -73,6 +78,10 @@ func schemaOf(t reflect.Type) *schema {
 		of.about = t.Name() + "." + name
 		of.short = field.Tag.Get("short")
 		of.secret = field.Tag.Get("secret") == "true"
+		of.doc, of.field = fields[of.about], field.Index
+		if of.kind == list {
+			of.elem.doc, of.elem.secret = of.doc, of.secret
+		}
 		s.names = append(s.names, name)
 		s.fields[name] = of
 	}

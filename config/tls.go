@@ -37,10 +37,10 @@ func (c *Config) CertificateWarnings(now time.Time) []Fault {
 		w := v.place
 		switch {
 		case now.Before(v.from):
-			w.Detail = fmt.Sprintf("%s is not valid before %s: whoever checks it refuses it until then; compare the clocks",
+			w.Detail = fmt.Sprintf("%s is not valid before %s: connections will fail until then; check the system clock",
 				v.file, v.from.UTC().Format(time.RFC3339))
 		case now.After(v.to):
-			w.Detail = fmt.Sprintf("%s has expired at %s: whoever checks it refuses it; replace it",
+			w.Detail = fmt.Sprintf("%s has expired at %s: connections will fail; replace it",
 				v.file, v.to.UTC().Format(time.RFC3339))
 		default:
 			continue
@@ -86,7 +86,7 @@ func (v *validator) pem(group, cert, key string) PEM {
 	}
 	pair, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
-		v.report(group+".cert", "%s does not go with the key in %s: %v", cert, key, err)
+		v.report(group+".cert", "%s does not match the key in %s: %v", cert, key, err)
 		return PEM{}
 	}
 	v.validities = append(v.validities, validity{path: group + ".cert", file: cert, from: pair.Leaf.NotBefore, to: pair.Leaf.NotAfter})
@@ -102,7 +102,7 @@ func (v *validator) authorities(path, file string) []byte {
 	}
 	list := certificatesIn(data)
 	if len(list) == 0 {
-		v.report(path, "%s holds no PEM certificate", file)
+		v.report(path, "%s contains no PEM certificate", file)
 		return nil
 	}
 	all := validity{path: path, file: file, from: list[0].NotBefore, to: list[0].NotAfter}

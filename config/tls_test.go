@@ -30,21 +30,21 @@ func TestTLSFiles(t *testing.T) {
 	}{
 		{"server", fmt.Sprintf("http: {tls: {cert: %s, key: %s, client_ca: %s}}", cert, key, cert), nil},
 		{"peers", fmt.Sprintf("cluster: {tls: {cert: %s, key: %s, ca: %s}}", cert, key, cert), nil},
-		{"no key", fmt.Sprintf("http: {tls: {cert: %s}}", cert), []string{"FILE:1: http.tls.key: is required beside cert"}},
-		{"no cert", fmt.Sprintf("http: {tls: {key: %s}}", key), []string{"FILE:1: http.tls.cert: is required beside key"}},
+		{"no key", fmt.Sprintf("http: {tls: {cert: %s}}", cert), []string{"FILE:1: http.tls.key: is required with cert"}},
+		{"no cert", fmt.Sprintf("http: {tls: {key: %s}}", key), []string{"FILE:1: http.tls.cert: is required with key"}},
 		{"client_ca alone", fmt.Sprintf("http: {tls: {client_ca: %s}}", cert), []string{
-			"FILE:1: http.tls.client_ca: needs cert and key: client certificates are only asked for over TLS"}},
+			"FILE:1: http.tls.client_ca: needs cert and key: client certificates require TLS"}},
 		{"peers in part", fmt.Sprintf("cluster: {tls: {cert: %s}}", cert), []string{
-			"FILE:1: cluster.tls.key: is required: cert, key and ca go together",
-			"FILE:1: cluster.tls.ca: is required: cert, key and ca go together"}},
+			"FILE:1: cluster.tls.key: is required: set cert, key and ca together",
+			"FILE:1: cluster.tls.ca: is required: set cert, key and ca together"}},
 		{"missing files", fmt.Sprintf("cluster:\n tls:\n  cert: %[1]s\n  key: %[1]s\n  ca: %[1]s\n", missing), []string{
 			"FILE:3: cluster.tls.cert: " + unreadable,
 			"FILE:4: cluster.tls.key: " + unreadable,
 			"FILE:5: cluster.tls.ca: " + unreadable}},
 		{"another's key", fmt.Sprintf("http: {tls: {cert: %s, key: %s}}", cert, otherKey), []string{
-			"FILE:1: http.tls.cert: " + cert + " does not go with the key in " + otherKey + ": tls: private key does not match public key"}},
+			"FILE:1: http.tls.cert: " + cert + " does not match the key in " + otherKey + ": tls: private key does not match public key"}},
 		{"no certificates", fmt.Sprintf("http: {tls: {cert: %s, key: %s, client_ca: %s}}", cert, key, key), []string{
-			"FILE:1: http.tls.client_ca: " + key + " holds no PEM certificate"}},
+			"FILE:1: http.tls.client_ca: " + key + " contains no PEM certificate"}},
 	} {
 		if got, want := faultText(t, Source{File: write(t, "c.yaml", c.file)}), strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)
@@ -73,8 +73,8 @@ func TestCertificateWarnings(t *testing.T) {
 	if !ok {
 		t.Fatal("the certificates cannot be used")
 	}
-	early := " is not valid before 2026-01-01T00:00:00Z: whoever checks it refuses it until then; compare the clocks"
-	late := " has expired at 2026-04-01T00:00:00Z: whoever checks it refuses it; replace it"
+	early := " is not valid before 2026-01-01T00:00:00Z: connections will fail until then; check the system clock"
+	late := " has expired at 2026-04-01T00:00:00Z: connections will fail; replace it"
 	for _, step := range []struct {
 		now  time.Time
 		want []string

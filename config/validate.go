@@ -20,10 +20,11 @@ type validator struct {
 	*origin
 	files    *files
 	problems []problem
+	warnings []problem
 }
 
-// problems returns everything that is wrong with the values of c.
-func (c *Config) problems(o *origin, f *files) []problem {
+// validate returns the errors and the warnings about the values of c.
+func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v := &validator{Config: c, origin: o, files: f}
 	v.node()
 	v.http()
@@ -33,13 +34,20 @@ func (c *Config) problems(o *origin, f *files) []problem {
 	v.listeners()
 	v.limiter()
 	v.log()
-	_, faults := c.policies(o)
+	set, faults := c.policies(o)
 	for _, f := range faults {
 		if !v.unsound(f.Field) {
 			v.problems = append(v.problems, problem{f.Field, f.Detail, f.Other})
 		}
 	}
-	return v.problems
+	if set != nil && len(v.problems) == 0 {
+		v.warnings = append(v.warnings, c.policyWarnings(set)...)
+	}
+	return v.problems, v.warnings
+}
+
+func (v *validator) warn(path, detail string) {
+	v.warnings = append(v.warnings, problem{path: path, detail: detail})
 }
 
 func (v *validator) report(path, format string, args ...any) {
@@ -69,16 +77,17 @@ func (v *validator) node() {
 const maxNodeName = 128
 
 func (v *validator) headers() {
-	list := v.HTTP.Headers
+	list, seen := v.HTTP.Headers, make(map[string]bool)
 	for i, dialect := range list {
 		path := fmt.Sprintf("http.headers[%d]", i)
 		v.oneOf(path, dialect, dialects...)
 		switch other := func(d string) bool { return d != noDialect }; {
-		case slices.Index(list, dialect) < i:
-			v.report(path, "%q is in the list already", printable(dialect))
+		case seen[dialect]:
+			v.report(path, "%q is listed twice", printable(dialect))
 		case dialect == noDialect && slices.ContainsFunc(list, other):
-			v.report(path, "%q stands alone: remove it, or all the others", noDialect)
+			v.report(path, "%q cannot be combined with other values: remove it, or all the others", noDialect)
 		}
+		seen[dialect] = true
 	}
 	v.oneOf("http.retry_after", v.HTTP.RetryAfter, retryAfterForms...)
 }
@@ -89,11 +98,11 @@ func (v *validator) http() {
 	tls := v.HTTP.TLS
 	switch {
 	case tls.Cert == "" && tls.Key != "":
-		v.report("http.tls.cert", "is required beside key")
+		v.report("http.tls.cert", "is required with key")
 	case tls.Key == "" && tls.Cert != "":
-		v.report("http.tls.key", "is required beside cert")
+		v.report("http.tls.key", "is required with cert")
 	case tls.Cert == "" && tls.ClientCA != "":
-		v.report("http.tls.client_ca", "needs cert and key: client certificates are only asked for over TLS")
+		v.report("http.tls.client_ca", "needs cert and key: client certificates require TLS")
 	}
 }
 

@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 )
 
 func (v *validator) cluster() {
@@ -34,50 +33,10 @@ func (v *validator) cluster() {
 	if given := tls != (PeerTLS{}); given {
 		for _, f := range []struct{ name, file string }{{"cert", tls.Cert}, {"key", tls.Key}, {"ca", tls.CA}} {
 			if f.file == "" {
-				v.report("cluster.tls."+f.name, "is required: cert, key and ca go together")
+				v.report("cluster.tls."+f.name, "is required: set cert, key and ca together")
 			}
 		}
 	}
-}
-
-// minSecret is the least length of a secret, in bytes.
-const minSecret = 16
-
-const makeSecret = "make one with: openssl rand -base64 32"
-
-// bearerToken is what a bearer token looks like (RFC 6750, section 2.1).
-var bearerToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
-
-func (v *validator) secrets() {
-	v.secret("cluster.secret", v.Cluster.Secret)
-	v.secret("cluster.identity_key", v.Cluster.IdentityKey)
-	v.tokens("http.auth_tokens", v.HTTP.AuthTokens)
-	v.tokens("http.check_tokens", v.HTTP.CheckTokens)
-}
-
-func (v *validator) tokens(setting string, tokens []string) {
-	for i, token := range tokens {
-		path := fmt.Sprintf("%s[%d]", setting, i)
-		if token == "" {
-			v.report(path, "must not be empty; %s", makeSecret)
-		} else if v.secret(path, token) && !bearerToken.MatchString(token) {
-			v.report(path, "must consist of letters, digits and -._~+/ with = at the end only; %s", makeSecret)
-		}
-	}
-}
-
-// secret reports a secret that is too easy to guess, without showing it.
-// Empty is none.
-func (v *validator) secret(path, value string) bool {
-	switch {
-	case value == Hidden:
-		v.report(path, "%s is what a printed configuration shows instead of a secret: put the secret here", Hidden)
-	case value != "" && len(value) < minSecret:
-		v.report(path, "must have at least %d bytes, got %d; %s", minSecret, len(value), makeSecret)
-	default:
-		return true
-	}
-	return false
 }
 
 // listeners judges the addresses to listen on, and who could reach them.
@@ -117,7 +76,7 @@ func (v *validator) listeners() {
 			if v.later(first.path, second.path) {
 				second, first = first, second
 			}
-			v.report(second.path, "%v is taken by %s (%v): choose another port", second.endpoint, first.path, first.endpoint)
+			v.report(second.path, "%v is already used by %s (%v): choose another port", second.endpoint, first.path, first.endpoint)
 		}
 		all = append(all, this)
 	}
@@ -132,6 +91,6 @@ func (v *validator) exposedAdmin(path string, e endpoint) {
 func (v *validator) exposedNode(path string, e endpoint) {
 	if v.Cluster.Secret == "" && !v.Cluster.Insecure && v.sound("cluster.secret", "cluster.insecure") {
 		v.report(path, "%v is not on loopback, and anybody who reaches it could join: set cluster.secret, the same on every node (%s), "+
-			"or cluster.insecure: true where everybody on the network is trusted", e, makeSecret)
+			"or cluster.insecure: true on a trusted network", e, makeSecret)
 	}
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +22,7 @@ func (s *schema) parse(written string) (value any, err error) {
 	case duration:
 		value, err = parseDuration(written)
 	default:
-		value = written
+		value = s.normalize(written)
 	}
 	if err != nil {
 		return nil, err
@@ -48,26 +50,67 @@ func (s *schema) parseAll(written string) (any, error) {
 	return elements, nil
 }
 
-func parseTruth(written string) (bool, error) {
-	switch written {
-	case "true":
-		return true, nil
-	case "false":
-		return false, nil
+// normalize returns the standard spelling of a keyword, a method or a list of
+// key sources. It returns other text unchanged.
+func (s *schema) normalize(written string) string {
+	switch {
+	case s.doc.choices != nil:
+		if word := keyword(written); slices.Contains(s.doc.choices, word) {
+			return word
+		}
+	case s.doc.pattern == methodPattern:
+		return strings.ToUpper(strings.TrimSpace(written))
+	case s.doc.sources:
+		return sourceKind.ReplaceAllStringFunc(written, func(match string) string {
+			if kind, _, named := strings.Cut(match, ":"); named {
+				match = strings.TrimRight(kind, " \t") + ":"
+			}
+			return strings.ToLower(match)
+		})
 	}
-	return false, fmt.Errorf("must be true or false, got %q", written)
+	return written
 }
 
+// sourceKind matches a key source up to its name, whose case matters.
+var sourceKind = regexp.MustCompile(`(?i)(^|\|)\s*(ip|path|method|host|global|header|cookie|query|attr)\b(\s*:\s*)?`)
+
+func keyword(written string) string { return strings.ToLower(strings.TrimSpace(written)) }
+
+var (
+	trueWords  = []string{"true", "yes", "on", "1"}
+	falseWords = []string{"false", "no", "off", "0"}
+)
+
+func parseTruth(written string) (bool, error) {
+	switch word := keyword(written); {
+	case slices.Contains(trueWords, word):
+		return true, nil
+	case slices.Contains(falseWords, word):
+		return false, nil
+	}
+	return false, fmt.Errorf(`must be true or false, got "%s"`, printable(written))
+}
+
+var (
+	bareNumber   = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]+)?$`)
+	durationForm = regexp.MustCompile(durationPattern)
+)
+
+// parseDuration accepts Go's durations, and those of a rate, such as 15min or 7d.
 func parseDuration(written string) (time.Duration, error) {
-	d, err := time.ParseDuration(written)
-	if _, bare := time.ParseDuration(written + "s"); err != nil && bare == nil {
-		return 0, fmt.Errorf("needs a unit: write %[1]sms or %[1]ss", written)
-	}
-	if err != nil {
-		return 0, fmt.Errorf("must be a duration such as 50ms or 1.5s, got %q", written)
-	}
-	if d == 0 && written == "0" {
+	if written = strings.TrimSpace(written); written == "0" {
 		return 0, errors.New("needs a unit: write 0s")
 	}
-	return d, nil
+	switch d, err := time.ParseDuration(written); {
+	case err == nil:
+		return d, nil
+	case bareNumber.MatchString(written):
+		return 0, fmt.Errorf("needs a unit: write %[1]sms or %[1]ss", printable(written))
+	case !durationForm.MatchString(written):
+		return 0, fmt.Errorf(`must be a duration such as 50ms, 1.5s, 15min or 7d, got "%s"`, printable(written))
+	case !strings.ContainsAny(written, "123456789"):
+		return 0, nil // a period cannot be zero
+	}
+	period, err := policy.ParsePeriod(written)
+	return period.Length, err
 }

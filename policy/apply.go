@@ -120,8 +120,8 @@ func (r *rules) override(a *Applied, tier int, o *MatchOptions) {
 		}
 	} else if set := r.overrides.find(a.Key); set != nil {
 		a.Unlimited, a.Blocked = set.Unlimited, set.Blocked
-		if set.plans != nil {
-			a.Plan = set.plans[tier]
+		if len(set.Limits) > 0 {
+			a.Plan = set.plan(r, tier)
 		}
 	}
 }

@@ -21,9 +21,9 @@ type Cooldown struct {
 func (c Cooldown) faults(fault faultFunc) {
 	switch {
 	case c.For < 0 || c.For > limiter.MaxCooldown:
-		fault("for", "must be 0s, which is none, to %v (%d days), got %v", limiter.MaxCooldown, limiter.MaxCooldown/(24*time.Hour), c.For)
+		fault("for", "must be from 0s (off) to %v (%d days), got %v", limiter.MaxCooldown, limiter.MaxCooldown/(24*time.Hour), c.For)
 	case c.Extend && c.For == 0:
-		fault("for", "is required beside extend: how long the key stays denied, such as 5m")
+		fault("for", "is required with extend: how long the key stays denied, such as 5m")
 	}
 }
 

@@ -35,15 +35,12 @@ func (c *Cost) faults(limits []limiter.Limit, policy string, fault faultFunc) {
 		fault("default", "must not be negative")
 	}
 	fitsAll(c.Default, limits, policy, "default", fault)
+	seen := make(map[string]bool)
 	for i, m := range c.ByMethod {
-		before := make([]string, i)
-		for j := range before {
-			before[j] = c.ByMethod[j].Method
-		}
 		path := indexed("by_method", i)
-		checkMethod(m.Method, before, path+".method", fault)
+		checkMethod(m.Method, seen, path+".method", fault)
 		if m.Cost < 1 {
-			fault(path+".cost", "must be at least 1, got %d; what costs nothing belongs into exempt", m.Cost)
+			fault(path+".cost", "must be at least 1, got %d; list free requests under exempt", m.Cost)
 		}
 		fitsAll(m.Cost, limits, policy, path+".cost", fault)
 	}
@@ -58,7 +55,7 @@ func (c *Cost) faults(limits []limiter.Limit, policy string, fault faultFunc) {
 func fitsAll(cost int64, limits []limiter.Limit, policy, field string, fault faultFunc) {
 	for i := range limits {
 		l := &limits[i]
-		if most := l.Capacity(); !hasSlots(*l) && l.Validate() == nil && most > 0 && cost > most {
+		if most := l.Capacity(); !hasSlots(*l) && most > 0 && cost > most && l.Validate() == nil {
 			fault(field, "%d is more than limit %q can ever hold (%d)", cost, clip(cmp.Or(l.Name, policy)), most)
 		}
 	}

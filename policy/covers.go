@@ -16,9 +16,9 @@ func (e *exemption) exemptsAll(selected *matcher) string {
 	case e.network.Bits() > 0:
 		return ""
 	case e.network.Addr().Is4():
-		return "exempts every client that has an IPv4 address: write the networks that are meant"
+		return "exempts every client that has an IPv4 address: list specific networks"
 	default:
-		return "exempts every client that has an IPv6 address: write the networks that are meant"
+		return "exempts every client that has an IPv6 address: list specific networks"
 	}
 }
 

@@ -42,9 +42,9 @@ func TestExemptionsOfEverything(t *testing.T) {
 		{Match{Host: "example.com"}, exempt(Match{Host: "*.example.com"}), ""},
 		{Match{}, exempt(Match{Host: "*.example.com"}), ""},
 
-		{Match{}, Exemption{CIDR: "0.0.0.0/0"}, "exempts every client that has an IPv4 address: write the networks that are meant"},
-		{Match{}, Exemption{CIDR: "::/0"}, "exempts every client that has an IPv6 address: write the networks that are meant"},
-		{Match{Path: "/x"}, Exemption{CIDR: "0.0.0.0/0", Match: Match{Path: "/x/**"}}, "exempts every client that has an IPv4 address: write the networks that are meant"},
+		{Match{}, Exemption{CIDR: "0.0.0.0/0"}, "exempts every client that has an IPv4 address: list specific networks"},
+		{Match{}, Exemption{CIDR: "::/0"}, "exempts every client that has an IPv6 address: list specific networks"},
+		{Match{Path: "/x"}, Exemption{CIDR: "0.0.0.0/0", Match: Match{Path: "/x/**"}}, "exempts every client that has an IPv4 address: list specific networks"},
 		{Match{}, Exemption{CIDR: "0.0.0.0/0", Match: Match{Path: "/x/**"}}, ""},
 		{Match{}, Exemption{CIDR: "0.0.0.0/1"}, ""},
 		{Match{}, Exemption{CIDR: "10.0.0.0/8", Match: Match{Path: "/**"}}, ""},

@@ -1,6 +1,10 @@
 package policy
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
 
 // Durable names the limits of the set, of tiers and overrides too, whose
 // counters are kept on disk: policy/limit, in order, each once.
@@ -19,7 +23,7 @@ func (s *Set) Durable() []string {
 		}
 		for i := range r.plans[0].policy.Overrides {
 			o := &r.plans[0].policy.Overrides[i]
-			if len(o.Limits) > 0 {
+			if slices.ContainsFunc(o.Limits, func(l limiter.Limit) bool { return l.Durable }) {
 				note(newPlan(r.plans[0].policy.with(replaced(r.plans[0].policy, o.Limits))))
 			}
 		}

@@ -53,9 +53,9 @@ func parseNetwork(written string) (netip.Prefix, error) {
 	case err != nil:
 		return network, fmt.Errorf("must be a network such as 10.0.0.0/8 or 2001:db8::/32, got %q", clip(written))
 	case network.Addr().Is4In6():
-		return network, fmt.Errorf("an IPv4 network is compared as such: write it as in 10.0.0.0/8, not %q", clip(written))
+		return network, fmt.Errorf("write an IPv4 network in the form 10.0.0.0/8, not %q", clip(written))
 	case network != network.Masked():
-		return network, fmt.Errorf("%s is not where a network begins: write %s", written, network.Masked())
+		return network, fmt.Errorf("%s has host bits set: write %s", written, network.Masked())
 	}
 	return network, nil
 }

@@ -41,7 +41,7 @@ func TestFingerprintsInTheConfiguration(t *testing.T) {
 		{Override{Key: whole}, "overrides[0].key: must be the key itself, not a fingerprint"},
 		{Override{Key: "FP:" + whole[3:]}, "overrides[0].key: must be the key itself"},
 		{Override{Key: "fp:12"}, "overrides[0].key: must be the key itself"},
-		{Override{KeyPrefix: whole}, "overrides[0].key_prefix: must be the beginning of keys"},
+		{Override{KeyPrefix: whole}, "overrides[0].key_prefix: must be a prefix of the keys"},
 		{Override{KeyPrefix: "fp:1"}, ""},
 		{Override{Key: "header:x-a=fp:12"}, ""},
 	} {

@@ -34,7 +34,7 @@ func parseHostPattern(written string) (hostPattern, error) {
 	case normal != strings.ToLower(name):
 		return hostPattern{}, fmt.Errorf("%q is compared without port, brackets and final dot: write %q", clip(written), clip(strings.TrimSuffix(written, name)+normal))
 	case below && strings.Contains(name, ":"):
-		return hostPattern{}, errors.New("there are no hosts below an IP address: write the address without the wildcard")
+		return hostPattern{}, errors.New("an IP address has no subdomains: write the address without the wildcard")
 	case below:
 		return hostPattern{suffix: "." + normal}, nil
 	}

@@ -24,14 +24,14 @@ func parseKey(written []string, captured []string, fault faultFunc) keyMaker {
 			case err != nil:
 				fault(field, "%v", err)
 			case slices.Contains(entry, s):
-				fault(field, "%s is there twice", clip(s.String()))
+				fault(field, "%s is listed twice", clip(s.String()))
 			case len(entry) > 0 && entry[len(entry)-1].kind == KeyGlobal:
-				fault(field, "what follows global is never taken, as every request has it: put global last")
+				fault(field, "sources after global are never used: put global last")
 			}
 			entry = append(entry, s)
 		}
 		if len(written) > 1 && len(entry) == 1 && entry[0].kind == KeyGlobal {
-			fault(field, "global is one counter for everybody and changes nothing beside other parts: leave it out")
+			fault(field, "global has no effect when the key has other parts: remove it")
 		}
 		made = append(made, entry)
 	}

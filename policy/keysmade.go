@@ -30,20 +30,23 @@ func (k keyMaker) misses(o *Override, bits AddressBits) string {
 	if len(k) == 0 || fingerprint(written) {
 		return ""
 	}
+	if kind := k[0][0].kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !joined(written) {
+		return k.mistaken(written, bits) // the source can have any value
+	}
 	for _, key := range k.spellings(written, whole) {
 		if k.makes(key, whole, bits) {
 			return k.mistaken(written, bits)
 		}
 	}
-	const others = "; as it stands it is only for checks that bring such a key themselves"
+	const others = "; as written it only applies to checks that pass this key explicitly"
 	switch {
 	case k.shared():
-		return "is for none, because all share the one key global: write that, or give the policy another key"
+		return "matches nothing, because the only key is global: write that, or give the policy another key"
 	case len(k) > 1 && !joined(written):
 		return fmt.Sprintf("is for no key that the policy makes, which has %d parts: write %s, or in the configuration the beginning of it as key_prefix%s",
 			len(k), k.example(bits), others)
 	case len(k) == 1 && k[0][0].kind == KeyIP && !strings.Contains(written, "&"):
-		return fmt.Sprintf("is for no key that an address makes, which looks like %s, compared as text: "+
+		return fmt.Sprintf("never matches an address key, which looks like %s, compared as text: "+
 			"write an address or a network of that size, or in the configuration the beginning of one as key_prefix%s", bits.examples(), others)
 	}
 	return fmt.Sprintf("is for no key that the policy makes, which looks like %s%s", k.example(bits), others)
@@ -56,17 +59,22 @@ func (k keyMaker) mistaken(written string, bits AddressBits) string {
 	if len(k) != 1 || joined(written) {
 		return ""
 	}
-	first := k[0][0].String()
-	_, err := netip.ParsePrefix(addressKey(written))
+	first := &k[0][0]
 	for i, s := range k[0] {
 		switch {
-		case err == nil && i > 0 && s.kind == KeyIP:
+		case i > 0 && s.kind == KeyIP && isAddress(written):
 			return fmt.Sprintf("is for a request whose %s reads like an address, not for the address: write it like %s", first, bits.examples())
 		case s.kind != KeyGlobal && (named(written, s.name) || named(written, s.String())):
 			return fmt.Sprintf("is for a request whose %s begins with the name %s: write %s=VALUE", first, s.String(), JoinKey(KeyPart{Kind: s.kind, Name: s.name}))
 		}
 	}
 	return ""
+}
+
+// isAddress reports whether written is an IP address or a network.
+func isAddress(written string) bool {
+	_, err := netip.ParsePrefix(addressKey(written))
+	return err == nil
 }
 
 // named reports whether written begins with a name, in any case, and the mark

@@ -73,8 +73,9 @@ func (m *Match) compile(fault faultFunc) *matcher {
 		notHost:   "host: is not " + m.Host,
 		notPath:   "path: is not " + m.Path,
 	}
+	seen := make(map[string]bool)
 	for i, method := range m.Method {
-		checkMethod(method, m.Method[:i], indexed("method", i), fault)
+		checkMethod(method, seen, indexed("method", i), fault)
 	}
 	if m.Host != "" {
 		host, err := parseHostPattern(m.Host)
@@ -96,15 +97,16 @@ func (m *Match) compile(fault faultFunc) *matcher {
 	return c
 }
 
-func checkMethod(method string, before []string, field string, fault faultFunc) {
+func checkMethod(method string, seen map[string]bool, field string, fault faultFunc) {
 	switch {
 	case !isToken(method):
 		fault(field, "must be a method such as GET, got %q", clip(method))
 	case method != strings.ToUpper(method):
 		fault(field, "methods are compared exactly, in upper case: write %q, not %q", clip(strings.ToUpper(method)), clip(method))
-	case slices.Contains(before, method):
-		fault(field, "%q is there already", clip(method))
+	case seen[method]:
+		fault(field, "%q is listed twice", clip(method))
 	}
+	seen[method] = true
 }
 
 func (c *matcher) addFields(list string, kind KeyKind, fields []Field, fault faultFunc) {

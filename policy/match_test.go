@@ -91,7 +91,7 @@ func TestMatchFaults(t *testing.T) {
 	}{
 		{"methods", Policy{Match: Match{Method: []string{"get", "GET", "GET", "G T", ""}}}, []string{
 			`match.method[0]: methods are compared exactly, in upper case: write "GET", not "get"`,
-			`match.method[2]: "GET" is there already`,
+			`match.method[2]: "GET" is listed twice`,
 			`match.method[3]: must be a method such as GET, got "G T"`,
 			`match.method[4]: must be a method such as GET, got ""`}},
 		{"host with a port", Policy{Match: Match{Host: "Example.com:80"}}, []string{
@@ -104,17 +104,17 @@ func TestMatchFaults(t *testing.T) {
 			`match.host: must be a host such as api.example.com, or *.example.com for all below it, got "https://example.com"`}},
 		{"path", Policy{Match: Match{Path: "login"}}, []string{`match.path: must begin with /, got "login"`}},
 		{"names", Policy{Match: Match{Header: []Field{{"a b", ""}, {"host", ""}}, Query: []Field{{}}, Attribute: []Field{{"a|b", ""}}}}, []string{
-			`match.header[0].name: header needs the name of one, such as X-Api-Key or session, got "a b"`,
-			`match.header[1].name: the Host field is no header to servers: use host`,
+			`match.header[0].name: header needs a valid name, such as X-Api-Key or session, got "a b"`,
+			`match.header[1].name: Host is not available as a header: use host`,
 			`match.query[0].name: query needs a name without spaces and |, got ""`,
 			`match.attribute[0].name: attr needs a name without spaces and |, got "a|b"`}},
 		{"exemptions", Policy{Exempt: []Exemption{
 			{}, {CIDR: "10.0.0.1"}, {CIDR: "10.0.0.1/8"}, {CIDR: "ten"}, {CIDR: "::ffff:10.0.0.0/104"}, {Match: Match{Path: "x", Method: []string{"get"}}}}}, []string{
 			"exempt[0]: would exempt every request: give it a path, cidr, method, host, header, query or attribute",
 			"exempt[1].cidr: must be a network: write 10.0.0.1/32 for this one address",
-			"exempt[2].cidr: 10.0.0.1/8 is not where a network begins: write 10.0.0.0/8",
+			"exempt[2].cidr: 10.0.0.1/8 has host bits set: write 10.0.0.0/8",
 			`exempt[3].cidr: must be a network such as 10.0.0.0/8 or 2001:db8::/32, got "ten"`,
-			`exempt[4].cidr: an IPv4 network is compared as such: write it as in 10.0.0.0/8, not "::ffff:10.0.0.0/104"`,
+			`exempt[4].cidr: write an IPv4 network in the form 10.0.0.0/8, not "::ffff:10.0.0.0/104"`,
 			`exempt[5].method[0]: methods are compared exactly, in upper case: write "GET", not "get"`,
 			`exempt[5].path: must begin with /, got "x"`}},
 		{"keys", Policy{Match: Match{Path: "/{tenant}/**"}, Key: []string{
@@ -125,11 +125,11 @@ func TestMatchFaults(t *testing.T) {
 			`key[3]: ip has no name: write ip alone, not "ip:x"`,
 			`key[4]: path:tenat needs a segment {tenat} in match.path (did you mean "tenant"?)`,
 			`key[5]: path: needs a segment {} in match.path`,
-			`key[6]: ip is there twice`,
-			`key[7]: what follows global is never taken, as every request has it: put global last`,
-			`key[8]: global is one counter for everybody and changes nothing beside other parts: leave it out`,
-			`key[9]: the Host field is no header to servers: use host`,
-			`key[10]: cookie needs the name of one, such as X-Api-Key or session, got "a;b"`,
+			`key[6]: ip is listed twice`,
+			`key[7]: sources after global are never used: put global last`,
+			`key[8]: global has no effect when the key has other parts: remove it`,
+			`key[9]: Host is not available as a header: use host`,
+			`key[10]: cookie needs a valid name, such as X-Api-Key or session, got "a;b"`,
 			`key[11]: attr needs a name without spaces and |, got ""`,
 			`key[12]: must be ` + sourceForms}},
 		{"keys of a faulty path", Policy{Match: Match{Path: "/{tenant}/*x"}, Key: []string{"path:tenant"}}, []string{
@@ -138,14 +138,14 @@ func TestMatchFaults(t *testing.T) {
 		{"global may come last", Policy{Key: []string{"attr:user | global", "method"}}, nil},
 		{"costs", Policy{Cost: Cost{Default: -1, Attr: "a b", ByMethod: []MethodCost{{"GET", 1}, {"GET", 0}, {"post", 2}}}}, []string{
 			"cost.default: must not be negative",
-			`cost.by_method[1].method: "GET" is there already`,
-			"cost.by_method[1].cost: must be at least 1, got 0; what costs nothing belongs into exempt",
+			`cost.by_method[1].method: "GET" is listed twice`,
+			"cost.by_method[1].cost: must be at least 1, got 0; list free requests under exempt",
 			`cost.by_method[2].method: methods are compared exactly, in upper case: write "POST", not "post"`,
 			`cost.by_method[2].cost: 2 is more than limit "p" can ever hold (1)`,
 			`cost.attr: attr needs a name without spaces and |, got "a b"`}},
 		{"attributes that requests have of their own", Policy{Key: []string{"attr:ip"}, Match: Match{Attribute: []Field{{"path", ""}}}}, []string{
-			`match.attribute[0].name: "path" is what a request says of itself, and no attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME`,
-			`key[0]: "ip" is what a request says of itself, and no attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME`}},
+			`match.attribute[0].name: "path" is a built-in request field, not an attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME`,
+			`key[0]: "ip" is a built-in request field, not an attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME`}},
 		{"status of a success", Policy{DenyStatus: 200}, []string{
 			"deny_status: must be an HTTP status from 400 to 599, got 200"}},
 		{"no status", Policy{DenyStatus: 600}, []string{

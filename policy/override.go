@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -34,8 +35,18 @@ type Override struct {
 // override is an Override made ready.
 type override struct {
 	*Override
-	place string  // in the policy
-	plans []*Plan // with Limits, by tier as in rules.plans; nil without
+	place string // in the policy
+	once  sync.Once
+	plans []*Plan // by tier, as in rules.plans; set by once
+}
+
+// plan returns the plan of a tier with o's limits. Plans are built on first use:
+// they are large, and a policy may have many overrides that no request reaches.
+func (o *override) plan(r *rules, tier int) *Plan {
+	o.once.Do(func() {
+		o.plans = r.replacing(func(p *Policy) []limiter.Limit { return replaced(p, o.Limits) })
+	})
+	return o.plans[tier]
 }
 
 // overrides finds the one that a key has.
@@ -48,22 +59,21 @@ type overrides struct {
 // compileOverrides makes p's overrides ready. The tiers are.
 func (r *rules) compileOverrides(p *Policy, fault faultFunc) {
 	t := &r.overrides
-	t.exact, t.prefixes = make(map[string]*override), make(map[string]*override)
+	t.exact, t.prefixes = make(map[string]*override, 2*len(p.Overrides)), make(map[string]*override)
 	for i := range p.Overrides {
 		o := &override{Override: &p.Overrides[i], place: indexed("overrides", i)}
 		o.faults(p, fault.under(o.place))
 		switch {
 		case likeFingerprint(o.Key):
-			fault(o.place+".key", "must be the key itself, not a fingerprint: give that to murmurate override set while the nodes run; "+
-				"a key that reads so is written as the policy makes it, such as header:x-api-key=%sVALUE", fingerprintMark)
+			fault(o.place+".key", "must be the key itself, not a fingerprint: only murmurate override set accepts fingerprints; "+
+				"if the key really begins this way, write its full form, such as header:x-api-key=%sVALUE", fingerprintMark)
 		case fingerprint(o.KeyPrefix):
-			fault(o.place+".key_prefix", "must be the beginning of keys: which of them begin alike is not to be seen from fingerprints")
+			fault(o.place+".key_prefix", "must be a prefix of the keys themselves, not a fingerprint")
 		}
 		if len(o.Limits) > 0 {
 			fitsAll(p.Cost.Default, o.Limits, p.Name, "cost.default", func(field, format string, args ...any) {
 				fault(field, format+" in %s", append(args, o.place)...)
 			})
-			o.plans = r.replacing(func(p *Policy) []limiter.Limit { return replaced(p, o.Limits) })
 		}
 		table, written, field := t.exact, o.Key, "key"
 		if o.KeyPrefix != "" {
@@ -71,11 +81,11 @@ func (r *rules) compileOverrides(p *Policy, fault faultFunc) {
 		}
 		for _, key := range r.key.spellings(written, o.Key != "") {
 			if o.KeyPrefix != "" && len(key) > uncutBytes {
-				fault(o.place+"."+field, "must be at most %d bytes as it stands in keys: the end of long keys is not kept", uncutBytes)
+				fault(o.place+"."+field, "must be at most %d bytes in its full form, because longer keys are shortened", uncutBytes)
 				break
 			}
 			if other := table[key]; other != nil {
-				fault(o.place+"."+field, "is in %s already", other.place) // keys stay out of logs
+				fault(o.place+"."+field, "duplicates %s", other.place) // keys stay out of logs
 				break
 			}
 			table[key] = o
@@ -103,7 +113,7 @@ func (o *Override) faults(p *Policy, fault faultFunc) {
 	case o.Key != "" && o.KeyPrefix != "":
 		fault("", "give either key or key_prefix, not both")
 	case o.Key == "" && o.KeyPrefix == "":
-		fault("", "needs a key, or key_prefix for several: whom it is for")
+		fault("", "needs a key or a key_prefix")
 	}
 	effects := 0
 	for _, given := range []bool{len(o.Limits) > 0, o.Unlimited, o.Blocked} {
@@ -146,7 +156,11 @@ func (k keyMaker) spellings(key string, whole bool) []string {
 		return []string{key}
 	}
 	first := &k[0][0]
-	return []string{key, canonical(JoinKey(KeyPart{Kind: first.kind, Name: first.name, Value: key}), whole)}
+	made := JoinKey(KeyPart{Kind: first.kind, Name: first.name, Value: key})
+	if first.kind == KeyIP { // other values have only one spelling
+		made = canonical(made, whole)
+	}
+	return []string{key, made}
 }
 
 // canonical is a joined key, or a prefix of one, with the names of header

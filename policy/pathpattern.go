@@ -66,12 +66,12 @@ func (p *pathPattern) add(written string) error {
 	case strings.HasPrefix(written, "{") && strings.HasSuffix(written, "}"): // as in capturesIn
 		return p.addCapture(written[1 : len(written)-1])
 	case strings.Contains(normalized(written, true), ";"):
-		return fmt.Errorf("parameters are cut off before paths are matched: leave out what begins with the semicolon in %q", clip(written))
+		return fmt.Errorf("path parameters are removed before matching: delete the semicolon and what follows it in %q", clip(written))
 	case strings.ContainsAny(written, "*{}"):
 		return fmt.Errorf("*, ** and {name} stand for whole segments, not for a part of %q: write %%2A, %%7B and %%7D for the characters", clip(written))
 	default:
 		if NormalPath("/x/"+written) == "/" {
-			return errors.New("must not have .. segments, which no path has left when it is matched: write the path that is meant")
+			return errors.New("must not have .. segments, because paths are normalized before matching: write the resolved path")
 		}
 		if literal, _ := nextSegment(NormalPath(written)); literal != "" {
 			p.segments = append(p.segments, patternSegment{literal: literal})
@@ -85,7 +85,7 @@ func (p *pathPattern) addCapture(name string) error {
 	case !ValidName(name):
 		return fmt.Errorf("the name in {%s} %s", clip(name), NameRule)
 	case slices.Contains(p.names, name):
-		return fmt.Errorf("{%s} is there twice: give the second another name, or write *", name)
+		return fmt.Errorf("{%s} is listed twice: give the second another name, or write *", name)
 	case len(p.names) == maxCaptures:
 		return fmt.Errorf("must have at most %d {name} segments: write * for those that no key uses", maxCaptures)
 	}

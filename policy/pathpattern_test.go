@@ -61,13 +61,13 @@ func TestPathPatternFaults(t *testing.T) {
 		"/*.css":                               `*, ** and {name} stand for whole segments, not for a part of "*.css": write %2A, %7B and %7D for the characters`,
 		"/a/***":                               `*, ** and {name} stand for whole segments, not for a part of "***": write %2A, %7B and %7D for the characters`,
 		"/{a":                                  `*, ** and {name} stand for whole segments, not for a part of "{a": write %2A, %7B and %7D for the characters`,
-		"/a;b/c":                               `parameters are cut off before paths are matched: leave out what begins with the semicolon in "a;b"`,
-		"/a/*%3Bb":                             `parameters are cut off before paths are matched: leave out what begins with the semicolon in "*%3Bb"`,
+		"/a;b/c":                               `path parameters are removed before matching: delete the semicolon and what follows it in "a;b"`,
+		"/a/*%3Bb":                             `path parameters are removed before matching: delete the semicolon and what follows it in "*%3Bb"`,
 		"/{}":                                  "the name in {} " + NameRule,
 		"/{a b}":                               "the name in {a b} " + NameRule,
-		"/{a}/{a}":                             "{a} is there twice: give the second another name, or write *",
-		"/a/../b":                              "must not have .. segments, which no path has left when it is matched: write the path that is meant",
-		"/a/%2e./b":                            "must not have .. segments, which no path has left when it is matched: write the path that is meant",
+		"/{a}/{a}":                             "{a} is listed twice: give the second another name, or write *",
+		"/a/../b":                              "must not have .. segments, because paths are normalized before matching: write the resolved path",
+		"/a/%2e./b":                            "must not have .. segments, because paths are normalized before matching: write the resolved path",
 		"/{a}/{b}/{c}/{d}/{e}/{f}/{g}/{h}/{i}": "must have at most 8 {name} segments: write * for those that no key uses",
 	} {
 		if _, err := parsePathPattern(pattern); err == nil || err.Error() != want {

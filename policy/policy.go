@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -128,7 +129,7 @@ func appendTo(list *[]*InputError) faultFunc {
 }
 
 // indexed is the path of an element of a list.
-func indexed(list string, i int) string { return fmt.Sprintf("%s[%d]", list, i) }
+func indexed(list string, i int) string { return list + "[" + strconv.Itoa(i) + "]" }
 
 // baseFaults judges what every policy has.
 func (p *Policy) baseFaults(fault faultFunc) {

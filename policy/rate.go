@@ -1,12 +1,12 @@
 package policy
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -48,16 +48,49 @@ var periodNames = []struct {
 	{"year", Period{365 * day, limiter.Year}},
 }
 
-// ParseRate reads COUNT/PERIOD, such as "100/1m", "10k/day" or "5/250ms".
-// See [ParseSize] and [ParsePeriod] for the two halves. The error says what
-// would be right, without naming a field.
+// unitSpellings maps other spellings of a unit of time to its name in
+// periodNames, or to its symbol in a Go duration.
+var unitSpellings = map[string]string{
+	"msec": "ms", "msecs": "ms", "millisecond": "ms", "milliseconds": "ms",
+	"sec": "s", "secs": "s", "second": "s", "seconds": "s",
+	"mins": "min", "minute": "min", "minutes": "min",
+	"hr": "h", "hrs": "h", "hour": "h", "hours": "h", "hourly": "h",
+	"d": "day", "days": "day", "daily": "day",
+	"w": "week", "wk": "week", "wks": "week", "weeks": "week", "weekly": "week",
+	"mo": "month", "months": "month", "monthly": "month",
+	"y": "year", "yr": "year", "yrs": "year", "years": "year", "yearly": "year",
+}
+
+func unitName(s string) string {
+	s = strings.ToLower(s)
+	return cmp.Or(unitSpellings[s], s)
+}
+
+func namedPeriod(s string) (Period, bool) {
+	s = unitName(s)
+	for _, n := range periodNames {
+		if n.name == s {
+			return n.period, true
+		}
+	}
+	return Period{}, false
+}
+
+// ParseRate parses COUNT/PERIOD, such as "100/1m", "10k/day" or "5/15min". It
+// also accepts "100 per minute", "100 requests/sec", "100rps", "100rpm", and
+// nginx's "10r/s" and "10r/m". See [ParseSize] and [ParsePeriod] for the two
+// parts. The error does not name a field.
 func ParseRate(s string) (Rate, error) {
-	count, period, ok := strings.Cut(s, "/")
-	switch {
-	case strings.ContainsAny(s, " \t\r\n"):
-		return Rate{}, fmt.Errorf("%q must not contain spaces", clip(s))
-	case !ok || strings.Contains(period, "/"):
+	count, period, ok := splitRate(strings.Join(strings.Fields(s), " "))
+	if !ok {
 		return Rate{}, fmt.Errorf("must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got %q", clip(s))
+	}
+	count = strings.TrimSpace(count)
+	for _, noun := range []string{"r", "req", "reqs", "request", "requests"} {
+		if rest, found := cutSuffixFold(count, noun); found {
+			count = rest
+			break
+		}
 	}
 	n, err := ParseSize(count)
 	if err != nil {
@@ -70,28 +103,58 @@ func ParseRate(s string) (Rate, error) {
 	return Rate{Count: n, Period: p}, nil
 }
 
-var (
-	bareNumber    = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?$`)
-	durationShape = regexp.MustCompile(`^(?:([0-9]+)d)?((?:[0-9]+(?:\.[0-9]+)?(?:ns|us|µs|ms|s|m|h))*)$`)
-)
+var perWord = regexp.MustCompile(`(?i) (per|every) `)
 
-// ParsePeriod reads a duration as Go writes it, with d for days of 24 hours
-// before it ("250ms", "1h30m", "7d"), or a name: s, second, min, minute, h,
-// hour, d, day, week, month, year. The error says what would be right,
-// without naming a field.
-func ParsePeriod(s string) (Period, error) {
-	for _, n := range periodNames {
-		if n.name == s {
-			return n.period, nil
-		}
+// splitRate separates the count of a rate from its period.
+func splitRate(s string) (count, period string, ok bool) {
+	if count, ok = strings.CutSuffix(s, "r/m"); ok { // nginx has no months
+		return count, "min", true
 	}
+	if count, period, ok = strings.Cut(s, "/"); ok {
+		return count, period, !strings.Contains(period, "/")
+	}
+	if at := perWord.FindStringIndex(s); at != nil {
+		return s[:at[0]], s[at[1]:], true
+	}
+	if count, ok = cutSuffixFold(s, "rps"); ok {
+		return count, "s", true
+	}
+	count, ok = cutSuffixFold(s, "rpm")
+	return count, "min", ok
+}
+
+// cutSuffixFold is strings.CutSuffix for an ASCII suffix in any letter case.
+func cutSuffixFold(s, suffix string) (string, bool) {
+	if at := len(s) - len(suffix); at >= 0 && strings.EqualFold(s[at:], suffix) {
+		return s[:at], true
+	}
+	return s, false
+}
+
+// ParsePeriod parses the name of a unit (second, minute, hour, day, week,
+// month, year) or a duration ("250ms", "1h30m", "15min", "7 days"). Units may
+// be abbreviated or plural, in any letter case. It rejects "m" alone and "M",
+// which could mean minutes or months.
+//
+// Only a name refers to the calendar: "1 day" is 24 hours, like "1d". Months
+// and years have no fixed length, so "1 month" is "month" and "3 months" is an
+// error. The error does not name a field.
+func ParsePeriod(s string) (Period, error) {
+	s = strings.TrimSpace(s)
+	if p, ok := namedPeriod(s); ok {
+		return p, nil
+	}
+	number, unit, rest := cutTerm(s)
+	named, _ := namedPeriod(unit)
 	switch {
-	case s == "m":
-		return Period{}, errors.New(`"m" could be a minute or a month: write min or month`)
-	case bareNumber.MatchString(s):
+	case s == "m", s == "M":
+		return Period{}, fmt.Errorf("%q could be a minute or a month: write min or month", s)
+	case isDecimal(s):
 		return Period{}, fmt.Errorf("needs a unit: write %[1]ss, %[1]sm or %[1]sh", clip(s))
 	case strings.HasPrefix(s, "-"):
 		return Period{}, fmt.Errorf("must not be negative, got %q", clip(s))
+	case named.Calendar >= limiter.Month && number == "1" && rest == "":
+		return named, nil
 	}
 	length, err := parseDuration(s)
 	if err != nil {
@@ -103,27 +166,58 @@ func ParsePeriod(s string) (Period, error) {
 	return Period{Length: length}, nil
 }
 
+// cutTerm splits the first number and its unit off a duration.
+func cutTerm(s string) (number, unit, rest string) {
+	rest = strings.TrimLeft(s, "0123456789.")
+	number, s = s[:len(s)-len(rest)], strings.TrimSpace(rest)
+	rest = strings.TrimLeftFunc(s, unicode.IsLetter)
+	return number, s[:len(s)-len(rest)], strings.TrimSpace(rest)
+}
+
+func isDecimal(s string) bool {
+	whole, fraction, ok := strings.Cut(s, ".")
+	return isDigits(whole) && (!ok || isDigits(fraction))
+}
+
+// parseDuration adds up the terms of a duration. The days and the smaller
+// units are each bounded by limiter.MaxPeriod.
 func parseDuration(s string) (time.Duration, error) {
-	parts := durationShape.FindStringSubmatch(s)
-	if s == "" || parts == nil {
-		return 0, fmt.Errorf("must be a duration such as 250ms, 20s, 5m, 24h or 7d, or one of %s, got %q%s",
-			strings.Join(allPeriodNames(), ", "), clip(s), didYouMean(s, allPeriodNames()))
-	}
-	var days, rest time.Duration
-	if parts[1] != "" {
-		n, err := strconv.Atoi(parts[1])
-		if err != nil || n > int(limiter.MaxPeriod/day) {
+	var days, smaller time.Duration
+	for rest, more := s, true; more; more = rest != "" {
+		var number, unit string
+		number, unit, rest = cutTerm(rest)
+		switch {
+		case !isDecimal(number):
+			return 0, errNotPeriod(s)
+		case unit == "M":
+			return 0, fmt.Errorf("%q could be minutes or months: write %smin, or month", clip(s), clip(number))
+		}
+		sum, symbol, factor := &smaller, unitName(unit), 1
+		switch symbol {
+		case "ns", "us", "µs", "ms", "s", "m", "h":
+		case "min":
+			symbol = "m"
+		case "day":
+			sum, symbol, factor = &days, "h", 24
+		case "week":
+			sum, symbol, factor = &days, "h", 7*24
+		case "month", "year":
+			return 0, fmt.Errorf("%q has no fixed length: write %s, or a number of days such as 90d", clip(s), symbol)
+		default:
+			return 0, errNotPeriod(s)
+		}
+		term, err := time.ParseDuration(number + symbol)
+		if err != nil || term > (limiter.MaxPeriod-*sum)/time.Duration(factor) {
 			return 0, errTooLong(s)
 		}
-		days = time.Duration(n) * day
+		*sum += term * time.Duration(factor)
 	}
-	if parts[2] != "" {
-		var err error
-		if rest, err = time.ParseDuration(parts[2]); err != nil || rest > limiter.MaxPeriod {
-			return 0, errTooLong(s)
-		}
-	}
-	return days + rest, nil
+	return days + smaller, nil
+}
+
+func errNotPeriod(s string) error {
+	return fmt.Errorf("must be a duration such as 250ms, 20s, 5m, 24h or 7d, or one of %s, got %q%s",
+		strings.Join(allPeriodNames(), ", "), clip(s), didYouMean(s, allPeriodNames()))
 }
 
 func errTooLong(s string) error {

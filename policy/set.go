@@ -55,7 +55,7 @@ func NewSet(policies ...Policy) (*Set, error) {
 		if p.Name == InlineName {
 			faults = append(faults, &InputError{
 				Field:  fmt.Sprintf("policies[%d].name", i),
-				Detail: fmt.Sprintf("%q is taken: it is the namespace of limits that callers bring without a name", InlineName),
+				Detail: fmt.Sprintf("%q is reserved for unnamed inline limits: choose another name", InlineName),
 			})
 		}
 		s.policies = append(s.policies, *r.plans[0].policy)

@@ -1,40 +1,69 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
-	"math"
+	"regexp"
 	"strconv"
 	"strings"
 )
 
-// sizeUnits are the decimal suffixes of a size.
-var sizeUnits = map[byte]int64{'k': 1_000, 'M': 1_000_000, 'G': 1_000_000_000}
+// sizeExponents are the powers of ten that the suffixes of a size stand for.
+var sizeExponents = map[string]int{"k": 3, "K": 3, "M": 6, "g": 9, "G": 9}
 
-// ParseSize reads a number of units as people write it: a whole number, not
-// negative, with an optional decimal suffix k, M or G, such as "250" or
-// "10M". A number beyond int64 is math.MaxInt64: what it is the size of has a
-// bound below that, and whoever judges it can name it. The error says what
-// would be right, without naming a field.
+var (
+	// sizeForm captures the integer part, the fraction, the exponent and the suffix.
+	sizeForm = regexp.MustCompile(`^([0-9]+(?:_[0-9]+)*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]{1,3})| ?([kKmMgG]))?$`)
+	// groupedDigits matches a number that may have thousands separators.
+	groupedDigits = regexp.MustCompile(`^[1-9][0-9]{0,2}([.,' ][0-9]{3})+$`)
+	separators    = strings.NewReplacer(".", "", ",", "", "'", "", " ", "")
+)
+
+// ParseSize parses a whole, non-negative number with an optional decimal
+// suffix k, M or G, such as "250", "10k", "1.5M", "10_000", "1e6" or "1.0".
+// It rejects "1,000", "1.000" and "5m", which have more than one reading.
+//
+// A number too large for an int64 is returned as math.MaxInt64, so that the
+// caller can report its own bound. The error does not name a field.
 func ParseSize(s string) (int64, error) {
-	digits, unit := s, int64(1)
-	if s != "" {
-		if u, ok := sizeUnits[s[len(s)-1]]; ok {
-			digits, unit = s[:len(s)-1], u
-		}
+	if s = strings.TrimSpace(s); isDigits(s) && s[0] != '0' {
+		return saturated(s), nil
 	}
+	parts := sizeForm.FindStringSubmatch(s)
 	switch {
-	case strings.HasPrefix(digits, "-"):
+	case strings.HasPrefix(s, "-"):
 		return 0, fmt.Errorf("must not be negative, got %q", clip(s))
-	case !isDigits(digits):
-		return 0, fmt.Errorf("must be a whole number such as 250, 10k, 5M or 1G, got %q", clip(s))
-	case len(digits) > 1 && digits[0] == '0':
+	case groupedDigits.MatchString(s):
+		return 0, fmt.Errorf("%q has an ambiguous separator: write a whole number without it, such as %s", clip(s), clip(separators.Replace(s)))
+	case parts == nil:
+		return 0, errNotWhole(s)
+	case len(parts[1]) > 1 && s[0] == '0':
 		return 0, fmt.Errorf("must not begin with 0, got %q", clip(s))
+	case parts[4] == "m":
+		return 0, fmt.Errorf("%q is ambiguous: write %sM for millions", clip(s), clip(strings.TrimRight(s, " m")))
 	}
-	n, _ := strconv.ParseInt(digits, 10, 64) // of too many digits, n is math.MaxInt64
-	if n > math.MaxInt64/unit {
-		return math.MaxInt64, nil
+	// Shift the digits instead of using floating point, which would round.
+	digits := strings.ReplaceAll(parts[1], "_", "") + parts[2]
+	significant := strings.TrimRight(digits, "0")
+	exponent, _ := strconv.Atoi(cmp.Or(parts[3], "0")) // at most three digits
+	zeros := exponent + sizeExponents[parts[4]] - len(parts[2]) + len(digits) - len(significant)
+	switch {
+	case significant == "":
+		return 0, nil
+	case zeros < 0:
+		return 0, errNotWhole(s)
 	}
-	return n * unit, nil
+	return saturated(significant + strings.Repeat("0", zeros)), nil
+}
+
+func errNotWhole(s string) error {
+	return fmt.Errorf("must be a whole number such as 250, 10k, 5M or 1G, got %q", clip(s))
+}
+
+// saturated returns the value of digits, or math.MaxInt64 if it is larger.
+func saturated(digits string) int64 {
+	n, _ := strconv.ParseInt(digits, 10, 64) // a range error comes with the nearest value
+	return n
 }
 
 // isDigits reports whether s is one ASCII digit or more.

@@ -58,11 +58,11 @@ func namedSource(kind KeyKind, name string) (source, error) {
 	s := source{kind: kind, name: name}
 	switch {
 	case kind == KeyHeader && strings.EqualFold(name, "host"):
-		return s, errors.New("the Host field is no header to servers: use host")
+		return s, errors.New("Host is not available as a header: use host")
 	case (kind == KeyHeader || kind == KeyCookie) && !isToken(name):
-		return s, fmt.Errorf("%s needs the name of one, such as X-Api-Key or session, got %q", kind, clip(name))
+		return s, fmt.Errorf("%s needs a valid name, such as X-Api-Key or session, got %q", kind, clip(name))
 	case kind == KeyAttr && slices.Contains(ownMembers, name):
-		return s, fmt.Errorf("%q is what a request says of itself, and no attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME", name)
+		return s, fmt.Errorf("%q is a built-in request field, not an attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME", name)
 	case name == "" || strings.ContainsAny(name, "| \t\r\n"):
 		return s, fmt.Errorf("%s needs a name without spaces and |, got %q", kind, clip(name))
 	}

@@ -9,7 +9,7 @@ import (
 
 // LimitSpec is a limit as people write it, in a configuration file or in a
 // check that brings its own limit. The zero value of a field is the field
-// left out.
+// left out. Algorithm, Align, Timezone and Unit may be in any letter case.
 type LimitSpec struct {
 	// Name tells the limits of one policy apart.
 	Name string `json:"name,omitempty" yaml:"name,omitempty"`
@@ -82,6 +82,9 @@ func (s *LimitSpec) read(own *limiter.Limit) (limiter.Limit, error) {
 	return r.limit, nil
 }
 
+// keyword returns the value of an enumeration in its standard spelling.
+func keyword(s string) string { return strings.ToLower(strings.TrimSpace(s)) }
+
 // specReader turns a spec into a limit, field by field, and gathers faults.
 type specReader struct {
 	spec   *LimitSpec
@@ -100,7 +103,7 @@ func (r *specReader) fault(field, format string, args ...any) {
 
 func (r *specReader) algorithm() {
 	var ok bool
-	if r.limit.Algorithm, ok = limiter.ParseAlgorithm(r.spec.Algorithm); ok {
+	if r.limit.Algorithm, ok = limiter.ParseAlgorithm(keyword(r.spec.Algorithm)); ok {
 		return
 	}
 	var names []string
@@ -135,9 +138,9 @@ func (r *specReader) rate() Period {
 	case s.Count == nil && s.Period == "":
 		r.fault("rate", "is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day")
 	case s.Count == nil:
-		r.fault("count", "is required beside period")
+		r.fault("count", "is required with period")
 	case s.Period == "":
-		r.fault("period", "is required beside count: a duration such as 1m or 24h, or a name such as day")
+		r.fault("period", "is required with count: a duration such as 1m or 24h, or a name such as day")
 	}
 	if s.Rate != "" || s.Period == "" {
 		return Period{}
@@ -164,7 +167,7 @@ func (r *specReader) burst() {
 	switch r.limit.Algorithm {
 	case limiter.LeakyBucket:
 	case limiter.TokenBucket:
-		r.fault("burst", "must not be 0, a bucket that holds nothing: leave it out and it is the count")
+		r.fault("burst", "must not be 0: omit it to use the count as the burst")
 	default:
 		r.fault("burst", "only token_bucket and leaky_bucket have a burst: leave it out")
 	}
@@ -186,7 +189,7 @@ func (r *specReader) align(period Period) {
 		return
 	}
 	for align, name := range alignNames {
-		if name == s.Align {
+		if name == keyword(s.Align) {
 			l.Align = limiter.Align(align)
 			if l.Align == limiter.AlignCalendar {
 				l.Calendar = calendarOf(period)
@@ -238,7 +241,7 @@ func (r *specReader) unit() {
 		return
 	}
 	var ok bool
-	if r.limit.Unit, ok = limiter.ParseUnit(r.spec.Unit); !ok {
+	if r.limit.Unit, ok = limiter.ParseUnit(keyword(r.spec.Unit)); !ok {
 		names := limiter.UnitNames()
 		r.fault("unit", "must be one of %s, got %q%s", strings.Join(names, ", "), clip(r.spec.Unit), didYouMean(r.spec.Unit, names))
 	}

@@ -7,9 +7,9 @@ func (r *specReader) slots() {
 	s := r.spec
 	switch {
 	case s.Rate != "":
-		r.fault("rate", "a concurrency limit has none: write count, and ttl for how long a holder may go without renewing")
+		r.fault("rate", "a concurrency limit has no rate: write count, and ttl for how long a holder may go without renewing")
 	case s.Count == nil:
-		r.fault("count", "is required: how many may be at it at once")
+		r.fault("count", "is required: the maximum number of requests in flight")
 	default:
 		r.limit.Count = *s.Count
 	}

@@ -46,12 +46,12 @@ func (r *rules) compileTiers(p *Policy, fault faultFunc) {
 		return
 	}
 	if t.By == "" {
-		fault("tiers.by", "is required beside sets: where a request says its tier, such as header:X-Plan or attr:plan")
+		fault("tiers.by", "is required with sets: the source of the tier name, such as header:X-Plan or attr:plan")
 	} else {
 		r.tierBy = parseTierBy(t.By, fault)
 	}
 	if len(t.Sets) == 0 {
-		fault("tiers.sets", "is required beside by: at least one tier with a name and limits")
+		fault("tiers.sets", "is required with by: at least one tier with a name and limits")
 	}
 	r.tiers = make(map[string]int, len(t.Sets))
 	for i := range t.Sets {
@@ -86,7 +86,7 @@ func parseTierBy(written string, fault faultFunc) keyEntry {
 		case err != nil:
 			fault("tiers.by", "%v", err)
 		case slices.Contains(by, s):
-			fault("tiers.by", "%s is there twice", clip(s.String()))
+			fault("tiers.by", "%s is listed twice", clip(s.String()))
 		default:
 			by = append(by, s)
 		}
@@ -112,7 +112,7 @@ func replacingFaults(limits []limiter.Limit, p *Policy, fault faultFunc) {
 		case seen[name]:
 			fault(path+".name", "%q is replaced already", name)
 		case l.Algorithm != 0 && hasSlots(*l) != hasSlots(p.Limits[slices.Index(names, name)]):
-			fault(path+".algorithm", "only a concurrency limit can take the place of one, and of no other")
+			fault(path+".algorithm", "a concurrency limit can only replace, or be replaced by, another concurrency limit")
 		}
 		seen[name] = true
 		limitFaults(l, fault.under(path))

@@ -91,7 +91,7 @@ func TestTierByTheFirstThatTheRequestHas(t *testing.T) {
 		}
 	}
 	for by, want := range map[string]string{
-		"attr:plan | attr:plan": "attr:plan is there twice",
+		"attr:plan | attr:plan": "attr:plan is listed twice",
 		"attr:plan |":           `must be header:NAME or attr:NAME, or several with | between them, got ""`,
 	} {
 		p.Tiers.By = by
@@ -179,7 +179,7 @@ func TestCheckOverride(t *testing.T) {
 			`override.limits[0].name: must be that of one of the policy's limits (burst, month), got "brust" (did you mean "burst"?)`},
 		{"api", Override{Key: "k", Limits: []limiter.Limit{perMinute("", 1)}}, "override.limits[0].name: is required: which of the policy's limits it replaces (burst, month)"},
 		{"api", Override{KeyPrefix: "k", Blocked: true}, "override.key_prefix: only the configuration has overrides for prefixes: give the whole key"},
-		{"api", Override{}, "override: needs a key, or key_prefix for several: whom it is for\noverride: needs limits, or unlimited: true, or blocked: true"},
+		{"api", Override{}, "override: needs a key or a key_prefix\noverride: needs limits, or unlimited: true, or blocked: true"},
 		{"dear", Override{Key: "k", Limits: []limiter.Limit{perMinute("burst", 4), perMinute("month", 5)}},
 			`override.limits: the policy's cost.default of 5 is more than limit "burst" can ever hold (4)`},
 		{"dear", Override{Key: "k", Limits: []limiter.Limit{perMinute("burst", 0)}}, ""},
@@ -281,7 +281,7 @@ func TestOverridesOfLongKeys(t *testing.T) {
 		}
 	}
 	p.Overrides = []Override{{KeyPrefix: strings.Repeat("p", uncutBytes), Blocked: true}}
-	if got, want := faultLines(t, p.Validate()), []string{"overrides[0].key_prefix: must be at most 948 bytes as it stands in keys: the end of long keys is not kept"}; !slices.Equal(got, want) {
+	if got, want := faultLines(t, p.Validate()), []string{"overrides[0].key_prefix: must be at most 948 bytes in its full form, because longer keys are shortened"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -313,8 +313,8 @@ tiers.sets[2].limits[0].name: must be that of one of the policy's limits (burst,
 overrides[0]: give either key or key_prefix, not both
 overrides[1]: give one of limits, unlimited: true and blocked: true, not several
 cost.default: 3 is more than limit "month" can ever hold (2) in overrides[1]
-overrides[2].key: is in overrides[1] already
-overrides[3].key: is in overrides[1] already
+overrides[2].key: duplicates overrides[1]
+overrides[3].key: duplicates overrides[1]
 overrides[4].limits[0].name: must be that of one of the policy's limits (burst, month), got "mont" (did you mean "month"?)
 cost.default: 3 is more than limit "mont" can ever hold (2) in overrides[4]`
 	if got := strings.Join(faultLines(t, p.Validate()), "\n"); got != want {
@@ -325,9 +325,9 @@ cost.default: 3 is more than limit "mont" can ever hold (2) in overrides[4]`
 		tiers Tiers
 		want  string
 	}{
-		{Tiers{By: "attr:plan", Sets: []TierSet{{Name: "a", Limits: []limiter.Limit{slots}}}}, "tiers.sets[0].limits[0].algorithm: only a concurrency limit can take the place of one, and of no other"},
-		{Tiers{By: "attr:plan"}, "tiers.sets: is required beside by: at least one tier with a name and limits"},
-		{Tiers{Sets: []TierSet{{Name: "a", Limits: []limiter.Limit{perMinute("burst", 5)}}}}, "tiers.by: is required beside sets: where a request says its tier, such as header:X-Plan or attr:plan"},
+		{Tiers{By: "attr:plan", Sets: []TierSet{{Name: "a", Limits: []limiter.Limit{slots}}}}, "tiers.sets[0].limits[0].algorithm: a concurrency limit can only replace, or be replaced by, another concurrency limit"},
+		{Tiers{By: "attr:plan"}, "tiers.sets: is required with by: at least one tier with a name and limits"},
+		{Tiers{Sets: []TierSet{{Name: "a", Limits: []limiter.Limit{perMinute("burst", 5)}}}}, "tiers.by: is required with sets: the source of the tier name, such as header:X-Plan or attr:plan"},
 		{Tiers{By: "attr:", Sets: []TierSet{{Name: "a", Limits: []limiter.Limit{perMinute("burst", 5)}}}}, `tiers.by: attr needs a name without spaces and |, got ""`},
 	} {
 		p := tiered()

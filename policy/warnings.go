@@ -21,12 +21,13 @@ type Warning struct {
 // stricter one always does first. bits says how addresses make keys.
 func (p *Policy) Warnings(bits AddressBits) []Warning {
 	var warnings []Warning
-	own := p.clone()
+	own := *p
+	own.Overrides = nil // may be many, and their warnings do not need them compiled
 	r := compile(&own, func(string, string, ...any) {})
 	warnings = append(warnings, r.unmatchable()...)
 	if p.byAddressAlone() {
-		warnings = append(warnings, Warning{"key", "tells clients apart by their address alone, so all behind one address share the limit: " +
-			"offices, schools and mobile networks do; put first what tells them apart, such as header:X-Api-Key | ip"})
+		warnings = append(warnings, Warning{"key", "identifies clients by address alone, so clients behind one address share the limit, " +
+			"as in offices and mobile networks; put a more specific source first, such as header:X-Api-Key | ip"})
 	}
 	warnings = append(warnings, r.key.repeated()...)
 	for i := range p.Overrides {
@@ -40,8 +41,8 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 		}
 	}
 	if p.coolsEverybody() {
-		warnings = append(warnings, Warning{"cooldown", "keeps everybody out after one denial, because all share the key global: " +
-			"leave it out, or give the policy a key that tells clients apart"})
+		warnings = append(warnings, Warning{"cooldown", "blocks every client after one denial, because the key is global: " +
+			"remove it, or use a per-client key"})
 	}
 	warnings = append(warnings, p.idleLimits(p.Limits, "limits", nil)...)
 	for i := range p.Tiers.Sets {
@@ -64,7 +65,7 @@ func (k keyMaker) repeated() []Warning {
 	var warnings []Warning
 	for i := range k {
 		if slices.ContainsFunc(k[:i], func(other keyEntry) bool { return slices.Equal(other, k[i]) }) {
-			warnings = append(warnings, Warning{indexed("key", i), "is a part of the key already and changes nothing: leave it out"})
+			warnings = append(warnings, Warning{indexed("key", i), "repeats an earlier part of the key: remove it"})
 		}
 	}
 	return warnings
@@ -78,7 +79,7 @@ func (r *rules) unmatchable() []Warning {
 		if slices.ContainsFunc(attributes[:i], func(other Field) bool {
 			return other.Name == f.Name && other.Value != "" && f.Value != "" && other.Value != f.Value
 		}) {
-			warnings = append(warnings, Warning{indexed("match.attribute", i), "never holds, because the same attribute must have another value too: " +
+			warnings = append(warnings, Warning{indexed("match.attribute", i), "never matches, because the same attribute must also have another value: " +
 				"no request has both, so make a policy for each"})
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 func TestWarnings(t *testing.T) {
 	t.Parallel()
-	const alone = "key: tells clients apart by their address alone, so all behind one address share the limit: " +
-		"offices, schools and mobile networks do; put first what tells them apart, such as header:X-Api-Key | ip"
+	const alone = "key: identifies clients by address alone, so clients behind one address share the limit, " +
+		"as in offices and mobile networks; put a more specific source first, such as header:X-Api-Key | ip"
 	never := func(field, stricter string) string {
 		return field + `: can never deny, because limit "` + stricter + `" always does first: lower its count, or remove it`
 	}
@@ -56,7 +56,7 @@ func TestWarnings(t *testing.T) {
 			{Name: "hour", Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Hour},
 			{Name: "year", Algorithm: limiter.FixedWindow, Count: 100_000, Period: 365 * day, Align: limiter.AlignCalendar, Calendar: limiter.Year}}}, nil},
 		{"everybody's cool-down", Policy{Key: []string{"global"}, Cooldown: Cooldown{For: time.Minute}, Limits: []limiter.Limit{perMinute("", 5)}}, []string{
-			"cooldown: keeps everybody out after one denial, because all share the key global: leave it out, or give the policy a key that tells clients apart"}},
+			"cooldown: blocks every client after one denial, because the key is global: remove it, or use a per-client key"}},
 		{"somebody's cool-down", Policy{Key: []string{"cookie:a | global"}, Cooldown: Cooldown{For: time.Minute}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
 		{"everybody's limit", Policy{Key: []string{"global"}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
 		{"twice the same", Policy{Limits: []limiter.Limit{perMinute("a", 5), perMinute("b", 5)}}, []string{never("limits[1]", "a")}},
@@ -67,9 +67,9 @@ func TestWarnings(t *testing.T) {
 			Tiers: Tiers{Sets: []TierSet{{Name: "pro", Limits: []limiter.Limit{limit("hour", limiter.FixedWindow, 1000, time.Hour)}}}}},
 			[]string{never("tiers.sets[0].limits[0]", "minute")}},
 		{"an address twice", Policy{Key: []string{"header:X-A | ip", "attr:user", "header:x-a|ip"}, Limits: []limiter.Limit{perMinute("", 5)}},
-			[]string{"key[2]: is a part of the key already and changes nothing: leave it out"}},
+			[]string{"key[2]: repeats an earlier part of the key: remove it"}},
 		{"two values of one attribute", Policy{Match: Match{Attribute: []Field{{"a", "1"}, {"b", "2"}, {"a", ""}, {"a", "3"}}}, Limits: []limiter.Limit{perMinute("", 5)}},
-			[]string{"match.attribute[3]: never holds, because the same attribute must have another value too: no request has both, so make a policy for each"}},
+			[]string{"match.attribute[3]: never matches, because the same attribute must also have another value: no request has both, so make a policy for each"}},
 		{"two values of one parameter, which a request can have", Policy{Match: Match{Query: []Field{{"a", "1"}, {"a", "3"}}}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
 	} {
 		c.policy.Name = "p"

@@ -8,8 +8,8 @@ import (
 )
 
 // zoneNames are the zones that people live in, one a line, from zone.tab of
-// the IANA time zone database (public domain). They only serve to suggest a
-// name; any zone that the machine or the program knows is accepted.
+// the IANA time zone database (public domain). They serve to suggest a name and
+// to correct its case; any zone that the machine or the program knows is accepted.
 //
 //go:embed zones.txt
 var zoneNames string
@@ -22,6 +22,12 @@ func parseZone(name string) (*time.Location, error) {
 			return zone, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no time zone %q; write a name of the IANA database such as America/Sao_Paulo%s",
-		clip(name), didYouMean(name, strings.Fields(zoneNames)))
+	names := append(strings.Fields(zoneNames), "UTC")
+	for _, known := range names {
+		if known != name && strings.EqualFold(known, strings.TrimSpace(name)) {
+			return parseZone(known)
+		}
+	}
+	return nil, fmt.Errorf("unknown time zone %q; use an IANA name such as America/Sao_Paulo%s",
+		clip(name), didYouMean(name, names))
 }

@@ -80,7 +80,7 @@ func TestServerCertificateIsRenewed(t *testing.T) {
 		t.Errorf("with half a key on the disk, %d is shown, want 2", got)
 	}
 	const place = "murmurate.yaml:2: http.tls.cert: "
-	if c := f.reloads.condition(); c.OK || !strings.Contains(c.Detail, place+p.cert+" does not go with the key in "+p.key) {
+	if c := f.reloads.condition(); c.OK || !strings.Contains(c.Detail, place+p.cert+" does not match the key in "+p.key) {
 		t.Errorf("readiness: %+v", c)
 	}
 	if ok, _ := metricsOf(f.daemon); ok != "0" {

@@ -15,8 +15,8 @@ import (
 func newConfig(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "config",
-		Short:   "Check a configuration, show the one in force, or what one may hold",
-		Example: "  murmurate config validate murmurate.yaml\n  murmurate config print --config murmurate.yaml",
+		Short:   "Validate or print a configuration, or print its schema",
+		Example: "  murmurate config validate murmurate.yaml\n  murmurate config print murmurate.yaml",
 	}
 	onlyCommands(cmd)
 	cmd.AddCommand(newConfigValidate(sh), newConfigPrint(sh), newConfigSchema(sh))
@@ -24,57 +24,68 @@ func newConfig(sh *shell) *cobra.Command {
 }
 
 func newConfigValidate(sh *shell) *cobra.Command {
-	var file string
+	var source config.Source
 	cmd := &cobra.Command{
 		Use:   "validate [FILE]",
-		Short: "Report every fault of a configuration, with file and line",
-		Long: `Validate reads FILE, the files of its policies_dir, and the environment as serve
-would, and reports every fault at once, each with its file and line and what
-would be right. FILE may be /dev/stdin; without it the environment is checked. The
-exit code is 4 if there are faults. What works and is likely not meant, such as a
-limit by address alone or a certificate that has expired, is a warning, on
-standard error.`,
+		Short: "Check a configuration for errors",
+		Long: `Validate reads FILE, the files in its policies_dir and the environment as serve
+would. It prints the first 50 errors, each with its file and line, and exits with
+code 4 if there are any. FILE may be /dev/stdin and defaults to MURMURATE_CONFIG.
+With neither, only the environment is checked.
+
+Settings that are valid but probably mistakes, such as an expired certificate,
+cause warnings on standard error.`,
 		Example: `  murmurate config validate murmurate.yaml
   murmurate config validate murmurate.yaml -o json`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: action(func(_ *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				if file != "" {
-					return usagef("FILE and --config are two names for one thing: give one of them")
-				}
-				file = args[0]
+		RunE: action(func(cmd *cobra.Command, args []string) error {
+			if err := sh.completeSource(cmd, &source, args); err != nil {
+				return err
 			}
-			return sh.validate(file)
+			return sh.validate(source)
 		}),
 	}
-	configFlag(cmd, &file)
+	sourceFlags(cmd, &source)
 	return cmd
 }
 
-// validate reports on the configuration in file, or without one on that of
-// the environment. With faults, the error holds them.
-func (sh *shell) validate(file string) error {
-	cfg, err := config.Load(config.Source{File: file, Env: sh.env})
+// validate reports on a configuration, and returns its errors.
+func (sh *shell) validate(source config.Source) error {
+	cfg, err := config.Load(source)
+	v := validation{File: source.File, Faults: []config.Fault{}}
 	if faults, ok := errors.AsType[*config.Faults](err); ok && sh.output == formatJSON {
-		if err := sh.print(validation{File: file, Faults: faults.List}); err != nil {
+		v.Faults, v.OmittedFaults = firstFaults(faults.List)
+		if err := sh.print(v); err != nil {
 			return err
 		}
 	}
 	if err != nil {
 		return err
 	}
-	warnings := slices.Concat(cfg.Warnings(), cfg.CertificateWarnings(time.Now()))
+	warnings := slices.Concat(cfg.CertificateWarnings(time.Now()), cfg.Warnings())
 	if sh.output != formatJSON {
-		for _, w := range warnings {
-			if _, err := fmt.Fprintln(sh.stderr, "warning:", w); err != nil {
-				return err
-			}
-		}
+		sh.warn(warnings)
 	}
-	return sh.print(validation{
-		File: file, Valid: true, Policies: len(cfg.Policies), BuiltIn: cfg.BuiltIn(),
-		Faults: []config.Fault{}, Warnings: warnings,
-	})
+	v.Valid, v.Policies, v.BuiltIn = true, len(cfg.Policies), cfg.BuiltIn()
+	v.Warnings, v.OmittedWarnings = firstFaults(warnings)
+	return sh.print(v)
+}
+
+// firstFaults returns as many errors or warnings as config.Faults prints.
+func firstFaults(all []config.Fault) (first []config.Fault, omitted int) {
+	n := min(len(all), 50)
+	return all[:n], len(all) - n
+}
+
+// warn prints warnings to standard error.
+func (sh *shell) warn(warnings []config.Fault) {
+	first, omitted := firstFaults(warnings)
+	for _, w := range first {
+		_, _ = fmt.Fprintln(sh.stderr, "warning:", w)
+	}
+	if omitted > 0 {
+		_, _ = fmt.Fprintf(sh.stderr, "... and %d more (%d warnings in total)\n", omitted, len(warnings))
+	}
 }
 
 // validation is what is to be said of a configuration.
@@ -85,6 +96,9 @@ type validation struct {
 	BuiltIn  bool           `json:"built_in,omitempty"`
 	Faults   []config.Fault `json:"faults"`
 	Warnings []config.Fault `json:"warnings,omitempty"`
+
+	OmittedFaults   int `json:"omitted_faults,omitempty"`
+	OmittedWarnings int `json:"omitted_warnings,omitempty"`
 }
 
 func (v validation) text(w *strings.Builder) {
@@ -93,7 +107,7 @@ func (v validation) text(w *strings.Builder) {
 		name = "environment"
 	}
 	if v.BuiltIn {
-		fmt.Fprintf(w, "%s: ok, without policies: there will be the built-in default alone\n", name)
+		fmt.Fprintf(w, "%s: ok, no policies: the built-in default policy applies\n", name)
 		return
 	}
 	if v.Policies == 1 {
@@ -103,25 +117,29 @@ func (v validation) text(w *strings.Builder) {
 }
 
 func newConfigPrint(sh *shell) *cobra.Command {
-	var file string
+	var source config.Source
 	cmd := &cobra.Command{
-		Use:   "print",
-		Short: "Print the configuration in force, with secrets hidden",
-		Long: `Print writes the configuration that serve would run with: the file with the
-policies of its policies_dir, the environment, and the defaults of what neither
-sets. It is a valid file once the hidden secrets are put in again.`,
+		Use:   "print [FILE]",
+		Short: "Print the effective configuration, with secrets hidden",
+		Long: `Print writes the configuration that serve would use, as YAML. It combines FILE,
+the files in its policies_dir, the environment and the defaults. FILE defaults to
+MURMURATE_CONFIG. The output is a valid file once you restore the hidden secrets.`,
 		Example: `  murmurate config print
-  murmurate config print --config murmurate.yaml`,
-		Args: arguments(),
-		RunE: action(func(*cobra.Command, []string) error {
-			cfg, err := config.Load(config.Source{File: file, Env: sh.env})
+  murmurate config print murmurate.yaml`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: action(func(cmd *cobra.Command, args []string) error {
+			if err := sh.completeSource(cmd, &source, args); err != nil {
+				return err
+			}
+			cfg, err := config.Load(source)
 			if err != nil {
 				return err
 			}
+			sh.warn(cfg.Warnings())
 			return sh.print(inForce{cfg})
 		}),
 	}
-	configFlag(cmd, &file)
+	sourceFlags(cmd, &source)
 	return cmd
 }
 
@@ -134,9 +152,9 @@ func newConfigSchema(sh *shell) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON Schema of a configuration",
-		Long: `Schema prints the JSON Schema (draft 2020-12) of a configuration file. An editor
-that knows it completes settings, explains them and marks what is wrong. For a
-YAML language server put this on the first line of the file:
+		Long: `Schema prints the JSON Schema (draft 2020-12) of a configuration file. Editors
+use it to complete, describe and check settings. For a YAML language server,
+put this on the first line of the file:
 
   # yaml-language-server: $schema=./config.schema.json`,
 		Example: "  murmurate config schema >config.schema.json",

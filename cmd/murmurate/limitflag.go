@@ -33,10 +33,14 @@ func limitOption(s *policy.LimitSpec, name string) (text *string, number **int64
 func parseLimit(text string) (policy.LimitSpec, error) {
 	var s policy.LimitSpec
 	parts := strings.Split(text, ",")
+	for len(parts) > 1 && strings.IndexAny(parts[1], "0123456789") == 0 { // "1,000/min", for ParseRate to explain
+		parts[1] = parts[0] + "," + parts[1]
+		parts = parts[1:]
+	}
 	s.Rate = parts[0]
 	if name, rate, named := strings.Cut(parts[0], "="); named {
-		s.Name, s.Rate = name, rate
-		if !policy.ValidName(name) {
+		s.Name, s.Rate = strings.TrimSpace(name), strings.TrimSpace(rate)
+		if !policy.ValidName(s.Name) {
 			return s, fmt.Errorf("the name %s", policy.NameRule)
 		}
 	}
@@ -53,12 +57,13 @@ func parseLimit(text string) (policy.LimitSpec, error) {
 
 func setLimitOption(s *policy.LimitSpec, part string) error {
 	name, value, _ := strings.Cut(part, "=")
+	name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
 	switch text, number := limitOption(s, name); {
 	case text == nil && number == nil:
 		if near := policy.Nearest(name, limitOptions); near != "" {
 			return fmt.Errorf("there is no %q; did you mean %q?", name, near)
 		}
-		return errors.New("after the rate there can be " + strings.Join(limitOptions, ", ") + ", each with =VALUE; give every limit a --limit of its own")
+		return errors.New("the options after the rate are " + strings.Join(limitOptions, ", ") + ", each with =VALUE; give every limit a --limit of its own")
 	case value == "":
 		return fmt.Errorf("%s needs a value, after =", name)
 	case text != nil:

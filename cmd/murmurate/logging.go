@@ -46,18 +46,27 @@ func logFault(log *slog.Logger, level slog.Level, message string, f config.Fault
 	log.LogAttrs(context.Background(), level, message, append(attrs, slog.String("detail", f.Detail))...)
 }
 
+// logFaults logs the first errors or warnings of a list, and counts the rest.
+func logFaults(log *slog.Logger, level slog.Level, message string, all []config.Fault) {
+	first, omitted := firstFaults(all)
+	for _, f := range first {
+		logFault(log, level, message, f)
+	}
+	if omitted > 0 {
+		log.Log(context.Background(), level, "further configuration messages omitted", "omitted", omitted)
+	}
+}
+
 // logWarnings tells of what works in cfg and is likely not meant, and of
 // certificates that are not valid at now.
 func logWarnings(log *slog.Logger, cfg *config.Config, now time.Time) {
-	for _, w := range cfg.Warnings() {
-		logFault(log, slog.LevelWarn, "the configuration is likely not what is meant", w)
-	}
+	logFaults(log, slog.LevelWarn, "configuration warning", cfg.Warnings())
 	logCertificates(log, cfg, now)
 }
 
 // logCertificates tells of certificates in cfg that are not valid at now.
 func logCertificates(log *slog.Logger, cfg *config.Config, now time.Time) {
 	for _, w := range cfg.CertificateWarnings(now) {
-		logFault(log, slog.LevelWarn, "the certificate is not valid now", w)
+		logFault(log, slog.LevelWarn, "certificate is expired or not yet valid", w)
 	}
 }

@@ -18,6 +18,7 @@ const (
 
 // Set, String and Type make format the value of a flag.
 func (f *format) Set(s string) error {
+	s = strings.ToLower(s)
 	if s != string(formatTable) && s != string(formatJSON) {
 		return fmt.Errorf("must be %s or %s", formatTable, formatJSON)
 	}

@@ -50,6 +50,7 @@ or watch a whole cluster in one process:
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
 			c.GroupID = group
+			acceptUnits(c)
 			root.AddCommand(c)
 		}
 	}

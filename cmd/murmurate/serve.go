@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -15,11 +16,11 @@ import (
 
 // serveFlags are the flags of serve that stand for a setting.
 var serveFlags = []struct{ flag, setting, usage string }{
-	{"http", "http.listen", "answer checks on `ADDR`, host:port"},
+	{"http", "http.listen", "serve the HTTP API on `ADDR`, host:port"},
 	{"gossip", "cluster.gossip", "listen for other nodes on `ADDR`, ip:port, TCP and UDP"},
 	{"peer", "cluster.peer", "listen for checks forwarded by other nodes on `ADDR`, ip:port"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
-	{"data-dir", "node.data_dir", "keep what outlives a restart in `DIR` (default nothing is kept)"},
+	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR` (default memory only)"},
 }
 
 const (
@@ -35,35 +36,37 @@ func newServe(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
-		Long: `Serve runs one node until it gets SIGTERM or SIGINT. Without a flag and without
-a file it is alone on loopback, with a policy named default: 100 a minute for
-each key.
+		Long: `Serve runs one node until it receives SIGTERM or SIGINT. With no configuration it
+runs alone on loopback, with a policy named default that allows 100 requests a
+minute for each key.
 
-Each flag stands for one setting of the file; the others are set by the file or
-by the environment, such as MURMURATE_LOG_LEVEL for log.level. Flags prevail over
-the environment, and that over the file. 'murmurate config print' shows what is
-in force. Port 0 takes a free port.
+Settings come from flags, then environment variables (such as MURMURATE_LOG_LEVEL
+for log.level), then FILE, which is YAML, JSON or TOML. 'murmurate config print'
+shows the result. Port 0 picks a free port.
 
-One line is printed for each listener, and "ready" when the node should be sent
-requests; the log goes to standard error. SIGTERM drains the node: it reports not
-ready, others take over its keys, it answers until requests cease to come (for two
-seconds at most), what is in flight ends, and it leaves. A second signal ends it
-at once.
+Serve prints one line for each listener, and "ready" when it can take requests.
+It logs to standard error. On SIGTERM the node reports not ready, hands its keys
+to other nodes, answers until requests stop (at most two seconds), finishes those
+in flight and leaves the cluster. A second signal stops it immediately.
 
-The policies of FILE and of its policies_dir, log.level and the certificates take
-effect without a restart: within seconds of a change of any of these files, and
-at once on SIGHUP. A file with faults changes nothing; they are logged.`,
+Policies, tokens, certificates and log.level reload without a restart: on SIGHUP,
+or a few seconds after one of their files changes. If the new configuration has
+errors, the node logs them and keeps the previous one.`,
 		Example: `  murmurate serve
   murmurate serve --config murmurate.yaml
   murmurate serve --http 127.0.0.1:7480 --gossip 127.0.0.1:7481 --peer 127.0.0.1:7482 --join 127.0.0.1:7381`,
 		Args: arguments(),
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
-			source.Env, source.Flags = sh.env, settingsFrom(cmd, join)
+			if err := sh.completeSource(cmd, &source, nil); err != nil {
+				return err
+			}
+			source.Flags = settingsFrom(cmd, join)
 			watch := config.NewWatch(source)
 			cfg, err := watch.Load()
 			if err != nil {
 				return err
 			}
+			runtime.GC()                       // let the node reuse the memory in which a large file was parsed
 			signals := make(chan os.Signal, 2) // room for the second one too
 			signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 			defer signal.Stop(signals)
@@ -76,16 +79,12 @@ at once on SIGHUP. A file with faults changes nothing; they are logged.`,
 			})
 		}),
 	}
-	configFlag(cmd, &source.File)
+	sourceFlags(cmd, &source)
 	for _, f := range serveFlags {
 		cmd.Flags().String(f.flag, "", f.usage)
 	}
 	cmd.Flags().StringSliceVar(&join, joinFlag, nil, "gossip `ADDR,...` of nodes to join, host:port")
 	return cmd
-}
-
-func configFlag(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVar(file, "config", "", "read the configuration from `FILE`")
 }
 
 // settingsFrom are the settings that flags were given for.
@@ -125,7 +124,7 @@ func (sh *shell) serve(ctx context.Context, cfg *config.Config, s served) error 
 	d.follow(s.watch, level, s.hangups)
 	announce := func(f finding) {
 		if err := sh.print(f); err != nil {
-			log.Warn("cannot print", "error", err) // no reason to end
+			log.Warn("cannot write to standard output", "error", err) // no reason to end
 		}
 	}
 	for _, l := range d.listening() {
@@ -155,7 +154,7 @@ func startUnlessSignalled(ctx context.Context, cfg *config.Config, log *slog.Log
 	case <-started:
 		return d, err
 	case s := <-signals:
-		log.Info("ended while starting", "signal", s.String())
+		log.Info("stopped during startup", "signal", s.String())
 		cancel()
 		<-started
 	}

@@ -34,7 +34,7 @@ func TestSignalWhileStarting(t *testing.T) {
 	if stdout.Len() > 0 {
 		t.Errorf("it said %q", stdout.String())
 	}
-	if !strings.Contains(stderr.String(), "ended while starting") {
+	if !strings.Contains(stderr.String(), "stopped during startup") {
 		t.Errorf("the log: %s", stderr.String())
 	}
 }

@@ -1,0 +1,176 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// decode stores n in dst, whose type s describes, and reports whether it did.
+// A null or invalid value leaves dst unchanged.
+func (d *document) decode(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+	switch {
+	case n.Kind == configfile.Null:
+		return false
+	case s.short != "" && n.Scalar():
+		short := s.fields[s.short]
+		return d.decodeScalar(n, short, join(path, s.short), dst.FieldByIndex(short.field))
+	case s.kind == group:
+		return d.decodeGroup(n, s, path, dst)
+	case s.kind == list:
+		return d.decodeList(n, s, path, dst)
+	default:
+		return d.decodeScalar(n, s, path, dst)
+	}
+}
+
+func (d *document) decodeScalar(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+	if !n.Scalar() {
+		d.fault(int(n.Line), path, "expected %s, got %s%s", kindNames[s.kind], describe(n), spaceHint(n, s))
+		return false
+	}
+	written, ok := d.expand(n, s, path)
+	if !ok {
+		return false
+	}
+	if s.kind == text {
+		dst.SetString(s.normalize(written))
+		return true
+	}
+	if whole, fraction, _ := strings.Cut(written, "."); n.Kind == configfile.Number && fraction == "000" {
+		written = whole // JSON and TOML have no thousands separator to confuse it with
+	}
+	value, err := s.parse(written)
+	if err != nil {
+		d.fault(int(n.Line), path, "%s", d.env.explain(path, err.Error()))
+		return false
+	}
+	if dst.Kind() == reflect.Pointer {
+		dst.Set(reflect.New(dst.Type().Elem()))
+		dst = dst.Elem()
+	}
+	if i, ok := value.(int64); ok && dst.OverflowInt(i) {
+		value = math.MaxInt // for validation to report the bound
+	}
+	dst.Set(reflect.ValueOf(value).Convert(dst.Type()))
+	return true
+}
+
+// ignoredName matches the top-level names that are not settings: places for
+// YAML anchors, and an editor's reference to the JSON Schema.
+var ignoredName = regexp.MustCompile(`^(x-|[._]|\$schema$)`)
+
+func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+	if n.Kind != configfile.Map {
+		d.fault(int(n.Line), path, "expected a map (%s: ...), got %s", s.names[0], describe(n))
+		return false
+	}
+	top := path == "" || d.roots[path] != nil
+	for i := range n.Children {
+		entry := &n.Children[i]
+		field, first := s.fields[entry.Key], d.child(n, entry.Key)
+		switch {
+		case field == nil:
+			d.unknown(entry, s, path, top)
+		case first != entry:
+			d.faultBeside(int(entry.Line), join(path, entry.Key), "is already set on line %d", first.Line)
+		default:
+			d.decode(entry, field, join(path, entry.Key), dst.FieldByIndex(field.field))
+		}
+	}
+	return true
+}
+
+// unknown reports an entry that the group at path does not have. top says that
+// the group is a whole file.
+func (d *document) unknown(entry *configfile.Node, s *schema, path string, top bool) {
+	if top && ignoredName.MatchString(entry.Key) {
+		return
+	}
+	name := printable(entry.Key)
+	line, at := int(entry.Line), join(path, name)
+	d.markUnsound(join(path, "?")) // the group may lack what this entry was to set
+	if strings.Contains(name, ".") {
+		d.meant = append(d.meant, at)
+	}
+	switch near := policy.Nearest(name, s.names); {
+	case top && entry.Anchored:
+		d.faultBeside(line, at, "unknown setting%s; if it only holds YAML anchors, rename it to x-%s", didYouMean(name, s.names), name)
+	case near != "":
+		d.faultBeside(line, at, "unknown setting (did you mean %q?)", near)
+		d.meant = append(d.meant, join(path, near))
+	default:
+		d.faultBeside(line, at, "unknown setting; the settings here are %s", strings.Join(s.names, ", "))
+	}
+}
+
+func (d *document) decodeList(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+	elements := n.Children
+	if n.Kind != configfile.List {
+		if !d.isElement(n, s.elem, path) {
+			return false
+		}
+		elements = []configfile.Node{*n}
+	}
+	// An invalid element keeps its place, so that the others keep their paths.
+	decoded := reflect.MakeSlice(dst.Type(), len(elements), len(elements))
+	for i := range elements {
+		at := indexed(path, i)
+		switch {
+		case d.decode(&elements[i], s.elem, at, decoded.Index(i)), d.unsound[at]:
+		case len(elements) == 1 && elements[0].Scalar():
+			return false // a placeholder that expanded to nothing
+		default:
+			d.fault(int(elements[i].Line), at, "is empty: remove it, or give it a value")
+		}
+	}
+	dst.Set(decoded)
+	return true
+}
+
+// isElement reports whether n can stand for a list with one element of type s.
+// If not, it reports the error.
+func (d *document) isElement(n *configfile.Node, s *schema, path string) bool {
+	switch {
+	case s.kind == group && !hasSetting(n, s):
+		d.fault(int(n.Line), path, "expected a list such as [{%s: ..., %s: ...}], got %s", s.names[0], s.names[1], describe(n))
+	case strings.Contains(n.Value, ","):
+		d.fault(int(n.Line), path, "is one value with a comma in it: write a list, such as [a, b]")
+	default:
+		return true
+	}
+	return false
+}
+
+// hasSetting reports whether n is a map with at least one setting of group s.
+func hasSetting(n *configfile.Node, s *schema) bool {
+	return slices.ContainsFunc(n.Children, func(entry configfile.Node) bool { return s.fields[entry.Key] != nil })
+}
+
+var kindNames = map[kind]string{text: "a string", number: "a number", truth: "true or false", duration: "a duration"}
+
+// describe names a node in an error.
+func describe(n *configfile.Node) string {
+	switch n.Kind {
+	case configfile.Map:
+		return "a map"
+	case configfile.List:
+		return "a list"
+	default:
+		return `"` + printable(n.Value) + `"`
+	}
+}
+
+// spaceHint explains a key source that YAML read as a map.
+func spaceHint(n *configfile.Node, s *schema) string {
+	if !s.doc.sources || n.Kind != configfile.Map || len(n.Children) != 1 || !n.Children[0].Scalar() {
+		return ""
+	}
+	return fmt.Sprintf(`; remove the space in "%s: %s"`, printable(n.Children[0].Key), printable(n.Children[0].Value))
+}

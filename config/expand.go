@@ -1,0 +1,101 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/configfile"
+)
+
+// placeholderPattern matches ${VAR} and ${VAR:-default}.
+const placeholderPattern = `\$\{([A-Za-z_][A-Za-z0-9_]*)(:-[^}]*)?\}`
+
+// reference matches an escape, a placeholder, or the start of a malformed one.
+var reference = regexp.MustCompile(`\$\$\{|` + placeholderPattern + `|\$\{`)
+
+const notExpanded = "the ${...} placeholder is used as literal text; pass --expand-env to substitute environment variables"
+
+// expander substitutes environment variables in the values of files. It works
+// on parsed values, so a variable cannot change the structure of a file.
+type expander struct {
+	enabled bool
+	vars    map[string]string
+	used    map[string]bool      // the variables that files refer to
+	values  map[string]expansion // the values with placeholders, by path
+	hider   *strings.Replacer    // built by hide
+}
+
+// expansion describes a value with placeholders.
+type expansion struct {
+	of      *schema
+	names   []string // the variables whose values it contains
+	escaped bool     // it was written with $${
+}
+
+func newExpander(s Source) *expander {
+	e := &expander{enabled: s.ExpandEnv, vars: make(map[string]string), used: make(map[string]bool), values: make(map[string]expansion)}
+	for _, entry := range s.Env {
+		name, value, _ := strings.Cut(entry, "=")
+		e.vars[name] = value
+	}
+	return e
+}
+
+// expand returns the text of a scalar. ok is false after an error, and for a
+// value that expands to nothing and so counts as omitted.
+func (d *document) expand(n *configfile.Node, s *schema, path string) (value string, ok bool) {
+	if !strings.Contains(n.Value, "${") {
+		return n.Value, true
+	}
+	line, x := int(n.Line), expansion{of: s}
+	if !d.env.enabled {
+		d.env.values[path] = x
+		d.warnings = append(d.warnings, d.at(line, path, notExpanded))
+		return n.Value, true
+	}
+	ok = true
+	value = reference.ReplaceAllStringFunc(n.Value, func(ref string) string {
+		replacement, err := d.env.resolve(ref, &x)
+		if err != nil {
+			d.fault(line, path, "%v", err)
+			ok = false
+		}
+		return replacement
+	})
+	d.env.values[path] = x
+	// Omitting these settings can turn protection off, which an empty variable
+	// must not do by accident.
+	protective := s.secret || strings.HasPrefix(path, "policies") || strings.Contains(path, ".tls.")
+	if ok && value == "" && len(x.names) > 0 && protective {
+		d.fault(line, path, "environment variable %s is empty: set it, or write ${%[1]s:-} to make the setting optional", x.names[0])
+	}
+	return value, ok && value != ""
+}
+
+var errPlaceholder = errors.New("unsupported placeholder: write ${VAR} or ${VAR:-default}, without nesting, or $${ for a literal ${")
+
+// resolve returns the replacement for a match of reference, and notes it in x.
+func (e *expander) resolve(ref string, x *expansion) (string, error) {
+	switch {
+	case ref == "$${":
+		x.escaped = true
+		return "${", nil
+	case ref == "${", strings.Contains(ref[1:], "${"):
+		return "", errPlaceholder
+	}
+	name, fallback, optional := strings.Cut(ref[2:len(ref)-1], ":-")
+	value, set := e.vars[name]
+	if set && !e.used[name] {
+		e.used[name], e.hider = true, nil
+	}
+	switch {
+	case optional && value == "":
+		return fallback, nil
+	case !set:
+		return "", fmt.Errorf("environment variable %s is not set: set it, or give a default with ${%[1]s:-default}", name)
+	}
+	x.names = append(x.names, name)
+	return value, nil
+}

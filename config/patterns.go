@@ -1,0 +1,52 @@
+package config
+
+import (
+	"strings"
+	"unicode"
+)
+
+// The patterns of the JSON Schema, in the syntax that Go and ECMA-262 share.
+const (
+	namePattern   = `^[A-Za-z][A-Za-z0-9_.-]{0,63}$`
+	methodPattern = "^\\s*[A-Za-z0-9!#$%&'*+.^_`|~-]+\\s*$"
+
+	size = `(0|[1-9][0-9]*(_[0-9]+)*)(\.[0-9]+)?([eE][+-]?[0-9]{1,3}|\s*[kKMgG])?`
+)
+
+var (
+	fixedUnits    = anyCase(`s|secs?|seconds?|mins?|minutes?|h|hrs?|hours?|hourly|d|days?|daily|w|wks?|weeks?|weekly`)
+	calendarUnits = anyCase(`mo|months?|monthly|y|yrs?|years?|yearly`)
+	durations     = `([0-9]+(\.[0-9]+)?\s*(m|` + anyCase(`ns|us|µs|ms|msecs?|milliseconds?`) + `|` + fixedUnits + `)\s*)+`
+	period        = `(` + fixedUnits + `|(1\s*)?` + calendarUnits + `|` + durations + `)`
+
+	sizePattern     = whole(size)
+	periodPattern   = whole(period)
+	durationPattern = whole(durations)
+	ratePattern     = whole(size + `\s*` + anyCase(`r|reqs?|requests?`) + `?((\s*/\s*|\s+` + anyCase(`per|every`) + `\s+)` + period +
+		`|r/m|` + anyCase(`rps|rpm`) + `)`)
+
+	keyPattern  = alternatives(anyCase(`ip|path|method|host|global`) + `|` + anyCase(`header|cookie|query|path|attr`) + `\s*:\s*[^|\s]+`)
+	tierPattern = alternatives(anyCase(`header|attr`) + `\s*:\s*[^|\s]+`)
+)
+
+// whole matches a text that consists of pattern and surrounding space.
+func whole(pattern string) string { return `^\s*` + pattern + `\s*$` }
+
+// alternatives matches sources separated by |.
+func alternatives(source string) string {
+	return whole(`(` + source + `)(\s*\|\s*(` + source + `))*`)
+}
+
+// anyCase matches any of the lower-case words in any letter case. JSON Schema
+// has no flag for that.
+func anyCase(words ...string) string {
+	var b strings.Builder
+	for _, r := range strings.Join(words, "|") {
+		if r >= 'a' && r <= 'z' {
+			b.WriteString("[" + string(r) + string(unicode.ToUpper(r)) + "]")
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return "(" + b.String() + ")"
+}

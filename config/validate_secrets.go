@@ -1,0 +1,94 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// minSecret is the least length of a secret, in bytes.
+const minSecret = 16
+
+const makeSecret = "generate one with: openssl rand -base64 32"
+
+// bearerToken is what a bearer token looks like (RFC 6750, section 2.1).
+var bearerToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
+
+func (v *validator) secrets() {
+	v.secret("cluster.secret", v.Cluster.Secret)
+	v.secret(identityKeyPath, v.Cluster.IdentityKey)
+	v.tokens("http.auth_tokens", v.HTTP.AuthTokens)
+	v.tokens("http.check_tokens", v.HTTP.CheckTokens)
+	for i, token := range v.HTTP.CheckTokens {
+		if slices.Contains(v.HTTP.AuthTokens, token) {
+			v.warn(indexed("http.check_tokens", i), "is also in http.auth_tokens, so it permits administration: use a different token")
+		}
+	}
+}
+
+func (v *validator) tokens(setting string, tokens []string) {
+	for i, token := range tokens {
+		path := indexed(setting, i)
+		if token == "" {
+			v.report(path, "must not be empty; %s", makeSecret)
+		} else if v.secret(path, token) && !bearerToken.MatchString(token) {
+			v.report(path, "must consist of letters, digits and -._~+/ with = at the end only; %s", makeSecret)
+		}
+	}
+}
+
+// secret reports a secret that is too easy to guess, without showing it.
+// Empty is none.
+func (v *validator) secret(path, value string) bool {
+	switch {
+	case onlyPlaceholder.MatchString(value):
+		v.placeholderSecret(path, value)
+	case value == Hidden:
+		v.report(path, "%s is how config print masks a secret: put the secret here", Hidden)
+	case value != "" && len(value) < minSecret:
+		v.report(path, "must have at least %d bytes, got %d; %s", minSecret, len(value), makeSecret)
+	default:
+		if foreignPlaceholder.MatchString(value) {
+			v.warn(path, "looks like a placeholder but is used as literal text; only ${VAR} is substituted, with --expand-env")
+		}
+		return true
+	}
+	return false
+}
+
+var (
+	onlyPlaceholder = regexp.MustCompile(`^\s*(\$+\{[A-Za-z_]\w*([:?=+-].*)?\})+\s*$`)
+	// plainPlaceholder has no default, which could be a real secret, so it is safe to print.
+	plainPlaceholder = regexp.MustCompile(`^\$+\{\w+\}$`)
+	// foreignPlaceholder matches the placeholders of shells and template engines.
+	foreignPlaceholder = regexp.MustCompile(`^(\$[A-Z0-9]+_\w+|\$\(.+\)|%\w+%|\$?\{\{.+\}\})$`)
+)
+
+const identityKeyPath = "cluster.identity_key"
+
+// placeholderSecret rejects a secret that is only a placeholder, unless the
+// operator asked for that text in order to keep existing data.
+func (v *validator) placeholderSecret(path, value string) {
+	fromFile := v.locate(path).Var == ""
+	deliberate := fromFile && v.doc.env.values[path].escaped || !fromFile && path == identityKeyPath
+	if deliberate && len(value) >= minSecret && strings.HasPrefix(path, "cluster.") {
+		v.warn(path, "is the literal text of a placeholder and easy to guess: keep it only while the cluster depends on it")
+		return
+	}
+	shown, pin := "${...}", "MURMURATE_CLUSTER_IDENTITY_KEY to the exact text of the placeholder"
+	if plainPlaceholder.MatchString(value) {
+		shown, pin = value, "MURMURATE_CLUSTER_IDENTITY_KEY='"+value+"'"
+	}
+	remedy := "set the secret itself"
+	if fromFile && !v.doc.env.enabled {
+		remedy = "pass --expand-env to read it from the environment, or " + remedy
+	}
+	switch {
+	case path == identityKeyPath, path == "cluster.secret" && v.Cluster.IdentityKey == "":
+		remedy += ". If the cluster already ran this way, its key fingerprints derive from that literal text: " +
+			"to keep its quotas and overrides, also pin cluster.identity_key by setting " + pin + " on every node"
+	case path == "cluster.secret":
+		remedy += ". Quotas and overrides are kept as long as cluster.identity_key stays the same"
+	}
+	v.report(path, "%s is an unexpanded placeholder, not a secret: %s", shown, remedy)
+}
