@@ -163,7 +163,7 @@ func (n *Node) begin(r *policy.Request, s *scratch, d *policy.Decision) bool {
 		n.announce(r, s, d)
 		return false
 	}
-	s.prepare(s.what, r, n.subject(a, s.what.named), a)
+	s.prepare(s.what, r, n.counterSubject(r, a, s.what.named), a)
 	return true
 }
 

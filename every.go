@@ -39,7 +39,7 @@ func (n *Node) prepareJoint(what asking, r *policy.Request, applied []policy.App
 	j.what = what
 	for _, i := range j.counted {
 		part := new(scratch)
-		part.prepare(what, r, n.subject(&applied[i], what.named), &applied[i])
+		part.prepare(what, r, n.counterSubject(r, &applied[i], what.named), &applied[i])
 		j.parts = append(j.parts, part)
 		j.asks = append(j.asks, cluster.Ask{Call: &part.call, Results: part.results, Shadow: applied[i].Plan.Policy().Shadow})
 	}

@@ -1,6 +1,8 @@
 package murmurate
 
 import (
+	"encoding/binary"
+
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -74,4 +76,22 @@ func (n *Node) subject(a *policy.Applied, named bool) limiter.Subject {
 		}
 	}
 	return n.identity.Subject(a.Plan.Namespace(), a.Key)
+}
+
+// counterSubject is the subject under which the counters of a are stored.
+//
+// An isolated limit is hashed again in the empty namespace, which no policy can
+// have. Comparing its name with this node's policies would not be enough:
+// another node, or a later reload, may have a policy of that name. Hashing the
+// fingerprint instead of the key isolates lookups by fingerprint too. Unnamed
+// limits need none of this, because policies cannot be named policy.InlineName.
+func (n *Node) counterSubject(r *policy.Request, a *policy.Applied, named bool) limiter.Subject {
+	s := n.subject(a, named)
+	if !r.Isolated || r.Limit == nil || a.Plan.Namespace() == policy.InlineName {
+		return s
+	}
+	var b [16]byte
+	binary.LittleEndian.PutUint64(b[:8], s.Hi)
+	binary.LittleEndian.PutUint64(b[8:], s.Lo)
+	return n.identity.Subject("", string(b[:]))
 }

@@ -18,7 +18,7 @@ func (n *Node) observe(r *policy.Request, a *policy.Applied, d *policy.Decision)
 	o, name := n.options.Observer, label(r, d)
 	o.Decision(name, outcome(d), d.Source)
 	if d.Source == limiter.SourceSketch {
-		n.outages.crowded(func() string { return n.view().OwnerID(n.subject(a, false)) })
+		n.outages.crowded(func() string { return n.view().OwnerID(n.counterSubject(r, a, false)) })
 	}
 	if a.UnknownTier {
 		o.UnknownTier(name)

@@ -31,7 +31,7 @@ func (n *Node) draft(r *policy.Request, applied []policy.Applied) (*draft, error
 			p := a.Plan.Policy()
 			d.Parts = append(d.Parts, receipt.Part{
 				Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r),
-				Subject: n.subject(a, false), Charged: a.Cost, Limits: settleable(p.Limits),
+				Subject: n.counterSubject(r, a, false), Charged: a.Cost, Limits: settleable(p.Limits),
 			})
 		}
 	}

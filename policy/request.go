@@ -38,6 +38,11 @@ type Request struct {
 	// With a policy's name, algorithm and period it shares that policy's
 	// counter: name it otherwise unless that is meant.
 	Limit *limiter.Limit
+	// Isolated keeps the counter of Limit apart from those of all policies,
+	// whatever its name. Set it when Limit comes from an untrusted caller, as
+	// the HTTP API does. A named limit then shares its counter only with other
+	// isolated requests. Without Limit it has no effect.
+	Isolated bool
 	// Cost is the units to charge. 0 is what the policy says, which is 1
 	// unless it says otherwise.
 	Cost int64
