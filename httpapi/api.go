@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/policy"
@@ -72,16 +73,24 @@ type Options struct {
 	Fields Fields
 	// Tokens are the bearer tokens that permit administration.
 	Tokens []string
-	// OpenAdmin permits administration without a token as long as there are
-	// no Tokens. For listeners on loopback.
+	// CheckTokens, if there are any, restrict every route but /livez and
+	// /readyz to callers that send one of them or one of Tokens. Gateways send
+	// theirs in the X-Murmurate-Token header.
+	CheckTokens []string
+	// OpenAdmin permits administration without a token while there are neither
+	// Tokens nor CheckTokens. It is for loopback listeners: requests with the
+	// Host or Origin of another machine are refused.
 	OpenAdmin bool
-	// Logger receives a line for each act of administration, without the
-	// key, and now and then one about gateways whose word on their clients'
-	// addresses does not count. Nil: nothing is logged.
+	// NoInlineLimits refuses requests that bring their own limit.
+	NoInlineLimits bool
+	// Logger receives an audit line for each administrative change, and
+	// throttled warnings about denied access and untrusted gateways. Keys are
+	// never logged. Their fingerprints are, if Node has the Fingerprint method
+	// of murmurate.Node. Nil: nothing is logged.
 	Logger *slog.Logger
 }
 
-// API serves one node. It is immutable and safe for concurrent use.
+// API serves one node. It is safe for concurrent use.
 type API struct {
 	node      Node
 	client    *ClientAddress
@@ -92,10 +101,14 @@ type API struct {
 	ready     func() Readiness
 	metrics   http.Handler
 	fields    *fieldWriter
-	guard     guard
+	openAdmin bool
 	log       *slog.Logger
 	// unheeded hears of gateways whose word does not count.
 	unheeded *unheeded
+
+	tokens       atomic.Pointer[tokenSet]
+	inlineLimits atomic.Bool
+	rejections   throttle
 }
 
 // New returns the API of a node. It begins nothing; see [API.Handler].
@@ -110,7 +123,7 @@ func New(o Options) *API {
 		ready:     o.Ready,
 		metrics:   o.Metrics,
 		fields:    newFieldWriter(o.Fields, o.Node.Policies),
-		guard:     newGuard(o.Tokens, o.OpenAdmin),
+		openAdmin: o.OpenAdmin,
 		log:       o.Logger,
 	}
 	if a.client == nil {
@@ -123,5 +136,11 @@ func New(o Options) *API {
 		a.log = slog.New(slog.DiscardHandler)
 	}
 	a.unheeded = &unheeded{client: a.client, log: a.log}
+	a.SetTokens(o.Tokens, o.CheckTokens)
+	a.SetInlineLimits(!o.NoInlineLimits)
 	return a
 }
+
+// SetInlineLimits changes whether requests may bring their own limit. Leases
+// and receipts that were already issued stay valid.
+func (a *API) SetInlineLimits(allowed bool) { a.inlineLimits.Store(allowed) }

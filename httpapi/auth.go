@@ -1,73 +1,108 @@
 package httpapi
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
 	"net/http"
-	"strings"
+	"time"
 )
 
-// guard decides who may administer.
-type guard struct {
-	// digests of the tokens: equal lengths, so that comparing them takes the
-	// same time whatever was sent.
-	digests [][sha256.Size]byte
-	open    bool
-}
+// Values of WWW-Authenticate. RFC 6750, section 3, gives an error code only to
+// requests that had a token.
+const (
+	challengeMissing = `Bearer realm="murmurate"`
+	challengeInvalid = challengeMissing + `, error="invalid_token"`
+)
 
-func newGuard(tokens []string, open bool) guard {
-	g := guard{open: open && len(tokens) == 0}
-	for _, t := range tokens {
-		g.digests = append(g.digests, sha256.Sum256([]byte(t)))
-	}
-	return g
-}
+var (
+	errNeedsCheckToken = newProblem(http.StatusUnauthorized,
+		"a token is required: send one of http.check_tokens as Authorization: Bearer TOKEN")
+	errNeedsAdminToken = newProblem(http.StatusUnauthorized,
+		"an admin token is required: send one of http.auth_tokens as Authorization: Bearer TOKEN")
+	errNeedsGatewayToken = newProblem(http.StatusUnauthorized,
+		"a token is required: configure the gateway to send one of http.check_tokens in the "+tokenHeader+" header")
+	errCheckTokenOnly = newProblem(http.StatusForbidden,
+		"a check token does not permit administration: send one of http.auth_tokens")
+	errNoAdminTokens = newProblem(http.StatusForbidden,
+		"administration is disabled because no admin token is configured: set http.auth_tokens and send one as Authorization: Bearer TOKEN")
+	errAdminElsewhere = newProblem(http.StatusForbidden,
+		"administration is served only on the address in http.admin_listen")
+)
 
-// protect lets through to next who may administer.
-func (g guard) protect(next http.HandlerFunc) http.HandlerFunc {
-	switch {
-	case g.open:
-		return next
-	case len(g.digests) == 0:
-		return func(w http.ResponseWriter, _ *http.Request) {
-			writeProblem(w, newProblem(http.StatusForbidden, "administration beyond loopback needs a token: "+
-				"set http.auth_tokens, and send one as Authorization: Bearer TOKEN"))
+// requireCaller guards every route but the gateway's. It refuses cross-site
+// requests that change state and, if check tokens are set, requests without a
+// valid token. Health probes need no token.
+func (a *API) requireCaller(next http.Handler) http.Handler {
+	crossOrigin := http.NewCrossOriginProtection()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if tokens := a.tokens.Load(); len(tokens.check) > 0 && r.URL.Path != livePath && r.URL.Path != readyPath {
+			if token, role := tokens.identify(r); role == roleNone {
+				a.reject(w, r, challenge(w, token, errNeedsCheckToken, "http.check_tokens or http.auth_tokens"))
+				return
+			}
 		}
-	}
-	return func(w http.ResponseWriter, r *http.Request) {
-		// RFC 6750, section 3: the error code is for requests that brought a token.
-		token := bearer(r)
-		if g.knows(token) {
-			next(w, r)
+		if crossOrigin.Check(r) != nil {
+			a.reject(w, r, errCrossSite)
 			return
 		}
-		challenge, detail := `Bearer realm="murmurate"`, "administration needs one of http.auth_tokens, sent as Authorization: Bearer TOKEN"
-		if token != "" {
-			challenge, detail = challenge+`, error="invalid_token"`, "the token that was sent is none of http.auth_tokens: send another"
+		next.ServeHTTP(w, r)
+	})
+}
+
+// admitGateway reports whether a gateway's request may be decided, and answers
+// it if not. It ignores Authorization and Origin, which are the client's.
+func (a *API) admitGateway(w http.ResponseWriter, r *http.Request) bool {
+	tokens := a.tokens.Load()
+	if len(tokens.check) == 0 {
+		return true
+	}
+	token := lastOf(r.Header, tokenHeader)
+	if tokens.roleOf(token) != roleNone {
+		return true
+	}
+	set(w.Header(), gatewayStatus, unauthorized)
+	a.reject(w, r, challenge(w, token, errNeedsGatewayToken, "http.check_tokens"))
+	return false
+}
+
+// requireAdmin lets only administrators reach next, and records the caller for
+// the audit log.
+func (a *API) requireAdmin(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		tokens := a.tokens.Load()
+		switch token, role := tokens.identify(r); {
+		case role == roleAdmin:
+			next(w, withCaller(r, tokenID(token)))
+		case len(tokens.admin) > 0 && role == roleCheck:
+			a.reject(w, r, errCheckTokenOnly)
+		case len(tokens.admin) > 0:
+			a.reject(w, r, challenge(w, token, errNeedsAdminToken, "http.auth_tokens"))
+		case !a.openAdmin || len(tokens.check) > 0:
+			a.reject(w, r, errNoAdminTokens)
+		case foreignHost(r) || foreignOrigin(r):
+			a.reject(w, r, errNotLocal)
+		default:
+			next(w, withCaller(r, anonymous))
 		}
-		w.Header().Set("WWW-Authenticate", challenge)
-		writeProblem(w, newProblem(http.StatusUnauthorized, detail))
 	}
 }
 
-// knows compares with every token, so that the time tells nothing.
-func (g guard) knows(token string) bool {
-	given, found := sha256.Sum256([]byte(token)), 0
-	for i := range g.digests {
-		found |= subtle.ConstantTimeCompare(given[:], g.digests[i][:])
+// challenge sets WWW-Authenticate and returns the problem for a token that is
+// missing, or that the named settings do not contain.
+func challenge(w http.ResponseWriter, token string, missing *problem, settings string) *problem {
+	if token == "" {
+		w.Header().Set("WWW-Authenticate", challengeMissing)
+		return missing
 	}
-	return found == 1 && token != ""
+	w.Header().Set("WWW-Authenticate", challengeInvalid)
+	return newProblem(http.StatusUnauthorized, "the token that was sent is none of "+settings+": send a current token")
 }
 
-// bearer is the token that r brings (RFC 6750, section 2.1), or empty.
-func bearer(r *http.Request) string {
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "bearer") {
-		return ""
+// reject answers with p. Anyone can cause a rejection, so the log is throttled.
+// It omits the path, which may contain a key.
+func (a *API) reject(w http.ResponseWriter, r *http.Request, p *problem) {
+	if skipped, ok := a.rejections.due(time.Now()); ok {
+		a.log.Warn("access denied", "remote", r.RemoteAddr, "reason", p.Detail, "more_since_last_line", skipped)
 	}
-	return strings.TrimLeft(token, " ")
+	writeProblem(w, p)
 }
 
-func adminElsewhere(w http.ResponseWriter, _ *http.Request) {
-	writeProblem(w, newProblem(http.StatusForbidden, "administration has a listener of its own: http.admin_listen"))
-}
+func adminElsewhere(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errAdminElsewhere) }

@@ -34,7 +34,7 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	for i := range items {
 		item := &items[i]
 		if item.err == nil {
-			item.err = item.complete(a.client.prefixes, set)
+			item.err = a.prepare(&item.checkRequest, set)
 		}
 		if item.err == nil {
 			x.checks = append(x.checks, item.Request)

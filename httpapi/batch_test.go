@@ -119,7 +119,7 @@ func TestBatchRefusals(t *testing.T) {
 		{"none", `{"checks":[]}`, "checks", "must hold 1 to 1000 checks", 400},
 		{"no field", `{}`, "checks", "must hold 1 to 1000 checks", 400},
 		{"null", `{"checks":null}`, "checks", "must hold 1 to 1000 checks", 400},
-		{"not an array", `{"checks":{"policy":"api","key":"a"}}`, "checks", "must be an array, got an object", 400},
+		{"not an array", `{"checks":"api"}`, "checks", "must be an array, got a string", 400},
 		{"a bare array", `[{"policy":"api","key":"a"}]`, "", "the body must be an object", 400},
 		{"a single check", `{"policy":"api","key":"a"}`, "policy", "is not a field here", 400},
 		{"twice", `{"checks":[{"policy":"api","key":"a"}],"checks":[]}`, "checks", "is given twice", 400},

@@ -46,7 +46,7 @@ func (x *exchange) release() {
 	exchanges.Put(x)
 }
 
-// read reads the whole body. Its error is a *problem.
+// read returns the whole body in UTF-8. Its error is for problemOf.
 func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > maxBody { // answered before a client that expects 100 (Continue) sends it
 		return nil, errBodySize
@@ -58,7 +58,12 @@ func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) 
 	if err != nil {
 		return nil, newProblem(http.StatusBadRequest, "the body ended early: "+err.Error())
 	}
-	return x.request.Bytes(), nil
+	body, err := toUTF8(x.request.Bytes())
+	if compressed(r.Header, body) {
+		w.Header().Set("Accept-Encoding", "identity") // RFC 9110, section 12.5.3
+		return nil, errCompressed
+	}
+	return body, err
 }
 
 // decodeBody reads the body of r by decode. If that fails it has answered, and

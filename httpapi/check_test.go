@@ -125,6 +125,7 @@ func TestCheckRequests(t *testing.T) {
 			if w.Code != http.StatusOK {
 				t.Fatalf("status %d: %s", w.Code, w.Body)
 			}
+			tt.want.Isolated = tt.want.Limit != nil
 			if len(node.asked) != 1 || !reflect.DeepEqual(node.asked[0], tt.want) {
 				t.Errorf("asked %+v, want %+v", node.asked, tt.want)
 			}
@@ -166,7 +167,7 @@ func TestCheckRefusals(t *testing.T) {
 		{"cut short", `{"policy":"api"`, "", "unexpected end of JSON input", 400},
 		{"trailing data", `{"policy":"api","key":"a"} {}`, "", "after top-level value", 400},
 		{"trailing comma", `{"policy":"api","key":"a",}`, "", "the body is not JSON", 400},
-		{"byte order mark", "\ufeff{}", "", "the body is not JSON", 400},
+		{"byte order mark inside", "{\ufeff}", "", "the body is not JSON", 400},
 		{"null", `null`, "", "the body must be an object, got null", 400},
 		{"an array", `[{"policy":"api","key":"a"}]`, "", "the body must be an object, got an array", 400},
 		{"deeply nested", strings.Repeat("[", 100_000), "", "exceeded max depth", 400},
@@ -202,7 +203,7 @@ func TestCheckRefusals(t *testing.T) {
 
 		{"negative cost", `{"policy":"api","key":"a","cost":-1}`, "cost", "must not be negative", 400},
 		{"fractional cost", `{"policy":"api","key":"a","cost":1.5}`, "cost", "must be a whole number", 400},
-		{"cost with an exponent", `{"policy":"api","key":"a","cost":1e3}`, "cost", "must be a whole number", 400},
+		{"fraction written with an exponent", `{"policy":"api","key":"a","cost":1e-3}`, "cost", "must be a whole number", 400},
 		{"huge cost", `{"policy":"api","key":"a","cost":9223372036854775808}`, "cost", "must be at most 9223372036854775807", 400},
 		{"hugely negative cost", `{"policy":"api","key":"a","cost":-9223372036854775809}`, "cost", "must not be negative", 400},
 		{"cost of 1,000 digits", `{"policy":"api","key":"a","cost":` + strings.Repeat("9", 1000) + `}`, "cost", "999...", 400},

@@ -33,11 +33,25 @@ func (a *API) readCheck(x *exchange, w http.ResponseWriter, r *http.Request, dec
 	if c, ok = decodeBody(x, w, r, decode); !ok {
 		return c, false
 	}
-	if err := c.complete(a.client.prefixes, a.node.Policies()); err != nil {
+	if err := a.prepare(&c, a.node.Policies()); err != nil {
 		writeProblem(w, problemOf(err))
 		return c, false
 	}
 	return c, true
+}
+
+var errInlineOff = fault("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
+
+// prepare makes a decoded check ready for the node. Every route that accepts a
+// check calls it.
+func (a *API) prepare(c *checkRequest, set *policy.Set) error {
+	if c.Limit != nil {
+		if !a.inlineLimits.Load() {
+			return errInlineOff
+		}
+		c.Isolated = true
+	}
+	return c.complete(a.client.prefixes, set)
 }
 
 // complete gives the attributes of c what the node knows of them. An error is

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/murmurate/murmurate/policy"
 )
@@ -46,7 +47,7 @@ func wantsExplanation(r *http.Request) (bool, error) {
 	switch values, given := r.URL.Query()[explainQuery]; {
 	case !given:
 		return false, nil
-	case len(values) == 1 && (values[0] == "1" || values[0] == "true"):
+	case len(values) == 1 && (values[0] == "1" || strings.EqualFold(values[0], "true")):
 		return true, nil
 	}
 	return false, fault(explainQuery, "must be 1 or true, once, or left out")

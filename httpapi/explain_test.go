@@ -41,7 +41,7 @@ func TestExplainedCheck(t *testing.T) {
 	if w := serve(h, "POST", "/v1/check?explain=true", body, "Authorization", "Bearer t"); w.Code != 200 || !strings.Contains(w.Body.String(), "explain") {
 		t.Errorf("explain=true: %d %s", w.Code, w.Body)
 	}
-	for _, query := range []string{"explain", "explain=", "explain=0", "explain=yes", "explain=TRUE", "explain=1&explain=1"} {
+	for _, query := range []string{"explain", "explain=", "explain=0", "explain=yes", "explain=FALSE", "explain=1&explain=1"} {
 		wantProblem(t, serve(h, "POST", "/v1/check?"+query, body, "Authorization", "Bearer t"), 400, "explain", "must be 1 or true")
 	}
 	public := New(Options{Node: node, Explain: explain, OpenAdmin: true}).Public()

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"errors"
+	"math/big"
 	"net/http"
 	"strings"
 	"testing"
@@ -17,11 +18,40 @@ import (
 type looseCheck struct {
 	Policy *string
 	Key    *string
-	Limit  *policy.LimitSpec
-	Cost   *int64
+	Limit  *looseLimit
+	Cost   *looseWhole
 	Peek   *bool
 
 	Attributes map[string]any
+}
+
+// looseLimit is a limit whose numbers may have any spelling.
+type looseLimit struct {
+	policy.LimitSpec
+	Count  *looseWhole `json:"count"`
+	Burst  *looseWhole `json:"burst"`
+	Anchor *looseWhole `json:"anchor"`
+}
+
+func (l *looseLimit) spec() *policy.LimitSpec {
+	spec := l.LimitSpec
+	spec.Count, spec.Burst, spec.Anchor = (*int64)(l.Count), (*int64)(l.Burst), (*int64)(l.Anchor)
+	return &spec
+}
+
+// looseWhole is a whole number as math/big reads it.
+type looseWhole int64
+
+func (n *looseWhole) UnmarshalJSON(raw []byte) error {
+	if mantissa, _, _ := strings.Cut(strings.ToLower(string(raw)), "e"); strings.Trim(mantissa, "-0.") == "" {
+		return nil // zero, with an exponent that math/big may refuse
+	}
+	r, ok := new(big.Rat).SetString(string(raw))
+	if !ok || !r.IsInt() || !r.Num().IsInt64() {
+		return errors.New("not an int64")
+	}
+	*n = looseWhole(r.Num().Int64())
+	return nil
 }
 
 func orZero[T any](p *T) (zero T) {
@@ -37,6 +67,7 @@ func orZero[T any](p *T) (zero T) {
 func FuzzDecodeCheck(f *testing.F) {
 	for _, seed := range []string{
 		`{"policy":"api","key":"user:42","cost":1}`,
+		`{"key":"a","cost":1.0,"limit":{"algorithm":"token_bucket","count":1e2,"period":"1m"}}`,
 		` { "policy" : null , "key" : "\u0061\ud83d\ude00\\\"" , "cost" : -0 , "peek" : true } `,
 		`{"key":"a","limit":{"name":"n","algorithm":"fixed_window","count":5,"period":"month","burst":null,"align":"calendar","timezone":"UTC","anchor":3}}`,
 		`{"key":"\ud83d","key":1.5e3}`, `{"":[{}],"x":{"}":"]"}}`, `[]`, `"`, "{\"key\":\"\xff\"}", `{"KEY":"a"}`, ``,
@@ -58,13 +89,13 @@ func FuzzDecodeCheck(f *testing.F) {
 			t.Fatalf("%q was accepted, but: %v", body, err)
 		}
 		want := checkRequest{Request: policy.Request{
-			Policy: orZero(loose.Policy), Key: orZero(loose.Key), Cost: orZero(loose.Cost), Peek: orZero(loose.Peek),
+			Policy: orZero(loose.Policy), Key: orZero(loose.Key), Cost: int64(orZero(loose.Cost)), Peek: orZero(loose.Peek),
 		}}
 		if loose.Cost != nil && *loose.Cost == 0 {
 			want.free, want.Peek, want.Cost = true, true, 1
 		}
 		if loose.Limit != nil {
-			limit, err := loose.Limit.Limit()
+			limit, err := loose.Limit.spec().Limit()
 			if err != nil || c.Limit == nil || limit.Count != c.Limit.Count || limit.Period != c.Limit.Period || limit.Burst != c.Limit.Burst || limit.Anchor != c.Limit.Anchor {
 				t.Fatalf("%q: limit %+v, want %+v (%v)", body, c.Limit, limit, err)
 			}

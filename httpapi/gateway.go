@@ -25,6 +25,8 @@ const (
 	gatewayStatus = "X-Ratelimit-Status"
 	// degraded is its value for what was admitted without the counters.
 	degraded = "degraded"
+	// unauthorized is its value when the gateway's own token is refused.
+	unauthorized = "unauthorized"
 	// denyStatus is the parameter that gives denials another status, 403.
 	denyStatus = "deny_status"
 )
@@ -34,12 +36,20 @@ const (
 // ServeMux would have it cleaned.
 func (a *API) gatewayFirst(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if path := r.URL.EscapedPath(); path == gatewayPath || strings.HasPrefix(path, gatewayPath+"/") {
+		if isGatewayPath(r.URL) {
 			a.gateway(w, r)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+func isGatewayPath(u *url.URL) bool {
+	if !strings.HasPrefix(u.Path, gatewayPath) { // spares checks the escaping
+		return false
+	}
+	path := u.EscapedPath()
+	return path == gatewayPath || strings.HasPrefix(path, gatewayPath+"/")
 }
 
 // gateway serves ANY /gateway and below: a reverse proxy asks before it lets a
@@ -49,6 +59,9 @@ func (a *API) gatewayFirst(next http.Handler) http.Handler {
 func (a *API) gateway(w http.ResponseWriter, r *http.Request) { answerFirst(w, r, a.decideForGateway) }
 
 func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
+	if !a.admitGateway(w, r) {
+		return
+	}
 	original := newOriginalRequest(r, a.client)
 	disguised, err := wantsDisguise(r.URL, original.rawQuery)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -109,10 +110,10 @@ func (a *API) resetKey(w http.ResponseWriter, r *http.Request) {
 	case errors.Is(err, policy.ErrInput):
 		writeProblem(w, problemOf(err))
 	case err != nil:
-		a.log.Warn("counters not reset", "policy", name, "error", err)
+		a.audit(r, slog.LevelWarn, "counters not reset", append(a.keyAttrs(name, key), "error", err)...)
 		writeProblem(w, newProblem(http.StatusServiceUnavailable, "not reset: "+err.Error()))
 	default:
-		a.log.Info("counters reset", "policy", name)
+		a.audit(r, slog.LevelInfo, "counters reset", a.keyAttrs(name, key)...)
 		a.writeKey(w, &d, nil)
 	}
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"log/slog"
 	"net/http"
 )
 
@@ -39,7 +40,7 @@ func (a *API) evictMember(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		writeProblem(w, problemOf(err))
 	default:
-		a.log.Info("member evicted", "member", id, "force", force)
+		a.audit(r, slog.LevelInfo, "member evicted", "member", id, "force", force)
 		a.clusterStatus(w, r)
 	}
 }

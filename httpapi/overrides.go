@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -137,18 +138,18 @@ func (a *API) setOverride(w http.ResponseWriter, r *http.Request) {
 	}
 	o, err := a.overrides.SetOverride(name, key, wanted.Override, wanted.expiresIn)
 	if err != nil {
-		a.overrideFailed(w, name, "not set", err)
+		a.overrideFailed(w, r, name, key, "not set", err)
 		return
 	}
 	wanted.Key = key
 	answer := shownOverride(&o, set)
 	answer.Warnings = set.OverrideWarnings(name, &wanted.Override, policy.AddressBits{IPv4: a.client.prefixes.ipv4, IPv6: a.client.prefixes.ipv6})
-	a.logOverride(&o, answer.Warnings)
+	a.logOverride(r, &o, answer.Warnings)
 	writeJSON(w, answer)
 }
 
 // logOverride says that o was set, and what it likely does not mean.
-func (a *API) logOverride(o *RuntimeOverride, warnings []string) {
+func (a *API) logOverride(r *http.Request, o *RuntimeOverride, warnings []string) {
 	attributes := []any{"policy", o.Policy, "fingerprint", o.Subject.String()}
 	for _, warning := range warnings {
 		a.log.Warn("override may not do what is meant", slices.Concat(attributes, []any{"warning", warning})...)
@@ -156,7 +157,7 @@ func (a *API) logOverride(o *RuntimeOverride, warnings []string) {
 	if o.Expires > 0 {
 		attributes = append(attributes, "expires_in", o.Expires)
 	}
-	a.log.Info("override set", attributes...)
+	a.audit(r, slog.LevelInfo, "override set", attributes...)
 }
 
 // removeOverride serves DELETE /v1/overrides/{policy}/{key}, and answers with
@@ -169,11 +170,11 @@ func (a *API) removeOverride(w http.ResponseWriter, r *http.Request) {
 	}
 	switch removed, err := a.overrides.RemoveOverride(name, key); {
 	case err != nil:
-		a.overrideFailed(w, name, "not removed", err)
+		a.overrideFailed(w, r, name, key, "not removed", err)
 	case !removed: // somebody else was quicker
 		writeProblem(w, noOverride(name))
 	default:
-		a.log.Info("override removed", "policy", o.Policy, "fingerprint", o.Subject.String())
+		a.audit(r, slog.LevelInfo, "override removed", "policy", o.Policy, "fingerprint", o.Subject.String())
 		writeJSON(w, shownOverride(&o, a.node.Policies()))
 	}
 }
@@ -205,12 +206,12 @@ func noOverride(policyName string) *problem {
 }
 
 // overrideFailed answers for an override that was not set, or not removed.
-func (a *API) overrideFailed(w http.ResponseWriter, policyName, what string, err error) {
+func (a *API) overrideFailed(w http.ResponseWriter, r *http.Request, policyName, key, what string, err error) {
 	if errors.Is(err, policy.ErrInput) {
 		writeProblem(w, problemOf(joined(bodyFaults(err))))
 		return
 	}
-	a.log.Warn("override "+what, "policy", policyName, "error", err)
+	a.audit(r, slog.LevelWarn, "override "+what, append(a.keyAttrs(policyName, key), "error", err)...)
 	status := http.StatusServiceUnavailable
 	if errors.Is(err, ErrOverridesFull) {
 		status = http.StatusInsufficientStorage // RFC 4918, section 11.5: not to be tried again by itself

@@ -96,7 +96,7 @@ func TestOverrideFaults(t *testing.T) {
 		{"api/k", `{"blocked":true,"expires_in":"367d"}`, 400, `expires_in: must be at most 366 days`},
 		{"api/k", `{"blocked":true,"expires_in":"366d1s"}`, 400, `expires_in: must be at most 366 days`},
 		{"api/k", `{"expires_in":"5"}`, 400, "expires_in: needs a unit\n: needs limits"},
-		{"api/k", `{"limits":{}}`, 400, `limits: must be an array, got an object`},
+		{"api/k", `{"limits":5}`, 400, `limits: must be an array, got a number`},
 		{"api/k", `{"limits":["burst"]}`, 400, "limits[0]: must be an object, got a string\nlimits[0].name: is required"},
 		{"api/k", `{"limits":[{"name":"brust","rate":"1/s"}]}`, 400, `limits[0].name: must be that of one of the policy's limits (burst, minute), got "brust" (did you mean "burst"?)`},
 		{"api/k", `{"limits":[{"rate":"1/s"}]}`, 400, `limits[0].name: is required`},
@@ -191,7 +191,7 @@ func TestOverridesInTheLog(t *testing.T) {
 	serve(h, "DELETE", path, "")
 	for _, want := range []string{
 		`level=INFO msg="override set" policy=api fingerprint=fp:0000000000000000000000000000000a expires_in=1h30m0s`,
-		`level=INFO msg="override set" policy=api fingerprint=fp:0000000000000000000000000000000c` + "\n",
+		`level=INFO msg="override set" policy=api fingerprint=fp:0000000000000000000000000000000c caller=anonymous remote=192.0.2.1:1234` + "\n",
 		`level=WARN msg="override may not do what is meant" policy=either fingerprint=fp:0000000000000000000000000000000e warning="the override is for a request`,
 		`level=WARN msg="override not set" policy=api error="the disk is full"`,
 		`level=WARN msg="override not removed" policy=api error="the disk is full"`,

@@ -50,14 +50,26 @@ type cooldownJSON struct {
 	Extend bool   `json:"extend"`
 }
 
-// policies serves GET /v1/policies.
-func (a *API) policies(w http.ResponseWriter, _ *http.Request) {
+// policies serves GET /v1/policies. Secret values need an admin token even on
+// loopback, where a local proxy can make any caller look like an administrator.
+func (a *API) policies(w http.ResponseWriter, r *http.Request) {
+	_, role := a.tokens.Load().identify(r)
+	a.writePolicies(w, role)
+}
+
+// redactedPolicies serves GET /v1/policies on a listener without administration.
+func (a *API) redactedPolicies(w http.ResponseWriter, _ *http.Request) { a.writePolicies(w, roleNone) }
+
+func (a *API) writePolicies(w http.ResponseWriter, caller role) {
 	set := a.node.Policies().Policies()
 	answer := struct {
 		Policies []policyJSON `json:"policies"`
 	}{make([]policyJSON, len(set))}
 	for i := range set {
 		answer.Policies[i] = shownPolicy(&set[i])
+	}
+	if caller != roleAdmin {
+		redact(answer.Policies)
 	}
 	writeJSON(w, answer)
 }

@@ -132,8 +132,12 @@ func unknownField(name string, names []string) error {
 	return fault(clip(name), "is not a field here; there are "+strings.Join(names, ", "))
 }
 
-// array calls item with the index of each item, standing before it.
+// array calls item with the index of each item, standing before it. A single
+// object counts as an array of one.
 func (r *reader) array(field string, item func(i int) error) error {
+	if r.next() == '{' {
+		return item(0)
+	}
 	if r.next() != '[' {
 		return r.wrongType(field, "an array")
 	}
@@ -158,7 +162,7 @@ func (r *reader) text(field string) (string, error) {
 	return s, nil
 }
 
-// integer reads a number that is written without fraction and exponent.
+// integer reads a number whose value is whole, however it is written.
 func (r *reader) integer(field string) (int64, error) {
 	n, raw, err := r.number(field)
 	switch {
@@ -177,9 +181,9 @@ func (r *reader) number(field string) (n int64, raw []byte, err error) {
 		return 0, nil, r.wrongType(field, "a whole number")
 	}
 	raw = r.literal()
-	n, err = strconv.ParseInt(string(raw), 10, 64)
+	n, err = parseWhole(raw)
 	if errors.Is(err, strconv.ErrSyntax) {
-		err = fault(field, "must be a whole number, without fraction or exponent, got "+clip(string(raw)))
+		err = fault(field, "must be a whole number, got "+clip(string(raw)))
 	}
 	return n, raw, err
 }

@@ -8,8 +8,11 @@ import (
 
 // Paths that are named in more than one place.
 const (
-	checkPath   = "/v1/check"
-	clusterPath = "/v1/cluster"
+	checkPath    = "/v1/check"
+	clusterPath  = "/v1/cluster"
+	policiesPath = "/v1/policies"
+	livePath     = "/livez"
+	readyPath    = "/readyz"
 )
 
 // anyMethod is the method of routes that answer every one.
@@ -20,10 +23,10 @@ type route struct {
 	method string
 	path   string // a pattern of http.ServeMux
 	about  string // one line for the index
-	admin  bool   // changes what others rely on: needs the guard's consent
+	admin  bool   // changes what others rely on: for administrators only
 	serve  http.HandlerFunc
 	// explained, if not nil, serves calls with ?explain=1, which tell of other
-	// people's rules: they need the guard's consent.
+	// people's rules: they are for administrators only.
 	explained http.HandlerFunc
 }
 
@@ -39,10 +42,10 @@ func (a *API) routes() []route {
 		{http.MethodPost, "/v1/settle", `charge the real cost in place of the estimate: {"receipt":"...","cost":812}`, false, a.settle, nil},
 		{http.MethodGet, keyPath, "the counters of a key, without charging; ?tier= for those of a tier", false, a.peekKey, nil},
 		{http.MethodDelete, keyPath, "reset the counters of a key (administration)", true, a.resetKey, nil},
-		{http.MethodGet, "/v1/policies", "the policies in force", false, a.policies, nil},
+		{http.MethodGet, policiesPath, "the policies in force", false, a.policies, nil},
 		{http.MethodGet, "/openapi.json", "this interface, as OpenAPI 3.1", false, openAPI, nil},
-		{http.MethodGet, "/livez", "whether the process answers", false, livez, nil},
-		{http.MethodGet, "/readyz", "whether the node is ready; ?verbose lists each condition", false, a.readyz, nil},
+		{http.MethodGet, livePath, "whether the process answers", false, livez, nil},
+		{http.MethodGet, readyPath, "whether the node is ready; ?verbose lists each condition", false, a.readyz, nil},
 	}
 	if a.cluster != nil {
 		routes = append(routes, route{http.MethodGet, clusterPath, "the members; ?policy=&key= adds the owner of that key", false, a.clusterStatus, nil})
@@ -67,9 +70,9 @@ func (a *API) routes() []route {
 func (a *API) Handler() http.Handler {
 	return a.mux(func(r route) http.HandlerFunc {
 		if r.admin {
-			return a.guard.protect(r.serve)
+			return a.requireAdmin(r.serve)
 		}
-		return r.orExplained(a.guard.protect)
+		return r.orExplained(a.requireAdmin)
 	})
 }
 
@@ -79,6 +82,9 @@ func (a *API) Public() http.Handler {
 	return a.mux(func(r route) http.HandlerFunc {
 		if r.admin {
 			return adminElsewhere
+		}
+		if r.path == policiesPath {
+			return a.redactedPolicies
 		}
 		return r.orExplained(func(http.HandlerFunc) http.HandlerFunc { return adminElsewhere })
 	})
@@ -123,7 +129,7 @@ func (a *API) mux(serve func(route) http.HandlerFunc) http.Handler {
 	mux.HandleFunc("/v1/keys/{policy}", noSuchPath) // and no redirect to the empty key
 	mux.HandleFunc("/v1/overrides/{policy}", noSuchPath)
 	mux.HandleFunc("/", noSuchPath)
-	return a.checksFirst(a.gatewayFirst(cleanPathsOnly(mux)))
+	return a.gatewayFirst(a.requireCaller(a.checksFirst(cleanPathsOnly(mux))))
 }
 
 // checksFirst spares the plain check, which nearly every request is, the search for its route.

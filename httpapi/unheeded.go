@@ -4,12 +4,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"sync"
 	"time"
 )
-
-// unheededEvery is how often the log is told of gateways that are not heeded.
-const unheededEvery = time.Minute
 
 // unheeded counts the requests of gateways that name a client's address in
 // vain, and tells the log: all clients of such a gateway share its own address,
@@ -17,10 +13,7 @@ const unheededEvery = time.Minute
 type unheeded struct {
 	client *ClientAddress
 	log    *slog.Logger
-
-	mu      sync.Mutex
-	logged  time.Time // zero: never
-	skipped uint64    // requests since
+	throttle
 }
 
 // note looks at a request of a gateway.
@@ -39,19 +32,6 @@ func (u *unheeded) note(r *http.Request) {
 		attrs = append(attrs, "gateway", peer)
 	}
 	u.log.WarnContext(r.Context(), fault, attrs...)
-}
-
-// due reports whether a line may be written, and how many were left out since
-// the last.
-func (u *unheeded) due(now time.Time) (skipped uint64, ok bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if !u.logged.IsZero() && now.Sub(u.logged) < unheededEvery {
-		u.skipped++
-		return 0, false
-	}
-	skipped, u.skipped, u.logged = u.skipped, 0, now
-	return skipped, true
 }
 
 // inVain says why the client's address that r names does not count, and whose

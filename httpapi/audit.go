@@ -1,0 +1,63 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// anonymous is the caller of administration without a token.
+const anonymous = "anonymous"
+
+type callerKey struct{}
+
+func withCaller(r *http.Request, caller string) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
+}
+
+// tokenID names a token in the log. Unlike a position in the list, it is the
+// same on every node and after a reload.
+func tokenID(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return "token:" + hex.EncodeToString(sum[:4])
+}
+
+// audit logs an administrative action and who requested it. It omits forwarded
+// addresses, which may be rate-limit keys.
+func (a *API) audit(r *http.Request, level slog.Level, message string, attrs ...any) {
+	who := []any{"caller", r.Context().Value(callerKey{}), "remote", r.RemoteAddr}
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		who = append(who, "certificate", r.TLS.VerifiedChains[0][0].Subject.String())
+	}
+	a.log.Log(r.Context(), level, message, slices.Concat(attrs, who)...)
+}
+
+// keyAttrs names a key in the log by its fingerprint, and by those of the keys
+// that the policy derives from it, such as header:x-api-key=KEY.
+func (a *API) keyAttrs(policyName, key string) []any {
+	attrs := []any{"policy", policyName}
+	node, ok := a.node.(interface {
+		Fingerprint(policyName, key string) (string, error)
+	})
+	if !ok {
+		return attrs
+	}
+	keys, _ := a.node.Policies().LookupKeys(policyName, key) // none if a reload has just removed the policy
+	var prints []string
+	for _, key := range keys {
+		if fp, err := node.Fingerprint(policyName, key); err == nil && !slices.Contains(prints, fp) {
+			prints = append(prints, fp)
+		}
+	}
+	if len(prints) > 0 {
+		attrs = append(attrs, "fingerprint", prints[0])
+	}
+	if len(prints) > 1 {
+		attrs = append(attrs, "derived_fingerprints", strings.Join(prints[1:], ","))
+	}
+	return attrs
+}

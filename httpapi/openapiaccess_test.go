@@ -1,0 +1,40 @@
+package httpapi
+
+import (
+	"strings"
+	"testing"
+)
+
+// accessCalls are the refusals that all routes have in common. Since they come
+// from the route table, a new route cannot be left unguarded.
+func accessCalls(t *testing.T) []apiCall {
+	t.Helper()
+	a := full(t)
+	a.SetTokens([]string{adminToken}, []string{"check"})
+	h := a.Handler()
+	concrete := strings.NewReplacer("{policy}", "api", "{key...}", "k", "{id}", "n2", "*", "x")
+	var calls []apiCall
+	for _, r := range append(a.routes(), route{method: "GET", path: "/"}) {
+		hasBody := r.method == "POST" || r.method == "PUT"
+		method := strings.Replace(r.method, anyMethod, "GET", 1)
+		add := func(status int, header ...string) {
+			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.path), status: status, header: header, refused: hasBody})
+		}
+		if r.path == livePath || r.path == readyPath {
+			add(200)
+			continue
+		}
+		add(401)
+		add(401, "Authorization", "Bearer wrong", tokenHeader, "wrong")
+		if r.admin {
+			add(403, tokenHeader, "check")
+		}
+		if method != "GET" {
+			add(403, tokenHeader, adminToken, "Sec-Fetch-Site", "cross-site")
+		}
+		if hasBody {
+			add(415, tokenHeader, adminToken, "Content-Encoding", "gzip")
+		}
+	}
+	return calls
+}
