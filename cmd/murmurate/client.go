@@ -33,7 +33,8 @@ const (
 // client asks a running node over HTTP.
 type client struct {
 	server    string       // base URL
-	tokenFile string       // file that holds the token for administration, or empty
+	tokenFile string       // file that holds a check or admin token, or empty
+	token     string       // from tokenFile, once it has been read
 	via       *http.Client // nil: http.DefaultClient
 }
 
@@ -44,7 +45,7 @@ func (c *client) flags(sh *shell, cmd *cobra.Command) {
 		server = defaultServer
 	}
 	cmd.Flags().StringVar(&c.server, "server", server, "`URL` of the node to ask; also "+envServer)
-	cmd.Flags().StringVar(&c.tokenFile, "token-file", sh.getenv(envTokenFile), "`FILE` with the token for administration; also "+envTokenFile)
+	cmd.Flags().StringVar(&c.tokenFile, "token-file", sh.getenv(envTokenFile), "`FILE` that contains a check or admin token; also "+envTokenFile)
 }
 
 // answer is what a node said.
@@ -105,14 +106,36 @@ func (c *client) request(ctx context.Context, method, target string, body any) (
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	if c.tokenFile != "" {
-		token, err := os.ReadFile(c.tokenFile)
-		if err != nil {
-			return nil, fmt.Errorf("token file: %w", err)
-		}
-		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	if err := c.readToken(); err != nil {
+		return nil, err
+	}
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	return request, nil
+}
+
+// readToken reads the token file once, since it may be a pipe. The file may be
+// the list that a node reads; the first token is used.
+func (c *client) readToken() error {
+	if c.tokenFile == "" || c.token != "" {
+		return nil
+	}
+	data, err := os.ReadFile(c.tokenFile)
+	if err != nil {
+		return fmt.Errorf("token file: %w", err)
+	}
+	text := strings.TrimPrefix(string(data), "\ufeff")
+	if strings.ContainsRune(text, 0) {
+		return fmt.Errorf("token file %s is not UTF-8 text: save it as UTF-8", c.tokenFile)
+	}
+	for token := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' }) {
+		if token = strings.TrimSpace(token); token != "" {
+			c.token = token
+			break
+		}
+	}
+	return nil
 }
 
 func (c *client) unreachable(err error) error {
@@ -148,7 +171,7 @@ func (p *problem) Error() string {
 	switch {
 	case p.status == http.StatusForbidden && strings.Contains(p.Detail, adminSetting):
 		text += "; name its address with --server"
-	case p.status == http.StatusUnauthorized && p.tokenFile != "":
+	case (p.status == http.StatusUnauthorized || p.status == http.StatusForbidden) && p.tokenFile != "":
 		text += "; --token-file is " + p.tokenFile
 	case p.status == http.StatusUnauthorized || p.status == http.StatusForbidden:
 		text += "; give a token with --token-file"

@@ -28,6 +28,7 @@ type daemon struct {
 	cfg          *config.Config // that the node was started with
 	log          *slog.Logger
 	node         *murmurate.Node
+	api          *httpapi.API
 	certificates *certificates // nil: plain HTTP
 	http         *listener
 	admin        *listener // nil: administration is answered on http
@@ -76,26 +77,30 @@ func startDaemon(ctx context.Context, cfg *config.Config, log *slog.Logger) (_ *
 		return nil, err
 	}
 	d.node, d.metrics = node, metrics
-	api := httpapi.New(httpapi.Options{
-		Node:      node,
-		Client:    client,
-		Cluster:   clusterOf(node),
-		Evict:     evictFrom(node),
-		Explain:   node.Explain,
-		Overrides: overridesOf{node},
-		Ready:     d.readiness,
-		Metrics:   metrics.Handler(),
-		Fields:    headerFields(&cfg.HTTP),
-		Tokens:    cfg.HTTP.AuthTokens,
-		OpenAdmin: isLoopback(d.adminListener().Addr()),
-		Logger:    log,
+	d.api = httpapi.New(httpapi.Options{
+		Node:           node,
+		Client:         client,
+		Cluster:        clusterOf(node),
+		Evict:          evictFrom(node),
+		Explain:        node.Explain,
+		Overrides:      overridesOf{node},
+		Ready:          d.readiness,
+		Metrics:        metrics.Handler(),
+		Fields:         headerFields(&cfg.HTTP),
+		Tokens:         cfg.HTTP.AuthTokens,
+		CheckTokens:    cfg.HTTP.CheckTokens,
+		NoInlineLimits: !cfg.HTTP.InlineLimits,
+		OpenAdmin:      isLoopback(d.adminListener().Addr()),
+		Logger:         log,
 	})
+	warnIfOpen(log, &cfg.HTTP, d.http.Addr())
 	if d.admin == nil {
-		d.front.serve(d.http, d.parting(api.Handler()), certificates.config())
+		d.front.serve(d.http, d.parting(d.api.Handler()), certificates.config())
 		return d, nil
 	}
-	d.front.serve(d.http, d.parting(api.Public()), certificates.config())
-	d.front.serve(d.admin, d.parting(api.Handler()), certificates.config())
+	warnIfOpen(log, &cfg.HTTP, d.admin.Addr())
+	d.front.serve(d.http, d.parting(d.api.Public()), certificates.config())
+	d.front.serve(d.admin, d.parting(d.api.Handler()), certificates.config())
 	return d, nil
 }
 

@@ -76,7 +76,7 @@ func (f *follower) reload(cause string) {
 	f.log.Info("configuration reloaded", "cause", cause, "policies", len(next.Policies))
 	logWarnings(f.log, next, time.Now())
 	if names := f.cfg.NeedRestart(next); len(names) > 0 {
-		f.log.Warn("settings that differ take effect after a restart", "settings", strings.Join(names, ", "))
+		f.log.Warn("changed settings need a restart to take effect", "settings", strings.Join(names, ", "))
 	}
 }
 
@@ -97,13 +97,14 @@ func (f *follower) apply(next *config.Config) error {
 	if err := f.node.SetPolicies(set); err != nil {
 		return err
 	}
+	f.setAccess(&next.HTTP)
 	f.level.Set(logLevel(next.Log))
 	return nil
 }
 
 // errPoliciesGone keeps a file that is empty, or only half written, from taking
 // every limit away.
-var errPoliciesGone = errors.New("there are no policies any more, and a file that is being written can look so: to go back to the built-in one, start the node again")
+var errPoliciesGone = errors.New("there are no policies any more, so the file may be incomplete; restart the node to use the built-in policy")
 
 // renew puts the certificates of next in force, as far as the node was
 // started with any.
@@ -138,13 +139,13 @@ func (f *follower) renewAlone() {
 		return
 	}
 	f.inForce = renewed
-	f.log.Info("certificates renewed, and nothing else")
+	f.log.Info("certificates renewed; the rest of the configuration is unchanged")
 	logCertificates(f.log, renewed, time.Now())
 }
 
 // complain logs every fault, unless they are those of the last time.
 func (f *follower) complain(cause string, err error) {
-	const message = "configuration not reloaded: the one before it stays in force"
+	const message = "configuration not reloaded: the previous one stays in effect"
 	faults, ok := errors.AsType[*config.Faults](err)
 	if !ok {
 		f.log.Error(message, "cause", cause, "error", err)

@@ -67,6 +67,9 @@ func node(ts *testscript.TestScript, neg bool, args []string) {
 		"--http", anyPort, "--gossip", anyPort, "--peer", anyPort}, args[1:]...)
 	p := &process{cmd: exec.Command("murmurate", command...), ready: make(chan readyLine, 1), done: make(chan struct{})}
 	p.cmd.Dir = ts.MkAbs(".")
+	for _, name := range []string{"MURMURATE_HTTP_CHECK_TOKENS_FILE", "MURMURATE_HTTP_AUTH_TOKENS_FILE"} {
+		p.cmd.Env = append(p.cmd.Environ(), name+"="+ts.Getenv(name))
+	}
 	p.cmd.Stderr = &p.stderr
 	stdout, err := p.cmd.StdoutPipe()
 	ts.Check(err)

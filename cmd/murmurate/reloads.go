@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -31,17 +33,40 @@ func (r *reloads) failed(err error) {
 	r.last.Store(&lastReload{fault: summary(err), success: r.last.Load().success})
 }
 
-// summary is the first of the faults.
+// summary describes the first error for /readyz.
 func summary(err error) string {
 	faults, ok := errors.AsType[*config.Faults](err)
 	if !ok {
 		return err.Error()
 	}
-	first := faults.List[0].String()
+	first := withoutValues(faults.List[0]).String()
 	if more := len(faults.List) - 1; more > 0 {
 		return fmt.Sprintf("%s (and %d more)", first, more)
 	}
 	return first
+}
+
+var (
+	// publicSetting matches the settings that hold file names or limits.
+	publicSetting = regexp.MustCompile(`^policies_dir$|(\.tls|limits\[\d+\])\.[a-z_]+$`)
+	settingPath   = regexp.MustCompile(`^[a-z0-9_.\[\]]*`)
+	leadingWords  = regexp.MustCompile(`^[A-Za-z0-9 -]*`)
+)
+
+// withoutValues keeps the location of f and drops what it may quote from the
+// configuration, which can be secret: /readyz needs no token. A path can contain
+// a value too, after a typo such as "value:secret".
+func withoutValues(f config.Fault) config.Fault {
+	if publicSetting.MatchString(f.Path) {
+		return f
+	}
+	if f.Path == "" { // a syntax or read error, which starts with its kind
+		f.Detail = strings.TrimSpace(leadingWords.FindString(f.Detail))
+	} else {
+		f.Path, f.Detail = settingPath.FindString(f.Path), "invalid"
+	}
+	f.Detail += "; see the log"
+	return f
 }
 
 // metric answers scrapes.
