@@ -28,6 +28,8 @@ type gateway struct {
 	// away and hung are the statuses of its clients meanwhile: while nothing
 	// listens, and while what listens does not answer.
 	away, hung int
+	// token is the check token that it sends. Empty: the files stay as shown.
+	token string
 }
 
 // answered are the errors of Caddy that its file does something about.
@@ -106,6 +108,9 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 	for _, name := range g.files {
 		text := change.Replace(read(name))
 		changed := ours.Replace(text)
+		if name == "nginx.conf" && g.token != "" {
+			changed = strings.ReplaceAll(changed, "CHECK_TOKEN", g.token)
+		}
 		if name == "Caddyfile" {
 			changed = "{\n\tadmin off\n}\n" + changed
 		}
@@ -115,6 +120,9 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 	}
 	cmd := exec.Command(program, g.args(t, dir)...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
+	if g.token != "" {
+		cmd.Env = append(cmd.Env, "CHECK_TOKEN="+g.token)
+	}
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Start(); err != nil {

@@ -5,6 +5,8 @@ local passed = { "authorization", "cookie", "x-api-key" }
 local most_lines, most_bytes = 32, 12288
 -- While murmurate cannot be reached, or fails, requests pass; false: they get a 503.
 local open = true
+-- One of http.check_tokens.
+local token = os.getenv("CHECK_TOKEN")
 
 -- What the client is told of a denial.
 local shown = {
@@ -27,6 +29,7 @@ local function question(txn)
         ["x-forwarded-uri"] = { txn.sf:url() },
         ["x-forwarded-host"] = { txn.sf:req_hdr("host") },
         ["x-forwarded-for"] = { txn.sf:src() },
+        ["x-murmurate-token"] = token and { token },
     }
     local lines, bytes = 0, #txn.sf:url()
     for _, name in ipairs(passed) do
@@ -58,6 +61,9 @@ local function decide(txn)
             return txn:reply{ status = 400 }
         end
         return not open and txn:reply{ status = 503 } or nil
+    end
+    if first(answer.headers, "x-ratelimit-status") == "unauthorized" then
+        return txn:reply{ status = 503 } -- the gateway's token was refused, not the client's
     end
     if answer.status == 200 then
         txn:set_var("txn.ratelimit", first(answer.headers, "ratelimit") or "")
