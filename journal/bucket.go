@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"go.etcd.io/bbolt"
@@ -15,6 +14,8 @@ const (
 	Overrides Bucket = "overrides"
 	// Placement is what the node knew of its cluster.
 	Placement Bucket = "placement"
+	// Identity records which identity key made the stored fingerprints.
+	Identity Bucket = "identity"
 )
 
 // sums is the bucket with a sum for each other one.
@@ -31,6 +32,8 @@ func (j *Journal) Bucket(name Bucket) *Records { return &Records{j, name} }
 
 // All returns all records by their keys.
 func (r *Records) All() (map[string][]byte, error) {
+	r.journal.mu.Lock()
+	defer r.journal.mu.Unlock()
 	all := make(map[string][]byte)
 	err := r.journal.db.View(func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte(r.name))
@@ -52,29 +55,11 @@ func (r *Records) All() (map[string][]byte, error) {
 // Put has made records durable when it returns nil: all of them, or none. A
 // nil value takes the record of that key away. Keys are not empty.
 func (r *Records) Put(records map[string][]byte) error {
-	return r.journal.wrote(r.journal.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(r.name))
-		if err != nil {
-			return err
-		}
-		totals, err := tx.CreateBucketIfNotExists([]byte(sums))
-		if err != nil {
-			return err
-		}
-		sum := sumOf(totals.Get([]byte(r.name)))
-		for key, value := range records {
-			sum ^= sumOf(b.Get([]byte(key)))
-			if value == nil {
-				err = b.Delete([]byte(key))
-			} else {
-				sealed := seal(string(r.name), key, value)
-				sum ^= sumOf(sealed)
-				err = b.Put([]byte(key), sealed)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return totals.Put([]byte(r.name), binary.BigEndian.AppendUint64(nil, sum))
-	}))
+	return r.journal.commit(changes{r.name: records})
+}
+
+// PutSoon is like Put, but does not wait. The records are written no later than
+// the next Put that succeeds, in any bucket, or by [Journal.Close].
+func (r *Records) PutSoon(records map[string][]byte) {
+	r.journal.backlog.add(changes{r.name: records})
 }

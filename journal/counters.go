@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"sync"
@@ -18,6 +19,9 @@ const counterBucket Bucket = "counters"
 type Counters struct {
 	records *Records
 	log     *slog.Logger
+	now     func() int64 // Unix ns; never steps
+	// hasFuture is whether future had entries at the start. It never gains any.
+	hasFuture bool
 	// complained is when the log was last told of the file. Only the flusher uses
 	// it.
 	complained time.Time
@@ -27,6 +31,9 @@ type Counters struct {
 	refunds map[limiter.CounterID]refund // that the disk is not told of yet
 	next    *batch                       // gathers what is to be written next
 	stats   Stats
+	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
+	future  map[limiter.CounterID][]counter // see retired.future
+	uptime  uint64                          // see uptimeKey
 
 	wake   chan struct{} // holds a token when there is something to write
 	closed chan struct{} // closed by Close
@@ -50,6 +57,11 @@ type mark struct {
 	durable int64 // on disk for that window
 	// What is on its way to the disk, and what will be after that.
 	writing, pending target
+	// stale is set while the record on disk may hold more than durable, or
+	// another window.
+	stale bool
+	// inherited is set if another process opened the window.
+	inherited bool
 }
 
 // target is what a counter will be on disk, once its batch is.
@@ -99,8 +111,8 @@ func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (ke
 	return m.pending.batch.wait
 }
 
-// Lower makes a counter what read returns, for one that was reset. No Keep of
-// it comes in between.
+// Lower makes a counter what read returns, after a reset or when less was
+// charged than Keep was told. No Keep of it comes in between.
 func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept func(within time.Duration) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,14 +123,18 @@ func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count
 	}
 	m = c.markOf(id, w)
 	m.counted = w.Used
-	c.lower(id, m, markOver(w.Used, count))
+	to := markOver(w.Used, count)
+	if !m.stale && w.Used <= m.durable && max(m.durable, m.writing.mark, m.pending.mark) <= to {
+		return nil
+	}
+	c.lower(id, m, to)
 	return m.pending.batch.wait
 }
 
 // lower has the next batch write to, which is less.
 func (c *Counters) lower(id limiter.CounterID, m *mark, to int64) {
 	m.durable = min(m.durable, to) // what needs more must not rely on what is on disk until this is written
-	m.writing = target{}
+	m.writing, m.stale = target{}, true
 	c.aim(id, m, to)
 }
 
@@ -135,11 +151,16 @@ func markOver(used, count int64) int64 {
 func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 	m := c.marks.of(id)
 	if m == nil {
-		m = &mark{end: w.End}
+		m = &mark{end: w.End, inherited: w.End <= c.now()} // handed over by a node with another clock
 		c.marks.add(id, m)
 	}
 	if m.end != w.End && w.Used > 0 {
-		*m = mark{end: w.End}
+		if m.inherited && m.end <= c.now() {
+			edits := make(changes)
+			c.retireEnded(edits, id, m)
+			c.records.journal.backlog.add(edits)
+		}
+		*m = mark{end: w.End, stale: true}
 	}
 	return m
 }
@@ -155,10 +176,15 @@ func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
 }
 
 // errSlow is the error of a wait that has taken too long.
-var errSlow = errors.New("the disk is slow")
+var errSlow = errors.New("the disk did not finish writing within the deadline")
 
 // wait waits until b is on disk.
 func (b *batch) wait(within time.Duration) error {
+	select {
+	case <-b.done:
+		return b.err
+	default:
+	}
 	timer := time.NewTimer(within)
 	defer timer.Stop()
 	select {
@@ -183,46 +209,74 @@ func (c *Counters) Len() int {
 	return c.marks.count
 }
 
-// Counters returns the durable counters, of which those whose window has ended
-// by now, in Unix ns, are dropped. partition says which counters change their
-// owner together. It is called once; whoever does ends them with
-// [Counters.Close] before the journal.
+// Counters is [Journal.CountersBy] with a clock that starts at now, in Unix ns,
+// and ignores steps of the wall clock.
 func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.Subject) int) (*Counters, error) {
-	records := j.Bucket(counterBucket)
-	all, err := records.All()
-	if err != nil {
-		return nil, err
-	}
+	start := time.Now()
+	return j.CountersBy(log, func() int64 { return now + int64(time.Since(start)) }, partition)
+}
+
+// CountersBy returns the durable counters whose window is open. now is the clock
+// that ends windows, in Unix ns; it must not step. partition says which counters
+// change owner together. Call it once, and call [Counters.Close] before closing
+// the journal.
+func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
-		records: records, log: log,
+		records: j.Bucket(counterBucket), log: log, now: now,
 		marks:   newMarks(partition),
 		refunds: make(map[limiter.CounterID]refund),
+		retries: make(map[limiter.CounterID]struct{}),
+		future:  make(map[limiter.CounterID][]counter),
 		next:    newBatch(),
 		wake:    make(chan struct{}, 1),
 		closed:  make(chan struct{}),
 		ended:   make(chan struct{}),
 	}
-	old, strange := make(map[string][]byte), 0
-	for key, value := range all {
-		switch r, ok := decodeCounter(key, value); {
-		case !ok:
-			strange++
-		case r.end > now:
-			c.marks.add(r.id, &mark{end: r.end, counted: r.mark, durable: r.mark})
-		default:
-			old[key] = nil
-		}
-	}
-	if strange > 0 {
-		log.Error("durable counters of another version of the product were left alone; what they counted is not known", "counters", strange)
-	}
-	if len(old) > 0 {
-		if err := records.Put(old); err != nil {
-			return nil, err
-		}
+	if err := c.load(now()); err != nil {
+		return nil, err
 	}
 	go c.flush()
 	return c, nil
+}
+
+// load reads the counters. It succeeds on a disk that cannot be written.
+func (c *Counters) load(now int64) error {
+	j := c.records.journal
+	all, err := c.records.All()
+	if err != nil {
+		return err
+	}
+	history, err := j.Bucket(historyBucket).All()
+	if err != nil {
+		return err
+	}
+	if hours := history[uptimeKey]; len(hours) == 8 {
+		c.uptime = binary.BigEndian.Uint64(hours)
+	}
+	edits, unknown := make(changes), 0
+	for key, value := range all {
+		switch r, ok := decodeCounter(key, value); {
+		case !ok:
+			unknown++
+		case r.end > now:
+			c.inherit(r)
+		default:
+			c.retire(edits, r, false)
+			edits.add(changes{counterBucket: {key: nil}})
+		}
+	}
+	if unknown > 0 {
+		c.log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", unknown)
+	}
+	c.loadHistory(history, now, edits)
+	j.backlog.add(edits)
+	_ = j.commit(nil) // retried every sweep, and reported by Trouble
+	return nil
+}
+
+// inherit adds the mark of a stored counter.
+func (c *Counters) inherit(r counter) {
+	c.marks.add(r.id, &mark{end: r.end, counted: r.mark, durable: r.mark, inherited: true})
 }
 
 // Each calls f with every counter that is kept, as it is on disk, until f

@@ -11,13 +11,15 @@
 // or lose records without a word. So before it gets to see a file, the file's
 // pages are walked here, each record is held against a checksum of its own,
 // and all records of a bucket against a checksum of them together. A file
-// that does not hold is set aside under another name, what is whole in it goes
-// into a new one, and the log says so. Records are looked for in all its pages, also
-// in those that nothing leads to any more.
+// that fails these checks is replaced: its intact records, including those in
+// unreachable pages, are written to a new file, which is synced and then renamed
+// into place. The damaged file is kept under another name.
 //
-// Guaranteed: Open succeeds whatever the file contains. What is read was
-// written. What Put acknowledged is there after a crash of the process, and
-// of the machine if its disk keeps its word.
+// Guaranteed: on a disk that can be written, Open succeeds whatever the file
+// contains. What is read was written. What Put acknowledged survives a failure
+// of any later write, sync or rename, a crash of the process, and a power loss
+// if the disk honours syncs. A Put that fails is rolled back as soon as the disk
+// accepts a write.
 //
 // A file that is removed or replaced while the process runs is noticed within a
 // second, and so is a write that fails: [Journal.Trouble].

@@ -20,6 +20,8 @@ func (c *Counters) flush() {
 	defer close(c.ended)
 	sweep := time.NewTicker(sweepEvery)
 	defer sweep.Stop()
+	hours := time.NewTicker(time.Hour)
+	defer hours.Stop()
 	for {
 		select {
 		case <-c.wake:
@@ -27,7 +29,10 @@ func (c *Counters) flush() {
 		case <-sweep.C:
 			c.watch()
 			c.lowerRefunds()
-			c.sweep(time.Now().UnixNano())
+			c.retry()
+			c.sweep(c.now())
+		case <-hours.C:
+			c.ageHistory(c.now())
 		case <-c.closed:
 			c.lowerRefunds()
 			c.returnChunks()
@@ -49,7 +54,7 @@ func (c *Counters) returnChunks() {
 		if m.pending.batch != nil {
 			will = m.pending.mark
 		}
-		if will != m.counted {
+		if will != m.counted || m.stale {
 			c.lower(id, m, m.counted)
 		}
 	}
@@ -101,38 +106,52 @@ func (c *Counters) settle(b *batch, records int) {
 			continue // it was reset meanwhile, or a new window has begun
 		}
 		if b.err == nil {
-			m.durable = m.writing.mark
+			m.durable, m.stale = m.writing.mark, false
 		}
 		m.writing = target{}
-		if m.durable == 0 && m.pending.batch == nil {
+		if m.stale {
+			c.retries[id] = struct{}{}
+		} else if m.durable == 0 && m.pending.batch == nil {
 			c.marks.drop(id)
 		}
 	}
 }
 
-// sweep drops some of the counters whose window has ended at now.
-func (c *Counters) sweep(now int64) {
-	old := c.forget(now)
-	if len(old) == 0 {
-		return
-	}
-	_ = c.records.Put(old) // the next start drops them; and the log is told of what cannot be written
-}
-
-// forget forgets some of the counters whose window has ended, and returns
-// their records to drop.
-func (c *Counters) forget(now int64) map[string][]byte {
+// retry writes the stale marks again whose last write failed. Otherwise a
+// restart would bring back a charge that was refused, refunded or reset.
+func (c *Counters) retry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old, looked := make(map[string][]byte), 0
+	for id := range c.retries {
+		if m := c.marks.of(id); m != nil && m.stale && m.pending.batch == nil {
+			c.lower(id, m, m.counted)
+		}
+	}
+	clear(c.retries)
+}
+
+// sweep drops some of the counters whose window has ended at now, and writes the
+// journal's backlog.
+func (c *Counters) sweep(now int64) {
+	c.forget(now)
+	_ = c.records.journal.commit(nil) // the next sweep tries again, and watch logs it
+}
+
+// forget drops some of the marks whose window has ended, and queues the deletion
+// of their records.
+func (c *Counters) forget(now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	edits, looked := make(changes), 0
 	for id, m := range c.marks.all() {
 		if looked++; looked > sweepCounters {
 			break
 		}
 		if m.end <= now && m.writing.batch == nil && m.pending.batch == nil {
 			c.marks.drop(id)
-			old[counterKey(id)] = nil
+			c.retireEnded(edits, id, m)
+			edits.add(changes{counterBucket: {counterKey(id): nil}})
 		}
 	}
-	return old
+	c.records.journal.backlog.add(edits)
 }

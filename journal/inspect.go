@@ -6,42 +6,69 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// inspect looks whether bbolt can be trusted with the file at path. If not,
-// the file is set aside, and what is whole in it is returned by bucket.
-func inspect(path string, log *slog.Logger) (rescued map[string]map[string][]byte, err error) {
+// prepare leaves a file at path that bbolt can be trusted with: a new one, the
+// existing one, or a replacement with the intact records of a damaged one.
+func prepare(path string, log *slog.Logger) error {
 	there, err := exists(path)
-	if err != nil || !there {
-		return nil, err
+	if err != nil {
+		return err
 	}
+	if !there {
+		if err := syncParents(filepath.Dir(path)); err != nil {
+			return err
+		}
+		return create(path)
+	}
+	intact, damage, err := inspect(path)
+	if err != nil || damage == nil {
+		return err
+	}
+	aside, err := replace(path, intact)
+	if err != nil {
+		return fmt.Errorf("%s is damaged (%w) and its replacement cannot be written: %w; the file is unchanged, so free space or repair the disk and start again",
+			path, damage, err)
+	}
+	recovered := 0
+	for _, records := range intact {
+		recovered += len(records)
+	}
+	log.Error("the data file is damaged; it was set aside and its intact records were copied to a new file",
+		"file", path, "set_aside", aside, "records_taken_over", recovered, "damage", damage)
+	if err := syncDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	removeAsides(path, aside, log)
+	return nil
+}
+
+// inspect returns the intact records of the file at path, and its damage if
+// there is any. err means that the file could not be examined.
+func inspect(path string) (intact changes, damage, err error) {
 	release, damage, err := lock(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	whole, walked := read(path)
 	if release != nil {
 		err = release()
 	}
-	if damage = errors.Join(damage, walked); damage == nil || err != nil {
-		return nil, err
+	if whole == nil { // it could not be opened
+		return nil, nil, errors.Join(walked, err)
 	}
-	aside, err := setAside(path)
-	if err != nil {
-		return nil, fmt.Errorf("%s is damaged (%w), and cannot be set aside: %w", path, damage, err)
+	intact = make(changes)
+	for name, records := range whole {
+		if len(records) > 0 {
+			intact[Bucket(name)] = records
+		}
 	}
-	kept := 0
-	for _, records := range whole {
-		kept += len(records)
-	}
-	log.Error("the data file is damaged; it was set aside, and what is whole in it was taken over",
-		"file", path, "set_aside", aside, "records_taken_over", kept, "damage", damage)
-	removeAsides(path, aside, log)
-	return whole, nil
+	return intact, errors.Join(damage, walked), err
 }
 
 // lock keeps other processes from the file while it is read. damage says why

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -26,10 +28,17 @@ var ErrLocked = errors.New("another process uses it: give every node a data dire
 
 // Journal is the file of one node. It is safe for concurrent use.
 type Journal struct {
-	db      *bbolt.DB
 	path    string
+	dir     *os.File    // holds the directory lock
+	file    *os.File    // the data file, for rollBack
 	opened  fs.FileInfo // of the file
 	trouble trouble
+	backlog backlog
+
+	mu     sync.Mutex // held during a transaction
+	db     *bbolt.DB
+	failed *failedCommit // not rolled back yet
+	closed bool
 }
 
 // Open opens the file in dir, both of which are made if they do not exist,
@@ -40,40 +49,37 @@ func Open(dir string, log *slog.Logger) (*Journal, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	j, err := open(dir, log)
-	if err != nil {
-		return nil, fmt.Errorf("data directory %s: %w", dir, err)
+	j := &Journal{path: filepath.Join(dir, fileName)}
+	if err := j.open(dir, log); err != nil {
+		return nil, fmt.Errorf("data directory %s: %w", dir, errors.Join(err, j.release()))
 	}
 	return j, nil
 }
 
-func open(dir string, log *slog.Logger) (*Journal, error) {
+func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+		return err
 	}
-	path := filepath.Join(dir, fileName)
-	rescued, err := inspect(path, log)
-	if err != nil {
-		return nil, err
+	if j.dir, err = os.Open(dir); err != nil { //nolint:gosec // the operator named it
+		return err
 	}
-	db, err := bbolt.Open(path, 0o600, options(false))
-	if err != nil {
-		return nil, lockError(err)
+	if err := lockDir(j.dir); err != nil {
+		return err
 	}
-	opened, err := os.Stat(path)
-	if err != nil {
-		return nil, errors.Join(err, db.Close())
+	if err := prepare(j.path, log); err != nil {
+		return err
 	}
-	j := &Journal{db: db, path: path, opened: opened}
-	for name, records := range rescued {
-		if len(records) == 0 {
-			continue
-		}
-		if err := j.Bucket(Bucket(name)).Put(records); err != nil {
-			return nil, errors.Join(err, j.Close())
-		}
+	if j.db, err = bbolt.Open(j.path, 0o600, options(false)); err != nil {
+		return lockError(err)
 	}
-	return j, syncDir(dir)
+	if j.file, err = os.OpenFile(j.path, os.O_RDWR, 0); err != nil {
+		return err
+	}
+	if j.opened, err = j.file.Stat(); err != nil {
+		return err
+	}
+	// The previous process may have been killed between a write and its sync.
+	return errors.Join(j.file.Sync(), syncDir(dir))
 }
 
 // options are those of the file. Its list of free pages is not kept but made
@@ -105,8 +111,45 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Close lets go of the file. It waits for a Put under way.
-func (j *Journal) Close() error { return j.db.Close() }
+// syncParents makes the names of dir and its parents durable, since any of them
+// may be new. It stops at one that this process cannot have written to.
+func syncParents(dir string) error {
+	dir, err := filepath.Abs(dir)
+	for err == nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		err = syncDir(dir)
+	}
+	for _, foreign := range []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS} {
+		if errors.Is(err, foreign) {
+			return nil
+		}
+	}
+	return err
+}
+
+// Close releases the file. It waits for a Put in progress.
+func (j *Journal) Close() error {
+	_ = j.commit(nil) // nothing that is still unwritten was acknowledged
+	return j.release()
+}
+
+func (j *Journal) release() (err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.closed {
+		return nil
+	}
+	j.closed = true
+	if j.db != nil {
+		err = j.db.Close()
+	}
+	for _, f := range []*os.File{j.file, j.dir} {
+		if f != nil {
+			err = errors.Join(err, f.Close())
+		}
+	}
+	return err
+}
 
 // exists reports whether there is a file at path.
 func exists(path string) (bool, error) {

@@ -8,7 +8,7 @@ import (
 )
 
 // buckets are those that a record can be of to which no tree leads.
-var buckets = []Bucket{Overrides, Placement, counterBucket}
+var buckets = []Bucket{Overrides, Placement, Identity, counterBucket, historyBucket}
 
 // rescue adds to whole what the pages hold of those buckets of which records are
 // missing, whether a tree leads there or not. Where one did, its word stands.

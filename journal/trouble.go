@@ -33,9 +33,9 @@ func (j *Journal) look() {
 	now, err := os.Stat(j.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = fmt.Errorf("%s was removed under the running node: what it counts from now on is lost when it ends; end it, and start it anew with the directory back in place", j.path)
+		err = fmt.Errorf("%s was removed while the node was running, so new counts will be lost when it stops; restore the directory and restart the node", j.path)
 	case err == nil && !os.SameFile(now, j.opened):
-		err = fmt.Errorf("%s was replaced under the running node, which does not see the new one: start it anew", j.path)
+		err = fmt.Errorf("%s was replaced while the node was running; restart the node to use the new file", j.path)
 	}
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
@@ -59,6 +59,6 @@ func (c *Counters) watch() {
 	err := c.records.journal.Trouble()
 	if now := time.Now(); err != nil && now.Sub(c.complained) >= complainEvery {
 		c.complained = now
-		c.log.Error("the data directory cannot be relied on; the node goes on", "error", err)
+		c.log.Error("cannot store data in the data directory; the node keeps running", "error", err)
 	}
 }
