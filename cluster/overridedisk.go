@@ -32,23 +32,32 @@ func (m *Overrides) load() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var stale []limiter.Subject
+	var floor uint64 // applied last: it must not end what this node itself has stored
 	for key, value := range m.o.Saved {
 		if key == floorKey {
 			continue
 		}
-		said, err := saved(value, now)
+		said, elapsed, err := saved(value, now)
 		if err != nil {
-			m.o.Logger.Warn("a saved override cannot be read, and is not in force", "error", err)
+			m.o.Logger.Warn("ignoring a stored override that cannot be read", "error", err)
 			continue
 		}
 		for _, s := range said {
-			if s.ended && s.age >= endedLife {
-				m.floor = max(m.floor, s.counter)
+			ended := s.ended
+			s.elapse(elapsed)
+			switch {
+			case s.ended && !ended && len(m.dormant) < maxEnded:
+				m.dormant[s.subject] = s.overrideVersion
+				m.counter = max(m.counter, s.counter)
+			case s.ended && s.age >= endedLife:
+				floor = max(floor, s.counter)
 				stale = append(stale, s.subject)
+			default:
+				m.hear([]saidOverride{s}, now)
 			}
 		}
-		m.hear(said, now)
 	}
+	m.floor, m.loaded = floor, now
 	clear(m.unsaved)
 	for _, s := range stale {
 		m.mark(s)
@@ -60,17 +69,26 @@ func (m *Overrides) load() {
 	m.o.Saved = nil
 }
 
-// saved reads what storeValue wrote, which was some time ago. A wall clock that
-// was set back lets no time go by.
-func saved(value []byte, now time.Time) ([]saidOverride, error) {
+// saved reads what storeValue wrote, and how long ago. A wall clock that was set
+// back lets no time go by.
+func saved(value []byte, now time.Time) (said []saidOverride, elapsed time.Duration, err error) {
 	d := decoder{b: value}
 	written := time.UnixMilli(int64(d.uint64() & (1<<62 - 1)))
-	said, err := decodeOverrides(d.b)
-	elapsed := min(max(0, now.Sub(written)), maxOverrideTime)
-	for i := range said {
-		said[i].elapse(elapsed)
+	said, err = decodeOverrides(d.b)
+	return said, min(max(0, now.Sub(written)), maxOverrideTime), err
+}
+
+// forgetDormant deletes the dormant overrides once the node has run for
+// endedLife. The caller holds mu.
+func (m *Overrides) forgetDormant(now time.Time) {
+	if now.Sub(m.loaded) < endedLife {
+		return
 	}
-	return said, err
+	for subject, version := range m.dormant {
+		m.floor = max(m.floor, version.counter)
+		m.mark(subject)
+	}
+	clear(m.dormant)
 }
 
 // mark has the record of subject saved. The caller holds mu.
@@ -92,7 +110,7 @@ func (m *Overrides) save() {
 		}
 		more, err := m.flush()
 		if err != nil {
-			m.o.Logger.Error("overrides that were set on other nodes cannot be saved; they hold until this node ends", "error", err)
+			m.o.Logger.Error("cannot save overrides from other nodes; they apply, and saving is retried every second", "error", err)
 			select {
 			case <-m.closing:
 				return

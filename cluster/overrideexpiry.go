@@ -56,6 +56,7 @@ func (m *Overrides) sweep() time.Duration {
 			m.forget(subject)
 		}
 	}
+	m.forgetDormant(now)
 	if m.ended > maxEnded {
 		m.forgetOldest()
 	}

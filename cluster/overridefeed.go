@@ -62,7 +62,12 @@ func (m *Overrides) hear(said []saidOverride, now time.Time) (changed []limiter.
 		m.counter = max(m.counter, s.counter)
 		old := m.records[s.subject]
 		r := s.heard(now)
+		version, dormant := m.dormant[s.subject]
 		switch {
+		case dormant && version.over(s.overrideVersion): // the peer missed it
+			r.overrideVersion = version
+			r.end(now)
+		case dormant: // a running peer knows better whether it has expired
 		case old == nil && s.ended && s.age >= endedLife:
 			continue
 		case old == nil && !s.ended && s.counter <= m.floor:
@@ -95,6 +100,7 @@ func (m *Overrides) keep(subject limiter.Subject, r *overrideRecord) {
 	r.change = m.changes.add(subject)
 	m.head.Store(r.change)
 	m.records[subject] = r
+	delete(m.dormant, subject)
 	m.mark(subject)
 	if !r.expires.IsZero() && (m.next.IsZero() || r.expires.Before(m.next)) {
 		m.next = r.expires

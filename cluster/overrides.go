@@ -101,6 +101,11 @@ type Overrides struct {
 	ended   int    // records that have
 	counter uint64 // the highest that was heard of
 	floor   uint64 // the highest of a record that ended and is forgotten
+	// dormant are stored overrides that expired while the node was down, going by
+	// a wall clock that may be wrong. They do not apply, but they stay on disk as
+	// they are, and peers are not told that they have ended.
+	dormant map[limiter.Subject]overrideVersion
+	loaded  time.Time // when the store was read
 	// unsaved are those whose record in the store is not the newest.
 	unsaved map[limiter.Subject]struct{}
 	// next is when something expires or may be forgotten; zero: nothing does.
@@ -122,6 +127,7 @@ func NewOverrides(o OverridesOptions) *Overrides {
 		o:       o,
 		closing: make(chan struct{}),
 		records: make(map[limiter.Subject]*overrideRecord),
+		dormant: make(map[limiter.Subject]overrideVersion),
 		unsaved: make(map[limiter.Subject]struct{}),
 		dirty:   make(chan struct{}, 1),
 		sooner:  make(chan struct{}, 1),
