@@ -28,6 +28,7 @@ transport                        < limiter
 cluster                          < limiter ring internal/hotkey
 journal                          < limiter
 internal/configfile              <
+internal/diskfault               <
 internal/hotkey                  < limiter
 internal/leak                    <
 internal/load                    <
@@ -53,6 +54,7 @@ ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
 cluster       < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist github.com/dchest/siphash
 journal       < go.etcd.io/bbolt
 .             < github.com/cespare/xxhash/v2
+internal/diskfault < golang.org/x/sys
 internal/leak < go.uber.org/goleak
 internal/memnet < github.com/hashicorp/memberlist
 httpapi       < github.com/dunglas/httpsfv

@@ -54,3 +54,22 @@ func TestOldDamagedFilesAreRemoved(t *testing.T) {
 		}
 	}
 }
+
+func TestLastDamagedFileWithDataIsKept(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), fileName)
+	file, _ := sample(t)
+	last := path + ".damaged-20200101T000000"
+	if err := os.WriteFile(last, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 * keptAsides {
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		closed(t, opened(t, filepath.Dir(path)))
+	}
+	if _, err := os.Stat(last); err != nil {
+		t.Error(err)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -193,9 +194,13 @@ func TestCountersShareTheWaitForTheDisk(t *testing.T) {
 	closeCounters(t, j, c)
 }
 
-// A chunk spares nearly all calls the wait.
+// While the disk keeps up with the calls, only the first one waits for it.
 func TestChunksSpareTheWait(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, chunksSpareTheWait)
+}
+
+func chunksSpareTheWait(t *testing.T) {
 	j, c := openCounters(t, t.TempDir())
 	waited := 0
 	const calls, count = 10_000, 1_000_000 // a chunk of 1,000
@@ -204,8 +209,9 @@ func TestChunksSpareTheWait(t *testing.T) {
 			waited++
 			mustKeep(t, kept)
 		}
+		synctest.Wait()
 	}
-	if stats := c.Stats(); waited > calls/1000+1 || stats.Syncs > 2*calls/1000+2 {
+	if stats := c.Stats(); waited != 1 || stats.Syncs > 2*calls/1000+2 {
 		t.Errorf("%d of %d calls waited; %+v", waited, calls, stats)
 	}
 	c.Close()

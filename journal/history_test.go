@@ -1,0 +1,56 @@
+package journal
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// The counters start in 1970 and the wall clock then shows 2000, as after a step.
+func TestClockStepWhileRunningEndsNoWindow(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		j := opened(t, t.TempDir())
+		c, err := j.Counters(slog.New(slog.DiscardHandler), 0, onePart)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: 5, End: int64(time.Hour)}, 5))
+		time.Sleep(4 * time.Second)
+		if disk := onDisk(t, j, idOf(1)); disk.mark != 5 {
+			t.Errorf("%d on disk, want 5", disk.mark)
+		}
+	})
+}
+
+// Only windows of earlier runs are retained, and for a week of running time.
+func TestHistoryIsBounded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		spend := func(c *Counters, n uint64) {
+			mustKeep(t, c.Keep(idOf(n), limiter.Window{Used: 1, End: time.Now().Add(time.Minute).UnixNano()}, 5))
+		}
+		j, c := openCounters(t, dir)
+		spend(c, 1)
+		closeCounters(t, j, c)
+		for run, want := range []int{1, 0} {
+			time.Sleep(365 * 24 * time.Hour)
+			j, c = openCounters(t, dir)
+			spend(c, 2)
+			for range historyHours / 2 {
+				c.ageHistory(c.now())
+			}
+			time.Sleep(time.Hour + time.Minute)
+			history := all(t, j.Bucket("history"))
+			if delete(history, "uptime"); len(history) != want {
+				t.Errorf("run %d: %d windows are retained, want %d", run, len(history), want)
+			}
+			closeCounters(t, j, c)
+		}
+	})
+}
