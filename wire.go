@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -15,6 +16,11 @@ import (
 // them: what a peer asks goes to the Owner, what it brings to the Custody, and
 // what the Router asks of a peer goes over the wire.
 
+// replyShare is the part of a forwarded call's time, a fifth, that the owner does
+// not spend waiting for its disk. A charge made at the very end of that time
+// would be answered after the asking node has refused the request.
+const replyShare = 5
+
 // peerHandler answers forwarded calls.
 type peerHandler struct{ owner *cluster.Owner }
 
@@ -23,7 +29,13 @@ func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transp
 	kept, err := h.owner.Do(call, results)
 	verdict := verdictOf(err)
 	if kept != nil {
-		verdict.Later = func(within time.Duration) transport.Verdict { return verdictOf(kept(within)) }
+		durable := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
+		verdict.Later = func(within time.Duration) transport.Verdict {
+			if durable {
+				within -= within / replyShare
+			}
+			return verdictOf(kept(within))
+		}
 	}
 	return verdict
 }

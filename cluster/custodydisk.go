@@ -64,6 +64,9 @@ func (c *Custody) keep(from string, b *parcel) {
 	}
 	var all []Kept
 	for _, id := range b.durable {
+		if journal, ok := c.journal.(history); ok {
+			journal.Rewind(id, c.table)
+		}
 		if w := c.table.Window(id); w.Used > 0 {
 			if kept := c.journal.Keep(id, w, 0); kept != nil {
 				all = append(all, kept)

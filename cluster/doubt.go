@@ -4,7 +4,7 @@ import "fmt"
 
 // errDoubt is the ErrNotKept of a partition whose durable counters a member who is not
 // there has on disk, or may have.
-var errDoubt = fmt.Errorf("%w: a member that may have it on disk is not there", ErrNotKept)
+var errDoubt = fmt.Errorf("%w: a member that may have it on disk is unreachable", ErrNotKept)
 
 // unheard lists the members that may have counters on disk, and have not told in this
 // epoch which. The caller holds mu.

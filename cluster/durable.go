@@ -15,8 +15,8 @@ type Journal interface {
 	// is there already. Otherwise kept waits until it is, at most that long.
 	// count is the limit's, which says how much may be reserved ahead.
 	Keep(id limiter.CounterID, w limiter.Window, count int64) (kept Kept)
-	// Lower makes less of the counter, for one that was reset: what is on disk
-	// becomes what read returns. No Keep comes in between.
+	// Lower makes less of the counter, after a reset or an unused reservation: what
+	// is on disk becomes what read returns. No Keep comes in between.
 	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept Kept)
 	// LowerSoon does so by and by, for one that something was given back of.
 	// Nobody waits for it.
@@ -32,66 +32,47 @@ type Kept = func(within time.Duration) error
 
 // ErrNotKept means that a counter could not be kept where it is to outlive its owner,
 // in time or at all: a durable one on disk, or one of a limit that cuts must not exceed
-// on the standby. The call may have been charged.
-var ErrNotKept = errors.New("the owner could not keep the counter safe")
+// on the standby. A call with a durable limit was not charged; any other may have been.
+var ErrNotKept = errors.New("the owner could not store the counter")
 
 // errNoJournal is the ErrNotKept of an owner that never keeps anything.
 var errNoJournal = fmt.Errorf("%w: it has no data directory", ErrNotKept)
 
 // errNoMandate is the ErrNotKept of an owner that most members are lost to. What
 // others have of a durable limit meanwhile it cannot know.
-var errNoMandate = fmt.Errorf("%w: it is cut off from most members", ErrNotKept)
+var errNoMandate = fmt.Errorf("%w: it cannot reach a majority of the members", ErrNotKept)
 
-// keep has the journal keep what call has charged. Nil: there is nothing to
-// wait for.
-func (o *Owner) keep(call *limiter.Call, results []limiter.Result) Kept {
-	var all []Kept
-	for i := range call.Charges {
-		c := &call.Charges[i]
-		if !c.Limit.Durable {
-			continue
-		}
-		if kept := o.keepOne(call, c, &results[i]); kept != nil {
-			all = append(all, kept)
+// waitAll waits until all writes are on disk. Its error is an ErrNotKept.
+func waitAll(writes []Kept, deadline time.Time) error {
+	for _, kept := range writes {
+		if err := kept(time.Until(deadline)); err != nil {
+			return fmt.Errorf("%w: %w", ErrNotKept, err)
 		}
 	}
-	if len(all) == 0 {
-		return nil
-	}
-	return func(within time.Duration) error {
-		end := time.Now().Add(within)
-		for _, kept := range all {
-			if err := kept(time.Until(end)); err != nil {
-				return fmt.Errorf("%w: %w", ErrNotKept, err)
-			}
-		}
-		return nil
-	}
+	return nil
 }
 
-// keepOne has the journal keep one counter. Nobody waits until it has what a
-// settlement has given back: at worst a crash takes that for spent.
-func (o *Owner) keepOne(call *limiter.Call, c *limiter.Charge, r *limiter.Result) Kept {
-	id := c.ID(call.Subject)
-	read := func() limiter.Window { return o.table.Window(id) }
-	switch call.Op {
-	case limiter.Take, limiter.Confirm, limiter.Acquire, limiter.Occupy:
-		if !r.Allowed || c.Cost == 0 {
-			return nil
+// history is a Journal that remembers windows from before the clock went back.
+// See journal.Counters for its methods.
+type history interface {
+	Rewind(id limiter.CounterID, table *limiter.Table)
+	Resume(id limiter.CounterID, now int64, open func(limiter.Window) bool)
+}
+
+// resume puts the remembered windows of call's counters back into the table once
+// the clock has reached them again.
+func (o *Owner) resume(now limiter.Instant, call *limiter.Call) {
+	journal, ok := o.journal.(history)
+	for i := range call.Charges {
+		if c := &call.Charges[i]; ok && c.Limit.Durable {
+			id := c.ID(call.Subject)
+			journal.Rewind(id, o.table)
+			journal.Resume(id, now.Wall, func(w limiter.Window) bool {
+				return o.has(id.Subject) && o.table.Window(id).End <= now.Wall &&
+					time.Duration(w.End-now.Wall) <= c.Limit.WindowEnd(now) && o.table.Restore(now, id, w) == nil
+			})
 		}
-	case limiter.Settle:
-		if c.Cost < call.Charged {
-			o.journal.LowerSoon(id, read, c.Limit.Count)
-		}
-		if c.Cost <= call.Charged {
-			return nil
-		}
-	case limiter.Reset:
-		return o.journal.Lower(id, read, c.Limit.Count)
-	default:
-		return nil
 	}
-	return o.journal.Keep(id, read(), c.Limit.Count)
 }
 
 // durable reports whether a limit of call is.

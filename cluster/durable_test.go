@@ -63,7 +63,7 @@ func durableCall(op limiter.Op, cost int64) *limiter.Call {
 	return call
 }
 
-// The journal hears of what was charged, and of nothing else.
+// The journal hears of what was charged or held, and of nothing else.
 func TestOwnerHasDurableCountersKept(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, nil, "a")
@@ -85,7 +85,7 @@ func TestOwnerHasDurableCountersKept(t *testing.T) {
 		{limiter.Take, 2, 2, 1},
 		{limiter.Acquire, 9, 2, 1}, // denied
 		{limiter.Acquire, 3, 5, 1},
-		{limiter.Hold, 1, 5, 1},
+		{limiter.Hold, 1, 6, 1}, // so that confirming it needs no write
 		{limiter.Occupy, 1, 6, 1},
 		{limiter.Settle, 5, 8, 1},
 		{limiter.Settle, 5, 8, 1}, // again
@@ -122,8 +122,8 @@ func TestOwnerThatCannotKeep(t *testing.T) {
 		if (err == nil) != (journal != nil) {
 			t.Errorf("a look: %v", err)
 		}
-		if journal != nil && look[1].Remaining != 9 {
-			t.Errorf("charged all the same, want 9 left: %+v", look[1])
+		if journal != nil && look[1].Remaining != 10 {
+			t.Errorf("the refused call was charged, want 10 left: %+v", look[1])
 		}
 	}
 }

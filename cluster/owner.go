@@ -35,42 +35,35 @@ type Owner struct {
 	journal Journal
 	share   *Share
 	hot     *hotkey.Cache // nil: there are no hot keys
+	ledgers *[ledgerStripes]ledger
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
-	return &Owner{table: o.Table, clock: o.Clock, custody: o.Custody, journal: o.Journal, share: o.Share, hot: o.HotKeys.cache()}
+	return &Owner{
+		table: o.Table, clock: o.Clock, custody: o.Custody, journal: o.Journal, share: o.Share,
+		hot: o.HotKeys.cache(), ledgers: new([ledgerStripes]ledger),
+	}
 }
 
 // Do decides a call. It returns an *[ElsewhereError] if this node has not got the
 // counters of its subject, or the table's error, or [ErrNotKept] for want of a
 // journal; nothing is charged then.
 //
-// The answer may be given once kept, if it is not nil, has returned nil: what the call
-// has charged must outlive this node. Do itself does not wait.
+// Do does not wait. If kept is not nil, the caller must call it and leave results
+// alone until it returns; they are the answer if it returns nil. A call with a
+// durable limit is charged only then, so kept can also return the errors of Do.
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err error) {
+	if durable(call) {
+		return o.doDurable(call, results)
+	}
 	now := o.clock.Now()
 	partition := ring.Partition(call.Subject.Point())
-	if c := o.custody; c != nil && c.guard != nil && !c.guard.decides(now, partition, call) {
-		on, mine := c.guard.part(partition, call, now)
-		switch {
-		case mine && durable(call):
-			return nil, errNoMandate
-		case mine:
-			return nil, o.share.part(call, results, on)
-		case c.guard.outdated(partition):
-			return nil, c.elsewhere(call.Subject)
-		}
-	}
-	if o.share != nil && o.table.Has(partition) {
-		o.fold(now, partition, call.Subject)
-	}
-	keeps := durable(call)
-	switch {
-	case keeps && o.journal == nil && o.has(call.Subject):
-		return nil, errNoJournal
-	case keeps && o.custody != nil && (o.custody.doubtful(partition) || o.custody.guard.actsFor(partition)):
-		return nil, errDoubt
+	switch on, mine, err := o.standing(now, partition, call); {
+	case err != nil:
+		return nil, err
+	case mine:
+		return nil, o.share.part(call, results, on)
 	}
 	err = o.count(now, partition, call, results)
 	switch {
@@ -84,13 +77,27 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err
 			results[i].Source = max(results[i].Source, limiter.SourceStandby)
 		}
 	}
-	switch {
-	case keeps:
-		return o.keep(call, results), nil
-	case o.custody != nil:
+	if o.custody != nil {
 		return o.custody.guard.witness(partition, call, results), nil
 	}
 	return nil, nil
+}
+
+// standing says how this node decides call: by its part of the limits (mine), not
+// at all (err), or else by the table, to which it applies pending usage first.
+func (o *Owner) standing(now limiter.Instant, partition int, call *limiter.Call) (on *ground, mine bool, err error) {
+	if c := o.custody; c != nil && c.guard != nil && !c.guard.decides(now, partition, call) {
+		switch on, mine = c.guard.part(partition, call, now); {
+		case mine:
+			return on, true, nil
+		case c.guard.outdated(partition):
+			return on, false, c.elsewhere(call.Subject)
+		}
+	}
+	if o.share != nil && o.table.Has(partition) {
+		o.fold(now, partition, call.Subject)
+	}
+	return on, false, nil
 }
 
 // Prefetch is [limiter.Table.Prefetch], if this node has the counters.
@@ -103,7 +110,7 @@ func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) {
 // count has the table decide. Where all sides of a cut together must not exceed the
 // limits, that is by the part of those who follow this node.
 func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {
-	if call.Conserve && o.custody != nil && call.Op != limiter.Settle && !durable(call) {
+	if call.Conserve && o.custody != nil && call.Op != limiter.Settle {
 		if followers, all := o.custody.guard.strength(partition, call, now); followers < all {
 			return doPart(o.table, now, call, results, followers, all)
 		}

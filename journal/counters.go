@@ -20,8 +20,8 @@ type Counters struct {
 	records *Records
 	log     *slog.Logger
 	now     func() int64 // Unix ns; never steps
-	// hasFuture is whether future had entries at the start. It never gains any.
-	hasFuture bool
+	// wentBack is set at the start if the history shows that the clock was once ahead.
+	wentBack bool
 	// complained is when the log was last told of the file. Only the flusher uses
 	// it.
 	complained time.Time
@@ -34,6 +34,9 @@ type Counters struct {
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
 	future  map[limiter.CounterID][]counter // see retired.future
 	uptime  uint64                          // see uptimeKey
+	// handedOff are restored windows that another node has taken. A joining node
+	// hands off its counters before it gets its partitions back.
+	handedOff map[limiter.CounterID]limiter.Window
 
 	wake   chan struct{} // holds a token when there is something to write
 	closed chan struct{} // closed by Close
@@ -62,6 +65,8 @@ type mark struct {
 	stale bool
 	// inherited is set if another process opened the window.
 	inherited bool
+	// restored is set if the window came back from the history.
+	restored bool
 }
 
 // target is what a counter will be on disk, once its batch is.
@@ -223,14 +228,15 @@ func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.S
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
 		records: j.Bucket(counterBucket), log: log, now: now,
-		marks:   newMarks(partition),
-		refunds: make(map[limiter.CounterID]refund),
-		retries: make(map[limiter.CounterID]struct{}),
-		future:  make(map[limiter.CounterID][]counter),
-		next:    newBatch(),
-		wake:    make(chan struct{}, 1),
-		closed:  make(chan struct{}),
-		ended:   make(chan struct{}),
+		marks:     newMarks(partition),
+		refunds:   make(map[limiter.CounterID]refund),
+		retries:   make(map[limiter.CounterID]struct{}),
+		future:    make(map[limiter.CounterID][]counter),
+		handedOff: make(map[limiter.CounterID]limiter.Window),
+		next:      newBatch(),
+		wake:      make(chan struct{}, 1),
+		closed:    make(chan struct{}),
+		ended:     make(chan struct{}),
 	}
 	if err := c.load(now()); err != nil {
 		return nil, err

@@ -20,7 +20,10 @@ func (c *Counters) Forget(ids []limiter.CounterID) {
 	for _, id := range ids {
 		if m := c.marks.of(id); m != nil {
 			delete(c.refunds, id)
-			m.counted = 0
+			if m.restored {
+				c.handedOff[id] = limiter.Window{Used: m.counted, End: m.end}
+			}
+			m.counted, m.restored = 0, false
 			c.lower(id, m, 0)
 		}
 	}

@@ -91,30 +91,33 @@ func (c *Counters) loadHistory(history map[string][]byte, now int64, edits chang
 			c.retire(edits, later, true)
 		}
 		c.inherit(current)
+		c.marks.of(id).restored = true
 		edits.add(changes{
 			counterBucket: {counterKey(id): current.value()},
 			historyBucket: {current.historyKey(): nil},
 		})
 	}
-	c.hasFuture = len(c.future) > 0
+	c.wentBack = len(c.future)+len(open) > 0
 	if len(open) > 0 {
 		c.log.Warn("the clock is earlier than in a previous run; restored quota periods that had ended by that run's clock",
 			"counters", len(open), "now", time.Unix(0, now).UTC())
 	}
 }
 
-// Resume returns, once, what a counter had already used of a window that ends
-// after now and no later than end (both in Unix ns). There is such a window only
-// if the clock was once further ahead. The caller must not have a window open.
-func (c *Counters) Resume(id limiter.CounterID, now, end int64) (limiter.Window, bool) {
-	if !c.hasFuture {
-		return limiter.Window{}, false
+// Resume offers open the windows of a counter that were used while the clock was
+// further ahead and that end after now, in Unix ns. The first one that open
+// accepts becomes the counter's window. open must not call the Counters.
+func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Window) bool) {
+	if !c.wentBack {
+		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	i := slices.IndexFunc(c.future[id], func(r counter) bool { return now < r.end && r.end <= end })
+	i := slices.IndexFunc(c.future[id], func(r counter) bool {
+		return now < r.end && open(limiter.Window{Used: r.mark, End: r.end})
+	})
 	if i < 0 {
-		return limiter.Window{}, false
+		return
 	}
 	r := c.future[id][i]
 	c.future[id] = slices.Delete(c.future[id], i, i+1)
@@ -126,7 +129,39 @@ func (c *Counters) Resume(id limiter.CounterID, now, end int64) (limiter.Window,
 		counterBucket: {counterKey(id): r.value()},
 		historyBucket: {r.historyKey(): nil},
 	})
-	return w, true
+}
+
+// Rewind protects a window that was restored from the history. Peers may bring
+// back the later window that this node opened while its clock was ahead, and in
+// a merge the later window wins. If that has happened in table, Rewind puts the
+// restored window back, with the later one's count added.
+func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
+	if !c.wentBack {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m, w := c.marks.of(id), table.Window(id)
+	if own, ok := c.handedOff[id]; ok && w.Used > 0 {
+		delete(c.handedOff, id)
+		if c.now() < own.End && own.End < w.End {
+			m = c.markOf(id, own)
+			m.counted, m.inherited, m.restored = own.Used, true, true
+			c.lower(id, m, m.counted)
+		}
+	}
+	if m == nil || !m.restored || m.end <= c.now() || w.End <= m.end {
+		return
+	}
+	if !slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End }) {
+		later, edits := counter{id, w.End, w.Used}, make(changes)
+		c.future[id] = append(c.future[id], later)
+		c.retire(edits, later, true)
+		c.records.journal.backlog.add(edits)
+		m.counted += min(w.Used, limiter.MaxCount)
+		c.lower(id, m, m.counted)
+	}
+	table.Rewind(id, limiter.Window{Used: m.counted, End: m.end})
 }
 
 // ageHistory counts one hour of running time and deletes the records that have

@@ -36,6 +36,22 @@ func (t *Table) Window(id CounterID) Window {
 	return Window{Used: e.state.a, End: e.state.b}
 }
 
+// Rewind makes w the state of a windowed counter that is in a later window, which
+// a wrong clock has opened. It leaves any other counter alone.
+func (t *Table) Rewind(id CounterID, w Window) {
+	s := t.shardOf(id.Subject)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := s.slots.find(identify(id.Subject, id.Tag), id.Algorithm)
+	if at < 0 || !id.Algorithm.Windowed() {
+		return
+	}
+	if e := s.slots.at(at); w.End < e.state.b {
+		e.state = state{a: min(max(w.Used, 0), maxSpent), b: w.End}
+		s.note(e)
+	}
+}
+
 // Restore makes w what a windowed counter has counted, if it has not counted
 // more in that window already. It is for a table that is not in use yet: a
 // window that has ended by now is left out. [ErrFull]: there is no room.

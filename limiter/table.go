@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 )
@@ -149,16 +150,16 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	if err := call.check(len(results)); err != nil {
 		return err
 	}
-	err := t.do(now, call, results, false)
+	err := t.do(now, math.MaxInt64, call, results, false)
 	if err != nil && errors.Is(err, ErrFull) && (t.reclaim(now) || call.Op == Take) {
-		err = t.do(now, call, results, true)
+		err = t.do(now, math.MaxInt64, call, results, true)
 	}
 	return err
 }
 
 // do decides call. last says that no room will be looked for, so that sketches
-// count for what there is none for.
-func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
+// count for what there is none for. until is that of DoReserved.
+func (t *Table) do(now Instant, until int64, call *Call, results []Result, last bool) error {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -170,6 +171,9 @@ func (t *Table) do(now Instant, call *Call, results []Result, last bool) error {
 	if s.book != nil {
 		s.lapseLoans(call.Subject, now)
 		s.rerateLoans(call)
+	}
+	if now.Wall >= until && len(s.preview(now, call, results)) > 0 {
+		return ErrNotReserved
 	}
 	switch call.Op {
 	case Take:

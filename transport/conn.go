@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -40,7 +39,7 @@ type conn struct {
 	left     time.Time // when a closing server stops waiting; zero: no goodbye said yet
 
 	space   callSpace
-	results [limiter.MaxCharges]limiter.Result
+	results []limiter.Result // room for the next call; late replies take theirs with them
 }
 
 func newConn(s *Server, raw net.Conn) *conn {
@@ -141,10 +140,11 @@ func (c *conn) calls(body []byte, arrived time.Duration) error {
 		verdict := c.decide(&e, arrived)
 		results := c.results[:len(c.space.call.Charges)]
 		if verdict.Later != nil {
-			if c.answerLater(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, slices.Clone(results)) {
+			if c.answerLater(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results) {
+				c.results = c.results[len(results):]
 				continue
 			}
-			verdict = Verdict{Code: CodeNotKept} // it may be, and nobody waits to see
+			verdict = verdict.Later(0)
 		}
 		if len(c.replies) >= frameBytes {
 			c.closeReplies()
@@ -162,6 +162,9 @@ func (c *conn) calls(body []byte, arrived time.Duration) error {
 func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 	s := c.server
 	c.space.call.Charges = nil
+	if len(c.results) < limiter.MaxCharges {
+		c.results = make([]limiter.Result, 2*limiter.MaxCharges)
+	}
 	s.stats.calls.Add(1)
 	switch {
 	case s.clock.now()-arrived >= e.left:

@@ -11,8 +11,9 @@ import (
 type Handler interface {
 	// Handle decides call and fills results, which holds one zero value for
 	// each charge. Only CodeOK and CodeNotKept may charge. It is called inline
-	// between reading and answering, so it must neither block nor wait. call,
-	// everything it points to, and results are valid only until it returns.
+	// between reading and answering, so it must neither block nor wait. call and
+	// everything it points to are valid only until it returns; results until it
+	// or its verdict's Later does.
 	Handle(call *limiter.Call, results []limiter.Result) Verdict
 }
 
@@ -27,9 +28,9 @@ type Verdict struct {
 }
 
 // Later waits for a verdict that takes its time, at most that long, while other
-// calls are handled. Its own Later is not asked. The results are those that
-// Handle has filled. A call for which there is no room to wait (8,192 of one
-// connection) is answered CodeNotKept.
+// calls are handled. Its own Later is not asked. It may change the results that
+// Handle was given. If there is no room to wait (8,192 calls of one connection),
+// it is called with no time at all.
 type Later func(within time.Duration) Verdict
 
 // ParcelHandler takes in what [Client.Post] sends. It is called by several
