@@ -49,7 +49,10 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err := n.startOverrides(); err != nil {
 		return err
 	}
-	places, err := n.data.lastPlaces()
+	if err := n.checkIdentity(); err != nil {
+		return errors.Join(err, listener.Close())
+	}
+	places, err := n.data.lastPlaces(self.Cluster)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package murmurate
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,9 +21,11 @@ type dataDir struct {
 	overrides *journal.Records
 	counters  *journal.Counters
 	places    *journal.Records
+	quotasEnd int64 // when the last restored window ends, in Unix ns
+	wrongKey  error // set if the records were written with another identity key
 }
 
-// placesKey names the one record of journal.Placement.
+// placesKey names the latest placement in journal.Placement.
 const placesKey = "state"
 
 // keeps reports whether the node has a place for the durable limits of set, as
@@ -48,7 +51,8 @@ func (n *Node) openDataDir() error {
 		return err
 	}
 	n.onClose("data directory", func(context.Context) error { return j.Close() })
-	counters, err := j.Counters(n.options.Logger, n.clock.Now().Wall, func(s limiter.Subject) int { return ring.Partition(s.Point()) })
+	now := func() int64 { return n.clock.Now().Wall }
+	counters, err := j.CountersBy(n.options.Logger, now, func(s limiter.Subject) int { return ring.Partition(s.Point()) })
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", n.options.DataDir, err)
 	}
@@ -75,10 +79,11 @@ func (n *Node) restore() error {
 	found := make(map[int]struct{})
 	err := n.data.counters.Each(func(id limiter.CounterID, w limiter.Window) error {
 		found[ring.Partition(id.Subject.Point())] = struct{}{}
+		n.data.quotasEnd = max(n.data.quotasEnd, w.End)
 		return n.owned.Restore(now, id, w)
 	})
 	if err != nil {
-		return fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys: %w", n.options.DataDir, n.data.counters.Len(), err)
+		return fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", n.options.DataDir, n.data.counters.Len(), err)
 	}
 	if n.custody != nil {
 		n.custody.Remains(slices.Collect(maps.Keys(found)))
@@ -86,13 +91,33 @@ func (n *Node) restore() error {
 	return nil
 }
 
-// lastPlaces is the placement that the last run of this node knew.
-func (d *dataDir) lastPlaces() ([]byte, error) {
+// lastPlaces returns the placement of the last run with the same cluster hash. A
+// placement with another hash moves to a record of its own, so that a run with
+// the wrong identity key or label does not make the node forget its peers.
+func (d *dataDir) lastPlaces(shared uint64) ([]byte, error) {
 	if d.places == nil {
 		return nil, nil
 	}
 	all, err := d.places.All()
-	return all[placesKey], err
+	last := all[placesKey]
+	if last == nil || sharedOf(last) == shared {
+		return last, err
+	}
+	keyOf := func(shared uint64) string { return fmt.Sprintf("%s-%016x", placesKey, shared) }
+	d.places.PutSoon(map[string][]byte{keyOf(sharedOf(last)): last})
+	if own := all[keyOf(shared)]; own != nil {
+		return own, err
+	}
+	return last, err // the membership rejects it and logs why
+}
+
+// sharedOf returns the cluster hash (Options.shared) that follows the version
+// byte of a stored placement, or 0 if there is none.
+func sharedOf(placement []byte) uint64 {
+	if len(placement) < 1+8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(placement[1:])
 }
 
 // savePlaces returns what keeps the placement, nil if there is nothing.
@@ -102,7 +127,8 @@ func (n *Node) savePlaces() func(state []byte) {
 	}
 	return func(state []byte) {
 		if err := n.data.places.Put(map[string][]byte{placesKey: state}); err != nil {
-			n.options.Logger.Error("the members could not be written down; after a restart of all nodes this one takes their keys for its own until it finds them",
+			n.data.places.PutSoon(map[string][]byte{placesKey: state})
+			n.options.Logger.Error("cannot save the member list; retrying every second",
 				"error", err)
 		}
 	}

@@ -145,7 +145,10 @@ func (n *Node) startAlone() error {
 		return err
 	}
 	n.view = func() *cluster.View { return alone }
-	return n.startOverrides()
+	if err := n.startOverrides(); err != nil {
+		return err
+	}
+	return n.checkIdentity()
 }
 
 // Close drains the node: it leaves the cluster, so that others take over its

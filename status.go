@@ -2,6 +2,7 @@ package murmurate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -24,7 +25,7 @@ func (n *Node) Members() []cluster.MemberStatus {
 
 // Readiness says whether the node should receive traffic, and why not. With
 // Options.DataDir there is a condition "data_dir", which does not bear on that: it
-// says whether what is written there will be found.
+// fails if the directory cannot be written, or was written with another identity key.
 func (n *Node) Readiness() cluster.Readiness {
 	r := cluster.Readiness{Ready: true}
 	if n.members != nil {
@@ -34,7 +35,7 @@ func (n *Node) Readiness() cluster.Readiness {
 		return r
 	}
 	c := cluster.Condition{Name: "data_dir", OK: true}
-	if err := n.data.journal.Trouble(); err != nil {
+	if err := errors.Join(n.data.wrongKey, n.data.journal.Trouble()); err != nil {
 		c.OK, c.Detail = false, err.Error()
 	}
 	r.Conditions = append(r.Conditions, c)

@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// The daemon keeps a quota exact through a file size limit, failed recoveries of
+// a damaged file, and a start with the wrong secret.
+func TestQuotaSurvivesABadDisk(t *testing.T) {
+	t.Parallel()
+	dir, config := t.TempDir(), filepath.Join(t.TempDir(), "config.yaml")
+	text := "node: {data_dir: " + dir + "}\ncluster: {deadline: 5s}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var n *node
+	run := func(env ...string) {
+		n = start(t, setup{name: "n1", args: []string{"--config", config}, env: env})
+		n.await(n.ready, "be ready")
+	}
+	kill := func() { n.signal(unix.SIGKILL); <-n.done }
+	want := func(status int, remaining int64) {
+		t.Helper()
+		if a, err := check(n.http, `{"policy":"plan","key":"k"}`); a.Status != status || a.Remaining != remaining {
+			t.Fatalf("status %d with %d left, want %d with %d: %v", a.Status, a.Remaining, status, remaining, err)
+		}
+	}
+	limitFiles := func(size uint64) {
+		if err := unix.Prlimit(n.cmd.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: size, Max: unix.RLIM_INFINITY}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run()
+	want(http.StatusOK, 4)
+	limitFiles(0)
+	for range 7 {
+		want(http.StatusServiceUnavailable, 0)
+	}
+	limitFiles(unix.RLIM_INFINITY)
+	want(http.StatusOK, 3)
+	kill()
+
+	path := filepath.Join(dir, "murmurate.db")
+	file, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(file[:8192])
+	if err := os.WriteFile(path, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 5 {
+		out, err := exec.Command("sh", "-c", `ulimit -f 8; exec "$@"`, "sh", program, "serve", "--config", config,
+			"--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0").CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "the file is unchanged") {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 1 {
+		t.Errorf("the failed starts left %v", files)
+	}
+
+	run("MURMURATE_CLUSTER_SECRET=another secret of enough length")
+	if ready := string(n.get("/readyz")); !strings.Contains(ready, "cluster.identity_key") {
+		t.Errorf("/readyz: %s", ready)
+	}
+	want(http.StatusOK, 4)
+	kill()
+	run()
+	want(http.StatusOK, 2)
+}
