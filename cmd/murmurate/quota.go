@@ -22,14 +22,15 @@ func newQuota(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quota KEY --policy NAME",
 		Short: "Show how much of its quotas KEY has used",
-		Long: `Quota shows what KEY has used of the quotas of one policy, what is left, and when
-the period ends, in the time zone of the quota. It charges nothing. The quotas,
-and who may spend more of them, are those of the node that is asked. Where the
-policy makes its key of requests, KEY also means the counter of requests that have
-KEY there (header:x-api-key=KEY), and of the two the one is shown that is used more.
-Of a key that an override blocks only that is said.
-With --tier the limits are those of a tier of the policy. The exit code is 5 if
-the node that counts KEY is out of reach.`,
+		Long: `Quota shows how much KEY has used of each quota in a policy, how much is left, and
+when the period ends in the quota's time zone. It charges nothing. The limits and
+overrides are those of the node that you ask; --tier selects a tier's limits.
+
+If the policy takes its key from requests, KEY also matches that form (for example
+header:x-api-key=KEY), and the counter with the higher use is shown. A key that an
+override blocks is only reported as blocked.
+
+The exit code is 5 if the node that owns KEY is unreachable.`,
 		Example: `  murmurate quota customer-7 --policy plan
   murmurate quota customer-7 --policy plan --tier pro`,
 		Args: arguments("KEY"),
@@ -58,14 +59,14 @@ the node that counts KEY is out of reach.`,
 			}
 			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()} // a sketch counts no quota
 			if !slices.Contains(known, d.Source) {
-				return &unreachableError{fmt.Sprintf("what KEY has used is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", d.Source)}
+				return &unreachableError{fmt.Sprintf("the quota use of KEY is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", d.Source)}
 			}
 			return sh.print(use)
 		}),
 	}
 	node.flags(sh, cmd)
 	cmd.Flags().StringVar(&policyName, "policy", "", "`NAME` of the policy (required)")
-	cmd.Flags().StringVar(&tier, "tier", "", "`NAME` of the tier that the key's requests are of; unset: none")
+	cmd.Flags().StringVar(&tier, "tier", "", "`NAME` of the tier whose limits to show")
 	return cmd
 }
 

@@ -55,7 +55,7 @@ func readiness(node *murmurate.Node, draining bool) httpapi.Readiness {
 		r.Conditions = append(r.Conditions, httpapi.Condition(c))
 	}
 	if draining {
-		r.Conditions = append(r.Conditions, httpapi.Condition{Name: "draining", Detail: "this node is about to end"})
+		r.Conditions = append(r.Conditions, httpapi.Condition{Name: "draining", Detail: "this node is shutting down"})
 	}
 	return r
 }
