@@ -35,7 +35,7 @@ func slowOwner(t *testing.T) (begin func(limiter.Op, int64) (finish func() bool)
 	}
 	return begin, func() limiter.Window {
 		begin(limiter.Peek, 1) // orders this read with the owner's timers
-		defer begin(limiter.Peek, 1)
+		defer func() { begin(limiter.Peek, 1)() }()
 		return j.kept[durableCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})]
 	}
 }
