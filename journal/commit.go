@@ -30,14 +30,14 @@ func (c changes) add(other changes) {
 // transaction until one succeeds.
 type backlog struct {
 	mu      sync.Mutex
-	changes changes
+	changes *changes // a pointer keeps Journal comparable
 }
 
 func (b *backlog) add(c changes) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.changes == nil {
-		b.changes = make(changes)
+		b.changes = &changes{}
 	}
 	b.changes.add(c)
 }
@@ -45,7 +45,10 @@ func (b *backlog) add(c changes) {
 func (b *backlog) take() changes {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := b.changes
+	if b.changes == nil {
+		return nil
+	}
+	c := *b.changes
 	b.changes = nil
 	return c
 }
@@ -57,8 +60,10 @@ func (b *backlog) putBack(c changes) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c.add(b.changes)
-	b.changes = c
+	if b.changes != nil {
+		c.add(*b.changes)
+	}
+	b.changes = &c
 }
 
 // failedCommit is a transaction that may be in the file although it failed.
