@@ -24,8 +24,8 @@ limiter/limitertest              < limiter
 limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter
-transport                        < limiter
-cluster                          < limiter ring internal/hotkey
+transport                        < limiter internal/resources
+cluster                          < limiter ring internal/hotkey internal/resources
 journal                          < limiter
 internal/configfile              <
 internal/diskfault               <
@@ -34,16 +34,18 @@ internal/leak                    <
 internal/load                    <
 internal/memnet                  <
 internal/race                    <
+internal/resources               < limiter
+internal/connlimit               <
 internal/testcert                <
 internal/token                   <
 internal/receipt                 < limiter transport internal/token
-.                                < limiter ring policy transport cluster journal internal/token internal/receipt
+.                                < limiter ring policy transport cluster journal internal/token internal/receipt internal/resources
 httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
 testcluster/scenario             < . testcluster cluster limiter policy
-config                           < . policy limiter cluster internal/configfile
-cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/load
+config                           < . policy limiter cluster internal/resources internal/configfile
+cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/load internal/connlimit internal/resources
 `
 
 // thirdPartyRules says which package may import which module. Each module

@@ -11,7 +11,6 @@ import (
 	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
-	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -101,8 +100,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.openDataDir(); err != nil {
 		return err
 	}
-	n.owned = limiter.NewTable(limiter.TableOptions{MaxKeys: n.options.MaxKeys, Partitions: ring.Partitions, Closed: !n.options.Alone, Track: !n.options.Alone && !n.options.NoStandby})
-	n.shares = limiter.NewTable(limiter.TableOptions{MaxKeys: n.options.MaxKeys})
+	n.makeTables()
 	if !n.options.Alone {
 		n.custody = cluster.NewCustody(cluster.CustodyOptions{
 			Table: n.owned, Clock: n.clock, Journal: n.data.kept(), Standby: n.standby(), Logger: n.options.Logger,

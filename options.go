@@ -91,8 +91,14 @@ type Options struct {
 	// nothing is kept. A node that restarts learns overrides from the others
 	// then, and no limit of its policies may be durable.
 	DataDir string
-	// MaxKeys bounds the live counters. 0: 10,000,000.
+	// MaxKeys bounds the live counters. 0: 10,000,000, or as many as fit the
+	// runtime's memory limit (GOMEMLIMIT) if that is fewer. Set it if the
+	// application needs much of that memory itself.
 	MaxKeys int
+	// MaxDebt is the longest wait that Node.Settle can cause in a token or leaky
+	// bucket. Use the same value on every node. 0: the longer of 30 days and ten
+	// periods of the limit.
+	MaxDebt time.Duration
 	// Policies are the limits by name at the start; see Node.SetPolicies. Nil:
 	// the built-in default policy.
 	Policies *policy.Set
@@ -187,6 +193,9 @@ func (o *Options) validate() error {
 	}
 	if o.MaxKeys < 0 {
 		fault("MaxKeys: must not be negative, got %d", o.MaxKeys)
+	}
+	if o.MaxDebt < 0 {
+		fault("MaxDebt: must not be negative, got %v", o.MaxDebt)
 	}
 	if o.Role != cluster.RoleOwner && o.Role != cluster.RoleClient {
 		fault("Role: must be %q or %q, got %q", cluster.RoleOwner, cluster.RoleClient, o.Role)

@@ -47,3 +47,12 @@ func (o *outages) unsettled(err error) {
 		o.log.Warn(message, "error", err, "more_since_last_line", skipped)
 	}
 }
+
+// debtCapped logs a settlement that was charged only in part, or counts it for the next line.
+func (o *outages) debtCapped(policyName, limitName string, key limiter.Subject, cost int64, maxDebt time.Duration) {
+	const message = "settlement reached the bucket's debt cap (limiter.max_debt); the rest of its cost is not charged"
+	if skipped, due := o.lines.due(outage{message: message}, time.Now()); due {
+		o.log.Warn(message, "policy", policyName, "limit", limitName, "key", key.String(), "cost", cost,
+			"max_debt", maxDebt, "more_since_last_line", skipped)
+	}
+}

@@ -1,6 +1,7 @@
 package murmurate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,8 @@ import (
 // actual is charged to each policy that applied. It may be 0.
 //
 // What is missing is charged whatever the limits say: a limit that then owes
-// more than it holds denies until that has drained. What is too much is given
+// more than it holds denies until that has drained, at most for
+// Options.MaxDebt. What is too much is given
 // back as far as it still counts: not if it has drained meanwhile, or its
 // window is over. Any node settles, and a receipt only once: settling again,
 // at any node, answers the same way and changes nothing, whatever the cost: that of
@@ -110,11 +112,29 @@ func (n *Node) settleAll(ctx context.Context, r *receipt.Receipt, actual int64) 
 	for i := range parts {
 		decisions[i] = parts[i].plan.Decide(actual, parts[i].results)
 		decisions[i].Cost = actual
+		n.logCappedDebt(&parts[i], actual)
 		if _, err := n.Policies().Policy(parts[i].part.Policy); err == nil { // otherwise the names are a caller's
 			n.observeQuotas(parts[i].plan, &decisions[i])
 		}
 	}
 	return policy.Combine(decisions[0], decisions[1:]...), nil
+}
+
+// logCappedDebt warns about each bucket that a settlement has taken to the debt cap.
+func (n *Node) logCappedDebt(s *settlement, actual int64) {
+	if actual <= s.part.Charged {
+		return
+	}
+	for i, c := range s.call.Charges {
+		l, r := c.Limit, &s.results[i]
+		if l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket {
+			continue
+		}
+		maxDebt := cmp.Or(n.options.MaxDebt, l.DefaultMaxDebt())
+		if r.Remaining == 0 && r.NextUnit >= maxDebt-l.RefillTime(1) { // not one more unit fits
+			n.outages.debtCapped(s.part.Policy, l.Name, s.part.Subject, actual, maxDebt)
+		}
+	}
 }
 
 // settleHere settles what no owner has charged: from this node's shares, or

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // lostAfter is how long a member that is not heard from is not yet lost.
@@ -45,7 +43,6 @@ func (n *Node) standby() *cluster.StandbyOptions {
 	if n.options.NoStandby {
 		return nil
 	}
-	n.copies = limiter.NewTable(limiter.TableOptions{MaxKeys: n.options.MaxKeys, Partitions: ring.Partitions, Closed: true})
 	return &cluster.StandbyOptions{
 		Copies: n.copies,
 		Heard: func(id string, latest uint64) bool {

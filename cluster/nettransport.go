@@ -8,17 +8,18 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
-const (
-	// maxStreams bounds the gossip streams that others have open here at one
-	// time. memberlist serves at most 128 push/pulls at once and gives each
-	// stream a goroutine for up to streamTimeout, whatever comes over it.
-	maxStreams = 256
-	// dialledLife bounds how long a stream to another node stays open:
-	// longer than an exchange of states can take.
-	dialledLife = 3 * streamTimeout
-)
+// maxStreams bounds the gossip streams that others have open here at one
+// time. memberlist serves at most 128 push/pulls at once and gives each
+// stream a goroutine for up to streamTimeout, whatever comes over it.
+var maxStreams = resources.DescriptorLimit().GossipStreams()
+
+// dialledLife bounds how long a stream to another node stays open:
+// longer than an exchange of states can take.
+const dialledLife = 3 * streamTimeout
 
 // netTransport is memberlist's own, except that others have a bounded number
 // of streams open, and that this node's end when the membership does.

@@ -1,6 +1,9 @@
 package limiter
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // budget is the hard bound on a table's live counters and log blocks.
 type budget struct {
@@ -14,6 +17,9 @@ type budgets struct {
 	budget
 	holds budget
 	cells int // of a sketch in one shard
+	// shardCells bounds the cells of all sketches in one shard. 0 is no bound.
+	shardCells int64
+	maxDebt    time.Duration // see TableOptions
 }
 
 // take reserves n, or nothing. A negative n is given back.

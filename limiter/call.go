@@ -60,7 +60,8 @@ const (
 	// have none.
 	//
 	// The difference is charged whatever the limits say, and the limit may owe
-	// more than it holds, or it is given back, as far as it has not drained,
+	// more than it holds (a bucket up to [TableOptions.MaxDebt]), or it is given
+	// back, as far as it has not drained,
 	// left its window or been reset since. Settling again changes nothing. It
 	// answers as an admission, with the counters as they are then.
 	Settle

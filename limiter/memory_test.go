@@ -146,3 +146,22 @@ func TestMemoryOfSketches(t *testing.T) {
 		t.Errorf("%d bytes when all is over", size())
 	}
 }
+
+func TestMaxSketchBytes(t *testing.T) {
+	t.Parallel()
+	const keys, bound = 1000, 64 << 10
+	table := NewTable(TableOptions{MaxKeys: keys, MaxSketchBytes: bound})
+	for i := range 10 * keys {
+		l := &Limit{Name: string(rune('a' + i/keys%4)), Algorithm: SlidingWindow, Count: 1000, Period: time.Minute}
+		takeAt(t, table, 0, i, l, 1)
+	}
+	bytes := 0
+	for i := range table.shards {
+		for _, k := range table.shards[i].sketches.all {
+			bytes += cellBytes * len(k.cells)
+		}
+	}
+	if bytes > bound || bytes < bound/2 {
+		t.Errorf("sketches take %d bytes, want most of %d", bytes, bound)
+	}
+}

@@ -73,6 +73,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	for i := range call.Charges {
 		c, at := call.Charges[i], open[i]
 		if c.Cost -= call.Charged; c.Cost > 0 {
+			c.Cost = s.cappedCost(now, call.Subject, &c)
 			s.force(now, call, &c)
 		} else if c.Cost < 0 && at >= 0 {
 			s.giveBack(now, call, &c, at)

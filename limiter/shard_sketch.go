@@ -56,7 +56,7 @@ func (s *shard) openSketches(now Instant, call *Call) bool {
 // before as well, in whose place comes that of the next.
 func (s *shard) openSketch(now Instant, c *Charge) bool {
 	id, ends := c.sketchAt(now)
-	if !s.sketches.open(now, id, ends, s.budget.cells) {
+	if !s.sketches.open(now, id, ends, s.budget) {
 		return false
 	}
 	if id.algorithm != SlidingWindow {
@@ -64,7 +64,7 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 	}
 	period := int64(c.Limit.terms().period)
 	id.start -= period
-	return s.sketches.open(now, id, ends-period, s.budget.cells)
+	return s.sketches.open(now, id, ends-period, s.budget)
 }
 
 // sketchable reports whether c can be counted without a slot. A bucket must

@@ -34,6 +34,7 @@ type sketchBook struct{ all []sketch }
 // MaxKeys, and 128 KB for each shard.
 const (
 	sketchRows       = 3
+	cellBytes        = 8
 	cellsPerKey      = 32
 	maxCellsPerShard = 2048
 	maxSketches      = 8 // of a shard
@@ -105,7 +106,7 @@ func (b *sketchBook) knows(tag uint64) bool {
 
 // open makes a sketch unless it is there, in the place of one that is over if
 // there is any. It reports whether there was room.
-func (b *sketchBook) open(now Instant, id sketchID, ends int64, cells int) bool {
+func (b *sketchBook) open(now Instant, id sketchID, ends int64, budget *budgets) bool {
 	if k := b.of(id); k != nil {
 		k.ends = max(k.ends, ends)
 		return true
@@ -116,12 +117,25 @@ func (b *sketchBook) open(now Instant, id sketchID, ends int64, cells int) bool 
 		clear(b.all[at].cells)
 	case len(b.all) < maxSketches:
 		at = len(b.all)
-		b.all = append(b.all, sketch{cells: make([]int64, cells)})
+		b.all = append(b.all, sketch{cells: make([]int64, b.nextSize(budget))})
 	default:
 		return false
 	}
 	b.all[at].id, b.all[at].ends = id, ends
 	return true
+}
+
+// nextSize returns the number of cells for a new sketch. Under a memory bound a
+// sketch takes a third of what is free, because most floods hit only one or two limits.
+func (b *sketchBook) nextSize(budget *budgets) int {
+	free := budget.shardCells
+	if free == 0 {
+		return budget.cells
+	}
+	for _, k := range b.all {
+		free -= int64(len(k.cells))
+	}
+	return int(min(max(free/3, 1), int64(budget.cells)))
 }
 
 // sweep drops the sketches of limits that need none any more.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // DefaultMaxKeys is the MaxKeys of a table that does not say.
@@ -36,6 +37,12 @@ type TableOptions struct {
 	// Track makes the table note what calls change, for [Table.Changed], which
 	// its owner then must call now and then, as what is noted takes memory.
 	Track bool
+	// MaxSketchBytes bounds the memory of all sketches together. Smaller sketches
+	// deny new keys sooner in a flood. 0 leaves the sizes given for MaxKeys.
+	MaxSketchBytes int64
+	// MaxDebt is the longest wait that a [Settle] can cause in a token or leaky
+	// bucket; the cost beyond it is not charged. 0 is [Limit.DefaultMaxDebt].
+	MaxDebt time.Duration
 }
 
 // Table holds the counters of one node. It is safe for concurrent use and
@@ -74,6 +81,10 @@ func NewTable(o TableOptions) *Table {
 	t.budget.most = int64(most)
 	t.budget.holds.most = maxHolds
 	t.budget.cells = cellsFor(most, len(t.shards))
+	if o.MaxSketchBytes > 0 {
+		t.budget.shardCells = max(o.MaxSketchBytes/cellBytes/int64(len(t.shards)), 1)
+	}
+	t.budget.maxDebt = o.MaxDebt
 	t.latest.init()
 	for i := range t.shards {
 		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/resources"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -37,7 +38,8 @@ type ServerOptions struct {
 	Parcels ParcelHandler
 	// Feed is this node's. Nil: it has none.
 	Feed Feed
-	// MaxConnections bounds the connections at one time. 0 is 2,048.
+	// MaxConnections bounds the connections at one time. 0 is 2,048, or a quarter
+	// of the open file limit if that is less.
 	MaxConnections int
 	// Logger receives connections made, lost and refused. Nil: none.
 	Logger *slog.Logger
@@ -69,7 +71,7 @@ func Listen(o ServerOptions) (*Server, error) {
 	if o.Handler == nil || o.Placement == nil || o.Self.ID == "" {
 		return nil, errors.New("transport: a server needs a Handler, a Placement and an identity")
 	}
-	o.MaxConnections = cmp.Or(o.MaxConnections, 2048)
+	o.MaxConnections = cmp.Or(o.MaxConnections, resources.DescriptorLimit().PeerConnections())
 	s := &Server{
 		options:  o,
 		listener: o.Listener,

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // front serves HTTP on one or more listeners. The zero value is not usable;
@@ -18,17 +20,22 @@ import (
 type front struct {
 	servers   []*http.Server
 	listeners []*listener
+	conns     *connlimit.Limiter
 	running   sync.WaitGroup
 	failed    chan error // delivers the first listener that broke
 	log       *slog.Logger
 }
 
-func newFront(log *slog.Logger) *front { return &front{failed: make(chan error, 1), log: log} }
+func newFront(log *slog.Logger) *front {
+	conns := connlimit.New(resources.DescriptorLimit().HTTPConnections(), log)
+	return &front{conns: conns, failed: make(chan error, 1), log: log}
+}
 
 // serve answers on l with h until shutdown, over TLS if config is not nil.
 func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 	server := httpapi.NewServer(h, f.log)
 	server.TLSConfig = config
+	f.conns.Apply(server)
 	f.servers, f.listeners = append(f.servers, server), append(f.listeners, l)
 	f.running.Go(func() {
 		serve := server.Serve

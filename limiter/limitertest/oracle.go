@@ -126,7 +126,7 @@ func (o *Oracle) settle(call *limiter.Call, results []limiter.Result) {
 		switch more := c.Cost - call.Charged; {
 		case o.settled[part]:
 		case more > 0:
-			o.counter(call, c).charge(o.now, c.Limit, more, limiter.ReceiptID{})
+			o.counter(call, c).charge(o.now, c.Limit, o.cappedCost(call, c, more), limiter.ReceiptID{})
 		default:
 			o.counter(call, c).giveBack(o.now, c.Limit, call.Receipt, -more)
 		}
@@ -134,6 +134,21 @@ func (o *Oracle) settle(call *limiter.Call, results []limiter.Result) {
 		admit(&results[i], 0)
 	}
 	o.settled[part] = true
+}
+
+// cappedCost returns the largest part of cost after which a bucket admits a call
+// of cost 1 within the default debt cap.
+func (o *Oracle) cappedCost(call *limiter.Call, c *limiter.Charge, cost int64) int64 {
+	b, isBucket := o.counter(call, c).(*bucketCounter)
+	if !isBucket || c.Limit.Count == 0 {
+		return cost
+	}
+	room := drained(big.NewInt(int64(c.Limit.DefaultMaxDebt())), c.Limit)
+	room.Add(room, whole(c.Limit.Capacity()-1)).Sub(room, b.used(o.now, new(big.Int), c.Limit))
+	if room.Cmp(whole(cost)) >= 0 {
+		return cost
+	}
+	return max(new(big.Int).Quo(room.Num(), room.Denom()).Int64(), 0)
 }
 
 func idOf(call *limiter.Call, c *limiter.Charge) counterID {

@@ -1,0 +1,129 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// postJSON sends a JSON body and decodes the response into result.
+func (n *node) postJSON(path, body string, result any) {
+	n.t.Helper()
+	resp, err := client.Post("http://"+n.http+path, "application/json", strings.NewReader(body))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(resp.Body).Decode(result); err != nil || resp.StatusCode != http.StatusOK {
+		n.t.Fatalf("POST %s: status %d, error %v", path, resp.StatusCode, err)
+	}
+}
+
+func (n *node) awaitLog(text string) {
+	n.t.Helper()
+	n.eventually("log "+text, func() bool { return strings.Contains(n.said(), text) })
+}
+
+// checkKeys checks the keys 0 to 1,000 x batches - 1 once each, and returns how many were admitted.
+func (n *node) checkKeys(batches int) (admitted int) {
+	n.t.Helper()
+	for batch := range batches {
+		checks := make([]string, 1000)
+		for i := range checks {
+			checks[i] = fmt.Sprintf(`{"policy":"default","key":"%d"}`, batch*len(checks)+i)
+		}
+		var reply struct{ Results []struct{ Allowed bool } }
+		n.postJSON("/v1/check/batch", `{"checks":[`+strings.Join(checks, ",")+`]}`, &reply)
+		for _, r := range reply.Results {
+			if r.Allowed {
+				admitted++
+			}
+		}
+	}
+	return admitted
+}
+
+func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		env  []string
+		keys int
+		log  string
+	}{
+		{nil, 32_768, "max_keys is derived from the memory limit"},
+		{[]string{"MURMURATE_LIMITER_MAX_KEYS=10M"}, 50_000, "may exceed the memory limit"},
+	} {
+		n := start(t, setup{name: "n1", env: append(c.env, "GOMEMLIMIT=32MiB")})
+		if admitted := n.checkKeys(50); admitted != 50_000 {
+			t.Errorf("%v: admitted %d of 50,000 first calls", c.env, admitted)
+		}
+		if keys := *n.status().Members[0].Keys; keys != c.keys {
+			t.Errorf("%v: the node holds %d keys, want %d", c.env, keys, c.keys)
+		}
+		n.awaitLog(c.log)
+	}
+}
+
+func TestStoredQuotasOpenUnderALowerMemoryLimit(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "quota.yaml")
+	text := "policies: [{name: default, limits: [{algorithm: fixed_window, rate: 1/24h, align: first, durable: true}]}]"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := setup{name: "n1", env: []string{"MURMURATE_CLUSTER_DEADLINE=10s"}, args: []string{"--config", file, "--data-dir", t.TempDir()}}
+	n := start(t, s)
+	if admitted := n.checkKeys(9); admitted != 9000 {
+		t.Fatalf("admitted %d of 9,000 first calls", admitted)
+	}
+	n.signal(syscall.SIGTERM)
+	n.end()
+
+	s.env = append(s.env, "GOMEMLIMIT=23MiB") // room for 8,192 keys
+	if admitted := start(t, s).checkKeys(10); admitted != 1000 {
+		t.Errorf("admitted %d, want only the 1,000 new keys", admitted)
+	}
+}
+
+func TestIdleConnectionsDoNotBlockProbes(t *testing.T) {
+	t.Parallel()
+	n := start(t, setup{name: "n1", by: []string{"sh", "-c", `ulimit -n 512 && exec "$@"`, "sh"}})
+	for range 520 {
+		for addr, request := range map[string]string{n.http: "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n", n.peer: "", n.gossip: ""} {
+			conn, err := net.Dial("tcp", addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			io.WriteString(conn, request)
+		}
+	}
+	n.get("/livez") // fails the test without a response
+	n.awaitLog("connection limit reached")
+	if strings.Contains(n.said(), "too many open files") {
+		t.Error("the node ran out of descriptors")
+	}
+}
+
+func TestDebtCap(t *testing.T) {
+	t.Parallel()
+	for want, env := range map[time.Duration][]string{30 * 24 * time.Hour: nil, 2 * time.Hour: {"MURMURATE_LIMITER_MAX_DEBT=2h"}} {
+		n := start(t, setup{name: "n1", env: env})
+		const body = `{"key":"k","receipt":true,"limit":{"name":"x","algorithm":"token_bucket","rate":"3/h"}}`
+		var reply struct{ Receipt string }
+		n.postJSON("/v1/check", body, &reply)
+		n.postJSON("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":1000000000}`, reply.Receipt), &reply)
+		if got := n.check(body).RetryAfterMS; got > want.Milliseconds() || got < (want-time.Minute).Milliseconds() {
+			t.Fatalf("retry after %d ms, want %v", got, want)
+		}
+		n.awaitLog("debt cap")
+	}
+}

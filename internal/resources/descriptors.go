@@ -1,0 +1,24 @@
+package resources
+
+// Descriptors is a limit on open file descriptors. Each kind of listener gets
+// its own part, so that connections to one port cannot block another port or
+// the data directory.
+type Descriptors int
+
+// unlimited stands for a limit that is unknown or too high to matter.
+const unlimited = 1 << 30
+
+// PeerConnections returns the cap on incoming peer connections.
+func (d Descriptors) PeerConnections() int { return d.part(4, 2048) }
+
+// GossipStreams returns the cap on incoming gossip streams.
+func (d Descriptors) GossipStreams() int { return d.part(16, 256) }
+
+// HTTPConnections returns the cap on connections to all HTTP listeners together.
+func (d Descriptors) HTTPConnections() int {
+	const files = 16 // standard streams, listeners, the poller, data and configuration files
+	outgoing := d.part(8, 2048)
+	return max(int(d)-d.PeerConnections()-d.GossipStreams()-outgoing-files, 1)
+}
+
+func (d Descriptors) part(divisor, most int) int { return min(max(int(d)/divisor, 1), most) }

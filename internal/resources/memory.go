@@ -1,0 +1,36 @@
+package resources
+
+import (
+	"runtime/debug"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// baseBytes is reserved for the runtime, connections and garbage.
+	baseBytes = 20 << 20
+	// bytesPerKey covers a counter in each of a node's three tables: its own
+	// keys, replicas and fallback shares. Log blocks and receipts are larger
+	// than counters, but the three tables are rarely full together.
+	bytesPerKey = 256
+	// minTableBytes keeps a node usable under a limit that is too low.
+	minTableBytes = 3 << 20
+)
+
+// Memory is a memory limit in bytes.
+type Memory int64
+
+// MemoryLimit returns the Go runtime's memory limit, which GOMEMLIMIT sets.
+// Without a limit it returns math.MaxInt64.
+func MemoryLimit() Memory { return Memory(debug.SetMemoryLimit(-1)) }
+
+// Keys returns the largest limiter.max_keys that fits.
+func (m Memory) Keys() int64 { return (m.tableBytes() - m.SketchBytes()) / bytesPerKey }
+
+// DefaultMaxKeys returns the default for limiter.max_keys.
+func (m Memory) DefaultMaxKeys() int { return int(min(m.Keys(), limiter.DefaultMaxKeys)) }
+
+// SketchBytes returns the memory for the sketches that count new keys while a table is full.
+func (m Memory) SketchBytes() int64 { return m.tableBytes() / 3 }
+
+func (m Memory) tableBytes() int64 { return max(int64(m)-baseBytes, minTableBytes) }

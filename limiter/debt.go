@@ -1,0 +1,32 @@
+package limiter
+
+import "time"
+
+// DefaultMaxDebt returns the longest wait that a [Settle] can cause in a bucket
+// when [TableOptions.MaxDebt] is not set: the longer of 30 days and ten periods.
+func (l *Limit) DefaultMaxDebt() time.Duration {
+	return max(30*24*time.Hour, product(10, l.terms().period).durationUp(1))
+}
+
+// cappedCost returns the part of c.Cost that a settlement may add to its counter
+// without exceeding the debt cap. Only buckets have a cap: other algorithms
+// forget a debt within two periods.
+func (s *shard) cappedCost(now Instant, subject Subject, c *Charge) int64 {
+	t := c.Limit.terms()
+	if c.Limit.Algorithm != TokenBucket && c.Limit.Algorithm != LeakyBucket || t.count == 0 {
+		return c.Cost
+	}
+	wait := s.budget.maxDebt
+	if wait <= 0 {
+		wait = c.Limit.DefaultMaxDebt()
+	}
+	// A call of cost 1 passes when the debt has drained to capacity-1 units.
+	// However short the wait is, a settlement can empty the bucket.
+	ceiling := product(t.capacity, t.period).plus(product(uint64(wait), t.count).minus(wide{lo: t.period}))
+	var debt wide
+	if i := s.find(subject, c); i >= 0 {
+		debt = bucketOf(s.slots.at(i).state).debtAt(now.Mono, t)
+	}
+	room, _ := ceiling.minus(debt).quoRem(t.period)
+	return int64(min(uint64(c.Cost), room))
+}
