@@ -152,19 +152,20 @@ func TestExampleNodeScriptWaitsAsTold(t *testing.T) {
 	}
 }
 
-// The README shows the quickstart whole, and it is the program that runs.
-func TestReadmeShowsTheQuickstart(t *testing.T) {
+func TestDocsShowTheExampleFiles(t *testing.T) {
 	t.Parallel()
-	readme, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
+	read := func(name string) string {
+		text, err := os.ReadFile("../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
 	}
-	source, err := os.ReadFile("../examples/quickstart/main.go")
-	if err != nil {
-		t.Fatal(err)
+	_, code, _ := strings.Cut(read("examples/quickstart/main.go"), "package main\n")
+	if !strings.Contains(read("docs/tutorial.md"), "```go\npackage main\n"+code+"```") {
+		t.Error("docs/tutorial.md differs from examples/quickstart/main.go")
 	}
-	_, program, _ := strings.Cut(string(source), "\npackage main\n")
-	if !strings.Contains(string(readme), "```go\npackage main\n"+program+"```\n") {
-		t.Error("README.md does not show examples/quickstart/main.go as it is")
+	if !strings.Contains(read("README.md"), "```yaml\n"+read("examples/murmurate.yaml")+"```") {
+		t.Error("README.md differs from examples/murmurate.yaml")
 	}
 }
