@@ -56,7 +56,7 @@ func TestAccessSettingsReload(t *testing.T) {
 			t.Errorf("%q: status %d, want %d", step.config, w.Code, step.want)
 		}
 	}
-	if got := log.String(); strings.Count(got, "http.check_tokens is now empty") != 1 {
+	if got := log.String(); strings.Count(got, "http.check_tokens is now empty") != 1 || strings.Contains(got, "restart") {
 		t.Errorf("log: %s", got)
 	}
 }
