@@ -232,7 +232,7 @@ func TestOverridesThatMakeNoSense(t *testing.T) {
 		{"api", "k", policy.Override{}, 0, "needs limits"},
 		{"api", "k", policy.Override{Blocked: true, Unlimited: true}, 0, "not several"},
 		{"api", "k", policy.Override{Blocked: true, KeyPrefix: "x"}, 0, "key_prefix"},
-		{"api", "k", wide, 0, "must be that of one of the policy's limits (hour)"},
+		{"api", "k", wide, 0, "must name one of the policy's limits (hour)"},
 		{"api", "k", blocked, -time.Second, "expires_in"},
 		{"api", "k", blocked, time.Microsecond, "expires_in"},
 		{"api", "k", blocked, 100 * 366 * 24 * time.Hour, "expires_in"},

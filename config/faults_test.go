@@ -131,7 +131,7 @@ func TestBadFiles(t *testing.T) {
 		{"clients", "http:\n  trusted_proxies: [10.0.0.1, '2001:db8::/32', none, 10.0.0.1/8, 10.0.0.0/33, 'fe80::1%eth0', '::ffff:10.0.0.0/104']\n" +
 			"  client_ip_header: x-real-ip\n  ipv4_prefix: 0\n  ipv6_prefix: 129\n", []string{
 			`2: http.trusted_proxies[2]: must be an address without zone, or a CIDR such as 10.0.0.0/8, got "none"`,
-			"2: http.trusted_proxies[3]: 10.0.0.1/8 is not where its range begins: write 10.0.0.0/8 for the range, or 10.0.0.1 for the one address",
+			"2: http.trusted_proxies[3]: 10.0.0.1/8 has host bits set: write 10.0.0.0/8 for the range, or 10.0.0.1 for the one address",
 			`2: http.trusted_proxies[4]: must be an address without zone, or a CIDR such as 10.0.0.0/8, got "10.0.0.0/33"`,
 			`2: http.trusted_proxies[5]: must be an address without zone, or a CIDR such as 10.0.0.0/8, got "fe80::1%eth0"`,
 			`3: http.client_ip_header: must be x-forwarded-for or forwarded, got "x-real-ip"`,
@@ -307,7 +307,7 @@ policies:
 			`3: policies[0].match.host: "a.example.com:80" is compared without port, brackets and final dot: write "a.example.com"`,
 			`3: policies[0].match.header[1].name: header needs a valid name, such as X-Api-Key or session, got "X Y"`,
 			`7: policies[0].tiers.by: must be header:NAME or attr:NAME, or several with | between them, got "plan"`,
-			`9: policies[0].tiers.sets[0].limits[0].name: must be that of one of the policy's limits (burst), got "brust" (did you mean "burst"?)`,
+			`9: policies[0].tiers.sets[0].limits[0].name: must name one of the policy's limits (burst), got "brust" (did you mean "burst"?)`,
 			`10: policies[0].tiers.sets[1].limits[0].rate: must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "1"`,
 			`10: policies[0].tiers.sets[1].name: "pro" is already the name of another tier of this policy`,
 			`12: policies[0].overrides[0].unlimted: unknown setting (did you mean "unlimited"?)`,

@@ -18,7 +18,7 @@ func ParseAddressRange(written string) (netip.Prefix, error) {
 		return p, fmt.Errorf("must be an address without zone, or a CIDR such as 10.0.0.0/8, got %q", clip(written))
 	}
 	if p != p.Masked() {
-		return p, fmt.Errorf("%s is not where its range begins: write %s for the range, or %s for the one address", p, p.Masked(), p.Addr())
+		return p, fmt.Errorf("%s has host bits set: write %s for the range, or %s for the one address", p, p.Masked(), p.Addr())
 	}
 	if p.Addr().Is4In6() {
 		return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96), nil

@@ -43,13 +43,13 @@ func (k keyMaker) misses(o *Override, bits AddressBits) string {
 	case k.shared():
 		return "matches nothing, because the only key is global: write that, or give the policy another key"
 	case len(k) > 1 && !joined(written):
-		return fmt.Sprintf("is for no key that the policy makes, which has %d parts: write %s, or in the configuration the beginning of it as key_prefix%s",
+		return fmt.Sprintf("never matches the policy key, which has %d parts: write %s, or in the configuration the beginning of it as key_prefix%s",
 			len(k), k.example(bits), others)
 	case len(k) == 1 && k[0][0].kind == KeyIP && !strings.Contains(written, "&"):
 		return fmt.Sprintf("never matches an address key, which looks like %s, compared as text: "+
 			"write an address or a network of that size, or in the configuration the beginning of one as key_prefix%s", bits.examples(), others)
 	}
-	return fmt.Sprintf("is for no key that the policy makes, which looks like %s%s", k.example(bits), others)
+	return fmt.Sprintf("never matches the policy key, which looks like %s%s", k.example(bits), others)
 }
 
 // mistaken says why a value alone, which is the first source's, does not mean

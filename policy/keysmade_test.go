@@ -17,9 +17,9 @@ func TestOverridesThatMatchNothing(t *testing.T) {
 		brings  = "; as written it only applies to checks that pass this key explicitly"
 		ips     = "ip=203.0.113.9/32 or ip=2001:db8:1:2::/64"
 		ipKeys  = "never matches an address key, which looks like " + ips + ", compared as text: write an address or a network of that size, or in the configuration the beginning of one as key_prefix" + brings
-		parts   = "is for no key that the policy makes, which has 2 parts: write header:x-api-key=VALUE&path:tenant=VALUE, where an address is " + ips + ", or in the configuration the beginning of it as key_prefix" + brings
-		like    = "is for no key that the policy makes, which looks like header:x-api-key=VALUE, where an address is " + ips + brings
-		likeTwo = "is for no key that the policy makes, which looks like header:x-api-key=VALUE&path:tenant=VALUE, where an address is " + ips + brings
+		parts   = "never matches the policy key, which has 2 parts: write header:x-api-key=VALUE&path:tenant=VALUE, where an address is " + ips + ", or in the configuration the beginning of it as key_prefix" + brings
+		like    = "never matches the policy key, which looks like header:x-api-key=VALUE, where an address is " + ips + brings
+		likeTwo = "never matches the policy key, which looks like header:x-api-key=VALUE&path:tenant=VALUE, where an address is " + ips + brings
 		global  = "matches nothing, because the only key is global: write that, or give the policy another key"
 		mistake = "is for a request whose header:X-Api-Key reads like an address, not for the address: write it like " + ips
 		slip    = "is for a request whose header:X-Api-Key begins with the name header:X-Api-Key: write header:x-api-key=VALUE"

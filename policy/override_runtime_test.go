@@ -157,7 +157,7 @@ func TestOverrideWarnings(t *testing.T) {
 		Policy{Name: "checks", Limits: limits},
 		Policy{Name: "tried", Shadow: true, Limits: limits})
 	const (
-		none   = "the override is for no key that the policy makes"
+		none   = "the override never matches the policy key"
 		shadow = "the policy is in shadow and denies nobody"
 	)
 	for _, c := range []struct {

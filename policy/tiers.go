@@ -108,9 +108,9 @@ func replacingFaults(limits []limiter.Limit, p *Policy, fault faultFunc) {
 		case !slices.Contains(names, name) && l.Name == "":
 			fault(path+".name", "is required: which of the policy's limits it replaces (%s)", strings.Join(names, ", "))
 		case !slices.Contains(names, name):
-			fault(path+".name", "must be that of one of the policy's limits (%s), got %q%s", strings.Join(names, ", "), clip(name), didYouMean(name, names))
+			fault(path+".name", "must name one of the policy's limits (%s), got %q%s", strings.Join(names, ", "), clip(name), didYouMean(name, names))
 		case seen[name]:
-			fault(path+".name", "%q is replaced already", name)
+			fault(path+".name", "%q is listed twice", name)
 		case l.Algorithm != 0 && hasSlots(*l) != hasSlots(p.Limits[slices.Index(names, name)]):
 			fault(path+".algorithm", "a concurrency limit can only replace, or be replaced by, another concurrency limit")
 		}

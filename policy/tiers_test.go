@@ -176,7 +176,7 @@ func TestCheckOverride(t *testing.T) {
 		{"lone", Override{Key: "k", Limits: []limiter.Limit{perMinute("", 5)}}, ""},
 		{"lone", Override{Key: "k", Limits: []limiter.Limit{perMinute("lone", 5)}}, ""},
 		{"api", Override{Key: "k", Limits: []limiter.Limit{perMinute("brust", 1)}},
-			`override.limits[0].name: must be that of one of the policy's limits (burst, month), got "brust" (did you mean "burst"?)`},
+			`override.limits[0].name: must name one of the policy's limits (burst, month), got "brust" (did you mean "burst"?)`},
 		{"api", Override{Key: "k", Limits: []limiter.Limit{perMinute("", 1)}}, "override.limits[0].name: is required: which of the policy's limits it replaces (burst, month)"},
 		{"api", Override{KeyPrefix: "k", Blocked: true}, "override.key_prefix: only the configuration has overrides for prefixes: give the whole key"},
 		{"api", Override{}, "override: needs a key or a key_prefix\noverride: needs limits, or unlimited: true, or blocked: true"},
@@ -305,17 +305,17 @@ func TestTierAndOverrideFaults(t *testing.T) {
 	want := `tiers.by: must be header:NAME or attr:NAME, or several with | between them, got "ip"
 tiers.sets[0].name: ` + NameRule + `, got "a b"
 tiers.sets[0].limits: a tier needs at least one limit that replaces one of the policy's
-tiers.sets[1].limits[1].name: "burst" is replaced already
+tiers.sets[1].limits[1].name: "burst" is listed twice
 tiers.sets[1].limits[2].count: must be 0 to 1000000000000000
 cost.default: 3 is more than limit "burst" can ever hold (2) in tier "low"
 tiers.sets[2].name: "low" is already the name of another tier of this policy
-tiers.sets[2].limits[0].name: must be that of one of the policy's limits (burst, month), got "x"
+tiers.sets[2].limits[0].name: must name one of the policy's limits (burst, month), got "x"
 overrides[0]: give either key or key_prefix, not both
 overrides[1]: give one of limits, unlimited: true and blocked: true, not several
 cost.default: 3 is more than limit "month" can ever hold (2) in overrides[1]
 overrides[2].key: duplicates overrides[1]
 overrides[3].key: duplicates overrides[1]
-overrides[4].limits[0].name: must be that of one of the policy's limits (burst, month), got "mont" (did you mean "month"?)
+overrides[4].limits[0].name: must name one of the policy's limits (burst, month), got "mont" (did you mean "month"?)
 cost.default: 3 is more than limit "mont" can ever hold (2) in overrides[4]`
 	if got := strings.Join(faultLines(t, p.Validate()), "\n"); got != want {
 		t.Errorf("got %s\nwant %s", got, want)

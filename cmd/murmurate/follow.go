@@ -156,7 +156,5 @@ func (f *follower) complain(cause string, err error) {
 		return
 	}
 	f.logged = err.Error()
-	for _, fault := range faults.List {
-		logFault(f.log, slog.LevelError, "fault in the configuration", fault)
-	}
+	logFaults(f.log, slog.LevelError, "configuration error", faults.List)
 }

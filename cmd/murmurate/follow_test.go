@@ -67,7 +67,7 @@ func TestFaultsOfAReloadAreLoggedOnce(t *testing.T) {
 	}{{broken, 2}, {broken, 2}, {other, 3}, {broken, 5}} {
 		put(step.text)
 		f.reload("test")
-		if got := strings.Count(log.String(), "fault in the configuration"); got != step.faults {
+		if got := strings.Count(log.String(), "configuration error"); got != step.faults {
 			t.Errorf("step %d: %d faults logged, want %d", i, got, step.faults)
 		}
 		if got := strings.Count(log.String(), "configuration not reloaded"); got != i+1 {

@@ -61,7 +61,7 @@ func setLimitOption(s *policy.LimitSpec, part string) error {
 	switch text, number := limitOption(s, name); {
 	case text == nil && number == nil:
 		if near := policy.Nearest(name, limitOptions); near != "" {
-			return fmt.Errorf("there is no %q; did you mean %q?", name, near)
+			return fmt.Errorf("unknown option %q; did you mean %q?", name, near)
 		}
 		return errors.New("the options after the rate are " + strings.Join(limitOptions, ", ") + ", each with =VALUE; give every limit a --limit of its own")
 	case value == "":

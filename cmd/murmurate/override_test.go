@@ -85,7 +85,7 @@ func TestOverrideCommandsRefuse(t *testing.T) {
 		"set k --policy p --limit a=5/m":                   {exitUsage, "could be a minute or a month"},
 		"set k --policy p --limit 1=5/s":                   {exitUsage, "the name must be a letter"},
 		"set k --policy p --limit =5/s":                    {exitUsage, "the name must be a letter"},
-		"set k --policy p --limit a=5/s,brust=3":           {exitUsage, `there is no "brust"; did you mean "burst"?`},
+		"set k --policy p --limit a=5/s,brust=3":           {exitUsage, `unknown option "brust"; did you mean "burst"?`},
 		"set k --policy p --limit a=5/s,b=5/min":           {exitUsage, "a --limit of its own"},
 		"set k --policy p --limit a=5/s,burst":             {exitUsage, "burst needs a value"},
 		"set k --policy p --limit a=5/s,burst=x":           {exitUsage, "burst must be"},
