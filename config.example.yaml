@@ -63,7 +63,8 @@ cluster:
   evict_after: 5m           # evict a node that most others cannot reach for this long
 
 limiter:
-  max_keys: 10M             # most counters held at once; new keys beyond it are counted together
+  max_keys:                 # most counters held at once; empty is 10M, or what fits the memory limit
+  max_debt: 0s              # longest wait that a settlement causes in a bucket; 0s is 30 days or ten periods
 
 log:
   level: info               # debug, info, warn or error

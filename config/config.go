@@ -128,8 +128,12 @@ type PeerTLS struct {
 
 // Limiter bounds the table of counters.
 type Limiter struct {
-	// MaxKeys bounds the live counters.
+	// MaxKeys bounds the live counters. If it is not set, Load lowers the default
+	// to what fits the runtime's memory limit.
 	MaxKeys int `yaml:"max_keys"`
+	// MaxDebt is the longest wait that a settlement can cause in a bucket. 0: the
+	// longer of 30 days and ten periods.
+	MaxDebt time.Duration `yaml:"max_debt"`
 }
 
 // Log is what the node says of itself.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // document holds the configuration file and the files of policies_dir: what they
@@ -48,6 +49,7 @@ func readDocument(name string, data []byte) *document {
 		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
 	}
 	d.config.Policies = nil
+	d.config.Limiter.MaxKeys = resources.MemoryLimit().DefaultMaxKeys()
 	if tree, err := configfile.Parse(name, data); err != nil {
 		d.broken = true
 		d.fault(err.Line, "", "%s", err.Detail)

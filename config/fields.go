@@ -110,7 +110,8 @@ var settingFields = map[string]about{
 	"PeerTLS.key":  {text: "PEM file of the certificate's private key."},
 	"PeerTLS.ca":   {text: "PEM file of the authorities that signed the certificates of all nodes."},
 
-	"Limiter.max_keys": {text: "Most counters held at once. New keys beyond it are counted together, or refused; no live one is forgotten.", min: 1, max: mostKeys},
+	"Limiter.max_keys": {text: "The most counters held at once. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits.", min: 1, max: mostKeys},
+	"Limiter.max_debt": {text: "The longest wait that a settlement can cause in a token or leaky bucket. Use the same value on every node. 0s: the longer of 30 days and ten periods of the limit.", pattern: durationPattern},
 
 	"Log.level":  {text: "The lowest severity to log.", choices: logLevels},
 	"Log.format": {text: "The format of log lines.", choices: logFormats},

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -131,6 +132,7 @@ MURMURATE_CONFIG. The output is a valid file once you restore the hidden secrets
 			if err := sh.completeSource(cmd, &source, args); err != nil {
 				return err
 			}
+			limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
 			cfg, err := config.Load(source)
 			if err != nil {
 				return err

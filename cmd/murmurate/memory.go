@@ -17,9 +17,9 @@ func limitMemory(log *slog.Logger, options ...memlimit.Option) {
 	case err == nil && limit == math.MaxInt64:
 		log.Debug("memory is not limited")
 	case err == nil:
-		log.Info("memory is limited: the garbage collector keeps below it", "bytes", limit)
+		log.Info("memory limit in effect", "bytes", limit)
 	case errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
 	default:
-		log.Warn("the container's memory limit is unknown and not respected", "error", err)
+		log.Warn("cannot read the container's memory limit; set GOMEMLIMIT", "error", err)
 	}
 }

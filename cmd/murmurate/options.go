@@ -36,6 +36,7 @@ func nodeOptions(cfg *config.Config, log *slog.Logger) (murmurate.Options, error
 		NoDeniedCache: !c.DeniedCache,
 		EvictAfter:    c.EvictAfter,
 		MaxKeys:       cfg.Limiter.MaxKeys,
+		MaxDebt:       cfg.Limiter.MaxDebt,
 		Policies:      policies,
 		Logger:        log,
 	}, nil

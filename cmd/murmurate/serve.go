@@ -61,6 +61,7 @@ errors, the node logs them and keeps the previous one.`,
 				return err
 			}
 			source.Flags = settingsFrom(cmd, join)
+			limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
 			watch := config.NewWatch(source)
 			cfg, err := watch.Load()
 			if err != nil {
