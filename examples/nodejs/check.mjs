@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const [server = 'http://127.0.0.1:7380', calls = '12'] = process.argv.slice(2);
 
-// A limit of the caller's own: 10 calls at once, then 5 a second.
-const limit = { name: 'nodejs', algorithm: 'token_bucket', rate: '5/s', burst: 10 };
+// A limit of the caller's own: 10 calls at once, then 1 a second.
+const limit = { name: 'nodejs', algorithm: 'token_bucket', rate: '1/s', burst: 10 };
 
 // check resolves to the decision. A denial is an answer, not an error.
 async function check(key) {
