@@ -262,8 +262,9 @@ func TestExampleEqualsTheDefaults(t *testing.T) {
 	}
 	d := readDocument("example", text)
 	for _, s := range settings() {
-		if !d.written(s.path) {
-			t.Errorf("the example leaves out %s", s.path)
+		// max_keys is shown without a value, because its default depends on the memory limit.
+		if _, named := d.find(s.path); !named || d.written(s.path) == (s.path == "limiter.max_keys") {
+			t.Errorf("the example does not show %s with its default", s.path)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestPoliciesDirUnderLoad(t *testing.T) {
 	volume.swap(map[string]string{"reloaded.yaml": policyFile("reloaded", 7), "new.json": `{"name": "new", "lim`})
 	for _, n := range nodes {
 		n.eventually("report the fault in metrics", func() bool { return !n.reloaded() })
-		if ready := string(n.get("/readyz?verbose")); !strings.Contains(ready, `"ready":true`) || !strings.Contains(ready, "new.json:1: is no YAML") {
+		if ready := string(n.get("/readyz?verbose")); !strings.Contains(ready, `"ready":true`) || !strings.Contains(ready, "new.json:1: invalid JSON") {
 			t.Errorf("%s: the fault is not in readiness: %s", n.name, ready)
 		}
 		n.eventually("log the fault", func() bool { return strings.Contains(n.said(), "/new.json line=1 ") })
