@@ -73,3 +73,22 @@ func TestLastDamagedFileWithDataIsKept(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLogSaysWhenNothingWasRecovered(t *testing.T) {
+	t.Parallel()
+	for content, want := range map[string]string{"": "the file is empty", strings.Repeat("x", 1<<16): "invalid file header"} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, fileName), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log bytes.Buffer
+		j, err := Open(dir, slog.New(slog.NewTextHandler(&log, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		closed(t, j)
+		if got := log.String(); !strings.Contains(got, "nothing was recovered") || !strings.Contains(got, `damage="`+want+`"`) {
+			t.Errorf("want %q, got %s", want, got)
+		}
+	}
+}

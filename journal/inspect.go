@@ -13,6 +13,8 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
+var errEmptyFile = errors.New("the file is empty")
+
 // prepare leaves a file at path that bbolt can be trusted with: a new one, the
 // existing one, or a replacement with the intact records of a damaged one.
 func prepare(path string, log *slog.Logger) error {
@@ -39,8 +41,11 @@ func prepare(path string, log *slog.Logger) error {
 	for _, records := range intact {
 		recovered += len(records)
 	}
-	log.Error("the data file is damaged; it was set aside and its intact records were copied to a new file",
-		"file", path, "set_aside", aside, "records_taken_over", recovered, "damage", damage)
+	message := "the data file is damaged; it was set aside and its intact records were copied to a new file"
+	if recovered == 0 {
+		message = "the data file is damaged and nothing was recovered; it was set aside and replaced with an empty file"
+	}
+	log.Error(message, "file", path, "set_aside", aside, "records_taken_over", recovered, "damage", damage)
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return err
 	}
@@ -68,7 +73,10 @@ func inspect(path string) (intact changes, damage, err error) {
 			intact[Bucket(name)] = records
 		}
 	}
-	return intact, errors.Join(damage, walked), err
+	if damage == nil || walked != nil && !errors.Is(damage, errEmptyFile) {
+		damage = walked // more specific than bbolt's error
+	}
+	return intact, damage, err
 }
 
 // lock keeps other processes from the file while it is read. damage says why
@@ -79,7 +87,7 @@ func lock(path string) (release func() error, damage, err error) {
 		return nil, nil, err
 	}
 	if info.Size() == 0 {
-		return nil, errors.New("it is empty"), nil
+		return nil, errEmptyFile, nil
 	}
 	db, err := bbolt.Open(path, 0o600, options(true))
 	switch {

@@ -41,7 +41,7 @@ var native = binary.NativeEndian
 
 // Errors of an entry, made once: a rescue looks for one at every byte of a file.
 var (
-	errCut     = errors.New("an entry is cut short")
+	errCut     = errors.New("an entry is truncated")
 	errFlags   = errors.New("an entry has unknown flags")
 	errOutside = errors.New("an entry lies outside of its page")
 )
@@ -57,9 +57,9 @@ func parseMeta(page []byte) (meta, error) {
 	_, _ = sum.Write(b[:metaBytes-8]) // never fails
 	switch {
 	case native.Uint32(b) != magic || native.Uint32(b[4:]) != formatVersion || native.Uint32(b[8:]) != pageBytes:
-		return meta{}, errors.New("a head page is not one")
+		return meta{}, errors.New("invalid file header")
 	case native.Uint64(b[metaBytes-8:]) != sum.Sum64():
-		return meta{}, errors.New("a head page does not match its checksum")
+		return meta{}, errors.New("the file header does not match its checksum")
 	}
 	return meta{root: native.Uint64(b[16:]), pages: native.Uint64(b[40:]), transaction: native.Uint64(b[48:])}, nil
 }
@@ -75,7 +75,7 @@ type page struct {
 func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error) {
 	var header [headerBytes]byte
 	if id < 2 || id >= pages {
-		return page{}, 0, fmt.Errorf("there is no page %d", id)
+		return page{}, 0, fmt.Errorf("page %d is out of range", id)
 	}
 	if _, err := f.ReadAt(header[:], int64(id*pageBytes)); err != nil {
 		return page{}, 0, fmt.Errorf("page %d: %w", id, err)
@@ -83,7 +83,7 @@ func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error)
 	p = page{kind: native.Uint16(header[8:]), count: int(native.Uint16(header[10:]))}
 	overflow = uint64(native.Uint32(header[12:]))
 	if native.Uint64(header[:]) != id || p.kind != branchPage && p.kind != leafPage || overflow >= pages-id {
-		return page{}, 0, fmt.Errorf("the head of page %d makes no sense", id)
+		return page{}, 0, fmt.Errorf("page %d has an invalid header", id)
 	}
 	p.bytes = make([]byte, (1+overflow)*pageBytes)
 	if _, err := f.ReadAt(p.bytes, int64(id*pageBytes)); err != nil {
@@ -95,7 +95,7 @@ func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error)
 // inlinePage is the page in the value of a bucket.
 func inlinePage(b []byte) (page, error) {
 	if len(b) < headerBytes || native.Uint16(b[8:]) != leafPage {
-		return page{}, errors.New("a small bucket is not one")
+		return page{}, errors.New("an inline bucket is invalid")
 	}
 	return page{kind: leafPage, count: int(native.Uint16(b[10:])), bytes: b}, nil
 }
@@ -112,7 +112,7 @@ type element struct {
 func (p *page) element(i int) (element, error) {
 	at := uint64(headerBytes + i*elementBytes)
 	if at+elementBytes > uint64(len(p.bytes)) {
-		return element{}, errors.New("a page has more entries than room")
+		return element{}, errors.New("a page has more entries than fit in it")
 	}
 	b := p.bytes[at:]
 	if p.kind == branchPage {

@@ -62,7 +62,7 @@ func (w *walker) heads() (newest meta, ok bool) {
 	for i := range int64(2) {
 		b := make([]byte, pageBytes)
 		if _, err := w.file.ReadAt(b, i*pageBytes); err != nil {
-			w.fail(fmt.Errorf("head page %d: %w", i, err))
+			w.fail(fmt.Errorf("header page %d: %w", i, err))
 			continue
 		}
 		m, err := parseMeta(b)
@@ -84,7 +84,7 @@ func (w *walker) length() {
 	case err != nil:
 		w.fail(err)
 	case uint64(info.Size())/pageBytes < w.pages:
-		w.fail(fmt.Errorf("it is cut short: %d bytes of %d pages", info.Size(), w.pages))
+		w.fail(fmt.Errorf("the file is truncated: %d bytes cannot hold its %d pages", info.Size(), w.pages))
 	}
 }
 
@@ -98,7 +98,7 @@ func (w *walker) tree(id uint64, visit func(element), least, below []byte) {
 	}
 	for i := range overflow + 1 {
 		if w.seen[id+i] {
-			w.fail(fmt.Errorf("page %d belongs to two others", id+i))
+			w.fail(fmt.Errorf("page %d is referenced twice", id+i))
 			return
 		}
 		w.seen[id+i] = true
@@ -108,7 +108,7 @@ func (w *walker) tree(id uint64, visit func(element), least, below []byte) {
 		return
 	}
 	if p.count == 0 {
-		w.fail(fmt.Errorf("page %d leads nowhere", id))
+		w.fail(fmt.Errorf("branch page %d is empty", id))
 	}
 	elements := w.elements(&p, least, below)
 	for i, e := range elements {
@@ -137,9 +137,9 @@ func (w *walker) elements(p *page, least, below []byte) []element {
 		case len(e.key) == 0:
 			err = errors.New("an entry has no key")
 		case bytes.Compare(e.key, least) < 0 || below != nil && bytes.Compare(e.key, below) >= 0:
-			err = errors.New("an entry is in another's place")
+			err = errors.New("an entry is out of order")
 		case len(all) > 0 && bytes.Equal(e.key, all[len(all)-1].key):
-			err = errors.New("an entry is there twice")
+			err = errors.New("an entry is duplicated")
 		}
 		if err != nil {
 			w.fail(err)
@@ -154,14 +154,14 @@ func (w *walker) elements(p *page, least, below []byte) []element {
 // bucket visits an entry of the root, which is a bucket.
 func (w *walker) bucket(e element) {
 	if !e.bucket || len(e.value) < headerBytes {
-		w.fail(errors.New("a bucket is not one"))
+		w.fail(errors.New("a bucket is invalid"))
 		return
 	}
 	records := make(map[string][]byte)
 	w.found[string(e.key)] = records
 	visit := func(e element) {
 		if e.bucket {
-			w.fail(errors.New("a record is a bucket"))
+			w.fail(errors.New("a record is wrongly marked as a bucket"))
 			return
 		}
 		records[string(e.key)] = e.value
