@@ -81,7 +81,28 @@ func (s setting) readSecret(path string, f *files) (string, error) {
 	if secret == "" {
 		return "", fmt.Errorf("the file %s is empty", path)
 	}
+	if s.kind == list && strings.Contains(secret, "#") {
+		return "", fmt.Errorf("the file %s contains #, but token files cannot have comments: write only tokens, one per line", path)
+	}
 	return secret, nil
+}
+
+// emptyTokens warns of empty variables that leave c without tokens.
+// The usual cause is a failed substitution in a deployment script.
+func emptyTokens(env *expander, c *Config) []Fault {
+	unset := map[string]bool{
+		"http.check_tokens": len(c.HTTP.CheckTokens) == 0,
+		"http.auth_tokens":  len(c.HTTP.AuthTokens) == 0,
+	}
+	var faults []Fault
+	for _, s := range settings() {
+		for _, name := range []string{s.variable(), s.variable() + "_FILE"} {
+			if _, given := env.vars[name]; given && unset[s.path] && !env.used[name] {
+				faults = append(faults, Fault{Var: name, Path: s.path, Detail: "is empty, so the node runs without these tokens: give the variable a value, or unset it"})
+			}
+		}
+	}
+	return faults
 }
 
 // unknownVariables warns of MURMURATE_ variables that are neither settings nor

@@ -93,6 +93,8 @@ func (e *expander) resolve(ref string, x *expansion) (string, error) {
 	switch {
 	case optional && value == "":
 		return fallback, nil
+	case !set && x.of.secret:
+		return "", fmt.Errorf("environment variable %s is not set: set it to the secret", name)
 	case !set:
 		return "", fmt.Errorf("environment variable %s is not set: set it, or give a default with ${%[1]s:-default}", name)
 	}

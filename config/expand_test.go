@@ -44,7 +44,7 @@ func TestPlaceholderErrors(t *testing.T) {
 		expand     bool
 		text, want string
 	}{
-		{true, "\ncluster: {secret: ${UNSET}}", "FILE:2: cluster.secret: environment variable UNSET is not set"},
+		{true, "\ncluster: {secret: ${UNSET}}", "FILE:2: cluster.secret: environment variable UNSET is not set: set it to the secret"},
 		{true, "http: {check_tokens: ${EMPTY}}", "EMPTY is empty"},
 		{true, "http: {tls: {client_ca: ${EMPTY}}}", "EMPTY is empty"},
 		{true, "policies: {exempt: {header: {name: A, value: ${EMPTY}}}}", "EMPTY is empty"},
@@ -52,6 +52,10 @@ func TestPlaceholderErrors(t *testing.T) {
 		{true, "cluster: {label: '${A:-${B}}'}", "unsupported placeholder"},
 		{true, "cluster: {secret: 'hush${hush'}", "unsupported placeholder"},
 		{true, "cluster: {secret: ${NESTED}}", "unexpanded placeholder"},
+		{true, "http: {check_tokens: [${UNSET}]}", "set it to the secret"},
+		{false, "cluster: {secret: $CLUSTER_SECRET_VALUE}", "MURMURATE_CLUSTER_IDENTITY_KEY"},
+		{true, "cluster: {secret: $CLUSTER_SECRET_VALUE}", "with braces"},
+		{false, "http: {auth_tokens: $TOKEN}", "with braces"},
 		{false, "http: {ipv4_prefix: ${N}}", "pass --expand-env"},
 		{false, "http: {auth_tokens: [${ADMIN_TOKEN}]}", "${ADMIN_TOKEN} is an unexpanded placeholder"},
 		{false, "cluster: {secret: ${CLUSTER_SECRET}}", "MURMURATE_CLUSTER_IDENTITY_KEY='${CLUSTER_SECRET}'"},
@@ -87,7 +91,7 @@ func TestWarningsAboutSecretsAndPlaceholders(t *testing.T) {
 	for text, want := range map[string]string{
 		"node: {data_dir: '${STATE}'}":                                  "pass --expand-env",
 		"cluster: {secret: 'hush-hush-hush-${SUFFIX}'}":                 "pass --expand-env",
-		"cluster: {secret: $THE_CLUSTER_SECRET}":                        "looks like a placeholder",
+		"cluster: {secret: $THE_cluster_secret}":                        "looks like a placeholder",
 		"http: {auth_tokens: &t hush-hush-hush-hush, check_tokens: *t}": "permits administration",
 	} {
 		got := mustLoad(t, Source{File: write(t, "c.yaml", text)}).Warnings()
@@ -127,5 +131,17 @@ func TestErrorsDoNotShowExpandedValues(t *testing.T) {
 				t.Errorf("%s: %s", text, shown)
 			}
 		}
+	}
+}
+
+func TestSecretsThatMayStartWithADollar(t *testing.T) {
+	t.Parallel()
+	mustLoad(t, Source{Env: []string{"MURMURATE_CLUSTER_SECRET=$K7Q2M9XW4B8ZP3RT"}})
+	pinned := mustLoad(t, Source{
+		File: write(t, "c.yaml", "cluster: {secret: $CLUSTER_SECRET_VALUE}"),
+		Env:  []string{"MURMURATE_CLUSTER_IDENTITY_KEY=$CLUSTER_SECRET_VALUE"},
+	})
+	if got := pinned.Warnings(); len(got) != 2 {
+		t.Errorf("warnings = %v, want one for each setting", got)
 	}
 }

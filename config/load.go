@@ -68,7 +68,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	for i := range c.validities {
 		c.validities[i].place = o.locate(c.validities[i].path)
 	}
-	c.warnings = slices.Concat(d.warnings, unknownVariables(d.env.vars, d.env.used))
+	c.warnings = slices.Concat(d.warnings, unknownVariables(d.env.vars, d.env.used), emptyTokens(d.env, c))
 	for _, w := range warnings {
 		c.warnings = append(c.warnings, o.warning(w))
 	}

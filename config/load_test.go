@@ -373,3 +373,23 @@ func TestLoadsShareNothing(t *testing.T) {
 		t.Errorf("a change of one Config changed another: %+v", b)
 	}
 }
+
+func TestReadmeExampleHasNoWarnings(t *testing.T) {
+	t.Parallel()
+	if got := mustLoad(t, Source{File: "../examples/murmurate.yaml"}).Warnings(); len(got) != 0 {
+		t.Errorf("warnings = %v", got)
+	}
+}
+
+func TestUnquotedTOMLText(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{
+		"listen=foo": true, "listen = 127.0.0.1:80": true, "listen = :80": true, "trusted_proxies = [local]": true,
+		"a = 1\na = 2": false, "listen =": false, `listen = "a" b`: false,
+	} {
+		got := faultText(t, Source{File: write(t, "c.toml", "[http]\n"+line+"\n")})
+		if strings.Contains(got, "in quotes") != want {
+			t.Errorf("%s: error = %s", line, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -77,13 +78,15 @@ process started with.
 
 Substitution happens after parsing and only in values, so a variable cannot add
 settings or list elements. In JSON and TOML, quote placeholders even for numbers. A
-value that expands to nothing counts as omitted; for secrets, TLS files and policies
-you must allow that by writing '${VAR:-}'. Errors name the variable instead of quoting its
+value that expands to nothing counts as omitted. In secrets, TLS files and policies, an
+empty variable is an error instead; write '${VAR:-}' to make such a setting optional.
+Errors name the variable instead of quoting its
 value, unless the value is shorter than five bytes. 'config print' shows expanded
 values, except in secret settings.
 
 Without the flag, a placeholder is literal text and causes a warning. A secret or
-token that is only a placeholder is an error.
+token that is only a placeholder is an error. This includes '$VAR' in capitals without
+braces, which is never expanded.
 
 ### If a cluster ran with a placeholder as its secret
 
@@ -102,7 +105,9 @@ Writing 'identity_key: $${CLUSTER_SECRET}' in the file has the same effect. If
 name: move it first.
 
 Nodes with different secrets cannot communicate. To restart one node at a time, use
-'secret: $${CLUSTER_SECRET}' with '--expand-env', and change the secret later.
+'secret: $${CLUSTER_SECRET}' with '--expand-env', and change the secret later. A secret
+without braces, such as '$CLUSTER_SECRET_VALUE', is accepted with a warning while
+'MURMURATE_CLUSTER_IDENTITY_KEY' holds the same text.
 
 The old text is easy to guess, and it also signs lease and receipt tokens. Replace the
 identity key when you can afford to restart quotas and set overrides again.
@@ -114,7 +119,12 @@ func TestGeneratedSettingsPage(t *testing.T) {
 	page.WriteString(pageHead)
 	values, group := defaults(), ""
 	secured := Config{HTTP: HTTP{TLS: ServerTLS{Cert: "there"}}, Cluster: Cluster{TLS: PeerTLS{Cert: "there"}}}
-	for _, s := range settings() {
+	// A nested group must not split the table of its parent.
+	all := settings()
+	first := func(s setting) int {
+		return slices.IndexFunc(all, func(other setting) bool { return parent(other.path) == parent(s.path) })
+	}
+	for _, s := range slices.SortedStableFunc(slices.Values(all), func(a, b setting) int { return first(a) - first(b) }) {
 		within := parent(s.path)
 		if within != group {
 			group = within

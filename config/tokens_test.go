@@ -53,3 +53,25 @@ func TestWatchNoticesChangedTokenFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyTokenVariablesWarn(t *testing.T) {
+	t.Parallel()
+	for _, entry := range []string{"CHECK_TOKENS=", "CHECK_TOKENS= ,", "CHECK_TOKENS_FILE=", "AUTH_TOKENS="} {
+		got := mustLoad(t, Source{Env: []string{"MURMURATE_HTTP_" + entry}}).Warnings()
+		if len(got) != 1 || !strings.Contains(got[0].Detail, "is empty") {
+			t.Errorf("%s: warnings = %v", entry, got)
+		}
+	}
+	file := write(t, "c.yaml", "http: {check_tokens: check-0123456789}")
+	if got := mustLoad(t, Source{File: file, Env: []string{"MURMURATE_HTTP_CHECK_TOKENS="}}).Warnings(); len(got) != 0 {
+		t.Errorf("with tokens in the file: warnings = %v", got)
+	}
+}
+
+func TestCommentInTokenFile(t *testing.T) {
+	t.Parallel()
+	file := write(t, "tokens", "# gateway\ncheck-0123456789\n")
+	if got := faultText(t, Source{Env: []string{"MURMURATE_HTTP_CHECK_TOKENS_FILE=" + file}}); !strings.Contains(got, "cannot have comments") {
+		t.Errorf("error = %s", got)
+	}
+}

@@ -41,7 +41,7 @@ func (v *validator) tokens(setting string, tokens []string) {
 // Empty is none.
 func (v *validator) secret(path, value string) bool {
 	switch {
-	case onlyPlaceholder.MatchString(value):
+	case onlyPlaceholder.MatchString(value), barePlaceholder.MatchString(value):
 		v.placeholderSecret(path, value)
 	case value == Hidden:
 		v.report(path, "%s is how config print masks a secret: put the secret here", Hidden)
@@ -60,6 +60,9 @@ var (
 	onlyPlaceholder = regexp.MustCompile(`^\s*(\$+\{[A-Za-z_]\w*([:?=+-].*)?\})+\s*$`)
 	// plainPlaceholder has no default, which could be a real secret, so it is safe to print.
 	plainPlaceholder = regexp.MustCompile(`^\$+\{\w+\}$`)
+	// barePlaceholder matches $VAR. Capitals and digits without an underscore could
+	// be a generated secret, so they do not match.
+	barePlaceholder = regexp.MustCompile(`^\s*\$([A-Z]+|[A-Z][A-Z0-9]*_[A-Z0-9_]*)\s*$`)
 	// foreignPlaceholder matches the placeholders of shells and template engines.
 	foreignPlaceholder = regexp.MustCompile(`^(\$[A-Z0-9]+_\w+|\$\(.+\)|%\w+%|\$?\{\{.+\}\})$`)
 )
@@ -71,6 +74,10 @@ const identityKeyPath = "cluster.identity_key"
 func (v *validator) placeholderSecret(path, value string) {
 	fromFile := v.locate(path).Var == ""
 	deliberate := fromFile && v.doc.env.values[path].escaped || !fromFile && path == identityKeyPath
+	bare := barePlaceholder.MatchString(value)
+	if bare && path == "cluster.secret" { // $VAR has no escape, so pinning it shows the intent
+		deliberate = value == v.Cluster.IdentityKey
+	}
 	if deliberate && len(value) >= minSecret && strings.HasPrefix(path, "cluster.") {
 		v.warn(path, "is the literal text of a placeholder and easy to guess: keep it only while the cluster depends on it")
 		return
@@ -80,7 +87,12 @@ func (v *validator) placeholderSecret(path, value string) {
 		shown, pin = value, "MURMURATE_CLUSTER_IDENTITY_KEY='"+value+"'"
 	}
 	remedy := "set the secret itself"
-	if fromFile && !v.doc.env.enabled {
+	if bare {
+		shown = "a value of the form $VAR"
+	}
+	if fromFile && bare {
+		remedy = "write ${VAR} with braces and pass --expand-env, or " + remedy
+	} else if fromFile && !v.doc.env.enabled {
 		remedy = "pass --expand-env to read it from the environment, or " + remedy
 	}
 	switch {

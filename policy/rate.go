@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"fmt"
+	"math/big"
 	"regexp"
 	"strings"
 	"time"
@@ -94,6 +95,9 @@ func ParseRate(s string) (Rate, error) {
 	}
 	n, err := ParseSize(count)
 	if err != nil {
+		if whole := wholeRate(strings.TrimSpace(count), period); whole != "" {
+			return Rate{}, fmt.Errorf("the count must be a whole number: write %s", whole)
+		}
 		return Rate{}, fmt.Errorf("the count %w", err)
 	}
 	p, err := ParsePeriod(period)
@@ -101,6 +105,30 @@ func ParseRate(s string) (Rate, error) {
 		return Rate{}, fmt.Errorf("the period %w", err)
 	}
 	return Rate{Count: n, Period: p}, nil
+}
+
+// fractionalCount excludes counts such as 1.000, where the dot may separate thousands.
+var fractionalCount = regexp.MustCompile(`^(0?\.\d{1,6}|\d{1,9}\.\d{1,2})$`)
+
+// wholeRate rewrites a rate with a fractional count: 0.5/s is 1/2s. It returns
+// "" if there is no equivalent.
+func wholeRate(count, period string) string {
+	p, err := ParsePeriod(period)
+	if err != nil || p.Calendar >= limiter.Month || !fractionalCount.MatchString(count) {
+		return ""
+	}
+	ratio, _ := new(big.Rat).SetString(count)
+	factor := ratio.Denom().Int64()
+	if p.Length > limiter.MaxPeriod/time.Duration(factor) {
+		return ""
+	}
+	length := p.Length * time.Duration(factor)
+	for _, name := range []string{"d", "h", "min", "s"} {
+		if unit, _ := namedPeriod(name); length%unit.Length == 0 {
+			return fmt.Sprintf("%v/%d%s", ratio.Num(), length/unit.Length, name)
+		}
+	}
+	return fmt.Sprintf("%v/%v", ratio.Num(), length)
 }
 
 var perWord = regexp.MustCompile(`(?i) (per|every) `)

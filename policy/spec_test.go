@@ -185,7 +185,7 @@ func TestLimitSpecRefuses(t *testing.T) {
 			"algorithm: must be one of " + algorithms + `, got "tokens"`,
 			`timezone: unknown time zone "Mars/Base"; use an IANA name such as America/Sao_Paulo`}},
 		{`{"algorithm":"sliding_window","rate":"1.5/s","burst":9,"align":"first","timezone":"UTC","anchor":1}`, []string{
-			`rate: the count must be a whole number such as 250, 10k, 5M or 1G, got "1.5"`,
+			`rate: the count must be a whole number: write 3/2s`,
 			noBurst}},
 		{`{"algorithm":"sliding_window","rate":"5/367h","burst":9,"align":"first","timezone":"UTC","anchor":1}`, []string{
 			"align: only fixed_window and quota have windows to align", noBurst}},

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -25,9 +26,11 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 	own.Overrides = nil // may be many, and their warnings do not need them compiled
 	r := compile(&own, func(string, string, ...any) {})
 	warnings = append(warnings, r.unmatchable()...)
-	if p.byAddressAlone() {
+	// On a single endpoint, such as a login, the address is often the only safe key.
+	oneEndpoint := p.Match.Path != "" && !strings.ContainsAny(p.Match.Path, "*{")
+	if p.byAddressAlone() && !oneEndpoint {
 		warnings = append(warnings, Warning{"key", "identifies clients by address alone, so clients behind one address share the limit, " +
-			"as in offices and mobile networks; put a more specific source first, such as header:X-Api-Key | ip"})
+			"as in offices and mobile networks; allow for that in the rate, or use an identity that is verified before the check (a client can forge any other)"})
 	}
 	warnings = append(warnings, r.key.repeated()...)
 	for i := range p.Overrides {

@@ -13,7 +13,7 @@ import (
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	const alone = "key: identifies clients by address alone, so clients behind one address share the limit, " +
-		"as in offices and mobile networks; put a more specific source first, such as header:X-Api-Key | ip"
+		"as in offices and mobile networks; allow for that in the rate, or use an identity that is verified before the check (a client can forge any other)"
 	never := func(field, stricter string) string {
 		return field + `: can never deny, because limit "` + stricter + `" always does first: lower its count, or remove it`
 	}
@@ -29,6 +29,8 @@ func TestWarnings(t *testing.T) {
 		{"the address", Policy{Key: []string{"ip"}, Limits: []limiter.Limit{perMinute("", 5)}}, []string{alone}},
 		{"the address and the route", Policy{Key: []string{"ip", "path"}, Limits: []limiter.Limit{perMinute("", 5)}}, []string{alone}},
 		{"the address and the tenant", Policy{Key: []string{"ip", "path:tenant"}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
+		{"the address on one endpoint", Policy{Match: Match{Path: "/login"}, Key: []string{"ip"}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
+		{"the address on many endpoints", Policy{Match: Match{Path: "/v1/**"}, Key: []string{"ip"}, Limits: []limiter.Limit{perMinute("", 5)}}, []string{alone}},
 		{"no address", Policy{Key: []string{"path"}, Limits: []limiter.Limit{perMinute("", 5)}}, nil},
 		{"minute and hour", Policy{Limits: []limiter.Limit{
 			limit("minute", limiter.FixedWindow, 10, time.Minute), limit("hour", limiter.FixedWindow, 600, time.Hour)}},

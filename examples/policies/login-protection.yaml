@@ -44,7 +44,7 @@ policies:
     limits:
       - {algorithm: token_bucket, rate: 60/h, burst: 20}
 
-  # `config validate` warns that all behind one address share this. That is
+  # All clients behind one address share this limit. That is
   # meant: an office has room for 50 failures, and then two a minute.
   - name: login-address
     match: {path: /login, method: [POST]}

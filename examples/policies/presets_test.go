@@ -4,7 +4,6 @@ package presets
 
 import (
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,11 +17,9 @@ import (
 
 func TestMain(m *testing.M) { leak.Main(m) }
 
-// Every preset is a configuration as it stands, and warns of nothing but what
-// its comments explain.
+// Every preset is a configuration as it stands, without warnings.
 func TestPresetsAreValid(t *testing.T) {
 	t.Parallel()
-	explained := map[string][]string{"login-protection.yaml": {"policies[2].key"}}
 	names, err := filepath.Glob("*.yaml")
 	if err != nil || len(names) < 8 {
 		t.Fatalf("only %q, %v", names, err)
@@ -33,11 +30,7 @@ func TestPresetsAreValid(t *testing.T) {
 			t.Errorf("%v", err)
 			continue
 		}
-		var paths []string
-		for _, warning := range c.Warnings() {
-			paths = append(paths, warning.Path)
-		}
-		if !slices.Equal(paths, explained[name]) {
+		if len(c.Warnings()) > 0 {
 			t.Errorf("%s: %v", name, c.Warnings())
 		}
 		for _, p := range c.Policies {

@@ -32,12 +32,12 @@ func parseTOML(data []byte) (Node, *Error) {
 		return Node{}, r.err
 	}
 	if err := toml.Unmarshal(data, new(struct{})); err != nil {
-		return Node{}, tomlError(err)
+		return Node{}, tomlError(err, data)
 	}
 	return root, nil
 }
 
-func tomlError(err error) *Error {
+func tomlError(err error, data []byte) *Error {
 	line := 0
 	if decode, ok := errors.AsType[*toml.DecodeError](err); ok {
 		line, _ = decode.Position()
@@ -50,8 +50,24 @@ func tomlError(err error) *Error {
 	}, strings.TrimPrefix(err.Error(), "toml: "))
 	if strings.Contains(detail, "'$'") || strings.Contains(detail, "'/'") {
 		detail += " (put rates and ${VAR} placeholders in quotes)"
+	} else if hasUnquotedText(data, line) {
+		detail += ` (put text in quotes: name = "value")`
 	}
 	return errorf(line, "invalid TOML: %.200s", detail)
+}
+
+// hasUnquotedText reports whether a line assigns a value that has no quotes and
+// is not valid without them.
+func hasUnquotedText(data []byte, line int) bool {
+	for text := range strings.Lines(string(data)) {
+		if line--; line == 0 {
+			_, value, _ := strings.Cut(text, "=")
+			value, _, _ = strings.Cut(value, "#")
+			return strings.Trim(value, "[ \t\r\n") != "" && !strings.ContainsAny(value, `"'`) &&
+				toml.Unmarshal([]byte("v="+value), new(struct{})) != nil
+		}
+	}
+	return false
 }
 
 type tomlReader struct {
