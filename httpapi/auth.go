@@ -32,10 +32,20 @@ var (
 // valid token. Health probes need no token.
 func (a *API) requireCaller(next http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
+	adminRoutes := http.NewServeMux() // only matched, to say which token a route needs
+	for _, r := range a.routes() {
+		if r.admin {
+			adminRoutes.Handle(r.method+" "+r.path, next)
+		}
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if tokens := a.tokens.Load(); len(tokens.check) > 0 && r.URL.Path != livePath && r.URL.Path != readyPath {
 			if token, role := tokens.identify(r); role == roleNone {
-				a.reject(w, r, challenge(w, token, errNeedsCheckToken, "http.check_tokens or http.auth_tokens"))
+				missing, settings := errNeedsCheckToken, "http.check_tokens or http.auth_tokens"
+				if _, pattern := adminRoutes.Handler(r); pattern != "" {
+					missing, settings = errNeedsAdminToken, "http.auth_tokens"
+				}
+				a.reject(w, r, challenge(w, token, missing, settings))
 				return
 			}
 		}

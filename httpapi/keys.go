@@ -110,8 +110,8 @@ func (a *API) resetKey(w http.ResponseWriter, r *http.Request) {
 	case errors.Is(err, policy.ErrInput):
 		writeProblem(w, problemOf(err))
 	case err != nil:
-		a.audit(r, slog.LevelWarn, "counters not reset", append(a.keyAttrs(name, key), "error", err)...)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "not reset: "+err.Error()))
+		a.audit(r, slog.LevelWarn, "reset not confirmed", append(a.keyAttrs(name, key), "error", err)...)
+		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the reset is not confirmed and may have applied in memory only; repeat it after fixing the cause: "+err.Error()))
 	default:
 		a.audit(r, slog.LevelInfo, "counters reset", a.keyAttrs(name, key)...)
 		a.writeKey(w, &d, nil)

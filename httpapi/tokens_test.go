@@ -44,7 +44,7 @@ func TestCheckTokensCloseOpenAdministration(t *testing.T) {
 	var log strings.Builder
 	h := New(Options{Node: newFake(t, api()), OpenAdmin: true, CheckTokens: []string{"s3cret"}, Logger: slog.New(slog.NewTextHandler(&log, nil))}).Handler()
 	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/alice", "", tokenHeader, "s3cret"), 403, "", "set http.auth_tokens")
-	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/alice", ""), 401, "", "http.check_tokens")
+	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/alice", ""), 401, "", "http.auth_tokens")
 	if got := log.String(); strings.Count(got, "access denied") != 1 || strings.Contains(got, "s3cret") || strings.Contains(got, "alice") {
 		t.Errorf("want one line without the token and the key, got %s", got)
 	}

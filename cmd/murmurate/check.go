@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -54,6 +56,9 @@ X-Api-Key as header:x-api-key=KEY), by its tier, and not at all if it is exempt.
 				return err
 			}
 			a, err := node.do(cmd.Context(), http.MethodPost, "/v1/check", q)
+			if _, refused := errors.AsType[*problem](err); refused && a.status == http.StatusNotFound && !cmd.Flags().Changed("policy") {
+				return fmt.Errorf("%w; choose a policy with --policy NAME", err)
+			}
 			if err != nil {
 				return err
 			}
@@ -126,6 +131,11 @@ func (d decision) MarshalJSON() ([]byte, error) { return d.raw, nil } //nolint:u
 
 func (d decision) text(w *strings.Builder) {
 	switch {
+	case !d.Allowed && d.Source == limiter.SourceFailClosed.String():
+		fmt.Fprintf(w, "denied: the counter is unavailable because its owner is unreachable or cannot store it; retry %s", after(d.RetryAfterMS))
+	case !d.Allowed && d.blocked() && d.Limit > 0 && d.Remaining == 0: // not a limit of 0, or a cost above the limit
+		fmt.Fprintf(w, "denied: this key is blocked by an override (policy %s)\n", d.Policy)
+		return
 	case !d.Allowed:
 		fmt.Fprintf(w, "denied by %s: retry %s", strings.Join(d.DeniedBy, ", "), after(d.RetryAfterMS))
 	case d.Shadow && len(d.DeniedBy) > 0:

@@ -131,6 +131,9 @@ func (c *client) readToken() error {
 	}
 	for token := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' }) {
 		if token = strings.TrimSpace(token); token != "" {
+			if strings.HasPrefix(token, "#") || strings.Contains(token, " #") {
+				return fmt.Errorf("token file %s cannot have comments: write only tokens, one per line", c.tokenFile)
+			}
 			c.token = token
 			break
 		}
@@ -172,7 +175,7 @@ func (p *problem) Error() string {
 	case p.status == http.StatusForbidden && strings.Contains(p.Detail, adminSetting):
 		text += "; name its address with --server"
 	case (p.status == http.StatusUnauthorized || p.status == http.StatusForbidden) && p.tokenFile != "":
-		text += "; --token-file is " + p.tokenFile
+		text += "; the token was read from the file " + p.tokenFile
 	case p.status == http.StatusUnauthorized || p.status == http.StatusForbidden:
 		text += "; give a token with --token-file"
 	}

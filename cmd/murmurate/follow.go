@@ -44,19 +44,19 @@ func (d *daemon) follow(watch *config.Watch, level *slog.LevelVar, hangups <-cha
 				if watch.Changed() {
 					f.reload("a file has changed")
 				}
-			case s := <-hangups:
-				f.hangup(s)
+			case <-hangups:
+				f.hangup()
 			}
 		}
 	}()
 }
 
-func (f *follower) hangup(s os.Signal) {
+func (f *follower) hangup() {
 	if !f.watch.HasFiles() {
-		f.log.Warn("nothing to reload: the node runs without files, or reads its configuration from a pipe", "signal", s.String())
+		f.log.Warn("nothing to reload: the node runs without files, or reads its configuration from a pipe", "signal", "SIGHUP")
 		return
 	}
-	f.reload(s.String())
+	f.reload("SIGHUP")
 }
 
 // reload reads the configuration, and puts it in force if all of it is sound.

@@ -46,19 +46,21 @@ func newOverrideSet(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set KEY --policy NAME (--limit LIMIT... | --unlimited | --blocked)",
 		Short: "Set the override of KEY",
-		Long: `Set gives KEY an override in one policy, in place of the one that it has.
+		Long: `Set changes the limits of KEY in one policy, exempts it, or blocks it. It replaces
+any earlier override of KEY.
 
-A LIMIT is NAME=RATE, or the RATE alone where the policy has one limit without a
-name. It takes the place of the policy's limit of that name and counts as that
-one does; the others stay. After commas it can have burst=N, and algorithm, align,
-timezone and anchor where they are to differ from that one's. Without burst a token
-bucket holds the count, and in a leaky bucket nobody may wait, whatever burst the
-policy has.
+Write a LIMIT as NAME=RATE, or as RATE if the policy has a single unnamed limit.
+It replaces the limit with that name; the policy's other limits still apply.
+Options follow after commas, as in minute=600/min,burst=50:
 
-KEY is written as in the configuration: with several parts or places as the policy
-makes it, such as header:x-api-key=VALUE&path:tenant=VALUE, ip=203.0.113.9, or
-ip=2001:db8:1:2::/64. What works and is likely not meant, such as a key that no
-request of the policy has, is a warning on standard error.`,
+  algorithm, align, timezone, anchor   default to those of the replaced limit
+  burst                                is not inherited: without it, a token bucket
+                                       holds the rate's count and a leaky bucket
+                                       has no queue
+
+If the policy builds its key from several sources, name them in KEY, as in
+header:x-api-key=VALUE&path:tenant=VALUE, ip=203.0.113.9 or ip=2001:db8:1:2::/64.
+The command warns on standard error if no request can match KEY.`,
 		Example: `  murmurate override set partner-1 --policy api --limit minute=600/min
   murmurate override set partner-1 --policy api --limit burst=200/s,burst=400 --limit day=1M/day --expires 7d
   murmurate override set nightly-job --policy api --unlimited --expires 24h
@@ -81,9 +83,9 @@ request of the policy has, is a warning on standard error.`,
 	}
 	on.flags(sh, cmd)
 	cmd.Flags().StringArrayVar(&limits, "limit", nil, "a `LIMIT` such as minute=600/min or burst=200/s,burst=400; can be repeated")
-	cmd.Flags().BoolVar(&body.Unlimited, "unlimited", false, "admit without counting")
-	cmd.Flags().BoolVar(&body.Blocked, "blocked", false, "deny")
-	cmd.Flags().StringVar(&body.ExpiresIn, "expires", "", "remove it after a `TIME` such as 30m, 24h or 7d; unset: never")
+	cmd.Flags().BoolVar(&body.Unlimited, "unlimited", false, "allow every request without counting it")
+	cmd.Flags().BoolVar(&body.Blocked, "blocked", false, "deny every request")
+	cmd.Flags().StringVar(&body.ExpiresIn, "expires", "", "remove the override after a `TIME` such as 30m, 24h or 7d; unset: never")
 	return cmd
 }
 

@@ -20,11 +20,12 @@ func newQuota(sh *shell) *cobra.Command {
 		tier       string
 	)
 	cmd := &cobra.Command{
-		Use:   "quota KEY --policy NAME",
+		Use:   "quota KEY",
 		Short: "Show how much of its quotas KEY has used",
 		Long: `Quota shows how much KEY has used of each quota in a policy, how much is left, and
 when the period ends in the quota's time zone. It charges nothing. The limits and
 overrides are those of the node that you ask; --tier selects a tier's limits.
+Without --policy it uses the policy named "default", or the node's only policy.
 
 If the policy takes its key from requests, KEY also matches that form (for example
 header:x-api-key=KEY), and the counter with the higher use is shown. A key that an
@@ -35,11 +36,17 @@ The exit code is 5 if the node that owns KEY is unreachable.`,
   murmurate quota customer-7 --policy plan --tier pro`,
 		Args: arguments("KEY"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
-			if policyName == "" {
-				return usagef("--policy NAME is needed: it says which quotas of the key to show")
+			if policyName == "" && cmd.Flags().Changed("policy") {
+				return usagef("--policy must not be empty")
 			}
 			if err := checkLookup("KEY", args[0]); err != nil {
 				return err
+			}
+			if policyName == "" {
+				var err error
+				if policyName, err = impliedPolicy(cmd.Context(), &node); err != nil {
+					return err
+				}
 			}
 			target := keyPath(policyName, args[0])
 			if cmd.Flags().Changed("tier") {
@@ -65,7 +72,7 @@ The exit code is 5 if the node that owns KEY is unreachable.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().StringVar(&policyName, "policy", "", "`NAME` of the policy (required)")
+	cmd.Flags().StringVar(&policyName, "policy", "", "`NAME` of the policy; unset: \"default\", or the only policy")
 	cmd.Flags().StringVar(&tier, "tier", "", "`NAME` of the tier whose limits to show")
 	return cmd
 }
@@ -104,7 +111,7 @@ func newQuotaUse(d *decision) (quotaUse, error) {
 	return use, nil
 }
 
-// blocked reports whether d, which is of /v1/keys, is about a key that an override
+// blocked reports whether d is about a key that an override
 // blocks: no limit has counted it, and none will ever let it pass.
 func (d *decision) blocked() bool {
 	return len(d.Limits) > 0 && !slices.ContainsFunc(d.Limits, func(l limitOutcome) bool {
