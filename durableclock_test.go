@@ -1,6 +1,7 @@
 package murmurate_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -78,12 +79,59 @@ func TestStartWithTheClockBehind(t *testing.T) {
 	runAt(t, dir, january+time.Hour, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, false, 0) })
 }
 
+func TestCallsUnderAClockThatIsBehindStayCharged(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	runAt(t, dir, oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 9) })
+	runAt(t, dir, january+oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 9) })
+	runAt(t, dir, 0, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 8, true, 0) })
+	runAt(t, dir, january+2*oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 0) })
+}
+
+func TestRepeatedWrongStartsChargeEachCallOnce(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	runAt(t, dir, 0, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 9) })
+	for i := range int64(3) {
+		runAt(t, dir, january+oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 9-i) })
+		runAt(t, dir, oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 0, true, 8-i) })
+	}
+}
+
+func TestHandoffAfterAStartWithTheClockBehind(t *testing.T) {
+	t.Parallel()
+	own := testcluster.NodeOptions{DataDir: t.TempDir()}
+	run := func(after time.Duration, steps func(c *testcluster.Cluster)) {
+		testcluster.Run(t, 0, func(_ *testing.T, c *testcluster.Cluster) {
+			time.Sleep(after)
+			c.Start("own", own)
+			steps(c)
+		}, monthly)
+	}
+	spend := func(c *testcluster.Cluster, cost, remaining int64) {
+		for key := range 20 {
+			if d, err := c.Node("own").AllowN(context.Background(), "plan", fmt.Sprint(key), cost); err != nil || d.Remaining != remaining {
+				t.Errorf("key %d: %d left, want %d: %v", key, d.Remaining, remaining, err)
+			}
+		}
+	}
+	peer := testcluster.NodeOptions{DataDir: t.TempDir()}
+	run(oneDay, func(c *testcluster.Cluster) { spend(c, 1, 9) })
+	run(january+oneDay, func(c *testcluster.Cluster) { spend(c, 9, 1) })
+	run(0, func(*testcluster.Cluster) {})
+	run(january+2*oneDay, func(c *testcluster.Cluster) {
+		c.Start("peer", peer)
+		time.Sleep(10 * time.Second)
+		spend(c, 1, 0)
+	})
+}
+
 // Use from a run with the clock ahead shows in a peek, and a reset clears it.
 func TestResetOfAPeriodThatWasUsedEarly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	runAt(t, dir, 0, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 9) })
-	runAt(t, dir, january, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 3, true, 7) })
+	runAt(t, dir, january+oneDay, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 3, true, 7) })
 	runAt(t, dir, time.Hour, func(t *testing.T, n *murmurate.Node) { taker(t)(n, 1, true, 5) })
 	runAt(t, dir, january, func(t *testing.T, n *murmurate.Node) {
 		taker(t)(n, 0, true, 7)

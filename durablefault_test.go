@@ -88,6 +88,12 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 		})
 	}
 	calls.Wait()
+	diskOK := func() bool {
+		return slices.Contains(owner.Readiness().Conditions, cluster.Condition{Name: "data_dir", OK: true})
+	}
+	if diskOK() {
+		t.Error("readiness does not report the disk")
+	}
 	diskfault.Set(nil)
 	close(over)
 
@@ -99,6 +105,7 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 	if got := settled(t, client, receipt, 3); got != 6 {
 		t.Errorf("%d left after settling again, want 6", got)
 	}
+	eventually(t, "readiness to report that the disk has recovered", diskOK)
 	owner.Close(ctx)
 	again := start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: owner.Policies()})
 	if got, unused := left(t, again, "plan", key), left(t, again, "plan", "unused"); got != 6 || unused != 10 {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -21,8 +22,11 @@ type outage struct{ owner, message string }
 // the next line.
 func (o *outages) report(owner string, err error) {
 	message := "owner out of reach: the policies' failure mode decides"
-	if errors.Is(err, limiter.ErrFull) {
+	switch {
+	case errors.Is(err, limiter.ErrFull):
 		message = "owner is full: new keys are refused, raise limiter.max_keys"
+	case errors.Is(err, cluster.ErrNotKept):
+		message = "owner could not store a counter; the policy's on_unreachable setting applies"
 	}
 	if skipped, due := o.lines.due(outage{owner, message}, time.Now()); due {
 		o.log.Warn(message, "owner", owner, "error", err, "more_since_last_line", skipped)

@@ -14,7 +14,7 @@ func (m *Membership) remember(state []byte) {
 		err = m.apply(entries)
 	}
 	if err != nil {
-		m.log.Warn("the members of the last run are not known, so this node takes their keys for its own until it finds them", "error", err)
+		m.log.Warn("cannot use the stored member list; this node owns all keys until it finds its peers", "error", err)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestPlacesThatCannotBeReadAreLeftOut(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		for i, state := range [][]byte{[]byte("rubbish"), encodePlacement(2, nil)} {
 			n := c.start("n1", 1, nil, func(o *MembershipOptions) { o.Placement = state })
-			if n.owners() != "n1" || strings.Count(c.log.String(), "the members of the last run are not known") != i+1 {
+			if n.owners() != "n1" || strings.Count(c.log.String(), "cannot use the stored member list") != i+1 {
 				t.Errorf("state %d: owners %q, log %s", i, n.owners(), c.log)
 			}
 			n.Close()

@@ -32,7 +32,7 @@ type Counters struct {
 	next    *batch                       // gathers what is to be written next
 	stats   Stats
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
-	future  map[limiter.CounterID][]counter // see retired.future
+	future  map[limiter.CounterID][]counter // see historyFields.Future
 	uptime  uint64                          // see uptimeKey
 	// handedOff are restored windows that another node has taken. A joining node
 	// hands off its counters before it gets its partitions back.
@@ -80,10 +80,11 @@ type batch struct {
 	counters map[limiter.CounterID]*mark
 	done     chan struct{} // closed when it is on disk, or has failed
 	err      error         // why it has, once done
+	journal  *Journal
 }
 
-func newBatch() *batch {
-	return &batch{counters: make(map[limiter.CounterID]*mark), done: make(chan struct{})}
+func newBatch(j *Journal) *batch {
+	return &batch{journal: j, counters: make(map[limiter.CounterID]*mark), done: make(chan struct{})}
 }
 
 // chunkOf is how much of a limit is reserved ahead: 0.1 %, at least 1.
@@ -181,7 +182,7 @@ func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
 }
 
 // errSlow is the error of a wait that has taken too long.
-var errSlow = errors.New("the disk did not finish writing within the deadline")
+var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk or raise cluster.deadline")
 
 // wait waits until b is on disk.
 func (b *batch) wait(within time.Duration) error {
@@ -196,6 +197,7 @@ func (b *batch) wait(within time.Duration) error {
 	case <-b.done:
 		return b.err
 	case <-timer.C:
+		b.journal.timedOut()
 		return errSlow
 	}
 }
@@ -233,7 +235,7 @@ func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(
 		retries:   make(map[limiter.CounterID]struct{}),
 		future:    make(map[limiter.CounterID][]counter),
 		handedOff: make(map[limiter.CounterID]limiter.Window),
-		next:      newBatch(),
+		next:      newBatch(j),
 		wake:      make(chan struct{}, 1),
 		closed:    make(chan struct{}),
 		ended:     make(chan struct{}),
@@ -259,7 +261,7 @@ func (c *Counters) load(now int64) error {
 	if hours := history[uptimeKey]; len(hours) == 8 {
 		c.uptime = binary.BigEndian.Uint64(hours)
 	}
-	edits, unknown := make(changes), 0
+	edits, ended, unknown := make(changes), make(map[limiter.CounterID]counter), 0
 	for key, value := range all {
 		switch r, ok := decodeCounter(key, value); {
 		case !ok:
@@ -267,14 +269,13 @@ func (c *Counters) load(now int64) error {
 		case r.end > now:
 			c.inherit(r)
 		default:
-			c.retire(edits, r, false)
-			edits.add(changes{counterBucket: {key: nil}})
+			ended[r.id] = r
 		}
 	}
 	if unknown > 0 {
 		c.log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", unknown)
 	}
-	c.loadHistory(history, now, edits)
+	c.loadHistory(history, ended, now, edits)
 	j.backlog.add(edits)
 	_ = j.commit(nil) // retried every sweep, and reported by Trouble
 	return nil

@@ -79,7 +79,7 @@ func (c *Counters) take() (*batch, map[string][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.next
-	c.next = newBatch()
+	c.next = newBatch(b.journal)
 	records := make(map[string][]byte, len(b.counters))
 	for id, m := range b.counters {
 		if m.pending.batch != b {

@@ -15,9 +15,12 @@ import (
 // clock is then inside that window again. Retention is measured in running
 // time, which no clock step changes.
 //
+// When a start moves a counter from one of its windows to another, either clock
+// may have been the wrong one. So the calls counted since the previous move are
+// added to the window that takes over.
+//
 // A history key is the counter's key and the window's end (big-endian). The
-// value is the counter's value, the uptime at which it was written
-// (little-endian), and a byte that is 1 for a future window.
+// value is the counter's value followed by a little-endian historyFields.
 const (
 	historyBucket Bucket = "history"
 	// uptimeKey holds the hours for which nodes have run with a non-empty history.
@@ -28,31 +31,49 @@ const (
 // retired is a window in the history.
 type retired struct {
 	counter
-	uptime uint64
-	// future marks a window that was in use before the clock went back into an
-	// earlier one. Its count has been added to that earlier window.
-	future bool
+	historyFields
+}
+
+type historyFields struct {
+	// Uptime is the value of uptimeKey when the record was written.
+	Uptime uint64
+	// Future marks a window that was in use before the clock went back into an
+	// earlier one.
+	Future bool
+	// Clock is a time, in Unix ns, at which a past window had ended or a future
+	// one had begun.
+	Clock int64
+	// Successor is the window that took over, with the count it started from.
+	Successor limiter.Window
 }
 
 func (r *counter) historyKey() string {
 	return string(binary.BigEndian.AppendUint64([]byte(counterKey(r.id)), uint64(r.end)))
 }
 
+func (r *counter) window() limiter.Window { return limiter.Window{Used: r.mark, End: r.end} }
+
 func decodeRetired(key string, value []byte) (r retired, ok bool) {
-	if len(key) != counterKeyBytes+8 || len(value) != counterValueBytes+9 {
+	if len(key) != counterKeyBytes+8 || len(value) < counterValueBytes {
 		return r, false
 	}
 	r.counter, ok = decodeCounter(key[:counterKeyBytes], value[:counterValueBytes])
-	r.uptime, r.future = binary.LittleEndian.Uint64(value[counterValueBytes:]), value[len(value)-1] == 1
-	return r, ok
+	_, err := binary.Decode(value[counterValueBytes:], binary.LittleEndian, &r.historyFields)
+	return r, ok && err == nil
+}
+
+// absorb adds the calls that other has counted and r has not.
+func (r *retired) absorb(other counter) {
+	if other.end == r.Successor.End {
+		other.mark -= r.Successor.Used
+	}
+	r.mark += min(max(other.mark, 0), limiter.MaxCount)
 }
 
 // retire adds the history record of r to the changes in to.
-func (c *Counters) retire(to changes, r counter, future bool) {
-	value := append(binary.LittleEndian.AppendUint64(r.value(), c.uptime), 0)
-	if future {
-		value[len(value)-1] = 1
-	}
+func (c *Counters) retire(to changes, r counter, f historyFields) {
+	f.Uptime = c.uptime
+	value, _ := binary.Append(r.value(), binary.LittleEndian, f) // f has a fixed size
 	to.add(changes{historyBucket: {r.historyKey(): value}})
 }
 
@@ -60,48 +81,75 @@ func (c *Counters) retire(to changes, r counter, future bool) {
 // process saw from its first charge to its end needs no record.
 func (c *Counters) retireEnded(to changes, id limiter.CounterID, m *mark) {
 	if m.inherited && m.counted > 0 {
-		c.retire(to, counter{id, m.end, m.counted}, false)
+		c.retire(to, counter{id, m.end, m.counted}, historyFields{Clock: c.now()})
 	}
 }
 
-// loadHistory brings back the retired windows that are open at now, and adds
-// the records that say so to edits.
-func (c *Counters) loadHistory(history map[string][]byte, now int64, edits changes) {
-	open := make(map[limiter.CounterID][]counter)
+// loadHistory retires the stored windows that have ended, brings back the retired
+// ones that are open at now, and adds the records that say so to edits.
+func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.CounterID]counter, now int64, edits changes) {
+	open := make(map[limiter.CounterID][]retired)
 	for key, value := range history {
 		switch r, ok := decodeRetired(key, value); {
 		case !ok || r.end <= now:
-		case r.future:
-			c.future[r.id] = append(c.future[r.id], r.counter)
+		case !r.Future:
+			open[r.id] = append(open[r.id], r)
+		case r.Clock <= now && c.marks.of(r.id) == nil:
+			if last := ended[r.id]; last.end == r.Successor.End {
+				r.absorb(last)
+			}
+			c.reinstate(r.counter, edits)
 		default:
-			open[r.id] = append(open[r.id], r.counter)
+			c.future[r.id] = append(c.future[r.id], r.counter)
 		}
 	}
-	for id, windows := range open {
+	for id, r := range ended {
+		f := historyFields{Clock: now}
 		if m := c.marks.of(id); m != nil {
-			windows = slices.DeleteFunc(windows, func(r counter) bool { return r.end == m.end })
-			windows = append(windows, counter{id, m.end, m.durable})
-			c.marks.drop(id)
+			f.Successor = limiter.Window{Used: m.durable, End: m.end}
+		} else {
+			edits.add(changes{counterBucket: {counterKey(id): nil}})
 		}
-		slices.SortFunc(windows, func(a, b counter) int { return cmp.Compare(a.end, b.end) })
-		current := windows[0]
-		for _, later := range windows[1:] {
-			current.mark += min(later.mark, limiter.MaxCount)
-			c.future[id] = append(c.future[id], later)
-			c.retire(edits, later, true)
-		}
-		c.inherit(current)
-		c.marks.of(id).restored = true
-		edits.add(changes{
-			counterBucket: {counterKey(id): current.value()},
-			historyBucket: {current.historyKey(): nil},
-		})
+		c.retire(edits, r, f)
+	}
+	for id, windows := range open {
+		c.goBack(id, windows, edits)
 	}
 	c.wentBack = len(c.future)+len(open) > 0
 	if len(open) > 0 {
 		c.log.Warn("the clock is earlier than in a previous run; restored quota periods that had ended by that run's clock",
 			"counters", len(open), "now", time.Unix(0, now).UTC())
 	}
+}
+
+// goBack makes the earliest of a counter's open windows its current one, and
+// keeps the others as future windows.
+func (c *Counters) goBack(id limiter.CounterID, windows []retired, edits changes) {
+	if m := c.marks.of(id); m != nil {
+		windows = slices.DeleteFunc(windows, func(r retired) bool { return r.end == m.end })
+		windows = append(windows, retired{counter{id, m.end, m.durable}, historyFields{Clock: m.end}})
+		c.marks.drop(id)
+	}
+	slices.SortFunc(windows, func(a, b retired) int { return cmp.Compare(a.end, b.end) })
+	current := windows[0]
+	for _, later := range windows[1:] {
+		current.absorb(later.counter)
+	}
+	for i, later := range windows[1:] {
+		c.future[id] = append(c.future[id], later.counter)
+		c.retire(edits, later.counter, historyFields{Future: true, Clock: windows[i].Clock, Successor: current.window()})
+	}
+	c.reinstate(current.counter, edits)
+	c.marks.of(id).restored = true
+}
+
+// reinstate moves a window from the history to the counters.
+func (c *Counters) reinstate(r counter, edits changes) {
+	c.inherit(r)
+	edits.add(changes{
+		counterBucket: {counterKey(r.id): r.value()},
+		historyBucket: {r.historyKey(): nil},
+	})
 }
 
 // Resume offers open the windows of a counter that were used while the clock was
@@ -114,14 +162,14 @@ func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Win
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := slices.IndexFunc(c.future[id], func(r counter) bool {
-		return now < r.end && open(limiter.Window{Used: r.mark, End: r.end})
+		return now < r.end && open(r.window())
 	})
 	if i < 0 {
 		return
 	}
 	r := c.future[id][i]
 	c.future[id] = slices.Delete(c.future[id], i, i+1)
-	w := limiter.Window{Used: r.mark, End: r.end}
+	w := r.window()
 	m := c.markOf(id, w)
 	m.counted, m.inherited = max(m.counted, w.Used), true
 	c.lower(id, m, m.counted)
@@ -156,7 +204,7 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	if !slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End }) {
 		later, edits := counter{id, w.End, w.Used}, make(changes)
 		c.future[id] = append(c.future[id], later)
-		c.retire(edits, later, true)
+		c.retire(edits, later, historyFields{Future: true, Clock: w.End})
 		c.records.journal.backlog.add(edits)
 		m.counted += min(w.Used, limiter.MaxCount)
 		c.lower(id, m, m.counted)
@@ -182,7 +230,7 @@ func (c *Counters) ageHistory(now int64) {
 	c.mu.Unlock()
 	edits := map[string][]byte{uptimeKey: binary.BigEndian.AppendUint64(nil, uptime)}
 	for key, value := range all {
-		if r, ok := decodeRetired(key, value); ok && r.uptime+historyHours < uptime && r.end <= now {
+		if r, ok := decodeRetired(key, value); ok && r.Uptime+historyHours < uptime && r.end <= now {
 			edits[key] = nil
 		}
 	}

@@ -45,7 +45,7 @@ func prepare(path string, log *slog.Logger) error {
 	if recovered == 0 {
 		message = "the data file is damaged and nothing was recovered; it was set aside and replaced with an empty file"
 	}
-	log.Error(message, "file", path, "set_aside", aside, "records_taken_over", recovered, "damage", damage)
+	log.Error(message, "file", path, "kept_as", aside, "records_recovered", recovered, "damage", damage)
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return err
 	}

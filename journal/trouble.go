@@ -12,20 +12,36 @@ import (
 // complainEvery is how often the log is told that the file cannot be relied on.
 const complainEvery = time.Minute
 
+// slowFor is how long a write that missed a call's deadline is reported.
+const slowFor = 10 * time.Second
+
 // trouble is why the next process will not find what this one writes.
 type trouble struct {
 	mu     sync.Mutex
 	lost   error // the file is not where it was
 	failed error // the last write
+	// slowUntil is when the latest write that missed a call's deadline stops being reported.
+	slowUntil time.Time
 }
 
 // Trouble is why what is written cannot be relied on, as far as was seen: the last
-// write failed, or within the last second the file was not there any more, so
+// write failed, a recent one was too slow for a call, or within the last second the file was not there any more, so
 // that all it gets ends with the process. Nil: all is well.
 func (j *Journal) Trouble() error {
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
-	return errors.Join(j.trouble.lost, j.trouble.failed)
+	err := errors.Join(j.trouble.lost, j.trouble.failed)
+	if time.Now().Before(j.trouble.slowUntil) {
+		return errors.Join(err, errSlow)
+	}
+	return err
+}
+
+// timedOut records that a call gave up waiting for a write.
+func (j *Journal) timedOut() {
+	j.trouble.mu.Lock()
+	defer j.trouble.mu.Unlock()
+	j.trouble.slowUntil = time.Now().Add(slowFor)
 }
 
 // look sees whether the file is where it was opened.
