@@ -81,7 +81,9 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		case first != entry:
 			d.faultBeside(int(entry.Line), join(path, entry.Key), "is already set on line %d", first.Line)
 		default:
-			d.decode(entry, field, join(path, entry.Key), dst.FieldByIndex(field.field))
+			if at := join(path, entry.Key); d.decode(entry, field, at, dst.FieldByIndex(field.field)) && isProtection(at) {
+				d.explicit[at] = true
+			}
 		}
 	}
 	return true

@@ -29,6 +29,8 @@ type document struct {
 	unnamed map[string]bool
 	// meant holds the paths that unknown names probably meant, until settle.
 	meant []string
+	// explicit holds the protections whose value comes from the file.
+	explicit map[string]bool
 	// indexes speeds up lookups in large maps.
 	indexes map[*configfile.Node]map[string]*configfile.Node
 	// broken reports that the configuration file could not be parsed.
@@ -46,7 +48,8 @@ func readDocument(name string, data []byte) *document {
 	d := &document{
 		file: name, roots: make(map[string]*policyFile), config: Default(),
 		unsound: make(map[string]bool), above: make(map[string]bool), unnamed: make(map[string]bool),
-		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
+		explicit: make(map[string]bool),
+		indexes:  make(map[*configfile.Node]map[string]*configfile.Node),
 	}
 	d.config.Policies = nil
 	d.config.Limiter.MaxKeys = resources.MemoryLimit().DefaultMaxKeys()

@@ -42,6 +42,9 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	flags, flagFaults := readFlags(s.Flags)
 	set := slices.Concat(env, flags)
 	o := origins(d, set)
+	for _, a := range set {
+		delete(d.explicit, a.path)
+	}
 	var faults []Fault
 	if dir := d.policiesDir(set); dir != "" {
 		if err := d.readPoliciesDir(dir, f); err != nil {

@@ -31,6 +31,7 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v.cluster()
 	v.certificates()
 	v.secrets()
+	v.valuelessProtections()
 	v.listeners()
 	v.limiter()
 	v.log()

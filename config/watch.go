@@ -33,8 +33,14 @@ func NewWatch(s Source) *Watch {
 func (w *Watch) HasFiles() bool { return len(w.loaded.contents)+len(w.loaded.lists) > 0 }
 
 // Load is [Load] of the source as it is now.
-func (w *Watch) Load() (c *Config, err error) {
-	w.loaded, w.looked = atOneTime(func(f *files) { c, err = w.load(f) })
+func (w *Watch) Load() (*Config, error) { return w.Reload(nil) }
+
+// Reload is Load for a node that runs with current. It also returns an error if
+// all policies are gone, or if an omitted setting would remove the tokens,
+// http.inline_limits: false or http.tls.client_ca. Only an explicit value, such
+// as check_tokens: [], removes those. With a nil current it is the same as Load.
+func (w *Watch) Reload(current *Config) (c *Config, err error) {
+	w.loaded, w.looked = atOneTime(func(f *files) { c, err = w.load(f, current) })
 	return c, err
 }
 
@@ -56,9 +62,9 @@ func atOneTime(load func(f *files)) (loaded, now *files) {
 	return loaded, now
 }
 
-func (w *Watch) load(f *files) (*Config, error) {
+func (w *Watch) load(f *files, current *Config) (*Config, error) {
 	f.pipes = w.pipes
-	c, err := w.loadThrough(f)
+	c, err := w.loadThrough(f, current)
 	if err == nil {
 		w.sound = f
 	} else {
@@ -67,12 +73,20 @@ func (w *Watch) load(f *files) (*Config, error) {
 	return c, err
 }
 
-func (w *Watch) loadThrough(f *files) (*Config, error) {
+func (w *Watch) loadThrough(f *files, current *Config) (*Config, error) {
 	data, err := w.readFile(f)
 	if err != nil {
 		return nil, &Faults{List: []Fault{{File: w.source.File, Detail: err.Error()}}}
 	}
-	return load(readDocument(w.source.File, data), w.source, f)
+	d := readDocument(w.source.File, data)
+	next, err := load(d, w.source, f)
+	if err == nil && current != nil {
+		err = d.checkReload(current, next)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return next, nil
 }
 
 // readFile reads the configuration file, if there is one.

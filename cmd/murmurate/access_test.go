@@ -41,7 +41,7 @@ func TestAccessSettingsReload(t *testing.T) {
 		want   int
 	}{
 		{"", 400}, // as started
-		{"http: {check_tokens: [a-long-enough-token]}", 401},
+		{"http: {check_tokens: [a-long-enough-token], inline_limits: true}", 401},
 		{"http: {check_tokens: [], typo: 1}", 401},
 		{"http: {check_tokens: []}", 200},
 		{"http: {inline_limits: false}", 400},
@@ -58,5 +58,65 @@ func TestAccessSettingsReload(t *testing.T) {
 	}
 	if got := log.String(); strings.Count(got, "http.check_tokens is now empty") != 1 || strings.Contains(got, "restart") {
 		t.Errorf("log: %s", got)
+	}
+}
+
+func TestTruncatedFileKeepsProtection(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, on, off, method, path string
+		refused                     int
+	}{
+		{"check_tokens", "[a-long-enough-token]", "[]", http.MethodPost, "/v1/check", 401},
+		{"auth_tokens", "[a-long-enough-token]", "[]", http.MethodGet, "/v1/overrides", 401},
+		{"inline_limits", "false", "true", http.MethodPost, "/v1/check", 400},
+	} {
+		head := "http:\n  " + c.name + ": "
+		f, log, put := followed(t, head+c.on)
+		reload := func(text string, want int) {
+			put(text)
+			f.reload("test")
+			w := httptest.NewRecorder()
+			f.api.Handler().ServeHTTP(w, httptest.NewRequest(c.method, c.path, strings.NewReader(`{"key":"a","limit":{"algorithm":"token_bucket","rate":"5/s"}}`)))
+			if w.Code != want {
+				t.Errorf("%s, reloaded as %q: status %d, want %d", c.name, text, w.Code, want)
+			}
+		}
+		for _, text := range []string{"", "", "http:\n", head, "log: {level: info}"} {
+			reload(text, c.refused)
+		}
+		if want := "write " + c.name + ": " + c.off; !strings.Contains(log.String(), want) || f.reloads.condition().OK {
+			t.Errorf("want a failed reload and %q in %s", want, log)
+		}
+		reload(head+c.off, 200)
+		reload("", 200)
+	}
+}
+
+func TestDaemonWarnsOfAnOpenListener(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		listen, admin string
+		checkTokens   []string
+		want          int
+	}{
+		{anyPort, "", nil, 0},
+		{"0.0.0.0:0", "", nil, 1},
+		{anyPort, "0.0.0.0:0", nil, 1},
+		{"0.0.0.0:0", "", []string{"a-long-enough-token"}, 0},
+	} {
+		cfg := config.Default()
+		cfg.Cluster.Gossip, cfg.Cluster.Peer = anyPort, anyPort
+		cfg.HTTP.Listen, cfg.HTTP.AdminListen, cfg.HTTP.CheckTokens = c.listen, c.admin, c.checkTokens
+		cfg.HTTP.AuthTokens = []string{"the-long-admin-token"}
+		var log strings.Builder
+		d, err := startDaemon(t.Context(), cfg, slog.New(slog.NewTextHandler(&log, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.drain()
+		if got := strings.Count(log.String(), `level=WARN msg="listener is not on loopback`); got != c.want {
+			t.Errorf("%+v: %d warnings in %s", c, got, &log)
+		}
 	}
 }

@@ -61,7 +61,7 @@ func (f *follower) hangup() {
 
 // reload reads the configuration, and puts it in force if all of it is sound.
 func (f *follower) reload(cause string) {
-	next, err := f.watch.Load()
+	next, err := f.watch.Reload(f.inForce)
 	if err == nil {
 		err = f.apply(next)
 	}
@@ -83,9 +83,6 @@ func (f *follower) reload(cause string) {
 // apply changes what can be changed while the node runs, or nothing if there
 // is an error.
 func (f *follower) apply(next *config.Config) error {
-	if next.BuiltIn() && !f.inForce.BuiltIn() {
-		return errPoliciesGone
-	}
 	set, err := next.PolicySet()
 	if err != nil {
 		return err
@@ -101,10 +98,6 @@ func (f *follower) apply(next *config.Config) error {
 	f.level.Set(logLevel(next.Log))
 	return nil
 }
-
-// errPoliciesGone keeps a file that is empty, or only half written, from taking
-// every limit away.
-var errPoliciesGone = errors.New("there are no policies any more, so the file may be incomplete; restart the node to use the built-in policy")
 
 // renew puts the certificates of next in force, as far as the node was
 // started with any.
