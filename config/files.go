@@ -179,6 +179,9 @@ func isOpen(path string) bool {
 func unreadable(err error) error {
 	if of, ok := errors.AsType[*fs.PathError](err); ok {
 		err = of.Err
+		if hint := pathHint(of.Path); hint != "" && errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w (%s)", err, hint)
+		}
 	}
 	return fmt.Errorf("cannot be read: %w", err)
 }

@@ -32,6 +32,7 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v.certificates()
 	v.secrets()
 	v.valuelessProtections()
+	v.paths()
 	v.listeners()
 	v.limiter()
 	v.log()
