@@ -91,6 +91,8 @@ func TestWarningsAboutSecretsAndPlaceholders(t *testing.T) {
 	for text, want := range map[string]string{
 		"node: {data_dir: '${STATE}'}":                                  "pass --expand-env",
 		"cluster: {secret: 'hush-hush-hush-${SUFFIX}'}":                 "pass --expand-env",
+		"cluster: {secret: $cluster_secret_x}":                          "looks like a placeholder",
+		"cluster: {identity_key: $clusterIdentityKey}":                  "looks like a placeholder",
 		"cluster: {secret: $THE_cluster_secret}":                        "looks like a placeholder",
 		"http: {auth_tokens: &t hush-hush-hush-hush, check_tokens: *t}": "permits administration",
 	} {

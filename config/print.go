@@ -5,13 +5,18 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 // Hidden stands for a secret that is set and not shown.
 const Hidden = "(hidden)"
 
-// Redacted is a copy of c that shows [Hidden] for every secret that is set.
-// The copy shares the policies of c.
+const maskedSecret = Hidden + " is how config print masks a secret: put the secret here"
+
+// Redacted is a copy of c that shows [Hidden] for every secret that is set,
+// including the header, query and attribute values of exemptions. The copy shares
+// the other parts of the policies with c.
 func (c *Config) Redacted() *Config {
 	shown := *c
 	hide := func(secret *string) {
@@ -27,7 +32,62 @@ func (c *Config) Redacted() *Config {
 			hide(&(*tokens)[i])
 		}
 	}
+	shown.Policies = hideExemptions(c.Policies)
 	return &shown
+}
+
+// hideExemptions returns a copy of policies without the values that earn an
+// exemption, wherever they appear.
+func hideExemptions(policies []Policy) []Policy {
+	policies = slices.Clone(policies)
+	exempting := make(map[string]bool)
+	for i := range policies {
+		p := &policies[i]
+		p.Exempt = slices.Clone(p.Exempt)
+		for j := range p.Exempt {
+			hideValues(&p.Exempt[j].Match, func(value string) bool {
+				exempting[value] = true
+				return true
+			})
+		}
+	}
+	for i := range policies {
+		hideValues(&policies[i].Match, func(value string) bool { return exempting[value] })
+	}
+	return policies
+}
+
+func hideValues(m *policy.Match, secret func(value string) bool) {
+	for _, list := range []*[]policy.Field{&m.Header, &m.Query, &m.Attribute} {
+		*list = slices.Clone(*list)
+		for i, f := range *list {
+			if f.Value != "" && secret(f.Value) {
+				(*list)[i].Value = Hidden
+			}
+		}
+	}
+}
+
+// hiddenValues rejects the values that Print has masked. Otherwise anyone could
+// earn an exemption by sending the mask.
+func (v *validator) hiddenValues() {
+	check := func(path string, m *policy.Match) {
+		names := []string{".header", ".query", ".attribute"}
+		for k, list := range [][]policy.Field{m.Header, m.Query, m.Attribute} {
+			for i, f := range list {
+				if f.Value == Hidden {
+					v.report(indexed(path+names[k], i)+".value", maskedSecret)
+				}
+			}
+		}
+	}
+	for i := range v.Policies {
+		p, path := &v.Policies[i], indexed("policies", i)
+		check(path+".match", &p.Match)
+		for j := range p.Exempt {
+			check(indexed(path+".exempt", j), &p.Exempt[j].Match)
+		}
+	}
 }
 
 // Print writes c as a configuration file with its secrets hidden. Load reads

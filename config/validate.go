@@ -33,6 +33,7 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v.secrets()
 	v.valuelessProtections()
 	v.paths()
+	v.hiddenValues()
 	v.listeners()
 	v.limiter()
 	v.log()

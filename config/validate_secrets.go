@@ -44,7 +44,7 @@ func (v *validator) secret(path, value string) bool {
 	case onlyPlaceholder.MatchString(value), barePlaceholder.MatchString(value):
 		v.placeholderSecret(path, value)
 	case value == Hidden:
-		v.report(path, "%s is how config print masks a secret: put the secret here", Hidden)
+		v.report(path, maskedSecret)
 	case value != "" && len(value) < minSecret:
 		v.report(path, "must have at least %d bytes, got %d; %s", minSecret, len(value), makeSecret)
 	default:
@@ -64,7 +64,7 @@ var (
 	// be a generated secret, so they do not match.
 	barePlaceholder = regexp.MustCompile(`^\s*\$([A-Z]+|[A-Z][A-Z0-9]*_[A-Z0-9_]*)\s*$`)
 	// foreignPlaceholder matches the placeholders of shells and template engines.
-	foreignPlaceholder = regexp.MustCompile(`^(\$[A-Z0-9]+_\w+|\$\(.+\)|%\w+%|\$?\{\{.+\}\})$`)
+	foreignPlaceholder = regexp.MustCompile(`^(\$\w*_\w*|\$[A-Za-z]+[0-9]*|\$env:\w+|\$\(.+\)|%\w+%|\$?\{\{.+\}\})$`)
 )
 
 const identityKeyPath = "cluster.identity_key"

@@ -124,7 +124,11 @@ func newConfigPrint(sh *shell) *cobra.Command {
 		Short: "Print the effective configuration, with secrets hidden",
 		Long: `Print writes the configuration that serve would use, as YAML. It combines FILE,
 the files in its policies_dir, the environment and the defaults. FILE defaults to
-MURMURATE_CONFIG. The output is a valid file once you restore the hidden secrets.`,
+MURMURATE_CONFIG.
+
+It hides the cluster secrets, the tokens, and the header, query and attribute values
+of exemptions. The keys of overrides and other match values are shown. The output
+is a valid file once you restore the hidden values.`,
 		Example: `  murmurate config print
   murmurate config print murmurate.yaml`,
 		Args: cobra.MaximumNArgs(1),
