@@ -84,3 +84,13 @@ func (d *document) sort(list []Fault) {
 		)
 	})
 }
+
+// nameNoBreakSpaces explains the errors that quote a no-break space. YAML reads
+// one as part of a name or a value, so there is no syntax error to report it.
+func nameNoBreakSpaces(list []Fault) {
+	for i, f := range list {
+		if text := f.Path + f.Detail; strings.Contains(text, `\u00a0`) || strings.Contains(text, "\u00a0") {
+			list[i].Detail += "; replace the no-break space (U+00A0) with a space"
+		}
+	}
+}

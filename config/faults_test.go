@@ -426,3 +426,30 @@ func TestUnreadableFile(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingDataDirNamesAWrittenSetting(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"limits: {algorithm: quota, rate: 5/day}":                                                                          "limits[0].algorithm: a quota needs node.data_dir",
+		"limits: {algorithm: quota, rate: 5/day, durable: true}":                                                           "limits[0].durable: needs node.data_dir",
+		"durable: true, limits: [{name: a, algorithm: quota, rate: 5/day}, {name: b, algorithm: fixed_window, rate: 5/h}]": "durable: needs node.data_dir",
+	} {
+		got := faultText(t, Source{File: write(t, "c.yaml", "policies: {name: p, "+text+"}")})
+		if !strings.HasPrefix(got, "FILE:1: policies[0]."+want) || strings.Contains(got, "\n") {
+			t.Errorf("%s:\n got %s\nwant %s", text, got, want)
+		}
+	}
+}
+
+func TestNoBreakSpaceInYAMLIsNamed(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"log:\n__level: info", "log:\n  level:_info", "log:\n  level: _in fo", "log:_{level: info}", "log: {level: info,_format: json}",
+		"log:\n  level:_info\n  format: json", "policies:\n-_name: a", "http:\n  listen: _127.0.0.1:80",
+	} {
+		got := faultText(t, Source{File: write(t, "c.yaml", strings.ReplaceAll(text, "_", "\u00a0"))})
+		if !strings.Contains(got, "no-break space (U+00A0)") {
+			t.Errorf("%q: error = %s", text, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -55,6 +56,30 @@ func TestAllocationsPerOverride(t *testing.T) { //nolint:paralleltest // counts 
 	source := Source{File: write(t, "c.yaml", withOverrides("yaml", n))}
 	if got := testing.AllocsPerRun(1, func() { mustLoad(t, source) }) / n; got > limit {
 		t.Errorf("%.0f allocations per override, want at most %d", got, limit)
+	}
+}
+
+func TestReportingErrorsIsLinear(t *testing.T) { //nolint:paralleltest // counts the allocations of the process
+	for name, file := range map[string]func(n int) string{
+		"unknown settings": withErrors,
+		"invalid values":   func(n int) string { return strings.ReplaceAll(withOverrides("yaml", n-1), "/s", "/x") },
+	} {
+		cost := func(n int) (allocations, size float64) {
+			data := []byte(file(n))
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, err := load(readDocument("FILE", data), Source{}, newFiles())
+			if faults, ok := errors.AsType[*Faults](err); !ok || len(faults.List) != n || err.Error() == "" {
+				t.Fatalf("%s: want %d errors, got %v", name, n, err)
+			}
+			runtime.ReadMemStats(&after)
+			return float64(after.Mallocs - before.Mallocs), float64(after.TotalAlloc - before.TotalAlloc)
+		}
+		few, small := cost(500)
+		many, large := cost(5000)
+		if many > 12*few || large > 20*small {
+			t.Errorf("%s: ten times the errors take %.1f times the allocations and %.1f times the bytes", name, many/few, large/small)
+		}
 	}
 }
 

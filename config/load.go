@@ -65,6 +65,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	}
 	if len(faults) > 0 {
 		d.sort(faults)
+		nameNoBreakSpaces(faults)
 		return nil, &Faults{List: faults}
 	}
 	c.complete()

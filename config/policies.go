@@ -63,6 +63,8 @@ type builder struct {
 	keeps  bool // the node has a place for durable counters, or owns none
 	faults []*policy.InputError
 	zones  map[string]*time.Location // those loaded so far
+
+	reportedDurable bool // the policy's own durable setting has an error
 }
 
 func (b *builder) fault(field, format string, args ...any) {
@@ -157,7 +159,7 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) [
 			limit.Durable = limit.Algorithm == limiter.Quota
 		}
 		if limit.Durable && !b.keeps {
-			b.fault(at+".durable", "needs node.data_dir to store the counter; set it, or write durable: false to let the counter reset on restart")
+			b.needsDataDir(at, spec.Durable, durable)
 		}
 		limits[i] = limit
 		for _, f := range policy.InputErrors(err) {
@@ -165,6 +167,20 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) [
 		}
 	}
 	return limits
+}
+
+// needsDataDir reports a durable limit at the setting that made it durable.
+func (b *builder) needsDataDir(at string, ofLimit, ofPolicy *bool) {
+	const detail = "needs node.data_dir to store the counter; set it, or write durable: false to let the counter reset on restart"
+	switch {
+	case ofLimit != nil:
+		b.fault(at+".durable", detail)
+	case ofPolicy == nil:
+		b.fault(at+".algorithm", "a quota "+detail)
+	case !b.reportedDurable:
+		b.reportedDurable = true
+		b.fault("durable", detail)
+	}
 }
 
 // limit is spec.Limit, but it loads each time zone only once. Loading a zone

@@ -32,7 +32,7 @@ func Parse(name string, data []byte) (Node, *Error) {
 	return n, err
 }
 
-var misplacedNoBreakSpace = regexp.MustCompile(`(?m)(^|[:=-]) *\x{a0}`)
+var misplacedNoBreakSpace = regexp.MustCompile(`(?m)(^|[:=,"'\[\]{}-]) *\x{a0}`)
 
 // pasteHint names damage from copying and pasting, which the libraries' errors
 // do not explain.

@@ -71,6 +71,7 @@ func TestParseErrors(t *testing.T) {
 		{"", "a: &bc 1\nb: *bc\nc: *b", "line 3: invalid YAML: unknown anchor"},
 		{"", "a:\n  <<: x", "line 2: << merges a map"},
 		{"", "a:\n  b:\u00a0c\n  d: e", "no-break space (U+00A0) on line 2"},
+		{"", "a: [b]\u00a0\nc: d", "no-break space (U+00A0) on line 1"},
 		{"", "```yaml\na: b\n```", "remove the Markdown"},
 		{"", "a: !env X", "line 1: this YAML tag is not supported"},
 		{"", strings.Repeat("- ", 200), "nested more than 100 levels"},
