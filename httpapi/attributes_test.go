@@ -159,7 +159,7 @@ func TestAttributesRefused(t *testing.T) {
 		{"an address with a zone", `{"attributes":{"ip":"fe80::1%eth0"}}`, "attributes.ip", "zone"},
 		{"beside a limit", `{"key":"a","attributes":{},"limit":{"algorithm":"token_bucket","rate":"5/s"}}`, "attributes", "must be empty when the check brings its own limit"},
 		{"no key anywhere", `{"attributes":{}}`, "key", `policy "api" applies and has no key of its own`},
-		{"attribute beside them", `{"attributes":{},"plan":"pro"}`, "plan", "is not a field here"},
+		{"attribute beside them", `{"attributes":{},"plan":"pro"}`, "plan", "unknown field"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {

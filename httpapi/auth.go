@@ -103,7 +103,7 @@ func challenge(w http.ResponseWriter, token string, missing *problem, settings s
 		return missing
 	}
 	w.Header().Set("WWW-Authenticate", challengeInvalid)
-	return newProblem(http.StatusUnauthorized, "the token that was sent is none of "+settings+": send a current token")
+	return newProblem(http.StatusUnauthorized, "invalid token: send one of "+settings)
 }
 
 // reject answers with p. Anyone can cause a rejection, so the log is throttled.

@@ -37,7 +37,7 @@ func TestAdministration(t *testing.T) {
 			}
 			if tt.status != 200 {
 				wantProblem(t, w, tt.status, "", "http.auth_tokens")
-				if wrong := strings.Contains(w.Body.String(), "the token that was sent is none of"); wrong != strings.Contains(tt.challenge, "invalid_token") {
+				if wrong := strings.Contains(w.Body.String(), "invalid token: send one of"); wrong != strings.Contains(tt.challenge, "invalid_token") {
 					t.Errorf("%s", w.Body)
 				}
 			}

@@ -121,7 +121,7 @@ func TestBatchRefusals(t *testing.T) {
 		{"null", `{"checks":null}`, "checks", "must hold 1 to 1000 checks", 400},
 		{"not an array", `{"checks":"api"}`, "checks", "must be an array, got a string", 400},
 		{"a bare array", `[{"policy":"api","key":"a"}]`, "", "the body must be an object", 400},
-		{"a single check", `{"policy":"api","key":"a"}`, "policy", "is not a field here", 400},
+		{"a single check", `{"policy":"api","key":"a"}`, "policy", "unknown field", 400},
 		{"twice", `{"checks":[{"policy":"api","key":"a"}],"checks":[]}`, "checks", "is given twice", 400},
 		{"broken in the middle", `{"checks":[{"policy":"api","key":"a"},{"policy"]}`, "", "the body is not JSON", 400},
 		{"empty", ``, "", `the body is empty: send a JSON object such as {"checks":[{"policy"`, 400},

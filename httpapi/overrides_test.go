@@ -85,8 +85,8 @@ func TestOverrideFaults(t *testing.T) {
 		{"api/k", `{}`, 400, ": needs limits, or unlimited: true, or blocked: true"},
 		{"api/k", `{"unlimited":false}`, 400, ": needs limits"},
 		{"api/k", `{"unlimited":true,"blocked":true}`, 400, ": give one of limits"},
-		{"api/k", `{"unlimitd":true}`, 400, `unlimitd: is not a field here; did you mean "unlimited"?`},
-		{"api/k", `{"unlimitd":null,"blocked":true}`, 400, `unlimitd: is not a field here`},
+		{"api/k", `{"unlimitd":true}`, 400, `unlimitd: unknown field; did you mean "unlimited"?`},
+		{"api/k", `{"unlimitd":null,"blocked":true}`, 400, `unlimitd: unknown field`},
 		{"api/k", `{"blocked":true,"blocked":true}`, 400, `blocked: is given twice`},
 		{"api/k", `{"blocked":true,"expires_in":24}`, 400, `expires_in: must be a string, got a number`},
 		{"api/k", `{"blocked":true,"expires_in":"24"}`, 400, `expires_in: needs a unit`},
@@ -102,8 +102,8 @@ func TestOverrideFaults(t *testing.T) {
 		{"api/k", `{"limits":[{"rate":"1/s"}]}`, 400, `limits[0].name: is required`},
 		{"api/k", `{"limits":[{"name":"burst","rate":"1/s"},{"name":"burst","rate":"2/s"}]}`, 400, `limits[1].name: "burst" is listed twice`},
 		{"api/k", `{"limits":[{"name":"burst","rate":"1","burts":2,"burst":"x"},{"name":"mintue","rate":"9/m"}],"blockd":true,"expires_in":"1"}`, 400,
-			"limits[0].burts: is not a field here\nlimits[0].burst: must be a whole number\nlimits[1].rate: the period \"m\" could be\n" +
-				"blockd: is not a field here\nexpires_in: needs a unit\nlimits[1].name: must name one of"},
+			"limits[0].burts: unknown field\nlimits[0].burst: must be a whole number\nlimits[1].rate: the period \"m\" could be\n" +
+				"blockd: unknown field\nexpires_in: needs a unit\nlimits[1].name: must name one of"},
 		{"lone/k", `{"limits":[{"rate":"2/month"}]}`, 400, `limits: the policy's cost.default of 3 is more than limit "lone" can ever hold (2)`},
 		{"apj/k", `{"blocked":true}`, 404, `policy: there is no policy "apj" (did you mean "api"?)`},
 		{"api/fp:zz", `{"blocked":true}`, 400, `key: begins like a fingerprint`},

@@ -127,9 +127,9 @@ func unknownField(name string, names []string) error {
 		}
 	}
 	if near != "" {
-		return fault(clip(name), fmt.Sprintf("is not a field here; did you mean %q?", near))
+		return fault(clip(name), fmt.Sprintf("unknown field; did you mean %q?", near))
 	}
-	return fault(clip(name), "is not a field here; there are "+strings.Join(names, ", "))
+	return fault(clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
 }
 
 // array calls item with the index of each item, standing before it. A single

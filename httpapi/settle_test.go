@@ -22,7 +22,7 @@ func TestSettleRequests(t *testing.T) {
 		{`{"receipt":"good","cost":-9223372036854775809}`, "cost", "must not be negative", 400},
 		{`{"receipt":"good","cost":1.5}`, "cost", "must be a whole number", 400},
 		{`{"receipt":true,"cost":1}`, "receipt", "must be a string", 400},
-		{`{"receipt":"good","cost":1,"key":"a"}`, "key", "is not a field here", 400},
+		{`{"receipt":"good","cost":1,"key":"a"}`, "key", "unknown field", 400},
 		{`{"receipt":"good","receipt":"good","cost":1}`, "receipt", "is given twice", 400},
 		{``, "", "is empty", 400},
 	} {

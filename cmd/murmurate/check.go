@@ -31,14 +31,15 @@ func newCheck(sh *shell) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "check KEY",
-		Short: "Ask whether KEY may go on, and charge it",
-		Long: `Check asks a running node whether KEY may go on under a policy, and charges it
-if so. The exit code is 0 if it may and 3 if it is denied, for use in scripts.
-With --peek nothing is charged, and KEY may be a fingerprint (fp:HEX).
+		Short: "Check a request for KEY against a policy and count it",
+		Long: `Check asks a running node whether a policy allows a request for KEY, and counts
+the request if it does. The exit code is 0 if it is allowed and 3 if it is denied.
+With --peek nothing is counted, and KEY may be a fingerprint (fp:HEX).
 
-It counts KEY as given and knows nothing of a request. Where the policy makes its
-key of one, a gateway or the middleware counts it elsewhere (for the header
-X-Api-Key as header:x-api-key=KEY), by its tier, and not at all if it is exempt.`,
+Check uses KEY exactly as given, and applies no tiers or exemptions. Gateways and
+the middleware build the key from the request instead: for a policy with the key
+header:X-Api-Key, their counter is header:x-api-key=VALUE. Pass that form as KEY
+to use the same counter.`,
 		Example: `  murmurate check user:42
   murmurate check user:42 --policy api --cost 5
   murmurate check nightly-job --policy jobs && ./nightly-job`,
@@ -77,8 +78,8 @@ X-Api-Key as header:x-api-key=KEY), by its tier, and not at all if it is exempt.
 	}
 	node.flags(sh, cmd)
 	cmd.Flags().StringVar(&q.Policy, "policy", policy.DefaultName, "`NAME` of the policy that applies")
-	cmd.Flags().Int64Var(&cost, "cost", 1, "`N` units to charge; unset: what the policy says")
-	cmd.Flags().BoolVar(&q.Peek, "peek", false, "ask without charging")
+	cmd.Flags().Int64Var(&cost, "cost", 1, "charge `N` units instead of the policy's cost")
+	cmd.Flags().BoolVar(&q.Peek, "peek", false, "check without counting the request")
 	return cmd
 }
 

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/internal/configfile"
 )
 
 const (
@@ -125,11 +127,11 @@ func (c *client) readToken() error {
 	if err != nil {
 		return fmt.Errorf("token file: %w", err)
 	}
-	text := strings.TrimPrefix(string(data), "\ufeff")
-	if strings.ContainsRune(text, 0) {
-		return fmt.Errorf("token file %s is not UTF-8 text: save it as UTF-8", c.tokenFile)
+	text, invalid := configfile.DecodeText(data)
+	if invalid != nil {
+		return fmt.Errorf("token file %s: %w", c.tokenFile, invalid)
 	}
-	for token := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' }) {
+	for token := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == ',' || r == '\n' }) {
 		if token = strings.TrimSpace(token); token != "" {
 			if strings.HasPrefix(token, "#") || strings.Contains(token, " #") {
 				return fmt.Errorf("token file %s cannot have comments: write only tokens, one per line", c.tokenFile)
@@ -168,13 +170,19 @@ func (c *client) newProblem(a answer) error {
 
 func (p *problem) Error() string {
 	text := fmt.Sprintf("%s (%d)", p.Title, p.status)
-	if p.Detail != "" {
-		text += ": " + p.Detail
+	detail := p.Detail
+	if p.status == http.StatusUnauthorized {
+		detail, _, _ = strings.Cut(detail, ": send ") // the rest is advice for HTTP clients
+	}
+	if detail != "" {
+		text += ": " + detail
 	}
 	switch {
 	case p.status == http.StatusForbidden && strings.Contains(p.Detail, adminSetting):
 		text += "; name its address with --server"
-	case (p.status == http.StatusUnauthorized || p.status == http.StatusForbidden) && p.tokenFile != "":
+	case p.status == http.StatusUnauthorized && p.tokenFile != "":
+		text += "; check the token in " + p.tokenFile + ", or choose another file with --token-file"
+	case p.status == http.StatusForbidden && p.tokenFile != "":
 		text += "; the token was read from the file " + p.tokenFile
 	case p.status == http.StatusUnauthorized || p.status == http.StatusForbidden:
 		text += "; give a token with --token-file"

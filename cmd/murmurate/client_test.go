@@ -36,7 +36,7 @@ func TestAnswersBecomeExitCodes(t *testing.T) {
 		"no cluster":        {"members", 200, jsonType, `"x"`, exitError, "not the state of a cluster"},
 		"no decision":       {"check k", 200, jsonType, `[]`, exitError, "not a decision"},
 		"no token":          {"reset k --policy p", 401, problemType, `{"title":"Unauthorized","detail":"d"}`, exitError, "Unauthorized (401): d; give a token with --token-file"},
-		"wrong token":       {"reset k --policy p --token-file /dev/null", 401, problemType, `{"title":"Unauthorized","detail":"d"}`, exitError, "Unauthorized (401): d; the token was read from the file /dev/null"},
+		"wrong token":       {"reset k --policy p --token-file /dev/null", 401, problemType, `{"title":"Unauthorized","detail":"d"}`, exitError, "Unauthorized (401): d; check the token in /dev/null"},
 		"untitled":          {"check k", 404, problemType, `{"detail":"d"}`, exitError, "Not Found (404): d"},
 		"broken problem":    {"check k", 500, problemType, `<`, exitError, "Internal Server Error (500)"},
 		"denied otherwise":  {"check k", 403, jsonType, `{"allowed":false,"denied_by":["q"],"retry_after_ms":-1}`, exitDenied, "denied by q: retry never"},
@@ -77,6 +77,10 @@ func TestTokenIsReadFromItsFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	utf16File := file + ".utf16"
+	if err := os.WriteFile(utf16File, []byte("\xff\xfes\x003\x00c\x00r\x00e\x00t\x00\r\x00\n\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	var sent string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sent = r.Header.Get("Authorization")
@@ -86,6 +90,7 @@ func TestTokenIsReadFromItsFile(t *testing.T) {
 	defer server.Close()
 	for name, test := range map[string]struct{ env, args []string }{
 		"by flag":     {nil, []string{"--token-file", file}},
+		"in UTF-16":   {nil, []string{"--token-file", utf16File}},
 		"by variable": {[]string{"MURMURATE_TOKEN_FILE=/nowhere", "MURMURATE_TOKEN_FILE=" + file}, nil},
 	} {
 		sent = ""

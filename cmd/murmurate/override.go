@@ -17,12 +17,14 @@ import (
 func newOverride(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "override",
-		Short: "Give single keys other limits while the nodes run",
-		Long: `Override gives a key other limits than its policy has, or none, or blocks it. An
-override holds on every node, wins over those of the configuration, and lasts
-until it expires or is removed. It is administration: a node that listens beyond
-loopback asks for a token. KEY is the key, or the fingerprint (fp:HEX) that is
-shown instead of it.`,
+		Short: "Change the limits of individual keys at run time",
+		Long: `Override changes the limits of one key, exempts the key from them, or blocks it.
+An override applies on every node, takes precedence over overrides in the
+configuration, and lasts until it expires or is removed. KEY is the key or its
+fingerprint (fp:HEX).
+
+These commands need an admin token (--token-file), unless the node listens on
+loopback and has no tokens.`,
 	}
 	onlyCommands(cmd)
 	cmd.AddCommand(newOverrideSet(sh), newOverrideList(sh), newOverrideRemove(sh))
@@ -123,9 +125,9 @@ func newOverrideList(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the overrides that are set",
-		Long: `List shows the overrides that were set while the nodes run. Keys are shown as
-fingerprints. Those of the configuration are not among them. One whose policy or
-limits are not there (any more) is not in force; it is again when they are back.`,
+		Long: `List shows the overrides that were set at run time, with keys as fingerprints. It
+omits overrides in the configuration. An override whose policy or limit has been
+removed is inactive until that policy or limit is restored.`,
 		Example: `  murmurate override list
   murmurate override list --policy api -o json`,
 		Args: arguments(),
@@ -138,7 +140,7 @@ limits are not there (any more) is not in force; it is again when they are back.
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().StringVar(&policyName, "policy", "", "only those of the policy of this `NAME`")
+	cmd.Flags().StringVar(&policyName, "policy", "", "list only the overrides of the policy `NAME`")
 	return cmd
 }
 
@@ -148,8 +150,8 @@ func newOverrideRemove(sh *shell) *cobra.Command {
 		Use:     "rm KEY --policy NAME",
 		Aliases: []string{"remove"},
 		Short:   "Remove the override of KEY",
-		Long: `Rm removes the override of KEY that was set while the nodes run. What the
-configuration says of the key holds again.`,
+		Long: `Rm removes the override of KEY that was set at run time. The configured limits
+apply to the key again.`,
 		Example: "  murmurate override rm partner-1 --policy api",
 		Args:    arguments("KEY"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {

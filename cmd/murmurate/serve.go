@@ -55,7 +55,12 @@ errors, the node logs them and keeps the previous one.`,
 		Example: `  murmurate serve
   murmurate serve --config murmurate.yaml
   murmurate serve --http 127.0.0.1:7480 --gossip 127.0.0.1:7481 --peer 127.0.0.1:7482 --join 127.0.0.1:7381`,
-		Args: arguments(),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && !cmd.Flags().Changed("config") {
+				return usagef("unexpected argument %q; to read a configuration file, write --config %[1]s", args[0])
+			}
+			return arguments()(cmd, args)
+		},
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
 			if err := sh.completeSource(cmd, &source, nil); err != nil {
 				return err
