@@ -28,7 +28,11 @@ Flags take precedence over environment variables, and variables over the file. I
 a variable, separate list elements with commas. To read a secret from a file, put
 the path in its variable with '_FILE' appended. An unknown 'MURMURATE_' variable
 causes a warning. Policies and the settings marked "live" reload on SIGHUP or when
-one of their files changes; the others need a restart.
+one of their files changes; the others need a restart. A reload
+[never removes protection](access.md#removing-protection) because a setting is missing.
+
+'config print' hides the secret settings and the header, query and attribute values of
+exemptions. It shows the keys of overrides and other 'match' values.
 
 ## File formats
 
@@ -82,7 +86,10 @@ value that expands to nothing counts as omitted. In secrets, TLS files and polic
 empty variable is an error instead; write '${VAR:-}' to make such a setting optional.
 Errors name the variable instead of quoting its
 value, unless the value is shorter than five bytes. 'config print' shows expanded
-values, except in secret settings.
+values, except those it hides.
+
+Paths do not expand '~' or '$VAR', and either causes a warning. Write the full path, or
+'${HOME}/data' with '--expand-env'.
 
 Without the flag, a placeholder is literal text and causes a warning. A secret or
 token that is only a placeholder is an error. This includes '$VAR' in capitals without
@@ -92,22 +99,34 @@ braces, which is never expanded.
 
 Quotas and run-time overrides are stored by key fingerprint. Fingerprints derive from
 'cluster.identity_key', or from 'cluster.secret' if there is no identity key. If that
-was the literal text '${CLUSTER_SECRET}', keep the text as the identity key. Stop all
-nodes, export a real 'CLUSTER_SECRET', and start each node with:
+was the literal text '${CLUSTER_SECRET}', keep the text as the identity key.
+
+First upgrade, one node at a time and without downtime:
+
+1. If 'node.data_dir' was a placeholder too, the data is in a directory with that literal
+   name. Move it to the real path while the node is stopped.
+2. Escape the placeholder and pin the identity key in the file:
+   'secret: $${CLUSTER_SECRET}' and 'identity_key: $${CLUSTER_SECRET}'.
+3. Restart the node with '--expand-env'. It keeps the old secret and logs a warning.
+
+For a secret without braces, such as '$CLUSTER_SECRET_VALUE', replace step 2: leave the
+file as it is and set 'MURMURATE_CLUSTER_IDENTITY_KEY' to the same text.
+
+Then replace the secret. Nodes with different secrets cannot communicate, so this needs
+a restart of the whole cluster:
+
+1. Generate a secret with 'openssl rand -base64 32' and export it as 'CLUSTER_SECRET' on
+   every node.
+2. Write 'secret: ${CLUSTER_SECRET}' in the file. Leave the identity key unchanged.
+3. Stop all nodes, then start them with '--expand-env'.
+
+If you can stop the cluster right away, skip the first part. Export a real
+'CLUSTER_SECRET', stop all nodes, move the data directory if needed, and start each with:
 
 '''sh
 export MURMURATE_CLUSTER_IDENTITY_KEY=´${CLUSTER_SECRET}´
 murmurate serve --config murmurate.yaml --expand-env
 '''
-
-Writing 'identity_key: $${CLUSTER_SECRET}' in the file has the same effect. If
-'node.data_dir' was a placeholder too, the data is in a directory with that literal
-name: move it first.
-
-Nodes with different secrets cannot communicate. To restart one node at a time, use
-'secret: $${CLUSTER_SECRET}' with '--expand-env', and change the secret later. A secret
-without braces, such as '$CLUSTER_SECRET_VALUE', is accepted with a warning while
-'MURMURATE_CLUSTER_IDENTITY_KEY' holds the same text.
 
 The old text is easy to guess, and it also signs lease and receipt tokens. Replace the
 identity key when you can afford to restart quotas and set overrides again.
