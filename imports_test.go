@@ -45,7 +45,7 @@ observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
 testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile
-cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/load internal/connlimit internal/resources
+cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/configfile internal/load internal/connlimit internal/resources
 `
 
 // thirdPartyRules says which package may import which module. Each module
