@@ -44,6 +44,7 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // Write returns when all of p has been sent; it waits while the window is full.
 func (c *conn) Write(p []byte) (int, error) {
+	c.host.count()
 	n, err := c.out.write(p)
 	return n, c.fault("write", err)
 }

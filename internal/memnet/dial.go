@@ -12,8 +12,8 @@ import (
 )
 
 // DialContext opens a stream to addr, an IP and a port. It waits while
-// either direction is cut, and is refused at once where nobody listens. The
-// error is a *net.OpError.
+// either direction is cut, and is refused at once where nobody listens or a
+// firewall rejects it. The error is a *net.OpError.
 func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if network != "tcp" {
 		return nil, net.UnknownNetworkError(network)
@@ -30,6 +30,7 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 }
 
 func (h *Host) dial(ctx context.Context, to netip.AddrPort, owner *Transport) (*conn, error) {
+	h.count()
 	d := dialling{from: h, to: to, owner: owner}
 	for {
 		c, wait, err := d.try()
@@ -75,13 +76,13 @@ func (d *dialling) try() (*conn, pause, error) {
 		d.answered = time.Time{}
 		return nil, pause{changed: n.changed}, nil
 	case d.answered.IsZero():
-		d.answered = now.Add(n.delay(there.from, there.to) + n.delay(back.from, back.to) + n.retransmission(redialAfter) + n.retransmission(redialAfter))
+		d.answered = n.runs(d.from.addr, now).Add(n.delay(there.from, there.to) + n.delay(back.from, back.to) + n.retransmission(redialAfter) + n.retransmission(redialAfter))
 	}
 	if d.answered.After(now) {
 		return nil, pause{until: d.answered, changed: n.changed}, nil
 	}
 	l := n.listener(d.to)
-	if l == nil {
+	if l == nil || n.faults.rejected[there] {
 		return nil, pause{}, syscall.ECONNREFUSED
 	}
 	if len(l.incoming) == cap(l.incoming) {

@@ -11,9 +11,9 @@
 // for their instant in one list.
 //
 // Faults: delay with jitter (which reorders packets), loss, duplication, cuts
-// of one or both directions, a host that is slow, paused, or crashed. All
-// random choices come from one seeded source, in the order in which things
-// are sent.
+// of one or both directions, a firewall that rejects, and a host that is slow,
+// paused, stalled, throttled, crashed or powered off. All random choices come
+// from one seeded source, in the order in which things are sent.
 //
 // Streams behave as TCP does: bytes arrive in order, once, or not yet. Lost
 // ones come later. Across a cut they are held, and arrive after the heal if

@@ -21,7 +21,7 @@ type link struct{ from, to netip.Addr }
 
 // faults is what is wrong with the network as a whole.
 type faults struct {
-	cut             map[link]bool
+	cut, rejected   map[link]bool
 	base, jitter    time.Duration
 	loss, duplicate float64
 }
@@ -45,11 +45,29 @@ func (n *Network) cut(links ...link) {
 	n.reroute()
 }
 
-// Heal undoes every Cut and CutOneWay.
+// Reject puts a firewall between a and b that answers instead of staying
+// silent, until Heal: open streams are reset, new ones are refused, and
+// packets are lost.
+func (n *Network) Reject(a, b netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.faults.rejected[link{a, b}], n.faults.rejected[link{b, a}] = true, true
+	for s := range n.streams {
+		for _, f := range s.flows() {
+			if n.faults.rejected[link{f.from, f.to}] {
+				f.reset()
+			}
+		}
+	}
+	n.reroute()
+}
+
+// Heal undoes every Cut, CutOneWay and Reject.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.faults.cut)
+	clear(n.faults.rejected)
 	n.reroute()
 }
 
@@ -79,7 +97,12 @@ func (n *Network) Duplicate(p float64) {
 // blocked reports whether nothing gets from one host to another now. The
 // caller holds the lock, here and below.
 func (n *Network) blocked(from, to netip.Addr) bool {
-	return n.faults.cut[link{from, to}] || n.paused(from) || n.paused(to)
+	return n.faults.cut[link{from, to}] || n.paused(from) || n.paused(to) || n.off(from) || n.off(to)
+}
+
+func (n *Network) off(addr netip.Addr) bool {
+	h := n.hosts[addr]
+	return h != nil && h.off
 }
 
 func (n *Network) paused(addr netip.Addr) bool {

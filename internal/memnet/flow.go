@@ -35,6 +35,7 @@ type flow struct {
 type segment struct {
 	bytes []byte
 	end   error
+	sent  time.Time // when it leaves: later than it was written, during a stall
 	at    time.Time // when it arrives
 }
 
@@ -89,7 +90,7 @@ func (f *flow) send(p []byte) (int, error) {
 	f.unread += len(p)
 	at, wait := f.arrival(now)
 	if wait {
-		f.inFlight = append(f.inFlight, segment{bytes: append([]byte(nil), p...), at: at})
+		f.inFlight = append(f.inFlight, segment{bytes: append([]byte(nil), p...), sent: f.network.runs(f.from, now), at: at})
 	} else {
 		f.arrived.add(p)
 	}
@@ -100,9 +101,10 @@ func (f *flow) send(p []byte) (int, error) {
 // finish ends the flow with what the reader is to find behind the last byte.
 func (f *flow) finish(end, closed error) {
 	if f.closed == nil {
-		at, wait := f.arrival(time.Now())
+		now := time.Now()
+		at, wait := f.arrival(now)
 		if wait {
-			f.inFlight = append(f.inFlight, segment{end: end, at: at})
+			f.inFlight = append(f.inFlight, segment{end: end, sent: f.network.runs(f.from, now), at: at})
 		} else {
 			f.ended = end
 		}
@@ -116,7 +118,7 @@ func (f *flow) finish(end, closed error) {
 // later than now, or behind something that is.
 func (f *flow) arrival(now time.Time) (at time.Time, wait bool) {
 	n := f.network
-	at = now.Add(n.delay(f.from, f.to) + n.retransmission(retransmitAfter))
+	at = n.runs(f.to, n.runs(f.from, now).Add(n.delay(f.from, f.to)+n.retransmission(retransmitAfter)))
 	if at.Before(f.last) {
 		at = f.last
 	}
@@ -162,7 +164,7 @@ func (f *flow) reroute(now time.Time) {
 	}
 	f.last = now
 	for i := range f.inFlight {
-		at := now.Add(f.network.delay(f.from, f.to))
+		at := f.network.runs(f.to, f.network.runs(f.from, now).Add(f.network.delay(f.from, f.to)))
 		if at.Before(f.last) {
 			at = f.last
 		}
@@ -222,6 +224,19 @@ func (f *flow) nextLook() time.Time {
 func (f *flow) recall() {
 	f.arrive(time.Now())
 	f.inFlight, f.unread = nil, f.arrived.len()
+}
+
+// reset ends the flow from the middle: both sides get ECONNRESET.
+func (f *flow) reset() {
+	f.recall()
+	if f.ended == nil {
+		f.ended = syscall.ECONNRESET
+	}
+	if f.closed == nil {
+		f.closed = syscall.ECONNRESET
+	}
+	f.reader.wake()
+	f.writer.wake()
 }
 
 // abandon closes the reader's side. What it has not read is gone.

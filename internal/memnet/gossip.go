@@ -54,6 +54,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !t.host.crashed {
+		t.host.sent++
 		n.send(packet{from: t.listener.addr, to: to, bytes: slices.Clone(b)})
 	}
 	return now, nil

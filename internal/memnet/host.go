@@ -20,7 +20,10 @@ type Host struct {
 
 	// The network's lock guards what follows.
 	crashed, paused bool
+	off             bool // crashed, and nothing answers at its address
 	slow            time.Duration
+	schedule        schedule
+	sent            int64 // see Sent
 	lastPort        uint16
 	listeners       map[uint16]*listener
 	sockets         map[uint16]*Transport
@@ -40,6 +43,23 @@ func newHost(n *Network, addr netip.Addr) *Host {
 
 // Addr is the host's address.
 func (h *Host) Addr() netip.Addr { return h.addr }
+
+// Sent returns how many messages the host has sent, whether or not they
+// arrived: packets, writes to streams, and attempts to open one.
+func (h *Host) Sent() int64 {
+	h.network.mu.Lock()
+	defer h.network.mu.Unlock()
+	return h.sent
+}
+
+// count records a write to a stream, or an attempt to open one.
+func (h *Host) count() {
+	h.network.mu.Lock()
+	defer h.network.mu.Unlock()
+	if !h.crashed {
+		h.sent++
+	}
+}
 
 // Slow sets how much longer everything takes that this host sends or
 // receives. 0: no longer.
@@ -76,7 +96,14 @@ func (h *Host) Resume() {
 // still arrives, then its streams are reset, and nothing that its programs
 // try from here on gets anywhere. Whoever dials the address is refused, until
 // [Network.Host] switches a new host on there.
-func (h *Host) Crash() {
+func (h *Host) Crash() { h.crash(false) }
+
+// PowerOff ends the host silently: its streams stay open at the other end,
+// and whoever dials the address waits. When [Network.Host] switches a new host
+// on there, the old streams are reset.
+func (h *Host) PowerOff() { h.crash(true) }
+
+func (h *Host) crash(off bool) {
 	n := h.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -85,6 +112,10 @@ func (h *Host) Crash() {
 	}
 	paused := h.paused
 	h.crashed, h.paused, h.held = true, false, nil
+	if h.off = off; off {
+		n.reroute() // holds back the resets below
+	}
+	h.dropUnsent(time.Now())
 	close(h.down)
 	for _, l := range h.listeners {
 		l.shut()
@@ -95,7 +126,7 @@ func (h *Host) Crash() {
 			if c.host != h {
 				continue
 			}
-			if paused { // it has sent nothing meanwhile
+			if paused || off { // nothing that is still on its way arrives
 				c.out.recall()
 			}
 			c.end(syscall.ECONNRESET)

@@ -30,7 +30,7 @@ func New(seed uint64) *Network {
 		random:  rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // to be repeated, not to be secret
 		hosts:   make(map[netip.Addr]*Host),
 		streams: make(map[*stream]struct{}),
-		faults:  faults{cut: make(map[link]bool)},
+		faults:  faults{cut: make(map[link]bool), rejected: make(map[link]bool)},
 		changed: make(chan struct{}),
 	}
 }
@@ -42,8 +42,12 @@ func (n *Network) Host(addr netip.Addr) *Host {
 	defer n.mu.Unlock()
 	h := n.hosts[addr]
 	if h == nil || h.crashed {
+		wasOff := n.off(addr)
 		h = newHost(n, addr)
 		n.hosts[addr] = h
+		if wasOff {
+			n.reroute() // the new host resets the streams of the old one
+		}
 	}
 	return h
 }
@@ -52,7 +56,7 @@ func (n *Network) Host(addr netip.Addr) *Host {
 func (n *Network) Connected(a, b netip.Addr) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.blocked(a, b) && !n.blocked(b, a)
+	return !n.blocked(a, b) && !n.blocked(b, a) && !n.faults.rejected[link{a, b}]
 }
 
 // Listening reports whether somebody listens for streams at addr.

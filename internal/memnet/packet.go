@@ -17,7 +17,7 @@ const packetQueue = 1024
 type packet struct {
 	from, to netip.AddrPort
 	bytes    []byte
-	at       time.Time // when it arrives
+	sent, at time.Time // when it leaves, and when it arrives
 }
 
 // send puts a packet on its way, once, twice or not at all. The caller holds
@@ -35,7 +35,7 @@ func (n *Network) send(p packet) {
 // stopped reports whether a packet goes no further: a cut loses it, a paused
 // host keeps it.
 func (n *Network) stopped(p packet) bool {
-	if n.faults.cut[link{p.from.Addr(), p.to.Addr()}] {
+	if l := (link{p.from.Addr(), p.to.Addr()}); n.faults.cut[l] || n.faults.rejected[l] {
 		return true
 	}
 	for _, addr := range []netip.Addr{p.from.Addr(), p.to.Addr()} {
@@ -52,7 +52,8 @@ func (n *Network) stopped(p packet) bool {
 // launch delivers a packet, or lets it fly until its instant.
 func (n *Network) launch(p packet) {
 	now := time.Now()
-	p.at = now.Add(n.delay(p.from.Addr(), p.to.Addr()))
+	p.sent = n.runs(p.from.Addr(), now)
+	p.at = n.runs(p.to.Addr(), p.sent.Add(n.delay(p.from.Addr(), p.to.Addr())))
 	if !p.at.After(now) {
 		n.deliver(p, now)
 		return
