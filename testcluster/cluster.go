@@ -30,6 +30,9 @@ type Options struct {
 	// NoStandby has nodes not act for each other, so that the failure modes of
 	// policies decide for as long as an owner is out of reach.
 	NoStandby bool
+	// Disks gives every node that starts without a DataDir an empty one, which
+	// it keeps when it restarts.
+	Disks bool
 	// Logger receives the nodes' logs, each line with the attribute "node".
 	// Nil: nothing is logged.
 	Logger *slog.Logger
@@ -51,13 +54,22 @@ type Cluster struct {
 	hosts     int
 	running   []*Node        // in the order of their starts
 	ending    sync.WaitGroup // of nodes that were killed
+	// disks has, for each data directory, the ended channel of its last node.
+	disks    map[string]chan struct{}
+	cutZones map[string]bool
+	named    map[string]bool // every name that has been used
 }
 
 // New returns a cluster without nodes, for a synctest bubble that the caller
 // has made, or for real time. It is closed with the test; in a bubble, time
 // then runs on for some minutes, until the nodes' last goroutines have ended.
 func New(t testing.TB, o Options) *Cluster {
-	c := &Cluster{t: t, options: o, network: memnet.New(o.Seed), nodes: make(map[string]*Node), addresses: make(map[string]netip.Addr)}
+	c := &Cluster{
+		t: t, options: o, network: memnet.New(o.Seed),
+		nodes: make(map[string]*Node), addresses: make(map[string]netip.Addr),
+		disks: make(map[string]chan struct{}), cutZones: make(map[string]bool),
+		named: make(map[string]bool),
+	}
 	t.Cleanup(c.close)
 	return c
 }
@@ -95,11 +107,23 @@ func (c *Cluster) must(name string) *Node {
 func (c *Cluster) address(name string) netip.Addr {
 	addr, known := c.addresses[name]
 	if !known {
+		c.named[name] = true
 		c.hosts++
 		addr = netip.AddrFrom4([4]byte{10, 0, byte(c.hosts >> 8), byte(c.hosts)})
 		c.addresses[name] = addr
 	}
 	return addr
+}
+
+// FreshName returns a name that the cluster has never used, as a scheduler
+// gives one to a new pod: the first free one of n1, n2 and so on.
+func (c *Cluster) FreshName() string {
+	for i := 1; ; i++ {
+		if name := fmt.Sprint("n", i); !c.named[name] {
+			c.named[name] = true
+			return name
+		}
+	}
 }
 
 // Forget lets go of a node that has ended, and of the memory that it holds, in tests of

@@ -15,8 +15,12 @@
 // below them is not. Nodes end by [Cluster.Stop] and [Cluster.Kill]; one that
 // the application closes itself still counts as running. Inside the bubble time.Sleep, timers and deadlines are on
 // virtual time, which goes on when every goroutine waits. [Lone] does the same
-// with one node that needs no network. Nodes can be stopped, killed, started
-// again and paused, and the network cut, slowed and made to lose packets.
+// with one node that needs no network.
+//
+// Nodes can be stopped, killed, powered off, paused, stalled and throttled,
+// and started again with their old disk or an empty one, under their old name
+// or a fresh one. The network can be cut between nodes or zones, silently or
+// by a firewall that rejects, and it can be slowed and made to lose packets.
 //
 // Code that only takes a decision needs no cluster: [Allowing], [Denying] and
 // [Scripted] answer as they are told and record what they were asked.

@@ -23,6 +23,33 @@ func (c *Cluster) Resume(name string) {
 	n.host.Resume()
 }
 
+// Stall imitates a process that is stopped for d, by SIGSTOP or a busy host.
+// It returns at once.
+//
+// A stall stops the node's network input and output: what the node sends or
+// dials leaves when the stall ends, and it receives then what was sent to it
+// meanwhile. Unlike with Pause, peers can still connect, as they can to a
+// stopped process.
+//
+// Virtual time is shared, so a stall does not stop the node's timers,
+// goroutines, clock or disk writes, nor calls that the test makes on the node.
+// Send checks through other nodes meanwhile.
+func (c *Cluster) Stall(name string, d time.Duration) {
+	c.t.Helper()
+	c.must(name).host.Stall(d)
+}
+
+// Throttle stalls a node for the first part of every period, as a CPU quota
+// does, until the node ends or Throttle is called with stopped 0. See
+// [Cluster.Stall] for what that stops.
+func (c *Cluster) Throttle(name string, stopped, period time.Duration) {
+	c.t.Helper()
+	if stopped < 0 || stopped > 0 && stopped >= period {
+		c.t.Fatalf("testcluster: cannot stop node %q for %v of every %v: want at least 0 and less than the period", name, stopped, period)
+	}
+	c.must(name).host.Throttle(stopped, period)
+}
+
 // Cut ends all traffic, both ways, between every node of a and every one of
 // b, until Heal.
 func (c *Cluster) Cut(a, b []string) {
@@ -44,8 +71,25 @@ func (c *Cluster) CutOneWay(from, to []string) {
 	}
 }
 
-// Heal undoes every Cut and CutOneWay.
-func (c *Cluster) Heal() { c.network.Heal() }
+// Reject is Cut by a firewall that answers instead of staying silent: open
+// connections are reset and new ones are refused, so each side looks to the
+// other as if it had been killed.
+func (c *Cluster) Reject(a, b []string) {
+	c.t.Helper()
+	for _, from := range a {
+		for _, to := range b {
+			if from != to {
+				c.network.Reject(c.known(from), c.known(to))
+			}
+		}
+	}
+}
+
+// Heal undoes every Cut, CutOneWay, CutZone and Reject.
+func (c *Cluster) Heal() {
+	clear(c.cutZones)
+	c.network.Heal()
+}
 
 // Delay sets how long everything takes that is sent from now on, in each
 // direction: base, and at random up to jitter more, so that packets overtake

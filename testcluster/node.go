@@ -38,8 +38,15 @@ type NodeOptions struct {
 	// Secret encrypts gossip and authenticates peers. Empty: neither.
 	Secret string
 	// DataDir is where the node keeps what outlives it, such as t.TempDir().
-	// Empty: it keeps nothing.
+	// Empty: it keeps nothing, unless Options.Disks is set.
 	DataDir string
+	// Zone puts the node in a group that can fail together; see [Cluster.Zone]
+	// and [Cluster.CutZone].
+	Zone string
+	// ClockOffset is how far the node's murmurate.Options.WallClock is ahead
+	// from its start on, or behind if negative. Windows follow that clock only
+	// as fast as the option says.
+	ClockOffset time.Duration
 }
 
 // Node is a node of a [Cluster]. Restart makes a new one.
@@ -57,6 +64,11 @@ func (n *Node) Running() bool { return n.running }
 
 // Paused reports whether the node is running and paused.
 func (n *Node) Paused() bool { return n.running && n.paused }
+
+// MessagesSent returns how many messages the node has sent since it started,
+// whether or not they arrived: packets, writes to connections, and attempts
+// to connect.
+func (n *Node) MessagesSent() int64 { return n.host.Sent() }
 
 // Start starts a node and returns when it knows who owns which keys: a moment
 // later if one of those it joins answers, and 3 s later, alone, if none does.
@@ -78,16 +90,21 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	if o.Label == "" {
 		o.Label = murmurate.DefaultLabel
 	}
+	if o.DataDir == "" && c.options.Disks {
+		o.DataDir = c.t.TempDir()
+	}
 	options, err := c.murmurate(name, o)
 	if err != nil {
 		return nil, fault(name, err)
 	}
-	if n := c.nodes[name]; n != nil && o.DataDir != "" {
-		<-n.ended
+	if err := c.awaitDisk(o.DataDir); err != nil {
+		return nil, fault(name, err)
 	}
+	c.applyZoneCuts(name, o.Zone)
 	host := c.network.Host(c.address(name))
 	options.Network = network{host}
 	ahead := new(atomic.Int64)
+	ahead.Store(int64(o.ClockOffset))
 	options.WallClock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	node, err := murmurate.Start(c.t.Context(), options)
 	if err != nil {
@@ -96,6 +113,9 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	}
 	n := &Node{Node: node, options: o, host: host, ahead: ahead, running: true, ended: make(chan struct{})}
 	c.nodes[name] = n
+	if o.DataDir != "" {
+		c.disks[o.DataDir] = n.ended
+	}
 	c.running = append(c.running, n)
 	return n, nil
 }
@@ -194,6 +214,16 @@ func (c *Cluster) Kill(name string) {
 		end(n.Node)
 		close(n.ended)
 	})
+}
+
+// PowerOff ends a node as the loss of its machine does. Unlike after Kill,
+// its peers get no sign: their connections stay open, and new ones time out
+// instead of being refused, until a node starts at the same address. The
+// DataDir is left as Kill leaves it.
+func (c *Cluster) PowerOff(name string) {
+	c.t.Helper()
+	c.must(name).host.PowerOff()
+	c.Kill(name)
 }
 
 // gone takes a node off the network.

@@ -1,0 +1,34 @@
+package testcluster
+
+import "fmt"
+
+// DataDir returns the node's data directory, or "" if it has none. To start
+// another name on the same disk, end the node and pass the directory to
+// [Cluster.Start] in [NodeOptions].
+func (n *Node) DataDir() string { return n.options.DataDir }
+
+// ReplaceDisk gives a node that is not running an empty data directory for
+// its next [Cluster.Restart]. The old directory is left as it is.
+func (c *Cluster) ReplaceDisk(name string) {
+	c.t.Helper()
+	c.known(name)
+	n := c.nodes[name]
+	if n.running {
+		c.t.Fatalf("testcluster: node %q is running: stop it before its disk is replaced", name)
+	}
+	n.options.DataDir = c.t.TempDir()
+}
+
+// awaitDisk waits until the last node that used dir has closed its files. It
+// fails if that node is still running.
+func (c *Cluster) awaitDisk(dir string) error {
+	for _, n := range c.running {
+		if dir != "" && n.options.DataDir == dir {
+			return fmt.Errorf("data directory %s is in use by node %q", dir, n.Name())
+		}
+	}
+	if ended := c.disks[dir]; ended != nil {
+		<-ended
+	}
+	return nil
+}

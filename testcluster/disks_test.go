@@ -1,0 +1,60 @@
+package testcluster_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+func withDisks() testcluster.Options {
+	p := limited(10)
+	p.Limits[0].Durable = true
+	return testcluster.Options{Policies: []policy.Policy{p}, Disks: true}
+}
+
+func TestDiskIsKeptUntilItIsReplaced(t *testing.T) {
+	inBubble(t, withDisks(), func(t *testing.T, c *testcluster.Cluster) {
+		ask(t, c.Start("n1", testcluster.NodeOptions{}), "k")
+		if d := ask(t, c.Restart("n1"), "k"); d.Remaining != 8 {
+			t.Errorf("on the old disk %d remain, want 8", d.Remaining)
+		}
+		c.Kill("n1")
+		c.ReplaceDisk("n1")
+		if d := ask(t, c.Restart("n1"), "k"); d.Remaining != 9 {
+			t.Errorf("on a new disk %d remain, want 9", d.Remaining)
+		}
+	})
+}
+
+func TestAnotherNameStartsOnAnOldDisk(t *testing.T) {
+	inBubble(t, withDisks(), func(t *testing.T, c *testcluster.Cluster) {
+		old := c.Start("old", testcluster.NodeOptions{})
+		ask(t, old, "k")
+		same := testcluster.NodeOptions{DataDir: old.DataDir()}
+		if _, err := c.TryStart("new", same); err == nil || !strings.Contains(err.Error(), `in use by node "old"`) {
+			t.Fatalf("starting on a disk in use: %v", err)
+		}
+		c.Kill("old")
+		n := c.Start("new", same)
+		time.Sleep(15 * time.Second)
+		_ = n.Evict("old", true) // needed only if the old name still has a place
+		time.Sleep(2 * time.Second)
+		if d := ask(t, n, "k"); d.Remaining != 8 {
+			t.Errorf("%d remain, want 8", d.Remaining)
+		}
+	})
+}
+
+func TestFreshNameIsNeverReused(t *testing.T) {
+	running(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		c.Kill("n2")
+		c.Move("n2")
+		c.Forget("n2")
+		if a, b := c.FreshName(), c.FreshName(); a != "n3" || b != "n4" {
+			t.Errorf("got %s and %s, want n3 and n4", a, b)
+		}
+	})
+}
