@@ -32,13 +32,19 @@
 //	kill NODE, restart NODE [moved]
 //	                             like kill -9, without its memory; at its old
 //	                             address, or another
+//	kill NODE silent             its machine is lost: connections to it time out
 //	pause NODE, resume NODE      all that it sends and is sent is held up
+//	stall NODE 500ms             like SIGSTOP and SIGCONT, for its network input
+//	                             and output; the time passes
+//	throttle NODE 80ms every=100ms
+//	                             it stalls in every period; 0s ends that
 //	clock NODE 1h [back]         its wall clock steps
 //
 // The network:
 //
 //	cut 1|2,3                    between 1 and the others, both ways
 //	cut 1>2                      only what 1 sends to 2
+//	cut 1|2,3 reject             by a firewall that resets and refuses connections
 //	heal                         every cut
 //	delay 5ms [jitter=2ms]       each way between all nodes
 //	loss 10%, duplicate 5%       of the packets; streams deliver late

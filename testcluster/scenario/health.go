@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 // agreeWithin is how long the members may take to agree after a change.
@@ -34,6 +36,7 @@ type health struct {
 	// What the scenario does to the network now.
 	cut, lossy, late bool
 	slow             map[string]bool
+	throttled        map[*testcluster.Node]bool // by process, since it ends with the process
 	// stepped is when a wall clock was first stepped; zero if none was.
 	stepped time.Time
 	// well is when the last healthy spell ended.
@@ -99,7 +102,9 @@ func (h *health) skew(now time.Time) time.Duration {
 
 // parted reports whether the members cannot be expected to agree.
 func (h *health) parted() bool {
-	return h.cut || h.lossy || len(h.slow) > 0 || h.changing > 0 || h.any(func(m *member) bool { return m.state == paused })
+	return h.cut || h.lossy || len(h.slow) > 0 || h.changing > 0 || h.any(func(m *member) bool {
+		return m.state == paused || m.state == running && h.throttled[m.node]
+	})
 }
 
 // faulty reports whether checks can be expected to fail: the network is bad,

@@ -23,6 +23,8 @@ func TestParseNamesTheLineAndWhatWouldBeRight(t *testing.T) {
 		{"take k -> remaining=", `"remaining=" must be a word, NAME=VALUE`},
 		{`take k -> error="open`, `a text in double quotes does not end`},
 		{"cut 1-2", `what to cut must be 1|2,3 (both ways) or 1>2`},
+		{"cut 1>2 reject", `reject needs a cut both ways`},
+		{"throttle 1 100ms every=100ms", `every must be longer than the stall of 100ms`},
 		{"kill node-one", `"node-one" is no node: write 2 for n2`},
 		{"loss 0.1", `must be 0% to 100%, got "0.1"`},
 		{"load k rate=10 for=1s", `rate must be checks per second such as 100/s, got "10"`},

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 // change is what a scenario does to one node that runs or has run.
@@ -23,7 +25,11 @@ func parseStop(w *words) step {
 }
 
 func parseKill(w *words) step {
-	return &change{w.node("the node"), []memberState{running, paused}, (*run).kill}
+	end := (*testcluster.Cluster).Kill
+	if w.flag("silent") {
+		end = (*testcluster.Cluster).PowerOff
+	}
+	return &change{w.node("the node"), []memberState{running, paused}, func(r *run, m *member) { r.kill(m, end) }}
 }
 
 func parseRestart(w *words) step {
@@ -108,13 +114,13 @@ func (r *run) left() {
 	r.health.disturbed(true)
 }
 
-func (r *run) kill(m *member) {
+func (r *run) kill(m *member, end func(*testcluster.Cluster, string)) {
 	r.mu.Lock()
 	m.state = killed
 	m.restless++
 	r.health.disturbed(false)
 	r.mu.Unlock()
-	r.nodes.Kill(m.name)
+	end(r.nodes, m.name)
 }
 
 func (r *run) restart(m *member) {

@@ -11,13 +11,18 @@ import (
 type cut struct {
 	from, to []string
 	oneWay   bool
+	reject   bool // connections are refused instead of timing out
 }
 
 func parseCut(w *words) step {
+	reject := w.flag("reject")
 	text := w.argument("what to cut")
 	for _, sign := range []string{"|", ">"} {
 		if from, to, ok := strings.Cut(text, sign); ok {
-			return &cut{w.nodeList(from), w.nodeList(to), sign == ">"}
+			if reject && sign == ">" {
+				w.refuse("reject needs a cut both ways, such as 1|2,3")
+			}
+			return &cut{w.nodeList(from), w.nodeList(to), sign == ">", reject}
 		}
 	}
 	w.refuse("what to cut must be 1|2,3 (both ways) or 1>2 (what 1 sends to 2), got %q", text)
@@ -26,9 +31,12 @@ func parseCut(w *words) step {
 
 func (c *cut) run(r *run) (answer, error) {
 	return nil, r.disturb(func() {
-		if c.oneWay {
+		switch {
+		case c.reject:
+			r.nodes.Reject(c.from, c.to)
+		case c.oneWay:
 			r.nodes.CutOneWay(c.from, c.to)
-		} else {
+		default:
 			r.nodes.Cut(c.from, c.to)
 		}
 		r.health.cut = true

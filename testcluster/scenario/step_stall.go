@@ -1,0 +1,47 @@
+package scenario
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+func parseStall(w *words) step {
+	name, d := w.node("the node"), w.duration("how long", w.argument("how long"))
+	return &change{name, []memberState{running}, func(r *run, m *member) { r.stall(m, d) }}
+}
+
+// stall lets d pass. The invariants treat the node as paused meanwhile.
+func (r *run) stall(m *member, d time.Duration) {
+	set := func(state memberState) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		m.state = state
+		m.restless++
+		r.health.disturbed(false)
+	}
+	set(paused)
+	r.nodes.Stall(m.name, d)
+	r.pass(d)
+	set(running)
+}
+
+func parseThrottle(w *words) step {
+	name, stopped := w.node("the node"), w.duration("how long", w.argument("how long"))
+	period := w.duration("every", w.option("every", "0s"))
+	if stopped > 0 && period <= stopped {
+		w.refuse("every must be longer than the stall of %v, got %v", stopped, period)
+	}
+	return &change{name, []memberState{running}, func(r *run, m *member) { r.throttle(m, stopped, period) }}
+}
+
+func (r *run) throttle(m *member, stopped, period time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nodes.Throttle(m.name, stopped, period)
+	if r.health.throttled == nil {
+		r.health.throttled = make(map[*testcluster.Node]bool)
+	}
+	r.health.throttled[m.node] = stopped > 0
+	r.health.disturbed(false)
+}
