@@ -35,7 +35,7 @@ func TestStallDefersPackets(t *testing.T) {
 		if got := append(packets(one), packets(two)...); got != nil {
 			t.Errorf("during the stall: %q", got)
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		synctest.Wait()
 		if got := append(packets(one), packets(two)...); !slices.Equal(got, []string{"out", "in"}) {
 			t.Errorf("after the stall: %q", got)
