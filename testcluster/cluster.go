@@ -70,13 +70,17 @@ func New(t testing.TB, o Options) *Cluster {
 		disks: make(map[string]chan struct{}), cutZones: make(map[string]bool),
 		named: make(map[string]bool),
 	}
+	if o.Disks {
+		t.TempDir() // so that the directories are removed after the nodes have closed
+	}
 	t.Cleanup(c.close)
 	return c
 }
 
 func (c *Cluster) close() {
 	for _, n := range c.Nodes() {
-		c.Kill(n.Name())
+		c.gone(n)
+		c.release(n, func() {})
 	}
 	c.ending.Wait()
 	if inBubble() {

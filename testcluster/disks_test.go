@@ -1,8 +1,12 @@
 package testcluster_test
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/policy"
@@ -55,6 +59,26 @@ func TestFreshNameIsNeverReused(t *testing.T) {
 		c.Forget("n2")
 		if a, b := c.FreshName(), c.FreshName(); a != "n3" || b != "n4" {
 			t.Errorf("got %s and %s, want n3 and n4", a, b)
+		}
+	})
+}
+
+// A node that leaves records that on its disk. A killed one gets no chance to.
+func TestKilledNodeWritesNothing(t *testing.T) {
+	inBubble(t, withDisks(), func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Start("n1", testcluster.NodeOptions{})
+		c.Start("n2", testcluster.NodeOptions{})
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		file := filepath.Join(n.DataDir(), "murmurate.db")
+		before, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Kill("n1")
+		time.Sleep(time.Minute)
+		if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
+			t.Errorf("the disk changed after the kill (%v)", err)
 		}
 	})
 }

@@ -194,11 +194,17 @@ func (c *Cluster) stop(name string, grace time.Duration) error {
 	n := c.must(name)
 	ctx, kill := context.WithCancel(context.WithoutCancel(c.t.Context()))
 	defer kill()
-	defer time.AfterFunc(grace, func() {
+	killed := make(chan func(), 1)
+	timer := time.AfterFunc(grace, func() {
 		n.host.Crash() // before it can say a word of its end
+		killed <- c.freezeDisk(n)
 		kill()
-	}).Stop()
+	})
 	err := n.Close(ctx)
+	if !timer.Stop() {
+		restoreDisk := <-killed
+		restoreDisk()
+	}
 	close(n.ended)
 	c.gone(n)
 	return err
@@ -210,8 +216,15 @@ func (c *Cluster) Kill(name string) {
 	c.t.Helper()
 	n := c.must(name)
 	c.gone(n)
+	c.release(n, c.freezeDisk(n))
+}
+
+// release closes a node that is off the network, in the background, and then
+// calls after.
+func (c *Cluster) release(n *Node, after func()) {
 	c.ending.Go(func() {
 		end(n.Node)
+		after()
 		close(n.ended)
 	})
 }
