@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// skewedProgram builds the program with a time.Now that is off by the given
+// time. Go reads the clock without libc, so libfaketime cannot do that, and
+// Linux has no namespace for the wall clock.
+func skewedProgram(t *testing.T, offset time.Duration) string {
+	t.Helper()
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
+	source, err := os.ReadFile(original)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const reading = "sec, nsec, mono := runtimeNow()\n"
+	if !bytes.Contains(source, []byte(reading)) {
+		t.Fatalf("%s no longer contains %q", original, reading)
+	}
+	source = bytes.Replace(source, []byte(reading), fmt.Appendf(nil, "%ssec += %d\n", reading, int64(offset.Seconds())), 1)
+	dir := t.TempDir()
+	patched, overlay, built := filepath.Join(dir, "time.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "murmurate")
+	replace, _ := json.Marshal(map[string]any{"Replace": map[string]string{original: patched}})
+	for file, content := range map[string][]byte{patched: source, overlay: replace} {
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", built, "../cmd/murmurate").CombinedOutput(); err != nil {
+		t.Fatalf("building with a wrong clock: %v\n%s", err, out)
+	}
+	return built
+}
+
+// A node whose clock is an hour ahead joins, then leaves.
+func TestAcceptanceWrongClockJoinsAndLeaves(t *testing.T) {
+	long(t)
+	skewed := skewedProgram(t, time.Hour)
+	if left := time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)); left < 2*time.Minute {
+		time.Sleep(left) // the window must not end during the test
+	}
+	runTrial(t, trialOptions{size: 3}, func(c *trial) {
+		whileThere, afterwards := c.spend("hourly", 300, trialLimit), c.spend("hourly", 300, trialLimit)
+		s := c.each("skewed")
+		s.by = []string{"sh", "-c", `shift; exec "$0" "$@"`, skewed} // in place of the usual program
+		c.each = alike(s)
+		n := c.begin("skewed")
+		date, err := http.ParseTime(c.take(n, "login", "k", 1).Header.Get("Date"))
+		if err != nil || time.Until(date) < 59*time.Minute {
+			t.Fatalf("the node's clock is not an hour ahead: it says %v (%v)", date, err)
+		}
+		time.Sleep(5 * time.Second)
+		c.requireSpent("hourly", whileThere)
+		c.end(n)
+		time.Sleep(5 * time.Second)
+		c.requireSpent("hourly", append(whileThere, afterwards...))
+	})
+}

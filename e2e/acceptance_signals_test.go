@@ -1,0 +1,124 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// A pod beside three healthy nodes crashes again and again, each time under a
+// new name.
+func TestAcceptanceCrashLoop(t *testing.T) {
+	long(t)
+	runTrial(t, trialOptions{size: 3}, func(c *trial) {
+		for i := range 5 {
+			n := c.launch(c.freshName())
+			time.Sleep(5 * time.Second)
+			c.kill(n)
+			time.Sleep(healsWithin)
+			c.requireWhole(fmt.Sprint("15 s after crash ", i+1))
+		}
+	})
+}
+
+// Two deploys kill each node in turn and replace it under a new name.
+func TestAcceptanceDeploysUnderNewNames(t *testing.T) {
+	long(t)
+	runTrial(t, trialOptions{size: 3}, func(c *trial) {
+		spent := c.spend("daily", 300, trialLimit)
+		var during verdicts
+		for range 2 * len(c.nodes) {
+			c.kill(c.nodes[0])
+			c.begin(c.freshName())
+			during.add(c.logins(10 * time.Second))
+		}
+		c.requireFirstCalls(during, "during the deploys")
+		time.Sleep(5 * time.Second)
+		c.requireWhole("15 s after the last kill")
+		c.requireFirstCalls(c.logins(10*time.Second), "after the deploys")
+		c.requireSpent("daily", spent)
+	})
+}
+
+func TestAcceptanceMajorityKilled(t *testing.T) {
+	long(t)
+	for _, size := range []struct{ from, to int }{{6, 2}, {3, 1}} {
+		t.Run(fmt.Sprintf("%d_to_%d", size.from, size.to), func(t *testing.T) {
+			runTrial(t, trialOptions{size: size.from}, func(c *trial) {
+				c.kill(c.nodes[:size.from-size.to]...)
+				time.Sleep(healsWithin)
+				c.requireWhole("15 s after the kill")
+			})
+		})
+	}
+}
+
+func TestAcceptanceTwoOfSixDie(t *testing.T) {
+	long(t)
+	runTrial(t, trialOptions{size: 6}, func(c *trial) {
+		c.kill(c.nodes[4:]...)
+		c.requireFirstCalls(c.ask(c.nodes, "daily", c.freshKeys(1000), 1, 5*time.Second), "before the replacements start")
+		c.begin(c.freshName())
+		c.begin(c.freshName())
+		time.Sleep(40 * time.Second)
+		c.requireFirstCalls(c.ask(c.nodes, "daily", c.freshKeys(1000), 1, 0), "40 s after they start")
+	})
+}
+
+// A node gets SIGTERM while its peers are stopped for half a second, or just
+// after that.
+func TestAcceptanceLeaveAfterStall(t *testing.T) {
+	long(t)
+	for name, leaveAt := range map[string]time.Duration{"during": 350 * time.Millisecond, "after": 550 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			runTrial(t, trialOptions{size: 3}, func(c *trial) {
+				spent := c.spend("daily", 300, trialLimit)
+				for _, peer := range []*node{c.nodes[0], c.nodes[2]} {
+					peer.signal(syscall.SIGSTOP)
+					time.AfterFunc(500*time.Millisecond, func() { _ = peer.cmd.Process.Signal(syscall.SIGCONT) })
+				}
+				time.Sleep(leaveAt)
+				c.end(c.nodes[1])
+				time.Sleep(5 * time.Second)
+				c.requireSpent("daily", spent)
+			})
+		})
+	}
+}
+
+// throttle stops n2 for 80 ms of every 100 until the test ends, and returns
+// the other nodes.
+func (c *trial) throttle() []*node {
+	process := c.nodes[1].cmd.Process
+	var running sync.WaitGroup
+	running.Go(func() {
+		for c.t.Context().Err() == nil {
+			_ = process.Signal(syscall.SIGSTOP)
+			time.Sleep(80 * time.Millisecond)
+			_ = process.Signal(syscall.SIGCONT)
+			time.Sleep(20 * time.Millisecond)
+		}
+	})
+	c.t.Cleanup(running.Wait)
+	return slices.Delete(slices.Clone(c.nodes), 1, 2)
+}
+
+func TestAcceptanceThrottledOwnerFirstLogins(t *testing.T) {
+	long(t)
+	runTrial(t, trialOptions{size: 6}, func(c *trial) {
+		c.requireFirstCalls(c.ask(c.throttle(), "login", c.freshKeys(1999), 1, 10*time.Second), "with one node throttled")
+	})
+}
+
+func TestAcceptanceThrottledOwnerSpentKeys(t *testing.T) {
+	long(t)
+	runTrial(t, trialOptions{size: 3}, func(c *trial) {
+		spent := c.spend("daily", 301, trialLimit)
+		v := c.ask(c.throttle(), "daily", slices.Repeat(spent, 7), 1, 10*time.Second)
+		share := percent(v.admitted, v.calls)
+		c.require(share <= 2, "%.1f%% of %d calls for spent keys were admitted, want at most 2%%", share, v.calls)
+	})
+}

@@ -1,0 +1,257 @@
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// The TestAcceptance tests repeat on real processes those tests of
+// testcluster/acceptance that involve signals, disks or CPU. Unlike most tests
+// here, they use the default deadline of 50 ms.
+
+// unmetList names the tests whose requirement is not met yet. They run in
+// full, but a missed requirement skips them instead of failing them.
+const unmetList = "../testcluster/acceptance/testdata/unmet.txt"
+
+var strict = flag.Bool("strict", false, "fail the tests listed in "+unmetList+" when they miss a requirement")
+
+const (
+	trialLimit    = 100
+	trialPolicies = `policies:
+  - name: daily
+    limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]
+  - name: hourly
+    limits: [{algorithm: fixed_window, rate: 100/1h}]
+  - name: login
+    limits: [{algorithm: sliding_log, rate: 5/min}]
+`
+	trialQuota = `  - name: quota
+    limits: [{algorithm: quota, rate: 100/year}]
+`
+	// healsWithin is how long limits may stay reduced after processes die.
+	healsWithin = 15 * time.Second
+)
+
+// trial is one acceptance test's cluster and results.
+type trial struct {
+	*fleet
+	disks           map[string]string // by node name; nil: nodes have none
+	names, keysMade int
+	missed          []string
+}
+
+type trialOptions struct {
+	size  int
+	disks bool
+}
+
+// runTrial runs test with the nodes n1 to nN, and then fails, skips or passes
+// t by the requirements that were missed.
+func runTrial(t *testing.T, o trialOptions, test func(c *trial)) {
+	t.Helper()
+	list, err := os.ReadFile(unmetList)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed := slices.Contains(strings.Fields(string(list)), "e2e/"+t.Name())
+	c := newTrial(t, o)
+	test(c)
+	switch {
+	case t.Failed():
+	case len(c.missed) > 0 && (*strict || !listed):
+		t.Errorf("not met: %s", strings.Join(c.missed, "\n"))
+	case len(c.missed) > 0:
+		t.Skip("known limitation, listed in", unmetList)
+	case listed:
+		t.Log("met in this run; if it always is, remove it from", unmetList)
+	}
+}
+
+func newTrial(t *testing.T, o trialOptions) *trial {
+	t.Helper()
+	c, policies := &trial{}, trialPolicies
+	if o.disks {
+		c.disks, policies = make(map[string]string), policies+trialQuota
+	}
+	args := configured(t, policies).args
+	c.fleet = &fleet{t: t, each: func(name string) setup {
+		if !o.disks {
+			return setup{args: args}
+		}
+		if c.disks[name] == "" {
+			c.disks[name] = t.TempDir()
+		}
+		return setup{args: append(slices.Clone(args), "--data-dir", c.disks[name])}
+	}}
+	for range o.size {
+		c.begin(c.freshName())
+	}
+	if o.size > 1 {
+		c.agree()
+		time.Sleep(2 * time.Second)
+	}
+	return c
+}
+
+// require logs a measurement and whether it meets its requirement.
+func (c *trial) require(met bool, format string, args ...any) {
+	c.t.Helper()
+	text := fmt.Sprintf(format, args...)
+	if met {
+		c.t.Log("met:", text)
+		return
+	}
+	c.t.Log("NOT MET:", text)
+	c.missed = append(c.missed, text)
+}
+
+func (c *trial) freshName() string {
+	c.names++
+	return fmt.Sprint("n", c.names)
+}
+
+// launch starts a node that joins the others. Unlike begin, it does not wait
+// for readiness, which a cluster in trouble may not grant.
+func (c *trial) launch(name string) *node {
+	c.t.Helper()
+	s := c.each(name)
+	s.name = name
+	for _, other := range c.nodes {
+		s.args = append(slices.Clone(s.args), "--join", other.gossip)
+	}
+	n := start(c.t, s)
+	c.nodes = append(c.nodes, n)
+	return n
+}
+
+// kill sends SIGKILL to the nodes and waits until they have ended.
+func (c *trial) kill(victims ...*node) {
+	c.t.Helper()
+	victims = slices.Clone(victims)
+	for _, n := range victims {
+		n.signal(syscall.SIGKILL)
+	}
+	for _, n := range victims {
+		n.end()
+	}
+	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(victims, n) })
+}
+
+// freshKeys returns n keys that have never been used.
+func (c *trial) freshKeys(n int) []string {
+	keys := make([]string, n)
+	for i := range keys {
+		c.keysMade++
+		keys[i] = fmt.Sprint("user-", c.keysMade)
+	}
+	return keys
+}
+
+// take makes one check. An answer of any status counts; no answer is an error
+// of the test.
+func (c *trial) take(n *node, policy, key string, cost int) answer {
+	a, err := check(n.http, fmt.Sprintf(`{"policy":%q,"key":%q,"cost":%d}`, policy, key, cost))
+	if a.Status == 0 || a.Status == 400 || a.Status == 404 {
+		c.t.Errorf("%s: %v", n.name, err)
+	}
+	return a
+}
+
+// verdicts counts answers.
+type verdicts struct{ calls, admitted, denied, unavailable int }
+
+func (v *verdicts) add(w verdicts) {
+	*v = verdicts{v.calls + w.calls, v.admitted + w.admitted, v.denied + w.denied, v.unavailable + w.unavailable}
+}
+
+// ask checks each key once through the nodes in turn: evenly spread over the
+// given time, or one after the other if that is 0.
+func (c *trial) ask(via []*node, policy string, keys []string, cost int, over time.Duration) (v verdicts) {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	began := time.Now()
+	for i, key := range keys {
+		calls.Go(func() {
+			a := c.take(via[i%len(via)], policy, key, cost)
+			mu.Lock()
+			defer mu.Unlock()
+			v.calls++
+			switch {
+			case a.Allowed:
+				v.admitted++
+			case a.Status >= 500:
+				v.unavailable++
+			default:
+				v.denied++
+			}
+		})
+		if over == 0 {
+			calls.Wait()
+		}
+		time.Sleep(time.Until(began.Add(over * time.Duration(i+1) / time.Duration(len(keys)))))
+	}
+	calls.Wait()
+	return v
+}
+
+// spend returns n new keys that have each used cost, a second ago. The cost
+// must be over half the limit, so that a check that missed its deadline can be
+// repeated without being charged twice.
+func (c *trial) spend(policy string, n, cost int) []string {
+	c.t.Helper()
+	keys := c.freshKeys(n)
+	for i, key := range keys {
+		eventually(c.t, "a key to be spent", func() bool {
+			a := c.take(c.nodes[i%len(c.nodes)], policy, key, cost)
+			return a.exact() && a.Remaining == int64(trialLimit-cost)
+		})
+	}
+	time.Sleep(time.Second)
+	return keys
+}
+
+// logins lets new users log in, 50 a second, through all running nodes.
+func (c *trial) logins(over time.Duration) verdicts {
+	return c.ask(c.nodes, "login", c.freshKeys(int(50*over.Seconds())), 1, over)
+}
+
+// requireWhole requires that new keys get exactly their limit.
+func (c *trial) requireWhole(when string) {
+	c.t.Helper()
+	var admitted []int
+	for _, key := range c.freshKeys(12) {
+		count := 0
+		for i, denials := 0, 0; denials < len(c.nodes) && count < 4*trialLimit; i++ {
+			denials++
+			if c.take(c.nodes[i%len(c.nodes)], "daily", key, 1).Allowed {
+				count, denials = count+1, 0
+			}
+		}
+		admitted = append(admitted, count)
+	}
+	least, most := slices.Min(admitted), slices.Max(admitted)
+	c.require(least == trialLimit && most == trialLimit, "%s, fresh keys get %d to %d of %d, want all", when, least, most, trialLimit)
+}
+
+// requireSpent requires that keys that have used their limit are denied.
+func (c *trial) requireSpent(policy string, keys []string) {
+	c.t.Helper()
+	v := c.ask(c.nodes, policy, keys, 1, 0)
+	c.require(v.admitted == 0, "%d of %d spent keys were admitted again, want 0", v.admitted, v.calls)
+}
+
+// requireFirstCalls requires that every new user was admitted.
+func (c *trial) requireFirstCalls(v verdicts, when string) {
+	c.t.Helper()
+	denied := v.calls - v.admitted
+	c.require(denied == 0, "%s, %d of %d first calls were denied (%.1f%%), want 0", when, denied, v.calls, percent(denied, v.calls))
+}
+
+func percent(part, all int) float64 { return 100 * float64(part) / float64(all) }

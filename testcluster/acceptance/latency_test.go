@@ -1,0 +1,100 @@
+package acceptance_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+func TestConserveAt20msRoundTrip(t *testing.T) {
+	p := login
+	p.OnCut = policy.Conserve
+	run(t, 3, testcluster.Options{Policies: []policy.Policy{p}}, func(c *trial) {
+		c.Delay(10*time.Millisecond, time.Millisecond)
+		time.Sleep(3 * time.Second)
+		got := c.ask(c.Nodes(), p, c.keys(500), 1, 5*time.Second)
+		c.require(got.errors == 0, "%d of %d checks failed (%.1f%%), want 0", got.errors, got.calls, percent(got.errors, got.calls))
+		c.requireFirstCalls(got, "on a healthy cluster")
+	})
+}
+
+// After a crash, another node continues from the dead node's counters.
+func TestFailoverOnSlowNetwork(t *testing.T) {
+	t.Parallel()
+	for _, roundTrip := range []time.Duration{10 * time.Millisecond, 80 * time.Millisecond, 150 * time.Millisecond} {
+		t.Run(roundTrip.String(), func(t *testing.T) {
+			run(t, 3, testcluster.Options{Deadline: time.Second}, func(c *trial) {
+				const used, interval = 60, 100 * time.Millisecond
+				keys := c.spendOn(daily, c.keysOf(daily, 200, "n3"), used)
+				c.Delay(roundTrip/2, 0)
+				time.Sleep(10 * time.Second)
+				c.Kill("n3")
+				via := c.Nodes()
+				right := make([]bool, len(keys))
+				var calls sync.WaitGroup
+				for i, key := range keys {
+					calls.Go(func() {
+						d, err := via[i%len(via)].Allow(c.t.Context(), daily.Name, key)
+						right[i] = err == nil && d.Allowed && d.Remaining == limit-used-1
+					})
+					time.Sleep(interval)
+				}
+				calls.Wait()
+				var took time.Duration
+				for i := range right {
+					if !right[i] {
+						took = time.Duration(i+1) * interval
+					}
+				}
+				c.require(took <= failsOverWithin, "the dead node's keys were decided wrongly or with an error for %v of the %v watched, want at most %v",
+					took, time.Duration(len(keys))*interval, failsOverWithin)
+			})
+		})
+	}
+}
+
+// No forwarded check can be answered in time. Light users must still pass, and
+// the operator must be told which setting to change.
+func TestRoundTripOverDeadline(t *testing.T) {
+	slow(t)
+	const setting = "cluster.deadline"
+	var log logBuffer
+	run(t, 10, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
+		c.Delay(40*time.Millisecond, 0)
+		c.requireFirstCalls(c.logins(10*time.Second), "at a round trip of 80 ms")
+		c.require(log.contains(setting), "the log names %s: %t", setting, log.contains(setting))
+		naming := 0
+		for _, n := range c.Nodes() {
+			if strings.Contains(fmt.Sprint(n.Readiness().Conditions), setting) {
+				naming++
+			}
+		}
+		c.require(naming == 10, "the readiness of %d of 10 nodes names %s, want all", naming, setting)
+	})
+}
+
+// logBuffer is a log that can be read while nodes write to it.
+type logBuffer struct {
+	mu   sync.Mutex
+	text []byte
+}
+
+func (l *logBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.text = append(l.text, p...)
+	return len(p), nil
+}
+
+func (l *logBuffer) contains(s string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return bytes.Contains(l.text, []byte(s))
+}

@@ -1,0 +1,108 @@
+package acceptance_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+var bothModes = testcluster.Options{Policies: []policy.Policy{daily, conserved}}
+
+// exhaustSides uses up n new keys on both sides of a split. It returns the
+// total of each key, and for how many keys each side admitted the whole limit.
+func (c *trial) exhaustSides(a, b nodes, p policy.Policy, n int) (totals []int, twice int) {
+	keys := c.keys(n)
+	totals = c.exhaust(a, p, keys)
+	for i, admitted := range c.exhaust(b, p, keys) {
+		if totals[i] >= limit && admitted >= limit {
+			twice++
+		}
+		totals[i] += admitted
+	}
+	return totals, twice
+}
+
+// n3 is split from n1 and n2, and new nodes join n3. They must not turn its
+// side into a second majority.
+func TestNewNodesJoinMinority(t *testing.T) {
+	t.Parallel()
+	for name, newcomers := range map[string]int{"one": 1, "two": 2} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 0, bothModes, func(c *trial) {
+				c.form("a", "a", "b")
+				c.CutZone("b")
+				time.Sleep(5 * time.Second)
+				for range newcomers {
+					c.Start(c.FreshName(), testcluster.NodeOptions{Zone: "b", Join: []string{"n3"}})
+				}
+				time.Sleep(15 * time.Second) // less than the 30 s after which both halves of an even split go on
+				a, b := c.named(c.Zone("a")...), c.named(c.Zone("b")...)
+
+				totals, twice := c.exhaustSides(a, b, daily, 200)
+				c.require(twice == 0, "both sides admitted the whole limit for %d of 200 keys, want 0", twice)
+				bound := limit*3/2 + len(c.Nodes()) // plus one first call per process
+				c.require(slices.Max(totals) <= bound, "available admitted up to %d of %d, want at most %d", slices.Max(totals), limit, bound)
+				totals, _ = c.exhaustSides(a, b, conserved, 200)
+				c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+			})
+		})
+	}
+}
+
+// A firewall that rejects makes each side look dead to the other. Each side
+// may then admit an available limit in full, but not a conserved one.
+func TestRejectingFirewall(t *testing.T) {
+	run(t, 3, bothModes, func(c *trial) {
+		c.Reject([]string{"n1", "n2"}, []string{"n3"})
+		time.Sleep(2 * healsWithin)
+		a, b := c.named("n1", "n2"), c.named("n3")
+		totals, _ := c.exhaustSides(a, b, daily, 40)
+		c.require(slices.Max(totals) <= 2*limit, "available admitted up to %d of %d, want at most twice that", slices.Max(totals), limit)
+		totals, _ = c.exhaustSides(a, b, conserved, 40)
+		c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+		c.Heal()
+		c.requireWhole(healsWithin, "the firewall is gone")
+	})
+}
+
+// What the minority admitted during a split is charged to the owners within
+// 5 s of the nodes reconnecting, at a round trip of 10 ms.
+func TestReconcile(t *testing.T) { reconcile(t, 2000) }
+
+func TestReconcile100000Keys(t *testing.T) {
+	expensive(t)
+	reconcile(t, 100_000)
+}
+
+func reconcile(t *testing.T, n int) {
+	run(t, 3, testcluster.Options{}, func(c *trial) {
+		candidates := c.keysOf(daily, 3*n, "n1", "n2")
+		c.Delay(5*time.Millisecond, 0)
+		c.Cut([]string{"n1", "n2"}, []string{"n3"})
+		time.Sleep(3 * time.Second)
+		var keys []string
+		for _, key := range candidates {
+			if len(keys) < n && c.ask(c.named("n3"), daily, []string{key}, 1, 0).admitted == 1 {
+				keys = append(keys, key)
+			}
+		}
+		if len(keys) < n {
+			c.t.Fatalf("the minority admitted only %d of %d first calls", len(keys), len(candidates))
+		}
+		c.Heal()
+		c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
+		time.Sleep(5 * time.Second)
+		charged := 0
+		for _, key := range keys {
+			// Asking the owner takes no virtual time.
+			r := policy.Request{Policy: daily.Name, Key: key, Cost: limit, Peek: true}
+			if d, err := c.Node(c.ownerOf(daily, key)).Check(c.t.Context(), r); err == nil && !d.Allowed && d.Remaining == limit-1 {
+				charged++
+			}
+		}
+		c.require(charged == n, "%d of %d keys were charged exactly once within 5 s, want all", charged, n)
+	})
+}
