@@ -1,6 +1,6 @@
 package testcluster
 
-import "fmt"
+import "path/filepath"
 
 // DataDir returns the node's data directory, or "" if it has none. To start
 // another name on the same disk, end the node and pass the directory to
@@ -19,16 +19,16 @@ func (c *Cluster) ReplaceDisk(name string) {
 	n.options.DataDir = c.t.TempDir()
 }
 
-// awaitDisk waits until the last node that used dir has closed its files. It
-// fails if that node is still running.
-func (c *Cluster) awaitDisk(dir string) error {
+// awaitDisk waits until the last node that used dir has closed its files. If
+// that node is still running, the start fails on the directory's lock.
+func (c *Cluster) awaitDisk(dir string) {
+	dir = filepath.Clean(dir)
 	for _, n := range c.running {
-		if dir != "" && n.options.DataDir == dir {
-			return fmt.Errorf("data directory %s is in use by node %q", dir, n.Name())
+		if filepath.Clean(n.options.DataDir) == dir {
+			return
 		}
 	}
 	if ended := c.disks[dir]; ended != nil {
 		<-ended
 	}
-	return nil
 }

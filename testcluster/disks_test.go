@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,8 +37,8 @@ func TestAnotherNameStartsOnAnOldDisk(t *testing.T) {
 		old := c.Start("old", testcluster.NodeOptions{})
 		ask(t, old, "k")
 		same := testcluster.NodeOptions{DataDir: old.DataDir()}
-		if _, err := c.TryStart("new", same); err == nil || !strings.Contains(err.Error(), `in use by node "old"`) {
-			t.Fatalf("starting on a disk in use: %v", err)
+		if _, err := c.TryStart("new", same); err == nil {
+			t.Fatal("a node started on a disk in use")
 		}
 		c.Kill("old")
 		n := c.Start("new", same)

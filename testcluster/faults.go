@@ -28,8 +28,8 @@ func (c *Cluster) Resume(name string) {
 //
 // A stall stops the node's network input and output: what the node sends or
 // dials leaves when the stall ends, and it receives then what was sent to it
-// meanwhile. Unlike with Pause, peers can still connect, as they can to a
-// stopped process.
+// meanwhile. Unlike with Pause, what was already on its way arrives on time,
+// and peers can still connect, as they can to a stopped process.
 //
 // Virtual time is shared, so a stall does not stop the node's timers,
 // goroutines, clock or disk writes, nor calls that the test makes on the node.

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"context"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -97,8 +98,8 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	if err != nil {
 		return nil, fault(name, err)
 	}
-	if err := c.awaitDisk(o.DataDir); err != nil {
-		return nil, fault(name, err)
+	if o.DataDir != "" {
+		c.awaitDisk(o.DataDir)
 	}
 	c.applyZoneCuts(name, o.Zone)
 	host := c.network.Host(c.address(name))
@@ -114,7 +115,7 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	n := &Node{Node: node, options: o, host: host, ahead: ahead, running: true, ended: make(chan struct{})}
 	c.nodes[name] = n
 	if o.DataDir != "" {
-		c.disks[o.DataDir] = n.ended
+		c.disks[filepath.Clean(o.DataDir)] = n.ended
 	}
 	c.running = append(c.running, n)
 	return n, nil

@@ -20,7 +20,7 @@ type snapshot map[string][]byte
 // writing.
 func takeSnapshot(dir string) (snapshot, error) {
 	var last snapshot
-	for {
+	for range 1000 {
 		s := make(snapshot)
 		err := eachFile(dir, func(path string) (err error) {
 			s[path], err = os.ReadFile(path) //nolint:gosec // the test's own directory
@@ -31,6 +31,7 @@ func takeSnapshot(dir string) (snapshot, error) {
 		}
 		last = s
 	}
+	return nil, errors.New("the files keep changing")
 }
 
 // restore puts the files of dir back as they were.
