@@ -3,13 +3,12 @@ package murmurate
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -84,7 +83,7 @@ func (n *Node) acquire(ctx context.Context, r *policy.Request, patient bool) (*h
 	if what.draft, err = n.draft(&own, applied); err != nil {
 		return nil, policy.Decision{}, err
 	}
-	h := &holding{id: newLeaseID(), ttl: ttl, renewed: time.Now()}
+	h := &holding{id: randid.New[limiter.LeaseID](), ttl: ttl, renewed: time.Now()}
 	j := n.prepareJoint(what, &own, applied)
 	for _, part := range j.parts {
 		part.call.Lease, part.call.TTL = h.id, ttl
@@ -172,10 +171,4 @@ func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error
 			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", applied[0].Plan.Policy().Name)}
 	}
 	return cmp.Or(r.TTL, shortest, limiter.DefaultTTL), nil
-}
-
-func newLeaseID() limiter.LeaseID {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return limiter.LeaseID{Hi: binary.LittleEndian.Uint64(b[:8]), Lo: binary.LittleEndian.Uint64(b[8:])}
 }

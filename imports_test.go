@@ -24,9 +24,10 @@ limiter/limitertest              < limiter
 limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter
-transport                        < limiter internal/resources
-cluster                          < limiter ring internal/hotkey internal/resources
+transport                        < limiter internal/codec internal/resources
+cluster                          < limiter ring internal/codec internal/hotkey internal/randid internal/resources
 journal                          < limiter
+internal/codec                   <
 internal/configfile              <
 internal/diskfault               <
 internal/hotkey                  < limiter
@@ -34,12 +35,13 @@ internal/leak                    <
 internal/load                    <
 internal/memnet                  <
 internal/race                    <
+internal/randid                  <
 internal/resources               < limiter
 internal/connlimit               <
 internal/testcert                <
 internal/token                   <
-internal/receipt                 < limiter transport internal/token
-.                                < limiter ring policy transport cluster journal internal/token internal/receipt internal/resources
+internal/receipt                 < limiter transport internal/codec internal/token
+.                                < limiter ring policy transport cluster journal internal/codec internal/randid internal/token internal/receipt internal/resources
 httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -97,16 +98,16 @@ func (h *holding) encode() []byte {
 	b = binary.AppendUvarint(b, uint64(h.ttl))
 	for i := range h.parts {
 		p := &h.parts[i]
-		b = token.AppendText(b, p.policy)
+		b = codec.AppendShort(b, p.policy)
 		b = binary.LittleEndian.AppendUint64(b, p.subject.Hi)
 		b = binary.LittleEndian.AppendUint64(b, p.subject.Lo)
-		b = token.AppendText(b, p.share)
+		b = codec.AppendShort(b, p.share)
 		b = append(b, byte(len(p.charges)))
 		for j, c := range p.charges {
 			b = binary.LittleEndian.AppendUint64(b, c.Tag)
 			b = binary.AppendUvarint(b, uint64(c.Limit.Count))
 			b = binary.AppendUvarint(b, uint64(c.Limit.Period))
-			b = token.AppendText(b, p.names[j])
+			b = codec.AppendShort(b, p.names[j])
 		}
 	}
 	return b
@@ -114,13 +115,13 @@ func (h *holding) encode() []byte {
 
 // decodeHolding reads what encode wrote. ok is false for anything else.
 func decodeHolding(b []byte) (h *holding, ok bool) {
-	d := token.Reader{Rest: b}
+	d := codec.Reader{Rest: b}
 	if d.Uint8() != leaseTokenVersion {
 		return nil, false
 	}
 	h = &holding{id: limiter.LeaseID{Hi: d.Uint64(), Lo: d.Uint64()}, ttl: time.Duration(d.Uvarint())}
 	for len(d.Rest) > 0 {
-		p := leasePart{policy: d.Text(), subject: limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, share: d.Text()}
+		p := leasePart{policy: string(d.Short()), subject: limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, share: string(d.Short())}
 		n := int(d.Uint8())
 		if n == 0 || n > limiter.MaxCharges {
 			return nil, false
@@ -129,7 +130,7 @@ func decodeHolding(b []byte) (h *holding, ok bool) {
 			l := &limiter.Limit{Algorithm: limiter.Concurrency}
 			c := limiter.Charge{Limit: l, Tag: d.Uint64(), Cost: 1}
 			l.Count, l.Period = int64(d.Uvarint()), time.Duration(d.Uvarint())
-			p.charges, p.names = append(p.charges, c), append(p.names, d.Text())
+			p.charges, p.names = append(p.charges, c), append(p.names, string(d.Short()))
 			if l.Validate() != nil {
 				return nil, false
 			}

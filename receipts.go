@@ -1,11 +1,10 @@
 package murmurate
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/internal/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -22,7 +21,7 @@ func (n *Node) draft(r *policy.Request, applied []policy.Applied) (*draft, error
 		return nil, nil
 	}
 	d := &draft{receipt.Receipt{
-		ID:      newReceiptID(),
+		ID:      randid.New[limiter.ReceiptID](),
 		Expires: time.Now().Add(limiter.ReceiptLife),
 		Node:    n.options.Name,
 	}}
@@ -39,12 +38,6 @@ func (n *Node) draft(r *policy.Request, applied []policy.Applied) (*draft, error
 		return nil, &policy.InputError{Field: "receipt", Detail: err.Error()}
 	}
 	return d, nil
-}
-
-func newReceiptID() limiter.ReceiptID {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return limiter.ReceiptID{Hi: binary.LittleEndian.Uint64(b[:8]), Lo: binary.LittleEndian.Uint64(b[8:])}
 }
 
 // settleable are those of limits that have units: a slot is released, whatever

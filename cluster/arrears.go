@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -98,7 +99,7 @@ func (a *arrears) owe(call *limiter.Call, results []limiter.Result, unsure unans
 // confirmation charges what call does, but for slots, whatever the limits say.
 func confirmation(call *limiter.Call) limiter.Call {
 	owed := *call
-	owed.Op, owed.Hold, owed.Lease, owed.TTL = limiter.Confirm, newHoldID(), limiter.LeaseID{}, 0
+	owed.Op, owed.Hold, owed.Lease, owed.TTL = limiter.Confirm, randid.New[limiter.HoldID](), limiter.LeaseID{}, 0
 	return owed
 }
 
@@ -179,7 +180,7 @@ func (a *arrears) take(subject limiter.Subject) (payments []limiter.Call, unsure
 	delete(a.debts, subject)
 	a.owed.Store(int64(len(a.debts)))
 	payments = d.occupations(subject, now)
-	owed := limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: newHoldID(), Conserve: d.conserve}
+	owed := limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: randid.New[limiter.HoldID](), Conserve: d.conserve}
 	results := make([]limiter.Result, len(d.charges))
 	whole := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: d.charges}
 	if a.table.Do(now, &whole, results) != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -46,7 +47,7 @@ func (d *debt) occupations(subject limiter.Subject, now limiter.Instant) (calls 
 	for id, s := range d.slots {
 		if s.lapses > now.Mono {
 			calls = append(calls, limiter.Call{
-				Op: limiter.Occupy, Subject: subject, Charges: s.charges, Hold: newHoldID(), Lease: id, TTL: s.ttl, Conserve: d.conserve,
+				Op: limiter.Occupy, Subject: subject, Charges: s.charges, Hold: randid.New[limiter.HoldID](), Lease: id, TTL: s.ttl, Conserve: d.conserve,
 			})
 		}
 	}

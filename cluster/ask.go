@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -80,10 +78,4 @@ func delays(asks []*Ask) [][]time.Duration {
 		}
 	}
 	return told
-}
-
-func newHoldID() limiter.HoldID {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return limiter.HoldID{Hi: binary.LittleEndian.Uint64(b[:8]), Lo: binary.LittleEndian.Uint64(b[8:])}
 }

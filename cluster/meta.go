@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/murmurate/murmurate/internal/codec"
 )
 
 // The range of membership protocols that this program speaks. Nodes whose
@@ -60,25 +62,25 @@ func (m *meta) encode() []byte {
 var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
 
 func decodeMeta(b []byte) (meta, error) {
-	d := decoder{b: b}
-	if d.byte() != metaFormat {
+	d := codec.Reader{Rest: b}
+	if d.Uint8() != metaFormat {
 		return meta{}, errMeta
 	}
-	m := meta{protocols: [2]uint8{d.byte(), d.byte()}}
-	role := d.byte()
-	m.State = State(d.byte())
-	m.shared = d.uint64()
-	m.Incarnation = d.uint64()
-	m.ID = string(d.bytes(maxIDBytes))
-	m.Address = string(d.bytes(maxAddressBytes))
-	m.Version = string(d.bytes(maxVersionBytes))
+	m := meta{protocols: [2]uint8{d.Uint8(), d.Uint8()}}
+	role := d.Uint8()
+	m.State = State(d.Uint8())
+	m.shared = d.BigUint64()
+	m.Incarnation = d.BigUint64()
+	m.ID = string(d.Bytes(maxIDBytes))
+	m.Address = string(d.Bytes(maxAddressBytes))
+	m.Version = string(d.Bytes(maxVersionBytes))
 	for r, n := range roleNumbers {
 		if n == role {
 			m.Role = r
 		}
 	}
 	_, _, addressErr := net.SplitHostPort(m.Address)
-	if d.failed || m.Role == "" || !m.State.known() || !validID(m.ID) || addressErr != nil || m.protocols[0] > m.protocols[1] {
+	if d.Bad || m.Role == "" || !m.State.known() || !validID(m.ID) || addressErr != nil || m.protocols[0] > m.protocols[1] {
 		return meta{}, errMeta
 	}
 	return m, nil

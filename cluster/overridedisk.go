@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -72,9 +73,9 @@ func (m *Overrides) load() {
 // saved reads what storeValue wrote, and how long ago. A wall clock that was set
 // back lets no time go by.
 func saved(value []byte, now time.Time) (said []saidOverride, elapsed time.Duration, err error) {
-	d := decoder{b: value}
-	written := time.UnixMilli(int64(d.uint64() & (1<<62 - 1)))
-	said, err = decodeOverrides(d.b)
+	d := codec.Reader{Rest: value}
+	written := time.UnixMilli(int64(d.BigUint64() & (1<<62 - 1)))
+	said, err = decodeOverrides(d.Rest)
 	return said, min(max(0, now.Sub(written)), maxOverrideTime), err
 }
 

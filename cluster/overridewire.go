@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -63,15 +64,15 @@ func appendMilliseconds(b []byte, d time.Duration) []byte {
 
 // decodeOverrides reads a message.
 func decodeOverrides(b []byte) ([]saidOverride, error) {
-	d := decoder{b: b}
-	if v := d.byte(); d.failed || v != overrideFormat {
+	d := codec.Reader{Rest: b}
+	if v := d.Uint8(); d.Bad || v != overrideFormat {
 		return nil, fmt.Errorf("%w: format %d, this node speaks %d", errOverrides, v, overrideFormat)
 	}
 	var all []saidOverride
-	for len(d.b) > 0 {
-		s := d.override()
+	for len(d.Rest) > 0 {
+		s := readOverride(&d)
 		switch {
-		case d.failed:
+		case d.Bad:
 			return nil, fmt.Errorf("%w: cut short, or a field out of range", errOverrides)
 		case !validID(s.node):
 			return nil, fmt.Errorf("%w: node %q", errOverrides, s.node)
@@ -81,23 +82,23 @@ func decodeOverrides(b []byte) ([]saidOverride, error) {
 	return all, nil
 }
 
-func (d *decoder) override() saidOverride {
-	s := saidOverride{subject: limiter.Subject{Hi: d.uint64(), Lo: d.uint64()}}
-	s.counter = d.uvarint()
-	s.node = string(d.bytes(maxIDBytes))
-	ended := d.byte()
+func readOverride(d *codec.Reader) saidOverride {
+	s := saidOverride{subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}}
+	s.counter = d.Uvarint()
+	s.node = string(d.Bytes(maxIDBytes))
+	ended := d.Uint8()
 	if s.counter > maxCounter || ended > 1 {
-		d.failed = true
+		d.Fail()
 	}
-	ms := d.uvarint()
+	ms := d.Uvarint()
 	if ms > uint64(maxOverrideTime/time.Millisecond) {
-		d.failed = true
+		d.Fail()
 	}
 	if s.ended = ended == 1; s.ended {
 		s.age = time.Duration(ms) * time.Millisecond
 		return s
 	}
 	s.left = time.Duration(ms) * time.Millisecond
-	s.value = slices.Clone(d.bytes(MaxOverrideBytes))
+	s.value = slices.Clone(d.Bytes(MaxOverrideBytes))
 	return s
 }

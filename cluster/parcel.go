@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -135,50 +136,50 @@ func (p *parcel) encode() []byte {
 
 // decodeParcel reports whether b makes sense.
 func decodeParcel(b []byte) (p parcel, ok bool) {
-	d := decoder{b: b}
-	p.kind, p.epoch = d.byte(), d.uint64()
-	copy(p.id[:], d.take(len(p.id)))
-	count := d.uvarint()
+	d := codec.Reader{Rest: b}
+	p.kind, p.epoch = d.Uint8(), d.BigUint64()
+	copy(p.id[:], d.Take(uint64(len(p.id))))
+	count := d.Uvarint()
 	if p.kind < parcelReport || p.kind > parcelWoo || count > ring.Partitions {
 		return p, false
 	}
 	p.partitions, p.states = slices.Grow(p.partitions, int(count)), slices.Grow(p.states, int(count))
 	for range count {
-		number := min(d.uvarint(), 2*ring.Partitions)
+		number := min(d.Uvarint(), 2*ring.Partitions)
 		partition := int(number / 2)
-		if d.failed || partition == ring.Partitions {
+		if d.Bad || partition == ring.Partitions {
 			return p, false
 		}
 		p.marked[partition] = number%2 == 1
 		p.partitions = append(p.partitions, partition)
-		p.states = append(p.states, d.bytes(len(d.b)))
+		p.states = append(p.states, d.Bytes(len(d.Rest)))
 	}
-	if count = d.uvarint(); count > uint64(len(d.b)/counterBytes) {
+	if count = d.Uvarint(); count > uint64(len(d.Rest)/counterBytes) {
 		return p, false
 	}
 	for range count {
 		p.durable = append(p.durable, limiter.CounterID{
-			Subject: limiter.Subject{Hi: d.uint64(), Lo: d.uint64()}, Tag: d.uint64(), Algorithm: limiter.Algorithm(d.byte()),
+			Subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}, Tag: d.BigUint64(), Algorithm: limiter.Algorithm(d.Uint8()),
 		})
 	}
-	p.generations = d.generations()
-	copy(p.set[:], d.bytes(len(p.set)))
-	return p, !d.failed && len(d.b) == 0
+	p.generations = readGenerations(&d)
+	copy(p.set[:], d.Bytes(len(p.set)))
+	return p, !d.Bad && len(d.Rest) == 0
 }
 
-// generations reads those of a parcel, nil for none.
-func (d *decoder) generations() map[int]uint64 {
-	count := d.uvarint()
-	if d.failed = d.failed || count > ring.Partitions; d.failed || count == 0 {
+// readGenerations reads those of a parcel, nil for none.
+func readGenerations(d *codec.Reader) map[int]uint64 {
+	count := d.Uvarint()
+	if d.Bad = d.Bad || count > ring.Partitions; d.Bad || count == 0 {
 		return nil
 	}
 	generations := make(map[int]uint64, count)
 	for range count {
-		partition := d.uvarint()
-		if d.failed = d.failed || partition >= ring.Partitions; d.failed {
+		partition := d.Uvarint()
+		if d.Bad = d.Bad || partition >= ring.Partitions; d.Bad {
 			return nil
 		}
-		generations[int(partition)] = d.uvarint()
+		generations[int(partition)] = d.Uvarint()
 	}
 	return generations
 }

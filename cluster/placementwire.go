@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/codec"
 )
 
 // The placement on the wire:
@@ -52,29 +54,29 @@ func encodePlacement(shared uint64, entries []placed) []byte {
 
 // decodePlacement is the inverse of encodePlacement for the given shared.
 func decodePlacement(shared uint64, b []byte) ([]placed, error) {
-	d := decoder{b: b}
-	if v := d.byte(); !d.failed && v != placementVersion {
+	d := codec.Reader{Rest: b}
+	if v := d.Uint8(); !d.Bad && v != placementVersion {
 		return nil, placementError("version %d, this node speaks %d", v, placementVersion)
 	}
-	if s := d.uint64(); !d.failed && s != shared {
+	if s := d.BigUint64(); !d.Bad && s != shared {
 		return nil, placementError("%s", otherShared)
 	}
-	count := d.uvarint()
+	count := d.Uvarint()
 	if count > maxPlacement {
 		return nil, placementError("%d members, at most %d", count, maxPlacement)
 	}
 	var entries []placed
 	for range count {
-		e := placed{id: string(d.bytes(maxIDBytes))}
-		e.incarnation = d.uvarint()
-		e.state = State(d.byte())
+		e := placed{id: string(d.Bytes(maxIDBytes))}
+		e.incarnation = d.Uvarint()
+		e.state = State(d.Uint8())
 		if e.state.gone() {
 			// Beyond its life the exact age of a tombstone says nothing more.
-			ms := min(d.uvarint(), uint64(tombstoneLife.Milliseconds()))
+			ms := min(d.Uvarint(), uint64(tombstoneLife.Milliseconds()))
 			e.age = time.Duration(ms) * time.Millisecond
 		}
 		switch {
-		case d.failed:
+		case d.Bad:
 			return nil, placementError("cut short")
 		case !validID(e.id):
 			return nil, placementError("member id %q", e.id)
@@ -85,7 +87,7 @@ func decodePlacement(shared uint64, b []byte) ([]placed, error) {
 		}
 		entries = append(entries, e)
 	}
-	if d.failed || len(d.b) > 0 {
+	if d.Bad || len(d.Rest) > 0 {
 		return nil, placementError("cut short, or bytes after the end")
 	}
 	return entries, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -118,38 +119,38 @@ type callSpace struct {
 // decode reads a call and reports whether it makes sense. The call is valid
 // until the next decode.
 func (s *callSpace) decode(body []byte, z *zones) bool {
-	d := decoder{rest: body}
-	op := d.uint8()
+	d := codec.Reader{Rest: body}
+	op := d.Uint8()
 	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
 	s.call.Conserve = op&flagConserve != 0
-	s.call.Subject = limiter.Subject{Hi: d.uint64(), Lo: d.uint64()}
+	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}
 	s.call.Hold, s.call.Lapse = limiter.HoldID{}, 0
 	s.call.Receipt, s.call.Charged = limiter.ReceiptID{}, 0
 	if s.call.Op.OfHold() {
-		s.call.Hold = limiter.HoldID{Hi: d.uint64(), Lo: d.uint64()}
+		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
 	}
 	s.call.Lease, s.call.TTL = limiter.LeaseID{}, 0
 	if s.call.Op.OfLease() {
-		s.call.Lease = limiter.LeaseID{Hi: d.uint64(), Lo: d.uint64()}
-		s.call.TTL = time.Duration(min(d.uvarint(), uint64(limiter.MaxTTL)))
+		s.call.Lease = limiter.LeaseID{Hi: d.Uint64(), Lo: d.Uint64()}
+		s.call.TTL = time.Duration(min(d.Uvarint(), uint64(limiter.MaxTTL)))
 	}
 	if s.call.Op == limiter.Hold {
-		s.call.Lapse = time.Duration(min(d.uvarint(), uint64(limiter.MaxLapse)))
+		s.call.Lapse = time.Duration(min(d.Uvarint(), uint64(limiter.MaxLapse)))
 	}
 	if op&flagReceipt != 0 {
-		s.call.Receipt = limiter.ReceiptID{Hi: d.uint64(), Lo: d.uint64()}
+		s.call.Receipt = limiter.ReceiptID{Hi: d.Uint64(), Lo: d.Uint64()}
 	}
 	if s.call.Op == limiter.Settle {
-		s.call.Charged = int64(d.uvarint())
+		s.call.Charged = int64(d.Uvarint())
 	}
-	n := int(d.uint8())
+	n := int(d.Uint8())
 	if s.call.Op > limiter.Settle || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
 		return false
 	}
 	s.call.Charges = s.charges[:n]
 	for i := range s.call.Charges {
 		c := &s.call.Charges[i]
-		*c = limiter.Charge{Tag: d.uint64(), Cost: int64(d.uvarint()), Limit: &s.limits[i]}
+		*c = limiter.Charge{Tag: d.Uint64(), Cost: int64(d.Uvarint()), Limit: &s.limits[i]}
 		if !decodeLimit(&d, c.Limit, z) || c.Cost < 0 {
 			return false
 		}
@@ -162,7 +163,7 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
 	}
-	return d.whole()
+	return d.Done()
 }
 
 // appendEntry writes one call into a frameCalls. left is at least a microsecond.
@@ -184,11 +185,11 @@ type entry struct {
 const maxLeft = 24 * time.Hour
 
 // nextEntry reads the next call. Ask for it while d.rest is not empty.
-func nextEntry(d *decoder) (entry, error) {
-	e := entry{slot: d.uvarint()}
-	e.left = time.Duration(min(d.uvarint(), uint64(maxLeft/time.Microsecond))) * time.Microsecond
-	e.call = d.take(d.uvarint())
-	if d.bad {
+func nextEntry(d *codec.Reader) (entry, error) {
+	e := entry{slot: d.Uvarint()}
+	e.left = time.Duration(min(d.Uvarint(), uint64(maxLeft/time.Microsecond))) * time.Microsecond
+	e.call = d.Take(d.Uvarint())
+	if d.Bad {
 		return entry{}, errMalformed
 	}
 	return e, nil

@@ -10,6 +10,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -124,11 +125,11 @@ func (c *conn) flush() error {
 
 // calls decides a batch.
 func (c *conn) calls(body []byte, arrived time.Duration) error {
-	s, d := c.server, decoder{rest: body}
-	c.theirs = d.uint64()
+	s, d := c.server, codec.Reader{Rest: body}
+	c.theirs = d.Uint64()
 	ahead := lookahead{d, s.options.Prefetch}
 	ahead.advance(limiter.PrefetchDistance)
-	for n := 0; len(d.rest) > 0; n++ {
+	for n := 0; len(d.Rest) > 0; n++ {
 		ahead.advance(1)
 		e, err := nextEntry(&d)
 		if err != nil {
@@ -151,7 +152,7 @@ func (c *conn) calls(body []byte, arrived time.Duration) error {
 		}
 		c.replies = appendReply(c.replies, e.slot, c.sayable(verdict), results)
 	}
-	if d.bad {
+	if d.Bad {
 		return errMalformed
 	}
 	c.closeReplies()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -46,12 +47,12 @@ func appendCooldowns(body []byte, call *limiter.Call) []byte {
 
 // decodeCooldowns reads the cool-downs of call and reports whether they make
 // sense.
-func decodeCooldowns(d *decoder, call *limiter.Call) bool {
-	flags := d.uint8()
+func decodeCooldowns(d *codec.Reader, call *limiter.Call) bool {
+	flags := d.Uint8()
 	call.Patient = flags == flagPatient
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		written := d.uvarint()
+		written := d.Uvarint()
 		if written>>1 > uint64(limiter.MaxCooldown) || written == extendBit {
 			return false
 		}

@@ -1,6 +1,10 @@
 package transport
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/murmurate/murmurate/internal/codec"
+)
 
 // kind says what a frame holds. The numbers travel between nodes: the list
 // is closed and only appended to, and a new kind needs a new protocol
@@ -70,9 +74,9 @@ func appendPing(b []byte, k kind, digest, seq uint64) []byte {
 }
 
 func decodePing(body []byte) (digest, seq uint64, err error) {
-	d := decoder{rest: body}
-	digest, seq = d.uint64(), d.uvarint()
-	if !d.whole() {
+	d := codec.Reader{Rest: body}
+	digest, seq = d.Uint64(), d.Uvarint()
+	if !d.Done() {
 		return 0, 0, errMalformed
 	}
 	return digest, seq, nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -65,15 +66,15 @@ func FuzzEntries(f *testing.F) {
 	}
 	f.Add(appendEntry(appendEntry(nil, 1, time.Second, body), 2, time.Hour, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d := decoder{rest: b}
-		for len(d.rest) > 0 {
-			before := len(d.rest)
+		d := codec.Reader{Rest: b}
+		for len(d.Rest) > 0 {
+			before := len(d.Rest)
 			e, err := nextEntry(&d)
 			if err != nil {
 				return
 			}
-			if e.left < 0 || e.left > maxLeft || len(d.rest) >= before {
-				t.Fatalf("entry %+v, %d of %d bytes left", e, len(d.rest), before)
+			if e.left < 0 || e.left > maxLeft || len(d.Rest) >= before {
+				t.Fatalf("entry %+v, %d of %d bytes left", e, len(d.Rest), before)
 			}
 		}
 	})
@@ -85,14 +86,14 @@ func FuzzReply(f *testing.F) {
 	f.Add(appendReply(nil, 2, Verdict{}, []limiter.Result{{Contended: true, Limit: 5}, {Allowed: true}}))
 	f.Add(appendReply(nil, 9, Verdict{Code: CodeElsewhere, Holder: "n2"}, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d := decoder{rest: b}
+		d := codec.Reader{Rest: b}
 		var r, again reply
-		for len(d.rest) > 0 {
+		for len(d.Rest) > 0 {
 			if r.next(&d) != nil {
 				return
 			}
-			second := decoder{rest: appendReply(nil, r.slot, Verdict{Code: r.code, Holder: r.holder}, r.results)}
-			if again.next(&second) != nil || !second.whole() || again.slot != r.slot || again.code != r.code || again.holder != r.holder {
+			second := codec.Reader{Rest: appendReply(nil, r.slot, Verdict{Code: r.code, Holder: r.holder}, r.results)}
+			if again.next(&second) != nil || !second.Done() || again.slot != r.slot || again.code != r.code || again.holder != r.holder {
 				t.Fatalf("%+v became %+v", r, again)
 			}
 			for i := range r.results {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/murmurate/murmurate/internal/codec"
 )
 
 // The protocol versions that this package speaks. Both ends use the highest
@@ -45,22 +47,22 @@ func encodeHello(h *hello) []byte {
 	b = append(b, h.min, h.max)
 	b = binary.LittleEndian.AppendUint64(b, h.Cluster)
 	b = binary.LittleEndian.AppendUint64(b, h.Incarnation)
-	b = appendShort(b, h.ID)
-	b = appendShort(b, h.Version)
-	b = appendShort(b, h.wanted)
+	b = codec.AppendShort(b, h.ID)
+	b = codec.AppendShort(b, h.Version)
+	b = codec.AppendShort(b, h.wanted)
 	return closeFrame(b, 0)
 }
 
 // decodeHello ignores what later versions append.
 func decodeHello(body []byte) (*hello, error) {
-	d := decoder{rest: body}
-	if m := d.take(4); d.bad || binary.LittleEndian.Uint32(m) != magic {
+	d := codec.Reader{Rest: body}
+	if m := d.Take(4); d.Bad || binary.LittleEndian.Uint32(m) != magic {
 		return nil, fmt.Errorf("%w: not a hello", errMalformed)
 	}
-	h := &hello{min: d.uint8(), max: d.uint8()}
-	h.Cluster, h.Incarnation = d.uint64(), d.uint64()
-	h.ID, h.Version, h.wanted = string(d.short()), string(d.short()), string(d.short())
-	if d.bad || h.ID == "" || h.min > h.max {
+	h := &hello{min: d.Uint8(), max: d.Uint8()}
+	h.Cluster, h.Incarnation = d.Uint64(), d.Uint64()
+	h.ID, h.Version, h.wanted = string(d.Short()), string(d.Short()), string(d.Short())
+	if d.Bad || h.ID == "" || h.min > h.max {
 		return nil, fmt.Errorf("%w: hello", errMalformed)
 	}
 	return h, nil
@@ -92,10 +94,10 @@ func printable(text []byte) string {
 }
 
 func decodeRefusal(body []byte) (*refusal, error) {
-	d := decoder{rest: body}
-	r := &refusal{reason: reason(d.uint8()), remote: true}
-	r.detail = printable(d.take(d.uvarint()))
-	if d.bad {
+	d := codec.Reader{Rest: body}
+	r := &refusal{reason: reason(d.Uint8()), remote: true}
+	r.detail = printable(d.Take(d.Uvarint()))
+	if d.Bad {
 		return nil, fmt.Errorf("%w: refusal", errMalformed)
 	}
 	return r, nil

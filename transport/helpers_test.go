@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -98,13 +99,13 @@ func (p *numbers) Merge(state []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.merges++
-	d := decoder{rest: state}
-	for len(d.rest) > 0 {
-		if n := d.uint64(); !d.bad && !slices.Contains(p.set, n) {
+	d := codec.Reader{Rest: state}
+	for len(d.Rest) > 0 {
+		if n := d.Uint64(); !d.Bad && !slices.Contains(p.set, n) {
 			p.set = append(p.set, n)
 		}
 	}
-	if d.bad {
+	if d.Bad {
 		return errors.New("odd length")
 	}
 	return nil

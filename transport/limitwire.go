@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -34,7 +35,7 @@ func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	if l.Zone == nil {
 		return append(b, 0), nil
 	}
-	return appendShort(b, l.Zone.String()), nil
+	return codec.AppendShort(b, l.Zone.String()), nil
 }
 
 // LimitReader reads what [AppendLimit] has written. It remembers the time
@@ -45,23 +46,23 @@ type LimitReader struct{ zones zones }
 // Read reads a limit without its name off the front of b and returns what
 // follows. ok is false if none is there that can be used.
 func (r *LimitReader) Read(b []byte, l *limiter.Limit) (rest []byte, ok bool) {
-	d := decoder{rest: b}
+	d := codec.Reader{Rest: b}
 	ok = decodeLimit(&d, l, &r.zones)
-	return d.rest, ok
+	return d.Rest, ok
 }
 
 // decodeLimit reads a limit and reports whether it is one that can be used.
-func decodeLimit(d *decoder, l *limiter.Limit, z *zones) bool {
-	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.uint8())}
-	align := d.uint8()
+func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zones) bool {
+	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.Uint8())}
+	align := d.Uint8()
 	l.Align, l.Durable = limiter.Align(align&^durableBit), align&durableBit != 0
-	l.Count = int64(d.uvarint())
-	l.Period = time.Duration(d.uvarint())
-	l.Burst = int64(d.uvarint())
+	l.Count = int64(d.Uvarint())
+	l.Period = time.Duration(d.Uvarint())
+	l.Burst = int64(d.Uvarint())
 	if l.Align == limiter.AlignCalendar {
-		l.Calendar = limiter.Calendar(d.uint8())
-		l.Anchor = int(d.uvarint())
-		if name := d.short(); len(name) > 0 {
+		l.Calendar = limiter.Calendar(d.Uint8())
+		l.Anchor = int(d.Uvarint())
+		if name := d.Short(); len(name) > 0 {
 			zone, err := z.find(name)
 			if err != nil {
 				return false
@@ -69,7 +70,7 @@ func decodeLimit(d *decoder, l *limiter.Limit, z *zones) bool {
 			l.Zone = zone
 		}
 	}
-	return !d.bad && l.Validate() == nil
+	return !d.Bad && l.Validate() == nil
 }
 
 // canTravel reports whether a peer can find the limit's zone by its name.

@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,8 +29,8 @@ func appendTokens(b []byte, id limiter.HoldID, tokens int64) []byte {
 }
 
 // decodeLoan reads a loan and reports whether it makes sense.
-func decodeLoan(d *decoder, l *limiter.Loan) bool {
-	l.ID, l.Want = limiter.HoldID{Hi: d.uint64(), Lo: d.uint64()}, int64(d.uvarint())
-	l.Back, l.Unused = limiter.HoldID{Hi: d.uint64(), Lo: d.uint64()}, int64(d.uvarint())
+func decodeLoan(d *codec.Reader, l *limiter.Loan) bool {
+	l.ID, l.Want = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())
+	l.Back, l.Unused = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())
 	return l.Want >= 0 && l.Unused >= 0 && *l != limiter.Loan{}
 }

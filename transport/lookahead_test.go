@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -21,7 +22,7 @@ func TestLookaheadTellsOfTakes(t *testing.T) {
 		frame = appendEntry(frame, 0, time.Second, encoded)
 	}
 	var told []uint64
-	ahead := lookahead{decoder{rest: frame[:len(frame)-1]}, func(s limiter.Subject, tag uint64) {
+	ahead := lookahead{codec.Reader{Rest: frame[:len(frame)-1]}, func(s limiter.Subject, tag uint64) {
 		if tag == held.Charges[0].Tag {
 			told = append(told, s.Lo)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -130,7 +131,7 @@ func TestContendedOnTheWire(t *testing.T) {
 	t.Parallel()
 	var r limiter.Result
 	b := appendResult(nil, &limiter.Result{Contended: true, Limit: 7})
-	if decodeResult(&decoder{rest: b}, &r); r.Allowed || !r.Contended || b[0] == 1 {
+	if decodeResult(&codec.Reader{Rest: b}, &r); r.Allowed || !r.Contended || b[0] == 1 {
 		t.Errorf("%x became %+v", b, r)
 	}
 }

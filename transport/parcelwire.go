@@ -3,6 +3,8 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/murmurate/murmurate/internal/codec"
 )
 
 // A frameParcel and a frameAnswer hold a part of a parcel, or of the answer to
@@ -31,13 +33,13 @@ func (p *part) append(b []byte, k kind) []byte {
 
 // decodePart reads a part, whose bytes alias the frame.
 func decodePart(body []byte) (part, error) {
-	d := decoder{rest: body}
-	p := part{digest: d.uint64(), note: d.uvarint()}
-	rest := d.uvarint()
-	if d.bad || rest > MaxParcelBytes {
+	d := codec.Reader{Rest: body}
+	p := part{digest: d.Uint64(), note: d.Uvarint()}
+	rest := d.Uvarint()
+	if d.Bad || rest > MaxParcelBytes {
 		return part{}, errMalformed
 	}
-	p.rest, p.bytes = int(rest), d.rest
+	p.rest, p.bytes = int(rest), d.Rest
 	return p, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,7 +20,7 @@ func appendReply(b []byte, slot uint64, v Verdict, results []limiter.Result) []b
 	switch v.Code {
 	case CodeOK:
 	case CodeElsewhere:
-		return appendShort(b, v.Holder)
+		return codec.AppendShort(b, v.Holder)
 	default:
 		return b
 	}
@@ -40,13 +41,13 @@ type reply struct {
 }
 
 // next reads a reply. Ask for it while d.rest is not empty.
-func (r *reply) next(d *decoder) error {
-	r.slot, r.code, r.holder, r.results = d.uvarint(), Code(d.uint8()), "", nil
+func (r *reply) next(d *codec.Reader) error {
+	r.slot, r.code, r.holder, r.results = d.Uvarint(), Code(d.Uint8()), "", nil
 	switch r.code {
 	case CodeElsewhere:
-		r.holder = string(d.short())
+		r.holder = string(d.Short())
 	case CodeOK:
-		n := int(d.uint8())
+		n := int(d.Uint8())
 		if n > limiter.MaxCharges {
 			return errMalformed
 		}
@@ -56,7 +57,7 @@ func (r *reply) next(d *decoder) error {
 		}
 	default:
 	}
-	if d.bad {
+	if d.Bad {
 		return errMalformed
 	}
 	return nil
@@ -95,17 +96,17 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 	return binary.AppendVarint(b, int64(r.Delay))
 }
 
-func decodeResult(d *decoder, r *limiter.Result) {
-	flags := d.uint8()
+func decodeResult(d *codec.Reader, r *limiter.Result) {
+	flags := d.Uint8()
 	r.Allowed, r.Contended, r.Cooling = flags == flagAllowed, flags == flagContended, flags == flagCooling
-	r.Source, r.Lent = limiter.Source(d.uint8()), 0
+	r.Source, r.Lent = limiter.Source(d.Uint8()), 0
 	if flags == flagLent {
-		r.Allowed, r.Lent = true, int32(min(d.uvarint(), math.MaxInt32))
+		r.Allowed, r.Lent = true, int32(min(d.Uvarint(), math.MaxInt32))
 	}
-	r.Limit = int64(d.uvarint())
-	r.Remaining = int64(d.uvarint())
-	r.RetryAfter = time.Duration(d.varint())
-	r.NextUnit = time.Duration(d.varint())
-	r.ResetAfter = time.Duration(d.varint())
-	r.Delay = time.Duration(d.varint())
+	r.Limit = int64(d.Uvarint())
+	r.Remaining = int64(d.Uvarint())
+	r.RetryAfter = time.Duration(d.Varint())
+	r.NextUnit = time.Duration(d.Varint())
+	r.ResetAfter = time.Duration(d.Varint())
+	r.Delay = time.Duration(d.Varint())
 }

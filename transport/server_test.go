@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -59,11 +60,11 @@ func encoded(t *testing.T, c *limiter.Call) []byte {
 // codes returns the codes of the next replies, by slot.
 func (s *script) codes() map[uint64]Code {
 	s.t.Helper()
-	d := decoder{rest: s.expect(frameReplies)}
-	d.uint64()
+	d := codec.Reader{Rest: s.expect(frameReplies)}
+	d.Uint64()
 	codes := make(map[uint64]Code)
 	var r reply
-	for len(d.rest) > 0 {
+	for len(d.Rest) > 0 {
 		if err := r.next(&d); err != nil {
 			s.t.Fatal(err)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/codec"
 )
 
 // read takes in what the peer sends until the session ends.
@@ -38,12 +40,12 @@ func (s *session) read() error {
 
 // replies hands each answer of a frame to its caller.
 func (s *session) replies(body []byte, r *reply) error {
-	d := decoder{rest: body}
-	digest := d.uint64()
+	d := codec.Reader{Rest: body}
+	digest := d.Uint64()
 	if err := s.answerAll(&d, r); err != nil {
 		return err
 	}
-	if d.bad {
+	if d.Bad {
 		return errMalformed
 	}
 	s.compare(digest)
@@ -51,11 +53,11 @@ func (s *session) replies(body []byte, r *reply) error {
 }
 
 // answerAll takes the lock and reads the clock once for a whole frame.
-func (s *session) answerAll(d *decoder, r *reply) error {
+func (s *session) answerAll(d *codec.Reader, r *reply) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	for len(d.rest) > 0 {
+	for len(d.Rest) > 0 {
 		if err := r.next(d); err != nil {
 			return err
 		}

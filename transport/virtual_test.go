@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -73,9 +74,9 @@ func (s *script) expect(want kind) []byte {
 // entries returns the slots and times left of the next batch.
 func (s *script) entries() (slots []uint64, left []time.Duration) {
 	s.t.Helper()
-	d := decoder{rest: s.expect(frameCalls)}
-	d.uint64()
-	for len(d.rest) > 0 {
+	d := codec.Reader{Rest: s.expect(frameCalls)}
+	d.Uint64()
+	for len(d.Rest) > 0 {
 		e, err := nextEntry(&d)
 		if err != nil {
 			s.t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -228,7 +229,7 @@ func TestCallsThatMakeNoSense(t *testing.T) {
 			*c.Charges[0].Limit = limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1, Period: time.Minute,
 				Align: limiter.AlignCalendar, Calendar: limiter.Minute}
 		})
-		return appendShort(b[:len(b)-1], zone)
+		return codec.AppendShort(b[:len(b)-1], zone)
 	}
 	var z zones
 	var space callSpace
@@ -287,7 +288,7 @@ func TestRepliesSurviveTheWire(t *testing.T) {
 	for _, code := range Codes() {
 		b = appendReply(b, uint64(code), Verdict{Code: code}, results)
 	}
-	d := decoder{rest: b}
+	d := codec.Reader{Rest: b}
 	var r reply
 	for _, code := range Codes() {
 		if err := r.next(&d); err != nil {
@@ -303,7 +304,7 @@ func TestRepliesSurviveTheWire(t *testing.T) {
 			t.Errorf("%v comes with results", code)
 		}
 	}
-	if !d.whole() {
+	if !d.Done() {
 		t.Error("bytes left over")
 	}
 }

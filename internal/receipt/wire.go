@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/token"
+	"github.com/murmurate/murmurate/internal/codec"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -28,7 +28,7 @@ func (r *Receipt) encode() ([]byte, error) {
 	b := []byte{version}
 	b = appendPair(b, r.ID.Hi, r.ID.Lo)
 	b = binary.AppendUvarint(b, uint64(r.Expires.UnixMilli()))
-	b = token.AppendText(b, r.Node)
+	b = codec.AppendShort(b, r.Node)
 	b = append(b, byte(len(r.Parts)))
 	for i := range r.Parts {
 		var err error
@@ -52,11 +52,11 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	}
 	b = appendPair(b, p.Subject.Hi, p.Subject.Lo)
 	b = binary.AppendUvarint(append(b, place), uint64(p.Charged))
-	b = token.AppendText(b, p.Policy)
+	b = codec.AppendShort(b, p.Policy)
 	b = append(b, byte(len(p.Limits)))
 	for i := range p.Limits {
 		var err error
-		b = append(token.AppendText(b, p.Limits[i].Name), byte(p.Limits[i].Unit))
+		b = append(codec.AppendShort(b, p.Limits[i].Name), byte(p.Limits[i].Unit))
 		if b, err = transport.AppendLimit(b, &p.Limits[i]); err != nil {
 			return nil, err
 		}
@@ -70,14 +70,14 @@ func appendPair(b []byte, hi, lo uint64) []byte {
 
 // decode reads what encode wrote.
 func (s *Signer) decode(b []byte) (*Receipt, bool) {
-	d := token.Reader{Rest: b}
+	d := codec.Reader{Rest: b}
 	if d.Uint8() != version {
 		return nil, false
 	}
 	r := new(Receipt)
 	r.ID.Hi, r.ID.Lo = d.Uint64(), d.Uint64()
 	r.Expires = time.UnixMilli(int64(d.Uvarint()))
-	r.Node = d.Text()
+	r.Node = string(d.Short())
 	r.Parts = make([]Part, d.Uint8())
 	for i := range r.Parts {
 		readPart(&d, &r.Parts[i], &s.limits)
@@ -89,17 +89,17 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 }
 
 // readPart reads one part.
-func readPart(d *token.Reader, p *Part, limits *transport.LimitReader) {
+func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 	p.Subject.Hi, p.Subject.Lo = d.Uint64(), d.Uint64()
 	place := d.Uint8()
 	p.Place = Place(place &^ (flagShadow | flagConserve))
 	p.Shadow, p.Conserve = place&flagShadow != 0, place&flagConserve != 0
 	p.Charged = int64(d.Uvarint())
-	p.Policy = d.Text()
+	p.Policy = string(d.Short())
 	n := int(d.Uint8())
 	d.Bad = d.Bad || p.Place > Share || p.Charged < 0 || n < 1 || n > limiter.MaxCharges
 	for !d.Bad && len(p.Limits) < n {
-		name, unit := d.Text(), limiter.Unit(d.Uint8())
+		name, unit := string(d.Short()), limiter.Unit(d.Uint8())
 		var l limiter.Limit
 		rest, ok := limits.Read(d.Rest, &l)
 		l.Name, l.Unit, d.Rest = name, unit, rest

@@ -1,4 +1,4 @@
-package token
+package codec
 
 import (
 	"encoding/binary"
@@ -10,12 +10,12 @@ import (
 // What was written is read again, and nothing beyond it.
 func TestReader(t *testing.T) {
 	t.Parallel()
-	b := AppendText(binary.LittleEndian.AppendUint64([]byte{7}, math.MaxUint64), "name")
-	b = binary.AppendUvarint(AppendText(b, strings.Repeat("n", 300)), math.MaxInt64)
+	b := AppendShort(binary.LittleEndian.AppendUint64([]byte{7}, math.MaxUint64), "name")
+	b = binary.AppendUvarint(AppendShort(b, strings.Repeat("n", 300)), math.MaxInt64)
 	read := func(b []byte) (r Reader, same bool) {
 		r.Rest = b
-		same = r.Uint8() == 7 && r.Uint64() == math.MaxUint64 && r.Text() == "name" &&
-			r.Text() == strings.Repeat("n", 255) && r.Uvarint() == math.MaxInt64
+		same = r.Uint8() == 7 && r.Uint64() == math.MaxUint64 && string(r.Short()) == "name" &&
+			string(r.Short()) == strings.Repeat("n", 255) && r.Uvarint() == math.MaxInt64
 		return r, same
 	}
 	if r, same := read(b); !same || r.Bad || len(r.Rest) > 0 {

@@ -1,0 +1,14 @@
+// Package randid makes the random IDs of holds, leases and receipts.
+package randid
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+)
+
+// New returns an ID of 128 bits from the system's secure random source.
+func New[ID ~struct{ Hi, Lo uint64 }]() ID {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return ID{Hi: binary.LittleEndian.Uint64(b[:8]), Lo: binary.LittleEndian.Uint64(b[8:])}
+}
