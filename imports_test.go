@@ -25,7 +25,14 @@ limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter
 transport                        < limiter internal/codec internal/resources
-cluster                          < limiter ring internal/codec internal/hotkey internal/randid internal/resources
+cluster/internal/base            < limiter ring
+cluster/internal/clustertest     < limiter ring cluster/internal/base
+cluster/internal/overrides       < limiter cluster/internal/base internal/codec
+cluster/internal/fallback        < limiter ring cluster/internal/base internal/randid
+cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
+cluster/internal/custody         < limiter ring cluster/internal/base cluster/internal/fallback internal/codec internal/hotkey
+cluster/internal/route           < limiter cluster/internal/base internal/hotkey internal/randid
+cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/custody cluster/internal/route internal/hotkey
 journal                          < limiter
 internal/codec                   <
 internal/configfile              <
@@ -55,7 +62,9 @@ cmd/murmurate                    < . config httpapi observe cluster limiter poli
 const thirdPartyRules = `
 limiter       < github.com/cespare/xxhash/v2
 ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
-cluster       < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist github.com/dchest/siphash
+cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
+cluster/internal/custody < github.com/cespare/xxhash/v2
+cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
 journal       < go.etcd.io/bbolt
 .             < github.com/cespare/xxhash/v2
 internal/diskfault < golang.org/x/sys

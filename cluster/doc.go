@@ -23,4 +23,7 @@
 // limit is exact, whoever joins or leaves. At any time at most one node decides for
 // a key by its whole limit. Not guaranteed: that a node which acts for another knows
 // what that one admitted in its last 20 ms.
+//
+// This package declares the released API. The types are thin wrappers around the
+// packages in cluster/internal: route, custody, membership, fallback and overrides.
 package cluster

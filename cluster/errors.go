@@ -1,20 +1,25 @@
 package cluster
 
-import (
-	"errors"
-	"fmt"
-)
+import "github.com/murmurate/murmurate/cluster/internal/base"
 
 // ErrUnreachable is every failure to have a call decided by the owner of its
 // key. The caller applies the policy's failure mode.
-var ErrUnreachable = errors.New("owner out of reach")
+var ErrUnreachable = base.ErrUnreachable
 
 // ErrNoOwner is the UnreachableError.Err of a client that knows no owner yet.
-var ErrNoOwner = errors.New("no owner is known")
+var ErrNoOwner = base.ErrNoOwner
 
 // ErrNoSession is the UnreachableError.Err when the session to the owner is
 // down, so that nothing was sent.
-var ErrNoSession = errors.New("no session")
+var ErrNoSession = base.ErrNoSession
+
+// ErrNotSent means that a parcel did not reach the peer.
+var ErrNotSent = base.ErrNotSent
+
+// ErrNotKept means that a counter could not be kept where it is to outlive its owner,
+// in time or at all: a durable one on disk, or one of a limit that cuts must not exceed
+// on the standby. A call with a durable limit was not charged; any other may have been.
+var ErrNotKept = base.ErrNotKept
 
 // ElsewhereError is what a node answers that has not got the counters of a call.
 // Nothing was charged.
@@ -25,12 +30,11 @@ type ElsewhereError struct {
 }
 
 // Error names the member.
-func (e *ElsewhereError) Error() string {
-	if e.Holder == "" {
-		return "the counters of this key are nowhere yet"
-	}
-	return "the counters of this key are with " + e.Holder
-}
+func (e *ElsewhereError) Error() string { return (*base.ElsewhereError)(e).Error() }
+
+// Unwrap returns the same redirect in the form that the router recognizes, so that a
+// [Peer] can return an ElsewhereError, wrapped or not.
+func (e *ElsewhereError) Unwrap() error { return (*base.ElsewhereError)(e) }
 
 // UnreachableError is the ErrUnreachable with its details.
 type UnreachableError struct {
@@ -42,12 +46,7 @@ type UnreachableError struct {
 }
 
 // Error names the member and the cause.
-func (e *UnreachableError) Error() string {
-	if e.Member == "" {
-		return e.Err.Error()
-	}
-	return fmt.Sprintf("owner %s is out of reach: %v", e.Member, e.Err)
-}
+func (e *UnreachableError) Error() string { return (*base.UnreachableError)(e).Error() }
 
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.Err }

@@ -1,30 +1,27 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/cluster/internal/overrides"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // MaxOverrides is how many overrides can be in force. What two sides of a cut
 // have set can be more together.
-const MaxOverrides = 10_000
+const MaxOverrides = overrides.MaxOverrides
+
+// MaxOverrideBytes bounds the value of an override.
+const MaxOverrideBytes = overrides.MaxOverrideBytes
 
 // Errors of an override that is not set.
 var (
 	// ErrOverridesFull means that as many are in force as there can be.
-	ErrOverridesFull = fmt.Errorf("%d overrides that were set at run time are in force, and there can be no more: remove some, let them expire, or move lasting ones to the configuration", MaxOverrides)
+	ErrOverridesFull = overrides.ErrOverridesFull
 	// ErrOverridesClosed means that they are closed.
-	ErrOverridesClosed = errors.New("the overrides are closed")
-	errOverrideLong    = fmt.Errorf("an override takes at most %d bytes", MaxOverrideBytes)
+	ErrOverridesClosed = overrides.ErrOverridesClosed
 )
 
 // Override is one that is in force.
@@ -44,16 +41,11 @@ type Override struct {
 // Over reports whether o was said after other, by the order of all that is
 // said.
 func (o *Override) Over(other *Override) bool {
-	return overrideVersion{o.Counter, o.Node}.over(overrideVersion{other.Counter, other.Node})
+	return (*overrides.Override)(o).Over((*overrides.Override)(other))
 }
 
 // Left is how long o stays in force, at least 1 ns; 0: for good.
-func (o *Override) Left() time.Duration {
-	if o.Expires.IsZero() {
-		return 0
-	}
-	return max(time.Until(o.Expires), 1)
-}
+func (o *Override) Left() time.Duration { return (*overrides.Override)(o).Left() }
 
 // OverrideStore keeps overrides on disk.
 type OverrideStore interface {
@@ -83,83 +75,24 @@ type OverridesOptions struct {
 // telling the others every change. The last word wins. See DESIGN.md.
 //
 // It is safe for concurrent use.
-type Overrides struct {
-	o       OverridesOptions
-	head    atomic.Uint64 // number of the newest change
-	count   atomic.Int64  // in force
-	closing chan struct{}
-	running sync.WaitGroup
+type Overrides overrides.Overrides
 
-	// saving is held while something is written to the store, and taken
-	// before mu: what is on disk never becomes older.
-	saving sync.Mutex
-
-	mu      sync.Mutex
-	over    bool
-	records map[limiter.Subject]*overrideRecord
-	changes changeLog
-	ended   int    // records that have
-	counter uint64 // the highest that was heard of
-	floor   uint64 // the highest of a record that ended and is forgotten
-	// dormant are stored overrides that expired while the node was down, going by
-	// a wall clock that may be wrong. They do not apply, but they stay on disk as
-	// they are, and peers are not told that they have ended.
-	dormant map[limiter.Subject]overrideVersion
-	loaded  time.Time // when the store was read
-	// unsaved are those whose record in the store is not the newest.
-	unsaved map[limiter.Subject]struct{}
-	// next is when something expires or may be forgotten; zero: nothing does.
-	next time.Time
-
-	dirty  chan struct{} // has room for one signal: there is something to save
-	sooner chan struct{} // has room for one signal: next has come closer
-}
+func (m *Overrides) impl() *overrides.Overrides { return (*overrides.Overrides)(m) }
 
 // NewOverrides takes up what was saved.
 func NewOverrides(o OverridesOptions) *Overrides {
-	if o.Changed == nil {
-		o.Changed = func([]limiter.Subject) {}
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	m := &Overrides{
-		o:       o,
-		closing: make(chan struct{}),
-		records: make(map[limiter.Subject]*overrideRecord),
-		dormant: make(map[limiter.Subject]overrideVersion),
-		unsaved: make(map[limiter.Subject]struct{}),
-		dirty:   make(chan struct{}, 1),
-		sooner:  make(chan struct{}, 1),
-	}
-	m.load()
-	return m
+	return (*Overrides)(overrides.New(overrides.Options{
+		Node: o.Node, Store: o.Store, Saved: o.Saved, Changed: o.Changed, Logger: o.Logger,
+	}))
 }
 
 // Start begins what goes on in the background: what has expired ends, and what
 // others say is saved. The caller ends it with Close.
-func (m *Overrides) Start() {
-	m.running.Go(m.expire)
-	if m.o.Store != nil {
-		m.running.Go(m.save)
-	}
-}
+func (m *Overrides) Start() { m.impl().Start() }
 
 // Close ends what goes on in the background. Until ctx ends, it saves what was
 // heard from others last. It is not idempotent.
-func (m *Overrides) Close(ctx context.Context) error {
-	close(m.closing)
-	m.running.Wait()
-	m.mu.Lock()
-	m.over = true
-	m.mu.Unlock()
-	for ctx.Err() == nil && m.o.Store != nil {
-		if more, err := m.flush(); !more || err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func (m *Overrides) Close(ctx context.Context) error { return m.impl().Close(ctx) }
 
 // Set puts value in force for subject on this node, and ends what is in force
 // for others that it takes the place of. It is durable when Set returns. The
@@ -168,133 +101,46 @@ func (m *Overrides) Close(ctx context.Context) error {
 //
 // ErrOverridesFull, or the store's error: nothing has changed.
 func (m *Overrides) Set(subject limiter.Subject, value []byte, expiresIn time.Duration, instead ...limiter.Subject) (Override, error) {
-	if len(value) > MaxOverrideBytes {
-		return Override{}, errOverrideLong
-	}
-	m.saving.Lock()
-	defer m.saving.Unlock()
-	said := []saidOverride{{subject: subject, value: slices.Clone(value), left: min(expiresIn, maxOverrideTime)}}
-	said = append(said, m.endings(instead)...)
-	now := time.Now()
-	if err := m.say(said, now); err != nil {
-		return Override{}, err
-	}
-	r := said[0].heard(now)
-	return r.override(subject), nil
+	o, err := m.impl().Set(subject, value, expiresIn, instead...)
+	return Override(o), err
 }
 
 // Remove ends what is in force for the subjects, and reports whether anything
 // was. It is durable when Remove returns. With an error nothing has changed.
 func (m *Overrides) Remove(subjects ...limiter.Subject) (bool, error) {
-	m.saving.Lock()
-	defer m.saving.Unlock()
-	said := m.endings(subjects)
-	if len(said) == 0 {
-		return false, nil
-	}
-	if err := m.say(said, time.Now()); err != nil {
-		return false, err
-	}
-	return true, nil
-}
-
-// endings are the words that end those of the subjects that are in force.
-func (m *Overrides) endings(subjects []limiter.Subject) (said []saidOverride) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, s := range subjects {
-		if r := m.records[s]; r != nil && r.inForce() {
-			said = append(said, saidOverride{subject: s, ended: true})
-		}
-	}
-	return said
-}
-
-// say makes this node's word durable, and then valid. The caller holds saving.
-func (m *Overrides) say(said []saidOverride, now time.Time) error {
-	if err := m.stamp(said, now); err != nil {
-		return err
-	}
-	if m.o.Store != nil {
-		records := make(map[string][]byte, len(said))
-		for i := range said {
-			records[storeKey(said[i].subject)] = storeValue(&said[i], now)
-		}
-		if err := m.o.Store.Put(records); err != nil {
-			return err
-		}
-	}
-	m.mu.Lock()
-	changed := m.hear(said, now)
-	for i := range said {
-		if r := m.records[said[i].subject]; r.overrideVersion == said[i].overrideVersion {
-			delete(m.unsaved, said[i].subject)
-		}
-	}
-	m.mu.Unlock()
-	m.tell(changed)
-	return nil
-}
-
-// stamp gives said a version above all that this node has heard of. The wall
-// clock keeps a node that has forgotten, or has not heard, from saying
-// something that is older than what it replaces.
-func (m *Overrides) stamp(said []saidOverride, now time.Time) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.over {
-		return ErrOverridesClosed
-	}
-	for i := range said {
-		r := m.records[said[i].subject]
-		if !said[i].ended && (r == nil || !r.inForce()) && m.count.Load() >= MaxOverrides {
-			return ErrOverridesFull
-		}
-	}
-	m.counter = max(m.counter+1, uint64(max(0, now.UnixMilli())))
-	for i := range said {
-		said[i].overrideVersion = overrideVersion{m.counter, m.o.Node}
-	}
-	return nil
-}
-
-// tell calls Changed. The caller does not hold mu.
-func (m *Overrides) tell(changed []limiter.Subject) {
-	if len(changed) > 0 {
-		m.o.Changed(changed)
-	}
+	return m.impl().Remove(subjects...)
 }
 
 // Get returns what is in force for subject.
 func (m *Overrides) Get(subject limiter.Subject) (Override, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.records[subject]
-	if r == nil || !r.inForce() {
-		return Override{}, false
-	}
-	return r.override(subject), true
+	o, ok := m.impl().Get(subject)
+	return Override(o), ok
 }
 
 // All returns what is in force, by subject.
 func (m *Overrides) All() []Override {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	all := make([]Override, 0, m.count.Load())
-	for subject, r := range m.records {
-		if r.inForce() {
-			all = append(all, r.override(subject))
-		}
+	inForce := m.impl().All()
+	all := make([]Override, len(inForce))
+	for i, o := range inForce {
+		all[i] = Override(o)
 	}
-	slices.SortFunc(all, func(a, b Override) int {
-		return cmp.Or(cmp.Compare(a.Subject.Hi, b.Subject.Hi), cmp.Compare(a.Subject.Lo, b.Subject.Lo))
-	})
 	return all
 }
 
 // Len is the number of overrides in force.
-func (m *Overrides) Len() int { return int(m.count.Load()) }
+func (m *Overrides) Len() int { return m.impl().Len() }
 
-func (r *overrideRecord) override(subject limiter.Subject) Override {
-	return Override{Subject: subject, Value: r.value, Node: r.node, Expires: r.expires, Counter: r.counter}
+// Head is the number of the newest change, 0 before the first. Saved overrides
+// are changes too: peers are told of them.
+func (m *Overrides) Head() uint64 { return m.impl().Head() }
+
+// Since appends to b the records that changed after the given number, in that
+// order, as far as limit bytes go, and at least one. upTo is the number up to
+// which whoever reads it then knows everything.
+func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo uint64) {
+	return m.impl().Since(b, after, limit)
 }
+
+// Merge takes in what another node's Since gave. With an error nothing was
+// taken in.
+func (m *Overrides) Merge(records []byte) error { return m.impl().Merge(records) }

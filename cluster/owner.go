@@ -1,12 +1,51 @@
 package cluster
 
 import (
-	"errors"
+	"time"
 
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/custody"
 	"github.com/murmurate/murmurate/internal/hotkey"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
+
+// Journal keeps what the durable counters of an [Owner] have counted, so that
+// it outlives the process. It is safe for concurrent use.
+type Journal interface {
+	// Keep sees to it that at least w.Used of the counter is on disk. Nil: it
+	// is there already. Otherwise kept waits until it is, at most that long.
+	// count is the limit's, which says how much may be reserved ahead.
+	Keep(id limiter.CounterID, w limiter.Window, count int64) (kept Kept)
+	// Lower makes less of the counter, after a reset or an unused reservation: what
+	// is on disk becomes what read returns. No Keep comes in between.
+	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept Kept)
+	// LowerSoon does so by and by, for one that something was given back of.
+	// Nobody waits for it.
+	LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64)
+	// In lists the counters of a partition that are on disk.
+	In(partition int) []limiter.CounterID
+	// Forget takes counters off the disk by and by, which another node keeps now.
+	Forget(ids []limiter.CounterID)
+}
+
+// Kept waits until something is on disk. Its error says why it is not.
+type Kept = func(within time.Duration) error
+
+// HotKeys says how a node spares owners the keys that it asks for again and again. The
+// zero value does not.
+type HotKeys struct {
+	// Leases has it borrow from token buckets ([limiter.SourceLease]).
+	Leases bool
+	// Denials has it remember denials ([limiter.SourceDeniedCache]).
+	Denials bool
+}
+
+func (h HotKeys) cache() *hotkey.Cache {
+	if h == (HotKeys{}) {
+		return nil
+	}
+	return hotkey.New(hotkey.Options{NoLeases: !h.Leases, NoDenials: !h.Denials})
+}
 
 // OwnerOptions configures an Owner.
 type OwnerOptions struct {
@@ -29,21 +68,19 @@ type OwnerOptions struct {
 // Owner decides the calls whose counters this node has. It knows no router: a
 // call that reaches an Owner is never forwarded.
 type Owner struct {
-	table   *limiter.Table
-	clock   *Clock
-	custody *Custody
-	journal Journal
-	share   *Share
-	hot     *hotkey.Cache // nil: there are no hot keys
-	ledgers *[ledgerStripes]ledger
+	impl *custody.Owner
+	// clock and hot are shared with this Owner's Routers.
+	clock *base.Clock
+	hot   *hotkey.Cache
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
-	return &Owner{
-		table: o.Table, clock: o.Clock, custody: o.Custody, journal: o.Journal, share: o.Share,
-		hot: o.HotKeys.cache(), ledgers: new([ledgerStripes]ledger),
-	}
+	clock, hot := o.Clock.impl(), o.HotKeys.cache()
+	impl := custody.NewOwner(custody.OwnerOptions{
+		Table: o.Table, Clock: clock, Custody: o.Custody.impl(), Journal: o.Journal, Share: o.Share.impl(), Hot: hot,
+	})
+	return &Owner{impl: impl, clock: clock, hot: hot}
 }
 
 // Do decides a call. It returns an *[ElsewhereError] if this node has not got the
@@ -54,79 +91,8 @@ func NewOwner(o OwnerOptions) *Owner {
 // alone until it returns; they are the answer if it returns nil. A call with a
 // durable limit is charged only then, so kept can also return the errors of Do.
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept Kept, err error) {
-	if durable(call) {
-		return o.doDurable(call, results)
-	}
-	now := o.clock.Now()
-	partition := ring.Partition(call.Subject.Point())
-	switch on, mine, err := o.standing(now, partition, call); {
-	case err != nil:
-		return nil, err
-	case mine:
-		return nil, o.share.part(call, results, on)
-	}
-	err = o.count(now, partition, call, results)
-	switch {
-	case errors.Is(err, limiter.ErrElsewhere):
-		return nil, o.custody.elsewhere(call.Subject)
-	case err != nil:
-		return nil, err
-	}
-	if o.custody != nil && o.custody.guard.actsFor(partition) {
-		for i := range results {
-			results[i].Source = max(results[i].Source, limiter.SourceStandby)
-		}
-	}
-	if o.custody != nil {
-		return o.custody.guard.witness(partition, call, results), nil
-	}
-	return nil, nil
-}
-
-// standing says how this node decides call: by its part of the limits (mine), not
-// at all (err), or else by the table, to which it applies pending usage first.
-func (o *Owner) standing(now limiter.Instant, partition int, call *limiter.Call) (on *ground, mine bool, err error) {
-	if c := o.custody; c != nil && c.guard != nil && !c.guard.decides(now, partition, call) {
-		switch on, mine = c.guard.part(partition, call, now); {
-		case mine:
-			return on, true, nil
-		case c.guard.outdated(partition):
-			return on, false, c.elsewhere(call.Subject)
-		}
-	}
-	if o.share != nil && o.table.Has(partition) {
-		o.fold(now, partition, call.Subject)
-	}
-	return on, false, nil
+	return o.impl.Do(call, results)
 }
 
 // Prefetch is [limiter.Table.Prefetch], if this node has the counters.
-func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) {
-	if o.has(subject) {
-		o.table.Prefetch(subject, tag)
-	}
-}
-
-// count has the table decide. Where all sides of a cut together must not exceed the
-// limits, that is by the part of those who follow this node.
-func (o *Owner) count(now limiter.Instant, partition int, call *limiter.Call, results []limiter.Result) error {
-	if call.Conserve && o.custody != nil && call.Op != limiter.Settle {
-		if followers, all := o.custody.guard.strength(partition, call, now); followers < all {
-			return doPart(o.table, now, call, results, followers, all)
-		}
-	}
-	switch {
-	case call.Loan.Want > 0 && o.custody != nil && o.custody.guard.actsFor(partition): // who lends nothing
-		plain := *call
-		plain.Loan.Want = 0
-		return o.table.Do(now, &plain, results)
-	case o.hot != nil:
-		return o.hot.Decide(o.table, now, call, results)
-	}
-	return o.table.Do(now, call, results)
-}
-
-// has reports whether this node has the counters of subject.
-func (o *Owner) has(subject limiter.Subject) bool {
-	return o.custody == nil || o.table.Has(ring.Partition(subject.Point()))
-}
+func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) { o.impl.Prefetch(subject, tag) }

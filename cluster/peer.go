@@ -2,14 +2,10 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// ErrNotSent means that a parcel did not reach the peer.
-var ErrNotSent = errors.New("not sent")
 
 // Peer is this node's conversation with one other member.
 type Peer interface {
@@ -42,12 +38,3 @@ type Peer interface {
 // Connect opens the session to a member. It returns at once; the session
 // comes up and stays up by itself until it is closed.
 type Connect func(Member) Peer
-
-// posted brings a peer a parcel by the deadline, and returns the answer, 0 for none.
-func posted(peer Peer, deadline time.Time, parcel []byte) byte {
-	answer, err := peer.Post(context.Background(), deadline, parcel)
-	if err != nil || len(answer) != 1 {
-		return 0
-	}
-	return answer[0]
-}

@@ -2,28 +2,25 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"time"
+	"unsafe"
 
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/route"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
-
-// maxAsked is how many members are asked for one call, one after the other, if
-// they have not got its counters.
-const maxAsked = 8
 
 // Forwarded is what became of one call that went to another node.
 type Forwarded string
 
 // The outcomes of a forward, used as metric labels.
 const (
-	ForwardOK          Forwarded = "ok"
-	ForwardRedirected  Forwarded = "redirected"
-	ForwardFull        Forwarded = "full"
-	ForwardUnreachable Forwarded = "unreachable"
-	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
-	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
+	ForwardOK          = Forwarded(route.ForwardOK)
+	ForwardRedirected  = Forwarded(route.ForwardRedirected)
+	ForwardFull        = Forwarded(route.ForwardFull)
+	ForwardUnreachable = Forwarded(route.ForwardUnreachable)
+	ForwardCancelled   = Forwarded(route.ForwardCancelled) // the caller did not wait
+	ForwardReturned    = Forwarded(route.ForwardReturned)  // no check: what was left of a lease
 )
 
 // Forwards lists every outcome.
@@ -45,18 +42,21 @@ type RouterOptions struct {
 
 // Router has each call decided by the owner of its subject.
 type Router struct {
-	view     func() *View
-	owner    *Owner
-	deadline time.Duration
-	observe  func(Forwarded)
+	impl  *route.Router
+	owner *Owner
 }
 
 // NewRouter returns a Router.
 func NewRouter(o RouterOptions) *Router {
-	if o.Observe == nil {
-		o.Observe = func(Forwarded) {}
+	options := route.Options{
+		View: internalViews(o.View), Local: o.Owner.impl, Locator: o.Owner.impl,
+		Clock: o.Owner.clock, Hot: o.Owner.hot, Deadline: o.Deadline,
+		Export: func(e *base.UnreachableError) error { return (*UnreachableError)(e) },
 	}
-	return &Router{view: o.View, owner: o.Owner, deadline: o.Deadline, observe: o.Observe}
+	if o.Observe != nil {
+		options.Observe = func(f route.Forwarded) { o.Observe(Forwarded(f)) }
+	}
+	return &Router{impl: route.New(options), owner: o.Owner}
 }
 
 // Do has call decided and fills results, which has one element for each
@@ -65,155 +65,69 @@ func NewRouter(o RouterOptions) *Router {
 // limiter.ErrFull: the owner has no room, nothing was charged. Otherwise an
 // *UnreachableError; the call may have been charged if it was sent.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
-	return r.doBy(ctx, time.Time{}, call, results)
+	return r.impl.Do(ctx, call, results)
 }
 
-// doBy is Do with a deadline. Without one it has the router's, which costs no
-// look at the clock unless there is something to wait for.
-func (r *Router) doBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
-	own := r.owner.has(call.Subject)
-	if own && !r.owner.contested(call.Subject) {
-		if err := r.own(deadline, call, results); !isElsewhere(err) {
-			return err
-		}
-	}
-	v, clock := r.view(), r.owner.clock
-	to := v.Self // which has the counters, or has just handed them over and knows to whom
-	if !own {
-		to = r.decider(v, call.Subject)
-	}
-	q := v.question(clock.Now().Mono, call, results)
-	if q.Own = own; r.recall(&q, own || v.reaches(to)) {
-		return nil
-	}
-	if deadline.IsZero() {
-		deadline = clock.timeAt(q.At).Add(r.deadline)
-	}
-	err := r.seek(ctx, deadline, to, call, results)
-	r.learn(&q, clock.Now().Mono, err)
-	return err
+// DoEach is [Router.Do] for many calls, each by itself and all within one deadline. Each is
+// given the Err that Do would return.
+//
+// This node's own are decided in passing, and those of one member travel together. Only a
+// call that has something else to wait for, a disk or counters on their way, has a goroutine.
+func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) { r.impl.DoEach(ctx, jobs) }
+
+// DoAll has the asks decided by the owners of their subjects: Takes, or
+// Acquires, all or nothing, other calls each by itself. All must have the same
+// Op. It returns within the deadline, and every ask has its answer then.
+//
+// Takes are held one after the other, the smallest capacity first. The last
+// is taken, and then the others are confirmed at one time; an Acquire is held,
+// acquired and occupied alike. At the first
+// denial all are cancelled, and the answers say what the counters then hold.
+// A denial that only the open holds of others cause is asked once more. A
+// single Take is just taken. What is in shadow is asked for after that.
+//
+// When an owner does not decide a call, for whatever reason, Err is set and
+// instead(i) must fill the Results of asks[i] as the call's Op says, or deny:
+// it is the policy's failure mode. If it admits a hold it is called again to
+// confirm or cancel it. Calls of instead do not overlap.
+//
+// Each subject is charged at most once, and none if a hold is denied. What
+// cannot be told apart from here: whether a last Take or a confirmation that
+// was not answered has been charged. instead is asked for a Take then, and if
+// it denies, the other calls of the denied request may have been charged, as
+// Ask.Taken says of each: what leases have acquired can be released.
+func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
+	r.impl.DoAll(ctx, internalAsks(asks), instead)
 }
 
-// decider is the id of the member that decides for subject, as far as this node
-// knows: its owner, or who acts for that one.
-func (r *Router) decider(v *View, subject limiter.Subject) string {
-	owner := v.OwnerID(subject)
-	if c := r.owner.custody; c != nil {
-		return c.guard.actorFor(owner, ring.Partition(subject.Point()))
-	}
-	return owner
+// Immediate reports whether DoAll would, as things are, take or look for asks without waiting
+// for another member or for a disk.
+func (r *Router) Immediate(asks []Ask) bool { return r.impl.Immediate(internalAsks(asks)) }
+
+// Ask is one of several calls that are decided together.
+type Ask struct {
+	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll
+	// runs its Op, Hold and Lapse say what is asked for at the moment.
+	Call *limiter.Call
+	// Results receives the answer, one element for each charge.
+	Results []limiter.Result
+	// Shadow keeps the call out of the decision: it is taken by itself if the
+	// others are admitted, and looked at if they are denied.
+	Shadow bool
+	// Err is why the owner did not decide, as [Router.Do] returns it. Results
+	// are then what DoAll's instead made of it.
+	Err error
+	// Taken is set if the call of a Take or an Acquire has been charged, or may
+	// have been, for all that is known.
+	Taken bool
 }
 
-// own decides call here.
-func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
-	kept, err := r.owner.Do(call, results)
-	if err == nil && kept == nil {
-		return nil
-	}
-	return r.outlive(deadline, kept, err)
-}
+// Admitted reports whether every limit of the call admits it.
+func (a *Ask) Admitted() bool { return (*route.Ask)(a).Admitted() }
 
-// outlive waits for what Owner.Do has returned.
-func (r *Router) outlive(deadline time.Time, kept Kept, err error) error {
-	if err == nil {
-		within := r.deadline
-		if !deadline.IsZero() {
-			within = time.Until(deadline)
-		}
-		err = kept(within)
-	}
-	if errors.Is(err, ErrNotKept) {
-		return &UnreachableError{Member: r.view().Self, Err: err}
-	}
-	return err
-}
-
-// seek has call decided by whoever has the counters of its subject, beginning
-// with the member to. As long as nobody has decided nothing was charged, so
-// asking on cannot count twice.
-func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
-	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
-	return r.follow(ctx, deadline, to, &j)
-}
-
-// follow is seek for a job of which the member to has been asked.
-func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *limiter.Job) error {
-	call, err := j.Call, j.Err
-	for asked := 1; ; asked++ {
-		elsewhere, is := errors.AsType[*ElsewhereError](err)
-		if !is {
-			return err
-		}
-		next := elsewhere.Holder
-		if next == "" {
-			next = r.decider(r.view(), call.Subject)
-		}
-		if asked == maxAsked || !r.wait(ctx, deadline, call.Subject, to, next, asked) {
-			return &UnreachableError{Member: to, Err: err}
-		}
-		to, err = next, r.ask(ctx, deadline, next, call, j.Results)
-	}
-}
-
-// wait gives the counters of subject time to come to next, which is to be asked
-// after the member to, and reports whether there is any left. The first times
-// that costs nothing: they go the same way as the call, or are there already.
-func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.Subject, to, next string, asked int) bool {
-	self := r.view().Self
-	if next == self && to != self {
-		return r.owner.custody.arrival(ctx, deadline, subject, to)
-	}
-	if next != to && asked < maxAsked/2 {
-		return true
-	}
-	moment := time.NewTimer(min(time.Millisecond<<(asked-1), time.Until(deadline)))
-	defer moment.Stop()
-	select {
-	case <-moment.C:
-		return time.Now().Before(deadline)
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// ask has call decided by one member, or by nobody if its id is empty.
-func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
-	v := r.view()
-	switch {
-	case to == "":
-		r.observe(ForwardUnreachable)
-		return &UnreachableError{Err: ErrNoOwner}
-	case to == v.Self:
-		return r.own(deadline, call, results)
-	case !v.reaches(to):
-		r.observe(ForwardUnreachable)
-		return &UnreachableError{Member: to, Err: ErrNoSession}
-	}
-	err := v.sessions[to].Do(ctx, deadline, call, results)
-	return r.forwarded(ctx, to, err)
-}
-
-// forwarded tells what became of a call to a member, and returns the router's error for
-// the session's.
-func (r *Router) forwarded(ctx context.Context, to string, err error) error {
-	switch {
-	case err == nil:
-		r.observe(ForwardOK)
-	case isElsewhere(err):
-		r.observe(ForwardRedirected)
-	case errors.Is(err, limiter.ErrFull):
-		r.observe(ForwardFull)
-	case ctx.Err() != nil:
-		r.observe(ForwardCancelled)
-		return &UnreachableError{Member: to, Err: err}
-	default:
-		r.observe(ForwardUnreachable)
-		return &UnreachableError{Member: to, Err: err}
-	}
-	return err
-}
-
-func isElsewhere(err error) bool {
-	_, is := errors.AsType[*ElsewhereError](err)
-	return is
+// internalAsks returns asks itself, not a copy: the router writes to them while the
+// caller's failure mode reads them. The pointer conversion compiles only as long as the
+// two types have the same fields.
+func internalAsks(asks []Ask) []route.Ask {
+	return unsafe.Slice((*route.Ask)(unsafe.SliceData(asks)), len(asks)) //nolint:gosec // the element types are identical
 }

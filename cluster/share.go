@@ -1,16 +1,15 @@
 package cluster
 
 import (
-	"errors"
-	"sync"
-	"time"
+	"context"
 
+	"github.com/murmurate/murmurate/cluster/internal/fallback"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// shareRetry is the longest that a denial by a share tells to wait. The owner, or
-// another in its place, may be back long before a share has room again.
-const shareRetry = time.Minute
+// ErrConserved means that all sides of a cut together must not exceed a limit, so
+// that nobody spends a share of it by himself.
+var ErrConserved = fallback.ErrConserved
 
 // Share decides calls from this node's own part of each limit while the
 // owner is out of reach: 1/n of count and burst, rounded down, where n is
@@ -18,20 +17,13 @@ const shareRetry = time.Minute
 // shares together do not exceed the limit, except that each share of a leaky
 // bucket serves one unit at a time (see limiter.Limit.Share). The owner, if it
 // lives on the other side of a cut, admits the limit once more.
-type Share struct {
-	table *limiter.Table
-	clock *Clock
-	view  func() *View
+type Share fallback.Share
 
-	arrears *arrears
-	// parts has calls that go by a ground wait for each other: what one finds left no
-	// other may take.
-	parts sync.Mutex
-}
+func (s *Share) impl() *fallback.Share { return (*fallback.Share)(s) }
 
 // NewShare spends from table, which must be another one than the Owner's.
 func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
-	return &Share{table: table, clock: clock, view: view, arrears: newArrears(clock)}
+	return (*Share)(fallback.NewShare(table, clock.impl(), internalViews(view)))
 }
 
 // Do decides call from the local share and fills results. A share starts
@@ -43,84 +35,16 @@ func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
 // no share. [ErrConserved]: there is none of such a limit. Otherwise the error is
 // the table's. Nothing is charged then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
-	n := s.view().shares()
-	switch {
-	case n == 0:
-		return ErrNoOwner
-	case call.Conserve && call.Op != limiter.Settle:
-		return ErrConserved
-	}
-	var asked unanswered
-	if unsure {
-		asked = unanswered{s.view().OwnerID(call.Subject), time.Now()}
-	}
-	return s.spend(call, results, 1, n, asked)
+	return s.impl().Do(call, results, unsure)
 }
 
-// ErrConserved means that all sides of a cut together must not exceed a limit, so
-// that nobody spends a share of it by himself.
-var ErrConserved = errors.New("the limit is not to be exceeded while the network is cut")
+// Debts yields the partitions of which this node has spent something that it has not
+// yet paid, and whether that may be of a limit that all sides together must not exceed. Nothing
+// can be spent meanwhile.
+func (s *Share) Debts(yield func(partition int, conserve bool) bool) { s.impl().Pending(yield) }
 
-func (s *Share) spend(call *limiter.Call, results []limiter.Result, k, n int, unsure unanswered) error {
-	if err := doPart(s.table, s.clock.Now(), call, results, k, n); err != nil {
-		return err
-	}
-	for i := range results {
-		results[i].Source = limiter.SourceShare
-	}
-	s.arrears.owe(call, results, unsure)
-	return nil
-}
-
-// doPart has table decide call by k n-ths of its limits.
-func doPart(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, k, n int) error {
-	local, admits := shareCall(call, k, n)
-	if err := table.Do(now, local, results); err != nil {
-		return err
-	}
-	for i := range results {
-		r, whole := &results[i], call.Charges[i].Limit
-		if !admits[i] && local.Op == limiter.Peek {
-			*r = limiter.Result{RetryAfter: limiter.Never, NextUnit: whole.WindowEnd(now)}
-		}
-		if !r.Allowed && r.RetryAfter == limiter.Never && call.Charges[i].Cost <= whole.Capacity() {
-			// Too much for the share, not for the limit: worth another try.
-			r.RetryAfter = whole.WindowEnd(now)
-		}
-		r.RetryAfter = min(r.RetryAfter, shareRetry)
-		r.Limit = whole.Count
-	}
-	return nil
-}
-
-// shareCall is call with every limit reduced to k n-ths, and whether each
-// reduced limit can admit anything. If one cannot, the call is a peek: nothing
-// may be charged. What a lease has of the share stays its own, though, and what
-// was charged is settled, however many divide the limit by now.
-func shareCall(call *limiter.Call, k, n int) (*limiter.Call, []bool) {
-	local := new(limiter.Call)
-	*local = *call
-	local.Loan = limiter.Loan{} // a part lends nothing
-	local.Charges = make([]limiter.Charge, len(call.Charges))
-	admits := make([]bool, len(call.Charges))
-	limits := make([]limiter.Limit, len(call.Charges))
-	for i, c := range call.Charges {
-		limits[i], admits[i] = c.Limit.Part(k, n)
-		local.Charges[i] = c
-		local.Charges[i].Limit = &limits[i]
-		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle {
-			local.Op = limiter.Peek
-		}
-	}
-	return local, admits
-}
-
-// shares is the number of nodes that a limit is divided among, 0 for an
-// owner that knows no owner, not even itself.
-func (v *View) shares() int {
-	owners := len(v.Ring.Members())
-	if v.Role == RoleClient {
-		return max(owners+v.Clients, 1)
-	}
-	return owners
+// Pay charges what this node has spent as shares to whoever counts the keys, until
+// ctx ends.
+func (s *Share) Pay(ctx context.Context, r *Router) {
+	s.impl().Reconcile(ctx, r.impl, r.owner.impl.Stable)
 }

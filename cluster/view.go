@@ -1,37 +1,11 @@
 package cluster
 
 import (
-	"slices"
-
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/limiter"
 )
-
-// Role says whether a member owns partitions.
-type Role string
-
-const (
-	// RoleOwner owns partitions. The default.
-	RoleOwner Role = "owner"
-	// RoleClient routes and forwards, and owns nothing.
-	RoleClient Role = "client"
-)
-
-// Member is what gossip says of one node.
-type Member struct {
-	// ID is the stable name of the node, unique in the cluster.
-	ID string
-	// Incarnation orders the boots of one ID.
-	Incarnation uint64
-	// Address is where the member's peer port is, as host:port.
-	Address string
-	// Role says whether it owns partitions.
-	Role Role
-	// State is the member's own word on its life.
-	State State
-	// Version is the product version it runs.
-	Version string
-}
 
 // View is one immutable picture of the cluster. It is swapped whole; a check
 // holds one View from start to finish.
@@ -50,65 +24,58 @@ type View struct {
 	Epoch uint64
 	// Clients is the number of live members in the client role.
 	Clients int
-	// peers holds the session of each ring member, by ring index. The entry
-	// of this node, and of a placed member that gossip does not know at the
-	// moment, is nil.
-	peers []Peer
-	// sessions holds that of every live owner by id, those included that have no
-	// place yet or any more.
-	sessions map[string]Peer
-	// starting marks the members whose session is to a boot that has not taken its
-	// place yet: it decides nothing.
-	starting map[string]bool
-	// boots are the incarnations of the members that have a place.
-	boots map[string]uint64
-	// evicted marks the members whose place was taken away.
-	evicted map[string]bool
-	// keepers lists all others that have a place or give theirs up, live or not: they
-	// may have counters on disk.
-	keepers []string
+	// source is the view that this one was made from. Nil in a View that a program
+	// has filled in itself.
+	source *base.View
 }
 
-// reaches reports whether the session to the member is up.
-func (v *View) reaches(id string) bool {
-	peer := v.sessions[id]
-	return peer != nil && peer.Reachable()
-}
-
-// placed reports whether this node goes by a place of its own.
-func (v *View) placed() bool { return v.Ring.Index(v.Self) >= 0 }
-
-// present reports whether the member that has the place is within reach, and not only
-// a newcomer of its name.
-func (v *View) present(id string) bool { return v.reaches(id) && !v.starting[id] }
-
-// owner returns the index of the ring member that owns subject, or -1 if the
-// ring is empty.
-func (v *View) owner(subject limiter.Subject) int {
-	return v.Ring.Owner(ring.Partition(subject.Point()))
-}
-
-// self reports whether ring member i is this node.
-func (v *View) self(i int) bool { return v.Ring.Members()[i] == v.Self }
-
-// owns reports whether this node owns subject.
-func (v *View) owns(subject limiter.Subject) bool {
-	i := v.owner(subject)
-	return i >= 0 && v.self(i)
-}
-
-// memberID is the id of ring member i, empty for none.
-func (v *View) memberID(i int) string {
-	if i < 0 {
-		return ""
+// AloneView is the View of a node without any network: it owns everything.
+func AloneView(self string) (*View, error) {
+	v, err := base.AloneView(self)
+	if err != nil {
+		return nil, err
 	}
-	return v.Ring.Members()[i]
+	return exportView(v), nil
 }
 
 // Peers are the sessions to the other owners, as far as gossip knows them.
 func (v *View) Peers() []Peer {
-	return slices.DeleteFunc(slices.Clone(v.peers), func(p Peer) bool { return p == nil })
+	sessions := v.impl().Peers()
+	peers := make([]Peer, len(sessions))
+	for i, p := range sessions {
+		peers[i] = p
+	}
+	return peers
 }
 
 // OwnerID is the id of the member that owns subject, empty for none.
-func (v *View) OwnerID(subject limiter.Subject) string { return v.memberID(v.owner(subject)) }
+func (v *View) OwnerID(subject limiter.Subject) string { return v.impl().OwnerID(subject) }
+
+func exportView(v *base.View) *View {
+	exported := fieldsOf(v)
+	return &exported
+}
+
+func fieldsOf(v *base.View) View {
+	return View{Self: v.Self, Role: Role(v.Role), Ring: v.Ring, Digest: v.Digest, Epoch: v.Epoch, Clients: v.Clients, source: v}
+}
+
+// impl returns v as the internal packages use it. It allocates only for a View whose
+// fields a program has set itself.
+func (v *View) impl() *base.View {
+	if v.source != nil && *v == fieldsOf(v.source) {
+		return v.source
+	}
+	edited := new(base.View)
+	if v.source != nil {
+		*edited = *v.source
+	}
+	edited.Self, edited.Role, edited.Ring = v.Self, base.Role(v.Role), v.Ring
+	edited.Digest, edited.Epoch, edited.Clients = v.Digest, v.Epoch, v.Clients
+	return edited
+}
+
+// internalViews adapts a source of Views for the internal packages.
+func internalViews(view func() *View) func() *base.View {
+	return func() *base.View { return view().impl() }
+}

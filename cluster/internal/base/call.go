@@ -1,0 +1,33 @@
+package base
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Signal sends without waiting on a channel with room for one.
+func Signal(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+// Denied reports whether r is a denial.
+func Denied(r limiter.Result) bool { return !r.Allowed }
+
+// Durable reports whether one of call's limits is durable.
+func Durable(call *limiter.Call) bool {
+	for i := range call.Charges {
+		if call.Charges[i].Limit.Durable {
+			return true
+		}
+	}
+	return false
+}
+
+// HasSlots reports whether one of call's limits is of concurrency.
+func HasSlots(call *limiter.Call) bool {
+	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
+}

@@ -1,0 +1,11 @@
+// Package membership tracks which nodes are in the cluster.
+//
+// [Start] joins memberlist gossip through the seeds. When a member appears, restarts
+// or leaves, the [Membership] merges that into the placement (the members that own
+// partitions), opens or closes the session to it, and publishes a new [base.View].
+// It also detects name conflicts, evicts members that stay unreachable, and reports
+// readiness.
+//
+// Views converge, but two nodes can hold different ones at the same time. A View
+// alone therefore gives no right to decide for a key; that is the job of ownership.
+package membership

@@ -1,0 +1,72 @@
+package overrides
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A node whose clock is ahead at its start ends no override on its peers, and
+// gets its own back from them.
+func TestWrongClockEndsNoOverrideOfPeers(t *testing.T) {
+	t.Parallel()
+	for _, ahead := range []time.Duration{2 * time.Hour, 40 * 24 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			d := &disk{}
+			a := overridesOf(t, "a", d)
+			set(t, a, 1, "block", time.Hour)
+			said, _ := a.Since(nil, 0, MaxOverrideBytes)
+			a.shut()
+			time.Sleep(ahead)
+			a, b := overridesOf(t, "a", d), overridesOf(t, "b", nil)
+			if err := b.Merge(said); err != nil { // no time has passed for b
+				t.Fatal(err)
+			}
+			tell(t, a, b)
+			tell(t, b, a)
+			shows(t, "after the exchange", "1=block", a, b)
+		})
+	}
+}
+
+func TestOverrideThatExpiredWhileDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := &disk{}
+		a, away := overridesOf(t, "a", d), overridesOf(t, "away", nil)
+		set(t, a, 1, "old", 0)
+		tell(t, a, away)
+		set(t, a, 1, "new", time.Minute)
+		set(t, a, 2, "other", time.Minute)
+		a.shut()
+		time.Sleep(time.Hour)
+		a = overridesOf(t, "a", d)
+		tell(t, away, a)
+		tell(t, a, away)
+		shows(t, "it still replaces an older one", "", a, away)
+		time.Sleep(endedLife + 2*forgetEvery)
+		if n := len(d.saved()); n != 1 {
+			t.Errorf("%d records are saved, want only the floor", n)
+		}
+	})
+}
+
+// Forgetting an old removal at the start must not end older permanent overrides.
+func TestPermanentOverridesSurviveALongStop(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := &disk{}
+		a := overridesOf(t, "a", d)
+		for n := range 100 {
+			set(t, a, n, "block", 0)
+		}
+		for n := range 50 {
+			remove(t, a, n, true)
+		}
+		a.shut()
+		time.Sleep(2 * endedLife)
+		if n := overridesOf(t, "a", d).Len(); n != 50 {
+			t.Errorf("%d overrides are in force, want 50", n)
+		}
+	})
+}

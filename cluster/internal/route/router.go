@@ -1,0 +1,249 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// maxAsked is how many members are asked for one call, one after the other, if
+// they have not got its counters.
+const maxAsked = 8
+
+// Forwarded is what became of one call that went to another node.
+type Forwarded string
+
+// The outcomes of a forward, used as metric labels.
+const (
+	ForwardOK          Forwarded = "ok"
+	ForwardRedirected  Forwarded = "redirected"
+	ForwardFull        Forwarded = "full"
+	ForwardUnreachable Forwarded = "unreachable"
+	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
+	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
+)
+
+// Local decides the calls whose counters are on this node. It never forwards one.
+type Local interface {
+	// Has reports whether this node has the counters of subject. Every check calls
+	// it, so it must be cheap.
+	Has(subject limiter.Subject) bool
+	// Do decides call without waiting. A redirect ([base.IsElsewhere]) means that
+	// the counters are not here and nothing was charged. If kept is not nil,
+	// results are the answer only once kept has returned nil.
+	Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error)
+	// Prefetch hints that a call for this counter follows.
+	Prefetch(subject limiter.Subject, tag uint64)
+}
+
+// Locator knows where counters are when that differs from the ring.
+type Locator interface {
+	// ActingOwner returns the member to ask for subject, whose owner by the ring
+	// is owner. An empty ID means that there is none.
+	ActingOwner(owner string, subject limiter.Subject) string
+	// AwaitHandoff is called when the member from has redirected a call to this
+	// node. It waits until the counters are here or are known to be elsewhere,
+	// and reports whether that happened by the deadline.
+	AwaitHandoff(ctx context.Context, deadline time.Time, subject limiter.Subject, from string) bool
+}
+
+// Options configures a Router.
+type Options struct {
+	// View returns the current View. Required.
+	View func() *base.View
+	// Local decides the calls for this node's own partitions. Required.
+	Local Local
+	// Locator finds the counters of the other calls. Required.
+	Locator Locator
+	// Clock is the one that Local decides by. Required.
+	Clock *base.Clock
+	// Hot is the hot-key cache, shared with Local. Nil: there is none.
+	Hot *hotkey.Cache
+	// Deadline bounds a call that leaves the node. Required.
+	Deadline time.Duration
+	// Observe hears of every forward, of several at once. Nil: nobody does.
+	Observe func(Forwarded)
+	// Export converts a failure to the error that callers see, which must wrap the
+	// same cause. Nil: they see the failure itself.
+	Export func(*base.UnreachableError) error
+}
+
+// Router has each call decided by the owner of its subject.
+type Router struct {
+	view     func() *base.View
+	local    Local
+	locator  Locator
+	clock    *base.Clock
+	hot      *hotkey.Cache // nil: there are no hot keys
+	deadline time.Duration
+	observe  func(Forwarded)
+	export   func(*base.UnreachableError) error
+}
+
+// New returns a Router.
+func New(o Options) *Router {
+	if o.Observe == nil {
+		o.Observe = func(Forwarded) {}
+	}
+	if o.Export == nil {
+		o.Export = func(e *base.UnreachableError) error { return e }
+	}
+	return &Router{
+		view: o.View, local: o.Local, locator: o.Locator, clock: o.Clock, hot: o.Hot,
+		deadline: o.Deadline, observe: o.Observe, export: o.Export,
+	}
+}
+
+// Do has call decided and fills results, which has one element for each
+// charge. It returns within the deadline.
+//
+// limiter.ErrFull: the owner has no room, nothing was charged. Otherwise an
+// *UnreachableError; the call may have been charged if it was sent.
+func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
+	return r.DoBy(ctx, time.Time{}, call, results)
+}
+
+// DoBy is Do with a deadline. Without one it has the router's, which costs no
+// look at the clock unless there is something to wait for.
+func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+	own := r.local.Has(call.Subject)
+	if own && !r.contested(call.Subject) {
+		if err := r.own(deadline, call, results); !base.IsElsewhere(err) {
+			return err
+		}
+	}
+	v, clock := r.view(), r.clock
+	to := v.Self // which has the counters, or has just handed them over and knows to whom
+	if !own {
+		to = r.decider(v, call.Subject)
+	}
+	q := newQuestion(v, clock.Now().Mono, call, results)
+	if q.Own = own; r.recall(&q, own || v.Reaches(to)) {
+		return nil
+	}
+	if deadline.IsZero() {
+		deadline = clock.TimeAt(q.At).Add(r.deadline)
+	}
+	err := r.seek(ctx, deadline, to, call, results)
+	r.learn(&q, clock.Now().Mono, err)
+	return err
+}
+
+// decider is the id of the member that decides for subject, as far as this node
+// knows: its owner, or who acts for that one.
+func (r *Router) decider(v *base.View, subject limiter.Subject) string {
+	return r.locator.ActingOwner(v.OwnerID(subject), subject)
+}
+
+// own decides call here.
+func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+	kept, err := r.local.Do(call, results)
+	if err == nil && kept == nil {
+		return nil
+	}
+	return r.outlive(deadline, kept, err)
+}
+
+// outlive waits for what Local.Do has returned.
+func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
+	if err == nil {
+		within := r.deadline
+		if !deadline.IsZero() {
+			within = time.Until(deadline)
+		}
+		err = kept(within)
+	}
+	if errors.Is(err, base.ErrNotKept) {
+		return r.export(&base.UnreachableError{Member: r.view().Self, Err: err})
+	}
+	return err
+}
+
+// seek has call decided by whoever has the counters of its subject, beginning
+// with the member to. As long as nobody has decided nothing was charged, so
+// asking on cannot count twice.
+func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
+	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
+	return r.follow(ctx, deadline, to, &j)
+}
+
+// follow is seek for a job of which the member to has been asked.
+func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *limiter.Job) error {
+	call, err := j.Call, j.Err
+	for asked := 1; ; asked++ {
+		elsewhere, is := errors.AsType[*base.ElsewhereError](err)
+		if !is {
+			return err
+		}
+		next := elsewhere.Holder
+		if next == "" {
+			next = r.decider(r.view(), call.Subject)
+		}
+		if asked == maxAsked || !r.wait(ctx, deadline, call.Subject, to, next, asked) {
+			return r.export(&base.UnreachableError{Member: to, Err: err})
+		}
+		to, err = next, r.ask(ctx, deadline, next, call, j.Results)
+	}
+}
+
+// wait gives the counters of subject time to come to next, which is to be asked
+// after the member to, and reports whether there is any left. The first times
+// that costs nothing: they go the same way as the call, or are there already.
+func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.Subject, to, next string, asked int) bool {
+	self := r.view().Self
+	if next == self && to != self {
+		return r.locator.AwaitHandoff(ctx, deadline, subject, to)
+	}
+	if next != to && asked < maxAsked/2 {
+		return true
+	}
+	moment := time.NewTimer(min(time.Millisecond<<(asked-1), time.Until(deadline)))
+	defer moment.Stop()
+	select {
+	case <-moment.C:
+		return time.Now().Before(deadline)
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// ask has call decided by one member, or by nobody if its id is empty.
+func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
+	v := r.view()
+	switch {
+	case to == "":
+		r.observe(ForwardUnreachable)
+		return r.export(&base.UnreachableError{Err: base.ErrNoOwner})
+	case to == v.Self:
+		return r.own(deadline, call, results)
+	case !v.Reaches(to):
+		r.observe(ForwardUnreachable)
+		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
+	}
+	err := v.Sessions[to].Do(ctx, deadline, call, results)
+	return r.forwarded(ctx, to, err)
+}
+
+// forwarded tells what became of a call to a member, and returns the router's error for
+// the session's.
+func (r *Router) forwarded(ctx context.Context, to string, err error) error {
+	switch {
+	case err == nil:
+		r.observe(ForwardOK)
+	case base.IsElsewhere(err):
+		r.observe(ForwardRedirected)
+	case errors.Is(err, limiter.ErrFull):
+		r.observe(ForwardFull)
+	case ctx.Err() != nil:
+		r.observe(ForwardCancelled)
+		return r.export(&base.UnreachableError{Member: to, Err: err})
+	default:
+		r.observe(ForwardUnreachable)
+		return r.export(&base.UnreachableError{Member: to, Err: err})
+	}
+	return err
+}
