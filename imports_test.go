@@ -48,10 +48,12 @@ internal/connlimit               <
 internal/testcert                <
 internal/token                   <
 internal/receipt                 < limiter transport internal/codec internal/token
-.                                < limiter ring policy transport cluster journal internal/codec internal/randid internal/token internal/receipt internal/resources
+internal/testhook                < transport cluster journal
+.                                < limiter ring policy transport cluster journal internal/testhook internal/codec internal/randid internal/token internal/receipt internal/resources
 httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
+testcluster/integration          <
 testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile
 cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/configfile internal/load internal/connlimit internal/resources

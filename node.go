@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/receipt"
+	"github.com/murmurate/murmurate/internal/testhook"
 	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -202,4 +203,14 @@ func (n *Node) GossipAddr() net.Addr {
 		return nil
 	}
 	return net.TCPAddrFromAddrPort(n.members.GossipAddress())
+}
+
+func init() {
+	testhook.Of = func(node any) testhook.Parts {
+		n := node.(*Node)
+		return testhook.Parts{
+			Identity: n.identity, Members: n.members, Custody: n.custody, Router: n.router,
+			Overrides: n.overrides, Peers: n.peers, Counters: n.data.counters,
+		}
+	}
 }

@@ -1,0 +1,167 @@
+//go:build linux && (amd64 || arm64)
+
+package integration
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/diskfault"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+func storedHourly(count int64) limiter.Limit {
+	l := hourly(count).WithName("stored")
+	l.Durable = true
+	return l
+}
+
+// diskRules are three policies that all apply to /all, so that the durable one
+// in the middle is held and confirmed.
+func diskRules(count int64) []policy.Policy {
+	rule := func(name string, limits ...limiter.Limit) policy.Policy {
+		return policy.Policy{Name: name, Match: policy.Match{Path: "/all"}, Key: []string{"header:X-User"}, Limits: limits}
+	}
+	return []policy.Policy{
+		rule("narrow", hourly(count-1)),
+		rule("plan", storedHourly(count), hourly(count)),
+		rule("wide", hourly(count+1)),
+	}
+}
+
+// ownerAndClient starts a node on dir, and one that forwards every call to it.
+func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmurate.Node) {
+	o := murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", DataDir: dir, Policies: policies(t, diskRules(count)...), Deadline: 2 * time.Second}
+	owner = start(t, o)
+	o.Name, o.DataDir, o.Role, o.Join = "client", "", cluster.RoleClient, []string{owner.GossipAddr().String()}
+	client = start(t, o)
+	eventually(t, "the client to reach the owner", func() bool { _, err := client.Peek(t.Context(), "plan", "k"); return err == nil })
+	return owner, client
+}
+
+func TestRefusedCallsLeaveNoCharge(t *testing.T) {
+	t.Parallel()
+	diskfault.Test(t, func(t *testing.T) {
+		t.Run("failing", func(t *testing.T) { refuseCalls(t, func(<-chan struct{}) syscall.Errno { return syscall.ENOSPC }) })
+		t.Run("slow", func(t *testing.T) { refuseCalls(t, func(over <-chan struct{}) syscall.Errno { <-over; return 0 }) })
+	})
+}
+
+func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
+	const key = "header:x-user=u"
+	dir, ctx := t.TempDir(), t.Context()
+	owner, client := ownerAndClient(t, dir, 10)
+	one, joint := policy.Request{Policy: "plan", Key: key}, policy.Request{Attributes: visitor{path: "/all", user: "u"}}
+	receipt := estimated(t, owner, one)
+	if d, err := client.Check(ctx, joint); err != nil || !d.Allowed {
+		t.Fatalf("%+v, %v", d, err)
+	}
+
+	over := make(chan struct{})
+	diskfault.Set(func(diskfault.Op) syscall.Errno { return fault(over) })
+	refused := func(d policy.Decision, err error) {
+		t.Helper()
+		if err == nil || d.Allowed {
+			t.Errorf("allowed %t by %v, error %v; want a refusal", d.Allowed, d.Source, err)
+		}
+	}
+	var calls sync.WaitGroup
+	for _, n := range []*murmurate.Node{owner, client} {
+		calls.Go(func() { refused(n.Check(ctx, one)) })
+		calls.Go(func() { refused(n.Allow(ctx, "plan", "unused")) })
+		calls.Go(func() { refused(n.Check(ctx, joint)) })
+		calls.Go(func() { refused(n.Settle(ctx, receipt, 6)) })
+		calls.Go(func() { _, d, err := n.Acquire(ctx, one); refused(d, err) })
+		calls.Go(func() {
+			for _, o := range n.CheckAll(ctx, slices.Repeat([]policy.Request{one}, 12)) {
+				refused(o.Decision, o.Err)
+			}
+		})
+	}
+	calls.Wait()
+	diskOK := func() bool {
+		return slices.Contains(owner.Readiness().Conditions, cluster.Condition{Name: "data_dir", OK: true})
+	}
+	if diskOK() {
+		t.Error("readiness does not report the disk")
+	}
+	diskfault.Set(nil)
+	close(over)
+
+	for name, want := range map[string]int64{"narrow": 8, "plan": 8, "wide": 10} {
+		if got := left(t, owner, name, key); got != want {
+			t.Errorf("policy %s: %d left, want %d", name, got, want)
+		}
+	}
+	if got := settled(t, client, receipt, 3); got != 6 {
+		t.Errorf("%d left after settling again, want 6", got)
+	}
+	eventually(t, "readiness to report that the disk has recovered", diskOK)
+	owner.Close(ctx)
+	again := start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: owner.Policies()})
+	if got, unused := left(t, again, "plan", key), left(t, again, "plan", "unused"); got != 6 || unused != 10 {
+		t.Errorf("%d and %d left after a restart, want 6 and 10", got, unused)
+	}
+}
+
+// With a disk that fails at random, concurrent calls are charged exactly what
+// was acknowledged, with and without a reserve ahead.
+func TestChargesMatchAnswersOnAFlakyDisk(t *testing.T) {
+	t.Parallel()
+	diskfault.Test(t, func(t *testing.T) {
+		for _, count := range []int64{200, 1500, 20_000} {
+			t.Run(fmt.Sprint(count), func(t *testing.T) { spendOnFlakyDisk(t, count) })
+		}
+	})
+}
+
+func spendOnFlakyDisk(t *testing.T, count int64) {
+	dir, ctx := t.TempDir(), t.Context()
+	owner, client := ownerAndClient(t, dir, count)
+	diskfault.Set(func(diskfault.Op) syscall.Errno {
+		if rand.N(12) == 0 {
+			return syscall.EIO
+		}
+		return 0
+	})
+	const key = "header:x-user=u"
+	var used, joint atomic.Int64
+	var calls sync.WaitGroup
+	for _, n := range slices.Repeat([]*murmurate.Node{owner, client}, 4) {
+		calls.Go(func() {
+			for range 40 {
+				if d, _ := n.Check(ctx, policy.Request{Attributes: visitor{path: "/all", user: "u"}}); d.Allowed {
+					used.Add(1)
+					joint.Add(1)
+				}
+				if d, _ := n.Check(ctx, policy.Request{Policy: "plan", Key: key, Cost: 2, Receipt: true}); d.Allowed {
+					actual := rand.Int64N(4)
+					if _, err := n.Settle(ctx, d.Receipt, actual); err != nil {
+						actual = 2
+					}
+					used.Add(actual)
+				}
+			}
+		})
+	}
+	calls.Wait()
+	diskfault.Set(nil)
+	if got, want := left(t, owner, "wide", key), count+1-joint.Load(); got != want {
+		t.Errorf("the other policy has %d left, want %d", got, want)
+	}
+	before := left(t, owner, "plan", key)
+	owner.Close(ctx)
+	after := left(t, start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: owner.Policies()}), "plan", key)
+	if want := max(count-used.Load(), 0); before != want || after != want || want == count {
+		t.Errorf("%d left, and %d after a restart; want %d", before, after, want)
+	}
+}

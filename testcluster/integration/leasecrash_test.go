@@ -1,0 +1,71 @@
+package integration
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// I12: a slot is granted when the owner's standby has it, so a crash in the very
+// next moment frees none: nor does the crash of that standby after it.
+func TestSlotsOutliveCrashes(t *testing.T) {
+	t.Parallel()
+	const slots = 5
+	testcluster.Run(t, 5, func(t *testing.T, c *testcluster.Cluster) {
+		c.Delay(time.Millisecond, 0)
+		n := c.Node("n1").Node
+		key := keyOf(t, n, "api", "n2")
+		leases := make([]murmurate.Lease, slots)
+		for i := range leases {
+			leases[i] = acquire(t, n, of("api", key))
+		}
+		for _, dies := range []string{"n2", "n3"} {
+			c.Kill(dies)
+			time.Sleep(time.Second)
+			if got := free(t, n, "api", key); got != 0 {
+				t.Errorf("%d of %d slots are free after %s died", got, slots, dies)
+			}
+		}
+		release(t, leases[0])
+		if got := free(t, n, "api", key); got != 1 {
+			t.Errorf("%d slots are free when one was released", got)
+		}
+	}, atOnce("api", slots))
+}
+
+// I12: slots that the smaller side of a cut has granted count when it has healed, and are renewed
+// and released as any others.
+func TestSlotsOutliveCuts(t *testing.T) {
+	t.Parallel()
+	slots := atOnce("api", 9)
+	slots.OnCut = policy.Conserve
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		many, few := c.Node("n1").Node, c.Node("n3").Node
+		c.Cut([]string{"n1", "n2"}, []string{"n3"})
+		time.Sleep(limiter.DefaultTTL + time.Second) // slots of which a side knows nothing count as taken for so long
+		leases := make(map[string]murmurate.Lease)
+		for _, owner := range []string{"n1", "n3"} {
+			key := keyOf(t, many, "api", owner)
+			for range 6 {
+				acquire(t, many, of("api", key))
+			}
+			release(t, acquire(t, few, of("api", key)))
+			leases[key] = acquire(t, few, of("api", key))
+		}
+		c.Heal()
+		time.Sleep(10*time.Second + limiter.DefaultTTL)
+		for key, lease := range leases {
+			if got := free(t, many, "api", key); got != 2 || lease.Err() != nil {
+				t.Errorf("%d slots are free, want 2; the lease: %v", got, lease.Err())
+			}
+			release(t, lease)
+			if got := free(t, many, "api", key); got != 3 {
+				t.Errorf("%d slots are free when it is released, want 3", got)
+			}
+		}
+	}, slots)
+}
