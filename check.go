@@ -2,21 +2,10 @@ package murmurate
 
 import (
 	"context"
-	"sync"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
-
-// scratch is the memory of one check in flight.
-type scratch struct {
-	what    asking
-	applied []policy.Applied
-	call    limiter.Call
-	results []limiter.Result
-}
-
-var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 // Check decides r.
 //
@@ -27,31 +16,7 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 // who left (ctx was cancelled, with whatever cause) is denied whatever the
 // failure mode says: to leave must not be a way around a limit.
 func (n *Node) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
-	op := opOf(&r)
-	return n.do(ctx, asking{op: op, named: byFingerprint(op, &r)}, &r)
-}
-
-// asking is what somebody asks of the counters that a request is about.
-type asking struct {
-	op limiter.Op
-	// named: the request's key may be the fingerprint that somebody saw.
-	named bool
-	// patient: it is who waits for their turn, as limiter.Call says.
-	patient bool
-	// free: slots are occupied, and of other limits nothing is charged yet.
-	free bool
-	// draft is the receipt that the request asks for. Nil: none.
-	draft *draft
-}
-
-// charges reports whether what is admitted is charged at once.
-func (a *asking) charges() bool { return a.op != limiter.Peek && !a.free }
-
-func opOf(r *policy.Request) limiter.Op {
-	if r.Peek {
-		return limiter.Peek
-	}
-	return limiter.Take
+	return n.engine.Check(ctx, &r)
 }
 
 // Allow asks whether one request of key may pass in the named policy, and
@@ -101,135 +66,54 @@ func (n *Node) Take(ctx context.Context, key string, limit limiter.Limit) (polic
 // may be its Fingerprint instead. Another node that has just denied the key may
 // go on doing so for up to a second.
 func (n *Node) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	keys, err := n.Policies().LookupKeys(policyName, key)
-	if err != nil {
-		return policy.Decision{}, err
-	}
-	var closest policy.Decision
-	for i, key := range keys {
-		d, err := n.do(ctx, asking{op: limiter.Reset, named: true}, &policy.Request{Policy: policyName, Key: key})
-		if err != nil {
-			return d, err
-		}
-		if i == 0 || policy.Closer(&d.Result, &closest.Result) {
-			closest = d
-		}
-	}
-	return closest, nil
+	return n.engine.Reset(ctx, policyName, key)
 }
 
-// do decides r.
-func (n *Node) do(ctx context.Context, what asking, r *policy.Request) (d policy.Decision, err error) {
-	s := scratches.Get().(*scratch)
-	defer s.release()
-	if err := n.resolve(what, r, s); err != nil {
-		return d, err
-	}
-	if len(s.applied) != 1 {
-		return n.every(ctx, s.what, r, s.applied)
-	}
-	if n.begin(r, s, &d) {
-		if err = n.ask(ctx, s); err != nil {
-			n.undecided(ctx, mode(&s.applied[0], r), err, s)
-		}
-		n.conclude(r, s, &d)
-	}
-	return d, err
+// CheckAll decides rs and answers in their order. One bad request does not
+// spoil the others. The checks of one batch are decided in no particular
+// order among themselves; those for one other node travel together. A long
+// batch is decided 128 checks at a time, each part within Options.Deadline.
+func (n *Node) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
+	return n.CheckAllInto(ctx, nil, rs)
 }
 
-// resolve finds the policies that apply to r, and the receipt that it asks for. The error
-// is a policy.ErrInput.
-func (n *Node) resolve(what asking, r *policy.Request, s *scratch) (err error) {
-	if what.named {
-		if err := n.spell(r); err != nil {
-			return err
-		}
-	}
-	if s.applied, err = n.Policies().Apply(s.applied[:0], r, n.matching(what.named)); err != nil {
-		return err
-	}
-	s.what = what
-	s.what.draft, err = n.draft(r, s.applied)
-	return err
+// CheckAllInto is CheckAll in the memory of old outcomes, which it overwrites, the Limits of
+// their decisions included. Given what it has returned before, it seldom allocates.
+func (n *Node) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
+	return n.engine.CheckAllInto(ctx, old, rs)
 }
 
-// begin prepares the call for a request that one policy applies to, and reports whether
-// there is one. Otherwise nothing is counted, and d is the decision.
-func (n *Node) begin(r *policy.Request, s *scratch, d *policy.Decision) bool {
-	a := &s.applied[0]
-	if free, uncounted := a.Uncounted(); uncounted && s.what.op != limiter.Reset {
-		*d = free
-		n.finish(s.what, d)
-		n.announce(r, s, d)
-		return false
-	}
-	s.prepare(s.what, r, n.counterSubject(r, a, s.what.named), a)
-	return true
+// Settle charges what a request has really cost, in units, in place of the
+// estimate that it was admitted for. The receipt is that of its Decision, and
+// actual is charged to each policy that applied. It may be 0.
+//
+// What is missing is charged whatever the limits say: a limit that then owes
+// more than it holds denies until that has drained, at most for
+// Options.MaxDebt. What is too much is given
+// back as far as it still counts: not if it has drained meanwhile, or its
+// window is over. Any node settles, and a receipt only once: settling again,
+// at any node, answers the same way and changes nothing, whatever the cost: that of
+// the first counts, and Decision.Cost is only what was asked for now.
+//
+// The Decision shows the counters afterwards and always admits. A policy whose
+// owner could not be asked at the time of the check has a source other than
+// limiter.SourceOwner: what was taken from a share is settled by the node that
+// did so, and where nobody has counted (limiter.SourceFailOpen) there is
+// nothing to settle.
+//
+// policy.ErrInput: the receipt is none of this cluster's or has expired
+// (policy.ErrReceiptExpired), or actual is negative or more than
+// limiter.MaxCount; nothing was changed. Any other error says which policies
+// are settled and which are not; settling again mends the rest.
+func (n *Node) Settle(ctx context.Context, receiptText string, actual int64) (policy.Decision, error) {
+	return n.engine.Settle(ctx, receiptText, actual)
 }
 
-// conclude makes d of the results of that call.
-func (n *Node) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
-	a := &s.applied[0]
-	a.Plan.DecideInto(d, a.Cost, s.results)
-	d.OnUnreachable = mode(a, r)
-	n.finish(s.what, d, s)
-	n.announce(r, s, d)
-}
-
-// announce tells of d, unless it is a look or a reset, which decide about nobody.
-func (n *Node) announce(r *policy.Request, s *scratch, d *policy.Decision) {
-	if s.what.op == limiter.Take || s.what.draft != nil {
-		n.observe(r, &s.applied[0], d)
-	}
-}
-
-// release gives s back, without the keys that it held.
-func (s *scratch) release() {
-	clear(s.applied)
-	scratches.Put(s)
-}
-
-// prepare makes s the call that a, which applies to r, stands for.
-func (s *scratch) prepare(what asking, r *policy.Request, subject limiter.Subject, a *policy.Applied) {
-	s.call.Op, s.call.Patient, s.call.Receipt = what.op, what.patient, limiter.ReceiptID{}
-	if what.draft != nil && what.charges() {
-		s.call.Receipt = what.draft.ID
-	}
-	s.call.Subject, s.call.Conserve = subject, conserves(a, r)
-	s.call.Charges = a.Plan.Charges(s.call.Charges[:0], a.Cost)
-	for i := range s.call.Charges {
-		if c := &s.call.Charges[i]; what.free && c.Limit.Algorithm != limiter.Concurrency {
-			c.Cost = 0
-		}
-	}
-	s.results = append(s.results[:0], make([]limiter.Result, len(s.call.Charges))...)
-}
-
-// mode is the failure mode in force. Of a durable limit nobody has a share: what
-// its counter holds is on the owner's disk, and nowhere else.
-func mode(a *policy.Applied, r *policy.Request) policy.Unreachable {
-	m := a.Plan.OnUnreachable()
-	if r.OnUnreachable != nil {
-		m = *r.OnUnreachable
-	}
-	if m == policy.Local && a.Plan.Durable() {
-		return policy.Deny
-	}
-	return m
-}
-
-// conserves reports whether all sides of a cut together must keep the limits of a.
-func conserves(a *policy.Applied, r *policy.Request) bool {
-	if r.OnCut != nil {
-		return *r.OnCut == policy.Conserve
-	}
-	return a.Plan.Policy().OnCut == policy.Conserve
-}
-
-// ask has the call of s decided by its owner.
-func (n *Node) ask(ctx context.Context, s *scratch) error {
-	if n.hasEnded() {
-		return ErrClosed
-	}
-	return n.router.Do(ctx, &s.call, s.results)
+// SettleSoon is Settle for callers who do not wait for other nodes, such as a
+// request that has been served. What this node counts itself is settled when
+// it returns, and the rest by the time that the node has closed; where 256
+// such settlements are under way already, it is as Settle. What cannot be
+// settled is logged, and stays as it was estimated.
+func (n *Node) SettleSoon(receiptText string, actual int64) {
+	n.engine.SettleSoon(receiptText, actual)
 }

@@ -3,24 +3,15 @@ package murmurate
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
-	"strings"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/ring"
+	"github.com/murmurate/murmurate/internal/peering"
 	"github.com/murmurate/murmurate/transport"
 )
-
-// gossipKeyBytes selects AES-256 for gossip.
-const gossipKeyBytes = 32
 
 // startClustered opens the peer port, joins the gossip, and serves peers.
 func (n *Node) startClustered(ctx context.Context) error {
@@ -52,11 +43,11 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err := n.checkIdentity(); err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	places, err := n.data.lastPlaces(self.Cluster)
+	places, err := n.data.LastPlacement(self.Cluster)
 	if err != nil {
 		return err
 	}
-	known := &placement{known: make(chan struct{})}
+	known := peering.NewPlacement()
 	if err := n.listenForPeers(listener, self, known, tlsConfig); err != nil {
 		return err
 	}
@@ -88,17 +79,17 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Logger:        o.Logger,
 		Transport:     gossip,
 		Placement:     places,
-		Save:          n.savePlaces(),
+		Save:          n.data.PlacementSaver(),
 	})
 	if err != nil {
 		return errors.Join(err, shutDown(gossip))
 	}
 	n.view = n.members.View
-	known.set(n.members)
+	known.Set(n.members)
 	n.onClose("membership", n.members.Leave)
 	n.onClose("counters", n.Drain)
 	if o.Role == cluster.RoleClient {
-		n.keepAsking()
+		n.onClose("questions for news", peering.Poll(n.view, n.news))
 	}
 	select {
 	case <-n.members.OwnersKnown():
@@ -112,11 +103,11 @@ func (n *Node) startClustered(ctx context.Context) error {
 
 // listenForPeers answers peers from the moment that the placement is known
 // until the node closes.
-func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, known *placement, tlsConfig *tls.Config) error {
+func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, known *peering.Placement, tlsConfig *tls.Config) error {
 	peers, err := transport.Listen(transport.ServerOptions{
 		Listener:  listener,
 		Self:      self,
-		Handler:   peerHandler{n.owner},
+		Handler:   peering.Handler{Owner: n.owner},
 		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.custody,
 		Placement: known,
@@ -131,7 +122,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, kn
 	closing, served := make(chan struct{}), make(chan error, 1)
 	go func() {
 		select {
-		case <-known.known:
+		case <-known.Known():
 			served <- peers.Serve()
 		case <-closing:
 			served <- nil
@@ -146,7 +137,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, kn
 
 // connect opens the sessions of this node, which open counts until they have
 // let go of everything.
-func (n *Node) connect(self transport.Identity, known *placement, tlsConfig *tls.Config, open *sync.WaitGroup) cluster.Connect {
+func (n *Node) connect(self transport.Identity, known *peering.Placement, tlsConfig *tls.Config, open *sync.WaitGroup) cluster.Connect {
 	dial := n.options.dialPeer()
 	return func(m cluster.Member) cluster.Peer {
 		client := transport.Dial(transport.ClientOptions{
@@ -161,7 +152,7 @@ func (n *Node) connect(self transport.Identity, known *placement, tlsConfig *tls
 			Logger:      n.options.Logger,
 		})
 		open.Go(func() { <-client.Done() })
-		return session{client}
+		return peering.NewPeer(client)
 	}
 }
 
@@ -180,53 +171,49 @@ func waitFor(ctx context.Context, running *sync.WaitGroup) error {
 	}
 }
 
-// peerTLS is how peers authenticate each other; nil without a secret and
-// without certificates.
-func (n *Node) peerTLS() (*tls.Config, error) {
-	switch o := &n.options; {
-	case o.TLS != (TLSFiles{}):
-		var err error
-		if n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA); err != nil {
-			return nil, err
-		}
-		return n.certificates.TLS(), nil
-	case o.Secret != "":
-		return transport.SecretTLS(o.Secret)
+// lostAfter is how long a member that is not heard from is not yet lost.
+const lostAfter = 300 * time.Millisecond
+
+// standby is what this node and others do for each other. Nil: nothing.
+func (n *Node) standby() *cluster.StandbyOptions {
+	if n.options.NoStandby {
+		return nil
 	}
-	return nil, nil
+	return &cluster.StandbyOptions{
+		Copies: n.tables.Replicas,
+		Heard: func(id string, latest uint64) bool {
+			ago, ok := n.peers.Heard(id, latest)
+			return ok && ago < lostAfter
+		},
+		Debts: func(yield func(int, bool) bool) { n.share.Debts(yield) },
+		Renew: func() { n.members.Renew() },
+	}
 }
 
-func (o *Options) gossipKey() ([]byte, error) {
-	if o.Secret == "" {
-		return nil, nil
+// payArrears charges, in the background, what was spent of keys while their counters
+// were out of reach.
+func (n *Node) payArrears() {
+	if n.options.Alone {
+		return
 	}
-	return transport.DeriveKey(o.Secret, "gossip", gossipKeyBytes)
+	quiet := cluster.NewRouter(cluster.RouterOptions{View: n.members.View, Owner: n.owner, Deadline: n.options.Deadline})
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.share.Pay(ctx, quiet)
+	}()
+	n.onClose("arrears", func(closing context.Context) error {
+		n.repay(closing)
+		cancel()
+		<-ended
+		return nil
+	})
 }
 
-// shared is a hash of what all members must have in common.
-func (o *Options) shared(identity cluster.Identity) uint64 {
-	b := binary.LittleEndian.AppendUint64(nil, identity.Check())
-	b = binary.LittleEndian.AppendUint64(b, ring.Parameters())
-	return xxhash.Sum64(append(b, o.Label...))
-}
-
-// advertised is the address at which others reach the peer port.
-func (o *Options) advertised(listening net.Addr) string {
-	host, port, err := net.SplitHostPort(listening.String())
-	if err != nil {
-		return listening.String()
+// repay waits, the first time, for what is owed to be paid.
+func (n *Node) repay(ctx context.Context) {
+	if n.repaid.CompareAndSwap(false, true) {
+		n.custody.Repay(ctx)
 	}
-	if o.Advertise != "" {
-		host = o.Advertise
-	}
-	return net.JoinHostPort(host, port)
-}
-
-// listenError says which setting moves a listener that could not open.
-func listenError(err error, setting, addr string) error {
-	where := fmt.Sprintf("Options.%s%s, cluster.%s or --%s", strings.ToUpper(setting[:1]), setting[1:], setting, setting)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", setting, addr, where, err)
-	}
-	return fmt.Errorf("cannot listen on the %s address %s (%s): %w", setting, addr, where, err)
 }

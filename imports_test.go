@@ -49,7 +49,15 @@ internal/testcert                <
 internal/token                   <
 internal/receipt                 < limiter transport internal/codec internal/token
 internal/testhook                < transport cluster journal
-.                                < limiter ring policy transport cluster journal internal/testhook internal/codec internal/randid internal/token internal/receipt internal/resources
+internal/logsample               <
+internal/datadir                 < limiter ring cluster journal
+internal/tables                  < limiter ring cluster internal/resources
+internal/peering                 < limiter transport cluster
+internal/overrideindex           < limiter policy cluster
+internal/decide                  < limiter policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token
+internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
+internal/wait                    < limiter policy internal/decide internal/lease
+.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/lease internal/overrideindex internal/peering internal/tables internal/testhook internal/token internal/wait
 httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet

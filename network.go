@@ -2,9 +2,15 @@ package murmurate
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
 	"net"
+	"strings"
+	"syscall"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/transport"
 )
 
 // Network is where a node listens for others and how it reaches them. An
@@ -67,4 +73,59 @@ func (o *Options) dialPeer() func(ctx context.Context, network, addr string) (ne
 		return nil
 	}
 	return o.Network.DialPeer
+}
+
+// advertised is the address at which others reach the peer port.
+func (o *Options) advertised(listening net.Addr) string {
+	host, port, err := net.SplitHostPort(listening.String())
+	if err != nil {
+		return listening.String()
+	}
+	if o.Advertise != "" {
+		host = o.Advertise
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// listenError says which setting moves a listener that could not open.
+func listenError(err error, setting, addr string) error {
+	where := fmt.Sprintf("Options.%s%s, cluster.%s or --%s", strings.ToUpper(setting[:1]), setting[1:], setting, setting)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", setting, addr, where, err)
+	}
+	return fmt.Errorf("cannot listen on the %s address %s (%s): %w", setting, addr, where, err)
+}
+
+// peerTLS is how peers authenticate each other; nil without a secret and
+// without certificates.
+func (n *Node) peerTLS() (*tls.Config, error) {
+	switch o := &n.options; {
+	case o.TLS != (TLSFiles{}):
+		var err error
+		if n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA); err != nil {
+			return nil, err
+		}
+		return n.certificates.TLS(), nil
+	case o.Secret != "":
+		return transport.SecretTLS(o.Secret)
+	}
+	return nil, nil
+}
+
+var errNoCertificates = errors.New("murmurate: the node has no peer certificates of its own to replace: start it with Options.TLS")
+
+// SetCertificates puts other certificates in the place of those that
+// Options.TLS named, all PEM: the node's own, its key, and the authorities of
+// all peers' certificates. The peer connections that are made or accepted from
+// now on use them; those that are open stay open.
+//
+// When the authority changes, let the nodes trust both for a while: first ca
+// with the new one added on every node, then the certificates, then ca without
+// the old one. The error is of a node that was started without Options.TLS, or
+// of what cannot be used together, and changes nothing.
+func (n *Node) SetCertificates(cert, key, ca []byte) error {
+	if n.certificates == nil {
+		return errNoCertificates
+	}
+	return n.certificates.Replace(cert, key, ca)
 }

@@ -7,10 +7,13 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/receipt"
+	"github.com/murmurate/murmurate/internal/datadir"
+	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/lease"
+	"github.com/murmurate/murmurate/internal/overrideindex"
+	"github.com/murmurate/murmurate/internal/tables"
 	"github.com/murmurate/murmurate/internal/testhook"
-	"github.com/murmurate/murmurate/internal/token"
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/internal/wait"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -21,33 +24,27 @@ type Node struct {
 	options  Options
 	policies atomic.Pointer[policy.Set] // in force; never nil
 	identity cluster.Identity
-	tokens   token.Signer                   // of what clients are given and bring back
-	receipts *receipt.Signer                // by tokens
-	spelled  atomic.Pointer[configuredKeys] // nil until somebody looks by fingerprint
 	clock    *cluster.Clock
-	owned    *limiter.Table // counters of the keys that this node owns
-	shares   *limiter.Table // what was spent while their owner was out of reach
-	copies   *limiter.Table // of other nodes' counters; nil when Alone
-	view     func() *cluster.View
-	custody  *cluster.Custody // nil when Alone
-	owner    *cluster.Owner
-	router   *cluster.Router
-	share    *cluster.Share
-	data     dataDir
-	outages  outages
-	denials  denials
-	peers    *transport.Server   // nil when Alone
-	members  *cluster.Membership // nil when Alone
+	data     *datadir.Dir
+	tables   *tables.Tables
+
+	view    func() *cluster.View
+	custody *cluster.Custody // nil when Alone
+	owner   *cluster.Owner
+	router  *cluster.Router
+	share   *cluster.Share
+	peers   *transport.Server   // nil when Alone
+	members *cluster.Membership // nil when Alone
 	// certificates are the operator's own; nil without.
 	certificates *transport.Certificates
 
 	overrides *cluster.Overrides
-	book      overrideBook
+	index     *overrideindex.Index
 	news      chan struct{} // has room for one signal: an override was set or removed here
 
-	queues   waitQueues
-	leases   *leaseKeeper
-	settling chan struct{} // holds a token for each settlement in the background
+	engine *decide.Engine
+	leases *lease.Keeper
+	waits  *wait.Scheduler
 
 	closes   atomic.Bool   // somebody has called Close
 	repaid   atomic.Bool   // it has waited for its debts to be paid
@@ -79,8 +76,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options: o, clock: cluster.NewClockBy(o.WallClock), outages: outages{log: o.Logger}, denials: denials{log: o.Logger},
-		news: make(chan struct{}, 1), settling: make(chan struct{}, maxSettling), closing: make(chan struct{}), ended: make(chan struct{}),
+		options: o, clock: cluster.NewClockBy(o.WallClock),
+		news: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
 	if err := n.start(ctx); err != nil {
@@ -94,45 +91,83 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.identity, err = n.options.identity(); err != nil {
 		return err
 	}
-	if n.tokens, err = n.options.signer(); err != nil {
+	tokens, err := n.options.signer()
+	if err != nil {
 		return err
 	}
-	n.receipts = receipt.NewSigner(n.tokens)
-	if err := n.openDataDir(); err != nil {
+	if err := n.startCounters(); err != nil {
 		return err
 	}
-	n.makeTables()
-	if !n.options.Alone {
-		n.custody = cluster.NewCustody(cluster.CustodyOptions{
-			Table: n.owned, Clock: n.clock, Journal: n.data.kept(), Standby: n.standby(), Logger: n.options.Logger,
-		})
-	}
-	if err := n.restore(); err != nil {
-		return err
-	}
-	view := func() *cluster.View { return n.view() } // known once the membership is
-	n.share = cluster.NewShare(n.shares, n.clock, view)
-	n.owner = cluster.NewOwner(cluster.OwnerOptions{
-		Table: n.owned, Clock: n.clock, Custody: n.custody, Journal: n.data.kept(), Share: n.share, HotKeys: n.options.hotKeys(),
-	})
-	n.router = cluster.NewRouter(cluster.RouterOptions{
-		View:     view,
-		Owner:    n.owner,
-		Deadline: n.options.Deadline,
-		Observe:  func(f cluster.Forwarded) { n.options.Observer.Forward(string(f)) },
-	})
-	n.sweep()
 	if n.options.Alone {
 		err = n.startAlone()
 	} else {
 		err = n.startClustered(ctx)
 	}
-	if err == nil {
-		n.payArrears()
-		n.keepLeases()
+	if err != nil {
+		return err
 	}
-	n.onClose("settlements", n.endSettling) // while there are still sessions
-	return err
+	n.payArrears()
+	o := &n.options // whose Name is known by now
+	n.engine = decide.New(decide.Options{
+		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
+		View: n.view, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.ended,
+		Observer: o.Observer, Logger: o.Logger,
+	})
+	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
+	n.waits = wait.New(n.engine, n.leases, n.closing)
+	n.onClose("leases", n.leases.Close)
+	n.onClose("settlements", n.engine.Close) // while there are still sessions
+	return nil
+}
+
+// startCounters opens the data directory, restores the counter tables from it, and
+// makes the parts that decide calls from them.
+func (n *Node) startCounters() (err error) {
+	o := &n.options
+	if n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger); err != nil {
+		return err
+	}
+	n.onClose("data directory", func(context.Context) error { return n.data.Close() })
+	sizes := tables.Options{
+		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
+	}
+	if stored := n.data.Counters(); stored != nil {
+		sizes.Stored = stored.Len()
+	}
+	n.tables = tables.New(sizes)
+	restored, err := n.data.Restore(n.tables.Owned)
+	if err != nil {
+		return err
+	}
+	if !o.Alone {
+		n.custody = cluster.NewCustody(cluster.CustodyOptions{
+			Table: n.tables.Owned, Clock: n.clock, Journal: n.data.Journal(), Standby: n.standby(), Logger: o.Logger,
+		})
+		n.custody.Remains(restored)
+	}
+	view := func() *cluster.View { return n.view() } // known once the membership is
+	n.share = cluster.NewShare(n.tables.Shares, n.clock, view)
+	n.owner = cluster.NewOwner(cluster.OwnerOptions{
+		Table: n.tables.Owned, Clock: n.clock, Custody: n.custody, Journal: n.data.Journal(), Share: n.share, HotKeys: o.hotKeys(),
+	})
+	n.router = cluster.NewRouter(cluster.RouterOptions{
+		View:     view,
+		Owner:    n.owner,
+		Deadline: o.Deadline,
+		Observe:  func(f cluster.Forwarded) { o.Observer.Forward(string(f)) },
+	})
+	n.onClose("sweeper", n.tables.Sweep(n.clock))
+	return nil
+}
+
+// checkIdentity compares the node's identity key with the data directory's.
+func (n *Node) checkIdentity() error {
+	unlabelled := Options{Label: DefaultLabel}
+	return n.data.CheckIdentity(datadir.Key{
+		Check:         n.identity.Check(),
+		ClusterHashes: []uint64{n.options.shared(n.identity), unlabelled.shared(n.identity)},
+		Default:       developmentKey,
+	}, n.overrides.All())
 }
 
 func (n *Node) startAlone() error {
@@ -170,16 +205,6 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.closed
 }
 
-// hasEnded reports whether Close is done.
-func (n *Node) hasEnded() bool {
-	select {
-	case <-n.ended:
-		return true
-	default:
-		return false
-	}
-}
-
 // onClose registers the release of something that has just begun.
 func (n *Node) onClose(name string, end func(context.Context) error) {
 	n.teardown = append(n.teardown, release{name, end})
@@ -210,7 +235,7 @@ func init() {
 		n := node.(*Node)
 		return testhook.Parts{
 			Identity: n.identity, Members: n.members, Custody: n.custody, Router: n.router,
-			Overrides: n.overrides, Peers: n.peers, Counters: n.data.counters,
+			Overrides: n.overrides, Peers: n.peers, Counters: n.data.Counters(),
 		}
 	}
 }

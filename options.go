@@ -2,6 +2,7 @@ package murmurate
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,10 +10,13 @@ import (
 	"os"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -278,3 +282,20 @@ func (o *Options) keyMaterial() string { return cmp.Or(o.IdentityKey, o.Secret, 
 // developmentKey is the identity key without any secret. It keeps keys out
 // of sight, and nothing more.
 const developmentKey = "murmurate development identity key"
+
+// gossipKeyBytes selects AES-256 for gossip.
+const gossipKeyBytes = 32
+
+func (o *Options) gossipKey() ([]byte, error) {
+	if o.Secret == "" {
+		return nil, nil
+	}
+	return transport.DeriveKey(o.Secret, "gossip", gossipKeyBytes)
+}
+
+// shared is a hash of what all members must have in common.
+func (o *Options) shared(identity cluster.Identity) uint64 {
+	b := binary.LittleEndian.AppendUint64(nil, identity.Check())
+	b = binary.LittleEndian.AppendUint64(b, ring.Parameters())
+	return xxhash.Sum64(append(b, o.Label...))
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/overrideindex"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -61,15 +62,11 @@ func (n *Node) SetOverride(policyName, key string, o policy.Override, expiresIn 
 		return RuntimeOverride{}, &policy.InputError{Field: "expires_in", Detail: fmt.Sprintf(
 			"must be %v to %v, or be left out for an override that lasts until it is removed", minOverrideTime, maxOverrideTime)}
 	}
-	subjects, instead, err := n.names(policyName, key)
+	subjects, instead, err := n.index.Subjects(n.Policies(), policyName, key)
 	if err != nil {
 		return RuntimeOverride{}, err
 	}
-	v := overrideValue{Policy: policyName, Also: subjects[1:], Unlimited: o.Unlimited, Blocked: o.Blocked}
-	for i := range o.Limits {
-		v.Limits = append(v.Limits, valueOf(&o.Limits[i]))
-	}
-	value, err := v.encode()
+	value, err := overrideindex.Encode(policyName, subjects[1:], &o)
 	if err != nil {
 		return RuntimeOverride{}, err
 	}
@@ -89,25 +86,25 @@ func (n *Node) SetOverride(policyName, key string, o policy.Override, expiresIn 
 // run time, by any of the key's names, and whether there is one. The error is
 // a policy.ErrInput.
 func (n *Node) Override(policyName, key string) (RuntimeOverride, bool, error) {
-	found, err := n.overridesOf(policyName, key)
+	found, err := n.index.Lookup(n.Policies(), policyName, key)
 	if err != nil || len(found) == 0 {
 		return RuntimeOverride{}, false, err
 	}
 	r := found[0]
-	return runtimeOverride(&r.said, r.value.Policy, r.override), true, nil
+	return runtimeOverride(&r.Record, r.Policy(), r.Override), true, nil
 }
 
 // RemoveOverride takes back what SetOverride did for a key, by any of the key's
 // names, and reports whether there was anything. It reaches the other nodes as
 // SetOverride does, and its errors are the same but for ErrOverridesFull.
 func (n *Node) RemoveOverride(policyName, key string) (bool, error) {
-	found, err := n.overridesOf(policyName, key)
+	found, err := n.index.Lookup(n.Policies(), policyName, key)
 	if err != nil {
 		return false, err
 	}
 	subjects := make([]limiter.Subject, len(found))
 	for i, r := range found {
-		subjects[i] = r.said.Subject
+		subjects[i] = r.Record.Subject
 	}
 	was, err := n.overrides.Remove(subjects...)
 	if was {
@@ -120,8 +117,8 @@ func (n *Node) RemoveOverride(policyName, key string) (bool, error) {
 // fingerprint, those of policies that are not there (any more) among them.
 func (n *Node) Overrides() []RuntimeOverride {
 	var all []RuntimeOverride
-	for _, r := range n.book.list() {
-		all = append(all, runtimeOverride(&r.said, r.value.Policy, r.override))
+	for _, r := range n.index.All() {
+		all = append(all, runtimeOverride(&r.Record, r.Policy(), r.Override))
 	}
 	slices.SortFunc(all, func(a, b RuntimeOverride) int {
 		return cmp.Or(cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Subject.Hi, b.Subject.Hi), cmp.Compare(a.Subject.Lo, b.Subject.Lo))
@@ -131,86 +128,6 @@ func (n *Node) Overrides() []RuntimeOverride {
 
 func runtimeOverride(said *cluster.Override, policyName string, o policy.Override) RuntimeOverride {
 	return RuntimeOverride{Policy: policyName, Subject: said.Subject, Override: o, Expires: said.Left(), Node: said.Node}
-}
-
-// overridesOf are those for a key, the one in force first.
-func (n *Node) overridesOf(policyName, key string) ([]*overruling, error) {
-	subjects, err := n.subjectsOf(policyName, key)
-	if err == nil {
-		return n.book.find(policyName, subjects), nil
-	}
-	// What was set for a policy that is gone can still be looked at and removed.
-	s, named := limiter.ParseSubject(key)
-	if !named {
-		s = n.identity.Subject(policyName, key)
-	}
-	if found := n.book.find(policyName, []limiter.Subject{s}); len(found) > 0 {
-		return found, nil
-	}
-	return nil, err
-}
-
-// subjectsOf are all that key can mean in the named policy, first the one that
-// the policy makes.
-func (n *Node) subjectsOf(policyName, key string) ([]limiter.Subject, error) {
-	if err := policy.CheckLookup(key); err != nil {
-		return nil, err
-	}
-	set := n.Policies()
-	keys, err := set.OverrideKeys(policyName, key)
-	if err != nil {
-		return nil, err
-	}
-	applied, err := set.Apply(nil, &policy.Request{Policy: policyName, Key: key}, policy.MatchOptions{})
-	if err != nil {
-		return nil, err
-	}
-	var subjects []limiter.Subject
-	if s, named := limiter.ParseSubject(key); named {
-		subjects = []limiter.Subject{s}
-	} else {
-		for _, key := range slices.Backward(keys) {
-			subjects = append(subjects, n.identity.Subject(policyName, key))
-		}
-	}
-	// A policy by global has one key, whatever it is given.
-	if only := applied[0].Key; only != key && !slices.Contains(subjects, n.identity.Subject(policyName, only)) {
-		return nil, &policy.InputError{Field: "key", Detail: fmt.Sprintf("policy %q counts everybody together: its only key is %q", policyName, only)}
-	}
-	return subjects, nil
-}
-
-// names are whom an override for key is for: first the subject that it is kept
-// by, then its other names, those of earlier overrides of that key included.
-// The overrides in instead, which are for another of the names, give way to it.
-func (n *Node) names(policyName, key string) (subjects, instead []limiter.Subject, err error) {
-	if subjects, err = n.subjectsOf(policyName, key); err != nil {
-		return nil, nil, err
-	}
-	found := n.book.find(policyName, subjects)
-	if s, named := limiter.ParseSubject(key); named {
-		switch other := n.book.keptBy(s); {
-		case len(found) > 0:
-			subjects = []limiter.Subject{found[0].said.Subject, s}
-		case other != nil:
-			return nil, nil, &policy.InputError{Field: "key", Detail: fmt.Sprintf(
-				"%v has an override in policy %q: a fingerprint belongs to one policy", s, other.value.Policy)}
-		}
-	}
-	kept := subjects[0]
-	for _, r := range found {
-		subjects = append(append(subjects, r.said.Subject), r.value.Also...)
-		if r.said.Subject != kept {
-			instead = append(instead, r.said.Subject)
-		}
-	}
-	var once []limiter.Subject
-	for _, s := range subjects {
-		if !slices.Contains(once, s) {
-			once = append(once, s)
-		}
-	}
-	return once, instead, nil
 }
 
 // tellOverrides has the others told at once where that needs to be asked for.
@@ -226,4 +143,29 @@ func closedError(err error) error {
 		return ErrClosed
 	}
 	return err
+}
+
+// startOverrides takes up the overrides of the last run, and keeps them until
+// the node closes.
+func (n *Node) startOverrides() (err error) {
+	o := cluster.OverridesOptions{
+		Node:    n.options.Name,
+		Changed: func(subjects []limiter.Subject) { n.index.Follow(n.overrides, subjects) },
+		Logger:  n.options.Logger,
+	}
+	if store := n.data.Overrides(); store != nil {
+		o.Store = store
+		if o.Saved, err = store.All(); err != nil {
+			return err
+		}
+	}
+	n.overrides = cluster.NewOverrides(o)
+	n.index = overrideindex.New(n.identity, n.options.Logger)
+	n.index.Compile(n.Policies)
+	for _, o := range n.overrides.All() {
+		n.index.Follow(n.overrides, []limiter.Subject{o.Subject})
+	}
+	n.overrides.Start()
+	n.onClose("overrides", n.overrides.Close)
+	return nil
 }

@@ -2,7 +2,10 @@ package murmurate
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
+	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -35,6 +38,26 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 		return err
 	}
 	n.policies.Store(set)
-	n.book.compile(n.Policies)
+	n.index.Compile(n.Policies)
+	return nil
+}
+
+// Explain says of every policy whether it applies to a request with
+// Attributes, and how. It charges nothing. What stands for a key in it is its
+// fingerprint.
+func (n *Node) Explain(r policy.Request) []policy.Explanation {
+	return n.engine.Explain(r)
+}
+
+// keeps reports whether the node has a place for the durable limits of set, as
+// an error that says what is missing. A client owns no counters.
+func (o *Options) keeps(set *policy.Set) error {
+	if o.DataDir != "" || o.Role == cluster.RoleClient {
+		return nil
+	}
+	if names := set.Durable(); len(names) > 0 {
+		return fmt.Errorf("limit %s is durable, which needs DataDir: set it, or Durable to false if the counter may be lost with the node",
+			strings.Join(names, ", "))
+	}
 	return nil
 }

@@ -2,12 +2,9 @@ package murmurate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -31,11 +28,11 @@ func (n *Node) Readiness() cluster.Readiness {
 	if n.members != nil {
 		r = n.members.Readiness()
 	}
-	if n.data.journal == nil {
+	if n.options.DataDir == "" {
 		return r
 	}
 	c := cluster.Condition{Name: "data_dir", OK: true}
-	if err := errors.Join(n.data.wrongKey, n.data.journal.Trouble()); err != nil {
+	if err := n.data.Trouble(); err != nil {
 		c.OK, c.Detail = false, err.Error()
 	}
 	r.Conditions = append(r.Conditions, c)
@@ -49,7 +46,7 @@ func (n *Node) Digest() uint64 { return n.view().Digest }
 // OwnerOf is the id of the node that owns key in the named policy, empty if
 // no owner is known. The error is a policy.ErrInput.
 func (n *Node) OwnerOf(policyName, key string) (string, error) {
-	s, err := n.subjectOf(policyName, key)
+	s, err := n.engine.SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}
@@ -60,7 +57,7 @@ func (n *Node) OwnerOf(policyName, key string) (string, error) {
 // whole limits at the moment: as its owner, or in place of one that is lost. The error
 // is a policy.ErrInput.
 func (n *Node) IsAuthority(policyName, key string) (bool, error) {
-	s, err := n.subjectOf(policyName, key)
+	s, err := n.engine.SubjectOf(policyName, key)
 	if err != nil {
 		return false, err
 	}
@@ -70,29 +67,15 @@ func (n *Node) IsAuthority(policyName, key string) (bool, error) {
 // Fingerprint is what people are shown instead of key in the named policy:
 // "fp:" and 32 hexadecimal digits. The error is a policy.ErrInput.
 func (n *Node) Fingerprint(policyName, key string) (string, error) {
-	s, err := n.subjectOf(policyName, key)
+	s, err := n.engine.SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}
 	return s.String(), nil
 }
 
-// subjectOf is whom key stands for in the named policy, which may be its
-// fingerprint. The error is a policy.ErrInput.
-func (n *Node) subjectOf(policyName, key string) (limiter.Subject, error) {
-	r := policy.Request{Policy: policyName, Key: key}
-	if err := n.spell(&r); err != nil {
-		return limiter.Subject{}, err
-	}
-	applied, err := n.Policies().Apply(nil, &r, policy.MatchOptions{})
-	if err != nil {
-		return limiter.Subject{}, err
-	}
-	return n.subject(&applied[0], true), nil
-}
-
 // Keys is the number of counters that this node holds.
-func (n *Node) Keys() int { return n.owned.Len() + n.shares.Len() }
+func (n *Node) Keys() int { return n.tables.Keys() }
 
 // Failed delivers the error of a node that cannot go on, such as one whose
 // name another live node bears already. Without one it never delivers.

@@ -1,4 +1,3 @@
-// Package randid makes the random IDs of holds, leases and receipts.
 package randid
 
 import (

@@ -1,0 +1,147 @@
+package datadir
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/journal"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Dir is what outlives the node. The zero value keeps nothing.
+type Dir struct {
+	path      string
+	log       *slog.Logger
+	clock     *cluster.Clock
+	journal   *journal.Journal
+	overrides *journal.Records
+	counters  *journal.Counters
+	places    *journal.Records
+	quotasEnd int64 // when the last restored window ends, in Unix ns
+	wrongKey  error // set if the records were written with another identity key
+}
+
+// placesKey names the latest placement in journal.Placement.
+const placesKey = "state"
+
+// Open opens the directory at path, and creates it if needed. With an empty path
+// it returns a Dir that keeps nothing.
+func Open(path string, clock *cluster.Clock, log *slog.Logger) (*Dir, error) {
+	if path == "" {
+		return new(Dir), nil
+	}
+	j, err := journal.Open(path, log)
+	if err != nil {
+		return nil, err
+	}
+	now := func() int64 { return clock.Now().Wall }
+	counters, err := j.CountersBy(log, now, func(s limiter.Subject) int { return ring.Partition(s.Point()) })
+	if err != nil {
+		_ = j.Close() // the error that matters is err
+		return nil, fmt.Errorf("data directory %s: %w", path, err)
+	}
+	return &Dir{
+		path: path, log: log, clock: clock,
+		journal: j, overrides: j.Bucket(journal.Overrides), counters: counters, places: j.Bucket(journal.Placement),
+	}, nil
+}
+
+// Close writes what is pending and releases the directory.
+func (d *Dir) Close() error {
+	if d.journal == nil {
+		return nil
+	}
+	d.counters.Close()
+	return d.journal.Close()
+}
+
+// Trouble reports why the directory cannot be written, or that it was written with
+// another identity key. It returns nil if all is well.
+func (d *Dir) Trouble() error {
+	if d.journal == nil {
+		return nil
+	}
+	return errors.Join(d.wrongKey, d.journal.Trouble())
+}
+
+// Overrides returns the store of run-time overrides, nil if nothing is kept.
+func (d *Dir) Overrides() *journal.Records { return d.overrides }
+
+// Counters returns the durable counters, nil if nothing is kept.
+func (d *Dir) Counters() *journal.Counters { return d.counters }
+
+// Journal is what the owner keeps durable counters in, nil if there is nothing.
+func (d *Dir) Journal() cluster.Journal {
+	if d.counters == nil {
+		return nil
+	}
+	return d.counters
+}
+
+// Restore gives the counters of the last run to the table, which nobody uses
+// yet, and returns their partitions.
+func (d *Dir) Restore(table *limiter.Table) (partitions []int, err error) {
+	if d.counters == nil {
+		return nil, nil
+	}
+	now := d.clock.Now()
+	found := make(map[int]struct{})
+	err = d.counters.Each(func(id limiter.CounterID, w limiter.Window) error {
+		found[ring.Partition(id.Subject.Point())] = struct{}{}
+		d.quotasEnd = max(d.quotasEnd, w.End)
+		return table.Restore(now, id, w)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", d.path, d.counters.Len(), err)
+	}
+	return slices.Collect(maps.Keys(found)), nil
+}
+
+// LastPlacement returns the placement of the last run with the same cluster hash. A
+// placement with another hash moves to a record of its own, so that a run with
+// the wrong identity key or label does not make the node forget its peers.
+func (d *Dir) LastPlacement(shared uint64) ([]byte, error) {
+	if d.places == nil {
+		return nil, nil
+	}
+	all, err := d.places.All()
+	last := all[placesKey]
+	if last == nil || sharedOf(last) == shared {
+		return last, err
+	}
+	keyOf := func(shared uint64) string { return fmt.Sprintf("%s-%016x", placesKey, shared) }
+	d.places.PutSoon(map[string][]byte{keyOf(sharedOf(last)): last})
+	if own := all[keyOf(shared)]; own != nil {
+		return own, err
+	}
+	return last, err // the membership rejects it and logs why
+}
+
+// sharedOf returns the cluster hash that follows the version
+// byte of a stored placement, or 0 if there is none.
+func sharedOf(placement []byte) uint64 {
+	if len(placement) < 1+8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(placement[1:])
+}
+
+// PlacementSaver returns what keeps the placement, nil if there is nothing.
+func (d *Dir) PlacementSaver() func(state []byte) {
+	if d.places == nil {
+		return nil
+	}
+	return func(state []byte) {
+		if err := d.places.Put(map[string][]byte{placesKey: state}); err != nil {
+			d.places.PutSoon(map[string][]byte{placesKey: state})
+			d.log.Error("cannot save the member list; retrying every second",
+				"error", err)
+		}
+	}
+}

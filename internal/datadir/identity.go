@@ -1,0 +1,120 @@
+package datadir
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/journal"
+)
+
+// identityRecordKey names the one record of journal.Identity.
+const identityRecordKey = "key"
+
+// identityRecord says which identity key made the fingerprints in a data directory.
+type identityRecord struct {
+	// Check is the key's cluster.Identity.Check.
+	Check uint64 `json:"check,omitempty"`
+	// Shared stands in for Check in a directory that was written before the key
+	// was recorded. It is the placement's hash, which covers the label as well.
+	Shared uint64 `json:"shared,omitempty"`
+	// Stranded is set by the first start with another key.
+	Stranded *stranded `json:"stranded,omitempty"`
+}
+
+// stranded bounds the records that were written with the recorded key.
+type stranded struct {
+	// QuotasEnd is when the last of their windows ends, in Unix ns.
+	QuotasEnd int64 `json:"quotas_end"`
+	// Override is the highest cluster.Override.Counter among them.
+	Override uint64 `json:"override"`
+}
+
+// Key describes the identity key that a node runs with.
+type Key struct {
+	// Check is the key's cluster.Identity.Check.
+	Check uint64
+	// ClusterHashes are the hashes that a placement written with this key may have.
+	ClusterHashes []uint64
+	// Default is the key of a node without a secret. An error message names it.
+	Default string
+}
+
+// CheckIdentity compares the node's identity key with the data directory's. The
+// directory adopts a new key only when no record of the old one is in force.
+// overrides are those in force. A mismatch is logged and shows in Trouble.
+func (d *Dir) CheckIdentity(key Key, overrides []cluster.Override) error {
+	if d.journal == nil {
+		return nil
+	}
+	bucket := d.journal.Bucket(journal.Identity)
+	stored, err := d.storedIdentity(bucket)
+	if err != nil {
+		return fmt.Errorf("data directory %s: reading its identity record: %w", d.path, err)
+	}
+	next := identityRecord{Check: key.Check}
+	if key.matches(stored) {
+		if stored.Stranded != nil {
+			d.log.Warn("the data directory's original identity key is in use again; quota use and overrides recorded with the other key do not apply",
+				"data_dir", d.path)
+		}
+	} else if left := d.strandedBy(stored, overrides); left != nil {
+		next = identityRecord{Check: stored.Check, Shared: stored.Shared, Stranded: left}
+		d.wrongKey = wrongKeyError(d.path, stored, key.Default)
+		d.log.Error("the identity key does not match the data directory", "error", d.wrongKey)
+	}
+	if next == stored {
+		return nil
+	}
+	value, err := json.Marshal(next)
+	bucket.PutSoon(map[string][]byte{identityRecordKey: value}) // a full disk must not stop the start
+	return err
+}
+
+// storedIdentity returns the zero value if nothing stored tells the key.
+func (d *Dir) storedIdentity(bucket *journal.Records) (r identityRecord, err error) {
+	all, err := bucket.All()
+	if err != nil {
+		return r, err
+	}
+	if value := all[identityRecordKey]; value != nil {
+		err = json.Unmarshal(value, &r)
+		return r, err
+	}
+	places, err := d.places.All()
+	return identityRecord{Shared: sharedOf(places[placesKey])}, err
+}
+
+// matches reports whether the node's key is that of r, or r names none.
+func (key Key) matches(r identityRecord) bool {
+	if r.Check != 0 {
+		return r.Check == key.Check
+	}
+	return r.Shared == 0 || slices.Contains(key.ClusterHashes, r.Shared)
+}
+
+// strandedBy describes the records of r's key, or returns nil if none is in force.
+func (d *Dir) strandedBy(r identityRecord, overrides []cluster.Override) *stranded {
+	s := r.Stranded
+	if s == nil {
+		s = &stranded{QuotasEnd: d.quotasEnd}
+		for _, o := range overrides {
+			s.Override = max(s.Override, o.Counter)
+		}
+	}
+	if s.QuotasEnd > d.clock.Now().Wall || slices.ContainsFunc(overrides, func(o cluster.Override) bool { return o.Counter <= s.Override }) {
+		return s
+	}
+	return nil
+}
+
+func wrongKeyError(dir string, r identityRecord, defaultKey string) error {
+	cause := "another identity key"
+	if r.Check == 0 {
+		cause += " (or another cluster.label; if only that changed, start once with the old label)"
+	}
+	return fmt.Errorf("data directory %s was written with %s, so its quotas and overrides are kept but do not apply: "+
+		"set cluster.identity_key to its previous value, or to the previous cluster.secret if it was unset (to %q if both were), and restart; "+
+		"to start afresh instead, use an empty data directory", dir, cause, defaultKey)
+}

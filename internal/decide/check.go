@@ -1,0 +1,202 @@
+package decide
+
+import (
+	"context"
+	"sync"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// scratch is the memory of one check in flight.
+type scratch struct {
+	what    asking
+	applied []policy.Applied
+	call    limiter.Call
+	results []limiter.Result
+}
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// Check implements murmurate.Node.Check. It may replace a fingerprint in r with its key.
+func (e *Engine) Check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+	op := opOf(r)
+	return e.do(ctx, asking{op: op, named: byFingerprint(op, r)}, r)
+}
+
+// CheckWaiting is Check for a caller that waits and retries: a denial neither starts nor
+// extends a cool-down.
+func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+	op := opOf(r)
+	return e.do(ctx, asking{op: op, named: byFingerprint(op, r), patient: true}, r)
+}
+
+// Preview answers as CheckWaiting would, and charges nothing. A failure shows in the
+// decision's source.
+func (e *Engine) Preview(ctx context.Context, r policy.Request) policy.Decision {
+	if r.Peek && r.Receipt { // nothing is charged yet, so there need be no more than one unit
+		r.Cost = 1
+	}
+	named := r.Peek && byFingerprint(limiter.Peek, &r) // that of somebody who takes is no fingerprint
+	r.Peek, r.Receipt = true, false
+	d, _ := e.do(ctx, asking{op: limiter.Peek, named: named}, &r)
+	return d
+}
+
+// asking is what somebody asks of the counters that a request is about.
+type asking struct {
+	op limiter.Op
+	// named: the request's key may be the fingerprint that somebody saw.
+	named bool
+	// patient: it is who waits for their turn, as limiter.Call says.
+	patient bool
+	// free: slots are occupied, and of other limits nothing is charged yet.
+	free bool
+	// draft is the receipt that the request asks for. Nil: none.
+	draft *draft
+}
+
+// charges reports whether what is admitted is charged at once.
+func (a *asking) charges() bool { return a.op != limiter.Peek && !a.free }
+
+func opOf(r *policy.Request) limiter.Op {
+	if r.Peek {
+		return limiter.Peek
+	}
+	return limiter.Take
+}
+
+// Reset implements murmurate.Node.Reset.
+func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Decision, error) {
+	keys, err := e.policies().LookupKeys(policyName, key)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	var closest policy.Decision
+	for i, key := range keys {
+		d, err := e.do(ctx, asking{op: limiter.Reset, named: true}, &policy.Request{Policy: policyName, Key: key})
+		if err != nil {
+			return d, err
+		}
+		if i == 0 || policy.Closer(&d.Result, &closest.Result) {
+			closest = d
+		}
+	}
+	return closest, nil
+}
+
+// do decides r.
+func (e *Engine) do(ctx context.Context, what asking, r *policy.Request) (d policy.Decision, err error) {
+	s := scratches.Get().(*scratch)
+	defer s.release()
+	if err := e.resolve(what, r, s); err != nil {
+		return d, err
+	}
+	if len(s.applied) != 1 {
+		return e.every(ctx, s.what, r, s.applied)
+	}
+	if e.begin(r, s, &d) {
+		if err = e.ask(ctx, s); err != nil {
+			e.undecided(ctx, mode(&s.applied[0], r), err, s)
+		}
+		e.conclude(r, s, &d)
+	}
+	return d, err
+}
+
+// resolve finds the policies that apply to r, and the receipt that it asks for. The error
+// is a policy.ErrInput.
+func (e *Engine) resolve(what asking, r *policy.Request, s *scratch) (err error) {
+	if what.named {
+		if err := e.spell(r); err != nil {
+			return err
+		}
+	}
+	if s.applied, err = e.policies().Apply(s.applied[:0], r, e.options.Overrides.MatchOptions(what.named)); err != nil {
+		return err
+	}
+	s.what = what
+	s.what.draft, err = e.draft(r, s.applied)
+	return err
+}
+
+// begin prepares the call for a request that one policy applies to, and reports whether
+// there is one. Otherwise nothing is counted, and d is the decision.
+func (e *Engine) begin(r *policy.Request, s *scratch, d *policy.Decision) bool {
+	a := &s.applied[0]
+	if free, uncounted := a.Uncounted(); uncounted && s.what.op != limiter.Reset {
+		*d = free
+		e.finish(s.what, d)
+		e.announce(r, s, d)
+		return false
+	}
+	s.prepare(s.what, r, e.counterSubject(r, a, s.what.named), a)
+	return true
+}
+
+// conclude makes d of the results of that call.
+func (e *Engine) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
+	a := &s.applied[0]
+	a.Plan.DecideInto(d, a.Cost, s.results)
+	d.OnUnreachable = mode(a, r)
+	e.finish(s.what, d, s)
+	e.announce(r, s, d)
+}
+
+// announce tells of d, unless it is a look or a reset, which decide about nobody.
+func (e *Engine) announce(r *policy.Request, s *scratch, d *policy.Decision) {
+	if s.what.op == limiter.Take || s.what.draft != nil {
+		e.observe(r, &s.applied[0], d)
+	}
+}
+
+// release gives s back, without the keys that it held.
+func (s *scratch) release() {
+	clear(s.applied)
+	scratches.Put(s)
+}
+
+// prepare makes s the call that a, which applies to r, stands for.
+func (s *scratch) prepare(what asking, r *policy.Request, subject limiter.Subject, a *policy.Applied) {
+	s.call.Op, s.call.Patient, s.call.Receipt = what.op, what.patient, limiter.ReceiptID{}
+	if what.draft != nil && what.charges() {
+		s.call.Receipt = what.draft.ID
+	}
+	s.call.Subject, s.call.Conserve = subject, conserves(a, r)
+	s.call.Charges = a.Plan.Charges(s.call.Charges[:0], a.Cost)
+	for i := range s.call.Charges {
+		if c := &s.call.Charges[i]; what.free && c.Limit.Algorithm != limiter.Concurrency {
+			c.Cost = 0
+		}
+	}
+	s.results = append(s.results[:0], make([]limiter.Result, len(s.call.Charges))...)
+}
+
+// mode is the failure mode in force. Of a durable limit nobody has a share: what
+// its counter holds is on the owner's disk, and nowhere else.
+func mode(a *policy.Applied, r *policy.Request) policy.Unreachable {
+	m := a.Plan.OnUnreachable()
+	if r.OnUnreachable != nil {
+		m = *r.OnUnreachable
+	}
+	if m == policy.Local && a.Plan.Durable() {
+		return policy.Deny
+	}
+	return m
+}
+
+// conserves reports whether all sides of a cut together must keep the limits of a.
+func conserves(a *policy.Applied, r *policy.Request) bool {
+	if r.OnCut != nil {
+		return *r.OnCut == policy.Conserve
+	}
+	return a.Plan.Policy().OnCut == policy.Conserve
+}
+
+// ask has the call of s decided by its owner.
+func (e *Engine) ask(ctx context.Context, s *scratch) error {
+	if e.hasEnded() {
+		return ErrClosed
+	}
+	return e.options.Router.Do(ctx, &s.call, s.results)
+}

@@ -1,0 +1,68 @@
+package decide
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// FailClosedRetry is the RetryAfter of a denial that was not counted.
+const FailClosedRetry = time.Second
+
+// undecided decides a call that its owner did not, for the reason err.
+func (e *Engine) undecided(ctx context.Context, mode policy.Unreachable, err error, s *scratch) {
+	if errors.Is(ctx.Err(), context.Canceled) { // which says nothing of the owner
+		mode = policy.Deny
+	} else if !s.call.Op.OfHold() || s.call.Op == limiter.Hold {
+		e.outages.report(e.options.View().OwnerID(s.call.Subject), err)
+	}
+	e.failureMode(mode, err, s)
+}
+
+// failureMode fills the results of a call that its owner did not decide.
+// This is the one place where a policy's failure mode takes effect.
+func (e *Engine) failureMode(mode policy.Unreachable, cause error, s *scratch) {
+	switch mode {
+	case policy.Allow:
+		s.fill(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
+		return
+	case policy.Local:
+		// An owner without room was reached: a share would be spent beside it.
+		// A node that has left has none.
+		none := errors.Is(cause, limiter.ErrFull) || errors.Is(cause, ErrClosed)
+		if !none && e.options.Share.Do(&s.call, s.results, !NotCharged(cause)) == nil {
+			return
+		}
+	case policy.Deny:
+	}
+	s.fill(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: FailClosedRetry, NextUnit: FailClosedRetry})
+}
+
+// fill gives every limit the same answer.
+func (s *scratch) fill(r limiter.Result) {
+	for i := range s.results {
+		r.Limit = s.call.Charges[i].Limit.Count
+		s.results[i] = r
+	}
+}
+
+// NotCharged reports whether a call that failed with err has certainly not
+// been charged.
+func NotCharged(err error) bool {
+	for _, certain := range []error{
+		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed,
+		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer,
+	} {
+		if errors.Is(err, certain) {
+			return true
+		}
+	}
+	_, elsewhere := errors.AsType[*cluster.ElsewhereError](err)
+	_, answered := errors.AsType[*transport.RefusedError](err)
+	return elsewhere || answered
+}

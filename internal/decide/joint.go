@@ -1,0 +1,113 @@
+package decide
+
+import (
+	"context"
+	"slices"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// every decides a request that several policies apply to, or none: it is
+// charged by all of them, or by none. The error is the first that an owner
+// did not decide for.
+func (e *Engine) every(ctx context.Context, what asking, r *policy.Request, applied []policy.Applied) (policy.Decision, error) {
+	return e.DecideJoint(ctx, r, applied, e.prepareJoint(what, r, applied))
+}
+
+// Joint is one decision of several policies in the making.
+type Joint struct {
+	what      asking
+	decisions []policy.Decision // in the order of the policies
+	Counted   []int             // policies that there are asks about
+	Asks      []cluster.Ask
+	parts     []*scratch // of the asks
+}
+
+// prepareJoint decides what is not counted, and prepares the calls for the rest.
+func (e *Engine) prepareJoint(what asking, r *policy.Request, applied []policy.Applied) *Joint {
+	j := &Joint{decisions: make([]policy.Decision, len(applied))}
+	for i := range applied {
+		var uncounted bool
+		if j.decisions[i], uncounted = applied[i].Uncounted(); !uncounted {
+			j.Counted = append(j.Counted, i)
+		} else if !j.decisions[i].Allowed && (what.op == limiter.Take || what.op == limiter.Acquire) {
+			what.op = limiter.Peek // somebody is blocked, so nobody is charged
+		}
+	}
+	j.what = what
+	for _, i := range j.Counted {
+		part := new(scratch)
+		part.prepare(what, r, e.counterSubject(r, &applied[i], what.named), &applied[i])
+		j.parts = append(j.parts, part)
+		j.Asks = append(j.Asks, cluster.Ask{Call: &part.call, Results: part.results, Shadow: applied[i].Plan.Policy().Shadow})
+	}
+	return j
+}
+
+// DecideJoint has the calls decided.
+func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []policy.Applied, j *Joint) (policy.Decision, error) {
+	asks, parts := j.Asks, j.parts
+	modes := make([]policy.Unreachable, len(j.Counted)) // the closure must not hold r, which would then be allocated for every check
+	for k, i := range j.Counted {
+		modes[k] = mode(&applied[i], r)
+	}
+	e.DoAll(ctx, asks, func(k int) { e.undecided(ctx, modes[k], asks[k].Err, parts[k]) })
+
+	var err error
+	for k, i := range j.Counted {
+		d := applied[i].Plan.Decide(applied[i].Cost, parts[k].results)
+		d.OnUnreachable = modes[k]
+		j.decisions[i] = d
+		if err == nil {
+			err = asks[k].Err
+		}
+	}
+	d := e.together(r, applied, j.decisions)
+	e.finish(j.what, &d, parts...)
+	return d, err
+}
+
+// DoAll is cluster.Router.DoAll, except that every ask fails with ErrClosed once the node has closed.
+func (e *Engine) DoAll(ctx context.Context, asks []cluster.Ask, instead func(i int)) {
+	if !e.hasEnded() {
+		e.options.Router.DoAll(ctx, asks, instead)
+		return
+	}
+	for i := range asks {
+		asks[i].Err = ErrClosed
+		instead(i)
+	}
+}
+
+// together is the one decision of several, and tells of each. What is exempt
+// or unlimited says nothing beside what was counted. A policy that admits what
+// another denies has charged nothing, and has not decided.
+func (e *Engine) together(r *policy.Request, applied []policy.Applied, decisions []policy.Decision) policy.Decision {
+	if len(decisions) == 0 {
+		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
+	}
+	denied := slices.ContainsFunc(decisions, func(d policy.Decision) bool { return !d.Allowed })
+	for i := range decisions {
+		if d := &decisions[i]; (!r.Peek || r.Receipt) && (!denied || !d.Allowed || d.Denied()) {
+			e.observe(r, &applied[i], d)
+		}
+	}
+	limited := slices.DeleteFunc(slices.Clone(decisions), func(d policy.Decision) bool { return len(d.Limits) == 0 })
+	if len(limited) == 0 {
+		return decisions[0]
+	}
+	return policy.Combine(limited[0], limited[1:]...)
+}
+
+// PrepareAcquire prepares the calls that take slots for r in the applied policies. With
+// slotsOnly, the other limits are not charged yet. waiting is as for CheckWaiting. The
+// error is a policy.ErrInput.
+func (e *Engine) PrepareAcquire(r *policy.Request, applied []policy.Applied, waiting, slotsOnly bool) (*Joint, error) {
+	draft, err := e.draft(r, applied)
+	if err != nil {
+		return nil, err
+	}
+	return e.prepareJoint(asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft}, r, applied), nil
+}

@@ -1,0 +1,77 @@
+package decide
+
+import (
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Outcomes of a decision, as an [Observer] hears them.
+const (
+	outcomeAllowed      = "allowed"
+	outcomeDenied       = "denied"
+	outcomeShadowDenied = "shadow_denied"
+	outcomeError        = "error"
+)
+
+// observe tells of one policy's decision.
+func (e *Engine) observe(r *policy.Request, a *policy.Applied, d *policy.Decision) {
+	o, name := e.options.Observer, label(r, d)
+	o.Decision(name, outcome(d), d.Source)
+	if d.Source == limiter.SourceSketch {
+		e.outages.crowded(func() string { return e.options.View().OwnerID(e.counterSubject(r, a, false)) })
+	}
+	if a.UnknownTier {
+		o.UnknownTier(name)
+	}
+	if r.Limit == nil { // the names of others are the callers'
+		e.observeQuotas(a.Plan, d)
+	}
+	if !d.Denied() {
+		return
+	}
+	for i := range d.Limits {
+		l := &d.Limits[i]
+		if l.Allowed || l.Source == limiter.SourceFailClosed {
+			continue
+		}
+		limit := a.Plan.Policy().Limits[i].Name
+		o.Denied(name, limit)
+		if r.Limit != nil {
+			limit = policy.InlineName // its callers may give it any number of names
+		}
+		e.denials.report(denial{name, limit, d.Shadow}, l.RetryAfter, func() limiter.Subject { return e.subject(a, false) })
+	}
+}
+
+// observeQuotas tells how much of the quotas of plan the key has used, if their
+// owner said so.
+func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
+	for i := range d.Limits {
+		l := &d.Limits[i]
+		if used, ok := l.Used(); ok && l.Algorithm == limiter.Quota && l.Capacity > 0 {
+			e.options.Observer.QuotaUsed(d.Policy, plan.Policy().Limits[i].Name, float64(used)/float64(l.Capacity), l.ResetAfter)
+		}
+	}
+}
+
+// label is the policy label of a metric. Names that callers make up are
+// unbounded, so all inline limits share one.
+func label(r *policy.Request, d *policy.Decision) string {
+	if r.Limit != nil {
+		return policy.InlineName
+	}
+	return d.Policy
+}
+
+// outcome is the result label of a metric.
+func outcome(d *policy.Decision) string {
+	switch {
+	case d.Allowed && d.Denied():
+		return outcomeShadowDenied
+	case d.Allowed:
+		return outcomeAllowed
+	case d.Source == limiter.SourceFailClosed:
+		return outcomeError
+	}
+	return outcomeDenied
+}

@@ -1,0 +1,179 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/receipt"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Settle implements murmurate.Node.Settle.
+func (e *Engine) Settle(ctx context.Context, receiptText string, actual int64) (policy.Decision, error) {
+	r, err := e.settleable(receiptText, actual)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	return e.settle(ctx, r, actual)
+}
+
+// Outcomes of a settlement, as an [Observer] hears them.
+const (
+	outcomeSettled = "settled"
+	outcomeRefused = "refused"
+	outcomeFailed  = "failed"
+)
+
+// settleable is the receipt that is to be settled.
+func (e *Engine) settleable(receiptText string, actual int64) (*receipt.Receipt, error) {
+	r, err := e.openReceipt(receiptText, actual)
+	if err != nil {
+		e.options.Observer.Settlement(outcomeRefused)
+	}
+	return r, err
+}
+
+func (e *Engine) openReceipt(receiptText string, actual int64) (*receipt.Receipt, error) {
+	if actual < 0 || actual > limiter.MaxCount {
+		return nil, &policy.InputError{Field: "cost", Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual)}
+	}
+	r, err := e.receipts.Open(receiptText, time.Now())
+	if err != nil {
+		return nil, &policy.InputError{Field: "receipt", Detail: err.Error(), Expired: errors.Is(err, receipt.ErrExpired)}
+	}
+	return r, nil
+}
+
+func (e *Engine) settle(ctx context.Context, r *receipt.Receipt, actual int64) (policy.Decision, error) {
+	d, err := e.settleAll(ctx, r, actual)
+	outcome := outcomeSettled
+	if err != nil {
+		outcome = outcomeFailed
+	}
+	e.options.Observer.Settlement(outcome)
+	return d, err
+}
+
+// settleAll settles all parts of r.
+func (e *Engine) settleAll(ctx context.Context, r *receipt.Receipt, actual int64) (policy.Decision, error) {
+	if len(r.Parts) == 0 {
+		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: actual}, nil
+	}
+	if e.hasEnded() {
+		return policy.Decision{}, ErrClosed
+	}
+	parts := make([]settlement, len(r.Parts))
+	var asks []cluster.Ask
+	var asked []int // of parts
+	for i := range r.Parts {
+		parts[i].prepare(r, i, actual)
+		if r.Parts[i].Place == receipt.Owner {
+			asks = append(asks, cluster.Ask{Call: &parts[i].call, Results: parts[i].results})
+			asked = append(asked, i)
+		} else {
+			parts[i].err = e.settleHere(r, &parts[i])
+		}
+	}
+	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
+	for j, i := range asked {
+		parts[i].err = asks[j].Err
+	}
+	if err := unsettled(parts); err != nil {
+		return policy.Decision{}, err
+	}
+	decisions := make([]policy.Decision, len(parts))
+	for i := range parts {
+		decisions[i] = parts[i].plan.Decide(actual, parts[i].results)
+		decisions[i].Cost = actual
+		e.logCappedDebt(&parts[i], actual)
+		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil { // otherwise the names are a caller's
+			e.observeQuotas(parts[i].plan, &decisions[i])
+		}
+	}
+	return policy.Combine(decisions[0], decisions[1:]...), nil
+}
+
+// logCappedDebt warns about each bucket that a settlement has taken to the debt cap.
+func (e *Engine) logCappedDebt(s *settlement, actual int64) {
+	if actual <= s.part.Charged {
+		return
+	}
+	for i, c := range s.call.Charges {
+		l, r := c.Limit, &s.results[i]
+		if l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket {
+			continue
+		}
+		maxDebt := cmp.Or(e.options.MaxDebt, l.DefaultMaxDebt())
+		if r.Remaining == 0 && r.NextUnit >= maxDebt-l.RefillTime(1) { // not one more unit fits
+			e.outages.debtCapped(s.part.Policy, l.Name, s.part.Subject, actual, maxDebt)
+		}
+	}
+}
+
+// settleHere settles what no owner has charged: from this node's shares, or
+// not at all.
+func (e *Engine) settleHere(r *receipt.Receipt, s *settlement) error {
+	if s.part.Place == receipt.Share && r.Node == e.options.Name {
+		return e.options.Share.Do(&s.call, s.results, false)
+	}
+	for i := range s.results {
+		s.results[i] = limiter.Result{Allowed: true, Source: limiter.SourceFailOpen, Limit: s.part.Limits[i].Count}
+	}
+	return nil
+}
+
+// settlement settles one part of a receipt.
+type settlement struct {
+	part    *receipt.Part
+	plan    *policy.Plan
+	call    limiter.Call
+	results []limiter.Result
+	err     error
+}
+
+// prepare makes s the settlement of part i of r.
+func (s *settlement) prepare(r *receipt.Receipt, i int, actual int64) {
+	s.part = &r.Parts[i]
+	s.plan = policy.NewPlan(&policy.Policy{Name: s.part.Policy, Shadow: s.part.Shadow, Limits: s.part.Limits})
+	s.call = limiter.Call{
+		Op:       limiter.Settle,
+		Subject:  s.part.Subject,
+		Conserve: s.part.Conserve,
+		Receipt:  r.ID,
+		Charged:  s.part.Charged,
+		Charges:  s.plan.Charges(nil, 0),
+	}
+	for j := range s.call.Charges {
+		s.call.Charges[j].Cost = actual
+	}
+	s.results = make([]limiter.Result, len(s.call.Charges))
+}
+
+// unsettled is the error of those parts that were not settled.
+func unsettled(parts []settlement) error {
+	var done, failed []string
+	var causes []error
+	for i := range parts {
+		name := parts[i].part.Policy
+		if err := parts[i].err; err != nil {
+			failed, causes = append(failed, name), append(causes, err)
+		} else {
+			done = append(done, name)
+		}
+	}
+	if causes == nil {
+		return nil
+	}
+	also := ""
+	if done != nil {
+		also = fmt.Sprintf(" (settled for %s)", strings.Join(done, ", "))
+	}
+	return fmt.Errorf("murmurate: not settled for %s%s; settle again with the same receipt: %w",
+		strings.Join(failed, ", "), also, errors.Join(causes...))
+}

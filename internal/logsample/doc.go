@@ -1,0 +1,2 @@
+// Package logsample limits how often a repeated event is logged.
+package logsample

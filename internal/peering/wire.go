@@ -1,0 +1,141 @@
+package peering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// replyShare is the part of a forwarded call's time, a fifth, that the owner does
+// not spend waiting for its disk. A charge made at the very end of that time
+// would be answered after the asking node has refused the request.
+const replyShare = 5
+
+// Handler answers forwarded calls.
+type Handler struct{ Owner *cluster.Owner }
+
+// Handle implements transport.Handler.
+func (h Handler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
+	kept, err := h.Owner.Do(call, results)
+	verdict := verdictOf(err)
+	if kept != nil {
+		durable := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
+		verdict.Later = func(within time.Duration) transport.Verdict {
+			if durable {
+				within -= within / replyShare
+			}
+			return verdictOf(kept(within))
+		}
+	}
+	return verdict
+}
+
+func verdictOf(err error) transport.Verdict {
+	elsewhere, is := errors.AsType[*cluster.ElsewhereError](err)
+	switch {
+	case err == nil:
+		return transport.Verdict{Code: transport.CodeOK}
+	case is:
+		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}
+	case errors.Is(err, limiter.ErrFull):
+		return transport.Verdict{Code: transport.CodeFull}
+	case errors.Is(err, cluster.ErrNotKept):
+		return transport.Verdict{Code: transport.CodeNotKept}
+	}
+	return transport.Verdict{Code: transport.CodeInvalid}
+}
+
+// session makes a transport.Client a cluster.Peer.
+type session struct{ client *transport.Client }
+
+// NewPeer returns the cluster.Peer that talks over client.
+func NewPeer(client *transport.Client) cluster.Peer { return session{client} }
+
+// Do implements cluster.Peer.
+func (s session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+	return peerError(s.client.Do(ctx, deadline, call, results))
+}
+
+// DoEach implements cluster.Peer.
+func (s session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
+	s.client.DoEach(ctx, deadline, jobs)
+	for _, j := range jobs {
+		j.Err = peerError(j.Err)
+	}
+}
+
+// peerError is an error of the transport's as the cluster knows it.
+func peerError(err error) error {
+	if refused, ok := errors.AsType[*transport.RefusedError](err); ok {
+		switch refused.Code {
+		case transport.CodeElsewhere, transport.CodeNotOwner:
+			return &cluster.ElsewhereError{Holder: refused.Holder}
+		case transport.CodeFull:
+			return limiter.ErrFull
+		case transport.CodeNotKept:
+			return cluster.ErrNotKept
+		default:
+		}
+	}
+	return err
+}
+
+// Post implements cluster.Peer.
+func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {
+	answer, err := s.client.Post(ctx, deadline, parcel)
+	if transport.NotReceived(err) {
+		err = fmt.Errorf("%w: %w", cluster.ErrNotSent, err)
+	}
+	return answer, err
+}
+
+// Reachable implements cluster.Peer.
+func (s session) Reachable() bool { return s.client.Reachable() }
+
+// Fresh implements cluster.Peer.
+func (s session) Fresh(within time.Duration) bool { return s.client.Answered(within) }
+
+// Lasts implements cluster.Peer.
+func (s session) Lasts() time.Duration { return s.client.Lasts() }
+
+// Close implements cluster.Peer.
+func (s session) Close() { s.client.Close() }
+
+// Placement is the Membership as the transport sees it. The membership opens
+// sessions while it starts, before anybody else knows it.
+type Placement struct {
+	known   chan struct{} // closed once members is set
+	members *cluster.Membership
+}
+
+// NewPlacement returns a Placement whose methods block until Set is called.
+func NewPlacement() *Placement { return &Placement{known: make(chan struct{})} }
+
+// Known is closed once Set has been called.
+func (p *Placement) Known() <-chan struct{} { return p.known }
+
+// Set supplies the membership. It must be called only once.
+func (p *Placement) Set(m *cluster.Membership) {
+	p.members = m
+	close(p.known)
+}
+
+func (p *Placement) get() *cluster.Membership {
+	<-p.known
+	return p.members
+}
+
+// Digest implements transport.Placement.
+func (p *Placement) Digest() uint64 { return p.get().Digest() }
+
+// State implements transport.Placement.
+func (p *Placement) State() []byte { return p.get().State() }
+
+// Merge implements transport.Placement.
+func (p *Placement) Merge(state []byte) error { return p.get().Merge(state) }
