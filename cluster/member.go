@@ -7,9 +7,9 @@ type Role string
 
 const (
 	// RoleOwner owns partitions. The default.
-	RoleOwner = Role(base.RoleOwner)
+	RoleOwner Role = "owner"
 	// RoleClient routes and forwards, and owns nothing.
-	RoleClient = Role(base.RoleClient)
+	RoleClient Role = "client"
 )
 
 // State is where a member is in its life. At one incarnation it only moves
@@ -20,15 +20,15 @@ type State uint8
 
 const (
 	// StateJoining gossips and does not own partitions yet.
-	StateJoining = State(base.StateJoining)
+	StateJoining State = 1 + iota
 	// StateActive owns partitions, unless its role is client.
-	StateActive = State(base.StateActive)
+	StateActive
 	// StateLeaving is alive and owns nothing any more.
-	StateLeaving = State(base.StateLeaving)
+	StateLeaving
 	// StateLeft has gone on purpose.
-	StateLeft = State(base.StateLeft)
+	StateLeft
 	// StateEvicted was removed by the others.
-	StateEvicted = State(base.StateEvicted)
+	StateEvicted
 )
 
 // States lists every state in order.

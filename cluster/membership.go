@@ -15,7 +15,7 @@ import (
 
 // DefaultEvictAfter is how long a member may be out of reach before the others
 // take its place away.
-const DefaultEvictAfter = membership.DefaultEvictAfter
+const DefaultEvictAfter = 5 * time.Minute
 
 // ErrDuplicate is the failure of a node whose id belongs to another live node.
 var ErrDuplicate = membership.ErrDuplicate

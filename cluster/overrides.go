@@ -11,10 +11,10 @@ import (
 
 // MaxOverrides is how many overrides can be in force. What two sides of a cut
 // have set can be more together.
-const MaxOverrides = overrides.MaxOverrides
+const MaxOverrides = 10_000
 
 // MaxOverrideBytes bounds the value of an override.
-const MaxOverrideBytes = overrides.MaxOverrideBytes
+const MaxOverrideBytes = 8 << 10
 
 // Errors of an override that is not set.
 var (

@@ -15,12 +15,12 @@ type Forwarded string
 
 // The outcomes of a forward, used as metric labels.
 const (
-	ForwardOK          = Forwarded(route.ForwardOK)
-	ForwardRedirected  = Forwarded(route.ForwardRedirected)
-	ForwardFull        = Forwarded(route.ForwardFull)
-	ForwardUnreachable = Forwarded(route.ForwardUnreachable)
-	ForwardCancelled   = Forwarded(route.ForwardCancelled) // the caller did not wait
-	ForwardReturned    = Forwarded(route.ForwardReturned)  // no check: what was left of a lease
+	ForwardOK          Forwarded = "ok"
+	ForwardRedirected  Forwarded = "redirected"
+	ForwardFull        Forwarded = "full"
+	ForwardUnreachable Forwarded = "unreachable"
+	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
+	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
 )
 
 // Forwards lists every outcome.

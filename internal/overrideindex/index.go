@@ -55,7 +55,7 @@ func (b *Index) Follow(said *cluster.Overrides, subjects []limiter.Subject) {
 	b.inForce.Store(table)
 }
 
-// Compile makes all of them ready for other policies, which are asked for while
+// Compile makes every override ready for other policies, which are asked for while
 // nobody else compiles.
 func (b *Index) Compile(policies func() *policy.Set) {
 	b.mu.Lock()
@@ -159,7 +159,7 @@ func (b *Index) keptBy(s limiter.Subject) *Entry {
 	return b.all[s]
 }
 
-// All returns all of them.
+// All returns every override.
 func (b *Index) All() []*Entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Lookup are those for a key, the one in force first.
+// Lookup returns the overrides for a key, the one in force first.
 func (b *Index) Lookup(set *policy.Set, policyName, key string) ([]*Entry, error) {
 	subjects, err := b.subjectsOf(set, policyName, key)
 	if err == nil {
@@ -54,7 +54,7 @@ func (b *Index) subjectsOf(set *policy.Set, policyName, key string) ([]limiter.S
 	return subjects, nil
 }
 
-// Subjects are whom an override for key is for: first the subject that it is kept
+// Subjects returns whom an override for key is for: first the subject that it is kept
 // by, then its other names, those of earlier overrides of that key included.
 // The overrides in instead, which are for another of the names, give way to it.
 func (b *Index) Subjects(set *policy.Set, policyName, key string) (subjects, instead []limiter.Subject, err error) {

@@ -40,7 +40,7 @@ type StandbyOptions struct {
 	// Heard reports whether the member's own session to this node is alive. A boot of
 	// a higher incarnation than latest is not meant. Required.
 	Heard func(id string, latest uint64) bool
-	// Debts is [Share.Debts]. Required.
+	// Debts is [fallback.Share.Pending]. Required.
 	Debts iter.Seq2[int, bool]
 	// Renew takes this node's place anew, in a new epoch. Required.
 	Renew func()

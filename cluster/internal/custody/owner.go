@@ -50,8 +50,8 @@ func NewOwner(o OwnerOptions) *Owner {
 	}
 }
 
-// Do decides a call. It returns an *[ElsewhereError] if this node has not got the
-// counters of its subject, or the table's error, or [ErrNotKept] for want of a
+// Do decides a call. It returns an *[base.ElsewhereError] if this node has not got the
+// counters of its subject, or the table's error, or [base.ErrNotKept] for want of a
 // journal; nothing is charged then.
 //
 // Do does not wait. If kept is not nil, the caller must call it and leave results

@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/membership"
+	"github.com/murmurate/murmurate/cluster/internal/overrides"
+	"github.com/murmurate/murmurate/cluster/internal/route"
+)
+
+// The released constants are written out so that the documentation shows their values.
+// The wrappers convert by value, so the internal ones must be equal.
+func TestConstantsMatchTheInternalOnes(t *testing.T) {
+	t.Parallel()
+	for name, pair := range map[string][2]any{
+		"RoleOwner":          {RoleOwner, Role(base.RoleOwner)},
+		"RoleClient":         {RoleClient, Role(base.RoleClient)},
+		"StateJoining":       {StateJoining, State(base.StateJoining)},
+		"StateActive":        {StateActive, State(base.StateActive)},
+		"StateLeaving":       {StateLeaving, State(base.StateLeaving)},
+		"StateLeft":          {StateLeft, State(base.StateLeft)},
+		"StateEvicted":       {StateEvicted, State(base.StateEvicted)},
+		"ForwardOK":          {ForwardOK, Forwarded(route.ForwardOK)},
+		"ForwardRedirected":  {ForwardRedirected, Forwarded(route.ForwardRedirected)},
+		"ForwardFull":        {ForwardFull, Forwarded(route.ForwardFull)},
+		"ForwardUnreachable": {ForwardUnreachable, Forwarded(route.ForwardUnreachable)},
+		"ForwardCancelled":   {ForwardCancelled, Forwarded(route.ForwardCancelled)},
+		"ForwardReturned":    {ForwardReturned, Forwarded(route.ForwardReturned)},
+		"DefaultEvictAfter":  {DefaultEvictAfter, membership.DefaultEvictAfter},
+		"MaxOverrides":       {MaxOverrides, overrides.MaxOverrides},
+		"MaxOverrideBytes":   {MaxOverrideBytes, overrides.MaxOverrideBytes},
+	} {
+		if pair[0] != pair[1] {
+			t.Errorf("%s is %v, but %v internally", name, pair[0], pair[1])
+		}
+	}
+}
