@@ -27,6 +27,8 @@ policy                           < limiter
 transport                        < limiter internal/codec internal/resources
 cluster/internal/base            < limiter ring
 cluster/internal/clustertest     < limiter ring cluster/internal/base
+cluster/internal/ownership       <
+cluster/internal/sim             < cluster/internal/ownership
 cluster/internal/overrides       < limiter cluster/internal/base internal/codec
 cluster/internal/fallback        < limiter ring cluster/internal/base internal/randid
 cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
@@ -73,6 +75,8 @@ const thirdPartyRules = `
 limiter       < github.com/cespare/xxhash/v2
 ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
+cluster/internal/ownership < github.com/cespare/xxhash/v2
+cluster/internal/sim < github.com/cespare/xxhash/v2
 cluster/internal/custody < github.com/cespare/xxhash/v2
 cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
 journal       < go.etcd.io/bbolt
@@ -89,7 +93,7 @@ internal/load < github.com/HdrHistogram/hdrhistogram-go
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/hotkey"}
+var pure = []string{"limiter", "ring", "policy", "internal/hotkey", "cluster/internal/ownership", "cluster/internal/sim"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()

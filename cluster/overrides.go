@@ -72,7 +72,7 @@ type OverridesOptions struct {
 
 // Overrides are the overrides that were set at run time: a map from subjects
 // to values that every node holds whole, and that becomes equal everywhere by
-// telling the others every change. The last word wins. See DESIGN.md.
+// telling the others every change. The last word wins. See RUNTIME.md.
 //
 // It is safe for concurrent use.
 type Overrides overrides.Overrides

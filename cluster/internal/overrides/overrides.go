@@ -80,7 +80,7 @@ type Options struct {
 
 // Overrides are the overrides that were set at run time: a map from subjects
 // to values that every node holds whole, and that becomes equal everywhere by
-// telling the others every change. The last word wins. See cluster/DESIGN.md.
+// telling the others every change. The last word wins. See cluster/RUNTIME.md.
 //
 // It is safe for concurrent use.
 type Overrides struct {

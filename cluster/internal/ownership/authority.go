@@ -1,0 +1,124 @@
+package ownership
+
+import "slices"
+
+// Authority says how this node handles each partition. It is immutable and safe
+// for concurrent use, and its lease expires without a step of the machine.
+type Authority struct {
+	primary     view
+	provisional *view
+	escrow      escrow
+	departure   Departure
+}
+
+// view is an Authority's picture of one group.
+type view struct {
+	scope     Scope
+	self      Process
+	config    *Config
+	routes    []route
+	leaseEnd  Time
+	reachable []ID
+	// recovering is set while the owners of this epoch are about to become known.
+	recovering bool
+	// share is this node's part of the members that may be alive, and side that of
+	// the voters. A node that is no member has no share.
+	share, side Fraction
+}
+
+type route struct {
+	Copy
+	gapSince               Time
+	owner, target, standby ID
+	replicas               []ID
+}
+
+// Authority returns the result of the steps so far.
+func (m *Machine) Authority() *Authority {
+	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure()}
+	if g := m.provisional; g != nil {
+		a.provisional, a.departure = new(g.view()), g.departure()
+	}
+	return a
+}
+
+func (g *group) view() view {
+	if g.routes == nil {
+		g.routes = make([]route, len(g.partitions))
+		for i := range g.partitions {
+			p := &g.partitions[i]
+			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby}
+			for _, replica := range p.replicas {
+				r.replicas = append(r.replicas, replica.id)
+			}
+			g.routes[i] = r
+		}
+	}
+	c := g.config
+	elsewhere := c.count(func(m *Member) bool { return m.Status == Down && !slices.Contains(g.members.Dead, m.ID) })
+	v := view{
+		scope: g.scope, self: g.self.Process, config: c, routes: g.routes, leaseEnd: g.leaseEnd,
+		reachable:  make([]ID, 0, len(g.peers)),
+		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered),
+	}
+	for _, p := range g.peers {
+		if p.reachable {
+			v.reachable = append(v.reachable, p.ID)
+		}
+	}
+	if me := c.Member(g.self.ID); me != nil && me.Status != Left {
+		voters := Fraction(c.voters())
+		all := voters + Fraction(elsewhere)
+		v.share, v.side = min(Whole/all, Whole/2), Whole*voters/all
+	}
+	return v
+}
+
+func (a *Authority) view(s Scope) *view {
+	if s == Provisional {
+		return a.provisional
+	}
+	return &a.primary
+}
+
+// Config returns the configuration of a scope. It is nil if the node is in no
+// provisional group, and has no members if the node knows no cluster.
+func (a *Authority) Config(s Scope) *Config {
+	if v := a.view(s); v != nil {
+		return v.config
+	}
+	return nil
+}
+
+// Departure is the progress of an orderly leave.
+type Departure uint8
+
+const (
+	// Staying means that the node was not told to leave.
+	Staying Departure = iota
+	// Draining means that it still has counters or a vote.
+	Draining
+	// LastNode means that no other node can take its counters.
+	LastNode
+	// Departed means that its counters are elsewhere and the cluster works without it.
+	Departed
+)
+
+// Departure reports whether the node may stop.
+func (a *Authority) Departure() Departure { return a.departure }
+
+func (g *group) departure() Departure {
+	c := g.config
+	switch me := c.Member(g.self.ID); {
+	case !g.leaving:
+		return Staying
+	case me != nil && me.Status != Left:
+		if c.voters() == 1 && me.votes() {
+			return LastNode
+		}
+	case g.drained() && (c.Epoch == 0 || c.quorum(func(m *Member) bool { return g.current(m) != nil })):
+		// The others may need this node's vote until they have the new configuration.
+		return Departed
+	}
+	return Draining
+}

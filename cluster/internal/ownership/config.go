@@ -1,0 +1,172 @@
+package ownership
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+)
+
+// ID identifies a member. A data directory stores its ID; a process without one
+// draws a new ID at each start. Zero is no member.
+type ID uint64
+
+// Process is one run of a member.
+type Process struct {
+	ID ID
+	// Instance grows with each start under the same ID.
+	Instance uint64
+}
+
+// Identity is a process and its place in the cluster.
+type Identity struct {
+	Process
+	// Name places the member on the ring. No two members have the same name.
+	Name string
+	// Zone is the failure domain, if known.
+	Zone string
+}
+
+// Status is the stage of a member's life.
+type Status uint8
+
+// Active and Leaving members are voters.
+const (
+	// Active members are assigned partitions.
+	Active Status = iota
+	// Leaving members hand their partitions off.
+	Leaving
+	// Down members were removed for silence. They may still have counters.
+	Down
+	// Left members have nothing. The next configuration omits them.
+	Left
+)
+
+// Member is an entry of a configuration.
+type Member struct {
+	Identity
+	Status Status
+	// Since is the epoch from which the member has been a voter without a break.
+	Since uint64
+	// Escrow is the part of conserved limits that it may spend without a lease.
+	Escrow Fraction
+	// Reserved is set from its removal until it has reconciled its escrow.
+	Reserved bool
+}
+
+func (m *Member) votes() bool { return m != nil && m.Status <= Leaving }
+
+// Lineage identifies a sequence of configurations, each agreed by the voters of
+// the one before.
+type Lineage struct {
+	// Generation grows when a lineage is started in order to replace another.
+	Generation uint64
+	// Founded is the founder's wall clock time in Unix ns. It only breaks ties.
+	Founded int64
+	Founder Process
+}
+
+// compare orders lineages by precedence: the later generation, then the older
+// cluster. The order is fixed, so a node never returns to a lineage it has left.
+func (l Lineage) compare(o Lineage) int {
+	if l == o {
+		return 0
+	}
+	return cmp.Or(cmp.Compare(l.Generation, o.Generation), cmp.Compare(o.Founded, l.Founded), o.Founder.compare(l.Founder))
+}
+
+func (p Process) compare(o Process) int {
+	return cmp.Or(cmp.Compare(p.ID, o.ID), cmp.Compare(p.Instance, o.Instance))
+}
+
+// Version identifies a configuration. The zero value precedes all others.
+type Version struct {
+	Lineage Lineage
+	Epoch   uint64
+}
+
+func (v Version) after(o Version) bool {
+	return cmp.Or(v.Lineage.compare(o.Lineage), cmp.Compare(v.Epoch, o.Epoch)) > 0
+}
+
+// Config is the agreed membership of one epoch. It is immutable.
+type Config struct {
+	Version
+	// Members are sorted by ID.
+	Members []Member
+	// Lease is the duration of the leases granted in this epoch.
+	Lease time.Duration
+	// Guard bounds how long leases can last that a voter does not know of when it
+	// installs the configuration: those of earlier epochs and of its earlier runs.
+	Guard time.Duration
+}
+
+// Member returns the entry with the given ID, or nil.
+func (c *Config) Member(id ID) *Member {
+	if i, ok := c.search(id); ok {
+		return &c.Members[i]
+	}
+	return nil
+}
+
+func (c *Config) search(id ID) (int, bool) {
+	i := sort.Search(len(c.Members), func(i int) bool { return c.Members[i].ID >= id })
+	return i, i < len(c.Members) && c.Members[i].ID == id
+}
+
+// voter returns the entry of p if exactly that process is a voter, or nil.
+func (c *Config) voter(p Process) *Member {
+	if m := c.Member(p.ID); m.votes() && m.Instance == p.Instance {
+		return m
+	}
+	return nil
+}
+
+func (c *Config) count(match func(*Member) bool) (n int) {
+	for i := range c.Members {
+		if match(&c.Members[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *Config) voters() int { return c.count((*Member).votes) }
+
+func (c *Config) has(s Status) bool {
+	return c.count(func(m *Member) bool { return m.Status == s }) > 0
+}
+
+// quorum reports whether the voters that match are more than half of all, or
+// exactly half including the first by name. Any two quorums share a voter.
+func (c *Config) quorum(match func(*Member) bool) bool {
+	var first *Member
+	all, some := 0, 0
+	for i := range c.Members {
+		if m := &c.Members[i]; m.votes() {
+			if all++; match(m) {
+				some++
+			}
+			if first == nil || m.Name < first.Name {
+				first = m
+			}
+		}
+	}
+	return 2*some > all || 2*some == all && first != nil && match(first)
+}
+
+func (c *Config) add(m Member) {
+	i, _ := c.search(m.ID)
+	c.Members = slices.Insert(c.Members, i, m)
+}
+
+func (c *Config) named(name string) *Member {
+	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name }); i >= 0 {
+		return &c.Members[i]
+	}
+	return nil
+}
+
+func (c *Config) remove(id ID) {
+	c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == id })
+}

@@ -1,0 +1,196 @@
+package ownership
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Class is what a limit prefers when the cluster is in trouble.
+type Class uint8
+
+const (
+	// Available limits prefer bounded excess to denial.
+	Available Class = iota
+	// Conserved limits are not exceeded by all sides of a split together.
+	Conserved
+	// Durable limits are not exceeded even if every node crashes.
+	Durable
+	// Escrowed is the class of spent escrow that is being reconciled. The owner
+	// charges it whatever the limit says.
+	Escrowed
+)
+
+// Mode is how a node handles a call.
+type Mode uint8
+
+const (
+	// Unavailable means that the policy's failure mode decides.
+	Unavailable Mode = iota
+	// Full means that the node charges its copy. No other node of its lineage does.
+	Full
+	// Share means that the node spends from its fallback table, and reconciles later.
+	// If an available call was forwarded, the node only returns its count, and the
+	// caller spends its own share from there: see [Authority.Fallback].
+	Share
+	// Redirect means that the caller asks Decision.To. If that is 0, or leads in a
+	// circle, the partition is about to arrive and the caller tries again shortly.
+	Redirect
+)
+
+// Decision says how to handle calls of one class on one partition.
+type Decision struct {
+	Mode Mode
+	To   ID
+	// Scope selects the table with the node's copy. HasCopy says whether there is one.
+	Scope   Scope
+	HasCopy bool
+	// UsedUpAt, if it is not 0, is when to take a conserved counter as used up,
+	// because its earlier count is missing.
+	UsedUpAt Time
+	// Incomplete says that strays may yet be merged into the copy. Reconciling must
+	// wait, because a merge keeps only the higher count.
+	Incomplete bool
+	// UsesShare says that a Full decision also counts as spent of the node's share,
+	// so that the next split does not give it the same units again.
+	UsesShare bool
+	// Write is the header of a Full decision's write. Unless the class is
+	// Available, all Replicas must confirm it before the call is answered.
+	Write    Write
+	Replicas []ID
+
+	class Class
+	// part is how much of the limit the node may use.
+	part Fraction
+}
+
+// Room returns how many units of a limit the node may admit. used is the count in
+// its copy, or 0 without one. spent is what it has used of its share in this
+// period, whether reconciled or not: a copy may be too old to show that.
+func (d *Decision) Room(limit, used, spent int64) int64 {
+	part := d.part.of(limit)
+	if d.class == Available {
+		part = max(part, min(limit, 1)) // a first call passes if the whole limit would let it
+	}
+	switch {
+	case d.UsesShare:
+		return max(part-max(used, spent), 0)
+	case d.Mode == Full:
+		return max(part-used, 0)
+	case d.Mode == Share && d.class == Available:
+		return max(min(part, limit-used)-spent, 0)
+	case d.Mode == Share:
+		return max(part-used-spent, 0)
+	}
+	return 0
+}
+
+// Decide says how this node handles a call at now.
+func (a *Authority) Decide(partition int, class Class, now Time) Decision {
+	if v := a.provisional; v != nil && class == Available {
+		if d := a.decideIn(v, partition, class, now); d.Mode != Share || d.HasCopy {
+			return d
+		}
+	}
+	return a.decideIn(&a.primary, partition, class, now)
+}
+
+func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Decision {
+	r := &v.routes[partition]
+	switch {
+	case r.Role == Owner && now < v.leaseEnd:
+		return a.full(v, partition, class)
+	case r.Role == Owner:
+	case v.reaches(r.target):
+		return Decision{Mode: Redirect, To: r.target}
+	case v.reaches(r.owner):
+		return Decision{Mode: Redirect, To: r.owner}
+	case v.recovering:
+		return Decision{Mode: Redirect}
+	case r.Role == None && v.reaches(r.standby):
+		return Decision{Mode: Redirect, To: r.standby}
+	}
+	return a.share(v, partition, class)
+}
+
+func (v *view) reaches(id ID) bool {
+	_, found := slices.BinarySearch(v.reachable, id)
+	return found
+}
+
+func (a *Authority) full(v *view, partition int, class Class) Decision {
+	r := &v.routes[partition]
+	d := Decision{
+		Mode: Full, Scope: v.scope, HasCopy: true, Incomplete: r.Gap != Complete, class: class, part: Whole,
+		Write: Write{v.self, v.scope, v.config.Version, partition, r.Term, class}, Replicas: r.replicas,
+	}
+	switch {
+	case class == Available:
+		if d.Incomplete && v.side < Whole {
+			d.part, d.UsesShare = min(v.side, Whole/2), true // the other side may have the real count
+		}
+	case len(r.replicas) == 0 && v.config.count(v.config.assignable) > 1:
+		return Decision{Mode: Redirect} // a standby is about to be chosen
+	case class == Durable && r.Gap == AllLost, class == Conserved && a.escrow.blocks():
+		return Decision{}
+	case class == Conserved:
+		if d.part = v.config.unreserved(); d.Incomplete {
+			d.UsedUpAt = r.gapSince
+		}
+	}
+	return d
+}
+
+// Fallback says how this node handles a call that no other node has decided.
+func (a *Authority) Fallback(partition int, class Class) Decision {
+	if v := a.provisional; v != nil && class == Available && v.routes[partition].Role != None {
+		return a.share(v, partition, class)
+	}
+	return a.share(&a.primary, partition, class)
+}
+
+func (a *Authority) share(v *view, partition int, class Class) Decision {
+	r := &v.routes[partition]
+	d := Decision{Mode: Share, Scope: v.scope, HasCopy: r.Role != None, class: class}
+	switch {
+	case class == Available:
+		d.part = v.share
+	case class == Conserved && d.HasCopy && r.Gap == Complete && a.escrow.state == escrowOpen:
+		d.part = a.escrow.limit
+	default:
+		return Decision{}
+	}
+	return d
+}
+
+// Standby returns the member to consult when a partition's owner is slow, or 0.
+func (a *Authority) Standby(partition int) ID {
+	return cmp.Or(a.provisional, &a.primary).routes[partition].standby
+}
+
+// Write is the header of changed counters on the replication stream.
+type Write struct {
+	From      Process
+	Scope     Scope
+	Version   Version
+	Partition int
+	Term      uint64
+	Class     Class
+}
+
+// Replicate says whether this node applies a write to its copy, and whether it
+// confirms the write to the sender.
+func (a *Authority) Replicate(w Write) (apply, confirm bool) {
+	v := a.view(w.Scope)
+	if v == nil || w.Version.Lineage != v.config.Lineage {
+		return false, false
+	}
+	for _, p := range [...]Process{w.From, v.self} {
+		if m := v.config.voter(p); m == nil || m.Since > w.Version.Epoch {
+			return false, false
+		}
+	}
+	// A later term came by a handoff from the sender, which included the write.
+	r := &v.routes[w.Partition]
+	confirm = r.Role != None && r.Term >= w.Term && (w.Class != Conserved || !a.escrow.blocks())
+	return r.Role == Replica && r.Term == w.Term, confirm
+}

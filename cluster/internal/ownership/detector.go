@@ -1,0 +1,192 @@
+package ownership
+
+import (
+	"slices"
+	"sort"
+	"time"
+)
+
+// detector tracks which peers are reachable, from heartbeats between all pairs.
+type detector struct {
+	peers              []*peer // sorted by ID
+	health             *Health // this node's
+	lastBeat, nextBeat Time
+	// hasQuorum says whether a quorum of the voters is reachable, and
+	// quorumChanged since when.
+	hasQuorum     bool
+	quorumChanged Time
+}
+
+// peer is what a node knows of another. Only the ID is set until it is heard from.
+type peer struct {
+	Process
+	listed bool // by the membership layer
+	// version, beat and heard describe its latest heartbeat.
+	version Version
+	beat    Heartbeat
+	heard   Time
+	// reachable says whether heartbeats pass both ways, and changed since when.
+	reachable bool
+	changed   Time
+	// serving says whether it is reachable and has a lease. Handoffs wait for that.
+	serving   bool
+	roundTrip time.Duration
+	grants
+}
+
+func (g *group) search(id ID) (int, bool) {
+	i := sort.Search(len(g.peers), func(i int) bool { return g.peers[i].ID >= id })
+	return i, i < len(g.peers) && g.peers[i].ID == id
+}
+
+// peer returns nil for an unknown ID.
+func (g *group) peer(id ID) *peer {
+	if i, ok := g.search(id); ok {
+		return g.peers[i]
+	}
+	return nil
+}
+
+func (g *group) addPeer(id ID) *peer {
+	i, ok := g.search(id)
+	if !ok {
+		g.peers = slices.Insert(g.peers, i, &peer{Process: Process{ID: id}, changed: g.now})
+		g.beatSoon()
+	}
+	return g.peers[i]
+}
+
+func (g *group) meet(live []ID) {
+	for _, p := range g.peers {
+		p.listed = false
+	}
+	for _, id := range live {
+		if id != g.self.ID {
+			g.addPeer(id).listed = true
+		}
+	}
+}
+
+func (g *group) beatSoon() { g.nextBeat = min(g.nextBeat, g.lastBeat+g.lease().coalesce()) }
+
+func (g *group) hears(p *peer) bool { return p.heard > 0 && !g.passed(p.heard+g.lease().granted()) }
+
+func (g *group) sendHeartbeats() {
+	for _, p := range g.peers {
+		beat := Heartbeat{Sent: g.now, Health: g.health}
+		if g.hears(p) {
+			beat.Echo, beat.Held, beat.Grant = p.beat.Sent, g.now-p.heard, g.grant(p)
+		}
+		g.send(p.Process, beat)
+	}
+	g.lastBeat, g.nextBeat = g.now, g.now+g.lease().heartbeat()
+	g.passed(g.nextBeat)
+}
+
+func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
+	p := g.addPeer(m.From.ID)
+	if m.From.Instance < p.Instance || m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || p.version.after(m.Version)) {
+		return // overtaken
+	}
+	if m.To != g.self.Process {
+		beat.Echo, beat.Grant = 0, false // a reading of an earlier run's clock
+	}
+	if !g.hears(p) {
+		g.beatSoon()
+	}
+	if p.Process != m.From || p.version != m.Version || !p.beat.Health.equal(beat.Health) {
+		g.upToDate = false
+	}
+	p.Process, p.version, p.beat, p.heard = m.From, m.Version, beat, g.now
+	if beat.Echo > 0 {
+		// The estimate falls at once and rises slowly, so that a stall does not count.
+		p.roundTrip = min(max(g.now-beat.Echo-beat.Held, 0), p.roundTrip+p.roundTrip/4+2*time.Millisecond)
+		g.noteGrants(p)
+	}
+}
+
+// detect updates reachability and forgets peers that are gone.
+func (g *group) detect() {
+	g.peers = slices.DeleteFunc(g.peers, func(p *peer) bool { return !p.listed && !g.hears(p) && g.passed(p.given) })
+	for _, p := range g.peers {
+		if reachable := p.beat.Echo > 0 && g.hears(p); reachable != p.reachable {
+			p.reachable, p.changed, g.upToDate = reachable, g.now, false
+		}
+		before := p.serving
+		if p.serving = p.reachable && p.beat.Health.is(HasLease); p.serving && !before {
+			g.replicateAll()
+		}
+	}
+	if has := g.config.quorum(g.reachesVoter); has != g.hasQuorum {
+		g.hasQuorum, g.quorumChanged = has, g.now
+	}
+}
+
+// reach returns the process with that ID and its health, or nil if it is not reachable.
+func (g *group) reach(id ID) (Process, *Health) {
+	if id == g.self.ID {
+		return g.self.Process, g.health
+	}
+	if p := g.peer(id); p != nil && p.reachable {
+		return p.Process, p.beat.Health
+	}
+	return Process{}, nil
+}
+
+func (g *group) reachesVoter(m *Member) bool {
+	p, _ := g.reach(m.ID)
+	return g.mayVote(p)
+}
+
+// current returns a reachable voter's health if it refers to this epoch, or nil.
+func (g *group) current(m *Member) *Health {
+	if p := g.peer(m.ID); !g.reachesVoter(m) || p != nil && p.version != g.config.Version {
+		return nil
+	}
+	_, h := g.reach(m.ID)
+	return h
+}
+
+func (g *group) candidates() (ids []ID) {
+	for _, p := range g.peers {
+		// A drained node that is not down has left, or never joined.
+		if m := g.config.Member(p.ID); p.reachable && !m.votes() && (!p.beat.Health.is(Drained) || m != nil && m.Status == Down) {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
+}
+
+// withdraws reports whether this voter has a broken link to a voter with a smaller
+// name that others still hear. Replication needs all links, so one must go.
+func (g *group) withdraws() bool {
+	if !g.joined() {
+		return false
+	}
+	for _, p := range g.peers {
+		if p.reachable || !g.passed(p.changed+g.lease().brokenLink()) {
+			continue
+		}
+		if m := g.config.Member(p.ID); !m.votes() || m.Name > g.self.Name {
+			continue
+		}
+		if g.config.count(func(other *Member) bool {
+			h := g.current(other)
+			return h != nil && other.ID != g.self.ID && !slices.Contains(h.Silent, p.ID)
+		}) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// turn is how long this node lets others go first: one heartbeat for each
+// reachable peer that matches and has a smaller ID.
+func (g *group) turn(match func(*peer) bool) (wait time.Duration) {
+	for _, p := range g.peers {
+		if p.ID < g.self.ID && p.reachable && match(p) {
+			wait += g.lease().heartbeat()
+		}
+	}
+	return wait
+}

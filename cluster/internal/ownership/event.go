@@ -1,0 +1,125 @@
+package ownership
+
+// Event is an input of [Machine.Step]: a *[Message] or one of the types below.
+type Event interface{ event() }
+
+// Tick says that the time of Output.Wake has come.
+type Tick struct{}
+
+// Peers is what the membership layer knows of the other owners.
+type Peers struct {
+	// Live are the nodes to send heartbeats to.
+	Live []ID
+	// Dead are the nodes whose port refuses connections or is served by another.
+	Dead []ID
+}
+
+// Bootstrap starts a new cluster, unless the node knows one already. The
+// membership layer sends it if there are no seeds or none answers.
+type Bootstrap struct {
+	// Wall is the wall clock time in Unix ns.
+	Wall int64
+	// Absent are members that have counters on disk but no ID yet, by name. They
+	// start as down, so that their quotas are not counted from zero.
+	Absent []string
+}
+
+// Placed answers a [Place] request.
+type Placed struct {
+	Scope   Scope
+	Version Version
+	// Homes names the ring's choice for each partition.
+	Homes []string
+}
+
+// Saved says that the [State] with this serial number is on disk.
+type Saved struct{ Serial uint64 }
+
+// Reconciled answers Output.Reconcile.
+type Reconciled struct{ Serial uint64 }
+
+// Leave starts an orderly departure. [Authority.Departure] reports its progress.
+type Leave struct{}
+
+// Evict is an operator's request to give up on an unreachable member. Without a
+// quorum it needs Force, which starts a new lineage.
+type Evict struct {
+	Name  string
+	Force bool
+}
+
+func (*Message) event()   {}
+func (Tick) event()       {}
+func (Peers) event()      {}
+func (Bootstrap) event()  {}
+func (Placed) event()     {}
+func (Saved) event()      {}
+func (Reconciled) event() {}
+func (Leave) event()      {}
+func (Evict) event()      {}
+
+// Output is what the driver must do after a step. It applies Ops, publishes the
+// new [Authority] and then sends Messages. The slices are valid until the next step.
+type Output struct {
+	Ops      []Op
+	Messages []Message
+	// Place lists the rings to build.
+	Place []Place
+	// Save is to be written to disk, if it is not nil.
+	Save *State
+	// Reconcile, if it is not 0, asks the driver to charge all spent escrow to
+	// the owners, and then to send Reconciled with this serial number.
+	Reconcile uint64
+	// Wake is when to send Tick, or Never. It replaces the previous value.
+	Wake Time
+	// Err says why an Evict was refused.
+	Err error
+}
+
+// Place asks for the ring of some names. A large ring takes long to build, so the
+// driver does that outside its loop and answers with [Placed].
+type Place struct {
+	Scope   Scope
+	Version Version
+	Names   []string
+}
+
+// State is what a node with a data directory must remember of the agreement.
+type State struct {
+	Serial uint64
+	Config *Config
+	Vote   Vote
+}
+
+// Op is a change to one partition of the counter tables. Each scope has a table of
+// copies and a table of strays. In the primary scope the driver also writes the
+// change to disk, with Copy or Stray as the partition's header.
+type Op struct {
+	Kind      OpKind
+	Scope     Scope
+	Partition int
+	Copy      Copy
+	Stray     Stray
+}
+
+// OpKind says what an Op does. To merge is to keep the higher of two counts.
+type OpKind uint8
+
+const (
+	// OpOpen starts the copy from the stray, or empty if there is none.
+	OpOpen OpKind = iota
+	// OpInstall replaces the copy with the counters attached to the event.
+	OpInstall
+	// OpMerge merges the counters attached to the event into the copy.
+	OpMerge
+	// OpLabel changes only the copy's header.
+	OpLabel
+	// OpDrop deletes the copy.
+	OpDrop
+	// OpDemote merges the copy into the stray and deletes the copy.
+	OpDemote
+	// OpDiscard deletes the stray.
+	OpDiscard
+	// OpImport merges the other scope's copy and stray into the stray.
+	OpImport
+)

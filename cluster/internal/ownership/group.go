@@ -1,0 +1,153 @@
+package ownership
+
+import "fmt"
+
+// group is a node's state in one scope.
+type group struct {
+	*Machine
+	scope Scope
+
+	config *Config // never nil; without members until a cluster is known
+	// absences has an entry for each down member.
+	absences map[ID]absence
+	detector
+	leases
+	agreement
+	custody
+}
+
+func newGroup(m *Machine, scope Scope, partitions int) *group {
+	g := &group{Machine: m, scope: scope, config: &Config{Lease: minLease}, absences: make(map[ID]absence)}
+	g.partitions = make([]partition, partitions)
+	g.meet(m.members.Live)
+	return g
+}
+
+// restore resumes from a data directory. The node keeps its vote, but takes no
+// other part until a configuration lists its new instance.
+func (g *group) restore(d *Disk) error {
+	if c := d.State.Config; c != nil {
+		g.config, g.vote = c, d.State.Vote
+		g.guardEnd, g.quorumChanged = g.now+c.Guard, g.now
+		g.noteDown()
+	}
+	for _, c := range d.Copies {
+		if !g.valid(c.Partition) {
+			return fmt.Errorf("partition %d does not exist", c.Partition)
+		}
+		c.Role, c.Gap = Replica, max(c.Gap, MemoryLost)
+		g.partitions[c.Partition].Copy = c
+	}
+	for _, s := range d.Strays {
+		if !g.valid(s.Partition) {
+			return fmt.Errorf("partition %d does not exist", s.Partition)
+		}
+		g.partitions[s.Partition].stray = &s
+	}
+	return nil
+}
+
+func (g *group) lease() lease { return lease(g.config.Lease) }
+
+// joined reports whether the configuration lists this very process as a voter.
+func (g *group) joined() bool { return g.config.voter(g.self.Process) != nil }
+
+// mayVote reports whether p casts the vote of its ID. In the primary group any
+// run of a voter does, because a member that keeps its ID has its vote on disk.
+func (g *group) mayVote(p Process) bool {
+	m := g.config.Member(p.ID)
+	return m.votes() && (g.scope == Primary || m.Instance == p.Instance)
+}
+
+// install starts the epoch of c.
+func (g *group) install(c *Config) {
+	old := g.config
+	g.config = c
+	g.agreement = agreement{}
+	g.save()
+	if c.Lineage != old.Lineage {
+		g.quorumChanged = g.now // the wait for a quorum starts afresh
+	}
+	g.restartLeases(old)
+	g.noteDown()
+	g.restartEscrow(old)
+	g.restartCustody(old)
+	g.nextBeat = g.now
+}
+
+// continues reports whether a member is a voter in both configurations and in all
+// between them.
+func continues(old, next *Config, id ID) bool {
+	before, after := old.Member(id), next.Member(id)
+	return old.Lineage == next.Lineage && before.votes() && after.votes() && before.Since == after.Since
+}
+
+func (g *group) save() {
+	if g.scope == Primary && g.hasDisk {
+		g.written++
+		g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote}
+	}
+}
+
+func (g *group) send(to Process, b Body) {
+	m := Message{From: g.self.Process, To: to, Scope: g.scope, Version: g.config.Version, Body: b}
+	if p := g.peer(to.ID); g.config.Epoch > 0 && to.ID != g.self.ID && (p == nil || g.config.after(p.version)) {
+		m.Config = g.config
+	}
+	g.out.Messages = append(g.out.Messages, m)
+}
+
+func (g *group) receive(m *Message) {
+	if m.Config != nil && m.Config.after(g.config.Version) {
+		g.install(m.Config)
+	}
+	if beat, ok := m.Body.(Heartbeat); ok {
+		g.receiveHeartbeat(m, beat)
+		return
+	}
+	switch {
+	case m.Version != g.config.Version:
+		// Each epoch starts agreement and replication afresh.
+	case !m.Ordered():
+		g.receivePaxos(m.From, m.Body)
+	case m.To == g.self.Process && g.joined() && g.config.voter(m.From) != nil:
+		g.receiveOrdered(m.From.ID, m.Body)
+	}
+}
+
+// advance does whatever the last event or the passing of time has made due.
+func (g *group) advance() {
+	g.detect()
+	g.renewLease()
+	g.advanceEscrow()
+	g.updateHealth()
+	g.advanceAgreement()
+	if len(g.peers) > 0 && g.passed(g.nextBeat) {
+		g.sendHeartbeats()
+	}
+}
+
+// updateHealth brings the next heartbeat forward if there is news.
+func (g *group) updateHealth() {
+	h := Health{
+		Name: g.self.Name, Zone: g.self.Zone,
+		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
+	}
+	h.Escrow = g.declareEscrow(h.Candidates)
+	set := func(f Flags, on bool) {
+		if on {
+			h.Flags |= f
+		}
+	}
+	set(HasLease, g.hasLease())
+	set(Withdrawn, g.withdraws())
+	set(WantsLeave, g.leaving)
+	set(Drained, g.leaving && g.drained())
+	set(Settled, g.settled())
+	set(WantsEpoch, g.wantsEpoch)
+	set(Connected, !g.joined() && g.config.count(g.reachesVoter) == g.config.voters())
+	if !g.health.equal(&h) {
+		g.health, g.upToDate = new(h), false
+		g.beatSoon()
+	}
+}

@@ -1,0 +1,129 @@
+package ownership
+
+import (
+	"slices"
+	"time"
+)
+
+// leases is a node's state as the holder of a lease and as a grantor. One lease
+// covers all of a node's partitions.
+type leases struct {
+	// leaseEnd is until when a quorum has promised not to remove this node.
+	leaseEnd Time
+	// guardEnd is when Config.Guard is over.
+	guardEnd Time
+}
+
+// grants are the ends of the grants between this node and one peer.
+type grants struct {
+	requested Time // of the grant that the peer asked for last
+	given     Time // of this node's grant to the peer
+	received  Time // of the peer's grant to this node, in this epoch
+}
+
+func (g *group) hasLease() bool { return !g.passed(g.leaseEnd) }
+
+func (g *group) restartLeases(old *Config) {
+	g.guardEnd = g.now + g.config.Guard
+	for _, p := range g.peers {
+		p.received = 0
+	}
+	if !g.joined() || !continues(old, g.config, g.self.ID) {
+		g.leaseEnd = 0
+	}
+}
+
+// granting reports whether this node grants leases. It stops when it accepts the
+// next configuration, so that the leases of this epoch run out.
+func (g *group) granting() bool { return g.mayVote(g.self.Process) && g.vote.Value == nil }
+
+// noteGrants records the request and the grant in a peer's latest heartbeat.
+func (g *group) noteGrants(p *peer) {
+	if !p.beat.Health.is(Withdrawn) {
+		p.requested = g.now + g.lease().granted()
+	}
+	if p.beat.Grant && p.version == g.config.Version {
+		p.received = max(p.received, p.beat.Echo+g.lease().usable())
+	}
+}
+
+// grant answers the request in a peer's latest heartbeat.
+func (g *group) grant(p *peer) bool {
+	if !g.granting() || p.beat.Echo == 0 || p.beat.Health.is(Withdrawn) || g.config.voter(p.Process) == nil {
+		return false
+	}
+	p.given = max(p.given, p.heard+g.lease().granted())
+	return true
+}
+
+// renewLease extends the lease to the latest time that a quorum has granted.
+func (g *group) renewLease() {
+	if !g.joined() {
+		return
+	}
+	var buffer [smallCluster]Time
+	ends := buffer[:0]
+	for i := range g.config.Members {
+		if end := g.grantFrom(g.config.Members[i].ID); end > g.leaseEnd {
+			ends = append(ends, end)
+		}
+	}
+	// A quorum has at least half of the voters, so no later end can have one.
+	slices.Sort(ends)
+	for i := len(ends) - (g.config.voters()+1)/2; i >= 0; i-- {
+		if g.config.quorum(func(m *Member) bool { return g.grantFrom(m.ID) >= ends[i] }) {
+			g.leaseEnd = ends[i]
+			return
+		}
+	}
+}
+
+// grantFrom is the end of a voter's grant to this node. Its own has none, so a node
+// that is a quorum by itself needs no renewal.
+func (g *group) grantFrom(id ID) Time {
+	if id == g.self.ID && g.granting() {
+		return Never
+	}
+	if p := g.peer(id); p != nil {
+		return p.received
+	}
+	return 0
+}
+
+// endOfGrant is when every lease that this node may have helped to give has expired.
+func (g *group) endOfGrant(id ID) Time {
+	end := g.guardEnd
+	if id == g.self.ID {
+		return max(end, g.leaseEnd)
+	}
+	if p := g.peer(id); p != nil {
+		end = max(end, p.given)
+	}
+	return end
+}
+
+func (g *group) silentVoters() (ids []ID) {
+	for i := range g.config.Members {
+		m := &g.config.Members[i]
+		if !m.votes() || m.ID == g.self.ID {
+			continue
+		}
+		if p := g.peer(m.ID); (p == nil || g.passed(p.requested)) && g.passed(g.guardEnd) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// neededLease is the lease that suits this node's round trips. It keeps the
+// current one unless that is too short, or would suit twice the round trip.
+func (g *group) neededLease() time.Duration {
+	var slowest time.Duration
+	for _, p := range g.peers {
+		if p.reachable && p.roundTrip > slowest && g.config.Member(p.ID).votes() {
+			slowest = p.roundTrip
+		}
+	}
+	voters := g.config.voters()
+	return min(max(g.lease(), g.timing.lease(voters, slowest)), g.timing.lease(voters, 2*slowest)).granted()
+}

@@ -1,0 +1,120 @@
+package ownership
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Options configures a Machine.
+type Options struct {
+	Self       Identity
+	Partitions int
+	Timing     Timing
+	// Disk is what the data directory holds. It is nil if the node has none.
+	Disk *Disk
+}
+
+// Disk is what earlier runs have stored.
+type Disk struct {
+	State  State
+	Copies []Copy
+	Strays []Stray
+}
+
+// Machine is one node's state in the protocol. It is not safe for concurrent use.
+type Machine struct {
+	self    Identity
+	timing  Timing
+	hasDisk bool
+
+	primary     *group
+	provisional *group // nil while the primary group works
+	// retired is the latest provisional lineage that this node has left. The node
+	// has forgotten its votes there, so it must not return.
+	retired Lineage
+	escrow  escrow
+	members Peers
+	leaving bool
+	// written and saved are the serial numbers of the latest State that was
+	// handed to the driver, and of the latest that is on disk.
+	written, saved uint64
+
+	now Time
+	out Output
+}
+
+// New returns a Machine that has taken no step.
+func New(now Time, o Options) (*Machine, error) {
+	if o.Self.ID == 0 || o.Self.Instance == 0 || o.Self.Name == "" || o.Partitions <= 0 {
+		return nil, errors.New("an ID, an instance, a name and a number of partitions are required")
+	}
+	if err := o.Timing.validate(); err != nil {
+		return nil, err
+	}
+	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, now: now}
+	m.primary = newGroup(m, Primary, o.Partitions)
+	if o.Disk != nil {
+		if err := m.primary.restore(o.Disk); err != nil {
+			return nil, fmt.Errorf("invalid stored ownership state: %w", err)
+		}
+	}
+	return m, nil
+}
+
+// Step processes one event. now must not go backwards.
+func (m *Machine) Step(now Time, e Event) Output {
+	m.now = now
+	m.out = Output{Ops: m.out.Ops[:0], Messages: m.out.Messages[:0], Wake: Never}
+	m.handle(e)
+	m.primary.advance()
+	m.advanceProvisional()
+	return m.out
+}
+
+func (m *Machine) handle(e Event) {
+	switch e := e.(type) {
+	case *Message:
+		if e.Scope == Provisional {
+			m.joinProvisional(e.Config)
+		}
+		if g := m.group(e.Scope); g != nil && e.To.ID == m.self.ID {
+			g.receive(e)
+		}
+	case Peers:
+		m.members = e
+		m.primary.meet(e.Live)
+		if m.provisional != nil {
+			m.provisional.meet(e.Live)
+		}
+	case Bootstrap:
+		m.bootstrap(e)
+	case Placed:
+		if g := m.group(e.Scope); g != nil && g.config.Version == e.Version {
+			g.place(e.Homes)
+		}
+	case Saved:
+		m.saved = max(m.saved, e.Serial)
+	case Reconciled:
+		m.primary.reconciled(e.Serial)
+	case Leave:
+		m.leaving = true
+	case Evict:
+		m.out.Err = m.evict(e)
+	}
+}
+
+func (m *Machine) group(s Scope) *group {
+	if s == Provisional {
+		return m.provisional
+	}
+	return m.primary
+}
+
+// passed reports whether t has come. If not, the machine is woken at t. Every
+// timeout goes through here, so none needs a timer of its own.
+func (m *Machine) passed(t Time) bool {
+	if t > m.now {
+		m.out.Wake = min(m.out.Wake, t)
+	}
+	return t <= m.now
+}

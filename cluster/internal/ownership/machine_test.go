@@ -1,0 +1,191 @@
+package ownership
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Whole clusters are tested in package sim. These tests drive one machine.
+
+// driver steps a machine, and answers what it asks of its own node.
+type driver struct {
+	*Machine
+	clock  Time
+	outbox []Message // to other nodes
+	stored State
+}
+
+func options() Options {
+	return Options{Self: identity(1), Partitions: ring.Partitions, Timing: NewTiming(50*time.Millisecond, 5*time.Minute)}
+}
+
+func newDriver(t testing.TB, o Options) *driver {
+	t.Helper()
+	m, err := New(time.Hour, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &driver{Machine: m, clock: time.Hour}
+}
+
+func (d *driver) do(t testing.TB, e Event) (wake Time) {
+	t.Helper()
+	for events := []Event{e}; len(events) > 0; events = events[1:] {
+		out := d.Step(d.clock, events[0])
+		for _, m := range out.Messages {
+			if m.To.ID == d.self.ID {
+				events = append(events, &m)
+			} else {
+				d.outbox = append(d.outbox, m)
+			}
+		}
+		if out.Save != nil {
+			d.stored = *out.Save
+			events = append(events, Saved{out.Save.Serial})
+		}
+		for _, p := range out.Place {
+			r, err := ring.Build(p.Names)
+			if err != nil {
+				t.Fatal(err)
+			}
+			homes := make([]string, ring.Partitions)
+			for i := range homes {
+				homes[i] = r.Members()[r.Owner(i)]
+			}
+			events = append(events, Placed{p.Scope, p.Version, homes})
+		}
+		if out.Reconcile != 0 {
+			events = append(events, Reconciled{out.Reconcile})
+		}
+		wake = out.Wake
+	}
+	return wake
+}
+
+// learn has n2 tell the machine of c.
+func (d *driver) learn(t testing.TB, c *Config) {
+	t.Helper()
+	d.do(t, &Message{From: identity(2).Process, To: d.self.Process, Version: c.Version, Config: c, Body: Heartbeat{Sent: 1, Health: &Health{Name: "n2"}}})
+}
+
+func TestInvalidOptions(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*Options){
+		"cluster.deadline":    func(o *Options) { o.Timing.Deadline = 0 },
+		"cluster.evict_after": func(o *Options) { o.Timing = NewTiming(time.Millisecond, time.Millisecond) },
+		"DeadAfter":           func(o *Options) { o.Timing.DeadAfter = time.Hour },
+		"an ID":               func(o *Options) { o.Self.ID = 0 },
+		"partition 5000":      func(o *Options) { o.Disk = &Disk{Copies: []Copy{{Partition: 5000}}} },
+		"partition -1":        func(o *Options) { o.Disk = &Disk{Strays: []Stray{{Partition: -1}}} },
+	} {
+		o := options()
+		change(&o)
+		if _, err := New(1, o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestALoneNodeDecidesEverythingAndSleeps(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	if wake := d.do(t, Bootstrap{Wall: 1}); wake != Never {
+		t.Errorf("wants a tick in %v", wake-d.clock)
+	}
+	a := d.Authority()
+	for partition := range ring.Partitions {
+		for _, class := range []Class{Available, Conserved, Durable} {
+			if got := a.Decide(partition, class, d.clock+1000*time.Hour); got.Mode != Full || got.Room(100, 30, 0) != 70 {
+				t.Fatalf("partition %d, class %d: %+v", partition, class, got)
+			}
+		}
+	}
+}
+
+func TestQuotasWaitForAbsentMembers(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	d.do(t, Bootstrap{Wall: 1, Absent: []string{"n1", "n2"}})
+	if got := d.Authority().Decide(0, Durable, d.clock); got.Mode != Unavailable {
+		t.Errorf("while n2 may have the count: %+v", got)
+	}
+	d.do(t, Evict{Name: "n2"})
+	if got := d.Authority().Decide(0, Durable, d.clock); got.Mode != Full {
+		t.Errorf("after its eviction: %+v", got)
+	}
+}
+
+func TestACrashMovesPartitionsOnlyToTheirStandbys(t *testing.T) {
+	t.Parallel()
+	for _, zones := range [][]string{{""}, {"a", "b"}, {"a", "b", "c"}} {
+		c := configOf(make([]Status, 6)...)
+		for i := range c.Members {
+			c.Members[i].Zone = zones[i%len(zones)]
+		}
+		d := newDriver(t, options())
+		d.learn(t, c)
+		before := d.Authority().primary.routes
+
+		next := *c
+		next.Epoch, next.Members = 2, slices.Clone(c.Members)
+		next.Member(3).Status = Down
+		d.learn(t, &next)
+		inherited := make(map[ID]int)
+		for i, after := range d.Authority().primary.routes {
+			want := before[i].target
+			if want == 3 {
+				want = before[i].standby
+				inherited[want]++
+			}
+			sameZone := len(zones) > 1 && c.Member(after.target).Zone == c.Member(after.standby).Zone
+			if after.target != want || after.standby == want || after.standby == 3 || sameZone {
+				t.Fatalf("zones %q, partition %d: %+v became %+v", zones, i, before[i], after)
+			}
+		}
+		for id, n := range inherited {
+			if mean := ring.Partitions / 6 / len(inherited); len(inherited) < 3 || n < mean/2 || n > 2*mean {
+				t.Errorf("zones %q: n%d is one of %d to inherit, and has %d partitions", zones, id, len(inherited), n)
+			}
+		}
+	}
+}
+
+func TestRoom(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		d                        Decision
+		limit, used, spent, want int64
+	}{
+		{Decision{}, 100, 0, 0, 0},
+		{Decision{Mode: Full, part: Whole}, 1e15, 1, 7, 1e15 - 1},
+		{Decision{Mode: Full, part: Whole}, 100, 130, 0, 0},
+		{Decision{Mode: Full, part: Whole / 2, UsesShare: true}, 100, 10, 45, 5},
+		{Decision{Mode: Full, class: Conserved, part: Whole / 3 * 2}, 99, 60, 0, 6},
+		{Decision{Mode: Share, part: Whole / 3}, 100, 0, 3, 30},
+		{Decision{Mode: Share, part: Whole / 3}, 100, 90, 3, 7},
+		{Decision{Mode: Share, part: Whole / 6}, 5, 0, 0, 1},
+		{Decision{Mode: Share, part: Whole / 6}, 5, 0, 1, 0},
+		{Decision{Mode: Share, part: Whole / 6}, 5, 5, 0, 0},
+		{Decision{Mode: Share}, 0, 0, 0, 0},
+		{Decision{Mode: Share, class: Conserved, part: Whole / 3}, 99, 20, 3, 10},
+		{Decision{Mode: Share, class: Conserved, part: Whole / 6}, 5, 0, 0, 0},
+	} {
+		if got := c.d.Room(c.limit, c.used, c.spent); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func BenchmarkDecide(b *testing.B) {
+	d := newDriver(b, options())
+	d.do(b, Bootstrap{Wall: 1})
+	a := d.Authority()
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		a.Decide(i%ring.Partitions, Available, d.clock)
+	}
+}

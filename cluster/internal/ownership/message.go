@@ -1,0 +1,163 @@
+package ownership
+
+import (
+	"slices"
+	"time"
+)
+
+// Scope names one of the two groups that a node can be in. Each has its own
+// configuration, leases and counter tables.
+type Scope uint8
+
+const (
+	// Primary is the cluster. Only it decides conserved and durable limits.
+	Primary Scope = iota
+	// Provisional is formed by nodes that have lost the primary's quorum.
+	Provisional
+)
+
+// Message goes from one node to another, or to itself.
+type Message struct {
+	// To.Instance is 0 if any run of the member may receive the message.
+	From, To Process
+	Scope    Scope
+	// Version is that of the sender's configuration.
+	Version Version
+	// Config is that configuration, unless the receiver is known to have it.
+	Config *Config
+	Body   Body
+}
+
+// Ordered reports whether m belongs on the replication stream. Between two
+// processes that are both voters, that stream must deliver everything once and in
+// order. Other messages may be lost, repeated or reordered.
+func (m *Message) Ordered() bool {
+	switch m.Body.(type) {
+	case Report, Snapshot, Transfer, Drop, Ack, Fetch, Merge, Discard:
+		return true
+	}
+	return false
+}
+
+// Body is the content of a message: one of the types below. It is immutable.
+type Body interface{ body() }
+
+// Heartbeat requests a lease, grants one and measures the round trip.
+type Heartbeat struct {
+	// Sent is the sender's time.
+	Sent Time
+	// Echo is Sent of the receiver's latest heartbeat, or 0 if that is too old.
+	Echo Time
+	// Held is how long ago that heartbeat arrived.
+	Held time.Duration
+	// Grant gives the receiver a lease that starts at Echo.
+	Grant  bool
+	Health *Health
+}
+
+// Health is a node's input to the next configuration.
+type Health struct {
+	Name, Zone string
+	// Silent are the voters whose lease, as granted by this node, has expired.
+	Silent []ID
+	// Candidates are the reachable nodes that are not voters.
+	Candidates []ID
+	Flags      Flags
+	// Escrow is the most that this node spends in this epoch.
+	Escrow Fraction
+	// Lease is the lease duration that it needs.
+	Lease time.Duration
+}
+
+// Flags is a set of facts about a node.
+type Flags uint8
+
+// The flags of a Health.
+const (
+	HasLease   Flags = 1 << iota
+	Withdrawn        // it requests no lease, so that it is removed
+	WantsLeave       // it was told to leave
+	Drained          // it wants to leave and has nothing left to hand off
+	Settled          // it has no unreconciled escrow
+	WantsEpoch       // it needs the reports to be repeated
+	Connected        // it waits to join and reaches every voter
+)
+
+func (h *Health) is(f Flags) bool { return h != nil && h.Flags&f != 0 }
+
+func (h *Health) equal(o *Health) bool {
+	return h == o || h != nil && o != nil && h.Flags == o.Flags && h.Escrow == o.Escrow && h.Lease == o.Lease &&
+		slices.Equal(h.Silent, o.Silent) && slices.Equal(h.Candidates, o.Candidates)
+}
+
+// Ballot orders the attempts to agree on one configuration.
+type Ballot struct {
+	Round    uint64
+	Proposer Process
+}
+
+// Prepare, Promise, Accept and Accepted are the messages of single-decree Paxos.
+type (
+	// Prepare starts a ballot.
+	Prepare struct{ Ballot Ballot }
+	// Promise answers Prepare. A higher Vote.Promised than asked for is a refusal.
+	Promise struct{ Vote Vote }
+	// Accept proposes the next configuration.
+	Accept struct {
+		Ballot Ballot
+		Value  *Config
+	}
+	// Accepted answers Accept.
+	Accepted struct{ Ballot Ballot }
+)
+
+// Report lists a voter's copies at the start of an epoch.
+type Report struct {
+	Copies []Copy
+	Strays []Stray
+}
+
+// Snapshot makes the receiver a replica. The driver attaches the partition's
+// counters, and from then on sends every [Write] after it.
+type Snapshot struct {
+	Partition int
+	Term      uint64
+	Gap       Gap
+}
+
+// Transfer makes a replica the owner. The driver first stops deciding for the
+// partition and sends the remaining writes.
+type Transfer struct {
+	Partition int
+	// Replicas are the other replicas, apart from the sender.
+	Replicas []ID
+}
+
+// Drop tells a replica to delete its copy.
+type Drop struct{ Partition int }
+
+// Ack answers Snapshot or Drop. The driver sends it once the change is on disk.
+type Ack struct{ Partition int }
+
+// Fetch asks for a stray.
+type Fetch struct{ Partition int }
+
+// Merge answers Fetch. The driver attaches the stray's counters.
+type Merge struct{ Partition int }
+
+// Discard tells a node that its stray is no longer needed.
+type Discard struct{ Partition int }
+
+func (Heartbeat) body() {}
+func (Prepare) body()   {}
+func (Promise) body()   {}
+func (Accept) body()    {}
+func (Accepted) body()  {}
+func (Report) body()    {}
+func (Snapshot) body()  {}
+func (Transfer) body()  {}
+func (Drop) body()      {}
+func (Ack) body()       {}
+func (Fetch) body()     {}
+func (Merge) body()     {}
+func (Discard) body()   {}

@@ -1,0 +1,133 @@
+package ownership
+
+// Role is a node's state for one partition.
+type Role uint8
+
+// A node without a copy has the role None.
+const (
+	None Role = iota
+	// Replica has every confirmed write, as long as its Span is current.
+	Replica
+	// Owner decides for the partition while the node has a lease.
+	Owner
+)
+
+// Gap says which counts a copy may lack, from the least loss to the most.
+type Gap uint8
+
+const (
+	// Complete copies lack no confirmed write.
+	Complete Gap = iota
+	// MemoryLost copies were read from disk, and have only the durable counters.
+	MemoryLost
+	// AllLost copies were opened when no replica was left.
+	AllLost
+)
+
+// Span identifies an unbroken period in which a member is a voter.
+type Span struct {
+	Lineage Lineage
+	Since   uint64
+}
+
+// Copy describes a node's counters of one partition.
+type Copy struct {
+	Partition int
+	Role      Role
+	Span      Span
+	// Term grows with each change of the owner.
+	Term uint64
+	Gap  Gap
+}
+
+// An epoch has at most two changes of a partition's owner.
+func recoveryTerm(epoch uint64) uint64 { return 2 * epoch }
+func transferTerm(epoch uint64) uint64 { return 2*epoch + 1 }
+
+// Stray describes counters that the owner may lack, such as a former replica of a
+// member that was down.
+type Stray struct {
+	Partition int
+	Term      uint64
+	// Foreign strays have counts that the cluster never waited for. Others are
+	// needed only to fill a gap.
+	Foreign bool
+}
+
+// custody is a node's state for all partitions.
+type custody struct {
+	partitions []partition
+	// placed and recovered say how far this epoch has come.
+	placed, recovered bool
+	reports           map[ID]Report
+	// wantsEpoch is set if the reports must be repeated, as when strays were added.
+	wantsEpoch bool
+	// routes caches the partitions for the Authority. It is nil after a change.
+	routes []route
+}
+
+type partition struct {
+	Copy
+	gapSince Time // when this node learned of the gap
+	stray    *Stray
+	// owner is the latest known owner. target and standby are the members that
+	// should own and replicate the partition.
+	owner, target, standby ID
+
+	replicas []replica // at the owner
+	offers   []offer   // at the target
+	dropFor  ID        // at a replica: the owner whose Drop waits for the escrow
+}
+
+func (g *group) valid(partition int) bool { return partition >= 0 && partition < len(g.partitions) }
+
+func (g *group) span() Span { return Span{g.config.Lineage, g.config.Member(g.self.ID).Since} }
+
+// apply has the driver change the tables to match partition i.
+func (g *group) apply(kind OpKind, i int) {
+	op := Op{Kind: kind, Scope: g.scope, Partition: i, Copy: g.partitions[i].Copy}
+	if s := g.partitions[i].stray; s != nil {
+		op.Stray = *s
+	}
+	g.out.Ops, g.routes = append(g.out.Ops, op), nil
+}
+
+func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
+	p := &g.partitions[i]
+	if gap != p.Gap || kind == OpInstall || p.gapSince == 0 {
+		p.gapSince = g.now
+	}
+	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap}
+	g.apply(kind, i)
+}
+
+func (p *partition) addStray(i int, term uint64, foreign bool) {
+	if s := p.stray; s != nil {
+		term, foreign = max(term, s.Term), foreign || s.Foreign
+	}
+	p.stray = &Stray{i, term, foreign}
+}
+
+// importFrom adds all of another group's counters to this one's strays.
+func (g *group) importFrom(other *group) {
+	for i := range other.partitions {
+		if from := &other.partitions[i]; from.Role != None || from.stray != nil {
+			g.partitions[i].addStray(i, from.Term, true)
+			g.apply(OpImport, i)
+		}
+	}
+}
+
+// drained reports whether this node has nothing that the group needs, and will be
+// given nothing in this epoch.
+func (g *group) drained() bool {
+	if m := g.config.Member(g.self.ID); m != nil && g.config.assignable(m) || !g.settled() {
+		return false
+	}
+	for i := range g.partitions {
+		if p := &g.partitions[i]; p.Role != None || p.stray != nil {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,81 @@
+package ownership
+
+import "github.com/cespare/xxhash/v2"
+
+// requestRing asks for the ring of the active and down members. A down member
+// stays on it, so that a crash moves only that member's partitions.
+func (g *group) requestRing() {
+	var names []string
+	for _, m := range g.config.Members {
+		if m.Status == Down || g.config.assignable(&m) {
+			names = append(names, m.Name)
+		}
+	}
+	g.out.Place = append(g.out.Place, Place{g.scope, g.config.Version, names})
+}
+
+// assignable reports whether m is given partitions. Leaving members are only if
+// there are no others.
+func (c *Config) assignable(m *Member) bool {
+	return m.Status == Active || m.Status == Leaving && !c.has(Active)
+}
+
+// place sets each partition's target and standby. The target is the ring's choice.
+// If that member is down, the target is the member that was its standby.
+func (g *group) place(homes []string) {
+	if g.placed || len(homes) != len(g.partitions) {
+		return
+	}
+	var choices []choice
+	byName := make(map[string]*Member)
+	for i := range g.config.Members {
+		m := &g.config.Members[i]
+		byName[m.Name] = m
+		if g.config.assignable(m) {
+			choices = append(choices, choice{m, xxhash.Sum64String(m.Name)})
+		}
+	}
+	for i, home := range homes {
+		p, target := &g.partitions[i], byName[home]
+		if !target.votes() {
+			target = standbyFor(target, i, choices)
+		}
+		p.target, p.standby = target.ID, 0
+		if standby := standbyFor(target, i, choices); standby != nil {
+			p.standby = standby.ID
+		}
+	}
+	g.placed, g.routes = true, nil
+	g.recoverPartitions()
+	g.replicateAll()
+}
+
+type choice struct {
+	*Member
+	hash uint64
+}
+
+// standbyFor picks another member by rendezvous hashing, in another zone if there
+// is one. It returns nil if there is no other member.
+func standbyFor(owner *Member, partition int, choices []choice) (best *Member) {
+	var highest uint64
+	for _, c := range choices {
+		score := mix(c.hash+uint64(partition))>>2 + 1
+		if c.Zone != owner.Zone {
+			score |= 1 << 63
+		}
+		if c.Member != owner && score > highest {
+			best, highest = c.Member, score
+		}
+	}
+	return best
+}
+
+// mix spreads the bits of x by multiplying with the golden ratio.
+func mix(x uint64) uint64 {
+	for range 2 {
+		x *= 0x9e3779b97f4a7c15
+		x ^= x >> 32
+	}
+	return x
+}

@@ -1,0 +1,130 @@
+package ownership
+
+import (
+	"slices"
+	"time"
+)
+
+// opinions are the healths of the reachable voters that are in this epoch, in the
+// order of Config.Members. Other entries are nil.
+type opinions struct {
+	config *Config
+	health []*Health
+}
+
+func (o opinions) of(id ID) *Health {
+	if i, ok := o.config.search(id); ok {
+		return o.health[i]
+	}
+	return nil
+}
+
+// nextConfig derives the next configuration from the voters' heartbeats, and
+// reports whether there is a reason to propose it.
+func (g *group) nextConfig() (next *Config, needed bool) {
+	c := g.config
+	o := opinions{c, make([]*Health, len(c.Members))}
+	for i := range c.Members {
+		o.health[i] = g.current(&c.Members[i])
+	}
+	next = &Config{Version: Version{c.Lineage, c.Epoch + 1}, Members: make([]Member, 0, len(c.Members))}
+	for _, m := range c.Members {
+		if m.Status != Left && !g.overdue(&m) {
+			next.Members = append(next.Members, m)
+		}
+	}
+	for i := range next.Members {
+		if m := &next.Members[i]; m.votes() {
+			g.reviewVoter(next, m, o)
+		}
+	}
+	g.admit(next, o)
+	divideEscrow(next, o)
+	next.Lease = g.nextLease(next, o)
+	next.Guard = max(c.Lease, next.Lease, g.guardEnd-g.now)
+
+	before := c.Members
+	if c.has(Left) {
+		before = slices.DeleteFunc(slices.Clone(before), func(m Member) bool { return m.Status == Left })
+	}
+	return next, !slices.Equal(before, next.Members) || next.Lease != c.Lease ||
+		slices.ContainsFunc(o.health, func(h *Health) bool { return h.is(WantsEpoch) })
+}
+
+// reviewVoter applies a restart, a silence or a step of leaving to m.
+func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
+	process, latest := g.reach(m.ID)
+	h := o.of(m.ID)
+	another := func(match func(*Member) bool) bool {
+		return next.count(func(other *Member) bool { return other != m && match(other) }) > 0
+	}
+	switch {
+	case g.silenced(m.ID, o) && another((*Member).votes):
+		m.Status, m.Reserved = Down, true
+	case process.Instance > m.Instance:
+		m.Process, m.Zone, m.Status = process, latest.Zone, Active
+	case m.Status == Leaving && h.is(Drained) && another((*Member).votes):
+		m.Status, m.Escrow, m.Reserved = Left, 0, false
+	case m.Status == Active && h.is(WantsLeave) && another(func(other *Member) bool { return other.Status == Active }):
+		m.Status = Leaving
+	case h.is(Settled):
+		m.Reserved = false
+	}
+}
+
+// silenced reports whether a quorum with this node has stopped granting a voter its lease.
+func (g *group) silenced(id ID, o opinions) bool {
+	return slices.Contains(g.health.Silent, id) && g.config.quorum(func(m *Member) bool {
+		h := o.of(m.ID)
+		return h != nil && (slices.Contains(h.Silent, id) || m.ID == id && h.is(Withdrawn))
+	})
+}
+
+// admit adds the candidates that reach every voter and are reached by it. A candidate
+// replaces a down member of its name.
+func (g *group) admit(next *Config, o opinions) {
+	if len(g.health.Candidates) == 0 {
+		return
+	}
+	remaining := &Config{Members: slices.Clone(next.Members)}
+	for _, id := range g.health.Candidates {
+		process, h := g.reach(id)
+		if !h.is(Connected) || g.peer(id).version != g.config.Version || remaining.count(func(m *Member) bool {
+			voter := o.of(m.ID)
+			return m.votes() && (voter == nil || !slices.Contains(voter.Candidates, id))
+		}) > 0 {
+			continue
+		}
+		if namesake := next.named(h.Name); namesake != nil && namesake.ID != id {
+			if namesake.Status != Down {
+				continue
+			}
+			next.remove(namesake.ID)
+		}
+		m := Member{Identity: Identity{process, h.Name, h.Zone}, Since: next.Epoch}
+		if down := next.Member(id); down != nil {
+			m.Escrow, m.Reserved = down.Escrow, true
+			next.remove(id)
+		}
+		if h.is(WantsLeave) {
+			m.Status = Leaving
+		}
+		next.add(m)
+	}
+}
+
+// nextLease is the longest lease that a voter needs. It does not shrink on the
+// word of only some of them.
+func (g *group) nextLease(next *Config, o opinions) time.Duration {
+	d := g.timing.lease(next.voters(), 0).granted()
+	for i := range next.Members {
+		if m := &next.Members[i]; m.votes() {
+			need := g.config.Lease
+			if h := o.of(m.ID); h != nil {
+				need = h.Lease
+			}
+			d = max(d, need)
+		}
+	}
+	return d
+}

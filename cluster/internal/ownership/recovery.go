@@ -1,0 +1,183 @@
+package ownership
+
+import (
+	"cmp"
+	"slices"
+)
+
+// restartCustody carries the partitions into a new epoch and reports them.
+func (g *group) restartCustody(old *Config) {
+	g.custody = custody{partitions: g.partitions, reports: make(map[ID]Report)}
+	g.requestRing()
+	joined := g.joined()
+	var report Report
+	for i := range g.partitions {
+		p := &g.partitions[i]
+		p.offers, p.dropFor = nil, 0
+		if p.Role == Owner && (!joined || p.Span != g.span()) {
+			p.Role, p.replicas = Replica, nil
+		}
+		if joined && p.Role != None && p.Span != g.span() {
+			// Owners did not wait for this node while it was down. If it was evicted
+			// too, they have stopped expecting its counts.
+			p.addStray(i, p.Term, p.Span.Lineage != g.config.Lineage || !g.config.Member(g.self.ID).Reserved)
+			p.Copy = Copy{}
+			g.apply(OpDemote, i)
+		}
+		g.reviewReplicas(p, old)
+		if p.Role != None {
+			report.Copies = append(report.Copies, p.Copy)
+		}
+		if p.stray != nil {
+			report.Strays = append(report.Strays, *p.stray)
+		}
+	}
+	if !joined {
+		return
+	}
+	for _, m := range g.config.Members {
+		if m.votes() {
+			g.send(m.Process, report)
+		}
+	}
+	g.replicateAll()
+}
+
+func (g *group) receiveReport(from ID, r Report) {
+	if slices.ContainsFunc(r.Copies, func(c Copy) bool { return !g.valid(c.Partition) }) ||
+		slices.ContainsFunc(r.Strays, func(s Stray) bool { return !g.valid(s.Partition) }) {
+		return
+	}
+	g.reports[from], g.routes = r, nil
+	for _, c := range r.Copies {
+		if c.Role == Owner {
+			g.partitions[c.Partition].owner = from
+		}
+	}
+	if g.recoverPartitions() {
+		g.replicateAll()
+	}
+}
+
+// claim is one voter's copy or stray of a partition. A stray has the role None.
+type claim struct {
+	Copy
+	holder ID
+}
+
+// better orders claims: an owner, then the replica with the least loss and the
+// latest term, then a stray.
+func (c claim) better(o claim) bool {
+	return o.holder == 0 ||
+		cmp.Or(cmp.Compare(c.Role, o.Role), cmp.Compare(o.Gap, c.Gap), cmp.Compare(c.Term, o.Term), cmp.Compare(o.holder, c.holder)) > 0
+}
+
+// recoverPartitions gives every partition an owner, once all voters have reported.
+// Each voter finds the same result, so none has to announce it.
+func (g *group) recoverPartitions() (done bool) {
+	if g.recovered || !g.placed || len(g.reports) < g.config.voters() {
+		return false
+	}
+	best := make([]claim, len(g.partitions))
+	others := make([][]ID, len(g.partitions))
+	consider := func(c claim) {
+		if c.better(best[c.Partition]) {
+			best[c.Partition] = c
+		}
+	}
+	for _, m := range g.config.Members {
+		for _, c := range g.reports[m.ID].Copies {
+			consider(claim{c, m.ID})
+			if m.ID != g.self.ID {
+				others[c.Partition] = append(others[c.Partition], m.ID)
+			}
+		}
+		for _, s := range g.reports[m.ID].Strays {
+			consider(claim{Copy{Partition: s.Partition, Term: s.Term}, m.ID})
+			if p := &g.partitions[s.Partition]; p.target == g.self.ID {
+				p.offers = append(p.offers, offer{holder: m.ID, foreign: s.Foreign})
+			}
+		}
+	}
+	for i, c := range best {
+		p := &g.partitions[i]
+		p.owner = cmp.Or(c.holder, p.target)
+		switch term := recoveryTerm(g.config.Epoch); {
+		case p.owner != g.self.ID || c.Role == Owner:
+			continue
+		case c.Role == Replica:
+			g.setCopy(OpLabel, i, Owner, term, c.Gap)
+		default:
+			g.setCopy(OpOpen, i, Owner, term, AllLost)
+		}
+		p.replicas = staleReplicas(others[i])
+	}
+	g.recovered, g.routes = true, nil
+	clear(g.reports)
+	return true
+}
+
+// offer is a stray that the target has yet to deal with.
+type offer struct {
+	holder  ID
+	foreign bool
+	state   offerState
+}
+
+type offerState uint8
+
+const (
+	offered offerState = iota
+	fetching
+	merged // or not needed
+)
+
+// collectStrays fetches the strays that an owner needs, and closes its gap once no
+// member is left that could fill it.
+func (g *group) collectStrays(i int) {
+	p := &g.partitions[i]
+	for j := range p.offers {
+		switch o := &p.offers[j]; {
+		case o.state != offered:
+		case o.foreign || p.Gap != Complete:
+			o.state = fetching
+			g.stream(o.holder, Fetch{i})
+		default:
+			o.state = merged
+		}
+	}
+	if p.Gap != Complete && !p.fetching() && !g.config.has(Down) {
+		g.setCopy(OpLabel, i, Owner, p.Term, Complete)
+		p.resync()
+	}
+}
+
+func (p *partition) fetching() bool {
+	return slices.ContainsFunc(p.offers, func(o offer) bool { return o.state != merged })
+}
+
+func (g *group) receiveMerge(from ID, i int) {
+	p := &g.partitions[i]
+	if j := slices.IndexFunc(p.offers, func(o offer) bool { return o.holder == from && o.state == fetching }); j >= 0 {
+		p.offers[j].state = merged
+		g.apply(OpMerge, i)
+		p.resync()
+	}
+}
+
+// releaseStrays is for an owner whose replicas have all that it has merged.
+func (g *group) releaseStrays(i int) {
+	if p := &g.partitions[i]; !p.fetching() {
+		for _, o := range p.offers {
+			g.stream(o.holder, Discard{i})
+		}
+		p.offers = nil
+	}
+}
+
+func (g *group) receiveDiscard(i int) {
+	if p := &g.partitions[i]; p.stray != nil && !g.wantsEpoch {
+		p.stray = nil
+		g.apply(OpDiscard, i)
+	}
+}

@@ -1,0 +1,191 @@
+package ownership
+
+import "slices"
+
+// replica is an owner's record of a node that may have a copy. The owner confirms
+// no write without it until it has dropped the copy or is down.
+type replica struct {
+	id    ID
+	state replicaState
+}
+
+type replicaState uint8
+
+const (
+	stale        replicaState = iota // it needs a snapshot
+	syncing                          // it has not acknowledged the snapshot yet
+	syncingStale                     // it needs another snapshot after that
+	synced
+	dropping
+)
+
+func staleReplicas(ids []ID) []replica {
+	replicas := make([]replica, len(ids))
+	for i, id := range ids {
+		replicas[i].id = id
+	}
+	return replicas
+}
+
+func (p *partition) replica(id ID) *replica {
+	if i := slices.IndexFunc(p.replicas, func(r replica) bool { return r.id == id }); i >= 0 {
+		return &p.replicas[i]
+	}
+	return nil
+}
+
+// resync has every replica sent a new snapshot.
+func (p *partition) resync() {
+	for i := range p.replicas {
+		switch r := &p.replicas[i]; r.state {
+		case synced:
+			r.state = stale
+		case syncing:
+			r.state = syncingStale
+		default:
+		}
+	}
+}
+
+// reviewReplicas forgets the replicas that were removed. It starts again with those
+// that have restarted or had a message under way, which the new epoch may void.
+func (g *group) reviewReplicas(p *partition, old *Config) {
+	p.replicas = slices.DeleteFunc(p.replicas, func(r replica) bool { return !continues(old, g.config, r.id) })
+	for i := range p.replicas {
+		if r := &p.replicas[i]; r.state != synced || old.Member(r.id).Instance != g.config.Member(r.id).Instance {
+			r.state = stale
+		}
+	}
+}
+
+func (g *group) stream(to ID, b Body) { g.send(g.config.Member(to).Process, b) }
+
+func (g *group) replicateAll() {
+	for i := range g.partitions {
+		g.replicate(i)
+	}
+}
+
+// replicate takes an owner's next steps towards the placement: it hands the
+// partition to the target or, as the target, keeps exactly the standby as replica.
+func (g *group) replicate(i int) {
+	p := &g.partitions[i]
+	if p.Role != Owner {
+		return
+	}
+	isTarget, wanted := p.target == g.self.ID, p.target
+	if isTarget {
+		wanted = p.standby
+	}
+	if g.placed && wanted != 0 && p.replica(wanted) == nil {
+		p.replicas, g.routes = append(p.replicas, replica{id: wanted}), nil
+	}
+	if g.recovered && isTarget {
+		g.collectStrays(i)
+	}
+	for j := range p.replicas {
+		if r := &p.replicas[j]; r.state == stale {
+			r.state = syncing
+			g.stream(r.id, Snapshot{i, p.Term, p.Gap})
+		}
+	}
+	if !g.placed || slices.ContainsFunc(p.replicas, func(r replica) bool { return r.state != synced }) {
+		return
+	}
+	if !isTarget {
+		g.transfer(i)
+		return
+	}
+	g.releaseStrays(i)
+	for j := range p.replicas {
+		if r := &p.replicas[j]; r.id != wanted {
+			r.state = dropping
+			g.stream(r.id, Drop{i})
+		}
+	}
+}
+
+// transfer makes the target the owner, and this node its replica. If the message
+// is lost with the epoch, recovery finds this copy to be the best.
+func (g *group) transfer(i int) {
+	p := &g.partitions[i]
+	if target := g.peer(p.target); target == nil || !target.serving {
+		return
+	}
+	t := Transfer{Partition: i}
+	for _, r := range p.replicas {
+		if r.id != p.target {
+			t.Replicas = append(t.Replicas, r.id)
+		}
+	}
+	p.replicas, p.owner = nil, p.target
+	g.setCopy(OpLabel, i, Replica, transferTerm(g.config.Epoch), p.Gap)
+	g.stream(p.target, t)
+}
+
+func (g *group) receiveOrdered(from ID, body Body) {
+	at := func(i int, handle func(p *partition)) {
+		if g.valid(i) {
+			handle(&g.partitions[i])
+			g.replicate(i)
+		}
+	}
+	switch b := body.(type) {
+	case Report:
+		g.receiveReport(from, b)
+	case Snapshot:
+		at(b.Partition, func(p *partition) {
+			p.owner = from
+			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
+			g.stream(from, Ack{b.Partition})
+		})
+	case Transfer:
+		at(b.Partition, func(p *partition) {
+			p.replicas = append(staleReplicas(b.Replicas), replica{from, synced})
+			g.setCopy(OpLabel, b.Partition, Owner, transferTerm(g.config.Epoch), p.Gap)
+		})
+	case Drop:
+		at(b.Partition, func(p *partition) {
+			p.dropFor = from
+			g.finishDrop(b.Partition)
+		})
+	case Ack:
+		at(b.Partition, func(p *partition) { g.receiveAck(p, from) })
+	case Fetch:
+		at(b.Partition, func(*partition) { g.stream(from, Merge(b)) })
+	case Merge:
+		at(b.Partition, func(*partition) { g.receiveMerge(from, b.Partition) })
+	case Discard:
+		at(b.Partition, func(*partition) { g.receiveDiscard(b.Partition) })
+	}
+}
+
+func (g *group) receiveAck(p *partition, from ID) {
+	switch r := p.replica(from); {
+	case r == nil:
+	case r.state == syncing:
+		r.state = synced
+	case r.state == syncingStale:
+		r.state = stale
+	case r.state == dropping:
+		p.replicas, g.routes = slices.DeleteFunc(p.replicas, func(r replica) bool { return r.id == from }), nil
+	}
+}
+
+// finishDrop deletes a copy as asked, unless the owner must go on waiting for this
+// node because it may have spent escrow.
+func (g *group) finishDrop(i int) {
+	p := &g.partitions[i]
+	if p.dropFor == 0 || g.scope == Primary && g.escrow.blocks() {
+		return
+	}
+	g.stream(p.dropFor, Ack{i})
+	p.Copy, p.dropFor = Copy{}, 0
+	g.apply(OpDrop, i)
+}
+
+func (g *group) finishDrops() {
+	for i := range g.partitions {
+		g.finishDrop(i)
+	}
+}

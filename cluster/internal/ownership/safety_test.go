@@ -1,0 +1,121 @@
+package ownership
+
+import (
+	"testing"
+	"time"
+)
+
+// tell delivers a message of the current epoch from node i.
+func (d *driver) tell(t *testing.T, i int, b Body) {
+	t.Helper()
+	d.do(t, &Message{From: identity(i).Process, To: d.self.Process, Version: d.primary.config.Version, Body: b})
+}
+
+// acceptsAfter proposes to remove n3, and returns how long the answer takes.
+func (d *driver) acceptsAfter(t *testing.T) time.Duration {
+	t.Helper()
+	next := configOf(Active, Active, Down)
+	next.Epoch = 2
+	start := d.clock
+	d.tell(t, 2, Accept{Ballot{10, identity(2).Process}, next}) // a late round, which n1 leaves time for
+	for sent[Accepted](d) == nil && d.clock < start+time.Minute {
+		d.clock += time.Millisecond
+		d.do(t, Tick{})
+	}
+	return d.clock - start
+}
+
+// sent returns the latest body of type B that the machine has sent to another node.
+func sent[B Body](d *driver) (latest *B) {
+	for _, m := range d.outbox {
+		if b, ok := m.Body.(B); ok {
+			latest = &b
+		}
+	}
+	return latest
+}
+
+func TestARemovalWaitsForTheGrant(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	d.learn(t, configOf(Active, Active, Active))
+	d.clock += time.Second
+	d.tell(t, 3, Heartbeat{Sent: 1, Echo: d.clock, Health: &Health{Name: "n3"}})
+	if !sent[Heartbeat](d).Grant {
+		t.Fatal("n3 got no grant")
+	}
+	if got := d.acceptsAfter(t); got != minLease {
+		t.Errorf("accepted after %v, want %v", got, minLease)
+	}
+}
+
+func TestARemovalWaitsForTheLeasesOfEarlierEpochs(t *testing.T) {
+	t.Parallel()
+	d, c := newDriver(t, options()), configOf(Active, Active, Active)
+	c.Guard = time.Second
+	d.learn(t, c)
+	if got := d.acceptsAfter(t); got != c.Guard {
+		t.Errorf("accepted after %v, want %v", got, c.Guard)
+	}
+}
+
+func TestARestartKeepsTheVote(t *testing.T) {
+	t.Parallel()
+	o := options()
+	o.Disk = new(Disk)
+	d := newDriver(t, o)
+	d.learn(t, configOf(Active, Active, Active))
+	d.acceptsAfter(t)
+
+	o.Self.Instance, o.Disk.State = 2, d.stored
+	d = newDriver(t, o)
+	d.tell(t, 3, Prepare{Ballot{20, identity(3).Process}})
+	if p := sent[Promise](d); p == nil || p.Vote.Accepted.Round != 10 || p.Vote.Value.Member(3).Status != Down {
+		t.Errorf("promise %+v does not have the accepted value", p)
+	}
+}
+
+func TestRecoveryPromotesTheBestCopy(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		second, third Report
+		want          ID
+	}{
+		"latest term":    {Report{Copies: []Copy{{Role: Replica, Term: 4}}}, Report{Copies: []Copy{{Role: Replica, Term: 5}}}, 3},
+		"least loss":     {Report{Copies: []Copy{{Role: Replica, Term: 5, Gap: MemoryLost}}}, Report{Copies: []Copy{{Role: Replica, Term: 4}}}, 3},
+		"owner":          {Report{Copies: []Copy{{Role: Replica, Term: 4}}}, Report{Copies: []Copy{{Role: Owner, Term: 4}}}, 3},
+		"replica":        {Report{Strays: []Stray{{Term: 9}}}, Report{Copies: []Copy{{Role: Replica, Term: 4, Gap: AllLost}}}, 3},
+		"equal replicas": {Report{Copies: []Copy{{Role: Replica, Term: 4}}}, Report{Copies: []Copy{{Role: Replica, Term: 4}}}, 2},
+	} {
+		d := newDriver(t, options())
+		d.learn(t, configOf(Active, Active, Active))
+		d.tell(t, 2, c.second)
+		d.tell(t, 3, c.third)
+		if got := d.primary.partitions[0].owner; got != c.want {
+			t.Errorf("%s: the owner is n%d, want n%d", name, got, c.want)
+		}
+	}
+}
+
+func TestAReplicaConfirmsOnlyWritesThatItHas(t *testing.T) {
+	t.Parallel()
+	d, c := newDriver(t, options()), configOf(Active, Active, Down)
+	d.learn(t, c)
+	d.tell(t, 2, Snapshot{Partition: 7, Term: 5})
+	for _, want := range []struct {
+		from, partition int
+		term            uint64
+		apply, confirm  bool
+	}{
+		{2, 7, 5, true, true},
+		{2, 7, 4, false, true},
+		{2, 7, 6, false, false},
+		{2, 8, 5, false, false},
+		{3, 7, 5, false, false},
+	} {
+		w := Write{identity(want.from).Process, Primary, c.Version, want.partition, want.term, Durable}
+		if apply, confirm := d.Authority().Replicate(w); apply != want.apply || confirm != want.confirm {
+			t.Errorf("%+v: got apply %t, confirm %t", want, apply, confirm)
+		}
+	}
+}

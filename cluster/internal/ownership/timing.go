@@ -1,0 +1,100 @@
+package ownership
+
+import (
+	"fmt"
+	"time"
+)
+
+// Time is a reading of a node's monotonic clock. It is always positive. Readings
+// of different nodes are never compared.
+type Time = time.Duration
+
+// Never is later than every Time.
+const Never Time = 1 << 62
+
+const (
+	minLease = 300 * time.Millisecond
+	maxLease = 16 * minLease
+	// A cluster of more than smallCluster voters has a lease of at least
+	// largeClusterLease, which slows its heartbeats.
+	smallCluster      = 10
+	largeClusterLease = 8 * minLease
+)
+
+// Timing is the source of every interval in the protocol.
+type Timing struct {
+	// Deadline is how long a check waits for another node.
+	Deadline time.Duration
+	// EvictAfter is how long a member may be down before it is evicted, and how
+	// long nodes without a quorum wait for silent voters.
+	EvictAfter time.Duration
+	// DeadAfter replaces that wait if the missing voters are known to be dead.
+	DeadAfter time.Duration
+	// EvenSplitAfter replaces it if exactly half of the voters are missing.
+	EvenSplitAfter time.Duration
+}
+
+// NewTiming returns the timing for the settings cluster.deadline and
+// cluster.evict_after.
+func NewTiming(deadline, evictAfter time.Duration) Timing {
+	return Timing{
+		Deadline:       deadline,
+		EvictAfter:     evictAfter,
+		DeadAfter:      min(5*time.Second, evictAfter),
+		EvenSplitAfter: min(30*time.Second, evictAfter),
+	}
+}
+
+func (t Timing) validate() error {
+	switch {
+	case t.Deadline <= 0:
+		return fmt.Errorf("cluster.deadline must be positive, got %v", t.Deadline)
+	case t.EvictAfter < time.Second:
+		return fmt.Errorf("cluster.evict_after must be at least 1s, got %v", t.EvictAfter)
+	case t.DeadAfter <= 0 || t.EvenSplitAfter < t.DeadAfter || t.EvictAfter < t.EvenSplitAfter:
+		return fmt.Errorf("invalid timing %+v: want 0 < DeadAfter <= EvenSplitAfter <= EvictAfter", t)
+	}
+	return nil
+}
+
+// lease returns a lease that outlasts the deadline and six round trips. It grows
+// by doubling, so that small changes of the round trip need no reconfiguration.
+func (t Timing) lease(voters int, roundTrip time.Duration) lease {
+	d := minLease
+	if voters > smallCluster {
+		d = largeClusterLease
+	}
+	for d < max(t.Deadline, 6*roundTrip) && d < maxLease {
+		d *= 2
+	}
+	return lease(d)
+}
+
+// lease is the duration of a lease. The short intervals are fractions of it.
+type lease time.Duration
+
+// granted is how long a voter honours a grant, and how long a peer may be silent.
+func (l lease) granted() time.Duration { return time.Duration(l) }
+
+// usable is how long the holder relies on a grant. The margin covers clocks whose
+// rates differ by up to 6%.
+func (l lease) usable() time.Duration { return time.Duration(l - l/16) }
+
+// heartbeat is the interval between heartbeats.
+func (l lease) heartbeat() time.Duration { return time.Duration(l / 6) }
+
+// coalesce is the least interval between heartbeats that carry news.
+func (l lease) coalesce() time.Duration { return time.Duration(l / 60) }
+
+// reconnect is how long a node that has regained a quorum waits for further peers
+// before it proposes to remove any.
+func (l lease) reconnect() time.Duration { return time.Duration(l / 2) }
+
+// ballot is the time allowed for a Paxos round. Later rounds get more, so that one
+// succeeds however slow the network and the disks are.
+func (l lease) ballot(round uint64) time.Duration {
+	return time.Duration(l/2) * time.Duration(min(round, 32))
+}
+
+// brokenLink is how long two voters may fail to reach each other before one withdraws.
+func (l lease) brokenLink() time.Duration { return time.Duration(4 * l) }
