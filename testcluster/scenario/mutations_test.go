@@ -19,8 +19,12 @@ var (
 // root is the module's folder, seen from here.
 const root = "../.."
 
+// scenarios is this package's folder, seen from root.
+const scenarios = "testcluster/scenario"
+
 // mutation is one rule of the product taken away, to see whether it is missed.
 type mutation struct {
+	dir   string   // of the package whose tests are run, from the module's folder
 	tests []string // arguments of the test binary that must fail
 	edits []edit
 }
@@ -29,7 +33,8 @@ type mutation struct {
 type edit struct{ file, old, new string }
 
 // readMutation reads a file of testdata/mutations: comments that say what is
-// taken away, the line "caught by ARGUMENTS", and for each edit
+// taken away, the line "caught by ARGUMENTS", the line "tested in DIR" unless the
+// tests are this package's, and for each edit
 //
 //	--- FILE
 //	what is there
@@ -40,11 +45,14 @@ func readMutation(path string) (*mutation, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &mutation{}
+	m := &mutation{dir: scenarios}
 	head, rest, _ := strings.Cut("\n"+string(text), "\n--- ")
 	for line := range strings.Lines(head) {
 		if arguments, ok := strings.CutPrefix(line, "caught by "); ok {
 			m.tests = strings.Fields(arguments)
+		}
+		if dir, ok := strings.CutPrefix(line, "tested in "); ok {
+			m.dir = strings.TrimSpace(dir)
 		}
 	}
 	for _, part := range strings.Split(rest, "\n--- ") {
@@ -116,11 +124,11 @@ func TestMutations(t *testing.T) {
 			}
 			binary := filepath.Join(dir, "mutated.test")
 			switch {
-			case *searched:
-				build(t, binary, overlay)
+			case *searched && m.dir == scenarios:
+				build(t, binary, overlay, m.dir)
 				mustBeFound(t, binary)
-			case *mutations:
-				build(t, binary, overlay)
+			case *mutations, *searched:
+				build(t, binary, overlay, m.dir)
 				mustFail(t, binary, m.tests)
 			}
 		})
@@ -131,10 +139,10 @@ func TestMutations(t *testing.T) {
 // in some orders of the goroutines.
 const mutantRuns = "-test.count=5"
 
-// build makes this test's binary from the overlay.
-func build(t *testing.T, binary, overlay string) {
+// build makes the test binary of a package from the overlay.
+func build(t *testing.T, binary, overlay, dir string) {
 	t.Helper()
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", overlay, "-o", binary, ".")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", overlay, "-o", binary, filepath.Join(root, dir))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the mutation does not compile: %v\n%s", err, out)
 	}
