@@ -16,21 +16,15 @@ type view struct {
 	scope     Scope
 	self      Process
 	config    *Config
-	routes    []route
+	routes    routeTable
 	leaseEnd  Time
+	joined    bool
 	reachable []ID
 	// recovering is set while the owners of this epoch are about to become known.
 	recovering bool
-	// share is this node's part of the members that may be alive, and side that of
-	// the voters. A node that is no member has no share.
-	share, side Fraction
-}
-
-type route struct {
-	Copy
-	gapSince               Time
-	owner, target, standby ID
-	replicas               []ID
+	// share is this node's part of the members that may be alive, and votersShare that
+	// of all voters. A node that is no member has no share.
+	share, votersShare Fraction
 }
 
 // Authority returns the result of the steps so far.
@@ -43,21 +37,10 @@ func (m *Machine) Authority() *Authority {
 }
 
 func (g *group) view() view {
-	if g.routes == nil {
-		g.routes = make([]route, len(g.partitions))
-		for i := range g.partitions {
-			p := &g.partitions[i]
-			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby}
-			for _, replica := range p.replicas {
-				r.replicas = append(r.replicas, replica.id)
-			}
-			g.routes[i] = r
-		}
-	}
 	c := g.config
 	elsewhere := c.count(func(m *Member) bool { return m.Status == Down && !slices.Contains(g.members.Dead, m.ID) })
 	v := view{
-		scope: g.scope, self: g.self.Process, config: c, routes: g.routes, leaseEnd: g.leaseEnd,
+		scope: g.scope, self: g.self.Process, config: c, routes: g.buildRoutes(), leaseEnd: g.leaseEnd, joined: g.joined(),
 		reachable:  make([]ID, 0, len(g.peers)),
 		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered),
 	}
@@ -69,7 +52,7 @@ func (g *group) view() view {
 	if me := c.Member(g.self.ID); me != nil && me.Status != Left {
 		voters := Fraction(c.voters())
 		all := voters + Fraction(elsewhere)
-		v.share, v.side = min(Whole/all, Whole/2), Whole*voters/all
+		v.share, v.votersShare = min(Whole/all, Whole/2), Whole*voters/all
 	}
 	return v
 }

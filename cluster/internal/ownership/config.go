@@ -21,7 +21,7 @@ type Process struct {
 // Identity is a process and its place in the cluster.
 type Identity struct {
 	Process
-	// Name places the member on the ring. No two members have the same name.
+	// Name places the member on the ring. It is unique, apart from Replaced members.
 	Name string
 	// Zone is the failure domain, if known.
 	Zone string
@@ -50,29 +50,35 @@ type Member struct {
 	Since uint64
 	// Escrow is the part of conserved limits that it may spend without a lease.
 	Escrow Fraction
-	// Reserved is set from its removal until it has reconciled its escrow.
-	Reserved bool
+	// Removed is the epoch in which it went down. It returns to 0 when the member is
+	// back and has caught up.
+	Removed uint64
+	// Replaced is set on a down member whose name another has taken.
+	Replaced bool
 }
+
+// reserved reports whether owners leave the member's escrow unused.
+func (m *Member) reserved() bool { return m.Removed != 0 }
 
 func (m *Member) votes() bool { return m != nil && m.Status <= Leaving }
 
-// Lineage identifies a sequence of configurations, each agreed by the voters of
+// Chain identifies a sequence of configurations, each agreed by the voters of
 // the one before.
-type Lineage struct {
-	// Generation grows when a lineage is started in order to replace another.
-	Generation uint64
-	// Founded is the founder's wall clock time in Unix ns. It only breaks ties.
+type Chain struct {
+	// Rank grows when a chain is started in order to replace another.
+	Rank uint64
+	// Founded is the founder's wall clock time in Unix ns.
 	Founded int64
 	Founder Process
 }
 
-// compare orders lineages by precedence: the later generation, then the older
-// cluster. The order is fixed, so a node never returns to a lineage it has left.
-func (l Lineage) compare(o Lineage) int {
+// compare orders chains by precedence: the higher rank, then the older
+// cluster.
+func (l Chain) compare(o Chain) int {
 	if l == o {
 		return 0
 	}
-	return cmp.Or(cmp.Compare(l.Generation, o.Generation), cmp.Compare(o.Founded, l.Founded), o.Founder.compare(l.Founder))
+	return cmp.Or(cmp.Compare(l.Rank, o.Rank), cmp.Compare(o.Founded, l.Founded), o.Founder.compare(l.Founder))
 }
 
 func (p Process) compare(o Process) int {
@@ -81,12 +87,12 @@ func (p Process) compare(o Process) int {
 
 // Version identifies a configuration. The zero value precedes all others.
 type Version struct {
-	Lineage Lineage
-	Epoch   uint64
+	Chain Chain
+	Epoch uint64
 }
 
 func (v Version) after(o Version) bool {
-	return cmp.Or(v.Lineage.compare(o.Lineage), cmp.Compare(v.Epoch, o.Epoch)) > 0
+	return cmp.Or(v.Chain.compare(o.Chain), cmp.Compare(v.Epoch, o.Epoch)) > 0
 }
 
 // Config is the agreed membership of one epoch. It is immutable.
@@ -96,9 +102,9 @@ type Config struct {
 	Members []Member
 	// Lease is the duration of the leases granted in this epoch.
 	Lease time.Duration
-	// Guard bounds how long leases can last that a voter does not know of when it
+	// Holdoff bounds how long leases can last that a voter does not know of when it
 	// installs the configuration: those of earlier epochs and of its earlier runs.
-	Guard time.Duration
+	Holdoff time.Duration
 }
 
 // Member returns the entry with the given ID, or nil.
@@ -161,7 +167,7 @@ func (c *Config) add(m Member) {
 }
 
 func (c *Config) named(name string) *Member {
-	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name && !m.Replaced }); i >= 0 {
 		return &c.Members[i]
 	}
 	return nil

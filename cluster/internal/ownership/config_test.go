@@ -8,9 +8,9 @@ import (
 
 // configOf has a member of each given status, named n1, n2 and so on.
 func configOf(statuses ...Status) *Config {
-	c := &Config{Version: Version{Lineage{Generation: 1}, 1}, Lease: minLease, Guard: minLease}
+	c := &Config{Version: Version{Chain{Rank: 1}, 1}, Lease: minLease, Holdoff: minLease}
 	for i, s := range statuses {
-		c.add(Member{Identity: identity(i + 1), Status: s, Since: 1, Escrow: Whole / Fraction(len(statuses)), Reserved: s == Down})
+		c.add(Member{Identity: identity(i + 1), Status: s, Since: 1, Escrow: Whole / Fraction(len(statuses))})
 	}
 	return c
 }
@@ -59,11 +59,11 @@ func TestVersionOrder(t *testing.T) {
 	t.Parallel()
 	ascending := []Version{
 		{},
-		{Lineage{1, 200, Process{2, 1}}, 9},
-		{Lineage{1, 200, Process{1, 1}}, 1},
-		{Lineage{1, 100, Process{3, 1}}, 1},
-		{Lineage{1, 100, Process{3, 1}}, 2},
-		{Lineage{2, 300, Process{4, 1}}, 1},
+		{Chain{1, 200, Process{2, 1}}, 9},
+		{Chain{1, 200, Process{1, 1}}, 1},
+		{Chain{1, 100, Process{3, 1}}, 1},
+		{Chain{1, 100, Process{3, 1}}, 2},
+		{Chain{2, 300, Process{4, 1}}, 1},
 	}
 	for i, a := range ascending {
 		for j, b := range ascending {

@@ -26,7 +26,7 @@ type Mode uint8
 const (
 	// Unavailable means that the policy's failure mode decides.
 	Unavailable Mode = iota
-	// Full means that the node charges its copy. No other node of its lineage does.
+	// Full means that the node charges its copy. No other node of its chain does.
 	Full
 	// Share means that the node spends from its fallback table, and reconciles later.
 	// If an available call was forwarded, the node only returns its count, and the
@@ -54,7 +54,8 @@ type Decision struct {
 	// so that the next split does not give it the same units again.
 	UsesShare bool
 	// Write is the header of a Full decision's write. Unless the class is
-	// Available, all Replicas must confirm it before the call is answered.
+	// Available, all Replicas must confirm it before the call is answered, and a
+	// durable write must be on their disks and on this node's.
 	Write    Write
 	Replicas []ID
 
@@ -95,7 +96,7 @@ func (a *Authority) Decide(partition int, class Class, now Time) Decision {
 }
 
 func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Decision {
-	r := &v.routes[partition]
+	r := v.routes.at(partition)
 	switch {
 	case r.Role == Owner && now < v.leaseEnd:
 		return a.full(v, partition, class)
@@ -118,15 +119,15 @@ func (v *view) reaches(id ID) bool {
 }
 
 func (a *Authority) full(v *view, partition int, class Class) Decision {
-	r := &v.routes[partition]
+	r := v.routes.at(partition)
 	d := Decision{
 		Mode: Full, Scope: v.scope, HasCopy: true, Incomplete: r.Gap != Complete, class: class, part: Whole,
 		Write: Write{v.self, v.scope, v.config.Version, partition, r.Term, class}, Replicas: r.replicas,
 	}
 	switch {
 	case class == Available:
-		if d.Incomplete && v.side < Whole {
-			d.part, d.UsesShare = min(v.side, Whole/2), true // the other side may have the real count
+		if d.Incomplete && v.votersShare < Whole {
+			d.part, d.UsesShare = min(v.votersShare, Whole/2), true // the other side may have the real count
 		}
 	case len(r.replicas) == 0 && v.config.count(v.config.assignable) > 1:
 		return Decision{Mode: Redirect} // a standby is about to be chosen
@@ -142,14 +143,14 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 
 // Fallback says how this node handles a call that no other node has decided.
 func (a *Authority) Fallback(partition int, class Class) Decision {
-	if v := a.provisional; v != nil && class == Available && v.routes[partition].Role != None {
+	if v := a.provisional; v != nil && class == Available && v.routes.at(partition).Role != None {
 		return a.share(v, partition, class)
 	}
 	return a.share(&a.primary, partition, class)
 }
 
 func (a *Authority) share(v *view, partition int, class Class) Decision {
-	r := &v.routes[partition]
+	r := v.routes.at(partition)
 	d := Decision{Mode: Share, Scope: v.scope, HasCopy: r.Role != None, class: class}
 	switch {
 	case class == Available:
@@ -164,7 +165,7 @@ func (a *Authority) share(v *view, partition int, class Class) Decision {
 
 // Standby returns the member to consult when a partition's owner is slow, or 0.
 func (a *Authority) Standby(partition int) ID {
-	return cmp.Or(a.provisional, &a.primary).routes[partition].standby
+	return cmp.Or(a.provisional, &a.primary).routes.at(partition).standby
 }
 
 // Write is the header of changed counters on the replication stream.
@@ -181,7 +182,7 @@ type Write struct {
 // confirms the write to the sender.
 func (a *Authority) Replicate(w Write) (apply, confirm bool) {
 	v := a.view(w.Scope)
-	if v == nil || w.Version.Lineage != v.config.Lineage {
+	if v == nil || !v.joined || w.Version.Chain != v.config.Chain {
 		return false, false
 	}
 	for _, p := range [...]Process{w.From, v.self} {
@@ -190,7 +191,7 @@ func (a *Authority) Replicate(w Write) (apply, confirm bool) {
 		}
 	}
 	// A later term came by a handoff from the sender, which included the write.
-	r := &v.routes[w.Partition]
+	r := v.routes.at(w.Partition)
 	confirm = r.Role != None && r.Term >= w.Term && (w.Class != Conserved || !a.escrow.blocks())
 	return r.Role == Replica && r.Term == w.Term, confirm
 }

@@ -85,7 +85,7 @@ func (g *group) sendHeartbeats() {
 
 func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	p := g.addPeer(m.From.ID)
-	if m.From.Instance < p.Instance || m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || p.version.after(m.Version)) {
+	if m.From.Instance < p.Instance || m.From.Instance == p.Instance && (beat.Sent < p.beat.Sent || p.version.Chain == m.Version.Chain && p.version.Epoch > m.Version.Epoch) {
 		return // overtaken
 	}
 	if m.To != g.self.Process {
@@ -134,8 +134,11 @@ func (g *group) reach(id ID) (Process, *Health) {
 }
 
 func (g *group) reachesVoter(m *Member) bool {
-	p, _ := g.reach(m.ID)
-	return g.mayVote(p)
+	if m.ID == g.self.ID {
+		return g.mayVote(g.self.Process)
+	}
+	p := g.peer(m.ID)
+	return p != nil && p.reachable && g.mayVote(p.Process) && p.version.Chain == g.config.Chain && !p.beat.Health.is(Abstains)
 }
 
 // current returns a reachable voter's health if it refers to this epoch, or nil.
@@ -157,27 +160,41 @@ func (g *group) candidates() (ids []ID) {
 	return ids
 }
 
-// withdraws reports whether this voter has a broken link to a voter with a smaller
-// name that others still hear. Replication needs all links, so one must go.
+// withdraws reports whether this voter should give way because it cannot reach
+// voters that others still hear. Replication needs all links, so one end of each
+// must go: the one with several broken links, or else the one with the later name.
 func (g *group) withdraws() bool {
 	if !g.joined() {
 		return false
 	}
+	broken, latestName, since := 0, true, Never
 	for _, p := range g.peers {
-		if p.reachable || !g.passed(p.changed+g.lease().brokenLink()) {
+		if p.reachable {
 			continue
 		}
-		if m := g.config.Member(p.ID); !m.votes() || m.Name > g.self.Name {
-			continue
-		}
-		if g.config.count(func(other *Member) bool {
-			h := g.current(other)
-			return h != nil && other.ID != g.self.ID && !slices.Contains(h.Silent, p.ID)
-		}) > 0 {
-			return true
+		if m := g.config.Member(p.ID); m.votes() && g.heardByOthers(p.ID) {
+			broken, latestName, since = broken+1, latestName && m.Name < g.self.Name, min(since, p.changed)
 		}
 	}
-	return false
+	switch {
+	case broken > 1 && latestName:
+		return g.passed(since + g.lease().brokenLink(0))
+	case broken > 1:
+		return g.passed(since + g.lease().brokenLink(1))
+	}
+	return broken == 1 && latestName && g.passed(since+g.lease().brokenLink(2))
+}
+
+func (g *group) heardByOthers(id ID) bool {
+	return g.anyVoter(func(m *Member, h *Health) bool { return m.ID != g.self.ID && !slices.Contains(h.Silent, id) })
+}
+
+// anyVoter reports whether the health of some voter in this epoch matches.
+func (g *group) anyVoter(match func(*Member, *Health) bool) bool {
+	return g.config.count(func(m *Member) bool {
+		h := g.current(m)
+		return h != nil && match(m, h)
+	}) > 0
 }
 
 // turn is how long this node lets others go first: one heartbeat for each

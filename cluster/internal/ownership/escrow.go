@@ -1,6 +1,9 @@
 package ownership
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Fraction is a part of a limit, from 0 to Whole.
 type Fraction uint32
@@ -20,8 +23,9 @@ type escrow struct {
 	state escrowState
 	// limit is the most that it spends. Within an epoch it only shrinks.
 	limit Fraction
-	// reserved is set while the owners are sure to leave that part alone.
-	reserved bool
+	// covered is set while the configuration reserves that part, and this node has
+	// not yet said that it may stop.
+	covered bool
 	// serial numbers the requests to reconcile.
 	serial uint64
 }
@@ -29,18 +33,25 @@ type escrow struct {
 type escrowState uint8
 
 const (
-	escrowClosed   escrowState = iota // nothing is spent
-	escrowOpen                        // the node has no lease and may spend
-	escrowSettling                    // it has a lease again and reconciles
+	escrowClosed      escrowState = iota // nothing is spent
+	escrowOpen                           // the node has no lease and may spend
+	escrowReconciling                    // it has a lease again and reconciles
 )
 
 // blocks reports whether this node may have spent what the owners do not allow
 // for. It then confirms no conserved call, and keeps its copies.
-func (e *escrow) blocks() bool { return e.state != escrowClosed && !e.reserved }
+func (e *escrow) blocks() bool { return e.state != escrowClosed && !e.covered }
 
 func (g *group) settled() bool {
 	m := g.config.Member(g.self.ID)
 	return g.scope != Primary || g.escrow.state == escrowClosed || m == nil || m.Status == Left
+}
+
+// caughtUp reports whether a returning member has nothing left that owners lack.
+func (g *group) caughtUp() bool {
+	m := g.config.voter(g.self.Process)
+	return m != nil && m.reserved() && g.settled() &&
+		!slices.ContainsFunc(g.partitions, func(p partition) bool { return p.stray != nil })
 }
 
 func (g *group) restartEscrow(old *Config) {
@@ -50,11 +61,11 @@ func (g *group) restartEscrow(old *Config) {
 	e := &g.escrow
 	m := g.config.Member(g.self.ID)
 	if m == nil {
-		e.limit, e.reserved = 0, false
+		e.limit, e.covered = 0, false
 		return
 	}
 	e.limit = m.Escrow
-	e.reserved = m.Reserved && (e.reserved || !continues(old, g.config, m.ID))
+	e.covered = m.reserved() && (e.covered || !continues(old, g.config, m.ID))
 }
 
 func (g *group) advanceEscrow() {
@@ -63,15 +74,15 @@ func (g *group) advanceEscrow() {
 	case !g.hasLease():
 		e.state = escrowOpen
 	case e.state == escrowOpen:
-		e.state = escrowSettling
+		e.state = escrowReconciling
 		e.serial++
 		g.out.Reconcile = e.serial
 	}
 }
 
 func (g *group) reconciled(serial uint64) {
-	if e := &g.escrow; e.state == escrowSettling && e.serial == serial {
-		e.state, e.reserved = escrowClosed, false
+	if e := &g.escrow; e.state == escrowReconciling && e.serial == serial {
+		e.state, e.covered = escrowClosed, false
 		g.finishDrops()
 	}
 }
@@ -83,7 +94,7 @@ func (g *group) declareEscrow(candidates []ID) Fraction {
 	if g.scope != Primary {
 		return 0
 	}
-	if m := g.config.voter(g.self.Process); m != nil && !m.Reserved && g.escrow.state == escrowClosed {
+	if m := g.config.voter(g.self.Process); m != nil && !m.reserved() && g.escrow.state == escrowClosed {
 		newcomers := 0
 		for _, id := range candidates {
 			if g.config.Member(id) == nil {
@@ -99,7 +110,7 @@ func (g *group) declareEscrow(candidates []ID) Fraction {
 func (c *Config) unreserved() Fraction {
 	rest := Whole
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Reserved {
+		if m := &c.Members[i]; m.reserved() {
 			rest -= m.Escrow
 		}
 	}
@@ -107,7 +118,7 @@ func (c *Config) unreserved() Fraction {
 }
 
 func (c *Config) equalEscrow(newcomers int) Fraction {
-	n := newcomers + c.count(func(m *Member) bool { return m.votes() && !m.Reserved })
+	n := newcomers + c.count(func(m *Member) bool { return m.votes() && !m.reserved() })
 	return c.unreserved() / Fraction(max(n, 1))
 }
 
@@ -117,14 +128,14 @@ func divideEscrow(next *Config, o opinions) {
 	free := Whole
 	for i := range next.Members {
 		m := &next.Members[i]
-		if h := o.of(m.ID); h != nil && !m.Reserved && o.config.voter(m.Process) != nil {
+		if h := o.of(m.ID); h != nil && !m.reserved() && o.config.voter(m.Process) != nil {
 			m.Escrow = min(m.Escrow, h.Escrow)
 		}
 		free -= m.Escrow
 	}
 	equal := next.equalEscrow(0)
 	for i := range next.Members {
-		if m := &next.Members[i]; m.votes() && !m.Reserved && m.Escrow < equal {
+		if m := &next.Members[i]; m.votes() && !m.reserved() && m.Escrow < equal {
 			more := min(free, equal-m.Escrow)
 			m.Escrow, free = m.Escrow+more, free-more
 		}

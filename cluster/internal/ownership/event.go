@@ -38,25 +38,30 @@ type Saved struct{ Serial uint64 }
 // Reconciled answers Output.Reconcile.
 type Reconciled struct{ Serial uint64 }
 
+// StreamBroken says that ordered messages or writes to a peer were lost. The driver
+// sends it nothing more of the current epochs, and the machine asks for new ones.
+type StreamBroken struct{ Peer ID }
+
 // Leave starts an orderly departure. [Authority.Departure] reports its progress.
 type Leave struct{}
 
 // Evict is an operator's request to give up on an unreachable member. Without a
-// quorum it needs Force, which starts a new lineage.
+// quorum it needs Force, which starts a new chain.
 type Evict struct {
 	Name  string
 	Force bool
 }
 
-func (*Message) event()   {}
-func (Tick) event()       {}
-func (Peers) event()      {}
-func (Bootstrap) event()  {}
-func (Placed) event()     {}
-func (Saved) event()      {}
-func (Reconciled) event() {}
-func (Leave) event()      {}
-func (Evict) event()      {}
+func (*Message) event()     {}
+func (Tick) event()         {}
+func (Peers) event()        {}
+func (Bootstrap) event()    {}
+func (Placed) event()       {}
+func (Saved) event()        {}
+func (Reconciled) event()   {}
+func (StreamBroken) event() {}
+func (Leave) event()        {}
+func (Evict) event()        {}
 
 // Output is what the driver must do after a step. It applies Ops, publishes the
 // new [Authority] and then sends Messages. The slices are valid until the next step.
@@ -89,6 +94,8 @@ type State struct {
 	Serial uint64
 	Config *Config
 	Vote   Vote
+	// Abandoned has the last version that the node knew of each chain it has left.
+	Abandoned []Version
 }
 
 // Op is a change to one partition of the counter tables. Each scope has a table of

@@ -3,6 +3,7 @@ package ownership
 import (
 	"errors"
 	"maps"
+	"slices"
 )
 
 // The reasons for refusing an Evict.
@@ -35,19 +36,28 @@ func (g *group) overdue(m *Member) bool {
 	if m.Status != Down {
 		return false
 	}
-	_, h := g.reach(m.ID)
 	a := g.absences[m.ID]
-	return h == nil && (a.evicted || g.passed(max(a.since, g.quorumChanged)+g.timing.EvictAfter))
+	due := a.evicted || g.passed(max(a.since, g.quorumChanged)+g.timing.EvictAfter)
+	return due && (m.Replaced || !g.reachedByAny(m.ID))
+}
+
+// reachedByAny reports whether this node or a voter reaches a down member.
+func (g *group) reachedByAny(id ID) bool {
+	_, h := g.reach(id)
+	return h != nil || g.anyVoter(func(_ *Member, h *Health) bool { return slices.Contains(h.Candidates, id) })
 }
 
 func (m *Machine) evict(e Evict) error {
 	g := m.primary
 	target := g.config.named(e.Name)
+	if i := slices.IndexFunc(g.config.Members, func(m Member) bool { return m.Replaced && m.Name == e.Name }); i >= 0 {
+		target = &g.config.Members[i]
+	}
 	if target == nil || target.Status == Left {
 		return ErrNoMember
 	}
-	switch _, h := g.reach(target.ID); {
-	case h != nil, g.hasQuorum && target.votes():
+	switch {
+	case g.reachedByAny(target.ID) && !target.Replaced, g.hasQuorum && target.votes():
 		return ErrReachable
 	case g.hasQuorum && g.mayVote(m.self.Process):
 		g.absences[target.ID] = absence{evicted: true}
@@ -60,8 +70,8 @@ func (m *Machine) evict(e Evict) error {
 				absent = append(absent, other.Identity)
 			}
 		}
-		old := g.config.Lineage
-		g.install(m.found(Lineage{Generation: old.Generation + 1, Founded: old.Founded}, absent))
+		old := g.config.Chain
+		g.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, absent))
 	}
 	return nil
 }

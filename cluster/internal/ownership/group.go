@@ -1,6 +1,9 @@
 package ownership
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // group is a node's state in one scope.
 type group struct {
@@ -13,7 +16,7 @@ type group struct {
 	detector
 	leases
 	agreement
-	custody
+	holdings
 }
 
 func newGroup(m *Machine, scope Scope, partitions int) *group {
@@ -28,7 +31,8 @@ func newGroup(m *Machine, scope Scope, partitions int) *group {
 func (g *group) restore(d *Disk) error {
 	if c := d.State.Config; c != nil {
 		g.config, g.vote = c, d.State.Vote
-		g.guardEnd, g.quorumChanged = g.now+c.Guard, g.now
+		g.abandoned = d.State.Abandoned
+		g.holdoffEnd, g.quorumChanged = g.now+c.Holdoff, g.now
 		g.noteDown()
 	}
 	for _, c := range d.Copies {
@@ -36,6 +40,7 @@ func (g *group) restore(d *Disk) error {
 			return fmt.Errorf("partition %d does not exist", c.Partition)
 		}
 		c.Role, c.Gap = Replica, max(c.Gap, MemoryLost)
+		c.GapEpoch = 0
 		g.partitions[c.Partition].Copy = c
 	}
 	for _, s := range d.Strays {
@@ -50,13 +55,13 @@ func (g *group) restore(d *Disk) error {
 func (g *group) lease() lease { return lease(g.config.Lease) }
 
 // joined reports whether the configuration lists this very process as a voter.
-func (g *group) joined() bool { return g.config.voter(g.self.Process) != nil }
+func (g *group) joined() bool { return g.config.voter(g.self.Process) != nil && !g.abstains() }
 
 // mayVote reports whether p casts the vote of its ID. In the primary group any
 // run of a voter does, because a member that keeps its ID has its vote on disk.
 func (g *group) mayVote(p Process) bool {
 	m := g.config.Member(p.ID)
-	return m.votes() && (g.scope == Primary || m.Instance == p.Instance)
+	return m.votes() && (g.scope == Primary || m.Instance == p.Instance) && (p.ID != g.self.ID || !g.abstains())
 }
 
 // install starts the epoch of c.
@@ -64,14 +69,19 @@ func (g *group) install(c *Config) {
 	old := g.config
 	g.config = c
 	g.agreement = agreement{}
-	g.save()
-	if c.Lineage != old.Lineage {
+	if c.Chain != old.Chain {
 		g.quorumChanged = g.now // the wait for a quorum starts afresh
+		if g.scope == Primary && old.Epoch > 0 {
+			g.abandoned = append(slices.Clip(g.abandoned), old.Version)
+		}
 	}
+	g.save()
 	g.restartLeases(old)
 	g.noteDown()
 	g.restartEscrow(old)
-	g.restartCustody(old)
+	g.restartHoldings(old)
+	// Before it adopted the chain, this node may have ignored messages of the epoch.
+	g.wantsEpoch = c.Chain != old.Chain && c.Chain.Founder != g.self.Process
 	g.nextBeat = g.now
 }
 
@@ -79,26 +89,30 @@ func (g *group) install(c *Config) {
 // between them.
 func continues(old, next *Config, id ID) bool {
 	before, after := old.Member(id), next.Member(id)
-	return old.Lineage == next.Lineage && before.votes() && after.votes() && before.Since == after.Since
+	return old.Chain == next.Chain && before.votes() && after.votes() && before.Since == after.Since
 }
 
-func (g *group) save() {
-	if g.scope == Primary && g.hasDisk {
-		g.written++
-		g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote}
+// save has the state written to disk. It returns the serial number, or 0 if there
+// is no write to wait for.
+func (g *group) save() uint64 {
+	if g.scope != Primary || !g.hasDisk {
+		return 0
 	}
+	g.written++
+	g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote, Abandoned: g.abandoned}
+	return g.written
 }
 
 func (g *group) send(to Process, b Body) {
 	m := Message{From: g.self.Process, To: to, Scope: g.scope, Version: g.config.Version, Body: b}
-	if p := g.peer(to.ID); g.config.Epoch > 0 && to.ID != g.self.ID && (p == nil || g.config.after(p.version)) {
+	if p := g.peer(to.ID); g.config.Epoch > 0 && to.ID != g.self.ID && (p == nil || p.version.Chain != g.config.Chain || p.version.Epoch < g.config.Epoch) {
 		m.Config = g.config
 	}
 	g.out.Messages = append(g.out.Messages, m)
 }
 
 func (g *group) receive(m *Message) {
-	if m.Config != nil && m.Config.after(g.config.Version) {
+	if m.Config != nil && g.adopts(m) {
 		g.install(m.Config)
 	}
 	if beat, ok := m.Body.(Heartbeat); ok {
@@ -140,10 +154,11 @@ func (g *group) updateHealth() {
 		}
 	}
 	set(HasLease, g.hasLease())
-	set(Withdrawn, g.withdraws())
+	set(Withdrawn, g.abstains() || g.withdraws())
+	set(Abstains, g.abstains())
 	set(WantsLeave, g.leaving)
 	set(Drained, g.leaving && g.drained())
-	set(Settled, g.settled())
+	set(CaughtUp, g.caughtUp())
 	set(WantsEpoch, g.wantsEpoch)
 	set(Connected, !g.joined() && g.config.count(g.reachesVoter) == g.config.voters())
 	if !g.health.equal(&h) {

@@ -10,8 +10,8 @@ import (
 type leases struct {
 	// leaseEnd is until when a quorum has promised not to remove this node.
 	leaseEnd Time
-	// guardEnd is when Config.Guard is over.
-	guardEnd Time
+	// holdoffEnd is when Config.Holdoff is over.
+	holdoffEnd Time
 }
 
 // grants are the ends of the grants between this node and one peer.
@@ -24,7 +24,7 @@ type grants struct {
 func (g *group) hasLease() bool { return !g.passed(g.leaseEnd) }
 
 func (g *group) restartLeases(old *Config) {
-	g.guardEnd = g.now + g.config.Guard
+	g.holdoffEnd = g.now + g.config.Holdoff
 	for _, p := range g.peers {
 		p.received = 0
 	}
@@ -33,13 +33,15 @@ func (g *group) restartLeases(old *Config) {
 	}
 }
 
-// granting reports whether this node grants leases. It stops when it accepts the
-// next configuration, so that the leases of this epoch run out.
-func (g *group) granting() bool { return g.mayVote(g.self.Process) && g.vote.Value == nil }
+// granting reports whether this node grants leases. It stops once its acceptance of
+// the next configuration is on disk, so that the leases of this epoch run out.
+func (g *group) granting() bool {
+	return g.mayVote(g.self.Process) && (g.vote.Value == nil || g.saved < g.acceptSerial)
+}
 
 // noteGrants records the request and the grant in a peer's latest heartbeat.
 func (g *group) noteGrants(p *peer) {
-	if !p.beat.Health.is(Withdrawn) {
+	if !p.beat.Health.is(Withdrawn) && p.version.Chain == g.config.Chain {
 		p.requested = g.now + g.lease().granted()
 	}
 	if p.beat.Grant && p.version == g.config.Version {
@@ -61,6 +63,9 @@ func (g *group) renewLease() {
 	if !g.joined() {
 		return
 	}
+	if !g.granting() {
+		g.leaseEnd = min(g.leaseEnd, g.now+g.lease().usable())
+	}
 	var buffer [smallCluster]Time
 	ends := buffer[:0]
 	for i := range g.config.Members {
@@ -68,7 +73,7 @@ func (g *group) renewLease() {
 			ends = append(ends, end)
 		}
 	}
-	// A quorum has at least half of the voters, so no later end can have one.
+	// A quorum needs half of the voters, so the search starts that far from the latest end.
 	slices.Sort(ends)
 	for i := len(ends) - (g.config.voters()+1)/2; i >= 0; i-- {
 		if g.config.quorum(func(m *Member) bool { return g.grantFrom(m.ID) >= ends[i] }) {
@@ -78,8 +83,8 @@ func (g *group) renewLease() {
 	}
 }
 
-// grantFrom is the end of a voter's grant to this node. Its own has none, so a node
-// that is a quorum by itself needs no renewal.
+// grantFrom is the end of a voter's grant to this node. A node's grant to itself
+// does not expire, so one that is a quorum by itself needs no renewal.
 func (g *group) grantFrom(id ID) Time {
 	if id == g.self.ID && g.granting() {
 		return Never
@@ -92,7 +97,7 @@ func (g *group) grantFrom(id ID) Time {
 
 // endOfGrant is when every lease that this node may have helped to give has expired.
 func (g *group) endOfGrant(id ID) Time {
-	end := g.guardEnd
+	end := g.holdoffEnd
 	if id == g.self.ID {
 		return max(end, g.leaseEnd)
 	}
@@ -108,7 +113,7 @@ func (g *group) silentVoters() (ids []ID) {
 		if !m.votes() || m.ID == g.self.ID {
 			continue
 		}
-		if p := g.peer(m.ID); (p == nil || g.passed(p.requested)) && g.passed(g.guardEnd) {
+		if p := g.peer(m.ID); (p == nil || g.passed(p.requested)) && g.passed(g.holdoffEnd) {
 			ids = append(ids, m.ID)
 		}
 	}

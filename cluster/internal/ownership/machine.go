@@ -29,12 +29,14 @@ type Machine struct {
 
 	primary     *group
 	provisional *group // nil while the primary group works
-	// retired is the latest provisional lineage that this node has left. The node
+	// retired is the latest provisional chain that this node has left. The node
 	// has forgotten its votes there, so it must not return.
-	retired Lineage
-	escrow  escrow
-	members Peers
-	leaving bool
+	retired Chain
+	// abandoned is State.Abandoned.
+	abandoned []Version
+	escrow    escrow
+	members   Peers
+	leaving   bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
 	written, saved uint64
@@ -82,10 +84,9 @@ func (m *Machine) handle(e Event) {
 		}
 	case Peers:
 		m.members = e
-		m.primary.meet(e.Live)
-		if m.provisional != nil {
-			m.provisional.meet(e.Live)
-		}
+		m.eachGroup(func(g *group) { g.meet(e.Live) })
+	case StreamBroken:
+		m.eachGroup(func(g *group) { g.restartStream(e.Peer) })
 	case Bootstrap:
 		m.bootstrap(e)
 	case Placed:
@@ -94,12 +95,22 @@ func (m *Machine) handle(e Event) {
 		}
 	case Saved:
 		m.saved = max(m.saved, e.Serial)
+		if m.primary.reply != nil {
+			m.primary.yield() // the time spent on the disk does not count against the ballot
+		}
 	case Reconciled:
 		m.primary.reconciled(e.Serial)
 	case Leave:
 		m.leaving = true
 	case Evict:
 		m.out.Err = m.evict(e)
+	}
+}
+
+func (m *Machine) eachGroup(do func(*group)) {
+	do(m.primary)
+	if m.provisional != nil {
+		do(m.provisional)
 	}
 }
 

@@ -128,14 +128,14 @@ func TestACrashMovesPartitionsOnlyToTheirStandbys(t *testing.T) {
 		}
 		d := newDriver(t, options())
 		d.learn(t, c)
-		before := d.Authority().primary.routes
+		before := slices.Concat(d.Authority().primary.routes...)
 
 		next := *c
 		next.Epoch, next.Members = 2, slices.Clone(c.Members)
 		next.Member(3).Status = Down
 		d.learn(t, &next)
 		inherited := make(map[ID]int)
-		for i, after := range d.Authority().primary.routes {
+		for i, after := range slices.Concat(d.Authority().primary.routes...) {
 			want := before[i].target
 			if want == 3 {
 				want = before[i].standby

@@ -30,7 +30,7 @@ type Message struct {
 
 // Ordered reports whether m belongs on the replication stream. Between two
 // processes that are both voters, that stream must deliver everything once and in
-// order. Other messages may be lost, repeated or reordered.
+// order, or else report [StreamBroken]. Other messages may be lost, repeated or reordered.
 func (m *Message) Ordered() bool {
 	switch m.Body.(type) {
 	case Report, Snapshot, Transfer, Drop, Ack, Fetch, Merge, Discard:
@@ -76,9 +76,10 @@ type Flags uint8
 const (
 	HasLease   Flags = 1 << iota
 	Withdrawn        // it requests no lease, so that it is removed
+	Abstains         // it is listed as a voter but has forgotten its vote
 	WantsLeave       // it was told to leave
 	Drained          // it wants to leave and has nothing left to hand off
-	Settled          // it has no unreconciled escrow
+	CaughtUp         // it is reserved, and has reconciled its escrow and handed in its strays
 	WantsEpoch       // it needs the reports to be repeated
 	Connected        // it waits to join and reaches every voter
 )
@@ -96,12 +97,14 @@ type Ballot struct {
 	Proposer Process
 }
 
-// Prepare, Promise, Accept and Accepted are the messages of single-decree Paxos.
+// The messages of single-decree Paxos.
 type (
 	// Prepare starts a ballot.
 	Prepare struct{ Ballot Ballot }
-	// Promise answers Prepare. A higher Vote.Promised than asked for is a refusal.
+	// Promise answers Prepare.
 	Promise struct{ Vote Vote }
+	// Refusal answers a ballot below the promised one.
+	Refusal struct{ Round uint64 }
 	// Accept proposes the next configuration.
 	Accept struct {
 		Ballot Ballot
@@ -123,6 +126,7 @@ type Snapshot struct {
 	Partition int
 	Term      uint64
 	Gap       Gap
+	GapEpoch  uint64
 }
 
 // Transfer makes a replica the owner. The driver first stops deciding for the
@@ -151,6 +155,7 @@ type Discard struct{ Partition int }
 func (Heartbeat) body() {}
 func (Prepare) body()   {}
 func (Promise) body()   {}
+func (Refusal) body()   {}
 func (Accept) body()    {}
 func (Accepted) body()  {}
 func (Report) body()    {}

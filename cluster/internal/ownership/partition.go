@@ -26,8 +26,8 @@ const (
 
 // Span identifies an unbroken period in which a member is a voter.
 type Span struct {
-	Lineage Lineage
-	Since   uint64
+	Chain Chain
+	Since uint64
 }
 
 // Copy describes a node's counters of one partition.
@@ -38,6 +38,9 @@ type Copy struct {
 	// Term grows with each change of the owner.
 	Term uint64
 	Gap  Gap
+	// GapEpoch is when the gap began. Members that were down by then may be able to
+	// fill it. It is 0 in a copy read from disk.
+	GapEpoch uint64
 }
 
 // An epoch has at most two changes of a partition's owner.
@@ -54,16 +57,16 @@ type Stray struct {
 	Foreign bool
 }
 
-// custody is a node's state for all partitions.
-type custody struct {
+// holdings is a node's state for all partitions.
+type holdings struct {
 	partitions []partition
 	// placed and recovered say how far this epoch has come.
 	placed, recovered bool
 	reports           map[ID]Report
 	// wantsEpoch is set if the reports must be repeated, as when strays were added.
 	wantsEpoch bool
-	// routes caches the partitions for the Authority. It is nil after a change.
-	routes []route
+	// routes caches the partitions for the Authority. A change sets its chunk to nil.
+	routes routeTable
 }
 
 type partition struct {
@@ -81,7 +84,7 @@ type partition struct {
 
 func (g *group) valid(partition int) bool { return partition >= 0 && partition < len(g.partitions) }
 
-func (g *group) span() Span { return Span{g.config.Lineage, g.config.Member(g.self.ID).Since} }
+func (g *group) span() Span { return Span{g.config.Chain, g.config.Member(g.self.ID).Since} }
 
 // apply has the driver change the tables to match partition i.
 func (g *group) apply(kind OpKind, i int) {
@@ -89,7 +92,8 @@ func (g *group) apply(kind OpKind, i int) {
 	if s := g.partitions[i].stray; s != nil {
 		op.Stray = *s
 	}
-	g.out.Ops, g.routes = append(g.out.Ops, op), nil
+	g.out.Ops = append(g.out.Ops, op)
+	g.routes.invalidate(i)
 }
 
 func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
@@ -97,7 +101,7 @@ func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 	if gap != p.Gap || kind == OpInstall || p.gapSince == 0 {
 		p.gapSince = g.now
 	}
-	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap}
+	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap, GapEpoch: p.GapEpoch}
 	g.apply(kind, i)
 }
 

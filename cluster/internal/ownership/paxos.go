@@ -9,6 +9,8 @@ import (
 // epoch choose the next configuration.
 type agreement struct {
 	vote Vote
+	// acceptSerial is the serial number of the State with the first accepted value.
+	acceptSerial uint64
 	// reply is the answer to the latest request, until it may be sent.
 	reply   Body
 	replyTo Process
@@ -52,13 +54,16 @@ func (g *group) receivePaxos(from Process, body Body) {
 		}
 	case Accept:
 		if g.promise(from, b.Ballot) {
+			first := g.vote.Value == nil
 			g.vote.Accepted, g.vote.Value = b.Ballot, b.Value
-			g.leaseEnd = min(g.leaseEnd, g.now+g.lease().usable())
 			g.reply = Accepted{b.Ballot}
-			g.save()
+			if serial := g.save(); first {
+				g.acceptSerial = serial
+			}
 		}
+	case Refusal:
+		g.round = max(g.round, b.Round)
 	case Promise:
-		g.round = max(g.round, b.Vote.Promised.Round)
 		if p := g.proposal; p != nil && p.value == nil && p.ballot == b.Vote.Promised {
 			g.countPromise(p, from.ID, b.Vote)
 		}
@@ -72,7 +77,7 @@ func (g *group) receivePaxos(from Process, body Body) {
 // promise raises the promised ballot to b, or refuses b and reports false.
 func (g *group) promise(from Process, b Ballot) bool {
 	if b.before(g.vote.Promised) {
-		g.send(from, Promise{Vote{Promised: g.vote.Promised}})
+		g.send(from, Refusal{g.vote.Promised.Round})
 		return false
 	}
 	g.vote.Promised, g.replyTo = b, from
@@ -127,7 +132,7 @@ func (g *group) advanceAgreement() {
 	if g.proposeAt == 0 {
 		g.proposeAt = g.now + g.proposerTurn()
 	}
-	if g.passed(g.proposeAt) {
+	if g.passed(g.proposeAt) && (g.reply == nil || g.scope != Primary || g.saved == g.written) {
 		g.round = max(g.round, g.vote.Promised.Round) + 1
 		g.proposal = &proposal{ballot: Ballot{g.round, g.self.Process}}
 		g.sendToVoters(Prepare{g.proposal.ballot})

@@ -7,7 +7,7 @@ import "github.com/cespare/xxhash/v2"
 func (g *group) requestRing() {
 	var names []string
 	for _, m := range g.config.Members {
-		if m.Status == Down || g.config.assignable(&m) {
+		if m.Status == Down && !m.Replaced || g.config.assignable(&m) {
 			names = append(names, m.Name)
 		}
 	}
@@ -30,7 +30,9 @@ func (g *group) place(homes []string) {
 	byName := make(map[string]*Member)
 	for i := range g.config.Members {
 		m := &g.config.Members[i]
-		byName[m.Name] = m
+		if !m.Replaced {
+			byName[m.Name] = m
+		}
 		if g.config.assignable(m) {
 			choices = append(choices, choice{m, xxhash.Sum64String(m.Name)})
 		}

@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -27,7 +28,7 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 	for i := range c.Members {
 		o.health[i] = g.current(&c.Members[i])
 	}
-	next = &Config{Version: Version{c.Lineage, c.Epoch + 1}, Members: make([]Member, 0, len(c.Members))}
+	next = &Config{Version: Version{c.Chain, c.Epoch + 1}, Members: make([]Member, 0, len(c.Members))}
 	for _, m := range c.Members {
 		if m.Status != Left && !g.overdue(&m) {
 			next.Members = append(next.Members, m)
@@ -41,7 +42,7 @@ func (g *group) nextConfig() (next *Config, needed bool) {
 	g.admit(next, o)
 	divideEscrow(next, o)
 	next.Lease = g.nextLease(next, o)
-	next.Guard = max(c.Lease, next.Lease, g.guardEnd-g.now)
+	next.Holdoff = max(c.Lease, next.Lease, g.holdoffEnd-g.now)
 
 	before := c.Members
 	if c.has(Left) {
@@ -60,15 +61,18 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 	}
 	switch {
 	case g.silenced(m.ID, o) && another((*Member).votes):
-		m.Status, m.Reserved = Down, true
-	case process.Instance > m.Instance:
+		m.Status, m.Removed = Down, cmp.Or(m.Removed, next.Epoch)
+	case process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m)):
 		m.Process, m.Zone, m.Status = process, latest.Zone, Active
+		if next.named(latest.Name) == nil {
+			m.Name = latest.Name
+		}
 	case m.Status == Leaving && h.is(Drained) && another((*Member).votes):
-		m.Status, m.Escrow, m.Reserved = Left, 0, false
+		m.Status, m.Escrow, m.Removed = Left, 0, 0
 	case m.Status == Active && h.is(WantsLeave) && another(func(other *Member) bool { return other.Status == Active }):
 		m.Status = Leaving
-	case h.is(Settled):
-		m.Reserved = false
+	case h.is(CaughtUp):
+		m.Removed = 0
 	}
 }
 
@@ -80,30 +84,31 @@ func (g *group) silenced(id ID, o opinions) bool {
 	})
 }
 
-// admit adds the candidates that reach every voter and are reached by it. A candidate
-// replaces a down member of its name.
+// admit adds the candidates that reach every voter and each other.
 func (g *group) admit(next *Config, o opinions) {
-	if len(g.health.Candidates) == 0 {
-		return
-	}
-	remaining := &Config{Members: slices.Clone(next.Members)}
 	for _, id := range g.health.Candidates {
 		process, h := g.reach(id)
-		if !h.is(Connected) || g.peer(id).version != g.config.Version || remaining.count(func(m *Member) bool {
-			voter := o.of(m.ID)
-			return m.votes() && (voter == nil || !slices.Contains(voter.Candidates, id))
+		if !h.is(Connected) || g.peer(id).version != g.config.Version || next.count(func(m *Member) bool {
+			theirs := o.of(m.ID)
+			if m.Since == next.Epoch {
+				_, theirs = g.reach(m.ID) // an earlier candidate
+			}
+			return m.votes() && (theirs == nil || !slices.Contains(theirs.Candidates, id))
 		}) > 0 {
 			continue
 		}
-		if namesake := next.named(h.Name); namesake != nil && namesake.ID != id {
-			if namesake.Status != Down {
-				continue
-			}
-			next.remove(namesake.ID)
+		switch namesake := next.named(h.Name); {
+		case namesake == nil || namesake.ID == id:
+		case namesake.Status != Down:
+			continue
+		case namesake.Instance == 0 || slices.Contains(g.members.Dead, namesake.ID):
+			next.remove(namesake.ID) // a placeholder, or a process that has made way
+		default:
+			namesake.Replaced = true // it may be running on the other side of a split
 		}
 		m := Member{Identity: Identity{process, h.Name, h.Zone}, Since: next.Epoch}
 		if down := next.Member(id); down != nil {
-			m.Escrow, m.Reserved = down.Escrow, true
+			m.Escrow, m.Removed = down.Escrow, down.Removed
 			next.remove(id)
 		}
 		if h.is(WantsLeave) {

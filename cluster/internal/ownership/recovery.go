@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// restartCustody carries the partitions into a new epoch and reports them.
-func (g *group) restartCustody(old *Config) {
-	g.custody = custody{partitions: g.partitions, reports: make(map[ID]Report)}
+// restartHoldings carries the partitions into a new epoch and reports them.
+func (g *group) restartHoldings(old *Config) {
+	g.holdings = holdings{partitions: g.partitions, reports: make(map[ID]Report)}
 	g.requestRing()
 	joined := g.joined()
 	var report Report
@@ -20,7 +20,7 @@ func (g *group) restartCustody(old *Config) {
 		if joined && p.Role != None && p.Span != g.span() {
 			// Owners did not wait for this node while it was down. If it was evicted
 			// too, they have stopped expecting its counts.
-			p.addStray(i, p.Term, p.Span.Lineage != g.config.Lineage || !g.config.Member(g.self.ID).Reserved)
+			p.addStray(i, p.Term, p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved())
 			p.Copy = Copy{}
 			g.apply(OpDemote, i)
 		}
@@ -48,10 +48,11 @@ func (g *group) receiveReport(from ID, r Report) {
 		slices.ContainsFunc(r.Strays, func(s Stray) bool { return !g.valid(s.Partition) }) {
 		return
 	}
-	g.reports[from], g.routes = r, nil
+	g.reports[from] = r
 	for _, c := range r.Copies {
 		if c.Role == Owner {
 			g.partitions[c.Partition].owner = from
+			g.routes.invalidate(c.Partition)
 		}
 	}
 	if g.recoverPartitions() {
@@ -106,8 +107,10 @@ func (g *group) recoverPartitions() (done bool) {
 		case p.owner != g.self.ID || c.Role == Owner:
 			continue
 		case c.Role == Replica:
+			p.GapEpoch = cmp.Or(c.GapEpoch, g.config.Epoch)
 			g.setCopy(OpLabel, i, Owner, term, c.Gap)
 		default:
+			p.GapEpoch = g.config.Epoch
 			g.setCopy(OpOpen, i, Owner, term, AllLost)
 		}
 		p.replicas = staleReplicas(others[i])
@@ -146,7 +149,8 @@ func (g *group) collectStrays(i int) {
 			o.state = merged
 		}
 	}
-	if p.Gap != Complete && !p.fetching() && !g.config.has(Down) {
+	mayFill := func(m *Member) bool { return m.Status == Down && m.Removed <= p.GapEpoch }
+	if p.Gap != Complete && !p.fetching() && g.config.count(mayFill) == 0 {
 		g.setCopy(OpLabel, i, Owner, p.Term, Complete)
 		p.resync()
 	}

@@ -17,6 +17,7 @@ const (
 	syncingStale                     // it needs another snapshot after that
 	synced
 	dropping
+	lost // its stream is broken until the next epoch
 )
 
 func staleReplicas(ids []ID) []replica {
@@ -58,6 +59,16 @@ func (g *group) reviewReplicas(p *partition, old *Config) {
 	}
 }
 
+// restartStream asks for a new epoch, in which a peer gets new snapshots.
+func (g *group) restartStream(id ID) {
+	g.wantsEpoch = true
+	for i := range g.partitions {
+		if r := g.partitions[i].replica(id); r != nil {
+			r.state = lost
+		}
+	}
+}
+
 func (g *group) stream(to ID, b Body) { g.send(g.config.Member(to).Process, b) }
 
 func (g *group) replicateAll() {
@@ -78,7 +89,8 @@ func (g *group) replicate(i int) {
 		wanted = p.standby
 	}
 	if g.placed && wanted != 0 && p.replica(wanted) == nil {
-		p.replicas, g.routes = append(p.replicas, replica{id: wanted}), nil
+		p.replicas = append(p.replicas, replica{id: wanted})
+		g.routes.invalidate(i)
 	}
 	if g.recovered && isTarget {
 		g.collectStrays(i)
@@ -86,7 +98,7 @@ func (g *group) replicate(i int) {
 	for j := range p.replicas {
 		if r := &p.replicas[j]; r.state == stale {
 			r.state = syncing
-			g.stream(r.id, Snapshot{i, p.Term, p.Gap})
+			g.stream(r.id, Snapshot{i, p.Term, p.Gap, p.GapEpoch})
 		}
 	}
 	if !g.placed || slices.ContainsFunc(p.replicas, func(r replica) bool { return r.state != synced }) {
@@ -135,7 +147,7 @@ func (g *group) receiveOrdered(from ID, body Body) {
 		g.receiveReport(from, b)
 	case Snapshot:
 		at(b.Partition, func(p *partition) {
-			p.owner = from
+			p.owner, p.GapEpoch = from, b.GapEpoch
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
 			g.stream(from, Ack{b.Partition})
 		})
@@ -168,7 +180,8 @@ func (g *group) receiveAck(p *partition, from ID) {
 	case r.state == syncingStale:
 		r.state = stale
 	case r.state == dropping:
-		p.replicas, g.routes = slices.DeleteFunc(p.replicas, func(r replica) bool { return r.id == from }), nil
+		p.replicas = slices.DeleteFunc(p.replicas, func(r replica) bool { return r.id == from })
+		g.routes.invalidate(p.Partition)
 	}
 }
 

@@ -52,10 +52,10 @@ func TestARemovalWaitsForTheGrant(t *testing.T) {
 func TestARemovalWaitsForTheLeasesOfEarlierEpochs(t *testing.T) {
 	t.Parallel()
 	d, c := newDriver(t, options()), configOf(Active, Active, Active)
-	c.Guard = time.Second
+	c.Holdoff = time.Second
 	d.learn(t, c)
-	if got := d.acceptsAfter(t); got != c.Guard {
-		t.Errorf("accepted after %v, want %v", got, c.Guard)
+	if got := d.acceptsAfter(t); got != c.Holdoff {
+		t.Errorf("accepted after %v, want %v", got, c.Holdoff)
 	}
 }
 

@@ -96,5 +96,8 @@ func (l lease) ballot(round uint64) time.Duration {
 	return time.Duration(l/2) * time.Duration(min(round, 32))
 }
 
-// brokenLink is how long two voters may fail to reach each other before one withdraws.
-func (l lease) brokenLink() time.Duration { return time.Duration(4 * l) }
+// brokenLink is how long a voter with a broken link waits before it withdraws. Each
+// place in the order leaves time for the previous one to be removed.
+func (l lease) brokenLink(place int) time.Duration {
+	return time.Duration(2*l) * time.Duration(place+1)
+}

@@ -71,13 +71,15 @@ func (w *World) Healed() error {
 }
 
 // quorumRuns reports whether the configuration of some running node has a
-// running quorum.
+// running quorum. A voter that has followed a forced eviction does not count.
 func (w *World) quorumRuns() bool {
 	for _, h := range w.Running() {
 		var voters, running []string
-		for _, m := range h.node.authority.Config(ownership.Primary).Members {
+		c := h.node.authority.Config(ownership.Primary)
+		for _, m := range c.Members {
 			if m.Status == ownership.Active || m.Status == ownership.Leaving {
-				if voters = append(voters, m.Name); w.host(m.ID).node != nil {
+				voters = append(voters, m.Name)
+				if n := w.host(m.ID).node; n != nil && n.authority.Config(ownership.Primary).Chain.Rank <= c.Chain.Rank {
 					running = append(running, m.Name)
 				}
 			}

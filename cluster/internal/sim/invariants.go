@@ -10,7 +10,7 @@ import (
 type oracle struct {
 	configs [2]map[ownership.Version]*ownership.Config // by scope
 	latest  *ownership.Config                          // the newest primary one
-	// forked is set once there is a second primary lineage. Lineages do not know
+	// forked is set once there is a second primary chain. Chains do not know
 	// of each other's counts, so those are no longer checked.
 	forked bool
 	// admitted is all that callers were granted. confirmed is what owners granted
@@ -77,7 +77,7 @@ func (w *World) checkAgreement(scope ownership.Scope, c *ownership.Config) {
 func (w *World) noteEvictions(c *ownership.Config) {
 	before := w.latest
 	w.latest = c
-	if w.forked = w.forked || before != nil && before.Lineage != c.Lineage; before == nil || w.forked {
+	if w.forked = w.forked || before != nil && before.Chain != c.Chain; before == nil || w.forked {
 		return
 	}
 	for _, h := range w.hosts {
@@ -92,7 +92,7 @@ func (w *World) noteEvictions(c *ownership.Config) {
 	}
 }
 
-// checkOneOwner: no two nodes of a lineage are in the mode Full for a partition.
+// checkOneOwner: no two nodes of a chain are in the mode Full for a partition.
 // That includes stalled nodes, which may answer a call before their next step.
 func (w *World) checkOneOwner(n *node, partition int) {
 	for _, class := range [...]ownership.Class{ownership.Available, ownership.Escrowed} {
@@ -102,7 +102,7 @@ func (w *World) checkOneOwner(n *node, partition int) {
 				continue
 			}
 			a, b := n.authority.Decide(partition, class, n.clock()), other.authority.Decide(partition, class, other.clock())
-			if a.Mode == ownership.Full && b.Mode == ownership.Full && a.Scope == b.Scope && a.Write.Version.Lineage == b.Write.Version.Lineage {
+			if a.Mode == ownership.Full && b.Mode == ownership.Full && a.Scope == b.Scope && a.Write.Version.Chain == b.Write.Version.Chain {
 				w.fail("%s and %s both own partition %d", n.Name, other.Name, partition)
 			}
 		}

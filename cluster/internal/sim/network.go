@@ -22,6 +22,8 @@ type stream struct {
 	waiting []*packet
 	// heldUntil delays all of them.
 	heldUntil time.Duration
+	// broken has, by scope, the sender's version when the stream last broke.
+	broken [2]ownership.Version
 }
 
 func connected(a, b *Host) bool { return !a.cutFrom[b] && !b.cutFrom[a] }
@@ -73,6 +75,22 @@ func (w *World) Heal() {
 	w.gossip()
 }
 
+// breakStream loses what is on its way from one process to another.
+func (w *World) breakStream(from, to *node) {
+	s := from.streams[to]
+	if s == nil || from == to || from.stalled {
+		return
+	}
+	w.trace("break the stream %s > %s", from.Name, to.Name)
+	s.waiting = nil
+	for scope := range s.broken {
+		if c := from.authority.Config(ownership.Scope(scope)); c != nil {
+			s.broken[scope] = c.Version
+		}
+	}
+	from.step(ownership.StreamBroken{Peer: to.ID}, nil)
+}
+
 func (w *World) delay() time.Duration { return w.Latency + w.upTo(w.Jitter) }
 
 func (w *World) send(p *packet) {
@@ -85,6 +103,13 @@ func (w *World) send(p *packet) {
 		if s == nil {
 			s = new(stream)
 			p.from.streams[p.to] = s
+		}
+		scope, version := p.message.Scope, p.message.Version
+		if p.write != nil {
+			scope, version = p.write.Scope, p.write.Version
+		}
+		if broken := s.broken[scope]; version.Chain == broken.Chain && version.Epoch <= broken.Epoch {
+			return
 		}
 		s.waiting = append(s.waiting, p)
 		w.carry(s, p.to, delay)

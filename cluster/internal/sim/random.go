@@ -30,7 +30,7 @@ func Random(seed uint64, trace io.Writer) *World {
 	ms := func(choices ...int) time.Duration { return time.Duration(pick(r, choices)) * time.Millisecond }
 	o := Options{
 		Seed: seed, Partitions: 4, Timing: quickTiming, Trace: trace, Exact: seed%8 == 0,
-		Latency: ms(0, 1, 3) + 100*time.Microsecond, Jitter: ms(0, 1, 3), Disks: r.IntN(2) == 0, DiskLatency: ms(1, 5), Drift: 0.03,
+		Latency: ms(0, 1, 3) + 100*time.Microsecond, Jitter: ms(0, 1, 3), Disks: r.IntN(2) == 0, DiskLatency: ms(1, 5, 100), Drift: 0.03,
 	}
 	w := NewWorld(o)
 	w.Form(pick(r, []int{2, 3, 3, 3, 4, 4, 5, 5, 6}), pick(r, [][]string{nil, {"east", "west"}})...)
@@ -103,6 +103,7 @@ func (w *World) faults() []func(*Host) {
 			}
 		},
 		func(h *Host) { h.Stall(w.upTo(time.Second)) },
+		func(h *Host) { w.breakStream(h.node, pick(w.rand, w.Running()).node) },
 		func(h *Host) { w.Split(h) },
 		func(*Host) { w.Split(some()...) },
 		func(*Host) { w.Heal(); w.Split(some()...) },

@@ -195,12 +195,48 @@ func TestLosingOwnerAndStandby(t *testing.T) {
 	w.Await(evictAfter, w.Healed)
 }
 
+func TestACrashLoopKeepsNoOtherGapOpen(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 5, withDisks)
+	hosts[3].Kill(true)
+	hosts[4].Kill(true)
+	for range 6 {
+		w.Run(time.Minute)
+		pod := w.Start("", "")
+		w.Run(time.Second)
+		pod.Kill(true)
+	}
+	w.Await(time.Second, whole(w, durable))
+}
+
+func TestARestartUnderANewNameFreesTheOld(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, withDisks)
+	hosts[2].Kill(true)
+	hosts[2].Name = "x"
+	hosts[2].Restart()
+	w.Start("n3", "")
+	w.Await(2*time.Second, w.Healed)
+}
+
+func TestJoinsAreExactOnSlowDisks(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(20) {
+		w, _ := form(t, 3, func(o *Options) { o.Disks, o.Seed = true, seed })
+		w.DiskLatency, w.Exact = 300*time.Millisecond, true
+		w.Load(3*time.Second, 5*time.Millisecond)
+		w.Start("", "")
+		w.Recover()
+	}
+}
+
 func TestLeaveAfterAStall(t *testing.T) {
 	t.Parallel()
 	for stall := 100 * time.Millisecond; stall <= 700*time.Millisecond; stall += 100 * time.Millisecond {
 		w, hosts := form(t, 3, nil)
 		spend(w, available, 0, hosts[2])
 		hosts[0].Stall(stall)
+		hosts[2].Stall(stall)
 		w.Run(stall)
 		hosts[1].Leave(time.Minute)
 		w.Await(2*time.Second, func() error {

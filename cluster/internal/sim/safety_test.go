@@ -105,3 +105,55 @@ func copies(h *Host) (n int) {
 	}
 	return n
 }
+
+// A voter that has accepted n1's value refuses n2's first ballot during its second.
+// The refusal must not pass for a promise without that value.
+func TestSafetyOfALateRefusal(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, nil)
+	joiner := w.Start("n4", "")
+	var split, replayed bool
+	var firstPrepare *packet
+	w.intercept = func(p *packet) bool {
+		switch p.message.Body.(type) {
+		case ownership.Accept:
+			return !split && p.to.Host == hosts[1]
+		case ownership.Accepted:
+			if !split {
+				split = true
+				w.Split(hosts[0], joiner)
+			}
+		case ownership.Prepare:
+			if split && firstPrepare == nil && p.from.Host == hosts[1] {
+				firstPrepare = p
+				return true
+			}
+			return split && !replayed && p.from.Host == hosts[2]
+		case ownership.Promise:
+			if firstPrepare != nil && !replayed && p.from.Host == hosts[2] {
+				replayed = true
+				firstPrepare.to.receive(firstPrepare)
+				return true
+			}
+		}
+		return false
+	}
+	w.Run(10 * time.Second)
+	if !replayed {
+		t.Error("the first ballot was not replayed")
+	}
+}
+
+func TestSafetyOfAReplicaAfterABrokenStream(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, nil)
+	w.Take(available, 0, Limit, hosts[0])
+	for _, to := range hosts {
+		w.breakStream(hosts[0].node, to.node) // before the writes are flushed
+	}
+	w.Run(time.Second)
+	hosts[0].Kill(true)
+	w.Run(time.Second)
+	spend(w, available, 0, hosts[1])
+	wantAdmitted(t, w, available, 0, Limit, Limit)
+}

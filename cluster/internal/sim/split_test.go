@@ -149,36 +149,73 @@ func TestARejectingFirewall(t *testing.T) {
 	w.Recover()
 }
 
-func TestOneBrokenLink(t *testing.T) {
+// A link between two voters is broken. The others must keep their votes and quotas.
+func TestBrokenLinks(t *testing.T) {
 	t.Parallel()
-	for size := 3; size <= 5; size++ {
-		w, hosts := form(t, size, withDisks)
-		w.Cut(hosts[:1], hosts[size-1:])
-		w.Await(3*time.Second, whole(w, durable, hosts[:size-1]...))
+	for _, c := range []struct {
+		size             int
+		from, to, remain []int
+	}{
+		{3, []int{0}, []int{2}, []int{0, 1}},
+		{4, []int{0}, []int{3}, []int{0, 1, 2}},
+		{5, []int{0}, []int{3, 4}, []int{1, 2, 3, 4}},
+		{5, []int{4}, []int{0, 1}, []int{0, 1, 2, 3}},
+	} {
+		w, hosts := form(t, c.size, withDisks)
+		at := func(indexes []int) (picked []*Host) {
+			for _, i := range indexes {
+				picked = append(picked, hosts[i])
+			}
+			return picked
+		}
+		spend(w, durable, 0, hosts[1])
+		w.Cut(at(c.from), at(c.to))
 		w.Run(3 * time.Second)
 		epoch := w.latest.Epoch
-		w.Run(10 * time.Second)
-		w.Take(durable, 0, 1, hosts[1])
+		w.Run(evictAfter + time.Minute)
+		w.Take(durable, 0, 1, hosts[c.remain[0]])
 		w.Run(time.Second)
-		wantAdmitted(t, w, durable, 0, 1, 1)
+		w.Await(0, whole(w, durable, at(c.remain)...))
+		wantAdmitted(t, w, durable, 0, Limit+1, Limit+1)
 		if w.latest.Epoch != epoch {
-			t.Errorf("%d nodes: the configuration keeps changing", size)
+			t.Errorf("%v: the configuration changed again: %s", c, describeConfig(w.latest))
 		}
 		w.Recover()
 	}
 }
 
-func TestClustersThatStartedApartMerge(t *testing.T) {
+func TestTwoGroupsThatOnlyOneNodeConnects(t *testing.T) {
 	t.Parallel()
-	w, old := form(t, 3, nil)
-	late := []*Host{w.Start("m1", ""), w.Start("m2", "")}
-	w.Split(late...)
+	w, hosts := form(t, 5, withDisks)
+	w.Cut(hosts[:2], hosts[3:])
 	w.Run(5 * time.Second)
-	spend(w, available, 0, old[0])
-	spend(w, available, 1, late[0])
-	w.Recover()
-	for key := range 2 {
-		spend(w, available, key, w.Running()...)
-		wantAdmitted(t, w, available, key, Limit, Limit)
+	epoch := w.latest.Epoch
+	w.Run(time.Minute)
+	if w.latest.Epoch != epoch || w.latest.Member(hosts[0].ID).Removed != 0 {
+		t.Errorf("want n1 to n3 to go on as voters: %s", describeConfig(w.latest))
 	}
+	w.Recover()
+}
+
+func TestTakingTheNamesOfMembersThatAreCutOff(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 5, func(o *Options) { o.Disks, o.Partitions = true, 100 })
+	w.Split(hosts[3:]...)
+	w.Run(time.Second)
+	spend(w, conserved, 0, hosts[3:]...)
+	for _, h := range hosts[3:] {
+		w.sameSide(w.Start(h.Name, ""), hosts[0])
+	}
+	w.Run(2 * time.Second)
+	spend(w, conserved, 0, hosts[0])
+	wantAdmitted(t, w, conserved, 0, 1, Limit)
+	if w.Whole(durable, hosts[0]) == nil {
+		t.Error("quotas without a surviving copy are decided")
+	}
+	for _, h := range hosts[3:] {
+		if err := hosts[0].Evict(h.Name, false); err != nil {
+			t.Error(err)
+		}
+	}
+	w.Await(time.Second, whole(w, durable, hosts[0]))
 }

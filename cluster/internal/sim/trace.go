@@ -19,10 +19,10 @@ func describe(body ownership.Body) string {
 }
 
 func describeConfig(c *ownership.Config) string {
-	text := fmt.Sprintf("lineage %v epoch %d lease %v:", c.Lineage, c.Epoch, c.Lease)
+	text := fmt.Sprintf("chain %v epoch %d lease %v:", c.Chain, c.Epoch, c.Lease)
 	for _, m := range c.Members {
 		status := [...]string{"active", "leaving", "down", "left"}[m.Status]
-		text += fmt.Sprintf(" %s#%d(%s, escrow %.2f, reserved %t)", m.Name, m.Instance, status, float64(m.Escrow)/float64(ownership.Whole), m.Reserved)
+		text += fmt.Sprintf(" %s#%d(%s, escrow %.2f, removed %d)", m.Name, m.Instance, status, float64(m.Escrow)/float64(ownership.Whole), m.Removed)
 	}
 	return text
 }

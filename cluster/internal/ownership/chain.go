@@ -1,0 +1,87 @@
+package ownership
+
+import (
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// found returns the first configuration of a chain. This node and the peers that
+// it reaches are the voters, and the other known members are down.
+func (m *Machine) found(l Chain, known []Identity) *Config {
+	l.Founder = m.self.Process
+	c := &Config{Version: Version{l, 1}}
+	add := func(i Identity, s Status) {
+		if c.Member(i.ID) == nil && c.named(i.Name) == nil {
+			c.add(Member{Identity: i, Status: s, Since: 1})
+		}
+	}
+	add(m.self, Active)
+	for _, p := range m.primary.peers {
+		if h := p.beat.Health; p.reachable && !h.is(Drained) {
+			add(Identity{p.Process, h.Name, h.Zone}, Active)
+		}
+	}
+	for _, i := range known {
+		add(i, Down)
+	}
+	for i := range c.Members {
+		c.Members[i].Escrow = Whole / Fraction(len(c.Members))
+		if c.Members[i].Status == Down {
+			c.Members[i].Removed = 1
+		}
+	}
+	c.Lease = max(m.timing.lease(c.voters(), 0), m.primary.lease()).granted()
+	c.Holdoff = c.Lease
+	return c
+}
+
+func (m *Machine) bootstrap(e Bootstrap) {
+	if m.primary.config.Epoch > 0 {
+		return
+	}
+	var absent []Identity
+	for _, name := range e.Absent {
+		// The real member replaces this placeholder by name when it joins.
+		absent = append(absent, Identity{Process: Process{ID: ID(xxhash.Sum64String(name))}, Name: name})
+	}
+	m.primary.install(m.found(Chain{Rank: 1, Founded: e.Wall}, absent))
+}
+
+// adopts reports whether to install the configuration attached to m.
+func (g *group) adopts(m *Message) bool {
+	mine, theirs := g.config, m.Config
+	if g.scope == Provisional || mine.Epoch == 0 || mine.Chain == theirs.Chain {
+		return theirs.after(mine.Version)
+	}
+	// A working cluster never gives way to one that may be dead.
+	beat, _ := m.Body.(Heartbeat)
+	working := beat.Health.is(HasLease)
+	if theirs.outranks(mine) {
+		// A new chain cannot work until the voters that it lists have adopted it.
+		invited := theirs.Epoch == 1 && theirs.Member(g.self.ID).votes() && (mine.Epoch == 1 || !g.hasQuorum)
+		return working || invited || mine.lone()
+	}
+	return working && !theirs.lone() && !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
+}
+
+// lone reports whether c has one member, like that of a node that found no seed.
+func (c *Config) lone() bool { return len(c.Members) == 1 }
+
+// outranks orders primary chains as Chain.compare does, except that within a
+// rank a lone node gives way to a cluster, whatever its clock said.
+func (c *Config) outranks(o *Config) bool {
+	if c.Chain.Rank == o.Chain.Rank && c.lone() != o.lone() {
+		return o.lone()
+	}
+	return c.Chain.compare(o.Chain) > 0
+}
+
+// abstains reports whether this node has returned to a chain that still lists it
+// from before it left. It has forgotten its vote, so it must be removed and readmitted.
+func (g *group) abstains() bool {
+	return g.scope == Primary && slices.ContainsFunc(g.abandoned, func(v Version) bool {
+		m := g.config.Member(g.self.ID)
+		return v.Chain == g.config.Chain && m.votes() && m.Since <= v.Epoch
+	})
+}

@@ -1,0 +1,63 @@
+package ownership
+
+import "slices"
+
+// stranded reports whether this node has lost the primary group.
+func (m *Machine) stranded() bool {
+	g := m.primary
+	return g.config.Epoch > 0 && !g.hasQuorum && !g.hasLease() &&
+		!slices.ContainsFunc(g.peers, func(p *peer) bool { return p.serving })
+}
+
+// joinProvisional creates the provisional group, if c is a reason to. The group
+// starts from copies of the primary counters, which stay as they are.
+func (m *Machine) joinProvisional(c *Config) {
+	if m.provisional != nil || c == nil || !m.stranded() || c.Chain.compare(m.retired) <= 0 {
+		return
+	}
+	m.provisional = newGroup(m, Provisional, len(m.primary.partitions))
+	m.provisional.importFrom(m.primary)
+	m.provisional.install(c)
+}
+
+// advanceProvisional ends the provisional group when the primary works again, and
+// founds one when the wait for a lost quorum is over.
+func (m *Machine) advanceProvisional() {
+	if m.provisional != nil && m.primary.hasLease() {
+		m.primary.importFrom(m.provisional)
+		m.primary.wantsEpoch = true
+		m.retired, m.provisional = m.provisional.config.Chain, nil
+		m.primary.advance()
+	}
+	g, latest := m.primary, m.retired
+	if m.provisional != nil {
+		g, latest = m.provisional, m.provisional.config.Chain
+		g.advance()
+	}
+	if m.leaving || g.hasQuorum || !m.stranded() || !m.passed(g.giveUpAt()) {
+		return
+	}
+	c := m.found(Chain{Rank: latest.Rank + 1}, nil)
+	if m.provisional == nil {
+		m.joinProvisional(c)
+	} else {
+		m.provisional.install(c)
+	}
+	m.provisional.advance()
+}
+
+// giveUpAt is when a node without a quorum stops waiting for the missing voters.
+func (g *group) giveUpAt() Time {
+	silent := g.config.count(func(m *Member) bool {
+		_, h := g.primary.reach(m.ID) // if it answers but not in this group, it is as good as dead
+		return m.votes() && h == nil && m.ID != g.self.ID && !slices.Contains(g.members.Dead, m.ID)
+	})
+	wait := g.timing.EvictAfter
+	switch {
+	case silent == 0:
+		wait = g.timing.DeadAfter
+	case 2*g.config.count(g.reachesVoter) == g.config.voters():
+		wait = g.timing.EvenSplitAfter
+	}
+	return g.quorumChanged + wait + g.primary.turn(func(*peer) bool { return true })
+}
