@@ -52,7 +52,7 @@ internal/token                   <
 internal/receipt                 < limiter transport internal/codec internal/token
 internal/testhook                < transport cluster journal
 internal/logsample               <
-internal/datadir                 < limiter ring cluster journal
+internal/datadir                 < limiter ring cluster journal internal/codec
 internal/tables                  < limiter ring cluster internal/resources
 internal/peering                 < limiter transport cluster
 internal/overrideindex           < limiter policy cluster

@@ -2,9 +2,11 @@ package murmurate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/datadir"
@@ -49,6 +51,7 @@ type Node struct {
 	closes   atomic.Bool   // somebody has called Close
 	repaid   atomic.Bool   // it has waited for its debts to be paid
 	closing  chan struct{} // closed when Close begins
+	stopped  chan struct{} // closed when calls are refused, before the counters are saved
 	ended    chan struct{} // closed when Close is done
 	closed   error         // what Close returns, once ended
 	teardown []release     // ended last in, first out
@@ -77,11 +80,14 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{
 		options: o, clock: cluster.NewClockBy(o.WallClock),
-		news: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
+		news: make(chan struct{}, 1), closing: make(chan struct{}), stopped: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
 	if err := n.start(ctx); err != nil {
-		_ = n.Close(ctx) // what had begun; the error that matters is err
+		// The start may have consumed saved counters. They are saved again even if ctx has ended.
+		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
+		defer cancel()
+		_ = n.close(ctx, saving) // what had begun; the error that matters is err
 		return nil, err
 	}
 	return n, nil
@@ -110,7 +116,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	o := &n.options // whose Name is known by now
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
-		View: n.view, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.ended,
+		View: n.view, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.stopped,
 		Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
@@ -127,7 +133,6 @@ func (n *Node) startCounters() (err error) {
 	if n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger); err != nil {
 		return err
 	}
-	n.onClose("data directory", func(context.Context) error { return n.data.Close() })
 	sizes := tables.Options{
 		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
 	}
@@ -139,6 +144,7 @@ func (n *Node) startCounters() (err error) {
 	if err != nil {
 		return err
 	}
+	restored = append(restored, n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())...)
 	if !o.Alone {
 		n.custody = cluster.NewCustody(cluster.CustodyOptions{
 			Table: n.tables.Owned, Clock: n.clock, Journal: n.data.Journal(), Standby: n.standby(), Logger: o.Logger,
@@ -189,7 +195,26 @@ func (n *Node) startAlone() error {
 // keys, finishes what it has begun, and ends within ctx. Later calls return
 // what the first one did. Whoever still checks is told ErrClosed, so a server
 // ends before its node: Drain, then the server's Shutdown, then Close.
+//
+// With Options.DataDir, Close saves the counters that no other node has taken, and the
+// next Start restores them. It reserves the last third of the time until ctx's deadline
+// for that. If time runs out or the disk fails, Close returns an error, and counters that
+// are not durable may be lost. So do not pass a context that a signal has already cancelled.
 func (n *Node) Close(ctx context.Context) error {
+	leaving := ctx
+	if deadline, ok := ctx.Deadline(); ok && n.options.DataDir != "" {
+		var cancel context.CancelFunc
+		leaving, cancel = context.WithDeadline(ctx, deadline.Add(-max(time.Until(deadline), 0)/3))
+		defer cancel()
+	}
+	return n.close(leaving, ctx)
+}
+
+// resaveWithin bounds how long a failed start spends saving counters.
+const resaveWithin = 30 * time.Second
+
+// close ends the node's parts within leaving, and then its data directory within saving.
+func (n *Node) close(leaving, saving context.Context) error {
 	if !n.closes.CompareAndSwap(false, true) {
 		<-n.ended // not a lock: a test's virtual time goes on meanwhile
 		return n.closed
@@ -198,8 +223,14 @@ func (n *Node) Close(ctx context.Context) error {
 	close(n.closing)
 	for i := len(n.teardown) - 1; i >= 0; i-- {
 		r := n.teardown[i]
-		if err := r.end(ctx); err != nil && n.closed == nil {
+		if err := r.end(leaving); err != nil && n.closed == nil {
 			n.closed = fmt.Errorf("closing the %s: %w", r.name, err)
+		}
+	}
+	close(n.stopped)
+	if n.data != nil {
+		if err := n.data.Close(saving); err != nil {
+			n.closed = errors.Join(n.closed, fmt.Errorf("closing the data directory: %w", err))
 		}
 	}
 	return n.closed

@@ -91,7 +91,8 @@ type Options struct {
 	EvictAfter time.Duration
 	// DataDir is a directory for what the node keeps over a restart: durable
 	// counters, who had a place in the cluster, and the overrides that were set
-	// at run time. It is made if it does not exist, and serves one node. Empty:
+	// at run time. [Node.Close] also saves there the other counters that no peer
+	// has taken. It is made if it does not exist, and serves one node. Empty:
 	// nothing is kept. A node that restarts learns overrides from the others
 	// then, and no limit of its policies may be durable.
 	DataDir string

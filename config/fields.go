@@ -68,7 +68,7 @@ var settingFields = map[string]about{
 	"Config.policies_dir": {text: "A directory with one additional policy per file (.yaml, .yml, .json or .toml). A relative path starts from the directory of the configuration file."},
 	"Config.policies":     {text: "The rate limit policies. If there are none, a built-in policy named default allows 100/min for each key with a sliding_window."},
 
-	"Node.data_dir": {text: "The directory for durable counters, cluster membership and run-time overrides. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
+	"Node.data_dir": {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at an orderly stop. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
 	"Node.name": {text: "The node's name. It must be unique in the cluster and stable across restarts. If empty, it is HOSTNAME-GOSSIPPORT.",
 		pattern: `^([A-Za-z0-9][A-Za-z0-9._-]*)?$`},
 

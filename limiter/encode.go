@@ -5,6 +5,9 @@ import "encoding/binary"
 // The bytes of a state are a version and then records, each beginning with its
 // kind, in any order. Numbers are varints, hashes and ids are 8 or 16 bytes. Of
 // Instant.Mono there are only ages and rests; times of Instant.Wall are whole.
+//
+// States are also stored: internal/datadir saves them, and edits the counters, which
+// it expects first. Every later release must read version 1.
 const stateVersion = 1
 
 // Kinds of records. That of a counter or cool-down is its algorithm.

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -25,6 +26,10 @@ type Dir struct {
 	places    *journal.Records
 	quotasEnd int64 // when the last restored window ends, in Unix ns
 	wrongKey  error // set if the records were written with another identity key
+
+	table    *limiter.Table // what Close saves; nil before LoadSnapshot
+	identity uint64         // the cluster.Identity.Check of its fingerprints
+	stale    bool           // whether the journal has the record staleKey
 }
 
 // placesKey names the latest placement in journal.Placement.
@@ -52,13 +57,33 @@ func Open(path string, clock *cluster.Clock, log *slog.Logger) (*Dir, error) {
 	}, nil
 }
 
-// Close writes what is pending and releases the directory.
-func (d *Dir) Close() error {
+// Close writes the pending durable counters, saves the table that was given to
+// [Dir.LoadSnapshot], and releases the directory. ctx bounds only the saving. If it
+// ends during a write, Close returns, and the directory stays locked until the write does.
+func (d *Dir) Close(ctx context.Context) error {
 	if d.journal == nil {
 		return nil
 	}
 	d.counters.Close()
-	return d.journal.Close()
+	finish := func() error { return errors.Join(notSaved(d.saveSnapshot(ctx)), d.journal.Close()) }
+	if ctx.Err() != nil || d.table == nil || d.table.Len() == 0 {
+		return finish() // which writes no snapshot
+	}
+	done := make(chan error, 1)
+	go func() { done <- finish() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return notSaved(ctx.Err())
+	}
+}
+
+func notSaved(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot save the counters that are not durable: %w", err)
 }
 
 // Trouble reports why the directory cannot be written, or that it was written with
@@ -84,7 +109,7 @@ func (d *Dir) Journal() cluster.Journal {
 	return d.counters
 }
 
-// Restore gives the counters of the last run to the table, which nobody uses
+// Restore gives the durable counters of the last run to the table, which nobody uses
 // yet, and returns their partitions.
 func (d *Dir) Restore(table *limiter.Table) (partitions []int, err error) {
 	if d.counters == nil {
@@ -115,9 +140,9 @@ func (d *Dir) LastPlacement(shared uint64) ([]byte, error) {
 	if last == nil || sharedOf(last) == shared {
 		return last, err
 	}
-	keyOf := func(shared uint64) string { return fmt.Sprintf("%s-%016x", placesKey, shared) }
-	d.places.PutSoon(map[string][]byte{keyOf(sharedOf(last)): last})
-	if own := all[keyOf(shared)]; own != nil {
+	recordKey := func(shared uint64) string { return fmt.Sprintf("%s-%016x", placesKey, shared) }
+	d.places.PutSoon(map[string][]byte{recordKey(sharedOf(last)): last})
+	if own := all[recordKey(shared)]; own != nil {
 		return own, err
 	}
 	return last, err // the membership rejects it and logs why

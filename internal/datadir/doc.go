@@ -4,4 +4,8 @@
 // returns the members of the last run, and [Dir.CheckIdentity] detects a directory that
 // was written with another identity key. The records of such a directory are kept, but
 // do not apply. Package journal defines the file format.
+//
+// [Dir.Close] saves the counters that are not durable in a second file, the snapshot, and
+// [Dir.LoadSnapshot] loads and removes it at the next start. A crash saves nothing. The
+// snapshot never holds or replaces a count that the journal keeps.
 package datadir

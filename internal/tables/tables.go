@@ -33,6 +33,8 @@ type Tables struct {
 	Shares *limiter.Table
 	// Replicas has the replicas of other nodes' counters. Nil without replication.
 	Replicas *limiter.Table
+	// MaxKeys is the bound of each table.
+	MaxKeys int
 }
 
 // Keys is the number of counters in Owned and Shares.
@@ -42,6 +44,7 @@ func (t *Tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
 func New(o Options) *Tables {
 	t, memory := new(Tables), resources.MemoryLimit()
 	maxKeys := o.maxKeys(memory)
+	t.MaxKeys = maxKeys
 	shareSketches := memory.SketchBytes() / 4 // shares are used only during outages
 	t.Owned = limiter.NewTable(limiter.TableOptions{
 		MaxKeys: maxKeys, MaxDebt: o.MaxDebt, MaxSketchBytes: memory.SketchBytes() - shareSketches,
