@@ -17,6 +17,10 @@ var ErrConserved = fallback.ErrConserved
 // shares together do not exceed the limit, except that each share of a leaky
 // bucket serves one unit at a time (see limiter.Limit.Share). The owner, if it
 // lives on the other side of a cut, admits the limit once more.
+//
+// A share that is too small for a call admits it all the same if the key has used
+// none of the share and the whole limit could admit it. That adds at most one call
+// per process, key and period. Durable and conserved limits have no such first call.
 type Share fallback.Share
 
 func (s *Share) impl() *fallback.Share { return (*fallback.Share)(s) }
@@ -27,9 +31,8 @@ func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
 }
 
 // Do decides call from the local share and fills results. A share starts
-// full, and of a concurrency limit free. One that can never admit the call denies
-// until the window ends, but none for longer than a minute. unsure says that the owner
-// may have charged the call all the same.
+// full, and of a concurrency limit free. A denial tells the caller to wait for a minute
+// at most. unsure says that the owner may have charged the call all the same.
 //
 // ErrNoOwner: this node does not know yet how many share the limit, so it has
 // no share. [ErrConserved]: there is none of such a limit. Otherwise the error is

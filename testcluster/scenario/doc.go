@@ -109,7 +109,7 @@
 //     (health.go).
 //   - The owner of a key, the shares of the others and the parts of those who act
 //     for a side admit at most three times the limit together, however often the
-//     network is cut (invariant_share.go).
+//     network is cut, plus one first call per node and period (invariant_share.go).
 //
 // Which of them apply when is a matter of eras, stretches and spells of health, see
 // moment in health.go.

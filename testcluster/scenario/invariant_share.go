@@ -12,7 +12,8 @@ import (
 // whole limit; one is the shares of all askers, who have lost the owner and do not
 // know yet who acts for it; and one is the parts of those who act without a mandate.
 // With on_cut=conserve it is once the limit (I3).
-// Each share of a leaky bucket serves one unit of its own beside that.
+// Each share of a leaky bucket serves one unit of its own beside that, and a share
+// that is too small for a call admits one such call a period.
 //
 // The shares of clients are left out: a client that is cut off does not know
 // how many others there are. So are the policies that admit without counting.
@@ -28,11 +29,17 @@ func newShares(r *run) *shares {
 		m := &meter{limit: l, times: 3}
 		if p.OnCut == policy.Conserve {
 			m.times = 1
+		} else if !l.Durable {
+			m.firstCalls = make(map[string]int64)
 		}
 		if l.Algorithm == limiter.LeakyBucket {
 			m.extra = int64(len(r.names))
 		}
 		return m
+	}
+	i.meters.isFirstCall = func(c *call, l *limiter.Limit) bool {
+		share, ok := l.Share(len(r.names))
+		return c.err != nil && c.decision.Source == limiter.SourceShare && (!ok || share.Capacity() < c.cost())
 	}
 	return i
 }

@@ -22,7 +22,10 @@ type meter struct {
 	times int64
 	// extra is what may be admitted beyond that.
 	extra int64
-	spans []span // by their beginning
+	// firstCalls is, by node, the largest call that a share too small for it has admitted.
+	// Each may pass once a period beyond the rest. Nil: none may.
+	firstCalls map[string]int64
+	spans      []span // by their beginning
 }
 
 // span is one admitted call: begun and ended in ns of Unix time.
@@ -107,6 +110,9 @@ func (m *meter) between(from, to int64) int64 {
 
 func (m *meter) within(sum, most int64, length time.Duration) error {
 	most += m.extra
+	for _, cost := range m.firstCalls {
+		most += cost * int64(1+(length+tolerance)/m.limit.Period)
+	}
 	if sum <= most {
 		return nil
 	}

@@ -30,6 +30,8 @@ func TestMeter(t *testing.T) {
 		"a queue serves one":               {meter{limit: &limiter.Limit{Algorithm: limiter.LeakyBucket, Count: 1, Period: s, Burst: 2}, times: 1}, []call{at(0, 3)}, true},
 		"and no more":                      {meter{limit: &limiter.Limit{Algorithm: limiter.LeakyBucket, Count: 1, Period: s, Burst: 2}, times: 1}, []call{at(0, 3), at(s/2, 1)}, false},
 		"extra":                            {meter{limit: &limiter.Limit{Algorithm: limiter.LeakyBucket, Count: 1, Period: s, Burst: 2}, times: 1, extra: 1}, []call{at(0, 3), at(s/2, 1)}, true},
+		"a first call":                     {meter{limit: &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 3, Period: s}, times: 1, firstCalls: map[string]int64{"n1": 2}}, []call{at(0, 3), at(s/2, 2)}, true},
+		"a second first call":              {meter{limit: &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 3, Period: s}, times: 1, firstCalls: map[string]int64{"n1": 2}}, []call{at(0, 3), at(s/4, 2), at(s/2, 1)}, false},
 		"two windows meet":                 {meter{limit: &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 3, Period: s}, times: 1}, []call{at(s-1, 3), at(s, 3)}, true},
 		"one window":                       {meter{limit: &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 3, Period: s}, times: 1}, []call{at(0, 3), at(s-1, 1)}, false},
 		"over an edge, it could be either": {meter{limit: &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 3, Period: s}, times: 1}, []call{at(s, 3), {s - 1, s, 3}}, true},

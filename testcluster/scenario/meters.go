@@ -16,6 +16,9 @@ type meters struct {
 	from map[counted]time.Time
 	// fresh makes the meter of a limit.
 	fresh func(*policy.Policy, *limiter.Limit) *meter
+	// isFirstCall reports whether a call has passed a share that is too small for it. Only
+	// meters with firstCalls need it.
+	isFirstCall func(*call, *limiter.Limit) bool
 }
 
 // farOff is longer than any scenario.
@@ -54,6 +57,9 @@ func (m *meters) take(c *call, within, era int) error {
 		}
 	}
 	for _, one := range m.byID[id] {
+		if one.firstCalls != nil && m.isFirstCall(c, one.limit) {
+			one.firstCalls[c.via.name] = max(one.firstCalls[c.via.name], c.cost())
+		}
 		skew := c.skewFor(one.limit)
 		if err := one.add(c.begun.Add(-skew), c.ended.Add(skew), c.cost()); err != nil {
 			return err

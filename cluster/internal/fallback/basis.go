@@ -37,9 +37,10 @@ func (s *Share) DoOn(call *limiter.Call, results []limiter.Result, on *Basis) er
 	if err != nil || !fits {
 		return err
 	}
-	if err := s.spend(call, results, on.Parts, on.All, unanswered{}); err != nil {
+	if err := DoPart(s.table, s.clock.Now(), call, results, on.Parts, on.All); err != nil {
 		return err
 	}
+	s.record(call, results, unanswered{})
 	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
 		s.arrears.track(call)
 	}

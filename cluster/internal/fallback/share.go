@@ -19,6 +19,10 @@ const shareRetry = time.Minute
 // shares together do not exceed the limit, except that each share of a leaky
 // bucket serves one unit at a time (see limiter.Limit.Share). The owner, if it
 // lives on the other side of a cut, admits the limit once more.
+//
+// A share that is too small for a call admits it all the same if the key has used
+// none of the share and the whole limit could admit it. That adds at most one call
+// per process, key and period. Durable and conserved limits have no such first call.
 type Share struct {
 	table *limiter.Table
 	clock *base.Clock
@@ -36,9 +40,8 @@ func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *
 }
 
 // Do decides call from the local share and fills results. A share starts
-// full, and of a concurrency limit free. One that can never admit the call denies
-// until the window ends, but none for longer than a minute. unsure says that the owner
-// may have charged the call all the same.
+// full, and of a concurrency limit free. A denial tells the caller to wait for a minute
+// at most. unsure says that the owner may have charged the call all the same.
 //
 // ErrNoOwner: this node does not know yet how many share the limit, so it has
 // no share. [ErrConserved]: there is none of such a limit. Otherwise the error is
@@ -55,27 +58,34 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	if unsure {
 		asked = unanswered{s.view().OwnerID(call.Subject), time.Now()}
 	}
-	return s.spend(call, results, 1, n, asked)
+	if err := doOwn(s.table, s.clock.Now(), call, results, n); err != nil {
+		return err
+	}
+	s.record(call, results, asked)
+	return nil
 }
 
 // ErrConserved means that all sides of a cut together must not exceed a limit, so
 // that nobody spends a share of it by himself.
 var ErrConserved = errors.New("the limit is not to be exceeded while the network is cut")
 
-func (s *Share) spend(call *limiter.Call, results []limiter.Result, k, n int, unsure unanswered) error {
-	if err := DoPart(s.table, s.clock.Now(), call, results, k, n); err != nil {
-		return err
-	}
+// record marks results as those of a share, and adds what call has charged to the
+// pending usage.
+func (s *Share) record(call *limiter.Call, results []limiter.Result, unsure unanswered) {
 	for i := range results {
 		results[i].Source = limiter.SourceShare
 	}
 	s.arrears.owe(call, results, unsure)
-	return nil
 }
 
 // DoPart has table decide call by k n-ths of its limits.
 func DoPart(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, k, n int) error {
 	local, admits := shareCall(call, k, n)
+	return doReduced(table, now, call, local, admits, results)
+}
+
+// doReduced has table decide local, which is call with reduced limits, and answers call.
+func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.Call, admits []bool, results []limiter.Result) error {
 	if err := table.Do(now, local, results); err != nil {
 		return err
 	}

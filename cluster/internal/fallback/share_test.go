@@ -61,7 +61,7 @@ func TestShareIsOnePartRoundedDown(t *testing.T) {
 		{"window", limit(limiter.FixedWindow, 10, 0), 3},
 		{"sliding window", limit(limiter.SlidingWindow, 11, 0), 3},
 		{"log", limit(limiter.SlidingLog, 3, 0), 1},
-		{"less than one each", limit(limiter.SlidingLog, 2, 0), 0},
+		{"less than one each", limit(limiter.SlidingLog, 2, 0), 1},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
@@ -77,9 +77,9 @@ func TestShareIsOnePartRoundedDown(t *testing.T) {
 	}
 }
 
-// A share of nothing, or too small for the cost, denies for a finite time:
-// the owner may be back by then.
-func TestShareThatNeverAdmitsSaysWhenToTryAgain(t *testing.T) {
+// A share of nothing, or too small for the cost, denies all but the first call for
+// a finite time: the owner may be back by then.
+func TestShareThatIsTooSmallSaysWhenToTryAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { // bubbles begin at midnight UTC
 		time.Sleep(10 * time.Minute)
@@ -90,23 +90,24 @@ func TestShareThatNeverAdmitsSaysWhenToTryAgain(t *testing.T) {
 		for _, row := range []struct {
 			limit limiter.Limit
 			cost  int64
+			first int
 			want  time.Duration
 		}{
-			{window, 1, time.Minute},   // and not until the hour is over
-			{window, 3, limiter.Never}, // more than the limit itself
-			{bucket, 20, time.Minute},
-			{bucket, 31, limiter.Never},
+			{window, 1, 1, time.Minute},   // and not until the hour is over
+			{window, 3, 0, limiter.Never}, // more than the limit itself
+			{bucket, 20, 1, time.Minute},
+			{bucket, 31, 0, limiter.Never},
 		} {
 			call, results := clustertest.Take(subject, row.limit)
 			call.Charges[0].Cost = row.cost
-			if got := admitted(t, f.share, call, results, 1); got != 0 || results[0].RetryAfter != row.want {
+			if got := admitted(t, f.share, call, results, 2); got != row.first || results[0].RetryAfter != row.want {
 				t.Errorf("%s cost %d: admitted %d, %+v", row.limit.Name, row.cost, got, results[0])
 			}
 		}
 	})
 }
 
-// Several limits are charged all or none, also when one has no share.
+// Several limits are charged all or none, also when one admits only a first call.
 func TestShareChargesAllOrNone(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, "a", "b", "c")
@@ -114,12 +115,12 @@ func TestShareChargesAllOrNone(t *testing.T) {
 	wide, none := clustertest.PerHour(30), clustertest.PerHour(2)
 	wide.Name, none.Name = "wide", "none"
 	call, results := clustertest.Take(subject, wide, none)
-	if got := admitted(t, f.share, call, results, 20); got != 0 {
+	if got := admitted(t, f.share, call, results, 20); got != 1 {
 		t.Errorf("admitted %d", got)
 	}
 	call, results = clustertest.Take(subject, wide)
-	if got := admitted(t, f.share, call, results, 20); got != 10 {
-		t.Errorf("afterwards the wide limit admitted %d, want its whole share of 10", got)
+	if got := admitted(t, f.share, call, results, 20); got != 9 {
+		t.Errorf("afterwards the wide limit admitted %d, want the other 9 of its share", got)
 	}
 }
 
