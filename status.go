@@ -3,6 +3,7 @@ package murmurate
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/ring"
@@ -23,10 +24,17 @@ func (n *Node) Members() []cluster.MemberStatus {
 // Readiness says whether the node should receive traffic, and why not. With
 // Options.DataDir there is a condition "data_dir", which does not bear on that: it
 // fails if the directory cannot be written, or was written with another identity key.
+// Nor does "deadline", which is present only while some owner answers most of this
+// node's checks after Options.Deadline.
 func (n *Node) Readiness() cluster.Readiness {
 	r := cluster.Readiness{Ready: true}
 	if n.members != nil {
 		r = n.members.Readiness()
+	}
+	if slow := n.engine.SlowOwners(); len(slow) > 0 {
+		r.Conditions = append(r.Conditions, cluster.Condition{Name: "deadline", Detail: fmt.Sprintf(
+			"checks forwarded to %s take longer than cluster.deadline (%v): raise it, or fix the network or those nodes",
+			strings.Join(slow, ", "), n.options.Deadline)})
 	}
 	if n.options.DataDir == "" {
 		return r

@@ -139,6 +139,7 @@ func (e *Engine) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
 	a := &s.applied[0]
 	a.Plan.DecideInto(d, a.Cost, s.results)
 	d.OnUnreachable = mode(a, r)
+	e.noteTimely(s)
 	e.finish(s.what, d, s)
 	e.announce(r, s, d)
 }

@@ -58,6 +58,7 @@ type Engine struct {
 	receipts *receipt.Signer
 	spelled  atomic.Pointer[configuredKeys] // nil until somebody looks by fingerprint
 	outages  outages
+	late     lateOwners
 	denials  denials
 	settling chan struct{} // holds a token for each settlement in the background
 }

@@ -20,6 +20,7 @@ func (e *Engine) undecided(ctx context.Context, mode policy.Unreachable, err err
 		mode = policy.Deny
 	} else if !s.call.Op.OfHold() || s.call.Op == limiter.Hold {
 		e.outages.report(e.options.View().OwnerID(s.call.Subject), err)
+		e.noteLate(ctx, err)
 	}
 	e.failureMode(mode, err, s)
 }

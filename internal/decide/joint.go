@@ -54,6 +54,7 @@ func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []p
 		modes[k] = mode(&applied[i], r)
 	}
 	e.DoAll(ctx, asks, func(k int) { e.undecided(ctx, modes[k], asks[k].Err, parts[k]) })
+	e.noteTimely(parts...)
 
 	var err error
 	for k, i := range j.Counted {

@@ -34,6 +34,15 @@ func (o *outages) report(owner string, err error) {
 	}
 }
 
+// slowOwner logs that an owner keeps answering after the deadline, or counts it for the
+// next line.
+func (o *outages) slowOwner(owner string) {
+	const message = "forwarded checks take longer than cluster.deadline; raise it, or fix the network or the owner"
+	if skipped, due := o.lines.Due(outage{owner, message}, time.Now()); due {
+		o.log.Warn(message, "owner", owner, "more_since_last_line", skipped)
+	}
+}
+
 // crowded logs that an owner has no counter left for a new key, which it counts
 // together with others, or counts it for the next line. owner is asked for only if
 // there is a line.

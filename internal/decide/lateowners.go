@@ -1,0 +1,149 @@
+package decide
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/transport"
+)
+
+const (
+	// An owner is slow once its late answers outnumber its timely ones by slowLead, and
+	// have been ahead for slowAfter. An owner that crashes or stalls loses its session
+	// sooner than that, and later calls fail without being late.
+	slowLead  = 3
+	slowAfter = time.Second
+	// maxLead caps the lead, and so the number of timely answers that clear it.
+	maxLead = 16
+	// lateMemory is how long an owner is remembered after its last late answer.
+	lateMemory = 30 * time.Second
+)
+
+// lateOwners finds the owners that keep answering checks after the deadline. The zero
+// value is ready for use.
+type lateOwners struct {
+	// byID is nil while no answer is late. A stored map is never changed, so checks
+	// read it without a lock.
+	byID atomic.Pointer[map[string]*lateness]
+	// mu guards the records and serializes stores to byID.
+	mu sync.Mutex
+}
+
+// lateness is the record of one owner.
+type lateness struct {
+	lead  int // late answers less timely ones
+	first time.Time
+	slow  bool
+	// expires is when the record is dropped. It can be read without the lock.
+	expires atomic.Pointer[time.Time]
+}
+
+func (r *lateness) expired(now time.Time) bool { return !now.Before(*r.expires.Load()) }
+
+func (l *lateOwners) records() map[string]*lateness {
+	if records := l.byID.Load(); records != nil {
+		return *records
+	}
+	return nil
+}
+
+// late counts a late answer, and reports whether the owner is slow.
+func (l *lateOwners) late(owner string, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := l.records()[owner]
+	fresh := r == nil || r.expired(now)
+	if fresh {
+		r = &lateness{first: now}
+	}
+	r.expires.Store(new(now.Add(lateMemory)))
+	r.lead = min(r.lead+1, maxLead)
+	r.slow = r.slow || r.lead >= slowLead && now.Sub(r.first) >= slowAfter
+	if fresh {
+		l.replace(owner, r, now)
+	}
+	return r.slow
+}
+
+// timely counts an answer in time. It locks only if there is a record to change.
+func (l *lateOwners) timely(owner string, now time.Time) {
+	stale := false
+	for id, r := range l.records() {
+		stale = stale || id == owner || r.expired(now)
+	}
+	if !stale {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if r := l.records()[owner]; r != nil && r.lead > 1 && !r.expired(now) {
+		r.lead--
+		return
+	}
+	l.replace(owner, nil, now)
+}
+
+// replace sets an owner's record, or removes it if r is nil, and drops expired records.
+// The caller holds mu.
+func (l *lateOwners) replace(owner string, r *lateness, now time.Time) {
+	next := make(map[string]*lateness)
+	maps.Copy(next, l.records())
+	next[owner] = r
+	maps.DeleteFunc(next, func(_ string, r *lateness) bool { return r == nil || r.expired(now) })
+	if len(next) == 0 {
+		l.byID.Store(nil)
+		return
+	}
+	l.byID.Store(&next)
+}
+
+// slow returns the slow owners in order.
+func (l *lateOwners) slow(now time.Time) (owners []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, r := range l.records() {
+		if r.slow && !r.expired(now) {
+			owners = append(owners, id)
+		}
+	}
+	slices.Sort(owners)
+	return owners
+}
+
+// SlowOwners returns, in order, the owners that answer most of this node's checks after
+// the deadline.
+func (e *Engine) SlowOwners() []string { return e.late.slow(time.Now()) }
+
+// noteLate counts a call that failed with err, if it missed the cluster's deadline and
+// not an earlier one of the caller's.
+func (e *Engine) noteLate(ctx context.Context, err error) {
+	failure, ok := errors.AsType[*cluster.UnreachableError](err)
+	refused, answered := errors.AsType[*transport.RefusedError](err)
+	late := errors.Is(err, transport.ErrDeadline) || answered && refused.Code == transport.CodeLate
+	if ok && late && ctx.Err() == nil && e.late.late(failure.Member, time.Now()) {
+		e.outages.slowOwner(failure.Member)
+	}
+}
+
+// noteTimely counts the calls that their owners have answered. It is on the path of
+// every check, and costs one load while no answer is late.
+func (e *Engine) noteTimely(parts ...*scratch) {
+	if e.late.byID.Load() != nil {
+		e.countTimely(parts)
+	}
+}
+
+func (e *Engine) countTimely(parts []*scratch) {
+	for _, s := range parts {
+		if source := s.results[0].Source; source == limiter.SourceOwner || source == limiter.SourceSketch {
+			e.late.timely(e.options.View().OwnerID(s.call.Subject), time.Now())
+		}
+	}
+}
