@@ -13,7 +13,7 @@ var ErrNoOwner = base.ErrNoOwner
 // down, so that nothing was sent.
 var ErrNoSession = base.ErrNoSession
 
-// ErrNotSent means that a parcel did not reach the peer.
+// ErrNotSent means that the peer did not take a parcel or a call.
 var ErrNotSent = base.ErrNotSent
 
 // ErrNotKept means that a counter could not be kept where it is to outlive its owner,

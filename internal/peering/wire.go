@@ -80,11 +80,24 @@ func peerError(err error) error {
 			return limiter.ErrFull
 		case transport.CodeNotKept:
 			return cluster.ErrNotKept
+		case transport.CodeLate, transport.CodeClosing:
+			return notTakenError{err}
 		default:
 		}
 	}
+	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) {
+		return notTakenError{err}
+	}
 	return err
 }
+
+// notTakenError is the error of a call that the peer has certainly not charged, and may
+// accept later. It matches cluster.ErrNotSent.
+type notTakenError struct{ error }
+
+func (e notTakenError) Unwrap() error { return e.error }
+
+func (notTakenError) Is(target error) bool { return target == cluster.ErrNotSent }
 
 // Post implements cluster.Peer.
 func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {

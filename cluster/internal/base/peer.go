@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// ErrNotSent means that a parcel did not reach the peer.
+// ErrNotSent means that the peer did not take a parcel or a call.
 var ErrNotSent = errors.New("not sent")
 
 // Peer is this node's conversation with one other member.
@@ -17,9 +17,9 @@ type Peer interface {
 	// element for each charge. It returns by the deadline or when ctx ends.
 	//
 	// *ElsewhereError: answered, nothing charged. limiter.ErrFull: answered,
-	// nothing charged. Every other error means that the peer is out of reach
-	// for this call; the call may have been charged if its bytes were sent.
-	// Do never sends a call twice.
+	// nothing charged. ErrNotSent: not taken, nothing charged. Every other error
+	// means that the peer is out of reach for this call; the call may have been
+	// charged if its bytes were sent. Do never sends a call twice.
 	Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error
 	// DoEach is Do for many calls at one time. Each is given the Err that Do would return.
 	DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job)

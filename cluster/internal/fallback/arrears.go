@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,11 +19,11 @@ import (
 // network that comes and goes, add up to any number of limits.
 
 const (
-	// maxArrears bounds the counters that are remembered. What is spent of others is
-	// forgiven.
-	maxArrears = 1 << 16
-	// payAtOnce is how many keys one attempt is about.
-	payAtOnce = 1 << 12
+	// maxArrears bounds the counters with pending usage. Usage beyond that is never
+	// charged to the owner.
+	maxArrears = 1 << 17
+	// maxLimits bounds the limits that pending keys share a copy of.
+	maxLimits = 1 << 10
 )
 
 // arrears are what this node has spent of others' keys and not yet paid.
@@ -40,6 +41,8 @@ type arrears struct {
 	table *limiter.Table
 	debts map[limiter.Subject]debt
 	owed  atomic.Int64 // how many there are
+	// limits has the copies that debts point to.
+	limits map[limiter.Limit]*limiter.Limit
 	// open counts them by partition, with those whose payment is on its way.
 	open [ring.Partitions]struct{ all, conserved int32 }
 }
@@ -72,7 +75,7 @@ func (u unanswered) reached(v *base.View) bool {
 
 func newArrears(clock *base.Clock) *arrears {
 	return &arrears{
-		clock: clock, news: make(chan struct{}, 1),
+		clock: clock, news: make(chan struct{}, 1), limits: make(map[limiter.Limit]*limiter.Limit),
 		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxArrears}), debts: make(map[limiter.Subject]debt),
 	}
 }
@@ -128,8 +131,7 @@ func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 	for _, c := range owed.Charges {
 		same := func(k limiter.Charge) bool { return k.Tag == c.Tag && k.Limit.Algorithm == c.Limit.Algorithm }
 		if !slices.ContainsFunc(d.charges, same) && len(d.charges) < limiter.MaxCharges {
-			limit := *c.Limit // the call's memory is another's
-			d.charges = append(d.charges, limiter.Charge{Limit: &limit, Tag: c.Tag, Cost: 1})
+			d.charges = append(d.charges, limiter.Charge{Limit: a.keep(c.Limit), Tag: c.Tag, Cost: 1})
 		}
 	}
 	a.debts[owed.Subject] = d
@@ -145,17 +147,38 @@ func (a *arrears) count(subject limiter.Subject, conserve bool, n int32) {
 	}
 }
 
-// due lists some of those to whom something is owed.
-func (a *arrears) due() map[limiter.Subject]debt {
+// keep returns a copy of l, whose memory is the caller's. Keys with equal limits share
+// one copy. The caller holds mu.
+func (a *arrears) keep(l *limiter.Limit) *limiter.Limit {
+	kept := a.limits[*l]
+	if kept == nil {
+		if len(a.limits) == maxLimits {
+			clear(a.limits)
+		}
+		kept = new(*l)
+		a.limits[*l] = kept
+	}
+	return kept
+}
+
+// subjects lists the keys with pending usage, in no particular order.
+func (a *arrears) subjects() []limiter.Subject {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	due := make(map[limiter.Subject]debt, min(len(a.debts), payAtOnce))
-	for subject, d := range a.debts {
-		if due[subject] = d; len(due) == payAtOnce {
-			break
+	return slices.AppendSeq(make([]limiter.Subject, 0, len(a.debts)), maps.Keys(a.debts))
+}
+
+// peeks returns a peek for each of the keys that still has pending usage.
+func (a *arrears) peeks(subjects []limiter.Subject) []limiter.Job {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	jobs := make([]limiter.Job, 0, len(subjects))
+	for _, subject := range subjects {
+		if d, pending := a.debts[subject]; pending {
+			jobs = append(jobs, newJob(&limiter.Call{Op: limiter.Peek, Subject: subject, Charges: d.charges, Conserve: d.conserve}))
 		}
 	}
-	return due
+	return jobs
 }
 
 // remind signals that something is owed, if that is so.

@@ -17,10 +17,17 @@ import (
 // This node's own are decided in passing, and those of one member travel together. Only a
 // call that has something else to wait for, a disk or counters on their way, has a goroutine.
 func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) {
+	r.DoEachBy(ctx, time.Time{}, jobs)
+}
+
+// DoEachBy is DoEach with a deadline. Without one it has the router's.
+func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
 	e := eaches.Get().(*each)
 	defer e.release()
 	e.router, e.ctx, e.view, e.now = r, ctx, r.view(), r.clock.Now().Mono
-	e.deadline = r.clock.TimeAt(e.now).Add(r.deadline)
+	if e.deadline = deadline; deadline.IsZero() {
+		e.deadline = r.clock.TimeAt(e.now).Add(r.deadline)
+	}
 	for i := range limiter.PrefetchDistance {
 		e.prefetch(jobs, i)
 	}
