@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -117,5 +118,30 @@ func TestAReplicaConfirmsOnlyWritesThatItHas(t *testing.T) {
 		if apply, confirm := d.Authority().Replicate(w); apply != want.apply || confirm != want.confirm {
 			t.Errorf("%+v: got apply %t, confirm %t", want, apply, confirm)
 		}
+	}
+}
+
+func TestAHandoffResumesWhenItsTargetIsReachable(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	d.learn(t, configOf(Active, Active, Active))
+	d.do(t, Peers{Live: []ID{2, 3}})
+	beat := func() {
+		d.tell(t, 2, Heartbeat{Sent: d.clock, Echo: d.clock, Health: &Health{Name: "n2", Flags: HasLease}})
+	}
+	beat()
+	d.clock += time.Second // n2 falls silent, and keeps its lease
+	d.do(t, Tick{})
+
+	// n1 becomes the owner of a partition whose target is n2.
+	i := slices.IndexFunc(d.primary.partitions, func(p partition) bool { return p.target == 2 })
+	d.tell(t, 2, Snapshot{Partition: i})
+	d.tell(t, 2, Transfer{Partition: i})
+	if sent[Transfer](d) != nil {
+		t.Fatal("handed off to an unreachable target")
+	}
+	beat()
+	if got := sent[Transfer](d); got == nil || got.Partition != i {
+		t.Errorf("sent %+v, want the transfer of partition %d", got, i)
 	}
 }

@@ -8,15 +8,6 @@ import (
 
 var depth = flag.Int("depth", 0, "how many faults TestExplore injects, in all situations; 0 is one fault in a sample")
 
-// The target is unreachable when it acknowledges its snapshot, and keeps its lease.
-func TestAHandoffResumesWhenItsTargetIsReachable(t *testing.T) {
-	t.Parallel()
-	w, _ := Play(Situation{3, true, Isolate, 1}, []Injection{{3, IsolateReceiver}, {20, IsolateReceiver}}, tracer())
-	if err := w.Err(); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestExplore(t *testing.T) {
 	t.Parallel()
 	for size := 3; size <= 5; size++ {
