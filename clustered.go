@@ -93,11 +93,25 @@ func (n *Node) startClustered(ctx context.Context) error {
 	}
 	select {
 	case <-n.members.OwnersKnown():
+		n.awaitOwnVote(ctx)
 		return nil
 	case err := <-n.members.Failed():
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// ownVoteWithin bounds the wait for the disk in awaitOwnVote.
+const ownVoteWithin = 2 * time.Second
+
+// awaitOwnVote lets the only member of a cluster resume from its data directory, which
+// takes a few writes. Its first checks would otherwise get only a share.
+func (n *Node) awaitOwnVote(ctx context.Context) {
+	if v := n.view(); len(v.Ring.Members()) == 1 && len(v.Peers()) == 0 && n.options.Role != cluster.RoleClient {
+		ctx, cancel := context.WithTimeout(ctx, ownVoteWithin)
+		defer cancel()
+		_ = n.custody.Settle(ctx) // readiness reports what is missing
 	}
 }
 
@@ -147,6 +161,7 @@ func (n *Node) connect(self transport.Identity, known *peering.Placement, tlsCon
 			Placement:   known,
 			Feed:        n.overrides,
 			OnDemand:    n.options.Role == cluster.RoleClient,
+			Timeout:     n.custody.Lease,
 			TLS:         tlsConfig,
 			DialContext: dial,
 			Logger:      n.options.Logger,
@@ -171,23 +186,12 @@ func waitFor(ctx context.Context, running *sync.WaitGroup) error {
 	}
 }
 
-// lostAfter is how long a member that is not heard from is not yet lost.
-const lostAfter = 300 * time.Millisecond
-
-// standby is what this node and others do for each other. Nil: nothing.
+// standby returns nil if counters are not replicated.
 func (n *Node) standby() *cluster.StandbyOptions {
 	if n.options.NoStandby {
 		return nil
 	}
-	return &cluster.StandbyOptions{
-		Copies: n.tables.Replicas,
-		Heard: func(id string, latest uint64) bool {
-			ago, ok := n.peers.Heard(id, latest)
-			return ok && ago < lostAfter
-		},
-		Debts: func(yield func(int, bool) bool) { n.share.Debts(yield) },
-		Renew: func() { n.members.Renew() },
-	}
+	return &cluster.StandbyOptions{Copies: n.tables.Replicas}
 }
 
 // payArrears charges, in the background, what was spent of keys while their counters

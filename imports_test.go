@@ -32,9 +32,9 @@ cluster/internal/sim             < cluster/internal/ownership
 cluster/internal/overrides       < limiter cluster/internal/base internal/codec
 cluster/internal/fallback        < limiter ring cluster/internal/base internal/randid
 cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
-cluster/internal/custody         < limiter ring cluster/internal/base cluster/internal/fallback internal/codec internal/hotkey
+cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey
 cluster/internal/route           < limiter cluster/internal/base internal/hotkey internal/randid
-cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/custody cluster/internal/route internal/hotkey
+cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
 journal                          < limiter
 internal/codec                   <
 internal/configfile              <
@@ -77,7 +77,6 @@ ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 cluster/internal/ownership < github.com/cespare/xxhash/v2
 cluster/internal/sim < github.com/cespare/xxhash/v2
-cluster/internal/custody < github.com/cespare/xxhash/v2
 cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
 journal       < go.etcd.io/bbolt
 .             < github.com/cespare/xxhash/v2

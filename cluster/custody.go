@@ -4,9 +4,10 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/custody"
+	"github.com/murmurate/murmurate/cluster/internal/driver"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,56 +20,58 @@ type CustodyOptions struct {
 	Clock *Clock
 	// Journal is the Owner's. Nil: there is none.
 	Journal Journal
-	// Standby has members keep copies of each other's counters, and act for each
-	// other. Nil: nobody does, and the counters of a member that crashes are lost.
+	// Standby gives each partition a replica on another member, which takes over after
+	// a crash. Nil: the counters of a member that crashes are lost.
 	Standby *StandbyOptions
+	// Zone is the node's failure domain. Owner and standby are in different zones where
+	// possible.
+	Zone string
 	// Logger receives what goes wrong. Nil discards it.
 	Logger *slog.Logger
 }
 
-// StandbyOptions configure what members do for each other. All must have them, or
-// none.
+// StandbyOptions configure replication. All members must have them, or none.
 type StandbyOptions struct {
-	// Copies is a table as Table is, for the copies. Required.
+	// Copies is a table as Table is, for the replicas. Required.
 	Copies *limiter.Table
-	// Heard reports whether the member's own session to this node is alive. A boot of
-	// a higher incarnation than latest is not meant. Required.
+	// Heard is not used: members detect failures by their own heartbeats.
 	Heard func(id string, latest uint64) bool
-	// Debts is [Share.Debts]. Required.
+	// Debts is not used: the Custody asks the Share of its [Owner].
 	Debts iter.Seq2[int, bool]
-	// Renew takes this node's place anew, in a new epoch. Required.
+	// Renew is not used.
 	Renew func()
 }
 
-// Custody sees to it that the counters of each partition are with one node, and
-// before long with the one that the ring says. Whoever has them decides,
-// whatever the ring says meanwhile.
-//
-// When the placement changes, each node tells every owner which of its partitions
-// it has, and then brings them, a few at a time. What nobody has,
-// because nothing was ever counted there or because it is lost, its owner opens
-// empty once it has heard from all that could have it.
+// Custody runs the ownership protocol of cluster/DESIGN.md for one node. It agrees with
+// the other members on who owns each partition, replicates counters, and hands them off.
 //
 // It is safe for concurrent use.
-type Custody custody.Custody
+type Custody driver.Driver
 
-func (c *Custody) impl() *custody.Custody { return (*custody.Custody)(c) }
+func (c *Custody) impl() *driver.Driver { return (*driver.Driver)(c) }
 
-// NewCustody returns a Custody that follows no view yet, and claims nothing.
+// NewCustody returns a Custody that follows no view yet, and owns nothing.
 func NewCustody(o CustodyOptions) *Custody {
-	return (*Custody)(custody.New(custody.Options{
-		Table: o.Table, Clock: o.Clock.impl(), Journal: o.Journal, Standby: (*custody.StandbyOptions)(o.Standby), Logger: o.Logger,
+	options := driver.Options{
+		Table: o.Table, Clock: o.Clock.impl(), Journal: o.Journal, Zone: o.Zone, Logger: o.Logger,
 		Export: func(e *base.ElsewhereError) error { return (*ElsewhereError)(e) },
-	}))
+	}
+	if o.Standby != nil {
+		options.Replicas = o.Standby.Copies
+	}
+	return (*Custody)(driver.New(options))
 }
+
+// Lease is how long a member may be silent before the others take over its keys. It suits
+// transport.ClientOptions.Timeout.
+func (c *Custody) Lease() time.Duration { return c.impl().Lease() }
 
 // Remains says that the table has counters of these partitions from the last run
 // of this node. It is called before the first Follow.
 func (c *Custody) Remains(partitions []int) { c.impl().Remains(partitions) }
 
-// Follow goes by v from now on. It waits for nobody: a node that knows no other
-// has all its partitions when Follow returns, and what else there is to do
-// happens in the background.
+// Follow takes in what the membership knows. It does not wait: a new node that knows no
+// other has all its partitions when Follow returns, and the rest happens in the background.
 func (c *Custody) Follow(v *View) { c.impl().Follow(v.impl()) }
 
 // Receive takes in what a member brings, and returns the answer. It does not
@@ -98,8 +101,8 @@ func (c *Custody) Keeps() bool { return c.impl().Keeps() }
 // limits that all sides together must not exceed. What it owes after that is forgiven.
 func (c *Custody) Repay(ctx context.Context) { c.impl().Repay(ctx) }
 
-// Drain waits until this node has no partition any more that it could bring to
-// its owner. The error is ctx's.
+// Drain hands this node's partitions to the other members. It returns nil once they have
+// them, or if no other member is left. It fails when ctx ends, or if they do not answer.
 func (c *Custody) Drain(ctx context.Context) error { return c.impl().Drain(ctx) }
 
 // Close ends what goes on in the background. What is here stays here.

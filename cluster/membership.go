@@ -29,7 +29,7 @@ var (
 	ErrNoMember = membership.ErrNoMember
 	// ErrMemberAlive: the member is within reach, and would be back at once.
 	ErrMemberAlive = membership.ErrMemberAlive
-	// ErrMinority: this node reaches fewer than half of the members, so that it
+	// ErrMinority: this node does not reach a majority of the members, so it
 	// may well be the one that is cut off.
 	ErrMinority = membership.ErrMinority
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/custody"
+	"github.com/murmurate/murmurate/cluster/internal/driver"
 	"github.com/murmurate/murmurate/internal/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -68,19 +68,20 @@ type OwnerOptions struct {
 // Owner decides the calls whose counters this node has. It knows no router: a
 // call that reaches an Owner is never forwarded.
 type Owner struct {
-	impl *custody.Owner
-	// clock and hot are shared with this Owner's Routers.
+	impl *driver.Owner
+	// clock, hot and share are shared with this Owner's Routers.
 	clock *base.Clock
 	hot   *hotkey.Cache
+	share *Share
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
 	clock, hot := o.Clock.impl(), o.HotKeys.cache()
-	impl := custody.NewOwner(custody.OwnerOptions{
-		Table: o.Table, Clock: clock, Custody: o.Custody.impl(), Journal: o.Journal, Share: o.Share.impl(), Hot: hot,
+	impl := driver.NewOwner(driver.OwnerOptions{
+		Table: o.Table, Clock: clock, Driver: o.Custody.impl(), Journal: o.Journal, Share: o.Share.impl(), Hot: hot,
 	})
-	return &Owner{impl: impl, clock: clock, hot: hot}
+	return &Owner{impl: impl, clock: clock, hot: hot, share: o.Share}
 }
 
 // Do decides a call. It returns an *[ElsewhereError] if this node has not got the

@@ -8,6 +8,9 @@ import (
 )
 
 // Peer is this node's conversation with one other member.
+//
+// A Peer may also have a method Refused() bool, like transport.Client's. With it, nodes
+// that have lost their majority tell dead members from silent ones, and recover sooner.
 type Peer interface {
 	// Do asks the peer to decide call and fills results, which has one
 	// element for each charge. It returns by the deadline or when ctx ends.

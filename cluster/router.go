@@ -42,8 +42,7 @@ type RouterOptions struct {
 
 // Router has each call decided by the owner of its subject.
 type Router struct {
-	impl  *route.Router
-	owner *Owner
+	impl *route.Router
 }
 
 // NewRouter returns a Router.
@@ -53,10 +52,14 @@ func NewRouter(o RouterOptions) *Router {
 		Clock: o.Owner.clock, Hot: o.Owner.hot, Deadline: o.Deadline,
 		Export: func(e *base.UnreachableError) error { return (*UnreachableError)(e) },
 	}
+	if o.Owner.share != nil {
+		options.Share = o.Owner.share.impl()
+	}
+	o.Owner.impl.SetDeadline(o.Deadline)
 	if o.Observe != nil {
 		options.Observe = func(f route.Forwarded) { o.Observe(Forwarded(f)) }
 	}
-	return &Router{impl: route.New(options), owner: o.Owner}
+	return &Router{impl: route.New(options)}
 }
 
 // Do has call decided and fills results, which has one element for each

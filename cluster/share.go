@@ -49,5 +49,5 @@ func (s *Share) Debts(yield func(partition int, conserve bool) bool) { s.impl().
 // Pay charges what this node has spent as shares to whoever counts the keys, until
 // ctx ends.
 func (s *Share) Pay(ctx context.Context, r *Router) {
-	s.impl().Reconcile(ctx, r.impl, r.owner.impl.Stable)
+	s.impl().Reconcile(ctx, r.impl)
 }

@@ -128,6 +128,8 @@ type Call struct {
 	// Otherwise one side may spend them whole. Calls that only renew or release a
 	// lease do not say.
 	Conserve bool
+	// Purpose marks the calls that a cluster makes for itself. A Table ignores it.
+	Purpose Purpose
 	// Lease names the lease that is acquired (occupied), renewed or released.
 	// Other calls have none.
 	Lease LeaseID
@@ -156,3 +158,17 @@ type Job struct {
 
 // MaxCharges bounds the limits of one call.
 const MaxCharges = 32
+
+// Purpose says why a node sends a call to another. The numbers travel between
+// nodes: the list is only appended to.
+type Purpose uint8
+
+const (
+	// ForCheck is a call of a client.
+	ForCheck Purpose = iota
+	// ForEstimate is a Peek that a replica may answer, although it can lag.
+	ForEstimate
+	// ForReconcile charges the owner with what was admitted from a share, or is the
+	// Peek that precedes that.
+	ForReconcile
+)

@@ -12,6 +12,11 @@ func (t *Table) Copy(now Instant, partition int) (state []byte) {
 	return t.state(now, partition, (*shard).forgetChanges)
 }
 
+// State is Copy, except that [Table.Changed] still tells the changes that it includes.
+func (t *Table) State(now Instant, partition int) (state []byte) {
+	return t.state(now, partition, func(*shard, func(uint64) bool) {})
+}
+
 // Changed tells the changes of a table with Track since it was last asked: for
 // each open partition that has any, the state of the counters that calls have
 // changed, and of what is beside them. Counters that only expired are not told,

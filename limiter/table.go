@@ -57,6 +57,7 @@ type Table struct {
 	latest     mark
 	_          [112]byte // the mark is read by every call, so nothing hot may share its cache lines
 	budget     budgets
+	options    TableOptions
 	sweep      struct {
 		sync.Mutex
 		shard, slot int // where the next sweep goes on
@@ -70,7 +71,7 @@ func NewTable(o TableOptions) *Table {
 	if o.MaxKeys == 0 {
 		most = DefaultMaxKeys
 	}
-	t := &Table{partitions: newPartitions(o)}
+	t := &Table{partitions: newPartitions(o), options: o}
 	t.shards = make([]shard, shardsFor(most, t.partitions.len()))
 	t.locations = make([]location, len(t.shards))
 	if o.Track {
@@ -95,6 +96,9 @@ func NewTable(o TableOptions) *Table {
 	}
 	return t
 }
+
+// Options returns what the table was made with.
+func (t *Table) Options() TableOptions { return t.options }
 
 // shardsFor is a power of two: 1,024, where two processors rarely meet, but
 // fewer for a small table, and more for a huge one, so that growing a shard

@@ -38,6 +38,9 @@ func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
 	if speaks >= protocolV4 && call.Conserve {
 		b[0] |= flagConserve
 	}
+	if speaks >= protocolV5 && call.Purpose != limiter.ForCheck {
+		b = append(b, byte(call.Purpose))
+	}
 	return append(buf, b...), nil // where it is, if there was room
 }
 
@@ -162,6 +165,11 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	s.call.Loan = limiter.Loan{}
 	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
+	}
+	if s.call.Purpose = limiter.ForCheck; len(d.Rest) > 0 {
+		if s.call.Purpose = limiter.Purpose(d.Uint8()); s.call.Purpose == limiter.ForCheck || s.call.Purpose > limiter.ForReconcile {
+			return false
+		}
 	}
 	return d.Done()
 }

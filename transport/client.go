@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -41,6 +43,12 @@ type ClientOptions struct {
 	// Window is the number of calls that may have been sent and not yet be
 	// answered. 0 is 4,096.
 	Window int
+	// Timeout returns how long the peer may be silent before the session is down. It
+	// is called often, and must not block. With it, an idle session sends three pings
+	// in that time, a session is up again as soon as the peer answers, and parcels are
+	// sent whenever there is a connection. Nil: 300 ms, a ping every 50 ms, and a
+	// session that was down stays so for a second.
+	Timeout func() time.Duration
 	// Logger receives sessions made and lost. Nil: none.
 	Logger *slog.Logger
 
@@ -131,7 +139,7 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 
 // Reachable reports whether the session is up now: the connection stands,
 // the peer has answered something that was sent within the last 300 ms, and
-// after a loss has been well for 1 s. It reads the clock.
+// after a loss has been well for 1 s; see also ClientOptions.Timeout. It reads the clock.
 func (c *Client) Reachable() bool {
 	s := c.session.Load()
 	return s != nil && s.up()
@@ -172,6 +180,17 @@ func (c *Client) LastError() error {
 		return *err
 	}
 	return nil
+}
+
+// Refused reports whether there is evidence that the peer's process has ended: the
+// last attempt to connect was refused, or was answered by another node.
+func (c *Client) Refused() bool {
+	err := c.LastError()
+	if r, ok := errors.AsType[*refusal](err); ok {
+		return r.reason == reasonOtherPeer
+	}
+	const onWindows = syscall.Errno(10061)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
 }
 
 // Close ends the session and all calls in flight, and does not wait for

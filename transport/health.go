@@ -14,6 +14,8 @@ type health struct {
 	// silence is the age of the newest proof of life at which the session is
 	// down.
 	silence time.Duration
+	// timeout is ClientOptions.Timeout. It replaces silence unless it is nil.
+	timeout func() time.Duration
 	// proof is the instant of the newest proof of life.
 	proof time.Duration
 	// newest is the same without allowance for a new connection, which begins
@@ -27,11 +29,41 @@ type health struct {
 	upFrom time.Duration
 }
 
+func (h *health) downAfter() time.Duration {
+	if h.timeout != nil {
+		return h.timeout()
+	}
+	return h.silence
+}
+
+// probation is how long a session that was down must be well to be up again.
+func (h *health) probation() time.Duration {
+	if h.timeout != nil {
+		return 0
+	}
+	return stableFor
+}
+
+func (h *health) pingInterval() time.Duration {
+	if h.timeout != nil {
+		return h.timeout() / 3
+	}
+	return pingEvery
+}
+
+// abandoned reports whether to drop the connection and dial again.
+func (h *health) abandoned(now time.Duration) bool {
+	if h.timeout != nil {
+		return h.age(now) >= max(giveUpAfter, 2*h.timeout())
+	}
+	return h.age(now) >= max(giveUpAfter, h.silence)
+}
+
 // connected begins a session. The first of a client counts at once.
 func (h *health) connected(now time.Duration, first bool) {
 	h.proof, h.upFrom = now, now
 	if !first {
-		h.upFrom += stableFor
+		h.upFrom += h.probation()
 	}
 }
 
@@ -45,8 +77,8 @@ func (h *health) sent(now time.Duration) {
 // answered notes an answer to what was sent at sentAt. more says whether
 // anything else awaits its answer.
 func (h *health) answered(now, sentAt time.Duration, more bool) {
-	if h.age(now) >= h.silence {
-		h.upFrom = now + stableFor
+	if h.age(now) >= h.downAfter() {
+		h.upFrom = now + h.probation()
 	}
 	h.proof = max(h.proof, sentAt)
 	h.newest = max(h.newest, sentAt)
@@ -67,7 +99,7 @@ func (h *health) age(now time.Duration) time.Duration {
 
 // up reports whether the peer is within reach.
 func (h *health) up(now time.Duration) bool {
-	return h.age(now) < h.silence && now >= h.upFrom
+	return h.age(now) < h.downAfter() && now >= h.upFrom
 }
 
 // beating reports whether heartbeats are due: always, or while calls are

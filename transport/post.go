@@ -51,7 +51,7 @@ func (s *session) post(bytes []byte, deadline time.Duration) (*parcel, error) {
 	switch {
 	case s.speaks < protocolV4:
 		return nil, ErrOldPeer
-	case s.over || s.leaving || !s.health.up(now):
+	case s.over || s.leaving || s.health.timeout == nil && !s.health.up(now):
 		return nil, ErrDown
 	case deadline <= now:
 		return nil, notSent(ErrDeadline)

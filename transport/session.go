@@ -10,7 +10,7 @@ import (
 // Why a session ends, beside the errors of its connection.
 var (
 	errClosed  = errors.New("closed by this node")
-	errSilent  = errors.New("the peer has not answered for a second")
+	errSilent  = errors.New("the peer has stopped answering")
 	errLeaving = errors.New("the peer is shutting down")
 )
 

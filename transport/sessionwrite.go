@@ -63,13 +63,13 @@ func (s *session) compose(buf []byte) (frames []byte, wait time.Duration, err er
 	switch {
 	case s.leaving && s.slots.used == 0 && !s.parcels.begun():
 		return nil, 0, errLeaving
-	case s.health.age(now) >= max(giveUpAfter, s.health.silence):
+	case s.health.abandoned(now):
 		return nil, 0, errSilent
 	}
 	before := len(buf)
 	buf = s.appendBatch(buf, digest, now)
 	if len(buf) == before && (s.asked || s.health.beating(now)) {
-		if wait = s.lastSent + pingEvery - now; wait <= 0 {
+		if wait = s.lastSent + s.health.pingInterval() - now; wait <= 0 {
 			buf = appendPing(buf, framePing, digest, s.pings.next(now))
 		}
 	}
@@ -77,10 +77,13 @@ func (s *session) compose(buf []byte) (frames []byte, wait time.Duration, err er
 		s.lastSent, s.asked = now, false
 		s.health.sent(now)
 	}
-	// Only the last part of a parcel is answered, so parts put off no ping.
+	// Only the last part of a parcel is answered, so only that can put off a ping.
 	before = len(buf)
 	if buf = s.parcels.append(buf, digest, now); len(buf) > before {
 		s.health.sent(now)
+		if s.health.timeout != nil && !s.asked && s.parcels.answered() != nil {
+			s.lastSent = now
+		}
 	}
 	return buf, wait, nil
 }

@@ -117,6 +117,9 @@ func (s session) Fresh(within time.Duration) bool { return s.client.Answered(wit
 // Lasts implements cluster.Peer.
 func (s session) Lasts() time.Duration { return s.client.Lasts() }
 
+// Refused is the optional method of a cluster.Peer.
+func (s session) Refused() bool { return s.client.Refused() }
+
 // Close implements cluster.Peer.
 func (s session) Close() { s.client.Close() }
 

@@ -69,3 +69,18 @@ var ErrNotKept = errors.New("the owner could not store the counter")
 
 // Kept waits until something is on disk. Its error says why it is not.
 type Kept = func(within time.Duration) error
+
+// The reasons for refusing an eviction.
+var (
+	// ErrNoMember means that the cluster does not list the name.
+	ErrNoMember = errors.New("no member of this name has a place in the cluster")
+	// ErrMemberAlive means that the member is reachable, and would be back at once.
+	ErrMemberAlive = errors.New("the member is alive, or was until a moment ago")
+	// ErrMinority means that this node has no quorum, so it may be the one that is cut off.
+	ErrMinority = errors.New("this node does not reach a majority of the members")
+)
+
+// MemberAlive returns an ErrMemberAlive that says what to do.
+func MemberAlive(id string) error {
+	return fmt.Errorf("%w: %q; stop it first, with SIGTERM, or try again in 10 seconds if it has crashed", ErrMemberAlive, id)
+}

@@ -51,16 +51,13 @@ type View struct {
 	// Sessions holds that of every live owner by id, those included that have no
 	// place yet or any more.
 	Sessions map[string]Peer
-	// Starting marks the members whose session is to a boot that has not taken its
-	// place yet: it decides nothing.
-	Starting map[string]bool
-	// Incarnations are the incarnations of the members that have a place.
-	Incarnations map[string]uint64
-	// Evicted marks the members whose place was taken away.
-	Evicted map[string]bool
+	// Addresses are where those sessions lead.
+	Addresses map[string]string
 	// Holders lists all others that have a place or give theirs up, live or not: they
 	// may have counters on disk.
 	Holders []string
+	// Settings are nil in a View that no membership has made.
+	Settings *Settings
 }
 
 // Reaches reports whether the session to the member is up.
@@ -71,10 +68,6 @@ func (v *View) Reaches(id string) bool {
 
 // Placed reports whether this node goes by a place of its own.
 func (v *View) Placed() bool { return v.Ring.Index(v.Self) >= 0 }
-
-// Present reports whether the member that has the place is within reach, and not only
-// a newcomer of its name.
-func (v *View) Present(id string) bool { return v.Reaches(id) && !v.Starting[id] }
 
 // owner returns the index of the ring member that owns subject, or -1 if the
 // ring is empty.

@@ -41,6 +41,8 @@ type arrears struct {
 	table *limiter.Table
 	debts map[limiter.Subject]debt
 	owed  atomic.Int64 // how many there are
+	// conserved is the sum of open's conserved.
+	conserved atomic.Int64
 	// limits has the copies that debts point to.
 	limits map[limiter.Limit]*limiter.Limit
 	// open counts them by partition, with those whose payment is on its way.
@@ -121,7 +123,7 @@ func (a *arrears) add(owed *limiter.Call, unsure unanswered) {
 	}
 	d, known := a.debts[owed.Subject]
 	if known {
-		a.count(owed.Subject, d.conserve, -1)
+		defer a.count(owed.Subject, d.conserve, -1) // last, so that conserved does not touch 0
 	}
 	d.conserve = d.conserve || owed.Conserve
 	a.count(owed.Subject, d.conserve, 1)
@@ -144,6 +146,7 @@ func (a *arrears) count(subject limiter.Subject, conserve bool, n int32) {
 	open := &a.open[ring.Partition(subject.Point())]
 	if open.all += n; conserve {
 		open.conserved += n
+		a.conserved.Add(int64(n))
 	}
 }
 
@@ -223,12 +226,12 @@ func (a *arrears) take(subject limiter.Subject) (payments []limiter.Call, unsure
 	return payments, d.unsure
 }
 
-// owes reports whether something is owed of a key.
-func (a *arrears) owes(subject limiter.Subject) bool {
+// owesAvailable reports whether a key has pending usage, and only of available limits.
+func (a *arrears) owesAvailable(subject limiter.Subject) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, owes := a.debts[subject]
-	return owes
+	d, owes := a.debts[subject]
+	return owes && !d.conserve
 }
 
 // Pending yields the partitions of which this node has spent something that it has not
@@ -244,3 +247,6 @@ func (s *Share) Pending(yield func(partition int, conserve bool) bool) {
 		}
 	}
 }
+
+// PendingConserved reports whether usage of a conserved limit has yet to be reconciled.
+func (s *Share) PendingConserved() bool { return s.arrears.conserved.Load() > 0 }

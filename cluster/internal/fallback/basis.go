@@ -7,37 +7,20 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Basis is what a node decides by when it has no lease or no current counters: the
-// parts of the members that follow it, and what is known of the counters.
-type Basis struct {
-	Parts, All int // of so many members
-	// Table has the counters or a copy. Nil: they are lost since then.
-	Table *limiter.Table
-	Since limiter.Instant
+// Fraction is K N-ths of a limit.
+type Fraction struct{ K, N int }
+
+// Reduced returns call with that fraction of its limits.
+func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
+	reduced, _ := shareCall(call, f)
+	return reduced
 }
 
-// look is what the counters answer to a peek of call, by local, which is the call with
-// the parts of the limits.
-func (on *Basis) look(now limiter.Instant, local *limiter.Call) ([]limiter.Result, error) {
-	results := make([]limiter.Result, len(local.Charges))
-	if on.Table != nil {
-		return results, on.Table.Look(now, local, results)
-	}
-	for i, c := range local.Charges {
-		results[i] = c.Limit.UsedUp(on.Since, now, c.Cost)
-	}
-	return results, nil
-}
-
-// DoOn decides by the part of the members that follow this node.
-func (s *Share) DoOn(call *limiter.Call, results []limiter.Result, on *Basis) error {
-	s.parts.Lock()
-	defer s.parts.Unlock()
-	fits, err := s.fits(call, results, on)
-	if err != nil || !fits {
-		return err
-	}
-	if err := DoPart(s.table, s.clock.Now(), call, results, on.Parts, on.All); err != nil {
+// Spend decides call from a fraction of its limits, and records what it admits as pending
+// usage. left is what a copy of the counters answers to a peek, or nil if there is none.
+// The share admits no more than that, less what it has admitted already.
+func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
 	s.record(call, results, unanswered{})
@@ -47,41 +30,89 @@ func (s *Share) DoOn(call *limiter.Call, results []limiter.Result, on *Basis) er
 	return nil
 }
 
-// fits reports whether the counters leave what call asks for beside what was spent of
-// the part. If not, or if call only looks, it is answered.
-func (s *Share) fits(call *limiter.Call, results []limiter.Result, on *Basis) (bool, error) {
-	switch call.Op {
-	case limiter.Take, limiter.Hold, limiter.Acquire, limiter.Peek:
-	default:
-		return true, nil
+func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if left != nil {
+		s.bounded.Lock()
+		defer s.bounded.Unlock()
 	}
+	return Decide(s.table, s.clock.Now(), call, results, f, left)
+}
+
+// DoIncomplete has table decide call, although another side of a network split may have
+// the real counters. It admits a fraction of the limits. That also counts as spent of the
+// share, so that the next split does not give this node the same units again.
+func (s *Share) DoIncomplete(table *limiter.Table, call *limiter.Call, results []limiter.Result, f Fraction) error {
+	s.bounded.Lock()
+	defer s.bounded.Unlock()
 	now, peek := s.clock.Now(), *call
+	defer markShare(results)
+	if peek.Op = limiter.Peek; asks(call.Op) && call.Op != limiter.Peek {
+		if err := doOwn(s.table, now, &peek, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
+			return err
+		}
+	}
+	if err := doOwn(table, now, call, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
+		return err
+	}
+	switch spent := confirmation(call); call.Op {
+	case limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy, limiter.Reset:
+		if spent.Receipt = (limiter.ReceiptID{}); call.Op == limiter.Reset {
+			spent = *call
+		}
+		_ = doOwn(s.table, now, &spent, make([]limiter.Result, len(results)), f) // a full table forgets it
+	default:
+	}
+	return nil
+}
+
+// asks reports whether a limit can deny a call for want of units.
+func asks(op limiter.Op) bool {
+	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek
+}
+
+// Decide has table decide call by a fraction of its limits. If left is not nil, the
+// table's count must also stay within left's Remaining. The caller must then keep
+// other calls away from the counters.
+func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if left == nil || !asks(call.Op) {
+		return doOwn(table, now, call, results, f)
+	}
+	peek := *call
 	peek.Op = limiter.Peek
-	local, _ := shareCall(call, on.Parts, on.All)
-	counted := local // by which all sides together stay within the limit
-	if !call.Conserve {
-		counted = call // by which each does, as far as it knows
+	if err := doOwn(table, now, &peek, results, f); err != nil {
+		return err
 	}
-	left, err := on.look(now, counted)
-	if err != nil {
-		return false, err
-	}
-	if err := DoPart(s.table, now, &peek, results, on.Parts, on.All); err != nil {
-		return false, err
-	}
-	fits := call.Op != limiter.Peek
+	reduced, admits := shareCall(call, f)
+	room, fits := make([]int64, len(results)), true
 	for i := range results {
-		r, c := &results[i], &local.Charges[i]
-		spent := c.Limit.Capacity() - r.Remaining
-		room := max(left[i].Remaining-spent, 0)
-		r.Source, r.Remaining = limiter.SourceShare, min(r.Remaining, room)
-		if r.Allowed && max(c.Cost, 1) > room {
-			r.Allowed, fits = false, false
+		r, c := &results[i], &reduced.Charges[i]
+		capacity := int64(1) // of a share that admits only a first call
+		if admits[i] {
+			capacity = c.Limit.Capacity()
+		}
+		room[i] = max(left[i].Remaining-max(capacity-r.Remaining, 0), 0)
+		if r.Remaining = min(r.Remaining, room[i]); r.Allowed && units(c) > room[i] {
+			r.Allowed, r.Cooling, fits = false, left[i].Cooling, false
 			if r.RetryAfter = left[i].RetryAfter; r.RetryAfter <= 0 {
 				r.RetryAfter = c.Limit.WindowEnd(now)
 			}
 			r.RetryAfter = min(r.RetryAfter, shareRetry)
 		}
 	}
-	return fits, nil
+	if !fits || call.Op == limiter.Peek {
+		return nil
+	}
+	err := doOwn(table, now, call, results, f)
+	for i := range results {
+		results[i].Remaining = min(results[i].Remaining, max(room[i]-units(&call.Charges[i]), 0))
+	}
+	return err
+}
+
+// units is how much room c needs.
+func units(c *limiter.Charge) int64 {
+	if c.Limit.Algorithm == limiter.Concurrency {
+		return 1
+	}
+	return max(c.Cost, 1)
 }

@@ -10,9 +10,9 @@ import (
 // to the call's cost. It therefore passes only while the counter is unused, and uses up
 // the share like any other charge.
 
-// doOwn has table decide call by one node's share among n, which admits a first call.
-func doOwn(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, n int) error {
-	local, admits := shareCall(call, 1, n)
+// doOwn has table decide call by a fraction of its limits, which admits a first call.
+func doOwn(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
+	local, admits := shareCall(call, f)
 	if call.Conserve || base.Durable(call) {
 		return doReduced(table, now, call, local, admits, results)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // If a network split takes the answer to a payment, nobody knows whether it was charged.
@@ -31,25 +32,16 @@ type Sender interface {
 	DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job)
 }
 
-// Replicator copies this node's counters to their standbys.
-type Replicator interface {
-	// Replicated returns a function that waits until the standby has what call has
-	// charged, or nil if there is nothing to wait for.
-	Replicated(call *limiter.Call) base.Kept
-}
-
 // Reconcile charges what this node has spent as shares to whoever counts the keys, until
-// ctx ends. It pauses while stable reports false.
-func (s *Share) Reconcile(ctx context.Context, r Sender, stable func() bool) {
+// ctx ends.
+func (s *Share) Reconcile(ctx context.Context, r Sender) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.arrears.news:
 		}
-		if stable() {
-			s.payAll(ctx, r, stable)
-		}
+		s.payAll(ctx, r)
 		s.arrears.remind()
 		pause(ctx)
 	}
@@ -64,7 +56,7 @@ func pause(ctx context.Context) {
 
 // payAll makes one pass over the pending keys. A batch has the keys of one owner, so that
 // an owner that does not answer delays no payment to another.
-func (s *Share) payAll(ctx context.Context, r Sender, stable func() bool) {
+func (s *Share) payAll(ctx context.Context, r Sender) {
 	v, byOwner := s.view(), make(map[string][]limiter.Subject)
 	for _, subject := range s.arrears.subjects() {
 		owner := v.OwnerID(subject)
@@ -77,7 +69,7 @@ func (s *Share) payAll(ctx context.Context, r Sender, stable func() bool) {
 				failed = 0
 				pause(ctx)
 			}
-			if ctx.Err() != nil || !stable() {
+			if ctx.Err() != nil {
 				return
 			}
 			unpaid := s.pay(ctx, r, batch)
@@ -108,7 +100,7 @@ func (s *Share) pay(ctx context.Context, r Sender, subjects []limiter.Subject) (
 			unpaid++
 			continue
 		}
-		defer a.underWay(peek.Call.Subject)() // until the whole batch is answered
+		defer a.underWay(peek.Call.Subject, peek.Call.Conserve)() // until the whole batch is answered
 		calls, unsure := a.take(peek.Call.Subject)
 		charged := source != limiter.SourceStandby && unsure.reached(s.view())
 		for _, call := range calls {
@@ -128,36 +120,19 @@ func (s *Share) pay(ctx context.Context, r Sender, subjects []limiter.Subject) (
 func transfer(ctx context.Context, r Sender, payments []payment) (again []*payment) {
 	jobs := make([]limiter.Job, len(payments))
 	for i := range payments {
-		whole := payments[i].call
-		whole.Conserve = false // it would be charged to a part
-		jobs[i] = newJob(&whole)
+		jobs[i] = newJob(&payments[i].call)
 	}
-	deadline := time.Now().Add(payWithin)
-	r.DoEachBy(ctx, deadline, jobs)
-
-	// Repeating a conserved payment charges nothing more, and waits for the standby.
-	var repeats []limiter.Job
-	var repeated []*payment
+	r.DoEachBy(ctx, time.Now().Add(payWithin), jobs)
 	for i, j := range jobs {
-		switch p := &payments[i]; {
-		case j.Err != nil && (p.call.Conserve || notCharged(j.Err)):
+		if p := &payments[i]; j.Err != nil && (p.call.Conserve || notCharged(j.Err)) {
 			again = append(again, p)
-		case j.Err == nil && p.call.Conserve && j.Results[0].Source != limiter.SourceShare:
-			repeats, repeated = append(repeats, newJob(&p.call)), append(repeated, p)
-		}
-	}
-	// The deadline is its own, because one unanswered payment can use up the first. The
-	// two together stay within the 2 s for which a table recognizes a repeated hold.
-	r.DoEachBy(ctx, deadline.Add(payWithin/2), repeats)
-	for i, j := range repeats {
-		if j.Err != nil {
-			again = append(again, repeated[i])
 		}
 	}
 	return again
 }
 
 func newJob(call *limiter.Call) limiter.Job {
+	call.Purpose = limiter.ForReconcile
 	return limiter.Job{Call: call, Results: make([]limiter.Result, len(call.Charges))}
 }
 
@@ -167,48 +142,37 @@ func notCharged(err error) bool {
 }
 
 // underWay has a key count as owed until done is called.
-func (a *arrears) underWay(subject limiter.Subject) (done func()) {
+func (a *arrears) underWay(subject limiter.Subject, conserve bool) (done func()) {
 	count := func(n int32) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.count(subject, true, n)
+		a.count(subject, conserve, n)
 	}
 	count(1)
 	return func() { count(-1) }
 }
 
-// Apply charges what this node owes of a key whose counters are here: the next call must find
-// them as they are.
-func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table, standby Replicator) {
+// Apply charges the pending usage of a key whose counters are here, so that the next call
+// finds it. That of conserved limits is left to Reconcile: the owner has reserved it.
+func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
 	a := s.arrears
 	if a.owed.Load() == 0 && !a.folding.Load() {
+		return
+	}
+	if !table.Has(ring.Partition(subject.Point())) {
 		return
 	}
 	a.folds.Lock()
 	defer a.folds.Unlock()
 	a.folding.Store(true)
 	defer a.folding.Store(false)
-	if !a.owes(subject) {
+	if !a.owesAvailable(subject) {
 		return
 	}
-	defer a.underWay(subject)()
 	payments, unsure := a.take(subject)
 	for i := range payments {
-		switch owed := &payments[i]; {
-		case table.Do(now, owed, make([]limiter.Result, len(owed.Charges))) != nil:
-			a.restore(owed, unsure) // they have just gone
-		case owed.Conserve:
-			kept := standby.Replicated(owed)
-			if kept == nil {
-				continue
-			}
-			done := a.underWay(subject)
-			go func() { // which ends with the custody
-				defer done()
-				if kept(payWithin) != nil {
-					a.restore(owed, unsure)
-				}
-			}()
+		if owed := &payments[i]; table.Do(now, owed, make([]limiter.Result, len(owed.Charges))) != nil {
+			a.restore(owed, unsure) // the counters have just been handed off
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (f *shareFixture) reconcile(t *testing.T, d time.Duration, fault func(*limi
 	o := &owners{clock: f.share.clock, table: limiter.NewTable(limiter.TableOptions{}), fault: fault}
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	f.share.Reconcile(ctx, o, func() bool { return true })
+	f.share.Reconcile(ctx, o)
 	return o
 }
 
@@ -63,8 +63,7 @@ func (f *shareFixture) spend(t *testing.T, owner string, n int, conserve bool) (
 		subject.Hi++ // the owner follows from Lo
 		call, results := clustertest.Take(subject, daily)
 		call.Charges[0].Cost, call.Conserve = 2, conserve
-		on := &Basis{Parts: 1, All: 3, Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: 1})}
-		if err := f.share.DoOn(call, results, on); err != nil || !results[0].Allowed {
+		if err := f.share.Spend(call, results, Fraction{1, 3}, nil); err != nil || !results[0].Allowed {
 			t.Fatalf("%v, %+v", err, results)
 		}
 		subjects = append(subjects, subject)
@@ -85,7 +84,8 @@ func (o *owners) wantUsed(t *testing.T, subjects []limiter.Subject, want int64) 
 
 func TestReconcileInBatches(t *testing.T) {
 	t.Parallel()
-	for conserve, trips := range map[bool]int{false: 2, true: 3} {
+	const trips = 2
+	for _, conserve := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newShareFixture(t, "a", "b", "c")
 			subjects := f.spend(t, "b", 3*payAtOnce, conserve)

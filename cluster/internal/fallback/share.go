@@ -3,10 +3,12 @@ package fallback
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // shareRetry is the longest that a denial by a share tells to wait. The owner, or
@@ -29,9 +31,11 @@ type Share struct {
 	view  func() *base.View
 
 	arrears *arrears
-	// parts has calls that go by a ground wait for each other: what one finds left no
-	// other may take.
-	parts sync.Mutex
+	// fraction is nil until a core divides the limits.
+	fraction  atomic.Pointer[func(partition int) (Fraction, bool)]
+	estimates estimates
+	// bounded serializes the decisions that read two counters.
+	bounded sync.Mutex
 }
 
 // NewShare spends from table, which must be another one than the Owner's.
@@ -47,9 +51,9 @@ func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *
 // no share. [ErrConserved]: there is none of such a limit. Otherwise the error is
 // the table's. Nothing is charged then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
-	n := shares(s.view())
+	f := s.fractionOf(call.Subject)
 	switch {
-	case n == 0:
+	case f.N == 0:
 		return base.ErrNoOwner
 	case call.Conserve && call.Op != limiter.Settle:
 		return ErrConserved
@@ -58,11 +62,28 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	if unsure {
 		asked = unanswered{s.view().OwnerID(call.Subject), time.Now()}
 	}
-	if err := doOwn(s.table, s.clock.Now(), call, results, n); err != nil {
+	if err := s.decide(call, results, f, s.estimates.of(call, s.clock.Now())); err != nil {
 		return err
 	}
 	s.record(call, results, asked)
 	return nil
+}
+
+// DoFrom is [Share.Spend] with this node's share of an available limit.
+func (s *Share) DoFrom(call *limiter.Call, results, left []limiter.Result) error {
+	return s.Spend(call, results, s.fractionOf(call.Subject), left)
+}
+
+// DivideBy has the share's size come from fraction, unless that reports false.
+func (s *Share) DivideBy(fraction func(partition int) (Fraction, bool)) { s.fraction.Store(&fraction) }
+
+func (s *Share) fractionOf(subject limiter.Subject) Fraction {
+	if fraction := s.fraction.Load(); fraction != nil {
+		if f, known := (*fraction)(ring.Partition(subject.Point())); known {
+			return f
+		}
+	}
+	return Fraction{1, shares(s.view())}
 }
 
 // ErrConserved means that all sides of a cut together must not exceed a limit, so
@@ -72,16 +93,14 @@ var ErrConserved = errors.New("the limit is not to be exceeded while the network
 // record marks results as those of a share, and adds what call has charged to the
 // pending usage.
 func (s *Share) record(call *limiter.Call, results []limiter.Result, unsure unanswered) {
-	for i := range results {
-		results[i].Source = limiter.SourceShare
-	}
+	markShare(results)
 	s.arrears.owe(call, results, unsure)
 }
 
-// DoPart has table decide call by k n-ths of its limits.
-func DoPart(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, k, n int) error {
-	local, admits := shareCall(call, k, n)
-	return doReduced(table, now, call, local, admits, results)
+func markShare(results []limiter.Result) {
+	for i := range results {
+		results[i].Source = limiter.SourceShare
+	}
 }
 
 // doReduced has table decide local, which is call with reduced limits, and answers call.
@@ -104,11 +123,11 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 	return nil
 }
 
-// shareCall is call with every limit reduced to k n-ths, and whether each
+// shareCall is call with every limit reduced to a fraction, and whether each
 // reduced limit can admit anything. If one cannot, the call is a peek: nothing
 // may be charged. What a lease has of the share stays its own, though, and what
 // was charged is settled, however many divide the limit by now.
-func shareCall(call *limiter.Call, k, n int) (*limiter.Call, []bool) {
+func shareCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
 	local.Loan = limiter.Loan{} // a part lends nothing
@@ -116,7 +135,7 @@ func shareCall(call *limiter.Call, k, n int) (*limiter.Call, []bool) {
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))
 	for i, c := range call.Charges {
-		limits[i], admits[i] = c.Limit.Part(k, n)
+		limits[i], admits[i] = c.Limit.Part(f.K, f.N)
 		local.Charges[i] = c
 		local.Charges[i].Limit = &limits[i]
 		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle {

@@ -153,8 +153,7 @@ func (m *Membership) buildView(boots []boot) {
 		Self: m.self.ID, Role: m.self.Role, Ring: parts.ring, Digest: parts.ring.Digest(),
 		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(),
 	}
-	v.Incarnations, v.Evicted, v.Holders = m.placement.boots(), m.placement.evicted(), m.placement.keepers(m.self.ID)
-	v.Starting = m.sessions.starting(v.Incarnations)
+	v.Addresses, v.Holders, v.Settings = m.sessions.addresses(), m.placement.keepers(m.self.ID), m.settings
 	m.view.Store(v)
 	m.o.Follow(v)
 }

@@ -15,13 +15,9 @@ const DefaultEvictAfter = 5 * time.Minute
 
 // Why [Membership.Evict] refuses.
 var (
-	// ErrNoMember: no member with this id has a place.
-	ErrNoMember = errors.New("no member of this name has a place in the cluster")
-	// ErrMemberAlive: the member is within reach, and would be back at once.
-	ErrMemberAlive = errors.New("the member is alive, or was until a moment ago")
-	// ErrMinority: this node reaches fewer than half of the members, so that it
-	// may well be the one that is cut off.
-	ErrMinority = errors.New("this node reaches fewer than half of the members")
+	ErrNoMember    = base.ErrNoMember
+	ErrMemberAlive = base.ErrMemberAlive
+	ErrMinority    = base.ErrMinority
 )
 
 // absences are since when other owners have been out of this node's reach.
@@ -68,10 +64,26 @@ func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 // majority reports whether some members are more than half of all.
 func majority(some, all int) bool { return 2*some > all }
 
+// followCore removes the members from the placement that the core has evicted. The
+// caller holds mu.
+func (m *Membership) followCore(core base.Core) {
+	for _, id := range m.placement.keepers(m.self.ID) {
+		if core.Omits(id) && !m.reaches(id) && !m.seen(id) {
+			if err := m.evict(id); err != nil {
+				m.log.Error("cannot remove an evicted member from the ring", "member", id, "error", err)
+			}
+		}
+	}
+}
+
 // evictAbsent takes the places of owners away that have been out of reach for
-// too long. The caller holds mu.
+// too long. It counts that time itself only if there is no core. The caller holds mu.
 func (m *Membership) evictAbsent(now time.Time) {
 	if !m.owns() {
+		return
+	}
+	if core := m.core.Load(); core != nil {
+		m.followCore(*core)
 		return
 	}
 	m.absences.look(now, len(m.ring.Members()), m.absent())
@@ -145,6 +157,23 @@ func (m *Membership) evict(id string) error {
 // force overrules: it is for the survivors of a cluster most of which is lost.
 // If the others live on elsewhere, both sides then admit every limit in full.
 func (m *Membership) Evict(id string, force bool) error {
+	core := m.core.Load()
+	if err := m.mayEvict(id, force || core != nil); err != nil && (core == nil || errors.Is(err, ErrMemberAlive)) {
+		return err
+	}
+	if core != nil {
+		if err := (*core).Evict(id, force); err != nil && (!errors.Is(err, ErrNoMember) || m.mayEvict(id, true) != nil) {
+			return err
+		}
+	}
+	m.log.Warn("member evicted by an operator", "member", id)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.evict(id)
+}
+
+// mayEvict returns why the placement refuses an eviction, or nil.
+func (m *Membership) mayEvict(id string, force bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	owners, absent := len(m.ring.Members()), len(m.absent())
@@ -152,11 +181,10 @@ func (m *Membership) Evict(id string, force bool) error {
 	case !slices.Contains(m.placement.keepers(""), id):
 		return fmt.Errorf("%w: %q", ErrNoMember, id)
 	case id == m.self.ID || m.reaches(id) || m.seen(id):
-		return fmt.Errorf("%w: %q; stop it first, with SIGTERM, or try again in 10 seconds if it has crashed", ErrMemberAlive, id)
+		return base.MemberAlive(id)
 	case !force && 2*(owners-absent) < owners:
 		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use force if the others are gone for good",
 			ErrMinority, owners-absent, owners)
 	}
-	m.log.Warn("a member's place is taken away by hand", "member", id)
-	return m.evict(id)
+	return nil
 }

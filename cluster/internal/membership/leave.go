@@ -119,4 +119,5 @@ func (m *Membership) Close() {
 	defer m.mu.Unlock()
 	m.rivalry.endProbe()
 	m.sessions.closeAll()
+	m.buildView(nil)
 }

@@ -49,7 +49,10 @@ type Membership struct {
 	leaveOnce  sync.Once
 	leaveErr   error
 
-	view atomic.Pointer[base.View]
+	view     atomic.Pointer[base.View]
+	settings *base.Settings
+	// core is nil unless one has attached itself.
+	core atomic.Pointer[base.Core]
 	// rings are those that do not depend on the placement.
 	rings struct{ empty, lone *ring.Ring }
 
@@ -167,6 +170,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		rivalry:  rivalry{dead: make(map[string]bool)},
 		searches: make(map[string]search),
 	}
+	m.settings = &base.Settings{Shared: o.Shared, EvictAfter: o.EvictAfter, Attach: func(c base.Core) { m.core.Store(&c) }}
 	m.rings.empty, m.rings.lone = empty, lone
 	m.mu.Lock()
 	defer m.mu.Unlock()

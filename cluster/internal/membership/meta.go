@@ -13,8 +13,8 @@ import (
 // The range of membership protocols that this program speaks. Nodes whose
 // ranges do not meet do not become members of one cluster.
 const (
-	protocolMin = 2
-	protocolMax = 2
+	protocolMin = 3
+	protocolMax = 3
 )
 
 // Bounds of what a node says of itself, so that it fits into the 512 bytes
@@ -90,7 +90,10 @@ func decodeMeta(b []byte) (meta, error) {
 // node of the given Shared, or nil.
 func (m *meta) fits(shared uint64) error {
 	switch {
-	case m.protocols[0] > protocolMax || m.protocols[1] < protocolMin:
+	case m.protocols[1] < protocolMin:
+		return fmt.Errorf("%s runs version %q, whose cluster protocol %d cannot be mixed with this node's protocol %d: "+
+			"stop all old nodes before you start new ones (see docs/upgrading.md)", m.ID, m.Version, m.protocols[1], protocolMin)
+	case m.protocols[0] > protocolMax:
 		return fmt.Errorf("%s speaks protocols %d to %d, this node %d to %d: the versions are too far apart",
 			m.ID, m.protocols[0], m.protocols[1], protocolMin, protocolMax)
 	case m.shared != shared:

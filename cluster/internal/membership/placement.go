@@ -133,28 +133,6 @@ func (p placement) epoch() uint64 {
 	return max(xxhash.Sum64(b), 1)
 }
 
-// boots returns the incarnations of the members that own partitions.
-func (p placement) boots() map[string]uint64 {
-	boots := make(map[string]uint64)
-	for id, r := range p.records {
-		if r.state == base.StateActive {
-			boots[id] = r.incarnation
-		}
-	}
-	return boots
-}
-
-// evicted returns the ids of the members whose place was taken away.
-func (p placement) evicted() map[string]bool {
-	ids := make(map[string]bool)
-	for id, r := range p.records {
-		if r.state == base.StateEvicted {
-			ids[id] = true
-		}
-	}
-	return ids
-}
-
 // keepers returns the ids of the members but self that have or give up a place.
 func (p placement) keepers(self string) []string {
 	var ids []string

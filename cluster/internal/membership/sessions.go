@@ -78,16 +78,13 @@ func (s *sessions) peers() map[string]base.Peer {
 	return peers
 }
 
-// starting marks the members whose session is to a newer boot than the one that has the
-// place.
-func (s *sessions) starting(placed map[string]uint64) map[string]bool {
-	starting := make(map[string]bool)
+// addresses returns where the sessions lead, by id.
+func (s *sessions) addresses() map[string]string {
+	addresses := make(map[string]string, len(s.byID))
 	for id, session := range s.byID {
-		if session.boot.Incarnation > placed[id] {
-			starting[id] = true
-		}
+		addresses[id] = session.boot.Address
 	}
-	return starting
+	return addresses
 }
 
 // closeAll ends every session.
@@ -95,5 +92,6 @@ func (s *sessions) closeAll() {
 	for id, session := range s.byID {
 		session.peer.Close()
 		delete(s.byID, id)
+		s.generation++
 	}
 }

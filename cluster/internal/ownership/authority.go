@@ -5,10 +5,12 @@ import "slices"
 // Authority says how this node handles each partition. It is immutable and safe
 // for concurrent use, and its lease expires without a step of the machine.
 type Authority struct {
-	primary     view
-	provisional *view
-	escrow      escrow
-	departure   Departure
+	primary      view
+	provisional  *view
+	escrow       escrow
+	departure    Departure
+	unreplicated bool
+	exactUntil   Time
 }
 
 // view is an Authority's picture of one group.
@@ -29,11 +31,41 @@ type view struct {
 
 // Authority returns the result of the steps so far.
 func (m *Machine) Authority() *Authority {
-	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure()}
+	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure(), unreplicated: m.unreplicated}
 	if g := m.provisional; g != nil {
 		a.provisional, a.departure = new(g.view()), g.departure()
+	} else if !m.primary.hasGaps && !m.primary.config.has(Down) {
+		a.exactUntil = a.primary.leaseEnd
 	}
 	return a
+}
+
+// ExactUntil returns the time before which the node decides available limits in full
+// for every partition that it owns in the primary scope, so that it need not call Decide.
+func (a *Authority) ExactUntil() Time { return a.exactUntil }
+
+// HasLease reports whether the node has a lease in a scope.
+func (a *Authority) HasLease(s Scope, now Time) bool {
+	v := a.view(s)
+	return v != nil && now < v.leaseEnd
+}
+
+// IsVoter reports whether this process is a voter in one of the scopes.
+func (a *Authority) IsVoter() bool {
+	return a.primary.joined || a.provisional != nil && a.provisional.joined
+}
+
+// Votes reports whether exactly that process is a voter in one of the scopes.
+func (a *Authority) Votes(p Process) bool {
+	return a.primary.config.voter(p) != nil || a.provisional != nil && a.provisional.config.voter(p) != nil
+}
+
+// Role returns the node's role for a partition.
+func (a *Authority) Role(s Scope, partition int) Role {
+	if v := a.view(s); v != nil {
+		return v.routes.at(partition).Role
+	}
+	return None
 }
 
 func (g *group) view() view {

@@ -40,7 +40,7 @@ func (m *Machine) bootstrap(e Bootstrap) {
 	if m.primary.config.Epoch > 0 {
 		return
 	}
-	var absent []Identity
+	absent := m.remaining
 	for _, name := range e.Absent {
 		// The real member replaces this placeholder by name when it joins.
 		absent = append(absent, Identity{Process: Process{ID: ID(xxhash.Sum64String(name))}, Name: name})
@@ -66,7 +66,7 @@ func (g *group) adopts(m *Message) bool {
 }
 
 // lone reports whether c has one member, like that of a node that found no seed.
-func (c *Config) lone() bool { return len(c.Members) == 1 }
+func (c *Config) lone() bool { return c.count((*Member).remains) == 1 }
 
 // outranks orders primary chains as Chain.compare does, except that within a
 // rank a lone node gives way to a cluster, whatever its clock said.
@@ -75,6 +75,12 @@ func (c *Config) outranks(o *Config) bool {
 		return o.lone()
 	}
 	return c.Chain.compare(o.Chain) > 0
+}
+
+// abandon records that this node forgets its vote in a chain.
+func (m *Machine) abandon(v Version) {
+	superseded := func(o Version) bool { return o.Chain == v.Chain && o.Epoch <= v.Epoch }
+	m.abandoned = append(slices.DeleteFunc(slices.Clone(m.abandoned), superseded), v)
 }
 
 // abstains reports whether this node has returned to a chain that still lists it

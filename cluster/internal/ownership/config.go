@@ -62,6 +62,9 @@ func (m *Member) reserved() bool { return m.Removed != 0 }
 
 func (m *Member) votes() bool { return m != nil && m.Status <= Leaving }
 
+// remains reports whether m is a member that may have counters.
+func (m *Member) remains() bool { return m != nil && m.Status != Left }
+
 // Chain identifies a sequence of configurations, each agreed by the voters of
 // the one before.
 type Chain struct {
@@ -105,6 +108,20 @@ type Config struct {
 	// Holdoff bounds how long leases can last that a voter does not know of when it
 	// installs the configuration: those of earlier epochs and of its earlier runs.
 	Holdoff time.Duration
+}
+
+// Valid reports whether c has the form that a Machine relies on. A driver checks
+// that of every configuration that it decodes.
+func (c *Config) Valid() bool {
+	var previous ID
+	var escrow int64
+	for _, m := range c.Members {
+		if m.ID <= previous {
+			return false
+		}
+		previous, escrow = m.ID, escrow+int64(m.Escrow)
+	}
+	return c.Epoch > 0 && c.voters() > 0 && escrow <= int64(Whole) && c.Lease >= minLease && c.Holdoff >= 0
 }
 
 // Member returns the entry with the given ID, or nil.
@@ -159,6 +176,16 @@ func (c *Config) quorum(match func(*Member) bool) bool {
 		}
 	}
 	return 2*some > all || 2*some == all && first != nil && match(first)
+}
+
+// identities lists the members that may have counters, except one.
+func (c *Config) identities(except ID) (list []Identity) {
+	for _, m := range c.Members {
+		if m.remains() && m.ID != except {
+			list = append(list, m.Identity)
+		}
+	}
+	return list
 }
 
 func (c *Config) add(m Member) {

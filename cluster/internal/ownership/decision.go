@@ -53,6 +53,10 @@ type Decision struct {
 	// UsesShare says that a Full decision also counts as spent of the node's share,
 	// so that the next split does not give it the same units again.
 	UsesShare bool
+	// Acting says that the node decides in place of a member that is down.
+	Acting bool
+	// Part is how much of the limit the node may use.
+	Part Fraction
 	// Write is the header of a Full decision's write. Unless the class is
 	// Available, all Replicas must confirm it before the call is answered, and a
 	// durable write must be on their disks and on this node's.
@@ -60,15 +64,13 @@ type Decision struct {
 	Replicas []ID
 
 	class Class
-	// part is how much of the limit the node may use.
-	part Fraction
 }
 
 // Room returns how many units of a limit the node may admit. used is the count in
 // its copy, or 0 without one. spent is what it has used of its share in this
 // period, whether reconciled or not: a copy may be too old to show that.
 func (d *Decision) Room(limit, used, spent int64) int64 {
-	part := d.part.of(limit)
+	part := d.Part.of(limit)
 	if d.class == Available {
 		part = max(part, min(limit, 1)) // a first call passes if the whole limit would let it
 	}
@@ -98,7 +100,9 @@ func (a *Authority) Decide(partition int, class Class, now Time) Decision {
 func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Decision {
 	r := v.routes.at(partition)
 	switch {
-	case r.Role == Owner && now < v.leaseEnd:
+	case a.unreplicated && r.Role == Owner && r.acting:
+		return Decision{}
+	case r.Role == Owner && (now < v.leaseEnd || a.unreplicated):
 		return a.full(v, partition, class)
 	case r.Role == Owner:
 	case v.reaches(r.target):
@@ -121,20 +125,20 @@ func (v *view) reaches(id ID) bool {
 func (a *Authority) full(v *view, partition int, class Class) Decision {
 	r := v.routes.at(partition)
 	d := Decision{
-		Mode: Full, Scope: v.scope, HasCopy: true, Incomplete: r.Gap != Complete, class: class, part: Whole,
+		Mode: Full, Scope: v.scope, HasCopy: true, Incomplete: r.Gap != Complete, Acting: r.acting, Part: Whole, class: class,
 		Write: Write{v.self, v.scope, v.config.Version, partition, r.Term, class}, Replicas: r.replicas,
 	}
 	switch {
 	case class == Available:
 		if d.Incomplete && v.votersShare < Whole {
-			d.part, d.UsesShare = min(v.votersShare, Whole/2), true // the other side may have the real count
+			d.Part, d.UsesShare = min(v.votersShare, Whole/2), true // the other side may have the real count
 		}
-	case len(r.replicas) == 0 && v.config.count(v.config.assignable) > 1:
+	case len(r.replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:
 		return Decision{Mode: Redirect} // a standby is about to be chosen
 	case class == Durable && r.Gap == AllLost, class == Conserved && a.escrow.blocks():
 		return Decision{}
 	case class == Conserved:
-		if d.part = v.config.unreserved(); d.Incomplete {
+		if d.Part = v.config.unreserved(); d.Incomplete {
 			d.UsedUpAt = r.gapSince
 		}
 	}
@@ -154,9 +158,9 @@ func (a *Authority) share(v *view, partition int, class Class) Decision {
 	d := Decision{Mode: Share, Scope: v.scope, HasCopy: r.Role != None, class: class}
 	switch {
 	case class == Available:
-		d.part = v.share
+		d.Part = v.share
 	case class == Conserved && d.HasCopy && r.Gap == Complete && a.escrow.state == escrowOpen:
-		d.part = a.escrow.limit
+		d.Part = a.escrow.limit
 	default:
 		return Decision{}
 	}
@@ -176,6 +180,17 @@ type Write struct {
 	Partition int
 	Term      uint64
 	Class     Class
+}
+
+// Header returns the header and the receivers of a write to a partition. It reports
+// false if the node is not the owner.
+func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replicas []ID, ok bool) {
+	if a.Role(s, partition) != Owner {
+		return w, nil, false
+	}
+	v := a.view(s)
+	r := v.routes.at(partition)
+	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
 // Replicate says whether this node applies a write to its copy, and whether it

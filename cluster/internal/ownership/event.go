@@ -1,5 +1,7 @@
 package ownership
 
+import "time"
+
 // Event is an input of [Machine.Step]: a *[Message] or one of the types below.
 type Event interface{ event() }
 
@@ -42,6 +44,9 @@ type Reconciled struct{ Serial uint64 }
 // sends it nothing more of the current epochs, and the machine asks for new ones.
 type StreamBroken struct{ Peer ID }
 
+// Deadline replaces Timing.Deadline.
+type Deadline time.Duration
+
 // Leave starts an orderly departure. [Authority.Departure] reports its progress.
 type Leave struct{}
 
@@ -60,6 +65,7 @@ func (Placed) event()       {}
 func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
+func (Deadline) event()     {}
 func (Leave) event()        {}
 func (Evict) event()        {}
 

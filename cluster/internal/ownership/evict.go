@@ -64,14 +64,8 @@ func (m *Machine) evict(e Evict) error {
 	case g.hasQuorum || !e.Force:
 		return ErrNoQuorum
 	default:
-		var absent []Identity
-		for _, other := range g.config.Members {
-			if other.ID != target.ID && other.Status != Left {
-				absent = append(absent, other.Identity)
-			}
-		}
 		old := g.config.Chain
-		g.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, absent))
+		g.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, g.config.identities(target.ID)))
 	}
 	return nil
 }

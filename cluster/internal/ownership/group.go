@@ -1,9 +1,6 @@
 package ownership
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // group is a node's state in one scope.
 type group struct {
@@ -28,10 +25,17 @@ func newGroup(m *Machine, scope Scope, partitions int) *group {
 
 // restore resumes from a data directory. The node keeps its vote, but takes no
 // other part until a configuration lists its new instance.
-func (g *group) restore(d *Disk) error {
-	if c := d.State.Config; c != nil {
+func (g *group) restore(d *Disk, strays []Stray) error {
+	g.abandoned = d.State.Abandoned
+	switch c := d.State.Config; {
+	case c == nil:
+	case !c.Member(g.self.ID).remains():
+		// The node had left, so it starts as a newcomer. If it finds no cluster, it
+		// must still wait for the counters that it left with the others.
+		g.abandon(c.Version)
+		g.remaining = c.identities(0)
+	default:
 		g.config, g.vote = c, d.State.Vote
-		g.abandoned = d.State.Abandoned
 		g.holdoffEnd, g.quorumChanged = g.now+c.Holdoff, g.now
 		g.noteDown()
 	}
@@ -43,7 +47,7 @@ func (g *group) restore(d *Disk) error {
 		c.GapEpoch = 0
 		g.partitions[c.Partition].Copy = c
 	}
-	for _, s := range d.Strays {
+	for _, s := range strays {
 		if !g.valid(s.Partition) {
 			return fmt.Errorf("partition %d does not exist", s.Partition)
 		}
@@ -72,7 +76,7 @@ func (g *group) install(c *Config) {
 	if c.Chain != old.Chain {
 		g.quorumChanged = g.now // the wait for a quorum starts afresh
 		if g.scope == Primary && old.Epoch > 0 {
-			g.abandoned = append(slices.Clip(g.abandoned), old.Version)
+			g.abandon(old.Version)
 		}
 	}
 	g.save()

@@ -1,8 +1,10 @@
 package ownership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Options configures a Machine.
@@ -12,13 +14,17 @@ type Options struct {
 	Timing     Timing
 	// Disk is what the data directory holds. It is nil if the node has none.
 	Disk *Disk
+	// Strays are the counters that the node starts with, apart from its stored copies.
+	Strays []Stray
+	// Unreplicated partitions have no standby. Only their owner decides them, and
+	// needs no lease for that.
+	Unreplicated bool
 }
 
 // Disk is what earlier runs have stored.
 type Disk struct {
 	State  State
 	Copies []Copy
-	Strays []Stray
 }
 
 // Machine is one node's state in the protocol. It is not safe for concurrent use.
@@ -26,6 +32,8 @@ type Machine struct {
 	self    Identity
 	timing  Timing
 	hasDisk bool
+	// unreplicated is Options.Unreplicated.
+	unreplicated bool
 
 	primary     *group
 	provisional *group // nil while the primary group works
@@ -34,6 +42,8 @@ type Machine struct {
 	retired Chain
 	// abandoned is State.Abandoned.
 	abandoned []Version
+	// remaining are the members that were left when this node departed in its last run.
+	remaining []Identity
 	escrow    escrow
 	members   Peers
 	leaving   bool
@@ -53,12 +63,10 @@ func New(now Time, o Options) (*Machine, error) {
 	if err := o.Timing.validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, now: now}
+	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, unreplicated: o.Unreplicated, now: now}
 	m.primary = newGroup(m, Primary, o.Partitions)
-	if o.Disk != nil {
-		if err := m.primary.restore(o.Disk); err != nil {
-			return nil, fmt.Errorf("invalid stored ownership state: %w", err)
-		}
+	if err := m.primary.restore(cmp.Or(o.Disk, new(Disk)), o.Strays); err != nil {
+		return nil, fmt.Errorf("invalid stored ownership state: %w", err)
 	}
 	return m, nil
 }
@@ -100,6 +108,8 @@ func (m *Machine) handle(e Event) {
 		}
 	case Reconciled:
 		m.primary.reconciled(e.Serial)
+	case Deadline:
+		m.timing.Deadline = time.Duration(e)
 	case Leave:
 		m.leaving = true
 	case Evict:

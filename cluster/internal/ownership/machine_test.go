@@ -80,7 +80,7 @@ func TestInvalidOptions(t *testing.T) {
 		"DeadAfter":           func(o *Options) { o.Timing.DeadAfter = time.Hour },
 		"an ID":               func(o *Options) { o.Self.ID = 0 },
 		"partition 5000":      func(o *Options) { o.Disk = &Disk{Copies: []Copy{{Partition: 5000}}} },
-		"partition -1":        func(o *Options) { o.Disk = &Disk{Strays: []Stray{{Partition: -1}}} },
+		"partition -1":        func(o *Options) { o.Strays = []Stray{{Partition: -1}} },
 	} {
 		o := options()
 		change(&o)
@@ -161,18 +161,18 @@ func TestRoom(t *testing.T) {
 		limit, used, spent, want int64
 	}{
 		{Decision{}, 100, 0, 0, 0},
-		{Decision{Mode: Full, part: Whole}, 1e15, 1, 7, 1e15 - 1},
-		{Decision{Mode: Full, part: Whole}, 100, 130, 0, 0},
-		{Decision{Mode: Full, part: Whole / 2, UsesShare: true}, 100, 10, 45, 5},
-		{Decision{Mode: Full, class: Conserved, part: Whole / 3 * 2}, 99, 60, 0, 6},
-		{Decision{Mode: Share, part: Whole / 3}, 100, 0, 3, 30},
-		{Decision{Mode: Share, part: Whole / 3}, 100, 90, 3, 7},
-		{Decision{Mode: Share, part: Whole / 6}, 5, 0, 0, 1},
-		{Decision{Mode: Share, part: Whole / 6}, 5, 0, 1, 0},
-		{Decision{Mode: Share, part: Whole / 6}, 5, 5, 0, 0},
+		{Decision{Mode: Full, Part: Whole}, 1e15, 1, 7, 1e15 - 1},
+		{Decision{Mode: Full, Part: Whole}, 100, 130, 0, 0},
+		{Decision{Mode: Full, Part: Whole / 2, UsesShare: true}, 100, 10, 45, 5},
+		{Decision{Mode: Full, class: Conserved, Part: Whole / 3 * 2}, 99, 60, 0, 6},
+		{Decision{Mode: Share, Part: Whole / 3}, 100, 0, 3, 30},
+		{Decision{Mode: Share, Part: Whole / 3}, 100, 90, 3, 7},
+		{Decision{Mode: Share, Part: Whole / 6}, 5, 0, 0, 1},
+		{Decision{Mode: Share, Part: Whole / 6}, 5, 0, 1, 0},
+		{Decision{Mode: Share, Part: Whole / 6}, 5, 5, 0, 0},
 		{Decision{Mode: Share}, 0, 0, 0, 0},
-		{Decision{Mode: Share, class: Conserved, part: Whole / 3}, 99, 20, 3, 10},
-		{Decision{Mode: Share, class: Conserved, part: Whole / 6}, 5, 0, 0, 0},
+		{Decision{Mode: Share, class: Conserved, Part: Whole / 3}, 99, 20, 3, 10},
+		{Decision{Mode: Share, class: Conserved, Part: Whole / 6}, 5, 0, 0, 0},
 	} {
 		if got := c.d.Room(c.limit, c.used, c.spent); got != c.want {
 			t.Errorf("%+v: got %d", c, got)

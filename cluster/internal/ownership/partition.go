@@ -67,6 +67,8 @@ type holdings struct {
 	wantsEpoch bool
 	// routes caches the partitions for the Authority. A change sets its chunk to nil.
 	routes routeTable
+	// hasGaps says whether one of the routes has a gap.
+	hasGaps bool
 }
 
 type partition struct {
@@ -76,6 +78,8 @@ type partition struct {
 	// owner is the latest known owner. target and standby are the members that
 	// should own and replicate the partition.
 	owner, target, standby ID
+	// acting is set if the target stands in for a member that is down.
+	acting bool
 
 	replicas []replica // at the owner
 	offers   []offer   // at the target

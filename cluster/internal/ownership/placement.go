@@ -39,17 +39,30 @@ func (g *group) place(homes []string) {
 	}
 	for i, home := range homes {
 		p, target := &g.partitions[i], byName[home]
-		if !target.votes() {
+		if p.acting = !target.votes(); p.acting {
 			target = standbyFor(target, i, choices)
 		}
 		p.target, p.standby = target.ID, 0
-		if standby := standbyFor(target, i, choices); standby != nil {
+		if standby := standbyFor(target, i, choices); standby != nil && !g.unreplicated {
 			p.standby = standby.ID
 		}
 	}
 	g.placed, g.routes = true, nil
 	g.recoverPartitions()
 	g.replicateAll()
+}
+
+// Successor returns which of the named members takes over a partition from a member
+// that is down, if zones play no part. It returns "" if there are none.
+func Successor(partition int, names []string) string {
+	choices := make([]choice, len(names))
+	for i, name := range names {
+		choices[i] = choice{&Member{Identity: Identity{Name: name}}, xxhash.Sum64String(name)}
+	}
+	if m := standbyFor(new(Member), partition, choices); m != nil {
+		return m.Name
+	}
+	return ""
 }
 
 type choice struct {

@@ -5,7 +5,7 @@ import "slices"
 // stranded reports whether this node has lost the primary group.
 func (m *Machine) stranded() bool {
 	g := m.primary
-	return g.config.Epoch > 0 && !g.hasQuorum && !g.hasLease() &&
+	return !m.unreplicated && g.config.Epoch > 0 && !g.hasQuorum && !g.hasLease() &&
 		!slices.ContainsFunc(g.peers, func(p *peer) bool { return p.serving })
 }
 

@@ -8,6 +8,7 @@ type route struct {
 	gapSince               Time
 	owner, target, standby ID
 	replicas               []ID
+	acting                 bool
 }
 
 // routeTable holds the routes in immutable chunks, so that a change of one
@@ -29,18 +30,25 @@ func (g *group) buildRoutes() routeTable {
 	if g.routes == nil {
 		g.routes = make(routeTable, (len(g.partitions)+routeChunk-1)/routeChunk)
 	}
+	changed := false
 	for i, chunk := range g.routes {
 		if chunk != nil {
 			continue
 		}
+		changed = true
 		partitions := g.partitions[i*routeChunk : min((i+1)*routeChunk, len(g.partitions))]
 		g.routes[i] = make([]route, len(partitions))
 		for j, p := range partitions {
-			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby}
+			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby, acting: p.acting}
 			for _, replica := range p.replicas {
 				r.replicas = append(r.replicas, replica.id)
 			}
 			g.routes[i][j] = r
+		}
+	}
+	for i := 0; changed && i < len(g.partitions); i++ {
+		if g.hasGaps = g.partitions[i].Gap != Complete; g.hasGaps {
+			break
 		}
 	}
 	return slices.Clone(g.routes)

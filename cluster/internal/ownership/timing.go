@@ -57,18 +57,21 @@ func (t Timing) validate() error {
 	return nil
 }
 
-// lease returns a lease that outlasts the deadline and six round trips. It grows
-// by doubling, so that small changes of the round trip need no reconfiguration.
+// lease returns a lease that outlasts six round trips, and the deadline up to a second.
+// It grows by doubling, so that small changes of the round trip need no reconfiguration.
 func (t Timing) lease(voters int, roundTrip time.Duration) lease {
 	d := minLease
 	if voters > smallCluster {
 		d = largeClusterLease
 	}
-	for d < max(t.Deadline, 6*roundTrip) && d < maxLease {
+	for d < max(min(t.Deadline, time.Second), 6*roundTrip) && d < maxLease {
 		d *= 2
 	}
 	return lease(d)
 }
+
+// Lease returns the shortest lease of a cluster of that many voters.
+func (t Timing) Lease(voters int) time.Duration { return t.lease(voters, 0).granted() }
 
 // lease is the duration of a lease. The short intervals are fractions of it.
 type lease time.Duration

@@ -110,7 +110,7 @@ func (e *each) alone(j *limiter.Job) { j.Err = e.router.DoBy(e.ctx, e.deadline, 
 
 // queue puts a call on the way to who decides it, unless it can be answered here.
 func (e *each) queue(j *limiter.Job) {
-	w := e.wayTo(e.router.decider(e.view, j.Call.Subject))
+	w := e.wayTo(e.router.locator.Decider(e.view, j.Call))
 	if w == nil {
 		e.away.Go(func() { e.alone(j) })
 		return
@@ -143,11 +143,11 @@ func (e *each) send(w *way) {
 		return
 	}
 	r, clock := e.router, e.router.clock
-	e.view.Sessions[w.to].DoEach(e.ctx, e.deadline, w.jobs)
+	e.forward(w)
 	now := clock.Now().Mono
 	for i, j := range w.jobs {
 		q := &w.questions[i]
-		if j.Err = r.forwarded(e.ctx, w.to, j.Err); !base.IsElsewhere(j.Err) {
+		if j.Err = r.forwarded(e.ctx, w.to, j.Err); j.Err == nil || !base.IsElsewhere(j.Err) && !r.sharable(j.Call) {
 			r.learn(q, now, j.Err)
 			continue
 		}
@@ -156,4 +156,15 @@ func (e *each) send(w *way) {
 			r.learn(q, clock.Now().Mono, j.Err)
 		})
 	}
+}
+
+func (e *each) forward(w *way) {
+	if r := e.router; r.slow(e.now) && r.sharable(w.jobs[0].Call) {
+		calls := make([]*limiter.Call, len(w.jobs))
+		for i, j := range w.jobs {
+			calls[i] = j.Call
+		}
+		defer r.hedge(e.ctx, e.deadline, calls...)()
+	}
+	e.view.Sessions[w.to].DoEach(e.ctx, e.deadline, w.jobs)
 }

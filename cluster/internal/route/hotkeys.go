@@ -49,7 +49,7 @@ func (r *Router) giveBack(lease hotkey.Lease) {
 	v, results := r.view(), make([]limiter.Result, 1)
 	if r.local.Has(call.Subject) {
 		_, _ = r.local.Do(call, results)
-	} else if to := r.decider(v, call.Subject); v.Reaches(to) {
+	} else if to := r.locator.Decider(v, call); v.Reaches(to) {
 		r.observe(ForwardReturned)
 		_ = v.Sessions[to].Do(context.Background(), time.Now().Add(r.deadline), call, results)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/clustertest"
-	"github.com/murmurate/murmurate/cluster/internal/custody"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -46,7 +45,7 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 	for _, self := range ids {
 		m.nodes[self] = &meshNode{
 			fixture: &fixture{t: t, observed: map[Forwarded]int{}},
-			table:   limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true}),
+			table:   limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions}),
 		}
 	}
 	for self, n := range m.nodes {
@@ -59,11 +58,9 @@ func newMesh(t *testing.T, ids ...string) *mesh {
 		v := clustertest.View(t, peers, ids...)
 		v.Self = self
 		clock := base.NewClock()
-		n.custody = custody.New(custody.Options{Table: n.table, Clock: clock})
-		t.Cleanup(n.custody.Close)
-		n.follow(v)
+		n.view = v
 		view := func() *base.View { return n.view }
-		n.owner = custody.NewOwner(custody.OwnerOptions{Table: n.table, Clock: clock, Custody: n.custody})
+		n.owner = &ringOwner{view: view, table: n.table, clock: clock}
 		n.router = New(Options{View: view, Local: n.owner, Locator: n.owner, Clock: clock, Deadline: 50 * time.Millisecond})
 	}
 	return m

@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
@@ -10,9 +11,12 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// maxAsked is how many members are asked for one call, one after the other, if
-// they have not got its counters.
-const maxAsked = 8
+const (
+	// eagerRedirects is how many redirects are followed without a pause.
+	eagerRedirects = 3
+	// maxPause bounds the pause between two attempts while counters are on their way.
+	maxPause = 8 * time.Millisecond
+)
 
 // Forwarded is what became of one call that went to another node.
 type Forwarded string
@@ -33,22 +37,23 @@ type Local interface {
 	// it, so it must be cheap.
 	Has(subject limiter.Subject) bool
 	// Do decides call without waiting. A redirect ([base.IsElsewhere]) means that
-	// the counters are not here and nothing was charged. If kept is not nil,
-	// results are the answer only once kept has returned nil.
+	// nothing was charged; if it names this node, no node is known that may decide.
+	// If kept is not nil, results are the answer only once kept has returned nil.
 	Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error)
 	// Prefetch hints that a call for this counter follows.
 	Prefetch(subject limiter.Subject, tag uint64)
 }
 
-// Locator knows where counters are when that differs from the ring.
+// Locator knows where counters are.
 type Locator interface {
-	// ActingOwner returns the member to ask for subject, whose owner by the ring
-	// is owner. An empty ID means that there is none.
-	ActingOwner(owner string, subject limiter.Subject) string
-	// AwaitHandoff is called when the member from has redirected a call to this
-	// node. It waits until the counters are here or are known to be elsewhere,
-	// and reports whether that happened by the deadline.
-	AwaitHandoff(ctx context.Context, deadline time.Time, subject limiter.Subject, from string) bool
+	// Decider returns the member to ask for call, which may be this node. An empty
+	// ID means that there is none.
+	Decider(v *base.View, call *limiter.Call) string
+	// Standby returns the member that has a replica of the counters, or an empty ID.
+	Standby(subject limiter.Subject) string
+	// AwaitHandoff is called when another member has redirected a call to this
+	// node. It waits a moment for the counters, but not beyond the deadline.
+	AwaitHandoff(ctx context.Context, deadline time.Time, subject limiter.Subject)
 }
 
 // Options configures a Router.
@@ -59,6 +64,8 @@ type Options struct {
 	Local Local
 	// Locator finds the counters of the other calls. Required.
 	Locator Locator
+	// Share decides when the counters are within reach but their holder may not. Nil: nothing does.
+	Share Share
 	// Clock is the one that Local decides by. Required.
 	Clock *base.Clock
 	// Hot is the hot-key cache, shared with Local. Nil: there is none.
@@ -77,11 +84,14 @@ type Router struct {
 	view     func() *base.View
 	local    Local
 	locator  Locator
+	share    Share
 	clock    *base.Clock
 	hot      *hotkey.Cache // nil: there are no hot keys
 	deadline time.Duration
 	observe  func(Forwarded)
 	export   func(*base.UnreachableError) error
+	// slowUntil is until when, of Instant.Mono, forwarded calls are hedged.
+	slowUntil atomic.Int64
 }
 
 // New returns a Router.
@@ -93,7 +103,7 @@ func New(o Options) *Router {
 		o.Export = func(e *base.UnreachableError) error { return e }
 	}
 	return &Router{
-		view: o.View, local: o.Local, locator: o.Locator, clock: o.Clock, hot: o.Hot,
+		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, clock: o.Clock, hot: o.Hot,
 		deadline: o.Deadline, observe: o.Observe, export: o.Export,
 	}
 }
@@ -119,7 +129,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	v, clock := r.view(), r.clock
 	to := v.Self // which has the counters, or has just handed them over and knows to whom
 	if !own {
-		to = r.decider(v, call.Subject)
+		to = r.locator.Decider(v, call)
 	}
 	q := newQuestion(v, clock.Now().Mono, call, results)
 	if q.Own = own; r.recall(&q, own || v.Reaches(to)) {
@@ -128,15 +138,9 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 	if deadline.IsZero() {
 		deadline = clock.TimeAt(q.At).Add(r.deadline)
 	}
-	err := r.seek(ctx, deadline, to, call, results)
+	err := r.seek(ctx, deadline, to, call, results, r.slow(q.At))
 	r.learn(&q, clock.Now().Mono, err)
 	return err
-}
-
-// decider is the id of the member that decides for subject, as far as this node
-// knows: its owner, or who acts for that one.
-func (r *Router) decider(v *base.View, subject limiter.Subject) string {
-	return r.locator.ActingOwner(v.OwnerID(subject), subject)
 }
 
 // own decides call here.
@@ -166,7 +170,10 @@ func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
 // seek has call decided by whoever has the counters of its subject, beginning
 // with the member to. As long as nobody has decided nothing was charged, so
 // asking on cannot count twice.
-func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
+func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result, hedged bool) error {
+	if hedged {
+		defer r.hedge(ctx, deadline, call)()
+	}
 	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
 	return r.follow(ctx, deadline, to, &j)
 }
@@ -174,41 +181,50 @@ func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *
 // follow is seek for a job of which the member to has been asked.
 func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *limiter.Job) error {
 	call, err := j.Call, j.Err
-	for asked := 1; ; asked++ {
+	for asked := 1; err != nil; asked++ {
 		elsewhere, is := errors.AsType[*base.ElsewhereError](err)
 		if !is {
-			return err
+			break
 		}
 		next := elsewhere.Holder
-		if next == "" {
-			next = r.decider(r.view(), call.Subject)
+		if next == to {
+			return r.spendShare(ctx, deadline, to, j, err)
 		}
-		if asked == maxAsked || !r.wait(ctx, deadline, call.Subject, to, next, asked) {
-			return r.export(&base.UnreachableError{Member: to, Err: err})
+		if next == "" {
+			next = r.locator.Decider(r.view(), call)
+		}
+		if !r.wait(ctx, deadline, call.Subject, to, next, asked) {
+			err = r.export(&base.UnreachableError{Member: to, Err: err})
+			break
 		}
 		to, err = next, r.ask(ctx, deadline, next, call, j.Results)
 	}
+	if err != nil {
+		r.failed(ctx, deadline, call, err)
+	}
+	return err
 }
 
 // wait gives the counters of subject time to come to next, which is to be asked
 // after the member to, and reports whether there is any left. The first times
 // that costs nothing: they go the same way as the call, or are there already.
 func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.Subject, to, next string, asked int) bool {
-	self := r.view().Self
-	if next == self && to != self {
-		return r.locator.AwaitHandoff(ctx, deadline, subject, to)
+	switch {
+	case next != to && next == r.view().Self:
+		r.locator.AwaitHandoff(ctx, deadline, subject)
+		if asked <= eagerRedirects {
+			break
+		}
+		fallthrough
+	case next == to || asked > eagerRedirects:
+		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 8), maxPause, time.Until(deadline)))
+		defer pause.Stop()
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+		}
 	}
-	if next != to && asked < maxAsked/2 {
-		return true
-	}
-	moment := time.NewTimer(min(time.Millisecond<<(asked-1), time.Until(deadline)))
-	defer moment.Stop()
-	select {
-	case <-moment.C:
-		return time.Now().Before(deadline)
-	case <-ctx.Done():
-		return false
-	}
+	return ctx.Err() == nil && time.Now().Before(deadline)
 }
 
 // ask has call decided by one member, or by nobody if its id is empty.

@@ -10,10 +10,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/clustertest"
-	"github.com/murmurate/murmurate/cluster/internal/custody"
 	"github.com/murmurate/murmurate/cluster/internal/fallback"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // fixture is a router of node "a" whose view the test sets.
@@ -21,8 +19,7 @@ type fixture struct {
 	t        *testing.T
 	view     *base.View
 	router   *Router
-	custody  *custody.Custody
-	owner    *custody.Owner
+	owner    *ringOwner
 	share    *fallback.Share
 	observed map[Forwarded]int
 }
@@ -33,14 +30,11 @@ func newFixture(t *testing.T, peers map[string]base.Peer, ids ...string) *fixtur
 	clock := base.NewClock()
 	var counting sync.Mutex
 	view := func() *base.View { return f.view }
-	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
-	f.custody = custody.New(custody.Options{Table: table, Clock: clock})
-	t.Cleanup(f.custody.Close)
-	f.follow(clustertest.View(t, peers, ids...))
-	f.owner = custody.NewOwner(custody.OwnerOptions{Table: table, Clock: clock, Custody: f.custody})
+	f.view = clustertest.View(t, peers, ids...)
+	f.owner = &ringOwner{view: view, table: limiter.NewTable(limiter.TableOptions{}), clock: clock}
 	f.share = fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, view)
 	f.router = New(Options{
-		View: view, Local: f.owner, Locator: f.owner, Clock: clock, Deadline: 50 * time.Millisecond,
+		View: view, Local: f.owner, Locator: f.owner, Share: f.share, Clock: clock, Deadline: 50 * time.Millisecond,
 		Observe: func(o Forwarded) {
 			counting.Lock()
 			defer counting.Unlock()
@@ -48,15 +42,6 @@ func newFixture(t *testing.T, peers map[string]base.Peer, ids ...string) *fixtur
 		},
 	})
 	return f
-}
-
-// follow makes v what the fixture's node knows of the cluster. Its peers have no
-// custody to talk to.
-func (f *fixture) follow(v *base.View) {
-	f.view = v
-	silent := *v
-	silent.Sessions = nil
-	f.custody.Follow(&silent)
 }
 
 func TestOwnCallsNeedNoPeer(t *testing.T) {
@@ -106,7 +91,7 @@ func TestStaleViewIsFollowedOnce(t *testing.T) {
 		}
 	}
 	b.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-		f.follow(newer)
+		f.view = newer
 		return &base.ElsewhereError{}
 	}
 	call, results := clustertest.Take(subject, clustertest.PerHour(1))
@@ -142,13 +127,13 @@ func TestOwnerThatHasNotHeardYet(t *testing.T) {
 	})
 }
 
-// Disagreement that lasts ends in time, by count or by deadline.
+// Disagreement that lasts ends at the deadline.
 func TestOwnersThatNeverAgree(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		answer time.Duration // each
 		asked  int
-	}{{0, 6}, {20 * time.Millisecond, 3}} {
+	}{{0, 9}, {20 * time.Millisecond, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 				time.Sleep(row.answer)
@@ -172,7 +157,7 @@ func TestRedirectToItself(t *testing.T) {
 	t.Parallel()
 	var f *fixture
 	b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-		f.follow(clustertest.View(t, nil, "a"))
+		f.view = clustertest.View(t, nil, "a")
 		return &base.ElsewhereError{Holder: "a"}
 	}}
 	f = newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
@@ -188,7 +173,7 @@ func TestRedirectsEnd(t *testing.T) {
 	b := &clustertest.Peer{}
 	peers := map[string]base.Peer{"b": b}
 	b.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
-		f.follow(clustertest.View(t, peers, "a", "b")) // newer, and no wiser
+		f.view = clustertest.View(t, peers, "a", "b") // newer, and no wiser
 		return &base.ElsewhereError{}
 	}
 	f = newFixture(t, peers, "a", "b")
@@ -197,9 +182,32 @@ func TestRedirectsEnd(t *testing.T) {
 	if !errors.Is(err, base.ErrUnreachable) || !base.IsElsewhere(err) {
 		t.Errorf("error %v", err)
 	}
-	if b.Calls < 2 || b.Calls > maxAsked {
+	if b.Calls < 2 || b.Calls > 9 {
 		t.Errorf("b was asked %d times", b.Calls)
 	}
+}
+
+// A handoff on a busy machine can take longer than any number of attempts. A call
+// waits for it as long as its deadline allows.
+func TestSlowHandoffIsAwaitedUntilTheDeadline(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		arrives := time.Now().Add(time.Second)
+		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
+			return &base.ElsewhereError{Holder: "c"}
+		}}
+		c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
+			if time.Now().Before(arrives) {
+				return &base.ElsewhereError{Holder: "b"}
+			}
+			return nil
+		}}
+		f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
+		if err := f.router.DoBy(t.Context(), time.Now().Add(5*time.Second), call, results); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestUnreachableOwner(t *testing.T) {

@@ -41,7 +41,7 @@ func newNode(h *Host) *node {
 		offset: 1 + w.upTo(time.Hour), rate: 1 + w.Drift*float64(w.rand.IntN(3)-1),
 		unsent: make([]*write, w.Partitions), fallback: newFallback(w.Partitions),
 	}
-	m, err := ownership.New(n.clock(), ownership.Options{Self: h.Identity, Partitions: w.Partitions, Timing: w.Timing, Disk: h.disk()})
+	m, err := ownership.New(n.clock(), ownership.Options{Self: h.Identity, Partitions: w.Partitions, Timing: w.Timing, Disk: h.disk(), Strays: h.strays()})
 	if err != nil {
 		panic(err) // the simulator's own options are wrong
 	}

@@ -101,9 +101,15 @@ func (h *Host) disk() *ownership.Disk {
 		if e.copyHeader != nil {
 			d.Copies = append(d.Copies, *e.copyHeader)
 		}
-		if e.strayHeader != nil {
-			d.Strays = append(d.Strays, *e.strayHeader)
-		}
 	}
 	return d
+}
+
+func (h *Host) strays() (strays []ownership.Stray) {
+	for _, e := range h.tables[ownership.Primary] {
+		if e.strayHeader != nil {
+			strays = append(strays, *e.strayHeader)
+		}
+	}
+	return strays
 }

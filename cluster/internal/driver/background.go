@@ -1,0 +1,104 @@
+package driver
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// flushAfter is how long an owner collects changes of available limits.
+	flushAfter = 20 * time.Millisecond
+	// The tables that the driver has made itself are swept every sweepInterval, by
+	// sweepBudget slots each.
+	sweepInterval = 100 * time.Millisecond
+	sweepBudget   = 4096
+)
+
+func (d *Driver) choresSoon() { base.Signal(d.chores) }
+
+// background replicates changes, opens promoted partitions and sweeps, until Close.
+func (d *Driver) background() {
+	var news [2]<-chan struct{}
+	var flush, sweep <-chan time.Time
+	look := func() {
+		for scope, t := range d.scopes {
+			if news[scope] = nil; t != nil && flush == nil { // or nearly every check would wake this goroutine
+				news[scope] = t.owned.News()
+			}
+		}
+		if sweep == nil && len(d.ownTables()) > 0 {
+			sweep = time.After(sweepInterval)
+		}
+	}
+	for d.update(look) {
+		select {
+		case <-d.ctx.Done():
+		case <-d.chores:
+		case <-news[ownership.Primary]:
+			flush = time.After(flushAfter)
+		case <-news[ownership.Provisional]:
+			flush = time.After(flushAfter)
+		case <-flush:
+			flush = nil
+			d.update(func() {
+				d.flush(ownership.Primary)
+				d.flush(ownership.Provisional)
+			})
+		case <-sweep:
+			sweep = nil
+			d.update(d.sweep)
+		}
+	}
+}
+
+// ownTables lists the tables that the driver has made, and that need sweeping.
+func (d *Driver) ownTables() (own []*limiter.Table) {
+	for _, t := range d.scopes {
+		if t != nil {
+			own = append(own, t.owned, t.replicas, t.strays)
+		}
+	}
+	return slices.DeleteFunc(own, func(t *limiter.Table) bool { return t == nil || t == d.o.Table || t == d.o.Replicas })
+}
+
+func (d *Driver) sweep() {
+	for _, table := range d.ownTables() {
+		table.Sweep(d.o.Clock.Now(), sweepBudget)
+	}
+	for _, t := range d.scopes {
+		if t == nil {
+			continue
+		}
+		for _, spare := range [...]**limiter.Table{&t.strays, &t.replicas} {
+			if *spare != nil && *spare != d.o.Replicas && !t.uses(*spare) {
+				*spare = nil
+			}
+		}
+	}
+}
+
+// uses reports whether table, which is t.strays or t.replicas, has a partition.
+func (t *tables) uses(table *limiter.Table) bool {
+	for p := range t.partitions {
+		h := &t.partitions[p]
+		if table == t.strays && h.stray != nil || table == t.replicas && h.copy.Role != ownership.None && !h.inOwned {
+			return true
+		}
+	}
+	return false
+}
+
+// checkReconciled answers the machine's request to reconcile once no conserved usage is pending.
+func (d *Driver) checkReconciled() {
+	if d.reconcile == 0 || d.owner != nil && d.owner.share != nil && d.owner.share.PendingConserved() {
+		return
+	}
+	d.post(ownership.Reconciled{Serial: d.reconcile})
+	d.reconcile = 0
+}
+
+func hasCounters(t *limiter.Table) bool { return t.Len() > 0 }

@@ -1,0 +1,14 @@
+// Package driver runs the ownership core on a node. It feeds the [ownership.Machine]
+// with time, peers and messages, and carries out what that asks for on the counter
+// tables, the network and the disk. cluster/DESIGN.md describes the protocol.
+//
+// A check enters at [Owner.Do]. While the node has a lease and no member is down, that
+// compares the time with one atomic value and calls the table. Otherwise the published
+// authority says whether to decide, redirect or refuse (owner.go). Within 20 ms the
+// change goes to the partition's replicas (replicate.go) on a sequenced stream
+// (stream.go). Conserved calls wait for the replicas to confirm it. Durable calls first
+// reserve their units on the disks of the owner and the replicas (stagedcall.go, marks.go).
+//
+// One mutex serializes the machine and everything that it changes. Nothing waits for
+// the network or the disk while holding it.
+package driver

@@ -1,0 +1,73 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+// evictionErrors are the outcomes of an eviction. Their positions travel between nodes.
+var evictionErrors = []error{nil, ownership.ErrNoMember, ownership.ErrReachable, ownership.ErrNoQuorum}
+
+func refusalCode(err error) int { return slices.Index(evictionErrors, err) }
+
+// Evict gives up on an unreachable member. A node without a machine asks an owner to.
+func (d *Driver) Evict(name string, force bool) error {
+	e, err, local := ownership.Evict{Name: name, Force: force}, ownership.ErrNoQuorum, false
+	d.update(func() {
+		if local = d.active() && d.authority().Departure() == ownership.Staying; local {
+			err = d.evict(e)
+		}
+	})
+	if !local {
+		err = d.forwardEviction(e)
+	}
+	switch {
+	case errors.Is(err, ownership.ErrNoMember):
+		return fmt.Errorf("%w: %q", base.ErrNoMember, name)
+	case errors.Is(err, ownership.ErrReachable):
+		return base.MemberAlive(name)
+	case err != nil:
+		return fmt.Errorf("%w: ask a node on the other side, or use force if the others are gone for good", base.ErrMinority)
+	}
+	return nil
+}
+
+func (d *Driver) evict(e ownership.Evict) error {
+	d.run()
+	return d.step(input{event: e})
+}
+
+func (d *Driver) forwardEviction(e ownership.Evict) error {
+	v, h := d.view.Load(), header{Evict: &e}
+	for _, name := range slices.Sorted(maps.Keys(v.Sessions)) {
+		if !v.Reaches(name) {
+			continue
+		}
+		var a answer
+		reply, err := v.Sessions[name].Post(d.ctx, time.Now().Add(time.Second), encode(nil, h.code))
+		if err == nil && decode(reply, a.code) && a.Accepted {
+			return evictionErrors[a.Refusal]
+		}
+	}
+	return ownership.ErrNoQuorum
+}
+
+// Omits reports whether this node has a current configuration that does not list the member.
+func (d *Driver) Omits(name string) bool {
+	r := d.published.Load()
+	if r == nil || !r.leased(d.now()) {
+		return false
+	}
+	for _, c := range [...]*ownership.Config{r.Config(ownership.Primary), r.Config(ownership.Provisional)} {
+		if c != nil && slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left }) {
+			return false
+		}
+	}
+	return true
+}

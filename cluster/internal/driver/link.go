@@ -1,0 +1,210 @@
+package driver
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+// peers is the driver's state for the other owners. The membership knows them by name,
+// and the machine by ID.
+type peers struct {
+	links map[string]*link
+	byID  map[ownership.ID]*link
+	// strangers counts the links whose process is not known yet.
+	strangers int
+	// dead are the members whose process is known to have ended.
+	dead    map[ownership.ID]bool
+	told    ownership.Peers // what the machine knows
+	streams map[ownership.ID]*stream
+	inboxes map[ownership.ID]*inbox
+	// opened counts the streams, and requests the requests for confirmation.
+	opened, requests uint64
+}
+
+func newPeers() peers {
+	return peers{
+		links: make(map[string]*link), byID: make(map[ownership.ID]*link), dead: make(map[ownership.ID]bool),
+		streams: make(map[ownership.ID]*stream), inboxes: make(map[ownership.ID]*inbox),
+	}
+}
+
+// link is the session to one name.
+type link struct {
+	peer    base.Peer
+	address string
+	// process has answered last. It is zero until one has.
+	process ownership.Process
+	// previous is the member that answered at this address over an earlier session.
+	previous ownership.ID
+	// capabilities are those that both ends have.
+	capabilities uint64
+	inCluster    bool // whether the process knows a configuration
+	refused      bool // whether the address refuses connections
+
+	greeting bool           // whether a greeting is in flight
+	greetAt  ownership.Time // when the next may be sent
+	// unsent holds the items that may be lost: heartbeats and Paxos.
+	unsent []byte
+}
+
+// refuser is a base.Peer that can tell a dead process from a silent one.
+type refuser interface{ Refused() bool }
+
+func (d *Driver) followSessions(v *base.View) {
+	atAddress := make(map[string]ownership.ID)
+	for name, l := range d.links {
+		if l.process.ID != 0 && l.address != "" {
+			atAddress[l.address] = l.process.ID
+		}
+		if v.Sessions[name] != l.peer {
+			d.noteRefusal(l)
+			delete(d.links, name)
+		}
+	}
+	for name, peer := range v.Sessions {
+		if d.links[name] == nil {
+			d.links[name] = &link{peer: peer, address: v.Addresses[name], previous: atAddress[v.Addresses[name]]}
+		}
+	}
+	d.tellPeers()
+}
+
+// tellPeers brings the machine up to date with the links.
+func (d *Driver) tellPeers() {
+	clear(d.byID)
+	d.strangers = 0
+	for _, l := range d.links {
+		if other := d.byID[l.process.ID]; l.process.ID == 0 {
+			d.strangers++
+		} else if other == nil || other.process.Instance < l.process.Instance {
+			d.byID[l.process.ID] = l
+		}
+	}
+	now := ownership.Peers{Live: slices.Sorted(maps.Keys(d.byID)), Dead: slices.Sorted(maps.Keys(d.dead))}
+	if d.machine != nil && (!slices.Equal(now.Live, d.told.Live) || !slices.Equal(now.Dead, d.told.Dead)) {
+		d.told = now
+		d.post(now)
+	}
+}
+
+// noteRefusal records the evidence that a link has of its process's death.
+func (d *Driver) noteRefusal(l *link) {
+	r, can := l.peer.(refuser)
+	l.refused = can && r.Refused()
+	if id := l.process.ID; l.refused && id != 0 && d.byID[id] == l {
+		d.dead[id] = true
+	}
+}
+
+// forgetPeers drops what the node has for members that the configurations no longer need.
+func (d *Driver) forgetPeers(r *routing) {
+	maps.DeleteFunc(d.dead, func(id ownership.ID, _ bool) bool { return r.member(id) == nil && d.byID[id] == nil })
+	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return r.member(id) == nil && d.byID[id] == nil })
+	maps.DeleteFunc(d.streams, func(_ ownership.ID, s *stream) bool {
+		needed := r.IsVoter() && r.Votes(s.to)
+		if !needed {
+			s.abandon()
+		}
+		return !needed
+	})
+}
+
+// member returns a member's entry in either configuration, or nil.
+func (r *routing) member(id ownership.ID) *ownership.Member {
+	if c := r.Config(ownership.Provisional); c != nil && c.Member(id) != nil {
+		return c.Member(id)
+	}
+	return r.Config(ownership.Primary).Member(id)
+}
+
+// dispatch queues a message of the machine.
+func (d *Driver) dispatch(m ownership.Message) {
+	switch l := d.byID[m.To.ID]; {
+	case m.To.ID == d.self.ID:
+		d.events = append(d.events, input{&m, d.attachment(&m)})
+	case m.Ordered():
+		d.dispatchOrdered(&m)
+	case l != nil:
+		l.unsent = appendItem(l.unsent, &messageItem{Message: m})
+		if s := d.streams[m.To.ID]; s != nil {
+			s.paused = false // a failed parcel is sent again with each heartbeat
+		}
+	}
+}
+
+// send publishes the authority, and then sends what is queued.
+func (d *Driver) send() {
+	d.authority()
+	active, now := d.active(), ownership.Time(0)
+	for _, l := range d.links {
+		switch {
+		case !active:
+		case len(l.unsent) > 0:
+			d.transmit(l, header{}, l.unsent, d.Lease(), func(bool) {})
+		case l.process.ID == 0 && !l.greeting:
+			if now == 0 {
+				now = d.now()
+			}
+			if now >= l.greetAt {
+				l.greeting, l.greetAt = true, now+pollInterval/2
+				d.transmit(l, header{}, nil, parcelTimeout, func(bool) { l.greeting = false })
+			}
+		}
+		l.unsent = l.unsent[:0]
+	}
+	for id, s := range d.streams {
+		if l := d.byID[id]; active && l != nil && l.process == s.to {
+			d.pump(s, l)
+		}
+	}
+}
+
+// parcelTimeout bounds the wait for an answer. A broken connection fails a parcel sooner.
+const parcelTimeout = 10 * time.Second
+
+// transmit posts a parcel in the background. done runs under the lock, and is told whether
+// the peer has accepted the parcel.
+func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration, done func(accepted bool)) {
+	h.From = d.self
+	parcel := append(encode(nil, h.code), items...)
+	deadline := time.Now().Add(within)
+	d.running.Go(func() {
+		reply, err := l.peer.Post(d.ctx, deadline, parcel)
+		var a answer
+		answered := err == nil && decode(reply, a.code)
+		d.update(func() {
+			if answered {
+				d.answered(l, &a)
+			} else if was := l.refused; d.machine != nil {
+				if d.noteRefusal(l); l.refused && (!was || !slices.Contains(d.told.Dead, l.process.ID)) {
+					d.tellPeers()
+				}
+			}
+			done(answered && a.Accepted)
+		})
+	})
+}
+
+// answered notes which process answers on a link.
+func (d *Driver) answered(l *link, a *answer) {
+	l.refused, l.inCluster, l.capabilities = false, a.InCluster, a.Capabilities&capabilities
+	if a.Process == l.process || a.Process.ID == 0 {
+		return
+	}
+	if a.Process.ID == d.self.ID {
+		d.reportClone(l.address)
+		return
+	}
+	for _, replaced := range [...]ownership.ID{l.previous, l.process.ID} {
+		if other := d.byID[replaced]; replaced != 0 && (other == nil || other.address == l.address) {
+			d.dead[replaced] = true
+		}
+	}
+	l.process, l.previous = a.Process, 0
+	delete(d.dead, a.Process.ID)
+	d.tellPeers()
+}

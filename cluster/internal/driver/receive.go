@@ -1,0 +1,68 @@
+package driver
+
+import (
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+// Receive takes in a parcel of the member named from, and returns the answer. It does
+// not wait for the network or the disk.
+func (d *Driver) Receive(from string, parcel []byte) []byte {
+	var h header
+	a := answer{Capabilities: capabilities}
+	items, ok := decodePrefix(parcel, h.code)
+	d.update(func() {
+		if !ok || !d.active() {
+			return
+		}
+		a.Process, a.InCluster = d.self, d.authority().Config(ownership.Primary).Epoch > 0
+		switch {
+		case h.Evict != nil:
+			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))
+		case h.From.ID == 0 || h.From.ID == d.self.ID:
+		case h.Number == 0:
+			a.Accepted = true
+			d.deliver(h.From, items)
+		case h.To == d.self:
+			a.Accepted = d.receiveOrdered(&h, items)
+		}
+		if l := d.links[from]; l != nil && l.process.ID == 0 {
+			l.greetAt = 0 // it has become active
+		}
+	})
+	return encode(nil, a.code)
+}
+
+func (d *Driver) receiveOrdered(h *header, items []byte) bool {
+	in := d.inboxes[h.From.ID]
+	if in == nil || in.from.Instance < h.From.Instance {
+		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
+		d.inboxes[h.From.ID] = in
+	}
+	return in.from == h.From && in.accept(h, items, func(items []byte) { d.deliver(h.From, items) })
+}
+
+// deliver handles the items of one parcel in order.
+func (d *Driver) deliver(from ownership.Process, items []byte) {
+	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
+		delete(d.dead, from.ID)
+		d.tellPeers()
+	}
+	for it, ok := range decodeItems(items) {
+		if !ok {
+			d.log.Error("ignoring a malformed message of a peer", "member", d.authority().name(from.ID))
+			return
+		}
+		switch it := it.(type) {
+		case *messageItem:
+			it.From = from
+			d.events = append(d.events, input{&it.Message, it.Attached})
+			d.run()
+		case *changesItem:
+			d.receiveChanges(from, it)
+		case *requestItem:
+			d.receiveRequest(from, it)
+		case *confirmItem:
+			d.receiveConfirm(from, it)
+		}
+	}
+}

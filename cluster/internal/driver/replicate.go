@@ -1,0 +1,152 @@
+package driver
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var errUnconfirmed = fmt.Errorf("%w: its standby has not confirmed the change", base.ErrNotKept)
+
+// flush queues the changed counters of a scope for their replicas.
+func (d *Driver) flush(scope ownership.Scope) {
+	r, t := d.authority(), d.scopes[scope]
+	if t == nil || !t.tracking {
+		return
+	}
+	batches := make(map[ownership.ID]*changesItem)
+	sizes := make(map[ownership.ID]int)
+	enqueue := func(id ownership.ID) {
+		if s := d.replicaStream(scope, id); s != nil {
+			d.enqueue(s, batches[id])
+			d.breakIfFull(s)
+		}
+		delete(batches, id)
+		delete(sizes, id)
+	}
+	t.owned.Changed(d.o.Clock.Now(), func(p int, state []byte) {
+		w, replicas, _ := r.Header(scope, p, ownership.Available)
+		for _, id := range replicas {
+			if batches[id] == nil {
+				batches[id] = &changesItem{Scope: scope, Version: w.Version}
+			}
+			batches[id].Changes = append(batches[id].Changes, change{p, w.Term, state})
+			if sizes[id] += len(state); sizes[id] >= parcelBytes {
+				enqueue(id)
+			}
+		}
+	})
+	for id := range batches {
+		enqueue(id)
+	}
+}
+
+// replicaStream returns the stream to a replica, or nil if that is broken in this epoch.
+func (d *Driver) replicaStream(scope ownership.Scope, id ownership.ID) *stream {
+	c := d.authority().Config(scope)
+	if s := d.streamTo(c.Member(id).Process); s != nil && s.broken[scope] != c.Version {
+		return s
+	}
+	return nil
+}
+
+func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
+	r, t, now := d.authority(), d.scopes[it.Scope], d.o.Clock.Now()
+	for i, c := range it.Changes {
+		w := ownership.Write{From: from, Scope: it.Scope, Version: it.Version, Partition: c.Partition, Term: c.Term}
+		if apply, _ := r.Replicate(w); !apply {
+			continue
+		}
+		if ahead := i + limiter.PrefetchDistance; ahead < len(it.Changes) {
+			t.spare(&t.replicas).PrefetchChanges(it.Changes[ahead].State)
+		}
+		if err := t.replicate(now, c.Partition, c.State); err != nil {
+			d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
+		}
+		t.pruneMarks(c.Partition)
+	}
+}
+
+// confirmation collects the answers of a partition's replicas to one request.
+type confirmation struct {
+	missing int
+	done    chan error // has room for the outcome
+}
+
+func (c *confirmation) answer(ok bool) {
+	switch c.missing--; {
+	case c.missing < 0:
+	case !ok:
+		c.missing = 0
+		c.done <- errUnconfirmed
+	case c.missing == 0:
+		c.done <- nil
+	}
+}
+
+func (c *confirmation) wait(within time.Duration) error {
+	timer := time.NewTimer(within)
+	defer timer.Stop()
+	select {
+	case err := <-c.done:
+		c.done <- err
+		return err
+	case <-timer.C:
+		return errUnconfirmed
+	}
+}
+
+// request sends a partition's replicas a mark, unless that is nil, and has them confirm it
+// and all that is queued. It returns nil if there are none, or the node is not the owner.
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, mark *markChange) base.Kept {
+	w, replicas, _ := d.authority().Header(scope, p, class)
+	if len(replicas) == 0 {
+		return nil
+	}
+	d.requests++
+	c := &confirmation{missing: len(replicas), done: make(chan error, 1)}
+	for _, id := range replicas {
+		s := d.replicaStream(scope, id)
+		if s == nil {
+			c.answer(false)
+			continue
+		}
+		d.expedite(s, scope, p)
+		s.waiting[d.requests] = c
+		d.enqueue(s, &requestItem{Number: d.requests, Write: w, Mark: mark})
+		d.breakIfFull(s)
+	}
+	return c.wait
+}
+
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {
+	it.From = from
+	apply, confirm := d.authority().Replicate(it.Write)
+	reply := func(ok bool) {
+		if s := d.streamTo(from); s != nil {
+			d.enqueue(s, &confirmItem{it.Number, ok})
+		}
+	}
+	var stored base.Kept
+	if apply && it.Mark != nil && it.Scope == ownership.Primary {
+		stored = d.storeMark(it.Partition, it.Mark)
+	}
+	if stored == nil {
+		reply(confirm)
+		return
+	}
+	d.running.Go(func() {
+		err := stored(diskTimeout)
+		d.update(func() { reply(confirm && err == nil) })
+	})
+}
+
+func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
+	if s := d.streams[from.ID]; s != nil && s.to == from && s.waiting[it.Number] != nil {
+		s.waiting[it.Number].answer(it.OK)
+		delete(s.waiting, it.Number)
+	}
+}

@@ -1,0 +1,220 @@
+package driver
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+const (
+	// parcelBytes is where a parcel of a stream is closed.
+	parcelBytes = 32 << 10
+	// window bounds the parcels that are sent and not acknowledged, and windowBytes their
+	// size. A heartbeat or a handoff can wait behind that much.
+	window      = 32
+	windowBytes = 256 << 10
+	// maxQueuedBytes is how much may wait for one peer before its stream counts as broken.
+	maxQueuedBytes = 64 << 20
+)
+
+// stream delivers items to one process, once and in order. Its parcels are numbered and
+// pipelined, and are sent again until they are acknowledged, over any connection.
+type stream struct {
+	to ownership.Process
+	// queue holds the parcels that are not acknowledged, oldest first. Only the last
+	// can still grow.
+	queue []*parcel
+	bytes int
+	next  uint64 // the number of the next parcel
+	// paused is set after a failure, until the next heartbeat.
+	paused bool
+
+	// snapshots wait until the stream has room. Their counters are read only then.
+	snapshots []*ownership.Message
+	// waiting are the calls that wait for this replica, by request number.
+	waiting map[uint64]*confirmation
+	// By scope: the latest configuration that the stream has carried, and the one in
+	// which it broke.
+	carried, broken [2]ownership.Version
+}
+
+type parcel struct {
+	number uint64
+	items  []byte
+	state  parcelState
+}
+
+type parcelState uint8
+
+const (
+	filling parcelState = iota
+	inFlight
+	failed
+	acknowledged
+)
+
+// streamTo returns the stream to a process, or nil if a later one has its ID.
+func (d *Driver) streamTo(to ownership.Process) *stream {
+	s := d.streams[to.ID]
+	switch {
+	case s != nil && s.to == to:
+		return s
+	case s != nil && s.to.Instance > to.Instance:
+		return nil
+	case s != nil:
+		s.abandon()
+	}
+	// Its numbers are above those of all earlier streams, so the receiver skips to them.
+	d.opened++
+	s = &stream{to: to, next: d.opened << 32, waiting: make(map[uint64]*confirmation)}
+	d.streams[to.ID] = s
+	return s
+}
+
+// abandon drops everything that is queued.
+func (s *stream) abandon() {
+	for _, c := range s.waiting {
+		c.answer(false)
+	}
+	clear(s.waiting)
+	s.queue, s.bytes, s.snapshots = nil, 0, nil
+}
+
+// enqueue appends an item to a stream.
+func (d *Driver) enqueue(s *stream, it item) {
+	if n := len(s.queue); n == 0 || s.queue[n-1].state != filling || len(s.queue[n-1].items) >= parcelBytes {
+		s.queue = append(s.queue, &parcel{number: s.next})
+		s.next++
+	}
+	last := s.queue[len(s.queue)-1]
+	s.bytes -= len(last.items)
+	last.items = appendItem(last.items, it)
+	s.bytes += len(last.items)
+}
+
+// dispatchOrdered queues a message of the machine on its stream.
+func (d *Driver) dispatchOrdered(m *ownership.Message) {
+	attached := d.attachment(m)
+	s := d.streamTo(m.To)
+	if s == nil || s.broken[m.Scope] == m.Version {
+		return
+	}
+	switch m.Body.(type) {
+	case ownership.Snapshot:
+		s.snapshots = append(s.snapshots, m)
+	case ownership.Ack:
+		d.acknowledge(m)
+	default:
+		d.enqueueMessage(s, m, attached)
+	}
+}
+
+func (d *Driver) enqueueMessage(s *stream, m *ownership.Message, attached *payload) {
+	it := &messageItem{Message: *m, Attached: attached}
+	if s.carried[m.Scope] == m.Version {
+		it.Config = nil
+	} else if m.Config != nil {
+		s.carried[m.Scope] = m.Version
+	}
+	d.enqueue(s, it)
+}
+
+// enqueueSnapshot reads a partition's counters and queues them, unless their epoch is over.
+func (d *Driver) enqueueSnapshot(s *stream, m *ownership.Message) {
+	if c := d.authority().Config(m.Scope); c != nil && c.Version == m.Version {
+		d.enqueueMessage(s, m, d.snapshot(m.Scope, m.Body.(ownership.Snapshot).Partition))
+	}
+}
+
+// expedite queues a partition's snapshot at once, if one is waiting.
+func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
+	s.snapshots = slices.DeleteFunc(s.snapshots, func(m *ownership.Message) bool {
+		due := m.Scope == scope && m.Body.(ownership.Snapshot).Partition == partition
+		if due {
+			d.enqueueSnapshot(s, m)
+		}
+		return due
+	})
+}
+
+// breakIfFull gives up on a peer that cannot keep up. The next epoch starts afresh.
+func (d *Driver) breakIfFull(s *stream) {
+	if s.bytes <= maxQueuedBytes {
+		return
+	}
+	s.abandon()
+	for scope := range s.broken {
+		if c := d.authority().Config(ownership.Scope(scope)); c != nil {
+			s.broken[scope] = c.Version
+		}
+	}
+	s.carried = [2]ownership.Version{}
+	d.log.Warn("a replica cannot keep up; it will get new snapshots", "member", d.authority().name(s.to.ID))
+	d.post(ownership.StreamBroken{Peer: s.to.ID})
+}
+
+// pump sends as much of a stream as its window allows.
+func (d *Driver) pump(s *stream, l *link) {
+	if s.paused {
+		return
+	}
+	for len(s.snapshots) > 0 && s.bytes < windowBytes/2 {
+		m := s.snapshots[0]
+		s.snapshots = s.snapshots[1:]
+		d.enqueueSnapshot(s, m)
+	}
+	size := 0
+	for _, p := range s.queue[:min(len(s.queue), window)] {
+		if size >= windowBytes {
+			break
+		}
+		if size += len(p.items); p.state == inFlight || p.state == acknowledged {
+			continue
+		}
+		p.state = inFlight
+		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, p.items, parcelTimeout, func(accepted bool) {
+			s.settle(p, accepted)
+		})
+	}
+}
+
+func (s *stream) settle(p *parcel, accepted bool) {
+	if !accepted {
+		p.state, s.paused = failed, true
+		return
+	}
+	p.state = acknowledged
+	for len(s.queue) > 0 && s.queue[0].state == acknowledged {
+		s.bytes -= len(s.queue[0].items)
+		s.queue[0], s.queue = nil, s.queue[1:]
+	}
+}
+
+// inbox is the receiving end of a stream.
+type inbox struct {
+	from  ownership.Process
+	next  uint64
+	early map[uint64][]byte // parcels that have overtaken an earlier one
+}
+
+// accept takes in a parcel, and calls deliver with the items of each one whose turn has come.
+func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
+	if h.Oldest > in.next { // the sender has abandoned what came before
+		in.next = h.Oldest
+		clear(in.early)
+	}
+	switch {
+	case h.Number < in.next:
+	case h.Number >= in.next+window:
+		return false
+	case h.Number > in.next:
+		in.early[h.Number] = slices.Clone(items)
+	default:
+		for due := true; due; items, due = in.early[in.next] {
+			delete(in.early, in.next)
+			in.next++
+			deliver(items)
+		}
+	}
+	return true
+}

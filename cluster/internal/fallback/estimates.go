@@ -1,0 +1,59 @@
+package fallback
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// estimateLife is how long an estimate is used. It only has to last until the
+	// failure mode of its call has run.
+	estimateLife = 250 * time.Millisecond
+	// maxEstimates bounds each of the two generations of estimates.
+	maxEstimates = 4096
+)
+
+// estimates are what replicas have lately said of keys whose owners did not answer.
+type estimates struct {
+	mu           sync.Mutex
+	newer, older map[limiter.Subject]estimate
+}
+
+type estimate struct {
+	tags []uint64
+	left []limiter.Result
+	at   int64 // Instant.Mono
+}
+
+// Learn notes what a replica has answered to a peek of call, for the [Share.Do] that follows.
+func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
+	e := estimate{left: left, at: s.clock.Now().Mono}
+	for _, c := range call.Charges {
+		e.tags = append(e.tags, c.Tag)
+	}
+	known := &s.estimates
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	if known.newer == nil || len(known.newer) == maxEstimates {
+		known.newer, known.older = make(map[limiter.Subject]estimate), known.newer
+	}
+	known.newer[call.Subject] = e
+}
+
+// of returns the estimate for call, or nil.
+func (known *estimates) of(call *limiter.Call, now limiter.Instant) []limiter.Result {
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	e, ok := known.newer[call.Subject]
+	if !ok {
+		e = known.older[call.Subject]
+	}
+	sameLimits := slices.EqualFunc(e.tags, call.Charges, func(tag uint64, c limiter.Charge) bool { return tag == c.Tag })
+	if !sameLimits || now.Mono-e.at > int64(estimateLife) {
+		return nil
+	}
+	return e.left
+}

@@ -1,0 +1,48 @@
+package ownership
+
+import "slices"
+
+// Progress says what a node has yet to do, for readiness and logs.
+type Progress struct {
+	// Recovered says that the node is a voter, and knows the owners of this epoch.
+	Recovered bool
+	// Incoming counts the partitions that it is to own and does not own yet, and
+	// Outgoing those that it has yet to hand off.
+	Incoming, Outgoing int
+	// Unsynced counts the partitions of this owner that have a replica out of sync.
+	Unsynced int
+	// Gaps counts the partitions of this owner that may lack counts.
+	Gaps int
+	// Unreachable names the voters of the primary group that the node does not reach.
+	Unreachable []string
+}
+
+// Progress describes the provisional group if there is one, and otherwise the primary.
+func (m *Machine) Progress() Progress {
+	g := m.primary
+	var s Progress
+	for i := range g.config.Members {
+		if member := &g.config.Members[i]; member.votes() && member.ID != m.self.ID && !g.reachesVoter(member) {
+			s.Unreachable = append(s.Unreachable, member.Name)
+		}
+	}
+	slices.Sort(s.Unreachable)
+	if m.provisional != nil {
+		g = m.provisional
+	}
+	s.Recovered = g.joined() && g.recovered
+	for i := range g.partitions {
+		switch p := &g.partitions[i]; {
+		case p.Role != Owner && p.target == m.self.ID:
+			s.Incoming++
+		case p.Role != Owner:
+		case p.target != m.self.ID:
+			s.Outgoing++
+		case slices.ContainsFunc(p.replicas, func(r replica) bool { return r.state != synced }):
+			s.Unsynced++
+		case p.Gap != Complete:
+			s.Gaps++
+		}
+	}
+	return s
+}
