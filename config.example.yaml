@@ -21,6 +21,7 @@
 node:
   name: ""                  # unique in the cluster and the same after a restart; "" is HOSTNAME-GOSSIPPORT
   data_dir: ""              # where this node stores quotas and run-time overrides; "" stores nothing
+  zone: ""                  # failure domain; a key's owner and standby are in different zones where possible
 
 http:
   listen: 127.0.0.1:7380    # where checks are answered; ":7380" is every address

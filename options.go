@@ -8,7 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -30,12 +33,19 @@ const (
 	MaxDeadline = 10 * time.Second
 )
 
+// maxZone is the longest Options.Zone, in bytes.
+const maxZone = 128
+
 // Options configures a Node. The zero value is a lone node on loopback with
 // the built-in policy.
 type Options struct {
 	// Name is the node's stable id, unique in the cluster. Empty:
 	// HOSTNAME-GOSSIPPORT.
 	Name string
+	// Zone is the node's failure domain, such as an availability zone or a
+	// rack, in at most 128 bytes of printable text. A key's owner and standby
+	// are placed in different zones where possible.
+	Zone string
 	// Alone runs a node without listeners and without a cluster; the options
 	// about other nodes are then ignored.
 	Alone bool
@@ -190,6 +200,9 @@ func (o Options) withDefaults() (Options, error) {
 func (o *Options) validate() error {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
+	if len(o.Zone) > maxZone || !utf8.ValidString(o.Zone) || strings.ContainsFunc(o.Zone, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		fault("Zone: must be at most %d bytes of printable text, got %q", maxZone, o.Zone)
+	}
 	if o.EvictAfter != 0 && o.EvictAfter < time.Second {
 		fault("EvictAfter: must be at least 1s, got %v", o.EvictAfter)
 	}

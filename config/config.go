@@ -34,6 +34,9 @@ type Node struct {
 	// DataDir is the directory for what the node keeps over a restart. Empty:
 	// it keeps nothing.
 	DataDir string `yaml:"data_dir"`
+	// Zone is the node's failure domain. A key's owner and standby are placed
+	// in different zones where possible.
+	Zone string `yaml:"zone"`
 }
 
 // HTTP is the front door.

@@ -109,7 +109,7 @@ func TestBadFiles(t *testing.T) {
 		{"two documents", "log: {level: info}\n---\nlog: {level: warn}\n", []string{"2: a second YAML document begins here: merge the two, or give each policy its own file in policies_dir"}},
 		{"alias", "http: {listen: &a ':80'}\ncluster:\n  role: *a\n", []string{`3: cluster.role: must be owner or client, got ":80"`}},
 		{"alias of itself", "http: &a\n  tls: *a\n", []string{"2: the alias *a is inside its own anchor: write the value out"}},
-		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir"}},
+		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir, zone"}},
 		{"merge beside other settings", "policies:\n- &a {name: a, limits: [{algorithm: sliding_log, rate: 5/s}]}\n- {<<: *a, name: b, on_unreachable: x}\n", []string{
 			`3: policies[1].on_unreachable: must be local, allow or deny, got "x"`}},
 		{"tag", "limiter: {max_keys: !size \"5\"}\n", []string{"1: this YAML tag is not supported: remove it, or quote a value that begins with !"}},

@@ -69,6 +69,7 @@ var settingFields = map[string]about{
 	"Config.policies":     {text: "The rate limit policies. If there are none, a built-in policy named default allows 100/min for each key with a sliding_window."},
 
 	"Node.data_dir": {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at an orderly stop. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
+	"Node.zone":     {text: "The node's failure domain, such as an availability zone or a rack, in at most 128 bytes of printable text. A key's owner and standby are placed in different zones where possible."},
 	"Node.name": {text: "The node's name. It must be unique in the cluster and stable across restarts. If empty, it is HOSTNAME-GOSSIPPORT.",
 		pattern: `^([A-Za-z0-9][A-Za-z0-9._-]*)?$`},
 

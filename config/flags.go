@@ -11,6 +11,7 @@ import (
 var flagNames = map[string]string{
 	"node.name":      "--name",
 	"node.data_dir":  "--data-dir",
+	"node.zone":      "--zone",
 	"http.listen":    "--http",
 	"cluster.gossip": "--gossip",
 	"cluster.peer":   "--peer",

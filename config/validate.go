@@ -3,7 +3,10 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // problem is a fault whose place is not known yet.
@@ -74,10 +77,16 @@ func (v *validator) node() {
 		v.report("node.name", "must be at most %d letters, digits, '.', '_' or '-', beginning with a letter or digit, got %q",
 			maxNodeName, printable(name))
 	}
+	if zone := v.Node.Zone; len(zone) > maxZone || !utf8.ValidString(zone) || strings.ContainsFunc(zone, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		v.report("node.zone", "must be at most %d bytes of printable text, got %q", maxZone, printable(zone))
+	}
 }
 
 // maxNodeName keeps a node's gossip metadata within memberlist's 512 bytes.
 const maxNodeName = 128
+
+// maxZone is the longest node.zone, in bytes.
+const maxZone = 128
 
 func (v *validator) headers() {
 	list, seen := v.HTTP.Headers, make(map[string]bool)

@@ -41,8 +41,8 @@ type NodeOptions struct {
 	// DataDir is where the node keeps what outlives it, such as t.TempDir().
 	// Empty: it keeps nothing, unless Options.Disks is set.
 	DataDir string
-	// Zone puts the node in a group that can fail together; see [Cluster.Zone]
-	// and [Cluster.CutZone].
+	// Zone is the node's murmurate.Options.Zone. It also puts the node in a
+	// group that can fail together; see [Cluster.Zone] and [Cluster.CutZone].
 	Zone string
 	// ClockOffset is how far the node's murmurate.Options.WallClock is ahead
 	// from its start on, or behind if negative. Windows follow that clock only
@@ -134,6 +134,7 @@ func (c *Cluster) murmurate(name string, o NodeOptions) (murmurate.Options, erro
 	addr := c.address(name)
 	options := murmurate.Options{
 		Name:       name,
+		Zone:       o.Zone,
 		Gossip:     netip.AddrPortFrom(addr, gossipPort).String(),
 		Peer:       netip.AddrPortFrom(addr, peerPort).String(),
 		Join:       c.seeds(name, o),

@@ -20,6 +20,7 @@ func nodeOptions(cfg *config.Config, log *slog.Logger) (murmurate.Options, error
 	return murmurate.Options{
 		Name:          cfg.Node.Name,
 		DataDir:       cfg.Node.DataDir,
+		Zone:          cfg.Node.Zone,
 		Gossip:        c.Gossip,
 		Peer:          c.Peer,
 		Advertise:     c.Advertise,

@@ -21,6 +21,7 @@ var serveFlags = []struct{ flag, setting, usage string }{
 	{"peer", "cluster.peer", "listen for checks forwarded by other nodes on `ADDR`, ip:port"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
 	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR` (default memory only)"},
+	{"zone", "node.zone", "failure domain of this node; a key's owner and standby avoid sharing a `ZONE`"},
 }
 
 const (
