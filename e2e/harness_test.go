@@ -63,6 +63,7 @@ type node struct {
 
 	mu  sync.Mutex
 	log bytes.Buffer // stdout and stderr
+	tee io.Writer    // setup.log
 }
 
 // setup is what differs from a node on free loopback ports.
@@ -71,6 +72,8 @@ type setup struct {
 	env  []string // MURMURATE_...
 	args []string
 	by   []string // the command line that runs the program, if something is to stand before it
+	// log receives the node's output, which a failing test then does not print.
+	log io.Writer
 }
 
 // start runs `serve` on free ports and waits until it listens.
@@ -83,7 +86,7 @@ func start(t *testing.T, s setup) *node {
 	if !strings.Contains(strings.Join(s.args, " "), "--gossip") {
 		args = append(args, "--gossip", "127.0.0.1:0")
 	}
-	n := &node{t: t, name: s.name, ready: make(chan struct{}), done: make(chan struct{})}
+	n := &node{t: t, name: s.name, tee: s.log, ready: make(chan struct{}), done: make(chan struct{})}
 	line := slices.Concat(s.by, []string{program}, args)
 	n.cmd = exec.Command(line[0], line[1:]...)
 	n.cmd.Env = append(os.Environ(), s.env...)
@@ -102,7 +105,7 @@ func start(t *testing.T, s setup) *node {
 	t.Cleanup(func() {
 		_ = n.cmd.Process.Kill()
 		<-n.done
-		if t.Failed() {
+		if t.Failed() && s.log == nil {
 			t.Logf("%s said:\n%s", n.name, n.said())
 		}
 	})
@@ -138,6 +141,9 @@ func (n *node) follow(stdout io.Reader, listening chan struct{}) {
 func (n *node) Write(p []byte) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.tee != nil {
+		_, _ = n.tee.Write(p)
+	}
 	return n.log.Write(p)
 }
 

@@ -19,6 +19,8 @@ import (
 type bridged struct {
 	*fleet
 	hub string // the bridge's namespace
+	// on adds to s what runs a node in the namespace of a host.
+	on func(host string, s setup) setup
 }
 
 const bridgeSecret = "MURMURATE_CLUSTER_SECRET=a secret of nodes on a bridge"
@@ -27,6 +29,14 @@ var bridges atomic.Int32 // of this process
 
 // newBridged starts size nodes, each as s says.
 func newBridged(t *testing.T, size int, s setup) *bridged {
+	t.Helper()
+	b := newBridge(t, size)
+	b.fleet = newFleet(t, size, func(name string) setup { return b.on(name, s) })
+	return b
+}
+
+// newBridge makes the namespaces of the hosts n1 to nN, and starts no node.
+func newBridge(t *testing.T, size int) *bridged {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -55,7 +65,7 @@ func newBridged(t *testing.T, size int, s setup) *bridged {
 		run(t, "", "ip", "-n", space(name), "link", "set", "eth0", "up")
 		run(t, "", "ip", "-n", space(name), "link", "set", "lo", "up")
 	}
-	b.fleet = newFleet(t, size, func(name string) setup {
+	b.on = func(name string, s setup) setup {
 		// Loopback is that of the namespace; the address is this node's alone so
 		// that it says which one is meant.
 		http := fmt.Sprintf("127.%d.0.%s:7380", number, strings.TrimPrefix(name, "n"))
@@ -66,7 +76,7 @@ func newBridged(t *testing.T, size int, s setup) *bridged {
 			args: append([]string{"--http", http, "--gossip", address(name) + ":7381", "--peer", address(name) + ":7382"},
 				s.args...),
 		}
-	})
+	}
 	return b
 }
 
@@ -125,11 +135,24 @@ type way struct{ from, to *node }
 // drop has the bridge drop what goes these ways, and nothing else.
 func (b *bridged) drop(t *testing.T, ways ...way) {
 	t.Helper()
+	var links []link
+	for _, w := range ways {
+		links = append(links, link{w.from.name, w.to.name})
+	}
+	b.dropLinks(t, links...)
+}
+
+// link is traffic from one host to another.
+type link struct{ from, to string }
+
+// dropLinks is drop for nodes that are not named after their hosts.
+func (b *bridged) dropLinks(t *testing.T, links ...link) {
+	t.Helper()
 	var rules strings.Builder
 	rules.WriteString("table bridge cut\ndelete table bridge cut\ntable bridge cut {\nchain forward {\n")
 	rules.WriteString("type filter hook forward priority 0\n")
-	for _, w := range ways {
-		fmt.Fprintf(&rules, "iifname %q oifname %q drop\n", w.from.name, w.to.name)
+	for _, l := range links {
+		fmt.Fprintf(&rules, "iifname %q oifname %q drop\n", l.from, l.to)
 	}
 	rules.WriteString("}\n}\n")
 	run(t, rules.String(), "ip", "netns", "exec", b.hub, find(t, "nft"), "-f", "-")
