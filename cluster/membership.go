@@ -69,6 +69,9 @@ type MembershipOptions struct {
 	Label string
 	// GossipKey encrypts gossip: 16, 24 or 32 bytes. Nil: no encryption.
 	GossipKey []byte
+	// SecondaryGossipKey also decrypts gossip, while GossipKey is rotated. It
+	// requires GossipKey. Nil: none.
+	SecondaryGossipKey []byte
 	// Shared is a hash of what all members must have in common besides Label
 	// and GossipKey: the ring's parameters and the identity key. A node with
 	// another one never becomes a member.
@@ -128,7 +131,7 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 	options := membership.Options{
 		ID: o.ID, Incarnation: o.Incarnation, Role: base.Role(o.Role), Version: o.Version,
 		GossipAddress: o.GossipAddress, Advertise: o.Advertise, PeerAddress: o.PeerAddress, Join: o.Join,
-		Label: o.Label, GossipKey: o.GossipKey, Shared: o.Shared,
+		Label: o.Label, GossipKey: o.GossipKey, SecondaryGossipKey: o.SecondaryGossipKey, Shared: o.Shared,
 		Settled: o.Settled, Trouble: o.Trouble, Keeps: o.Keeps,
 		Placement: o.Placement, Save: o.Save, EvictAfter: o.EvictAfter,
 		Logger: o.Logger, Transport: o.Transport, Resolve: o.Resolve,

@@ -46,16 +46,9 @@ func DeriveKey(secret, purpose string, n int) ([]byte, error) {
 // gives the key of an ed25519 authority, and the node makes itself a
 // certificate of it, renewed long before it expires.
 func SecretTLS(secret string) (*tls.Config, error) {
-	if secret == "" {
-		return nil, errors.New("cluster secret: must not be empty")
-	}
-	seed, err := DeriveKey(secret, "peer authority", ed25519.SeedSize)
+	a, err := secretAuthority(secret)
 	if err != nil {
 		return nil, err
-	}
-	a, err := newAuthority(ed25519.NewKeyFromSeed(seed))
-	if err != nil {
-		return nil, fmt.Errorf("make the peer authority: %w", err)
 	}
 	if _, err := a.current(); err != nil {
 		return nil, fmt.Errorf("make the peer certificate: %w", err)
@@ -72,6 +65,37 @@ func SecretTLS(secret string) (*tls.Config, error) {
 		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return a.current() },
 		SessionTicketsDisabled: true,
 	}, nil
+}
+
+// RotatingSecretTLS is like [SecretTLS], but also accepts peers whose certificates
+// derive from secondary. The node's own certificate derives from secret.
+func RotatingSecretTLS(secret, secondary string) (*tls.Config, error) {
+	config, err := SecretTLS(secret)
+	if err != nil {
+		return nil, err
+	}
+	other, err := secretAuthority(secondary)
+	if err != nil {
+		return nil, err
+	}
+	config.RootCAs.AddCert(other.certificate) // ClientCAs is the same pool
+	return config, nil
+}
+
+// secretAuthority derives the authority of a secret.
+func secretAuthority(secret string) (*authority, error) {
+	if secret == "" {
+		return nil, errors.New("cluster secret: must not be empty")
+	}
+	seed, err := DeriveKey(secret, "peer authority", ed25519.SeedSize)
+	if err != nil {
+		return nil, err
+	}
+	a, err := newAuthority(ed25519.NewKeyFromSeed(seed))
+	if err != nil {
+		return nil, fmt.Errorf("make the peer authority: %w", err)
+	}
+	return a, nil
 }
 
 // authority signs this node's certificates.

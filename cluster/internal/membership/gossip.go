@@ -24,6 +24,9 @@ func gossipConfig(o *Options, name string, a addresses, transport memberlist.Tra
 	c.Name = name
 	c.Label = o.Label
 	c.SecretKey = o.GossipKey
+	if len(o.SecondaryGossipKey) > 0 {
+		c.Keyring, _ = memberlist.NewKeyring([][]byte{o.SecondaryGossipKey}, o.GossipKey) // validate has checked both
+	}
 	c.Transport = transport
 	c.BindAddr = a.bind.Addr().String()
 	c.BindPort = int(a.advertise.Port())

@@ -48,6 +48,9 @@ type Options struct {
 	Label string
 	// GossipKey encrypts gossip: 16, 24 or 32 bytes. Nil: no encryption.
 	GossipKey []byte
+	// SecondaryGossipKey also decrypts gossip, while GossipKey is rotated. It
+	// requires GossipKey. Nil: none.
+	SecondaryGossipKey []byte
 	// Shared is a hash of what all members must have in common besides Label
 	// and GossipKey: the ring's parameters and the identity key. A node with
 	// another one never becomes a member.
@@ -107,6 +110,8 @@ func (o *Options) validate() error {
 	default:
 		check(false, "gossip key: must be 16, 24 or 32 bytes, got %d", len(o.GossipKey))
 	}
+	check(len(o.SecondaryGossipKey) == 0 || len(o.GossipKey) > 0 && memberlist.ValidateKey(o.SecondaryGossipKey) == nil,
+		"secondary gossip key: must be 16, 24 or 32 bytes, and requires a gossip key")
 	check(o.EvictAfter >= time.Second, "cluster.evict_after: must be at least 1s, got %v", o.EvictAfter)
 	check(o.Connect != nil, "Connect: must be set")
 	return errors.Join(faults...)

@@ -1,0 +1,33 @@
+package transport
+
+import (
+	"crypto/tls"
+	"testing"
+)
+
+// Nodes in neighbouring rounds of a rotation connect in both directions, and no others do.
+func TestRotatingSecretTLS(t *testing.T) {
+	t.Parallel()
+	rotating := func(secret, secondary string) *tls.Config {
+		config, err := RotatingSecretTLS(secret, secondary)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return config
+	}
+	rounds := []*tls.Config{secretTLS(t, "old"), rotating("old", "new"), rotating("new", "old"), secretTLS(t, "new")}
+	for i, server := range rounds {
+		s := startServer(t, ServerOptions{TLS: server, Handler: &counter{}})
+		for j, client := range rounds {
+			c := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: client})
+			if max(i-j, j-i) <= 1 {
+				eventually(t, "a session", c.Reachable)
+				continue
+			}
+			eventually(t, "a refusal", func() bool { return c.LastError() != nil })
+			if c.Reachable() {
+				t.Errorf("round %d connects to round %d", j, i)
+			}
+		}
+	}
+}
