@@ -20,7 +20,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	gossipKey, err := o.gossipKey()
+	gossipKey, secondaryKey, err := o.gossipKeys()
 	if err != nil {
 		return err
 	}
@@ -80,6 +80,8 @@ func (n *Node) startClustered(ctx context.Context) error {
 		Transport:     gossip,
 		Placement:     places,
 		Save:          n.data.PlacementSaver(),
+
+		SecondaryGossipKey: secondaryKey,
 	})
 	if err != nil {
 		return errors.Join(err, shutDown(gossip))
@@ -94,7 +96,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	select {
 	case <-n.members.OwnersKnown():
 		n.awaitOwnVote(ctx)
-		return nil
+		return n.checkClusterIdentity()
 	case err := <-n.members.Failed():
 		return err
 	case <-ctx.Done():

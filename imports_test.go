@@ -49,6 +49,7 @@ internal/resources               < limiter
 internal/connlimit               <
 internal/testcert                <
 internal/token                   <
+internal/identitykey             < transport cluster internal/token
 internal/receipt                 < limiter transport internal/codec internal/token
 internal/testhook                < transport cluster journal
 internal/logsample               <
@@ -59,14 +60,14 @@ internal/overrideindex           < limiter policy cluster
 internal/decide                  < limiter policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
 internal/wait                    < limiter policy internal/decide internal/lease
-.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/lease internal/overrideindex internal/peering internal/tables internal/testhook internal/token internal/wait
+.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/identitykey internal/lease internal/overrideindex internal/peering internal/tables internal/testhook internal/token internal/wait
 httpapi                          < limiter policy
 observe                          < limiter cluster transport httpapi
 testcluster                      < . cluster limiter policy internal/memnet
 testcluster/integration          <
 testcluster/scenario             < . testcluster cluster limiter policy
-config                           < . policy limiter cluster internal/resources internal/configfile
-cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/configfile internal/load internal/connlimit internal/resources
+config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey
+cmd/murmurate                    < . config httpapi observe cluster limiter policy internal/configfile internal/identitykey internal/load internal/connlimit internal/resources
 `
 
 // thirdPartyRules says which package may import which module. Each module

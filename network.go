@@ -106,6 +106,8 @@ func (n *Node) peerTLS() (*tls.Config, error) {
 			return nil, err
 		}
 		return n.certificates.TLS(), nil
+	case o.SecondarySecret != "":
+		return transport.RotatingSecretTLS(o.Secret, o.SecondarySecret)
 	case o.Secret != "":
 		return transport.SecretTLS(o.Secret)
 	}

@@ -94,13 +94,11 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 }
 
 func (n *Node) start(ctx context.Context) (err error) {
-	if n.identity, err = n.options.identity(); err != nil {
-		return err
-	}
-	tokens, err := n.options.signer()
+	identity, tokens, err := n.options.identity()
 	if err != nil {
 		return err
 	}
+	n.identity = identity
 	if err := n.startCounters(); err != nil {
 		return err
 	}
@@ -131,6 +129,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 func (n *Node) startCounters() (err error) {
 	o := &n.options
 	if n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger); err != nil {
+		return err
+	}
+	if err := n.data.GuardIdentity(n.storedKey()); err != nil {
 		return err
 	}
 	sizes := tables.Options{
@@ -168,12 +169,7 @@ func (n *Node) startCounters() (err error) {
 
 // checkIdentity compares the node's identity key with the data directory's.
 func (n *Node) checkIdentity() error {
-	unlabelled := Options{Label: DefaultLabel}
-	return n.data.CheckIdentity(datadir.Key{
-		Check:         n.identity.Check(),
-		ClusterHashes: []uint64{n.options.shared(n.identity), unlabelled.shared(n.identity)},
-		Default:       developmentKey,
-	}, n.overrides.All())
+	return n.data.CheckIdentity(n.storedKey(), n.overrides.All())
 }
 
 func (n *Node) startAlone() error {

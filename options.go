@@ -1,7 +1,6 @@
 package murmurate
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,11 +15,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"
-	"github.com/murmurate/murmurate/transport"
 )
 
 // Defaults of Options.
@@ -68,9 +65,14 @@ type Options struct {
 	// Secret encrypts gossip and authenticates peers. Needed as soon as
 	// Gossip or Peer is not on loopback, unless Insecure.
 	Secret string
-	// IdentityKey is the key of the subject fingerprints. Empty: derived
-	// from Secret. Pin it before the first rotation of Secret, or every
-	// counter starts afresh.
+	// SecondarySecret is accepted from other nodes in addition to Secret. It
+	// requires IdentityKey. To rotate the secret, restart the nodes one at a time
+	// in three rounds: with the new secret here, with the two swapped, and with
+	// this field empty.
+	SecondarySecret string
+	// IdentityKey is the key of the subject fingerprints, and signs receipts and
+	// leases. Empty: derived from Secret. To keep them when Secret changes, set it
+	// to the old Secret or to the output of "murmurate config identity-key".
 	IdentityKey string
 	// Insecure permits listening beyond loopback without a Secret.
 	Insecure bool
@@ -221,6 +223,9 @@ func (o *Options) validate() error {
 	if err := o.keeps(o.Policies); err != nil {
 		fault("Policies: %w", err)
 	}
+	if err := o.validateSecrets(); err != nil {
+		faults = append(faults, err)
+	}
 	if o.Alone {
 		return errors.Join(faults...)
 	}
@@ -273,38 +278,6 @@ func (o *Options) defaultName(peer net.Addr) string {
 		_, port, _ = net.SplitHostPort(peer.String())
 	}
 	return host + "-" + port
-}
-
-// identity derives the fingerprint key.
-func (o *Options) identity() (cluster.Identity, error) {
-	key, err := transport.DeriveKey(o.keyMaterial(), "identity", cluster.IdentityKeyBytes)
-	if err != nil {
-		return cluster.Identity{}, err
-	}
-	return cluster.NewIdentity(key)
-}
-
-// signer derives the key of the tokens that clients are given.
-func (o *Options) signer() (token.Signer, error) {
-	key, err := transport.DeriveKey(o.keyMaterial(), "token", token.KeyBytes)
-	return token.NewSigner(key), err
-}
-
-// keyMaterial is what stays when the secret changes, if it was pinned.
-func (o *Options) keyMaterial() string { return cmp.Or(o.IdentityKey, o.Secret, developmentKey) }
-
-// developmentKey is the identity key without any secret. It keeps keys out
-// of sight, and nothing more.
-const developmentKey = "murmurate development identity key"
-
-// gossipKeyBytes selects AES-256 for gossip.
-const gossipKeyBytes = 32
-
-func (o *Options) gossipKey() ([]byte, error) {
-	if o.Secret == "" {
-		return nil, nil
-	}
-	return transport.DeriveKey(o.Secret, "gossip", gossipKeyBytes)
 }
 
 // shared is a hash of what all members must have in common.

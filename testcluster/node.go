@@ -38,6 +38,9 @@ type NodeOptions struct {
 	Policies []policy.Policy
 	// Secret encrypts gossip and authenticates peers. Empty: neither.
 	Secret string
+	// SecondarySecret and IdentityKey are those of murmurate.Options, for tests
+	// that rotate Secret.
+	SecondarySecret, IdentityKey string
 	// DataDir is where the node keeps what outlives it, such as t.TempDir().
 	// Empty: it keeps nothing, unless Options.Disks is set.
 	DataDir string
@@ -147,6 +150,9 @@ func (c *Cluster) murmurate(name string, o NodeOptions) (murmurate.Options, erro
 		EvictAfter: c.options.EvictAfter,
 		NoStandby:  c.options.NoStandby,
 		Policies:   set,
+
+		SecondarySecret: o.SecondarySecret,
+		IdentityKey:     o.IdentityKey,
 	}
 	if c.options.Logger != nil {
 		options.Logger = c.options.Logger.With("node", name)

@@ -3,6 +3,8 @@ package datadir
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -19,6 +21,8 @@ type identityRecord struct {
 	// Shared stands in for Check in a directory that was written before the key
 	// was recorded. It is the placement's hash, which covers the label as well.
 	Shared uint64 `json:"shared,omitempty"`
+	// Rotated is set once the node has run with this key during a secret rotation.
+	Rotated bool `json:"rotated,omitempty"`
 	// Stranded is set by the first start with another key.
 	Stranded *stranded `json:"stranded,omitempty"`
 }
@@ -39,6 +43,41 @@ type Key struct {
 	ClusterHashes []uint64
 	// Default is the key of a node without a secret. An error message names it.
 	Default string
+	// Pinned is set if the key is configured instead of derived from the secret.
+	Pinned bool
+	// Rotating is set if the node has a secondary secret.
+	Rotating bool
+}
+
+// GuardIdentity returns an error if a secret rotation would change the identity key
+// of the directory's records by mistake: the key differs during the rotation, or is
+// not pinned after it. It writes nothing. Call it before [Dir.LoadSnapshot], which
+// discards the saved counters of another key.
+func (d *Dir) GuardIdentity(key Key) error {
+	if d.journal == nil {
+		return nil
+	}
+	stored, err := d.storedIdentity(d.journal.Bucket(journal.Identity))
+	if err != nil {
+		return fmt.Errorf("data directory %s: reading its identity record: %w", d.path, err)
+	}
+	mistake := key.Rotating || stored.Rotated && !key.Pinned
+	// With Stranded set the key changed before this start, and Trouble reports that.
+	if !mistake || key.matches(stored) || stored.Stranded != nil || !d.hasFingerprints() {
+		return nil
+	}
+	return fmt.Errorf("data directory %s was written with another identity key, and starting would lose its counters and overrides: "+
+		"set cluster.identity_key to the output of `murmurate config identity-key` for the previous configuration, "+
+		"and keep it after the rotation; to start afresh instead, use an empty data directory", d.path)
+}
+
+// hasFingerprints reports whether the directory may hold counters or overrides.
+func (d *Dir) hasFingerprints() bool {
+	if _, err := os.Lstat(filepath.Join(d.path, snapshotName)); err == nil || d.counters.Len() > 0 {
+		return true
+	}
+	overrides, err := d.overrides.All()
+	return err != nil || len(overrides) > 0
 }
 
 // CheckIdentity compares the node's identity key with the data directory's. The
@@ -53,8 +92,9 @@ func (d *Dir) CheckIdentity(key Key, overrides []cluster.Override) error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: reading its identity record: %w", d.path, err)
 	}
-	next := identityRecord{Check: key.Check}
+	next := identityRecord{Check: key.Check, Rotated: key.Rotating}
 	if key.matches(stored) {
+		next.Rotated = next.Rotated || stored.Rotated
 		if stored.Stranded != nil {
 			d.log.Warn("the data directory's original identity key is in use again; quota use and overrides recorded with the other key do not apply",
 				"data_dir", d.path)

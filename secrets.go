@@ -1,0 +1,92 @@
+package murmurate
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/datadir"
+	"github.com/murmurate/murmurate/internal/identitykey"
+	"github.com/murmurate/murmurate/internal/token"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// validateSecrets returns the errors in Secret, SecondarySecret and IdentityKey.
+func (o *Options) validateSecrets() error {
+	if _, err := identitykey.Resolve(o.IdentityKey, o.Secret); err != nil {
+		return fmt.Errorf("IdentityKey: %w", err)
+	}
+	var problem string
+	switch {
+	case o.SecondarySecret == "":
+		return nil
+	case o.Secret == "":
+		problem = "requires Secret"
+	case o.SecondarySecret == o.Secret:
+		problem = "must differ from Secret: set one to the old secret and the other to the new one"
+	case o.IdentityKey == "":
+		problem = "requires IdentityKey, because changing Secret would otherwise lose all counters, overrides, receipts and leases: " +
+			"set IdentityKey to the old secret, and keep it after the rotation"
+	default:
+		return nil
+	}
+	return fmt.Errorf("SecondarySecret: %s", problem)
+}
+
+// identity returns the keys of fingerprints and of the tokens that clients are given.
+func (o *Options) identity() (cluster.Identity, token.Signer, error) {
+	key, err := identitykey.Resolve(o.IdentityKey, o.Secret)
+	if err != nil {
+		return cluster.Identity{}, token.Signer{}, err
+	}
+	identity, err := cluster.NewIdentity(key.Fingerprints)
+	return identity, token.NewSigner(key.Tokens), err
+}
+
+// storedKey describes the node's identity key to the data directory.
+func (n *Node) storedKey() datadir.Key {
+	o, unlabelled := &n.options, Options{Label: DefaultLabel}
+	return datadir.Key{
+		Check:         n.identity.Check(),
+		ClusterHashes: []uint64{o.shared(n.identity), unlabelled.shared(n.identity)},
+		Default:       identitykey.Development,
+		Pinned:        o.IdentityKey != "",
+		Rotating:      o.SecondarySecret != "",
+	}
+}
+
+// gossipKeyBytes selects AES-256 for gossip.
+const gossipKeyBytes = 32
+
+// gossipKeys derives the keys of Secret and SecondarySecret. An empty secret gives nil.
+func (o *Options) gossipKeys() (primary, secondary []byte, err error) {
+	if o.Secret != "" {
+		primary, err = transport.DeriveKey(o.Secret, "gossip", gossipKeyBytes)
+	}
+	if o.SecondarySecret != "" && err == nil {
+		secondary, err = transport.DeriveKey(o.SecondarySecret, "gossip", gossipKeyBytes)
+	}
+	return primary, secondary, err
+}
+
+var errClusterIdentity = errors.New("the nodes in cluster.join have another identity key, so this node would serve alone with empty counters: " +
+	"set cluster.identity_key to the output of `murmurate config identity-key` for a node that is running; " +
+	"to change the key on purpose, stop all nodes first")
+
+// checkClusterIdentity returns an error if the node is alone because its seeds have
+// another identity key. Otherwise it would become ready, and a rolling restart would go
+// on to replace every node. An explicit IdentityKey outside a rotation counts as deliberate.
+func (n *Node) checkClusterIdentity() error {
+	o := &n.options
+	if o.Secret == "" || o.IdentityKey != "" && o.SecondarySecret == "" {
+		return nil
+	}
+	r := n.members.Readiness()
+	for _, c := range r.Conditions {
+		if r.Alone && strings.Contains(c.Detail, "another identity key") {
+			return errClusterIdentity
+		}
+	}
+	return nil
+}
