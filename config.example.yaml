@@ -9,6 +9,7 @@
 # named after its setting: MURMURATE_HTTP_LISTEN is http.listen; separate
 # list elements with commas. The secrets can be kept in files of their
 # own, whose names go to MURMURATE_CLUSTER_SECRET_FILE,
+# MURMURATE_CLUSTER_SECONDARY_SECRET_FILE,
 # MURMURATE_CLUSTER_IDENTITY_KEY_FILE, MURMURATE_HTTP_AUTH_TOKENS_FILE and
 # MURMURATE_HTTP_CHECK_TOKENS_FILE.
 #
@@ -51,6 +52,7 @@ cluster:
   label: murmurate          # clusters with different labels never mix
   role: owner               # a client asks and forwards, but counts no keys
   secret: ""                # the same on every node; needed as soon as gossip or peer is not on loopback
+  secondary_secret: ""      # also accepted from other nodes, while you rotate secret; requires identity_key
   identity_key: ""          # makes the fingerprints of keys; "" derives it from secret; pin it before changing the secret
   insecure: false           # true: beyond loopback without a secret, on a network where everybody is trusted
   tls:

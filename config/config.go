@@ -101,6 +101,9 @@ type Cluster struct {
 	Role string `yaml:"role"`
 	// Secret encrypts gossip and authenticates peers.
 	Secret string `yaml:"secret" secret:"true"`
+	// SecondarySecret is accepted from other nodes in addition to Secret, during
+	// a rotation. It requires IdentityKey.
+	SecondarySecret string `yaml:"secondary_secret" secret:"true"`
 	// IdentityKey is the key of the subject fingerprints. Empty: derived
 	// from Secret.
 	IdentityKey string `yaml:"identity_key" secret:"true"`

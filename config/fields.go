@@ -98,7 +98,7 @@ var settingFields = map[string]about{
 	"Cluster.label":        {text: "A name of 1 to 255 bytes that separates clusters on the same network."},
 	"Cluster.role":         {text: "An owner holds counters. A client only forwards checks, and requires join.", choices: roles},
 	"Cluster.secret":       {text: "Encrypts gossip and authenticates peers. Use the same value, of at least 16 bytes, on every node. Required when gossip or peer is not on loopback."},
-	"Cluster.identity_key": {text: "The secret from which key fingerprints derive. Use the same value, of at least 16 bytes, on every node. If empty, secret is used. To keep counters when you change secret, set this to the old secret."},
+	"Cluster.identity_key": {text: "The secret from which key fingerprints derive. Use the same value, of at least 16 bytes, on every node. If empty, secret is used. To keep counters when you change secret, first set this to the output of murmurate config identity-key."},
 	"Cluster.insecure":     {text: "Allows non-loopback gossip and peer addresses without a secret. Use it only on a trusted network."},
 	"Cluster.tls":          {text: "Your own certificates for peer connections. Set all three files, or none to derive certificates from secret."},
 	"Cluster.deadline":     {text: "How long a check may wait for another node before its policy's on_unreachable applies: 1ms to 10s.", pattern: durationPattern},
@@ -106,6 +106,8 @@ var settingFields = map[string]about{
 	"Cluster.denied_cache": {text: "Whether this node caches denials from other nodes for up to a second. A reset through another node can take that long to apply."},
 	"Cluster.standby":      {text: "Whether nodes replicate counters and take over from a failed node. Use the same value on every node. If false, a crash loses that node's counters."},
 	"Cluster.evict_after":  {text: "How long a node may be unreachable by most other nodes before they evict it and take over its keys; at least 1s. An evicted node can rejoin.", pattern: durationPattern},
+
+	"Cluster.secondary_secret": {text: "A second secret that this node accepts from other nodes while you rotate secret. The node never sends with it. Requires identity_key."},
 
 	"PeerTLS.cert": {text: "PEM file of this node's certificate, with its chain."},
 	"PeerTLS.key":  {text: "PEM file of the certificate's private key."},

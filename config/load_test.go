@@ -116,6 +116,8 @@ func TestEverySetting(t *testing.T) {
 			Insecure:    true,
 			Deadline:    1500 * time.Millisecond,
 			EvictAfter:  time.Hour,
+
+			SecondarySecret: "the secret that is rotated out",
 		},
 		Limiter: Limiter{MaxKeys: 2_000_000},
 		Log:     Log{Level: "debug", Format: "json"},
@@ -290,6 +292,7 @@ func TestPrintReadsBack(t *testing.T) {
 	t.Parallel()
 	secrets := []string{
 		"MURMURATE_CLUSTER_SECRET=a secret of sixteen bytes or more",
+		"MURMURATE_CLUSTER_SECONDARY_SECRET=the secret that is rotated out",
 		"MURMURATE_CLUSTER_IDENTITY_KEY=an identity key of its own",
 		"MURMURATE_HTTP_AUTH_TOKENS=0123456789abcdef,fedcba9876543210==",
 		"MURMURATE_HTTP_CHECK_TOKENS=check-0123456789",
@@ -341,7 +344,7 @@ func TestPrintHidesEverySecret(t *testing.T) {
 			}
 		}
 	}
-	if secrets != 4 {
+	if secrets != 5 {
 		t.Errorf("%d settings are secret", secrets)
 	}
 	if !reflect.DeepEqual(*c, before) {

@@ -112,13 +112,8 @@ First upgrade, one node at a time and without downtime:
 For a secret without braces, such as '$CLUSTER_SECRET_VALUE', replace step 2: leave the
 file as it is and set 'MURMURATE_CLUSTER_IDENTITY_KEY' to the same text.
 
-Then replace the secret. Nodes with different secrets cannot communicate, so this needs
-a restart of the whole cluster:
-
-1. Generate a secret with 'openssl rand -base64 32' and export it as 'CLUSTER_SECRET' on
-   every node.
-2. Write 'secret: ${CLUSTER_SECRET}' in the file. Leave the identity key unchanged.
-3. Stop all nodes, then start them with '--expand-env'.
+Then [rotate the secret](privacy.md#rotating-the-secret), starting at step 2. Leave the
+identity key unchanged.
 
 If you can stop the cluster right away, skip the first part. Export a real
 'CLUSTER_SECRET', stop all nodes, move the data directory if needed, and start each with:

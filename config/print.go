@@ -25,6 +25,7 @@ func (c *Config) Redacted() *Config {
 		}
 	}
 	hide(&shown.Cluster.Secret)
+	hide(&shown.Cluster.SecondarySecret)
 	hide(&shown.Cluster.IdentityKey)
 	for _, tokens := range []*[]string{&shown.HTTP.AuthTokens, &shown.HTTP.CheckTokens} {
 		*tokens = slices.Clone(*tokens)

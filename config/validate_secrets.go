@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/identitykey"
 )
 
 // minSecret is the least length of a secret, in bytes.
@@ -16,13 +18,35 @@ var bearerToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
 
 func (v *validator) secrets() {
 	v.secret("cluster.secret", v.Cluster.Secret)
+	v.secondarySecret()
 	v.secret(identityKeyPath, v.Cluster.IdentityKey)
+	if _, err := identitykey.Resolve(v.Cluster.IdentityKey, ""); err != nil {
+		v.report(identityKeyPath, "%v", err)
+	}
 	v.tokens("http.auth_tokens", v.HTTP.AuthTokens)
 	v.tokens("http.check_tokens", v.HTTP.CheckTokens)
 	for i, token := range v.HTTP.CheckTokens {
 		if slices.Contains(v.HTTP.AuthTokens, token) {
 			v.warn(indexed("http.check_tokens", i), "is also in http.auth_tokens, so it permits administration: use a different token")
 		}
+	}
+}
+
+// secondarySecret rejects a rotation that would split the cluster or change its identity key.
+func (v *validator) secondarySecret() {
+	c := &v.Cluster
+	if c.SecondarySecret == "" || !v.secret(secondarySecretPath, c.SecondarySecret) || !v.sound("cluster.secret", identityKeyPath) {
+		return
+	}
+	switch {
+	case c.Secret == "":
+		v.report(secondarySecretPath, "requires cluster.secret")
+	case c.SecondarySecret == c.Secret:
+		v.report(secondarySecretPath, "must differ from cluster.secret: set one to the old secret and the other to the new one")
+	case c.IdentityKey == "":
+		v.report(secondarySecretPath, "requires cluster.identity_key, because changing the secret would otherwise lose all counters, overrides, receipts and leases: "+
+			"run `murmurate config identity-key` with the old cluster.secret and no secondary secret, "+
+			"set cluster.identity_key to its output on every node, and keep it after the rotation")
 	}
 }
 
@@ -67,7 +91,10 @@ var (
 	foreignPlaceholder = regexp.MustCompile(`^(\$\w*_\w*|\$[A-Za-z]+[0-9]*|\$env:\w+|\$\(.+\)|%\w+%|\$?\{\{.+\}\})$`)
 )
 
-const identityKeyPath = "cluster.identity_key"
+const (
+	identityKeyPath     = "cluster.identity_key"
+	secondarySecretPath = "cluster.secondary_secret"
+)
 
 // placeholderSecret rejects a secret that is only a placeholder, unless the
 // operator asked for that text in order to keep existing data.
@@ -75,7 +102,7 @@ func (v *validator) placeholderSecret(path, value string) {
 	fromFile := v.locate(path).Var == ""
 	deliberate := fromFile && v.doc.env.values[path].escaped || !fromFile && path == identityKeyPath
 	bare := barePlaceholder.MatchString(value)
-	if bare && path == "cluster.secret" { // $VAR has no escape, so pinning it shows the intent
+	if bare && (path == "cluster.secret" || path == secondarySecretPath) { // $VAR has no escape, so pinning it shows the intent
 		deliberate = value == v.Cluster.IdentityKey
 	}
 	if deliberate && len(value) >= minSecret && strings.HasPrefix(path, "cluster.") {

@@ -40,6 +40,8 @@ func nodeOptions(cfg *config.Config, log *slog.Logger) (murmurate.Options, error
 		MaxDebt:       cfg.Limiter.MaxDebt,
 		Policies:      policies,
 		Logger:        log,
+
+		SecondarySecret: c.SecondarySecret,
 	}, nil
 }
 

@@ -21,6 +21,7 @@ cluster:
   label: blue
   role: client
   secret: a secret of sixteen bytes or more
+  secondary_secret: the secret that is rotated out
   identity_key: an identity key of its own
   insecure: true
   deadline: 1.5s
