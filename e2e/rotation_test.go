@@ -1,0 +1,109 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The documented rotation, under load: no check fails, nothing is lost, and the old
+// secret is refused at the end. The nodes run with the default deadline, which a busy
+// machine can miss, so only the decisions of owners are compared.
+func TestSecretRotation(t *testing.T) {
+	t.Parallel()
+	const (
+		oldSecret, newSecret = "the old secret of the cluster", "the new secret of the cluster"
+		secret, secondary    = "MURMURATE_CLUSTER_SECRET=", "MURMURATE_CLUSTER_SECONDARY_SECRET="
+		config               = thrice + `  - {name: plan, limits: {algorithm: quota, rate: 100/year}}
+  - {name: uploads, limits: {algorithm: concurrency, count: 1, ttl: 1h}}
+  - {name: reloaded, limits: {algorithm: token_bucket, rate: 1000/s}}
+`
+	)
+	base, dir, env := configured(t, config), t.TempDir(), []string{secret + oldSecret}
+	f := newFleet(t, 3, func(name string) setup {
+		return setup{env: env, args: append(slices.Clone(base.args), "--data-dir", filepath.Join(dir, name))}
+	})
+	post := func(path, body string, args ...any) (got map[string]any, byOwner bool) {
+		status, got := f.nodes[0].post(path, fmt.Sprintf(body, args...))
+		return got, status == http.StatusOK && got["source"] == "owner"
+	}
+	type holder struct{ key, receipt, lease any }
+	var holders []holder
+	tries := 0
+	eventually(t, "ten keys to use every limit", func() bool {
+		tries++
+		key := fmt.Sprint("holder-", tries)
+		_, counted := post("/v1/check", thriceBody, key)
+		charge, charged := post("/v1/check", `{"policy":"plan","key":%q,"cost":40,"receipt":true}`, key)
+		grant, granted := post("/v1/acquire", `{"policy":"uploads","key":%q}`, key)
+		if counted && charged && granted {
+			holders = append(holders, holder{key, charge["receipt"], grant["lease"]})
+		}
+		return len(holders) == 10
+	})
+	f.nodes[0].put("thief", `{"blocked":true}`)
+	load := &traffic{perSecond: 300, keys: numbered(200), body: thriceBody}
+	load.start(t, f.nodes...)
+	load.turns(1)
+
+	export := exec.CommandContext(t.Context(), program, append([]string{"config", "identity-key"}, base.args...)...)
+	export.Env, export.Stderr = append(os.Environ(), secret+oldSecret, "MURMURATE_NODE_DATA_DIR="+dir), t.Output()
+	key, err := export.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyFile := filepath.Join(dir, "identity.key")
+	if err := os.WriteFile(keyFile, key, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, round := range [][]string{
+		{secret + oldSecret, secondary + newSecret},
+		{secret + newSecret, secondary + oldSecret},
+		{secret + newSecret},
+	} {
+		env = slices.Concat(round, []string{"MURMURATE_CLUSTER_IDENTITY_KEY_FILE=" + keyFile})
+		f.roll(load.add)
+	}
+	load.turns(3) // so that a lost counter would show
+	tally := load.end()
+	t.Log(tally.report(3))
+	if len(tally.failed) > 0 {
+		t.Errorf("%d checks failed, first %v", len(tally.failed), tally.failed[0])
+	}
+	for key, k := range tally.keys {
+		if k.elsewhere == 0 && k.admitted != 3 {
+			t.Errorf("%s was admitted %d times, want 3", key, k.admitted)
+		}
+	}
+
+	wantRemaining := func(want float64, path, body string, arg any) {
+		t.Helper()
+		var got map[string]any
+		eventually(t, "an owner to answer "+path, func() (ok bool) {
+			got, ok = post(path, body, arg)
+			return ok
+		})
+		if got["remaining"] != want {
+			t.Errorf("%s %s: %v, want %v remaining", path, body, got, want)
+		}
+	}
+	for _, h := range holders {
+		wantRemaining(2, "/v1/check", `{"policy":"thrice","key":%q,"peek":true}`, h.key)
+		wantRemaining(75, "/v1/settle", `{"receipt":%q,"cost":25}`, h.receipt)
+		wantRemaining(0, "/v1/renew", `{"lease":%q}`, h.lease)
+	}
+	for _, n := range f.nodes {
+		if !n.denies("thief") {
+			t.Errorf("%s has lost the block", n.name)
+		}
+	}
+
+	stranger := start(t, setup{name: "stranger", env: []string{secret + oldSecret}, args: []string{"--join", f.nodes[0].gossip}})
+	stranger.eventually("be refused", func() bool { return strings.Contains(stranger.said(), "another cluster.secret") })
+	f.agree()
+}
