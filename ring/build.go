@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/buraksezer/consistent"
 	"github.com/cespare/xxhash/v2"
@@ -13,22 +12,16 @@ import (
 
 // Constants of the protocol: a node with others would compute other owners.
 const (
-	// virtualNodes spread a member over the circle; beyond manyMembers fewer
-	// do, because the time to build grows with the square of the members.
-	virtualNodes     = 64
-	virtualNodesMany = 20
-	manyMembers      = 100
+	// virtualNodes spread a member over the circle. The number is the same at every
+	// size, or the join that changed it would move most partitions.
+	virtualNodes = 64
 	// loadFactor bounds a member's partitions to this multiple of the mean.
 	loadFactor = 1.25
 )
 
-// Parameters is a hash of everything besides the ids that decides who owns
-// what. Nodes with different Parameters must not share a cluster.
-func Parameters() uint64 {
-	return xxhash.Sum64String(fmt.Sprintf(
-		"consistent/1 partitions=%d virtual=%d many=%d/%d load=%s hash=xxhash64 partition=mulhi64(lo*0x9e3779b97f4a7c15)",
-		Partitions, virtualNodes, virtualNodesMany, manyMembers, strconv.FormatFloat(loadFactor, 'g', -1, 64)))
-}
+// Parameters identifies how partitions are assigned. Nodes with different Parameters
+// must not share a cluster. Data directories store a hash of it, so it never changes.
+func Parameters() uint64 { return 0xd085fdc82b63a38b }
 
 // Build assigns the partitions to the members with the given ids. Order and
 // repetitions do not matter: the same set gives the same Ring everywhere.
@@ -73,10 +66,6 @@ func (r *Ring) assign() (err error) {
 			err = fmt.Errorf("consistent: %v", p)
 		}
 	}()
-	virtual := virtualNodes
-	if len(r.members) > manyMembers {
-		virtual = virtualNodesMany
-	}
 	index := make(map[string]uint16, len(r.members))
 	members := make([]consistent.Member, len(r.members))
 	for i, id := range r.members {
@@ -86,7 +75,7 @@ func (r *Ring) assign() (err error) {
 	c := consistent.New(members, consistent.Config{
 		Hasher:            hasher{},
 		PartitionCount:    Partitions,
-		ReplicationFactor: virtual,
+		ReplicationFactor: virtualNodes,
 		Load:              loadFactor,
 	})
 	for p := range r.owners {

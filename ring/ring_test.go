@@ -40,7 +40,7 @@ func TestDigestIsPinned(t *testing.T) {
 		{[]string{"n1"}, 0x62809e0a5f1c5ff4},
 		{[]string{"n1", "n2", "n3"}, 0xb068a413531148dd},
 		{[]string{"a", "db-long-name-0.example.internal", "b1", "zz-7381"}, 0x448eca918fa65d4f},
-		{ids(101), 0xc2ed2adf58986845},
+		{ids(101), 0x267798ba022ac5da},
 	} {
 		if got := build(t, tc.ids).Digest(); got != tc.want {
 			t.Errorf("digest of %d ids = %#x, want %#x", len(tc.ids), got, tc.want)
