@@ -148,7 +148,7 @@ func (n *Node) startCounters() (err error) {
 	restored = append(restored, n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())...)
 	if !o.Alone {
 		n.custody = cluster.NewCustody(cluster.CustodyOptions{
-			Table: n.tables.Owned, Clock: n.clock, Journal: n.data.Journal(), Standby: n.standby(), Logger: o.Logger,
+			Table: n.tables.Owned, Clock: n.clock, Journal: n.data.Journal(), Standby: n.standby(), Zone: o.Zone, Logger: o.Logger,
 		})
 		n.custody.Remains(restored)
 	}
