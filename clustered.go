@@ -163,7 +163,7 @@ func (n *Node) connect(self transport.Identity, known *peering.Placement, tlsCon
 			Placement:   known,
 			Feed:        n.overrides,
 			OnDemand:    n.options.Role == cluster.RoleClient,
-			Timeout:     n.custody.Lease,
+			Timeout:     n.custody.Timeout,
 			TLS:         tlsConfig,
 			DialContext: dial,
 			Logger:      n.options.Logger,

@@ -62,9 +62,9 @@ func NewCustody(o CustodyOptions) *Custody {
 	return (*Custody)(driver.New(options))
 }
 
-// Lease is how long a member may be silent before the others take over its keys. It suits
-// transport.ClientOptions.Timeout.
-func (c *Custody) Lease() time.Duration { return c.impl().Lease() }
+// Timeout is how long a session may be silent before calls should stop waiting for it. It
+// depends on the deadline and the size of the cluster, and suits transport.ClientOptions.Timeout.
+func (c *Custody) Timeout() time.Duration { return c.impl().Timeout() }
 
 // Remains says that the table has counters of these partitions from the last run
 // of this node. It is called before the first Follow.

@@ -35,7 +35,8 @@ func (t *Table) state(now Instant, partition int, then func(s *shard, mine func(
 
 // Deposit adds a state to what there is of its partition, and opens that. If
 // both have the same counter, the one counts that takes longer until it is as if
-// unused, or of two sliding logs the longer one. Doing it twice changes nothing.
+// unused, of two sliding logs the longer one, and of two open windows the fuller
+// one. Doing it twice changes nothing.
 //
 // It never refuses for want of room: a table can exceed its MaxKeys by what
 // others hand over, and takes no new keys until it is below them again.

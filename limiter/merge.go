@@ -40,7 +40,7 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *parcel) {
 	case at < 0:
 		at = s.slots.insert(e.id, e.algorithm)
 		s.budget.add(1)
-	case !p.changes && !s.slots.at(at).expires.over(now.Mono) && !e.outlasts(s.slots.at(at)):
+	case !p.changes && !s.slots.at(at).expires.over(now.Mono) && !e.outlasts(s.slots.at(at), now):
 		return
 	case e.algorithm == SlidingLog:
 		s.budget.give(s.logs.drop(loadLog(s.slots.at(at).state)))
@@ -60,8 +60,9 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *parcel) {
 
 // outlasts reports whether e takes longer than other, a state of the same
 // counter, until it is as if unused. Of two that take equally long it is the one
-// in which more was spent.
-func (e *slot) outlasts(other *slot) bool {
+// in which more was spent. So it is of two windows that are both open, as when each
+// side of a network split has opened its own.
+func (e *slot) outlasts(other *slot, now Instant) bool {
 	a, b := &e.state, &other.state
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
@@ -76,6 +77,9 @@ func (e *slot) outlasts(other *slot) bool {
 	case SlidingLog:
 		return a.a > b.a
 	case FixedWindow, Quota:
+		if min(a.b, b.b) > now.Wall && a.a != b.a {
+			return a.a > b.a
+		}
 		return cmp.Or(cmp.Compare(a.b, b.b), cmp.Compare(a.a, b.a)) > 0
 	default: // a cool-down
 		return a.a+a.b > b.a+b.b

@@ -45,7 +45,7 @@ func (h *health) probation() time.Duration {
 }
 
 func (h *health) pingInterval() time.Duration {
-	if h.timeout != nil {
+	if h.timeout != nil && !h.onDemand {
 		return h.timeout() / 3
 	}
 	return pingEvery

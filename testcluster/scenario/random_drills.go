@@ -132,15 +132,15 @@ func (d *drill) standstill() {
 	d.say("same %s policy=daily -> denied source=owner", d.key)
 }
 
-// minority is I3: the smaller side of a cut has its part of the limit, once.
+// minority is I3: each node on the smaller side of a cut has its share of the limit, once.
 func (d *drill) minority() {
 	few := d.few()
-	part := d.daily * few / len(d.placed)
+	part := d.daily / len(d.placed) * few
 	d.bind("daily")
 	for _, admitted := range []int{part, 0} {
 		d.part(few)
 		d.advance(actedIn)
-		d.say("take %s policy=daily times=%d via=%s -> admitted=%d", d.key, d.daily, d.placed[0], admitted)
+		d.say("take %s policy=daily times=%d via=%s -> admitted=%d", d.key, d.daily, strings.Join(d.placed[:few], ","), admitted)
 		d.restore()
 		d.say("same %s policy=daily -> remaining=%d", d.key, d.daily-part)
 	}
@@ -170,13 +170,13 @@ func (d *drill) steps() {
 	d.askAll("daily", d.placed[0], 1, 0)
 }
 
-// changeSides is I3 for a member that goes from one side to the other: its part is spent once.
+// changeSides is I3 for a member that goes from one side to the other: spent escrow stays reserved.
 func (d *drill) changeSides() {
 	d.bind("strict")
 	d.part(2)
 	d.advance(actedIn)
-	spent := d.daily * 2 / len(d.placed)
-	d.say("take %s policy=strict times=%d via=%s -> admitted=%d", d.key, d.daily, d.placed[0], spent)
+	spent := d.daily / len(d.placed) // its own escrow, and the other's too if the two are a quorum
+	d.say("take %s policy=strict times=%d via=%s -> admitted>=%d admitted<=%d", d.key, d.daily, d.placed[0], spent, d.daily*2/len(d.placed))
 	d.say("heal")
 	d.part(1)
 	d.advance(backIn)

@@ -17,6 +17,10 @@ type Settings struct {
 	Shared uint64
 	// EvictAfter is cluster.evict_after.
 	EvictAfter time.Duration
+	// Address is where peers reach this node.
+	Address string
+	// Connect opens a session, which the caller closes.
+	Connect Connect
 	// Attach makes a Core the membership's. It does not block.
 	Attach func(Core)
 }

@@ -94,11 +94,16 @@ func (t *tables) uses(table *limiter.Table) bool {
 
 // checkReconciled answers the machine's request to reconcile once no conserved usage is pending.
 func (d *Driver) checkReconciled() {
-	if d.reconcile == 0 || d.owner != nil && d.owner.share != nil && d.owner.share.PendingConserved() {
+	if d.reconcile == 0 || d.spentEscrow() {
 		return
 	}
 	d.post(ownership.Reconciled{Serial: d.reconcile})
 	d.reconcile = 0
+}
+
+// spentEscrow reports whether the node has conserved usage to reconcile, or may soon have.
+func (d *Driver) spentEscrow() bool {
+	return d.owner != nil && d.owner.share != nil && (d.owner.share.PendingConserved() || d.now() < d.escrowHeld)
 }
 
 func hasCounters(t *limiter.Table) bool { return t.Len() > 0 }

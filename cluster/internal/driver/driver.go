@@ -52,7 +52,7 @@ type Driver struct {
 	view       atomic.Pointer[base.View]
 	published  atomic.Pointer[routing] // nil until there is a machine
 	exactUntil atomic.Int64            // Authority.ExactUntil
-	lease      atomic.Int64            // see Lease
+	timeout    atomic.Int64            // see Timeout
 
 	mu     sync.Mutex
 	closed bool
@@ -71,11 +71,14 @@ type Driver struct {
 	activeSince ownership.Time
 	// reconcile is the serial number of the machine's open request to reconcile, or 0.
 	reconcile uint64
+	// escrowHeld is when the last hold on the escrow lapses.
+	escrowHeld ownership.Time
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
 	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
 	rings  rings
+	probes probes
 	peers
 	disk
 	reporter
@@ -104,10 +107,11 @@ func New(o Options) *Driver {
 	d := &Driver{
 		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),
 		timing: ownership.NewTiming(defaultDeadline, defaultEvictAfter), peers: newPeers(),
+		probes: probes{byID: make(map[ownership.ID]base.Peer)},
 	}
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
-	d.lease.Store(int64(d.timing.Lease(1)))
+	d.noteTimeout()
 	return d
 }
 
@@ -117,8 +121,9 @@ func (d *Driver) Remains(partitions []int) {
 	d.update(func() { d.remains = append(d.remains, partitions...) })
 }
 
-// Lease returns how long a peer may be silent before it counts as unreachable.
-func (d *Driver) Lease() time.Duration { return time.Duration(d.lease.Load()) }
+// Timeout returns how long a session may be silent before calls stop waiting for it. Unlike
+// the lease it does not grow with the round trip: a call could not use such a session.
+func (d *Driver) Timeout() time.Duration { return time.Duration(d.timeout.Load()) }
 
 // Follow takes in what the membership knows. A node that knows no other and has no
 // stored state owns all partitions when Follow returns.
@@ -131,24 +136,27 @@ func (d *Driver) Follow(v *base.View) {
 			d.activeSince = d.now()
 		}
 		d.followSessions(v)
-		d.noteLease()
+		d.noteTimeout()
+		d.probeSoon()
 	})
 }
 
 // start makes the machine from the first view.
 func (d *Driver) start(v *base.View) {
 	var shared uint64
+	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
 		shared, d.timing = s.Shared, ownership.NewTiming(d.timing.Deadline, s.EvictAfter)
+		self.Address = s.Address
 		s.Attach(d)
 	}
 	if v.Role == base.RoleClient {
 		return
 	}
 	stored := d.load(shared)
-	d.self = stored.Process
+	d.self, self.Process = stored.Process, stored.Process
 	o := ownership.Options{
-		Self:       ownership.Identity{Process: d.self, Name: v.Self, Zone: d.o.Zone},
+		Self:       self,
 		Partitions: ring.Partitions, Timing: d.timing, Unreplicated: d.o.Replicas == nil,
 		Strays: d.scopes[ownership.Primary].restore(d.o.Clock.Now(), stored, d.remains),
 	}
@@ -183,8 +191,12 @@ func (d *Driver) update(change func()) bool {
 		return true
 	}
 	d.checkReconciled()
+	d.probe()
 	d.run()
 	d.bootstrap()
+	for d.authority(); len(d.events) > 0; d.authority() { // publishing can queue events
+		d.run()
+	}
 	d.openSome()
 	d.send()
 	d.setTimer()
@@ -264,21 +276,16 @@ func (d *Driver) reconfigured(r *routing) {
 		}
 	}
 	d.forgetPeers(r)
-	d.noteLease()
 	d.reportConfig(r)
 	base.Signal(d.chores)
 }
 
-func (d *Driver) noteLease() {
+func (d *Driver) noteTimeout() {
 	owners := 1
 	if v := d.view.Load(); v != nil {
 		owners += len(v.Sessions)
 	}
-	lease := d.timing.Lease(owners)
-	if r := d.published.Load(); r != nil {
-		lease = max(lease, r.Config(ownership.Primary).Lease)
-	}
-	d.lease.Store(int64(lease))
+	d.timeout.Store(int64(d.timing.Lease(owners)))
 }
 
 // pollInterval spaces the attempts to greet a peer, to start a cluster, and to find the
@@ -289,6 +296,9 @@ func (d *Driver) setTimer() {
 	now, wake := d.now(), d.wake
 	if d.reconcile != 0 || d.active() && (d.strangers > 0 || d.published.Load().Config(ownership.Primary).Epoch == 0) {
 		wake = min(wake, (now/pollInterval+1)*pollInterval)
+	}
+	if d.probes.next != 0 {
+		wake = min(wake, d.probes.next)
 	}
 	if wake != d.timerAt || wake <= now {
 		d.timerAt = wake
@@ -318,6 +328,7 @@ func (d *Driver) Close() {
 	d.update(func() {
 		if d.machine != nil {
 			d.timer.Stop()
+			d.probes.close()
 			d.gather()
 		}
 		d.closed, d.machine = true, nil

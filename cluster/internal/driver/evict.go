@@ -64,8 +64,8 @@ func (d *Driver) Omits(name string) bool {
 	if r == nil || !r.leased(d.now()) {
 		return false
 	}
-	for _, c := range [...]*ownership.Config{r.Config(ownership.Primary), r.Config(ownership.Provisional)} {
-		if c != nil && slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left }) {
+	for _, c := range r.configs() {
+		if slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left }) {
 			return false
 		}
 	}

@@ -38,8 +38,6 @@ type link struct {
 	address string
 	// process has answered last. It is zero until one has.
 	process ownership.Process
-	// previous is the member that answered at this address over an earlier session.
-	previous ownership.ID
 	// capabilities are those that both ends have.
 	capabilities uint64
 	inCluster    bool // whether the process knows a configuration
@@ -54,12 +52,13 @@ type link struct {
 // refuser is a base.Peer that can tell a dead process from a silent one.
 type refuser interface{ Refused() bool }
 
+func refuses(peer base.Peer) bool {
+	r, can := peer.(refuser)
+	return can && r.Refused()
+}
+
 func (d *Driver) followSessions(v *base.View) {
-	atAddress := make(map[string]ownership.ID)
 	for name, l := range d.links {
-		if l.process.ID != 0 && l.address != "" {
-			atAddress[l.address] = l.process.ID
-		}
 		if v.Sessions[name] != l.peer {
 			d.noteRefusal(l)
 			delete(d.links, name)
@@ -67,7 +66,7 @@ func (d *Driver) followSessions(v *base.View) {
 	}
 	for name, peer := range v.Sessions {
 		if d.links[name] == nil {
-			d.links[name] = &link{peer: peer, address: v.Addresses[name], previous: atAddress[v.Addresses[name]]}
+			d.links[name] = &link{peer: peer, address: v.Addresses[name]}
 		}
 	}
 	d.tellPeers()
@@ -93,8 +92,7 @@ func (d *Driver) tellPeers() {
 
 // noteRefusal records the evidence that a link has of its process's death.
 func (d *Driver) noteRefusal(l *link) {
-	r, can := l.peer.(refuser)
-	l.refused = can && r.Refused()
+	l.refused = refuses(l.peer)
 	if id := l.process.ID; l.refused && id != 0 && d.byID[id] == l {
 		d.dead[id] = true
 	}
@@ -103,6 +101,8 @@ func (d *Driver) noteRefusal(l *link) {
 // forgetPeers drops what the node has for members that the configurations no longer need.
 func (d *Driver) forgetPeers(r *routing) {
 	maps.DeleteFunc(d.dead, func(id ownership.ID, _ bool) bool { return r.member(id) == nil && d.byID[id] == nil })
+	d.tellPeers()
+	d.probeSoon()
 	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return r.member(id) == nil && d.byID[id] == nil })
 	maps.DeleteFunc(d.streams, func(_ ownership.ID, s *stream) bool {
 		needed := r.IsVoter() && r.Votes(s.to)
@@ -111,6 +111,14 @@ func (d *Driver) forgetPeers(r *routing) {
 		}
 		return !needed
 	})
+}
+
+// configs returns the configurations that the node has, a provisional one first.
+func (r *routing) configs() []*ownership.Config {
+	if c := r.Config(ownership.Provisional); c != nil {
+		return []*ownership.Config{c, r.Config(ownership.Primary)}
+	}
+	return []*ownership.Config{r.Config(ownership.Primary)}
 }
 
 // member returns a member's entry in either configuration, or nil.
@@ -138,13 +146,13 @@ func (d *Driver) dispatch(m ownership.Message) {
 
 // send publishes the authority, and then sends what is queued.
 func (d *Driver) send() {
-	d.authority()
+	lease := d.authority().Config(ownership.Primary).Lease
 	active, now := d.active(), ownership.Time(0)
 	for _, l := range d.links {
 		switch {
 		case !active:
 		case len(l.unsent) > 0:
-			d.transmit(l, header{}, l.unsent, d.Lease(), func(bool) {})
+			d.transmit(l, header{}, l.unsent, lease, func(bool) {})
 		case l.process.ID == 0 && !l.greeting:
 			if now == 0 {
 				now = d.now()
@@ -166,26 +174,29 @@ func (d *Driver) send() {
 // parcelTimeout bounds the wait for an answer. A broken connection fails a parcel sooner.
 const parcelTimeout = 10 * time.Second
 
-// transmit posts a parcel in the background. done runs under the lock, and is told whether
-// the peer has accepted the parcel.
-func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration, done func(accepted bool)) {
+// exchange posts a parcel in the background. done runs under the lock, with the answer or nil.
+func (d *Driver) exchange(peer base.Peer, h header, items []byte, within time.Duration, done func(*answer)) {
 	h.From = d.self
 	parcel := append(encode(nil, h.code), items...)
 	deadline := time.Now().Add(within)
 	d.running.Go(func() {
-		reply, err := l.peer.Post(d.ctx, deadline, parcel)
-		var a answer
-		answered := err == nil && decode(reply, a.code)
-		d.update(func() {
-			if answered {
-				d.answered(l, &a)
-			} else if was := l.refused; d.machine != nil {
-				if d.noteRefusal(l); l.refused && (!was || !slices.Contains(d.told.Dead, l.process.ID)) {
-					d.tellPeers()
-				}
-			}
-			done(answered && a.Accepted)
-		})
+		a := new(answer)
+		if reply, err := peer.Post(d.ctx, deadline, parcel); err != nil || !decode(reply, a.code) {
+			a = nil
+		}
+		d.update(func() { done(a) })
+	})
+}
+
+// transmit is exchange on a link. done is told whether the peer has accepted the parcel.
+func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration, done func(accepted bool)) {
+	d.exchange(l.peer, h, items, within, func(a *answer) {
+		if a != nil {
+			d.answered(l, a)
+		} else if d.noteRefusal(l); len(d.dead) != len(d.told.Dead) {
+			d.tellPeers()
+		}
+		done(a != nil && a.Accepted)
 	})
 }
 
@@ -199,12 +210,17 @@ func (d *Driver) answered(l *link, a *answer) {
 		d.reportClone(l.address)
 		return
 	}
-	for _, replaced := range [...]ownership.ID{l.previous, l.process.ID} {
-		if other := d.byID[replaced]; replaced != 0 && (other == nil || other.address == l.address) {
-			d.dead[replaced] = true
+	if d.byID[l.process.ID] == l {
+		d.dead[l.process.ID] = true
+	}
+	for _, c := range d.authority().configs() {
+		for _, m := range c.Members {
+			if m.Address == l.address && l.address != "" && m.ID != d.self.ID && d.byID[m.ID] == nil {
+				d.dead[m.ID] = true
+			}
 		}
 	}
-	l.process, l.previous = a.Process, 0
+	l.process = a.Process
 	delete(d.dead, a.Process.ID)
 	d.tellPeers()
 }

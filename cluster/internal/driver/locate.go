@@ -30,6 +30,9 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	}
 	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
 	var decision ownership.Decision
+	if r != nil && call.Purpose == limiter.ForReconcile && r.Unmerged(p) {
+		return ""
+	}
 	if r != nil {
 		decision = r.Decide(p, classOf(call), o.driver.now())
 	}

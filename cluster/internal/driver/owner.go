@@ -65,7 +65,7 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 			if d.timing.Deadline = deadline; d.machine != nil {
 				d.post(ownership.Deadline(deadline))
 			}
-			d.noteLease()
+			d.noteTimeout()
 		})
 	}
 }
@@ -142,7 +142,10 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 	case d.UsesShare && o.share == nil:
 		return o.driver.undecided()
 	case d.UsesShare:
-		err = o.share.DoIncomplete(table, call, results, part)
+		left := make([]limiter.Result, len(results))
+		if err = table.Look(now, call, left); err == nil {
+			err = o.share.Spend(call, results, part, left)
+		}
 	case call.Conserve && call.Op != limiter.Settle && (d.Part < ownership.Whole || d.UsedUpAt != 0):
 		err = fallback.Decide(table, now, call, results, part, usedUp(part.Reduced(call), d.UsedUpAt, now))
 	case d.Acting && call.Loan.Want > 0: // a loan could outlast this node's turn
@@ -220,6 +223,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 		case decision.Mode == ownership.Redirect || class != ownership.Conserved:
 			err = d.elsewhere(r, p, decision)
 		case decision.Mode == ownership.Share && o.share != nil:
+			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
 			err = o.spendEscrow(fraction(decision.Part), d.scopes[ownership.Primary].copyTable(p), call, results)
 		default:
 			err = errNoQuorum

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
@@ -57,7 +58,7 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	r, t, now := d.authority(), d.scopes[it.Scope], d.o.Clock.Now()
 	for i, c := range it.Changes {
 		w := ownership.Write{From: from, Scope: it.Scope, Version: it.Version, Partition: c.Partition, Term: c.Term}
-		if apply, _ := r.Replicate(w); !apply {
+		if apply, _ := r.Replicate(w, false); !apply {
 			continue
 		}
 		if ahead := i + limiter.PrefetchDistance; ahead < len(it.Changes) {
@@ -70,10 +71,13 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	}
 }
 
-// confirmation collects the answers of a partition's replicas to one request.
+// confirmation collects the replies of a partition's replicas to one request.
 type confirmation struct {
+	request requestItem
 	missing int
 	done    chan error // has room for the outcome
+	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
+	giveUp ownership.Time
 }
 
 func (c *confirmation) answer(ok bool) {
@@ -107,27 +111,31 @@ func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, ma
 		return nil
 	}
 	d.requests++
-	c := &confirmation{missing: len(replicas), done: make(chan error, 1)}
+	c := &confirmation{request: requestItem{d.requests, w, mark}, missing: len(replicas), done: make(chan error, 1)}
 	for _, id := range replicas {
-		s := d.replicaStream(scope, id)
-		if s == nil {
-			c.answer(false)
-			continue
-		}
-		d.expedite(s, scope, p)
-		s.waiting[d.requests] = c
-		d.enqueue(s, &requestItem{Number: d.requests, Write: w, Mark: mark})
-		d.breakIfFull(s)
+		d.ask(id, c, &c.request)
 	}
 	return c.wait
 }
 
+func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
+	s := d.replicaStream(request.Scope, replica)
+	if s == nil {
+		c.answer(false)
+		return
+	}
+	d.expedite(s, request.Scope, request.Partition)
+	s.waiting[request.Number] = c
+	d.enqueue(s, request)
+	d.breakIfFull(s)
+}
+
 func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {
 	it.From = from
-	apply, confirm := d.authority().Replicate(it.Write)
-	reply := func(ok bool) {
+	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	send := func() {
 		if s := d.streamTo(from); s != nil {
-			d.enqueue(s, &confirmItem{it.Number, ok})
+			d.enqueue(s, &confirmItem{it.Number, reply})
 		}
 	}
 	var stored base.Kept
@@ -135,18 +143,51 @@ func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {
 		stored = d.storeMark(it.Partition, it.Mark)
 	}
 	if stored == nil {
-		reply(confirm)
+		send()
 		return
 	}
 	d.running.Go(func() {
-		err := stored(diskTimeout)
-		d.update(func() { reply(confirm && err == nil) })
+		if stored(diskTimeout) != nil {
+			reply = ownership.Refuse
+		}
+		d.update(send)
 	})
 }
 
+// askAgainAfter is the pause before a replica that was behind is asked again.
+const askAgainAfter = time.Millisecond
+
 func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
-	if s := d.streams[from.ID]; s != nil && s.to == from && s.waiting[it.Number] != nil {
-		s.waiting[it.Number].answer(it.OK)
-		delete(s.waiting, it.Number)
+	s := d.streams[from.ID]
+	if s == nil || s.to != from || s.waiting[it.Number] == nil {
+		return
+	}
+	c := s.waiting[it.Number]
+	delete(s.waiting, it.Number)
+	if it.Reply != ownership.Behind {
+		c.answer(it.Reply == ownership.Confirm)
+		return
+	}
+	if c.giveUp == 0 {
+		c.giveUp = d.now() + d.authority().Config(ownership.Primary).Lease
+	}
+	time.AfterFunc(askAgainAfter, func() { d.update(func() { d.askAgain(from, c) }) })
+}
+
+// askAgain follows up on a replica that was behind. That happens in planned changes: it
+// has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
+func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
+	r, request := d.authority(), c.request
+	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
+	switch {
+	case d.now() > c.giveUp || !r.Continues(request.Write, replica):
+		c.answer(false)
+	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
+		c.answer(true) // a handoff or a Drop waits until the other replicas are in sync
+	default:
+		if request.Mark != nil && request.Mark.Lower {
+			request.Mark = nil // it could undo a later one
+		}
+		d.ask(replica.ID, c, &request)
 	}
 }

@@ -69,6 +69,8 @@ func (d *Driver) Trouble() string {
 		return "handing counters to their new owners"
 	case p.Unsynced > 0:
 		return "copying counters to their standbys"
+	case p.Returning:
+		return "waiting for a member that was down to reconcile its usage"
 	case p.Gaps > 0:
 		down := names(r.Config(ownership.Primary), ownership.Down)
 		return fmt.Sprintf("%d partitions lost all their copies: their conserved and durable limits wait for %s to return, or for `murmurate members evict NAME`",

@@ -218,12 +218,12 @@ func (r *requestItem) code(c *coder) {
 // confirmItem answers a requestItem.
 type confirmItem struct {
 	Number uint64
-	OK     bool
+	Reply  ownership.Reply
 }
 
 func (*confirmItem) kind() itemKind { return kindConfirm }
 
 func (r *confirmItem) code(c *coder) {
 	number(c, &r.Number)
-	c.flag(&r.OK)
+	upTo(c, &r.Reply, ownership.Confirm)
 }

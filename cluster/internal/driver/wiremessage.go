@@ -109,6 +109,7 @@ func codeMember(c *coder, m *ownership.Member) {
 		upTo(c, &m.Escrow, ownership.Whole)
 		number(c, &m.Removed)
 		c.flag(&m.Replaced)
+		c.text(&m.Address)
 	})
 }
 
@@ -121,6 +122,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 		c.text(&h.Name)
 		c.require(base.ValidID(h.Name))
 		c.text(&h.Zone)
+		c.text(&h.Address)
 		list(c, &h.Silent, number)
 		list(c, &h.Candidates, number)
 		number(c, &h.Flags)

@@ -158,15 +158,22 @@ func (m *Membership) evict(id string) error {
 // If the others live on elsewhere, both sides then admit every limit in full.
 func (m *Membership) Evict(id string, force bool) error {
 	core := m.core.Load()
-	if err := m.mayEvict(id, force || core != nil); err != nil && (core == nil || errors.Is(err, ErrMemberAlive)) {
-		return err
-	}
+	listed := m.mayEvict(id, force || core != nil)
+	err := listed
 	if core != nil {
-		if err := (*core).Evict(id, force); err != nil && (!errors.Is(err, ErrNoMember) || m.mayEvict(id, true) != nil) {
-			return err
+		// The two can differ: a member may have died before the core admitted it, or
+		// after another took its name.
+		if err = (*core).Evict(id, force); errors.Is(err, ErrNoMember) {
+			err = listed
 		}
 	}
+	if err != nil {
+		return err
+	}
 	m.log.Warn("member evicted by an operator", "member", id)
+	if listed != nil {
+		return nil
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.evict(id)

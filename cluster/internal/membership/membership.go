@@ -170,7 +170,10 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		rivalry:  rivalry{dead: make(map[string]bool)},
 		searches: make(map[string]search),
 	}
-	m.settings = &base.Settings{Shared: o.Shared, EvictAfter: o.EvictAfter, Attach: func(c base.Core) { m.core.Store(&c) }}
+	m.settings = &base.Settings{
+		Shared: o.Shared, EvictAfter: o.EvictAfter, Address: o.PeerAddress, Connect: o.Connect,
+		Attach: func(c base.Core) { m.core.Store(&c) },
+	}
 	m.rings.empty, m.rings.lone = empty, lone
 	m.mu.Lock()
 	defer m.mu.Unlock()

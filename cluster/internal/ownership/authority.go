@@ -60,6 +60,13 @@ func (a *Authority) Votes(p Process) bool {
 	return a.primary.config.voter(p) != nil || a.provisional != nil && a.provisional.config.voter(p) != nil
 }
 
+// Unmerged reports whether the node has counters of a partition that its owner has yet to
+// merge. Pending usage must wait for that, because a merge keeps only the higher count.
+func (a *Authority) Unmerged(partition int) bool {
+	r := a.primary.routes.at(partition)
+	return a.provisional == nil && (r.hasStray || r.Role != None && !a.primary.joined)
+}
+
 // Role returns the node's role for a partition.
 func (a *Authority) Role(s Scope, partition int) Role {
 	if v := a.view(s); v != nil {
@@ -70,11 +77,13 @@ func (a *Authority) Role(s Scope, partition int) Role {
 
 func (g *group) view() view {
 	c := g.config
-	elsewhere := c.count(func(m *Member) bool { return m.Status == Down && !slices.Contains(g.members.Dead, m.ID) })
+	elsewhere := c.count(func(m *Member) bool {
+		return m.Status == Down && !m.Replaced && (g.unreplicated || !slices.Contains(g.members.Dead, m.ID))
+	})
 	v := view{
 		scope: g.scope, self: g.self.Process, config: c, routes: g.buildRoutes(), leaseEnd: g.leaseEnd, joined: g.joined(),
 		reachable:  make([]ID, 0, len(g.peers)),
-		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered),
+		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters()),
 	}
 	for _, p := range g.peers {
 		if p.reachable {

@@ -19,7 +19,7 @@ func (m *Machine) found(l Chain, known []Identity) *Config {
 	add(m.self, Active)
 	for _, p := range m.primary.peers {
 		if h := p.beat.Health; p.reachable && !h.is(Drained) {
-			add(Identity{p.Process, h.Name, h.Zone}, Active)
+			add(h.identity(p.Process), Active)
 		}
 	}
 	for _, i := range known {

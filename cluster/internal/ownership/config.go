@@ -25,6 +25,8 @@ type Identity struct {
 	Name string
 	// Zone is the failure domain, if known.
 	Zone string
+	// Address is where a driver can find out whether the process has ended.
+	Address string
 }
 
 // Status is the stage of a member's life.

@@ -50,8 +50,9 @@ type Decision struct {
 	// Incomplete says that strays may yet be merged into the copy. Reconciling must
 	// wait, because a merge keeps only the higher count.
 	Incomplete bool
-	// UsesShare says that a Full decision also counts as spent of the node's share,
-	// so that the next split does not give it the same units again.
+	// UsesShare says that the owner leaves its copy alone, and spends Part from its
+	// fallback table. What it admits is then added to the real count once that is merged,
+	// and the next split does not give it the same units again.
 	UsesShare bool
 	// Acting says that the node decides in place of a member that is down.
 	Acting bool
@@ -75,12 +76,10 @@ func (d *Decision) Room(limit, used, spent int64) int64 {
 		part = max(part, min(limit, 1)) // a first call passes if the whole limit would let it
 	}
 	switch {
-	case d.UsesShare:
-		return max(part-max(used, spent), 0)
+	case d.UsesShare, d.Mode == Share && d.class == Available:
+		return max(min(part, limit-used)-spent, 0)
 	case d.Mode == Full:
 		return max(part-used, 0)
-	case d.Mode == Share && d.class == Available:
-		return max(min(part, limit-used)-spent, 0)
 	case d.Mode == Share:
 		return max(part-used-spent, 0)
 	}
@@ -193,20 +192,46 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
-// Replicate says whether this node applies a write to its copy, and whether it
-// confirms the write to the sender.
-func (a *Authority) Replicate(w Write) (apply, confirm bool) {
+// Continues reports whether the sender and a receiver of a write have been voters ever since.
+func (a *Authority) Continues(w Write, to Process) bool {
 	v := a.view(w.Scope)
 	if v == nil || !v.joined || w.Version.Chain != v.config.Chain {
-		return false, false
+		return false
 	}
-	for _, p := range [...]Process{w.From, v.self} {
+	for _, p := range [...]Process{w.From, to} {
 		if m := v.config.voter(p); m == nil || m.Since > w.Version.Epoch {
-			return false, false
+			return false
 		}
 	}
+	return true
+}
+
+// Reply is what a replica says to a write.
+type Reply uint8
+
+const (
+	// Refuse means that the write must not be confirmed.
+	Refuse Reply = iota
+	// Behind means that the node lacks the owner's term or configuration. That can change.
+	Behind
+	// Confirm means that the node has the write.
+	Confirm
+)
+
+// Replicate says whether this node applies a write to its copy, and what it replies.
+// spent says whether it has spent escrow that is not reconciled yet.
+func (a *Authority) Replicate(w Write, spent bool) (apply bool, reply Reply) {
+	v := a.view(w.Scope)
+	if v == nil || !a.Continues(w, v.self) {
+		return false, Refuse
+	}
 	// A later term came by a handoff from the sender, which included the write.
-	r := v.routes.at(w.Partition)
-	confirm = r.Role != None && r.Term >= w.Term && (w.Class != Conserved || !a.escrow.blocks())
-	return r.Role == Replica && r.Term == w.Term, confirm
+	switch r := v.routes.at(w.Partition); {
+	case w.Class == Conserved && spent && a.escrow.blocks():
+		return r.Role == Replica && r.Term == w.Term, Refuse
+	case r.Role == None || r.Term < w.Term:
+		return false, Behind
+	default:
+		return r.Role == Replica && r.Term == w.Term, Confirm
+	}
 }

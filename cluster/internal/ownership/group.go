@@ -148,7 +148,7 @@ func (g *group) advance() {
 // updateHealth brings the next heartbeat forward if there is news.
 func (g *group) updateHealth() {
 	h := Health{
-		Name: g.self.Name, Zone: g.self.Zone,
+		Name: g.self.Name, Zone: g.self.Zone, Address: g.self.Address,
 		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
 	}
 	h.Escrow = g.declareEscrow(h.Candidates)

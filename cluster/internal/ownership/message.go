@@ -57,7 +57,7 @@ type Heartbeat struct {
 
 // Health is a node's input to the next configuration.
 type Health struct {
-	Name, Zone string
+	Name, Zone, Address string
 	// Silent are the voters whose lease, as granted by this node, has expired.
 	Silent []ID
 	// Candidates are the reachable nodes that are not voters.
@@ -68,6 +68,8 @@ type Health struct {
 	// Lease is the lease duration that it needs.
 	Lease time.Duration
 }
+
+func (h *Health) identity(p Process) Identity { return Identity{p, h.Name, h.Zone, h.Address} }
 
 // Flags is a set of facts about a node.
 type Flags uint8

@@ -75,6 +75,9 @@ type partition struct {
 	Copy
 	gapSince Time // when this node learned of the gap
 	stray    *Stray
+	// deposed is set on the copy of an owner that was removed. Its last available
+	// writes may have reached no replica.
+	deposed bool
 	// owner is the latest known owner. target and standby are the members that
 	// should own and replicate the partition.
 	owner, target, standby ID

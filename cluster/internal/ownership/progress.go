@@ -13,6 +13,8 @@ type Progress struct {
 	Unsynced int
 	// Gaps counts the partitions of this owner that may lack counts.
 	Gaps int
+	// Returning is set while a voter that was down has yet to reconcile.
+	Returning bool
 	// Unreachable names the voters of the primary group that the node does not reach.
 	Unreachable []string
 }
@@ -27,6 +29,7 @@ func (m *Machine) Progress() Progress {
 		}
 	}
 	slices.Sort(s.Unreachable)
+	s.Returning = g.config.count(func(m *Member) bool { return m.votes() && m.reserved() }) > 0
 	if m.provisional != nil {
 		g = m.provisional
 	}

@@ -63,7 +63,7 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 	case g.silenced(m.ID, o) && another((*Member).votes):
 		m.Status, m.Removed = Down, cmp.Or(m.Removed, next.Epoch)
 	case process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m)):
-		m.Process, m.Zone, m.Status = process, latest.Zone, Active
+		m.Process, m.Zone, m.Address, m.Status = process, latest.Zone, latest.Address, Active
 		if next.named(latest.Name) == nil {
 			m.Name = latest.Name
 		}
@@ -106,7 +106,7 @@ func (g *group) admit(next *Config, o opinions) {
 		default:
 			namesake.Replaced = true // it may be running on the other side of a split
 		}
-		m := Member{Identity: Identity{process, h.Name, h.Zone}, Since: next.Epoch}
+		m := Member{Identity: h.identity(process), Since: next.Epoch}
 		if down := next.Member(id); down != nil {
 			m.Escrow, m.Removed = down.Escrow, down.Removed
 			next.remove(id)

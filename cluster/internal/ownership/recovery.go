@@ -15,13 +15,13 @@ func (g *group) restartHoldings(old *Config) {
 		p := &g.partitions[i]
 		p.offers, p.dropFor = nil, 0
 		if p.Role == Owner && (!joined || p.Span != g.span()) {
-			p.Role, p.replicas = Replica, nil
+			p.Role, p.replicas, p.deposed = Replica, nil, true
 		}
 		if joined && p.Role != None && p.Span != g.span() {
 			// Owners did not wait for this node while it was down. If it was evicted
 			// too, they have stopped expecting its counts.
-			p.addStray(i, p.Term, p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved())
-			p.Copy = Copy{}
+			p.addStray(i, p.Term, p.deposed || p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved())
+			p.Copy, p.deposed = Copy{}, false
 			g.apply(OpDemote, i)
 		}
 		g.reviewReplicas(p, old)

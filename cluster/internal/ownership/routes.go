@@ -8,7 +8,7 @@ type route struct {
 	gapSince               Time
 	owner, target, standby ID
 	replicas               []ID
-	acting                 bool
+	acting, hasStray       bool
 }
 
 // routeTable holds the routes in immutable chunks, so that a change of one
@@ -39,7 +39,7 @@ func (g *group) buildRoutes() routeTable {
 		partitions := g.partitions[i*routeChunk : min((i+1)*routeChunk, len(g.partitions))]
 		g.routes[i] = make([]route, len(partitions))
 		for j, p := range partitions {
-			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby, acting: p.acting}
+			r := route{Copy: p.Copy, gapSince: p.gapSince, owner: p.owner, target: p.target, standby: p.standby, acting: p.acting, hasStray: p.stray != nil}
 			for _, replica := range p.replicas {
 				r.replicas = append(r.replicas, replica.id)
 			}

@@ -115,7 +115,8 @@ func TestAReplicaConfirmsOnlyWritesThatItHas(t *testing.T) {
 		{3, 7, 5, false, false},
 	} {
 		w := Write{identity(want.from).Process, Primary, c.Version, want.partition, want.term, Durable}
-		if apply, confirm := d.Authority().Replicate(w); apply != want.apply || confirm != want.confirm {
+		apply, reply := d.Authority().Replicate(w, false)
+		if confirm := reply == Confirm; apply != want.apply || confirm != want.confirm {
 			t.Errorf("%+v: got apply %t, confirm %t", want, apply, confirm)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 const (
 	// eagerRedirects is how many redirects are followed without a pause.
 	eagerRedirects = 3
-	// maxPause bounds the pause between two attempts while counters are on their way.
-	maxPause = 8 * time.Millisecond
+	// The pause between two attempts doubles, up to the deadline divided by pausesPerDeadline.
+	pausesPerDeadline = 6
 )
 
 // Forwarded is what became of one call that went to another node.
@@ -217,7 +217,7 @@ func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.S
 		}
 		fallthrough
 	case next == to || asked > eagerRedirects:
-		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 8), maxPause, time.Until(deadline)))
+		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, time.Until(deadline)))
 		defer pause.Stop()
 		select {
 		case <-pause.C:

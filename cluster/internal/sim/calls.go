@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
@@ -60,10 +61,7 @@ func (n *node) call(partition, key int, units int64, deadline time.Duration) {
 	}
 	switch {
 	case units == 0 || d.UsedUpAt != 0:
-	case d.Mode == ownership.Full:
-		if d.UsesShare {
-			at.spent[partition][key] += units
-		}
+	case d.Mode == ownership.Full && !d.UsesShare:
 		at.charge(&d, key, units, func() { w.admitted[partition][key] += units; w.confirm(partition, key, units) })
 	default:
 		w.admitted[partition][key] += units
@@ -127,13 +125,14 @@ func (n *node) sendWrite(w *write) {
 
 func (n *node) replicate(p *packet) {
 	w := p.write
-	apply, confirm := n.authority.Replicate(w.Write)
+	spent := slices.ContainsFunc(n.pending[w.Partition][firstConservedKey:firstAvailableKey], func(units int64) bool { return units > 0 })
+	apply, reply := n.authority.Replicate(w.Write, spent)
 	for key, changed := range w.changed {
 		if apply && changed {
 			n.tables[w.Scope][w.Partition].copy[key] = p.counters[key]
 		}
 	}
-	if confirm && w.done != nil && n.w.now < w.expires && p.from.alive() {
+	if reply == ownership.Confirm && w.done != nil && n.w.now < w.expires && p.from.alive() {
 		if w.confirmed++; w.confirmed == len(w.replicas) {
 			w.done()
 		}
