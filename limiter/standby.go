@@ -40,8 +40,22 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 			s.prefetchChanged()
 		}
 		for _, s := range shards {
-			t.tellChanges(now.clamp(), s, &room, visit)
+			t.tellChanges(now.clamp(), s, -1, &room, visit)
 		}
+	}
+}
+
+// CloseChanged is [Table.Close] for a table that notes changes. It tells the partition's last
+// ones as [Table.Changed] would, and perhaps some of other partitions. It must not run
+// beside Changed or Track.
+func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
+	if !t.partitions.exists(partition) {
+		return
+	}
+	if s := t.shard(uint(partition)); s.changes != nil {
+		t.tellChanges(now.clamp(), s, partition, new(changesRoom), visit)
+	} else {
+		t.Close(partition)
 	}
 }
 
@@ -106,7 +120,8 @@ func (r *changesRoom) encode(p *parcel, now Instant) []byte {
 	return slices.Clip(state)
 }
 
-func (t *Table) tellChanges(now Instant, s *shard, room *changesRoom, visit func(partition int, state []byte)) {
+// tellChanges tells those of a shard. In the same step it closes a partition, unless that is -1.
+func (t *Table) tellChanges(now Instant, s *shard, closing int, room *changesRoom, visit func(partition int, state []byte)) {
 	s.mu.Lock()
 	now = t.advance(s, now)
 	room.used = 0
@@ -119,6 +134,9 @@ func (t *Table) tellChanges(now Instant, s *shard, room *changesRoom, visit func
 		}
 		return room.next(partition, t.partitions.isOpen(partition))
 	})
+	if closing >= 0 {
+		t.partitions.set(uint(closing), false)
+	}
 	s.mu.Unlock()
 	for _, p := range room.made[:room.used] {
 		if p.open && visit != nil {

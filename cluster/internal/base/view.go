@@ -56,6 +56,8 @@ type View struct {
 	// Holders lists all others that have a place or give theirs up, live or not: they
 	// may have counters on disk.
 	Holders []string
+	// Ended is set once the membership is closed.
+	Ended bool
 	// Settings are nil in a View that no membership has made.
 	Settings *Settings
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -18,13 +17,12 @@ const (
 	sweepBudget   = 4096
 )
 
-func (d *Driver) choresSoon() { base.Signal(d.chores) }
-
-// background replicates changes, opens promoted partitions and sweeps, until Close.
+// background replicates changes, works off the backlog and sweeps, until Close.
 func (d *Driver) background() {
 	var news [2]<-chan struct{}
 	var flush, sweep <-chan time.Time
 	look := func() {
+		d.workOff()
 		for scope, t := range d.scopes {
 			if news[scope] = nil; t != nil && flush == nil { // or nearly every check would wake this goroutine
 				news[scope] = t.owned.News()
@@ -55,14 +53,18 @@ func (d *Driver) background() {
 	}
 }
 
-// ownTables lists the tables that the driver has made, and that need sweeping.
-func (d *Driver) ownTables() (own []*limiter.Table) {
+func (d *Driver) allTables() (list []*limiter.Table) {
 	for _, t := range d.scopes {
 		if t != nil {
-			own = append(own, t.owned, t.replicas, t.strays)
+			list = append(list, t.owned, t.replicas, t.strays)
 		}
 	}
-	return slices.DeleteFunc(own, func(t *limiter.Table) bool { return t == nil || t == d.o.Table || t == d.o.Replicas })
+	return slices.DeleteFunc(list, func(t *limiter.Table) bool { return t == nil })
+}
+
+// ownTables lists the tables that the driver has made, and must therefore sweep.
+func (d *Driver) ownTables() []*limiter.Table {
+	return slices.DeleteFunc(d.allTables(), func(t *limiter.Table) bool { return t == d.o.Table || t == d.o.Replicas })
 }
 
 func (d *Driver) sweep() {
@@ -85,7 +87,7 @@ func (d *Driver) sweep() {
 func (t *tables) uses(table *limiter.Table) bool {
 	for p := range t.partitions {
 		h := &t.partitions[p]
-		if table == t.strays && h.stray != nil || table == t.replicas && h.copy.Role != ownership.None && !h.inOwned {
+		if table == t.strays && h.hasStray || table == t.replicas && h.in == inReplicas {
 			return true
 		}
 	}

@@ -12,9 +12,10 @@ import (
 const bootstrapAfter = 3 * time.Second
 
 // active reports whether the node may talk to its peers. It may not while another
-// node might have its name.
+// node might have its name, nor after its membership has ended.
 func (d *Driver) active() bool {
-	return d.machine != nil && d.activeSince != 0 && len(d.view.Load().Ring.Members()) > 0
+	v := d.view.Load()
+	return d.machine != nil && d.activeSince != 0 && len(v.Ring.Members()) > 0 && !v.Ended
 }
 
 // bootstrap starts a cluster if there is none. Of nodes that start together, the one

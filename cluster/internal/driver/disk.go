@@ -8,6 +8,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 const (
@@ -55,12 +57,14 @@ type disk struct {
 	state    ownership.State // the machine's latest
 	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
+	// dropping counts, by partition, the removals of a header that are not on disk yet.
+	dropping [ring.Partitions]int32
 }
 
 // pendingSave is what the next write of the state depends on, and what depends on it.
 type pendingSave struct {
 	// counters must be on disk before the headers that describe them.
-	counters []base.Kept
+	counters map[int][]base.Kept
 	// acks are sent after the write.
 	acks []*ownership.Message
 	// dropped partitions leave the journal after their headers have.
@@ -91,24 +95,21 @@ func (d *Driver) load(shared uint64) *storedState {
 func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
 // awaitWrite has the next state wait for a write of the journal, unless that is nil.
-func (d *Driver) awaitWrite(write base.Kept) {
-	if write != nil {
-		d.unsaved.counters = append(d.unsaved.counters, write)
+func (d *Driver) awaitWrite(p int, write base.Kept) {
+	if write == nil {
+		return
 	}
+	if d.unsaved.counters == nil {
+		d.unsaved.counters = make(map[int][]base.Kept)
+	}
+	d.unsaved.counters[p] = append(d.unsaved.counters[p], write)
 }
 
-// persist brings the journal up to date with an operation on the primary tables. before
-// is the node's role before it.
-func (d *Driver) persist(op ownership.Op, before ownership.Role, attached *payload) {
-	transferred := op.Kind == ownership.OpLabel && before == ownership.Replica && op.Copy.Role == ownership.Owner
-	switch {
-	case op.Kind == ownership.OpMerge:
-		d.adopt(op, attached)
-	case op.Kind == ownership.OpInstall, transferred && attached != nil:
-		d.adopt(op, attached)
-		d.trim(op.Partition)
-	case d.o.Journal != nil && (op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard):
+// saveHeader has the header that an operation has changed written.
+func (d *Driver) saveHeader(op ownership.Op) {
+	if d.o.Journal != nil && (op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard) {
 		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)
+		d.dropping[op.Partition]++
 	}
 	d.saveSoon()
 }
@@ -162,14 +163,20 @@ func (d *Driver) save() (err error) {
 	}
 	d.mu.Unlock()
 
-	err = waitAll(pending.counters, time.Now().Add(diskTimeout))
+	deadline := time.Now().Add(diskTimeout)
+	for _, writes := range pending.counters {
+		err = cmp.Or(err, waitAll(writes, deadline))
+	}
 	if err == nil && d.store != nil {
 		err = d.store.SaveState(d.stateKey, encode(nil, stored.code))
 	}
 	if !d.update(func() { d.saved(&pending, &stored.State, err) }) && err == nil {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.trimDropped(pending.dropped)
+		for _, p := range pending.dropped {
+			d.dropping[p]--
+			d.trim(p)
+		}
 	}
 	return err
 }
@@ -177,38 +184,32 @@ func (d *Driver) save() (err error) {
 // saved follows an attempt to write the state. A broken disk holds up only what needs it:
 // votes that another node could depend on, and partitions with durable counters.
 func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
-	alone := func(c *ownership.Config) bool { return c == nil || len(c.Members) == 1 }
+	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	if err == nil || alone(s.Config) && alone(s.Vote.Value) {
 		d.post(ownership.Saved{Serial: s.Serial})
 	}
-	t := d.scopes[ownership.Primary]
 	for _, ack := range pending.acks {
 		p := ack.Body.(ownership.Ack).Partition
 		if ack.Version != d.authority().Config(ownership.Primary).Version {
 			continue
 		}
-		if err != nil && len(d.marksOf(p, t.copyTable(p), nil)) > 0 {
+		if err != nil && len(d.o.Journal.In(p)) > 0 {
 			d.unsaved.acks = append(d.unsaved.acks, ack)
 		} else if s := d.streamTo(ack.To); s != nil {
 			d.enqueueMessage(s, ack, nil)
 		}
 	}
 	if err == nil {
-		d.trimDropped(pending.dropped)
+		for _, p := range pending.dropped {
+			d.dropping[p]--
+			d.later(p, func(limiter.Instant) { d.trim(p) })
+		}
 		return
 	}
 	d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
-	if len(pending.counters) > 0 { // failed writes are not repeated by the journal
-		for p := range t.partitions {
-			for _, m := range d.marksOf(p, t.copyTable(p), nil) {
-				d.awaitWrite(d.o.Journal.Keep(m.ID, cmp.Or(t.partitions[p].marks[m.ID], m.Window), 0))
-			}
+	for p := range pending.counters { // the journal does not repeat a failed write
+		for _, id := range d.o.Journal.In(p) {
+			d.awaitWrite(p, d.o.Journal.Keep(id, d.markOf(p, id), 0))
 		}
-	}
-}
-
-func (d *Driver) trimDropped(partitions []int) {
-	for _, p := range partitions {
-		d.trim(p)
 	}
 }

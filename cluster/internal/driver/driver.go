@@ -76,9 +76,10 @@ type Driver struct {
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
-	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
-	rings  rings
-	probes probes
+	scopes  [2]*tables // by ownership.Scope; the provisional one is usually nil
+	backlog backlog
+	rings   rings
+	probes  probes
 	peers
 	disk
 	reporter
@@ -192,12 +193,19 @@ func (d *Driver) update(change func()) bool {
 	}
 	d.checkReconciled()
 	d.probe()
+	for _, s := range d.streams {
+		d.breakIfFull(s)
+	}
 	d.run()
 	d.bootstrap()
 	for d.authority(); len(d.events) > 0; d.authority() { // publishing can queue events
 		d.run()
 	}
-	d.openSome()
+	if n := len(d.backlog.queue); n > 0 && n <= d.batchSize() {
+		d.workOff()
+	} else if n > 0 {
+		base.Signal(d.chores)
+	}
 	d.send()
 	d.setTimer()
 	return true
@@ -208,11 +216,11 @@ func (d *Driver) post(e ownership.Event) { d.events = append(d.events, input{eve
 
 // run steps the machine until no event is left.
 func (d *Driver) run() {
-	for i := 0; i < len(d.events); i++ {
-		_ = d.step(d.events[i]) // only an eviction fails, and that is not queued
+	for len(d.events) > 0 { // a step can queue more
+		in := d.events[0]
+		d.events[0], d.events = input{}, d.events[1:]
+		_ = d.step(in) // only an eviction fails, and that is not queued
 	}
-	clear(d.events)
-	d.events = d.events[:0]
 }
 
 // step feeds the machine one event and carries out its output. Messages are only queued:
@@ -221,7 +229,7 @@ func (d *Driver) step(in input) error {
 	out := d.machine.Step(d.now(), in.event)
 	d.stale, d.wake = true, out.Wake
 	for _, op := range out.Ops {
-		d.apply(op, in.attached)
+		d.apply(op, in)
 	}
 	for i := range out.Messages {
 		d.dispatch(out.Messages[i])
@@ -272,7 +280,7 @@ func (d *Driver) publish() {
 func (d *Driver) reconfigured(r *routing) {
 	for scope, t := range d.scopes {
 		if t != nil {
-			t.track(d.o.Replicas != nil && len(r.Config(ownership.Scope(scope)).Members) > 1)
+			t.track(d.o.Replicas != nil && t.owned.News() != nil && len(r.Config(ownership.Scope(scope)).Members) > 1)
 		}
 	}
 	d.forgetPeers(r)

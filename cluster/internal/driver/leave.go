@@ -60,16 +60,15 @@ func (d *Driver) drained() (bool, error) {
 	if !r.leased(now) {
 		patience = reconnectWait
 	}
-	someoneMayLive := false
-	for _, l := range d.links {
-		someoneMayLive = someoneMayLive || !l.refused
-	}
+	someoneMayLive := slices.ContainsFunc(r.configs()[0].Members, func(m ownership.Member) bool {
+		return m.ID != d.self.ID && m.Status != ownership.Left && !d.dead[m.ID]
+	})
 	switch {
 	case !someoneMayLive:
 		return true, nil
 	case now < d.progressAt+patience:
 		return false, nil
-	case slices.ContainsFunc(append(d.ownTables(), d.o.Table), hasCounters):
+	case slices.ContainsFunc(d.allTables(), hasCounters):
 		return true, errNotHandedOff
 	}
 	return true, nil

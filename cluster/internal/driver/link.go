@@ -133,7 +133,7 @@ func (r *routing) member(id ownership.ID) *ownership.Member {
 func (d *Driver) dispatch(m ownership.Message) {
 	switch l := d.byID[m.To.ID]; {
 	case m.To.ID == d.self.ID:
-		d.events = append(d.events, input{&m, d.attachment(&m)})
+		d.post(&m)
 	case m.Ordered():
 		d.dispatchOrdered(&m)
 	case l != nil:

@@ -127,18 +127,14 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	if !decision.HasCopy {
 		return d.undecided()
 	}
+	d.catchUp(p)
 	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
-// ensureOpen opens a promoted partition ahead of its turn.
-func (d *Driver) ensureOpen(r *routing, scope ownership.Scope, p int) {
-	if r.owned[scope].Has(p) {
-		return
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.published.Load().Role(scope, p) == ownership.Owner {
-		d.scopes[scope].open(d.o.Clock.Now(), p)
+// ensureOpen opens a partition that the node has come to own ahead of its turn.
+func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
+	if !owned.Has(p) {
+		d.update(func() { d.catchUp(p) })
 	}
 }
 

@@ -85,9 +85,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	if d == nil {
 		return nil, o.count(o.table, now, call, results)
 	}
-	// A crash may forget the last changes of most calls. It must not forget those of
-	// conserved limits, nor slots, which are held for long.
-	confirmed := call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
+	confirmed := needsConfirmation(call)
 	if !confirmed && now.Mono < d.exactUntil.Load() {
 		if err = o.count(o.table, now, call, results); !errors.Is(err, limiter.ErrElsewhere) {
 			return nil, err
@@ -105,7 +103,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		if decision.Mode != ownership.Full {
 			return nil, d.elsewhere(r, p, decision)
 		}
-		d.ensureOpen(r, decision.Scope, p)
+		d.ensureOpen(r.owned[decision.Scope], p)
 		return nil, o.decide(r, &decision, now, call, results)
 	}
 }
@@ -211,14 +209,14 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	d, class := o.driver, classOf(call)
 	err = errClosed
 	d.update(func() {
+		d.catchUp(p)
 		r, now := d.authority(), o.clock.Now()
 		decision := r.Decide(p, class, ownership.Time(now.Mono))
 		switch {
 		case decision.Mode == ownership.Full:
-			d.scopes[decision.Scope].open(now, p)
 			if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
 				d.flush(decision.Scope)
-				kept = d.request(decision.Scope, p, class, nil)
+				kept = d.request(decision.Scope, p, class, nil).kept()
 			}
 		case decision.Mode == ownership.Redirect || class != ownership.Conserved:
 			err = d.elsewhere(r, p, decision)
@@ -229,13 +227,42 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 			err = errNoQuorum
 		}
 	})
-	if confirm := kept; kept != nil && !call.Conserve {
-		kept = func(within time.Duration) error {
-			_ = confirm(within) // a slot that a crash may forget is better than none
-			return nil
-		}
+	return required(call, kept), err
+}
+
+// required makes a confirmation optional unless the call is conserved. A slot that a crash
+// may forget is better than none.
+func required(call *limiter.Call, confirmed base.Kept) base.Kept {
+	if confirmed == nil || call.Conserve {
+		return confirmed
 	}
-	return kept, err
+	return func(within time.Duration) error {
+		_ = confirmed(within)
+		return nil
+	}
+}
+
+// confirmRest has the replicas confirm the other limits of a decided durable call, if
+// that is conserved or takes slots. Its marks cover only the durable ones.
+func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
+	d, p := o.driver, ring.Partition(call.Subject.Point())
+	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !c.Limit.Durable })
+	if d == nil || !mixed || !needsConfirmation(call) || !charged(call, results) {
+		return nil
+	}
+	d.update(func() {
+		d.flush(ownership.Primary)
+		if kept = d.request(ownership.Primary, p, ownership.Durable, nil).kept(); !d.authority().IsVoter() {
+			kept = func(time.Duration) error { return errNoQuorum }
+		}
+	})
+	return required(call, kept)
+}
+
+// needsConfirmation reports whether a crash must not forget call. That is so of conserved
+// limits, and of slots, which are held for long.
+func needsConfirmation(call *limiter.Call) bool {
+	return call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
 }
 
 // charged reports whether a decided call has taken units or slots.

@@ -52,7 +52,7 @@ func (d *Driver) probe() {
 		}
 		return wanted[id] == nil
 	})
-	if d.probes.next = 0; len(wanted) == 0 || settings == nil {
+	if d.probes.next = 0; len(wanted) == 0 || settings == nil || d.view.Load().Ended {
 		return
 	}
 	d.probeSoon()

@@ -14,21 +14,30 @@ var errUnconfirmed = fmt.Errorf("%w: its standby has not confirmed the change", 
 
 // flush queues the changed counters of a scope for their replicas.
 func (d *Driver) flush(scope ownership.Scope) {
-	r, t := d.authority(), d.scopes[scope]
-	if t == nil || !t.tracking {
-		return
+	if r, t := d.authority(), d.scopes[scope]; t != nil && t.tracking {
+		d.sendChanges(r, scope, func(visit func(int, []byte)) { t.owned.Changed(d.o.Clock.Now(), visit) })
 	}
+}
+
+// closePartition stops the table from deciding a partition, and queues its last changes for
+// the replicas. It goes by the published authority, in which the node is still the owner.
+func (d *Driver) closePartition(scope ownership.Scope, p int) {
+	if t := d.scopes[scope]; t.owned.Has(p) {
+		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
+	}
+}
+
+func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
 	batches := make(map[ownership.ID]*changesItem)
 	sizes := make(map[ownership.ID]int)
 	enqueue := func(id ownership.ID) {
-		if s := d.replicaStream(scope, id); s != nil {
+		if s := d.replicaStream(r, scope, id); s != nil {
 			d.enqueue(s, batches[id])
-			d.breakIfFull(s)
 		}
 		delete(batches, id)
 		delete(sizes, id)
 	}
-	t.owned.Changed(d.o.Clock.Now(), func(p int, state []byte) {
+	changed(func(p int, state []byte) {
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
 			if batches[id] == nil {
@@ -46,8 +55,8 @@ func (d *Driver) flush(scope ownership.Scope) {
 }
 
 // replicaStream returns the stream to a replica, or nil if that is broken in this epoch.
-func (d *Driver) replicaStream(scope ownership.Scope, id ownership.ID) *stream {
-	c := d.authority().Config(scope)
+func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.ID) *stream {
+	c := r.Config(scope)
 	if s := d.streamTo(c.Member(id).Process); s != nil && s.broken[scope] != c.Version {
 		return s
 	}
@@ -61,13 +70,14 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 		if apply, _ := r.Replicate(w, false); !apply {
 			continue
 		}
+		d.catchUp(c.Partition)
 		if ahead := i + limiter.PrefetchDistance; ahead < len(it.Changes) {
 			t.spare(&t.replicas).PrefetchChanges(it.Changes[ahead].State)
 		}
-		if err := t.replicate(now, c.Partition, c.State); err != nil {
+		if err := t.store(now, c.Partition, inReplicas, c.State); err != nil {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
 		}
-		t.pruneMarks(c.Partition)
+		t.pruneMarks(now, c.Partition)
 	}
 }
 
@@ -75,6 +85,7 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 type confirmation struct {
 	request requestItem
 	missing int
+	failed  bool
 	done    chan error // has room for the outcome
 	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
 	giveUp ownership.Time
@@ -84,11 +95,19 @@ func (c *confirmation) answer(ok bool) {
 	switch c.missing--; {
 	case c.missing < 0:
 	case !ok:
-		c.missing = 0
+		c.missing, c.failed = 0, true
 		c.done <- errUnconfirmed
 	case c.missing == 0:
 		c.done <- nil
 	}
+}
+
+// kept returns c's wait, or nil if c is nil or has succeeded.
+func (c *confirmation) kept() base.Kept {
+	if c == nil || c.missing <= 0 && !c.failed {
+		return nil
+	}
+	return c.wait
 }
 
 func (c *confirmation) wait(within time.Duration) error {
@@ -105,7 +124,7 @@ func (c *confirmation) wait(within time.Duration) error {
 
 // request sends a partition's replicas a mark, unless that is nil, and has them confirm it
 // and all that is queued. It returns nil if there are none, or the node is not the owner.
-func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, mark *markChange) base.Kept {
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, mark *markChange) *confirmation {
 	w, replicas, _ := d.authority().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
@@ -115,11 +134,11 @@ func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, ma
 	for _, id := range replicas {
 		d.ask(id, c, &c.request)
 	}
-	return c.wait
+	return c
 }
 
 func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
-	s := d.replicaStream(request.Scope, replica)
+	s := d.replicaStream(d.authority(), request.Scope, replica)
 	if s == nil {
 		c.answer(false)
 		return
@@ -127,7 +146,6 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 	d.expedite(s, request.Scope, request.Partition)
 	s.waiting[request.Number] = c
 	d.enqueue(s, request)
-	d.breakIfFull(s)
 }
 
 func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {

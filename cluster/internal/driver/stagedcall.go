@@ -54,7 +54,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	case err != nil:
 		return nil, err
 	case decided:
-		return s.lower(), nil
+		return all(s.lower(), o.confirmRest(call, results)), nil
 	}
 	s.call = cloneCall(call)
 	turn := make(chan struct{})
@@ -64,7 +64,15 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 		err error
 	}
 	return func(within time.Duration) error {
-		once.Do(func() { once.err = s.wait(time.Now().Add(within), writes, previous, turn) })
+		once.Do(func() {
+			deadline := time.Now().Add(within)
+			if once.err = s.wait(deadline, writes, previous, turn); once.err != nil {
+				return
+			}
+			if confirmed := o.confirmRest(s.call, results); confirmed != nil {
+				once.err = confirmed(time.Until(deadline))
+			}
+		})
 		return once.err
 	}, nil
 }
@@ -276,7 +284,7 @@ func (o *Owner) admitDurable(now limiter.Instant, call *limiter.Call) (decision 
 		}
 		switch {
 		case decision.Mode == ownership.Full:
-			d.ensureOpen(r, ownership.Primary, p)
+			d.ensureOpen(o.table, p)
 		case decision.Mode == ownership.Redirect || r == nil || !r.IsVoter():
 			return decision, d.elsewhere(r, p, decision)
 		case r.HasLease(ownership.Primary, at):

@@ -29,7 +29,8 @@ type stream struct {
 	// paused is set after a failure, until the next heartbeat.
 	paused bool
 
-	// snapshots wait until the stream has room. Their counters are read only then.
+	// snapshots are the messages with a whole copy or stray. They wait until the stream has room.
+	// Their counters are read only then.
 	snapshots []*ownership.Message
 	// waiting are the calls that wait for this replica, by request number.
 	waiting map[uint64]*confirmation
@@ -94,18 +95,20 @@ func (d *Driver) enqueue(s *stream, it item) {
 
 // dispatchOrdered queues a message of the machine on its stream.
 func (d *Driver) dispatchOrdered(m *ownership.Message) {
-	attached := d.attachment(m)
 	s := d.streamTo(m.To)
 	if s == nil || s.broken[m.Scope] == m.Version {
 		return
 	}
 	switch m.Body.(type) {
-	case ownership.Snapshot:
+	case ownership.Snapshot, ownership.Merge:
 		s.snapshots = append(s.snapshots, m)
 	case ownership.Ack:
 		d.acknowledge(m)
+	case ownership.Transfer:
+		d.handedOff++
+		d.enqueueMessage(s, m, d.attachment(m))
 	default:
-		d.enqueueMessage(s, m, attached)
+		d.enqueueMessage(s, m, nil)
 	}
 }
 
@@ -122,14 +125,15 @@ func (d *Driver) enqueueMessage(s *stream, m *ownership.Message, attached *paylo
 // enqueueSnapshot reads a partition's counters and queues them, unless their epoch is over.
 func (d *Driver) enqueueSnapshot(s *stream, m *ownership.Message) {
 	if c := d.authority().Config(m.Scope); c != nil && c.Version == m.Version {
-		d.enqueueMessage(s, m, d.snapshot(m.Scope, m.Body.(ownership.Snapshot).Partition))
+		d.enqueueMessage(s, m, d.attachment(m))
 	}
 }
 
 // expedite queues a partition's snapshot at once, if one is waiting.
 func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 	s.snapshots = slices.DeleteFunc(s.snapshots, func(m *ownership.Message) bool {
-		due := m.Scope == scope && m.Body.(ownership.Snapshot).Partition == partition
+		p, _ := carriesCounters(m.Body)
+		due := m.Scope == scope && p == partition
 		if due {
 			d.enqueueSnapshot(s, m)
 		}

@@ -119,10 +119,11 @@ func (m *messageItem) code(c *coder) {
 		list(c, &p.Durable, codeMark)
 	})
 	partition, carries := carriesCounters(m.Body)
-	c.require(carries == (m.Attached != nil) && (!carries || m.Attached.Partition == partition))
+	_, transfer := m.Body.(ownership.Transfer)
+	c.require(m.Attached == nil && (transfer || !carries) || m.Attached != nil && carries && m.Attached.Partition == partition)
 }
 
-// carriesCounters returns the partition whose counters are attached to a message, if any are.
+// carriesCounters returns the partition whose counters a message can carry.
 func carriesCounters(body ownership.Body) (partition int, carries bool) {
 	switch b := body.(type) {
 	case ownership.Snapshot:
@@ -192,10 +193,9 @@ type requestItem struct {
 	Mark *markChange
 }
 
-// markChange raises a mark, or with Lower sets it. Count is that of the limit.
+// markChange raises a mark, or with Lower sets it.
 type markChange struct {
 	mark
-	Count int64
 	Lower bool
 }
 
@@ -210,7 +210,6 @@ func (r *requestItem) code(c *coder) {
 	upTo(c, &r.Class, ownership.Escrowed)
 	optional(c, &r.Mark, func(c *coder, m *markChange) {
 		codeMark(c, &m.mark)
-		number(c, &m.Count)
 		c.flag(&m.Lower)
 	})
 }

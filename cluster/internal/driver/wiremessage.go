@@ -98,18 +98,22 @@ func codeConfig(c *coder, config *ownership.Config) {
 	c.require(!c.reading || config.Valid())
 }
 
+func codeIdentity(c *coder, i *ownership.Identity) {
+	codeProcess(c, &i.Process)
+	c.text(&i.Name)
+	c.require(i.ID != 0 && base.ValidID(i.Name))
+	c.text(&i.Zone)
+	c.text(&i.Address)
+}
+
 func codeMember(c *coder, m *ownership.Member) {
 	c.record(func(c *coder) {
-		codeProcess(c, &m.Process)
-		c.text(&m.Name)
-		c.require(base.ValidID(m.Name))
-		c.text(&m.Zone)
+		codeIdentity(c, &m.Identity)
 		upTo(c, &m.Status, ownership.Left)
 		number(c, &m.Since)
 		upTo(c, &m.Escrow, ownership.Whole)
 		number(c, &m.Removed)
 		c.flag(&m.Replaced)
-		c.text(&m.Address)
 	})
 }
 
@@ -125,6 +129,7 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 		c.text(&h.Address)
 		list(c, &h.Silent, number)
 		list(c, &h.Candidates, number)
+		list(c, &h.Successors, codeIdentity)
 		number(c, &h.Flags)
 		upTo(c, &h.Escrow, ownership.Whole)
 		number(c, &h.Lease)

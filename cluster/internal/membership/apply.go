@@ -143,7 +143,7 @@ func (m *Membership) wanted(boots []boot) func(boot) bool {
 func (m *Membership) buildView(boots []boot) {
 	parts := viewParts{
 		ring: m.visibleRing(), epoch: m.placement.epoch(),
-		sessions: m.sessions.generation, clients: m.countClients(boots),
+		sessions: m.sessions.generation, clients: m.countClients(boots), ended: m.progress.closed,
 	}
 	if parts == m.built {
 		return
@@ -151,7 +151,7 @@ func (m *Membership) buildView(boots []boot) {
 	m.built = parts
 	v := &base.View{
 		Self: m.self.ID, Role: m.self.Role, Ring: parts.ring, Digest: parts.ring.Digest(),
-		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(),
+		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(), Ended: parts.ended,
 	}
 	v.Addresses, v.Holders, v.Settings = m.sessions.addresses(), m.placement.keepers(m.self.ID), m.settings
 	m.view.Store(v)

@@ -36,6 +36,7 @@ type progress struct {
 	activated time.Time
 	ready     bool
 	failed    bool
+	closed    bool
 	// look is what the last look saw, and equal how often in a row.
 	look  uint64
 	equal int

@@ -119,5 +119,6 @@ func (m *Membership) Close() {
 	defer m.mu.Unlock()
 	m.rivalry.endProbe()
 	m.sessions.closeAll()
+	m.progress.closed = true
 	m.buildView(nil)
 }

@@ -77,6 +77,7 @@ type viewParts struct {
 	epoch    uint64
 	sessions int
 	clients  int
+	ended    bool
 }
 
 // Start listens for gossip, and joins the cluster in the

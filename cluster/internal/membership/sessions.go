@@ -92,6 +92,5 @@ func (s *sessions) closeAll() {
 	for id, session := range s.byID {
 		session.peer.Close()
 		delete(s.byID, id)
-		s.generation++
 	}
 }

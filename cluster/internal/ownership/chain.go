@@ -17,10 +17,15 @@ func (m *Machine) found(l Chain, known []Identity) *Config {
 		}
 	}
 	add(m.self, Active)
+	var successors []Identity
 	for _, p := range m.primary.peers {
 		if h := p.beat.Health; p.reachable && !h.is(Drained) {
 			add(h.identity(p.Process), Active)
+			successors = append(successors, h.Successors...)
 		}
+	}
+	if m.primary.config.Epoch == 0 {
+		known = append(successors, known...)
 	}
 	for _, i := range known {
 		add(i, Down)
@@ -40,7 +45,7 @@ func (m *Machine) bootstrap(e Bootstrap) {
 	if m.primary.config.Epoch > 0 {
 		return
 	}
-	absent := m.remaining
+	absent := slices.Clone(m.remaining)
 	for _, name := range e.Absent {
 		// The real member replaces this placeholder by name when it joins.
 		absent = append(absent, Identity{Process: Process{ID: ID(xxhash.Sum64String(name))}, Name: name})
@@ -60,19 +65,19 @@ func (g *group) adopts(m *Message) bool {
 	if theirs.outranks(mine) {
 		// A new chain cannot work until the voters that it lists have adopted it.
 		invited := theirs.Epoch == 1 && theirs.Member(g.self.ID).votes() && (mine.Epoch == 1 || !g.hasQuorum)
-		return working || invited || mine.lone()
+		return working || invited || mine.Lone()
 	}
-	return working && !theirs.lone() && !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
+	return working && !theirs.Lone() && !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter
 }
 
-// lone reports whether c has one member, like that of a node that found no seed.
-func (c *Config) lone() bool { return c.count((*Member).remains) == 1 }
+// Lone reports whether c has one member, like that of a node that found no seed.
+func (c *Config) Lone() bool { return c.count((*Member).remains) == 1 }
 
 // outranks orders primary chains as Chain.compare does, except that within a
 // rank a lone node gives way to a cluster, whatever its clock said.
 func (c *Config) outranks(o *Config) bool {
-	if c.Chain.Rank == o.Chain.Rank && c.lone() != o.lone() {
-		return o.lone()
+	if c.Chain.Rank == o.Chain.Rank && c.Lone() != o.Lone() {
+		return o.Lone()
 	}
 	return c.Chain.compare(o.Chain) > 0
 }

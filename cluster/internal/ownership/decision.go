@@ -101,6 +101,8 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 	switch {
 	case a.unreplicated && r.Role == Owner && r.acting:
 		return Decision{}
+	case a.unreplicated && r.Role == Owner && r.Gap != Complete && r.target != v.self.ID:
+		return Decision{Mode: Redirect} // the member with the counts is back
 	case r.Role == Owner && (now < v.leaseEnd || a.unreplicated):
 		return a.full(v, partition, class)
 	case r.Role == Owner:

@@ -64,8 +64,33 @@ func (m *Machine) evict(e Evict) error {
 	case g.hasQuorum || !e.Force:
 		return ErrNoQuorum
 	default:
-		old := g.config.Chain
-		g.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, g.config.identities(target.ID)))
+		m.force(g.config.identities(target.ID))
 	}
 	return nil
+}
+
+// force starts a chain that replaces the primary one. Those of known that the node does
+// not reach are down in it.
+func (m *Machine) force(known []Identity) {
+	old := m.primary.config.Chain
+	m.primary.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, known))
+}
+
+// replaceDead restores a quorum that was lost with voters that have restarted without their
+// disks. A dead member whose name is in use again counts as evicted, here as by force.
+func (m *Machine) replaceDead() {
+	g := m.primary
+	if g.hasQuorum || m.leaving || !g.mayVote(m.self.Process) || len(m.members.Dead) == 0 {
+		return
+	}
+	replaced := func(v *Member) bool {
+		return slices.Contains(m.members.Dead, v.ID) && slices.ContainsFunc(g.peers, func(p *peer) bool {
+			return p.reachable && p.ID != v.ID && p.beat.Health.Name == v.Name
+		})
+	}
+	if g.config.quorum(func(v *Member) bool { return g.reachesVoter(v) || replaced(v) }) &&
+		m.passed(g.quorumChanged+m.timing.DeadAfter/2+g.proposerTurn()) && !g.hasLease() {
+		m.force(g.config.identities(0))
+		g.advance()
+	}
 }

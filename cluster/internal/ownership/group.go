@@ -151,6 +151,11 @@ func (g *group) updateHealth() {
 		Name: g.self.Name, Zone: g.self.Zone, Address: g.self.Address,
 		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
 	}
+	if !g.joined() {
+		h.Successors = g.remaining
+	} else if g.scope == Primary {
+		g.remaining = nil
+	}
 	h.Escrow = g.declareEscrow(h.Candidates)
 	set := func(f Flags, on bool) {
 		if on {

@@ -77,6 +77,7 @@ func (m *Machine) Step(now Time, e Event) Output {
 	m.out = Output{Ops: m.out.Ops[:0], Messages: m.out.Messages[:0], Wake: Never}
 	m.handle(e)
 	m.primary.advance()
+	m.replaceDead()
 	m.advanceProvisional()
 	return m.out
 }

@@ -62,6 +62,9 @@ type Health struct {
 	Silent []ID
 	// Candidates are the reachable nodes that are not voters.
 	Candidates []ID
+	// Successors are the members that had the counters when this node left in its last
+	// run. A cluster that has been waiting for this node must wait for them instead.
+	Successors []Identity
 	Flags      Flags
 	// Escrow is the most that this node spends in this epoch.
 	Escrow Fraction

@@ -115,6 +115,24 @@ func (g *group) admit(next *Config, o opinions) {
 			m.Status = Leaving
 		}
 		next.add(m)
+		if g.awaited(id, h.Name) {
+			next.await(h.Successors)
+		}
+	}
+}
+
+// awaited reports whether a member has been down since the chain was founded.
+func (g *group) awaited(id ID, name string) bool {
+	m := cmp.Or(g.config.Member(id), g.config.named(name))
+	return m != nil && m.Status == Down && m.Removed == 1
+}
+
+// await adds the members that c lacks as down since its first epoch, which keeps gaps open.
+func (c *Config) await(members []Identity) {
+	for _, i := range members {
+		if c.Member(i.ID) == nil && c.named(i.Name) == nil {
+			c.add(Member{Identity: i, Status: Down, Since: 1, Removed: 1})
+		}
 	}
 }
 
