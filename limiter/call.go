@@ -128,7 +128,8 @@ type Call struct {
 	// Otherwise one side may spend them whole. Calls that only renew or release a
 	// lease do not say.
 	Conserve bool
-	// Purpose marks the calls that a cluster makes for itself. A Table ignores it.
+	// Purpose marks the calls that a cluster makes for itself. A Table treats them
+	// like any other, except as [ForReconcile] describes.
 	Purpose Purpose
 	// Lease names the lease that is acquired (occupied), renewed or released.
 	// Other calls have none.
@@ -170,5 +171,14 @@ const (
 	ForEstimate
 	// ForReconcile charges the owner with what was admitted from a share, or is the
 	// Peek that precedes that.
+	//
+	// The Hold of such a Confirm or Occupy names no hold. It numbers the call, so that a
+	// Table charges it only once: Hi identifies a sequence of batches, Lo/64 is the batch's
+	// number, and Lo%64 is the call's place in the batch. The sender must use a higher
+	// number only when it no longer needs the calls of lower ones charged.
+	//
+	// A repeat is answered as an admission. It is recognized for at least 24 hours, also
+	// by a table that has received the partition or a copy of it, unless 1,024 other
+	// sequences have charged the partition since.
 	ForReconcile
 )

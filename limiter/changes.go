@@ -22,6 +22,7 @@ type changes struct {
 	holds    map[Subject]struct{}   // those open on these
 	ended    []endedHold
 	settled  []settledCharge
+	batches  map[batchKey]struct{}
 }
 
 // keptChanges are those for which a shard keeps room.
@@ -79,6 +80,13 @@ func (c *changes) settle(s settledCharge) {
 	}
 }
 
+func (c *changes) batch(key batchKey) {
+	if c != nil {
+		put(&c.batches, key)
+		c.tell()
+	}
+}
+
 func put[K comparable](set *map[K]struct{}, key K) {
 	if *set == nil {
 		*set = make(map[K]struct{})
@@ -118,6 +126,10 @@ func (s *shard) forgetChanges(mine func(lo uint64) bool) {
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return mine(on.Lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return mine(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return mine(s.lo) })
+	maps.DeleteFunc(c.batches, func(key batchKey, _ struct{}) bool {
+		b := s.findBatch(key)
+		return b == nil || mine(b.lo)
+	})
 }
 
 // prefetchChanged asks for the first of the counters that packChanges will read.
@@ -156,10 +168,16 @@ func (s *shard) packChanges(now Instant, parcelOf func(lo uint64) *parcel) {
 			p.settled = append(p.settled, settled)
 		}
 	}
+	for key := range c.batches {
+		if b := s.findBatch(key); b != nil {
+			p := parcelOf(b.lo)
+			p.batches = append(p.batches, *b)
+		}
+	}
 	if len(c.counters) <= len(c.few) || cap(c.counters) > keptChanges {
 		c.counters = c.few[:]
 	}
-	c.counters, c.lists, c.holds, c.ended, c.settled = c.counters[:0], nil, nil, nil, nil
+	c.counters, c.lists, c.holds, c.ended, c.settled, c.batches = c.counters[:0], nil, nil, nil, nil, nil
 }
 
 // packChanged packs a counter as it is, which may be gone. Of one that went and

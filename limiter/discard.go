@@ -37,6 +37,7 @@ func (s *shard) discard(mine func(lo uint64) bool) {
 			s.receipts = nil
 		}
 	}
+	s.dropBatches(func(b batchRecord) bool { return mine(b.lo) })
 }
 
 // discardTold removes everything of which p tells how it is now, but for the counters

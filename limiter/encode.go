@@ -19,6 +19,7 @@ const (
 	recordSettled
 	recordGone
 	recordChanges // has nothing: the other records are no whole partition
+	recordBatch
 )
 
 // slotBytes is what the record of a token bucket takes, more or less.
@@ -79,6 +80,11 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 		w.byte(recordSettled)
 		w.words(c.lo, c.id.Hi, c.id.Lo)
 		w.number(min(c.ends-w.now, settledMemory))
+	}
+	for _, b := range p.batches {
+		w.byte(recordBatch)
+		w.words(b.lo, b.sequence, b.number, b.charged)
+		w.rest(b.expires)
 	}
 	return w.buf
 }

@@ -54,7 +54,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.merge(now, p)
+	s.merge(now, uint(partition), p)
 	t.partitions.set(uint(partition), true)
 	return nil
 }

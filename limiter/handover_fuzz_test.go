@@ -16,6 +16,9 @@ func FuzzDeposit(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte{1})
 	f.Add([]byte("\x01B979x\x000B10000000000000000\x00")) // slots that nobody has
+	reconciled := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
+	do(f, reconciled, epoch, numbered(1, 1, 0))
+	f.Add(reconciled.State(limiter.At(epoch), partitionOf(somebody)))
 	for seed := range uint64(30) {
 		state := someState(f, seed)
 		f.Add(state)

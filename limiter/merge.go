@@ -6,7 +6,7 @@ import (
 )
 
 // merge adds p to what is there, also beyond the table's bounds.
-func (s *shard) merge(now Instant, p *parcel) {
+func (s *shard) merge(now Instant, partition uint, p *parcel) {
 	if !s.slots.room(len(p.slots)) {
 		s.rebuild(now, len(p.slots))
 	}
@@ -29,6 +29,9 @@ func (s *shard) merge(now Instant, p *parcel) {
 	}
 	if len(p.charges)+len(p.settled) > 0 {
 		s.mergeReceipts(p)
+	}
+	for _, b := range p.batches {
+		s.mergeBatch(partition, b)
 	}
 }
 

@@ -17,6 +17,7 @@ type parcel struct {
 	charges []counterCharges // each with all of its counter
 	ended   []endedHold
 	settled []settledCharge
+	batches []batchRecord
 }
 
 // parcels are empty ones: a standby reads one for nearly every call that it hears of.
@@ -71,6 +72,7 @@ func (s *shard) pack(now Instant, mine func(lo uint64) bool) *parcel {
 	if s.receipts != nil {
 		s.packReceipts(now, mine, p)
 	}
+	s.packBatches(now, mine, p)
 	return p
 }
 

@@ -28,6 +28,8 @@ type shardFields struct {
 	changes  *changes     // nil if the table does not track them
 	sketches *sketchBook  // nil while nobody was counted without a slot
 	location *location    // of slots
+
+	batches map[uint][]batchRecord // by partition
 }
 
 // peek answers every charge as the counters are, and reports whether all

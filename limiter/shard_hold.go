@@ -126,7 +126,9 @@ func (s *shard) confirm(now Instant, call *Call, results []Result) error {
 	if err := s.makeRoom(now, call, reserved-call.opens()); err != nil {
 		return err
 	}
-	s.endHold(now, call, 0)
+	if call.Purpose != ForReconcile { // which has no hold
+		s.endHold(now, call, 0)
+	}
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.counts() {
 			s.force(now, call, c)

@@ -170,7 +170,7 @@ func (t *Table) Update(now Instant, partition int, state []byte) error {
 	} else {
 		s.discard(t.partitions.holding(partition))
 	}
-	s.merge(now, p)
+	s.merge(now, uint(partition), p)
 	return nil
 }
 

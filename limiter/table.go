@@ -207,6 +207,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 	case Hold:
 		return s.hold(now, call, results)
 	case Confirm:
+		if call.Purpose == ForReconcile {
+			return s.reconcile(now, partition, call, results)
+		}
 		return s.confirm(now, call, results)
 	case Cancel:
 		s.cancel(now, call, results)
@@ -217,6 +220,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 	case Release:
 		s.leave(now, call, results)
 	case Occupy:
+		if call.Purpose == ForReconcile {
+			return s.reconcile(now, partition, call, results)
+		}
 		return s.occupy(now, call, results)
 	case Settle:
 		return s.settle(now, call, results)

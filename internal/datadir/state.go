@@ -10,8 +10,8 @@ import (
 )
 
 // A partition's state begins with its version and its counters and cool-downs; see
-// limiter/encode.go. This file edits those. The records that follow them (holds, slots
-// and receipts) pass through unchanged.
+// limiter/encode.go. This file edits those. The records that follow them (holds, slots,
+// receipts and reconciled batches) pass through unchanged.
 const (
 	stateVersion = 1
 	// kindMask selects the bits of a record's first byte that tell its class.

@@ -1,0 +1,119 @@
+package limiter
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// A table recognizes repeated [ForReconcile] calls by one record per sequence and
+// partition. The records are replicated and handed over with the partition's counters,
+// and do not count towards MaxKeys.
+const (
+	// batchCalls is the number of calls that a batch can have.
+	batchCalls = 64
+	// batchMemory is how long a record is kept after its last charge, in ns. It is an hour
+	// longer than ForReconcile promises, because the sender uses another clock.
+	batchMemory = int64(25 * time.Hour)
+	// maxSequences bounds the records of one partition. The oldest is dropped first.
+	maxSequences = 1 << 10
+)
+
+// batchRecord says which calls of a sequence have been charged: all calls of earlier
+// batches, and some of the latest one.
+type batchRecord struct {
+	sequence uint64
+	number   uint64 // of the latest batch
+	charged  uint64 // one bit for each call of that batch
+	lo       uint64 // Subject.Lo of any key in the partition
+	expires  int64  // Instant.Mono
+}
+
+// batchKey identifies a record in a shard.
+type batchKey struct {
+	partition uint
+	sequence  uint64
+}
+
+// covers reports whether every call in other is also in b.
+func (b *batchRecord) covers(other *batchRecord) bool {
+	return b.number > other.number || b.number == other.number && other.charged&^b.charged == 0
+}
+
+// findBatch returns a record, or nil if there is none.
+func (s *shard) findBatch(key batchKey) *batchRecord {
+	records := s.batches[key.partition]
+	for i := range records {
+		if records[i].sequence == key.sequence {
+			return &records[i]
+		}
+	}
+	return nil
+}
+
+// reconcile decides a numbered Confirm or Occupy. A repeat is admitted without a charge.
+func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
+	record := batchRecord{
+		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
+		lo: call.Subject.Lo, expires: now.Mono + batchMemory,
+	}
+	if known := s.findBatch(batchKey{partition, record.sequence}); known != nil && known.covers(&record) {
+		s.peek(now, call, results)
+		admitAll(results)
+		return nil
+	}
+	if call.Op == Occupy {
+		err = s.occupy(now, call, results)
+	} else {
+		err = s.confirm(now, call, results)
+	}
+	if err == nil {
+		s.mergeBatch(partition, record)
+	}
+	return err
+}
+
+// mergeBatch adds the calls in record to those that the shard knows. The order of
+// merges does not matter.
+func (s *shard) mergeBatch(partition uint, record batchRecord) {
+	key := batchKey{partition, record.sequence}
+	known, records := s.findBatch(key), s.batches[partition]
+	switch {
+	case known == nil && len(records) < maxSequences:
+		if s.batches == nil {
+			s.batches = make(map[uint][]batchRecord)
+		}
+		s.batches[partition] = append(records, record)
+	case known == nil:
+		oldest := slices.MinFunc(records, func(a, b batchRecord) int { return cmp.Compare(a.expires, b.expires) })
+		records[slices.Index(records, oldest)] = record
+	case record.number > known.number:
+		*known = record
+	case record.number == known.number:
+		known.charged |= record.charged
+		known.expires = max(known.expires, record.expires)
+	}
+	s.changes.batch(key)
+}
+
+// packBatches adds to p the unexpired records of the partition that mine selects.
+func (s *shard) packBatches(now Instant, mine func(lo uint64) bool, p *parcel) {
+	for _, records := range s.batches {
+		for _, b := range records {
+			if mine(b.lo) && b.expires > now.Mono {
+				p.batches = append(p.batches, b)
+			}
+		}
+	}
+}
+
+// dropBatches removes the records that drop selects.
+func (s *shard) dropBatches(drop func(batchRecord) bool) {
+	for partition, records := range s.batches {
+		if kept := slices.DeleteFunc(records, drop); len(kept) > 0 {
+			s.batches[partition] = kept
+		} else {
+			delete(s.batches, partition)
+		}
+	}
+}

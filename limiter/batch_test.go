@@ -1,0 +1,139 @@
+package limiter_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var yearly = &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 10_000, Period: 365 * 24 * time.Hour}
+
+// numbered returns a call that reconciles one unit.
+func numbered(sequence, batch, place uint64) *limiter.Call {
+	call := callOf(limiter.Confirm, somebody, yearly, 1)
+	call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: sequence, Lo: batch*64 + place}
+	return call
+}
+
+// wantReconciled makes a call at epoch + after and checks the units used afterwards.
+func wantReconciled(t *testing.T, table *limiter.Table, after time.Duration, call *limiter.Call, want int64) {
+	t.Helper()
+	if r := do(t, table, epoch+int64(after), call); !r.Allowed || yearly.Count-r.Remaining != want {
+		t.Fatalf("call %v: %+v, want admitted with %d used", call.Hold, r, want)
+	}
+}
+
+func TestReconciledCallIsChargedOnce(t *testing.T) {
+	t.Parallel()
+	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
+	for _, row := range []struct {
+		sequence, batch, place uint64
+		used                   int64
+	}{
+		{1, 1, 63, 1},
+		{1, 1, 63, 1},
+		{1, 1, 0, 2}, // out of order
+		{2, 1, 0, 3}, // another sender
+		{1, 5, 0, 4},
+		{1, 1, 7, 4}, // delayed beyond the next batch
+		{1, 5, 63, 5},
+		{1, 5, 0, 5},
+	} {
+		wantReconciled(t, table, 0, numbered(row.sequence, row.batch, row.place), row.used)
+	}
+	if table.Len() != 1 {
+		t.Errorf("Len is %d, want only the counter", table.Len())
+	}
+}
+
+func TestRefusedReconciledCallIsNotRecorded(t *testing.T) {
+	t.Parallel()
+	table, other := limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), perHour(5)
+	take(t, table, other, 0, 1)
+	if err := table.Do(limiter.At(epoch), numbered(1, 1, 0), make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
+		t.Fatalf("got %v, want ErrFull", err)
+	}
+	do(t, table, epoch, callOf(limiter.Reset, somebody, other, 1))
+	wantReconciled(t, table, 0, numbered(1, 1, 0), 1)
+}
+
+// A repeat must be admitted even by a full limit: only admitted calls wait for replicas.
+func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	call := callOf(limiter.Occupy, somebody, &limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: time.Hour}, 1)
+	call.Purpose, call.Hold, call.Lease, call.TTL = limiter.ForReconcile, limiter.HoldID{Hi: 1, Lo: 64}, limiter.LeaseID{Lo: 1}, time.Hour
+	for range 2 {
+		if r := do(t, table, epoch, call); !r.Allowed || r.Remaining != 0 {
+			t.Errorf("%+v, want the only slot", r)
+		}
+	}
+	release := *call
+	release.Op = limiter.Release
+	do(t, table, epoch, &release)
+	if r := do(t, table, epoch, call); r.Remaining != 1 {
+		t.Errorf("%+v, want the released slot to stay free", r)
+	}
+}
+
+func TestBatchRecordsMoveWithThePartition(t *testing.T) {
+	t.Parallel()
+	now, p := limiter.At(epoch), partitionOf(somebody)
+	must := func(t *testing.T, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, move := range map[string]func(t *testing.T, from, to *limiter.Table){
+		"handoff":  func(t *testing.T, from, to *limiter.Table) { must(t, to.Deposit(now, p, from.Withdraw(now, p))) },
+		"snapshot": func(t *testing.T, from, to *limiter.Table) { must(t, to.Update(now, p, from.Copy(now, p))) },
+		"changes": func(t *testing.T, from, to *limiter.Table) {
+			from.Changed(now, func(p int, state []byte) { must(t, to.Update(now, p, state)) })
+		},
+		"merge with an older state": func(t *testing.T, from, to *limiter.Table) {
+			older := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
+			do(t, older, epoch, numbered(1, 1, 0))
+			do(t, older, epoch, numbered(2, 1, 0))
+			must(t, to.Deposit(now, p, from.State(now, p)))
+			must(t, to.Deposit(now, p, older.State(now, p)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			from := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
+			to := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+			calls := []*limiter.Call{numbered(1, 1, 0), numbered(1, 2, 1), numbered(2, 1, 0), numbered(2, 1, 1)}
+			for _, call := range calls {
+				do(t, from, epoch, call)
+			}
+			move(t, from, to)
+			to.Open(p)
+			for _, call := range calls {
+				wantReconciled(t, to, 0, call, 4)
+			}
+			wantReconciled(t, to, 0, numbered(1, 2, 0), 5)
+
+			// The records leave with the counters.
+			to.Withdraw(now, p)
+			to.Open(p)
+			wantReconciled(t, to, 0, calls[0], 1)
+		})
+	}
+}
+
+func TestBatchRecordsAreBounded(t *testing.T) {
+	t.Parallel()
+	const sequences = 1024
+	table := newTable()
+	for i := range uint64(sequences + 1) {
+		do(t, table, epoch+int64(i), numbered(i, 1, 0))
+	}
+	table.Sweep(limiter.At(epoch+int64(24*time.Hour)), 1<<30)
+	wantReconciled(t, table, 24*time.Hour, numbered(1, 1, 0), sequences+1)
+	wantReconciled(t, table, 24*time.Hour, numbered(0, 1, 0), sequences+2) // the oldest was dropped
+	table.Sweep(limiter.At(epoch+int64(26*time.Hour)), 1<<30)
+	wantReconciled(t, table, 26*time.Hour, numbered(2, 1, 0), sequences+3)
+}
