@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// estimateLife is how long an estimate is used. It only has to last until the
+	// estimateTTL is how long an estimate is used. It only has to last until the
 	// failure mode of its call has run.
-	estimateLife = 250 * time.Millisecond
+	estimateTTL = 250 * time.Millisecond
 	// maxEstimates bounds each of the two generations of estimates.
 	maxEstimates = 4096
 )
 
-// estimates are what replicas have lately said of keys whose owners did not answer.
+// estimates holds recent answers of replicas for keys whose owners did not answer.
 type estimates struct {
 	mu           sync.Mutex
 	newer, older map[limiter.Subject]estimate
@@ -28,7 +28,7 @@ type estimate struct {
 	at   int64 // Instant.Mono
 }
 
-// Learn notes what a replica has answered to a peek of call, for the [Share.Do] that follows.
+// Learn records a replica's answer to a peek of call, for the [Share.Do] that follows.
 func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	e := estimate{left: left, at: s.clock.Now().Mono}
 	for _, c := range call.Charges {
@@ -43,8 +43,8 @@ func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	known.newer[call.Subject] = e
 }
 
-// of returns the estimate for call, or nil.
-func (known *estimates) of(call *limiter.Call, now limiter.Instant) []limiter.Result {
+// lookup returns the estimate for call, or nil.
+func (known *estimates) lookup(call *limiter.Call, now limiter.Instant) []limiter.Result {
 	known.mu.Lock()
 	defer known.mu.Unlock()
 	e, ok := known.newer[call.Subject]
@@ -52,7 +52,7 @@ func (known *estimates) of(call *limiter.Call, now limiter.Instant) []limiter.Re
 		e = known.older[call.Subject]
 	}
 	sameLimits := slices.EqualFunc(e.tags, call.Charges, func(tag uint64, c limiter.Charge) bool { return tag == c.Tag })
-	if !sameLimits || now.Mono-e.at > int64(estimateLife) {
+	if !sameLimits || now.Mono-e.at > int64(estimateTTL) {
 		return nil
 	}
 	return e.left

@@ -10,9 +10,10 @@ import (
 // to the call's cost. It therefore passes only while the counter is unused, and uses up
 // the share like any other charge.
 
-// doOwn has table decide call by a fraction of its limits, which admits a first call.
-func doOwn(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
-	local, admits := shareCall(call, f)
+// doFraction has table decide call by a fraction of its limits. It admits a key's first
+// call even if the fraction is too small for it.
+func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
+	local, admits := reduceCall(call, f)
 	if call.Conserve || base.Durable(call) {
 		return doReduced(table, now, call, local, admits, results)
 	}
@@ -31,7 +32,7 @@ func doOwn(table *limiter.Table, now limiter.Instant, call *limiter.Call, result
 		}
 		extra[i] = units - share.Capacity()
 		setCapacity(share, units)
-		// A second call is no abuse of the whole limit, so its denial starts no cool-down.
+		// A second call does not exceed the whole limit, so its denial starts no cool-down.
 		admits[i], local.Patient = true, true
 	}
 	if err := doReduced(table, now, call, local, admits, results); err != nil {

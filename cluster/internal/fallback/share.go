@@ -11,45 +11,43 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// shareRetry is the longest that a denial by a share tells to wait. The owner, or
-// another in its place, may be back long before a share has room again.
-const shareRetry = time.Minute
+// maxRetryAfter caps the RetryAfter of a share's denial. The owner or its standby may be
+// back long before the share has room again.
+const maxRetryAfter = time.Minute
 
-// Share decides calls from this node's own part of each limit while the
-// owner is out of reach: 1/n of count and burst, rounded down, where n is
-// the number of owners (for a client: of owners and clients). The owners'
-// shares together do not exceed the limit, except that each share of a leaky
-// bucket serves one unit at a time (see limiter.Limit.Share). The owner, if it
-// lives on the other side of a cut, admits the limit once more.
+// Share decides calls from this node's fraction of each limit while the owner is
+// unreachable. The fraction is 1/n of the count and burst, rounded down, where n is the
+// number of owners (on a client, of owners and clients). Together the owners' shares do
+// not exceed the limit, except that each share of a leaky bucket serves one unit at a
+// time (see [limiter.Limit.Share]). An owner that still runs across a network split
+// admits the limit once more.
 //
-// A share that is too small for a call admits it all the same if the key has used
-// none of the share and the whole limit could admit it. That adds at most one call
-// per process, key and period. Durable and conserved limits have no such first call.
+// A share that is too small for a call still admits it if the key has used none of the
+// share and the whole limit could admit it. That adds at most one call per process, key
+// and period. Durable and conserved limits have no such first call.
 type Share struct {
 	table *limiter.Table
 	clock *base.Clock
 	view  func() *base.View
 
-	arrears *arrears
-	// fraction is nil until a core divides the limits.
+	pending *pendingUsage
+	// fraction is nil until DivideBy is called.
 	fraction  atomic.Pointer[func(partition int) (Fraction, bool)]
 	estimates estimates
-	// bounded serializes the decisions that read two counters.
-	bounded sync.Mutex
+	// decideMu serializes the decisions that read two counters.
+	decideMu sync.Mutex
 }
 
-// NewShare spends from table, which must be another one than the Owner's.
+// NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	return &Share{table: table, clock: clock, view: view, arrears: newArrears(clock)}
+	return &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock)}
 }
 
-// Do decides call from the local share and fills results. A share starts
-// full, and of a concurrency limit free. A denial tells the caller to wait for a minute
-// at most. unsure says that the owner may have charged the call all the same.
+// Do decides call from the share and fills results. A share starts unused. A denial's
+// RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
 //
-// ErrNoOwner: this node does not know yet how many share the limit, so it has
-// no share. [ErrConserved]: there is none of such a limit. Otherwise the error is
-// the table's. Nothing is charged then.
+// Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,
+// [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
 	f := s.fractionOf(call.Subject)
 	switch {
@@ -58,14 +56,14 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	case call.Conserve && call.Op != limiter.Settle:
 		return ErrConserved
 	}
-	var asked unanswered
+	var timedOut timeout
 	if unsure {
-		asked = unanswered{s.view().OwnerID(call.Subject), time.Now()}
+		timedOut = timeout{s.view().OwnerID(call.Subject), time.Now()}
 	}
-	if err := s.decide(call, results, f, s.estimates.of(call, s.clock.Now())); err != nil {
+	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
 		return err
 	}
-	s.record(call, results, asked)
+	s.record(call, results, timedOut)
 	return nil
 }
 
@@ -74,7 +72,8 @@ func (s *Share) DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	return s.Spend(call, results, s.fractionOf(call.Subject), left)
 }
 
-// DivideBy has the share's size come from fraction, unless that reports false.
+// DivideBy makes fraction the source of the share's size. Where it reports false, the size
+// follows from the view.
 func (s *Share) DivideBy(fraction func(partition int) (Fraction, bool)) { s.fraction.Store(&fraction) }
 
 func (s *Share) fractionOf(subject limiter.Subject) Fraction {
@@ -83,18 +82,18 @@ func (s *Share) fractionOf(subject limiter.Subject) Fraction {
 			return f
 		}
 	}
-	return Fraction{1, shares(s.view())}
+	return Fraction{1, countShares(s.view())}
 }
 
-// ErrConserved means that all sides of a cut together must not exceed a limit, so
-// that nobody spends a share of it by himself.
+// ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
+// across a network split, so a node cannot spend a share of it on its own.
 var ErrConserved = errors.New("the limit is not to be exceeded while the network is cut")
 
 // record marks results as those of a share, and adds what call has charged to the
 // pending usage.
-func (s *Share) record(call *limiter.Call, results []limiter.Result, unsure unanswered) {
+func (s *Share) record(call *limiter.Call, results []limiter.Result, timedOut timeout) {
 	markShare(results)
-	s.arrears.owe(call, results, unsure)
+	s.pending.record(call, results, timedOut)
 }
 
 func markShare(results []limiter.Result) {
@@ -103,7 +102,8 @@ func markShare(results []limiter.Result) {
 	}
 }
 
-// doReduced has table decide local, which is call with reduced limits, and answers call.
+// doReduced has table decide local, which is call with reduced limits, and rewrites the
+// results in terms of call's limits.
 func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.Call, admits []bool, results []limiter.Result) error {
 	if err := table.Do(now, local, results); err != nil {
 		return err
@@ -114,23 +114,23 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 			*r = limiter.Result{RetryAfter: limiter.Never, NextUnit: whole.WindowEnd(now)}
 		}
 		if !r.Allowed && r.RetryAfter == limiter.Never && call.Charges[i].Cost <= whole.Capacity() {
-			// Too much for the share, not for the limit: worth another try.
+			// The cost exceeds the share but not the limit, so a retry can succeed.
 			r.RetryAfter = whole.WindowEnd(now)
 		}
-		r.RetryAfter = min(r.RetryAfter, shareRetry)
+		r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
 		r.Limit = whole.Count
 	}
 	return nil
 }
 
-// shareCall is call with every limit reduced to a fraction, and whether each
-// reduced limit can admit anything. If one cannot, the call is a peek: nothing
-// may be charged. What a lease has of the share stays its own, though, and what
-// was charged is settled, however many divide the limit by now.
-func shareCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
+// reduceCall returns call with every limit reduced to a fraction, and whether each reduced
+// limit can admit anything. If one cannot, the call becomes a peek and charges nothing.
+// Renew, Release and Settle are exempt: they concern earlier charges, which stay valid
+// even if the fraction has shrunk since.
+func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
-	local.Loan = limiter.Loan{} // a part lends nothing
+	local.Loan = limiter.Loan{} // a share makes no loans
 	local.Charges = make([]limiter.Charge, len(call.Charges))
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))
@@ -145,9 +145,9 @@ func shareCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	return local, admits
 }
 
-// shares is the number of nodes that a limit is divided among, 0 for an
-// owner that knows no owner, not even itself.
-func shares(v *base.View) int {
+// countShares returns the number of nodes that a limit is divided among. It is 0 on an
+// owner whose ring is still empty.
+func countShares(v *base.View) int {
 	owners := len(v.Ring.Members())
 	if v.Role == base.RoleClient {
 		return max(owners+v.Clients, 1)

@@ -24,7 +24,7 @@ func newShareFixture(t *testing.T, ids ...string) *shareFixture {
 	return f
 }
 
-// admitted asks the share n times and counts.
+// admitted makes call n times and returns how often it was admitted.
 func admitted(t *testing.T, s *Share, call *limiter.Call, results []limiter.Result, n int) int {
 	t.Helper()
 	passed := 0
@@ -46,7 +46,7 @@ func admitted(t *testing.T, s *Share, call *limiter.Call, results []limiter.Resu
 	return passed
 }
 
-func TestShareIsOnePartRoundedDown(t *testing.T) {
+func TestShareIsRoundedDown(t *testing.T) {
 	t.Parallel()
 	limit := func(a limiter.Algorithm, count, burst int64) limiter.Limit {
 		return limiter.Limit{Name: "l", Algorithm: a, Count: count, Period: time.Hour, Burst: burst}
@@ -169,8 +169,8 @@ func TestNoShareWithoutOwners(t *testing.T) {
 	}
 }
 
-// What was charged of a share is settled there, also when more nodes divide the
-// limit by then, and this one's part is nothing.
+// A charge to the share can be settled even after more nodes have joined and the share
+// has shrunk to nothing.
 func TestShareSettlesWhatItHasCharged(t *testing.T) {
 	t.Parallel()
 	f := newShareFixture(t, "a")

@@ -7,51 +7,51 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Fraction is K N-ths of a limit.
+// Fraction is K/N of a limit.
 type Fraction struct{ K, N int }
 
 // Reduced returns call with that fraction of its limits.
 func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
-	reduced, _ := shareCall(call, f)
+	reduced, _ := reduceCall(call, f)
 	return reduced
 }
 
 // Spend decides call from a fraction of its limits, and records what it admits as pending
-// usage. left is what a copy of the counters answers to a peek, or nil if there is none.
-// The share admits no more than that, less what it has admitted already.
+// usage. left is a replica's answer to a peek, or nil if there is no replica. The share
+// admits no more than left allows, less what it has admitted already.
 func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
-	s.record(call, results, unanswered{})
+	s.record(call, results, timeout{})
 	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
-		s.arrears.track(call)
+		s.pending.trackSlots(call)
 	}
 	return nil
 }
 
 func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if left != nil {
-		s.bounded.Lock()
-		defer s.bounded.Unlock()
+		s.decideMu.Lock()
+		defer s.decideMu.Unlock()
 	}
 	return Decide(s.table, s.clock.Now(), call, results, f, left)
 }
 
-// DoIncomplete has table decide call, although another side of a network split may have
-// the real counters. It admits a fraction of the limits. That also counts as spent of the
-// share, so that the next split does not give this node the same units again.
+// DoIncomplete has table decide call although the real counters may be across a network
+// split. It admits a fraction of the limits. The call is also charged to the share, so
+// that the next split does not give this node the same units again.
 func (s *Share) DoIncomplete(table *limiter.Table, call *limiter.Call, results []limiter.Result, f Fraction) error {
-	s.bounded.Lock()
-	defer s.bounded.Unlock()
+	s.decideMu.Lock()
+	defer s.decideMu.Unlock()
 	now, peek := s.clock.Now(), *call
 	defer markShare(results)
-	if peek.Op = limiter.Peek; asks(call.Op) && call.Op != limiter.Peek {
-		if err := doOwn(s.table, now, &peek, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
+	if peek.Op = limiter.Peek; canDeny(call.Op) && call.Op != limiter.Peek {
+		if err := doFraction(s.table, now, &peek, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
 			return err
 		}
 	}
-	if err := doOwn(table, now, call, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
+	if err := doFraction(table, now, call, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
 		return err
 	}
 	switch spent := confirmation(call); call.Op {
@@ -59,30 +59,30 @@ func (s *Share) DoIncomplete(table *limiter.Table, call *limiter.Call, results [
 		if spent.Receipt = (limiter.ReceiptID{}); call.Op == limiter.Reset {
 			spent = *call
 		}
-		_ = doOwn(s.table, now, &spent, make([]limiter.Result, len(results)), f) // a full table forgets it
+		_ = doFraction(s.table, now, &spent, make([]limiter.Result, len(results)), f) // a full table forgets it
 	default:
 	}
 	return nil
 }
 
-// asks reports whether a limit can deny a call for want of units.
-func asks(op limiter.Op) bool {
+// canDeny reports whether a limit denies op when it has too few units left.
+func canDeny(op limiter.Op) bool {
 	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek
 }
 
 // Decide has table decide call by a fraction of its limits. If left is not nil, the
-// table's count must also stay within left's Remaining. The caller must then keep
-// other calls away from the counters.
+// table's count must also stay within left's Remaining. The caller must then
+// serialize the calls for these counters.
 func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
-	if left == nil || !asks(call.Op) {
-		return doOwn(table, now, call, results, f)
+	if left == nil || !canDeny(call.Op) {
+		return doFraction(table, now, call, results, f)
 	}
 	peek := *call
 	peek.Op = limiter.Peek
-	if err := doOwn(table, now, &peek, results, f); err != nil {
+	if err := doFraction(table, now, &peek, results, f); err != nil {
 		return err
 	}
-	reduced, admits := shareCall(call, f)
+	reduced, admits := reduceCall(call, f)
 	room, fits := make([]int64, len(results)), true
 	for i := range results {
 		r, c := &results[i], &reduced.Charges[i]
@@ -96,20 +96,20 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 			if r.RetryAfter = left[i].RetryAfter; r.RetryAfter <= 0 {
 				r.RetryAfter = c.Limit.WindowEnd(now)
 			}
-			r.RetryAfter = min(r.RetryAfter, shareRetry)
+			r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
 		}
 	}
 	if !fits || call.Op == limiter.Peek {
 		return nil
 	}
-	err := doOwn(table, now, call, results, f)
+	err := doFraction(table, now, call, results, f)
 	for i := range results {
 		results[i].Remaining = min(results[i].Remaining, max(room[i]-units(&call.Charges[i]), 0))
 	}
 	return err
 }
 
-// units is how much room c needs.
+// units returns how much capacity c needs.
 func units(c *limiter.Charge) int64 {
 	if c.Limit.Algorithm == limiter.Concurrency {
 		return 1

@@ -15,8 +15,8 @@ import (
 const roundTrip = 10 * time.Millisecond
 
 var (
-	daily     = limiter.Limit{Name: "d", Algorithm: limiter.FixedWindow, Count: 90, Period: 24 * time.Hour}
-	errNoWord = errors.New("no answer")
+	daily       = limiter.Limit{Name: "d", Algorithm: limiter.FixedWindow, Count: 90, Period: 24 * time.Hour}
+	errNoAnswer = errors.New("no answer")
 )
 
 // owners is a Sender that decides all calls by one table, a round trip after they are sent.
@@ -88,11 +88,11 @@ func TestReconcileInBatches(t *testing.T) {
 	for _, conserve := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newShareFixture(t, "a", "b", "c")
-			subjects := f.spend(t, "b", 3*payAtOnce, conserve)
+			subjects := f.spend(t, "b", 3*batchKeys, conserve)
 			o := f.reconcile(t, time.Duration(3*trips)*roundTrip, nil)
 			o.wantUsed(t, subjects, 2)
-			if o.widest != payAtOnce || o.calls != trips*len(subjects) {
-				t.Errorf("%d calls, up to %d at once; want %d and %d", o.calls, o.widest, trips*len(subjects), payAtOnce)
+			if o.widest != batchKeys || o.calls != trips*len(subjects) {
+				t.Errorf("%d calls, up to %d at once; want %d and %d", o.calls, o.widest, trips*len(subjects), batchKeys)
 			}
 			for p := range f.share.Pending {
 				t.Errorf("partition %d is still pending", p)
@@ -112,9 +112,9 @@ func TestFailedPayment(t *testing.T) {
 		"not sent":             {err: base.ErrNotSent, want: 2},
 		"no session":           {err: base.ErrNoSession, want: 2},
 		"redirected":           {err: &base.ElsewhereError{}, want: 2},
-		"answer lost":          {decided: true, err: errNoWord, want: 2},
-		"call lost":            {err: errNoWord, want: 0},
-		"conserved, call lost": {conserve: true, err: errNoWord, want: 2},
+		"answer lost":          {decided: true, err: errNoAnswer, want: 2},
+		"call lost":            {err: errNoAnswer, want: 0},
+		"conserved, call lost": {conserve: true, err: errNoAnswer, want: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -138,15 +138,15 @@ func TestUnreachableOwnerDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
-		waiting, paid := f.spend(t, "b", 8*payAtOnce, false), f.spend(t, "c", 2*payAtOnce, false)
-		o := f.reconcile(t, 2*payEvery, func(call *limiter.Call) (bool, error) {
+		waiting, reachable := f.spend(t, "b", 8*batchKeys, false), f.spend(t, "c", 2*batchKeys, false)
+		o := f.reconcile(t, 2*passInterval, func(call *limiter.Call) (bool, error) {
 			if f.view.OwnerID(call.Subject) == "b" {
 				return false, base.ErrNoSession
 			}
 			return true, nil
 		})
-		o.wantUsed(t, paid, 2)
-		if tried := o.calls - 2*len(paid); tried > 2*payAtOnce {
+		o.wantUsed(t, reachable, 2)
+		if tried := o.calls - 2*len(reachable); tried > 2*batchKeys {
 			t.Errorf("%d calls went to the unreachable owner, want at most a batch for each pause", tried)
 		}
 		f.reconcile(t, time.Second, nil).wantUsed(t, waiting, 2)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // If a network split takes the answer to a payment, nobody knows whether it was charged.
@@ -16,14 +15,14 @@ import (
 // conserved limit is sent until a standby has it too, so it can be charged twice.
 
 const (
-	// payEvery is the pause between passes, and after payAtOnce keys could not be paid.
-	payEvery = 100 * time.Millisecond
-	// payWithin bounds the wait for a batch of payments. An owner that takes longer has
+	// passInterval is the pause between passes, and after batchKeys keys could not be paid.
+	passInterval = 100 * time.Millisecond
+	// sendTimeout bounds the wait for a batch of payments. An owner that takes longer has
 	// lost its session by then.
-	payWithin = time.Second
-	// payAtOnce is the number of keys in a batch. One batch is in flight at a time, and
+	sendTimeout = time.Second
+	// batchKeys is the number of keys in a batch. One batch is in flight at a time, and
 	// takes a quarter of a session's window, which leaves the rest to checks.
-	payAtOnce = 1 << 10
+	batchKeys = 1 << 10
 )
 
 // Sender routes calls to the nodes that count their keys.
@@ -39,10 +38,10 @@ func (s *Share) Reconcile(ctx context.Context, r Sender) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.arrears.news:
+		case <-s.pending.wake:
 		}
 		s.payAll(ctx, r)
-		s.arrears.remind()
+		s.pending.remind()
 		pause(ctx)
 	}
 }
@@ -50,7 +49,7 @@ func (s *Share) Reconcile(ctx context.Context, r Sender) {
 func pause(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(payEvery):
+	case <-time.After(passInterval):
 	}
 }
 
@@ -58,14 +57,14 @@ func pause(ctx context.Context) {
 // an owner that does not answer delays no payment to another.
 func (s *Share) payAll(ctx context.Context, r Sender) {
 	v, byOwner := s.view(), make(map[string][]limiter.Subject)
-	for _, subject := range s.arrears.subjects() {
+	for _, subject := range s.pending.subjects() {
 		owner := v.OwnerID(subject)
 		byOwner[owner] = append(byOwner[owner], subject)
 	}
 	failed := 0
 	for _, subjects := range byOwner {
-		for batch := range slices.Chunk(subjects, payAtOnce) {
-			if failed >= payAtOnce {
+		for batch := range slices.Chunk(subjects, batchKeys) {
+			if failed >= batchKeys {
 				failed = 0
 				pause(ctx)
 			}
@@ -83,14 +82,14 @@ func (s *Share) payAll(ctx context.Context, r Sender) {
 // payment is pending usage that has been taken out to be sent.
 type payment struct {
 	call   limiter.Call
-	unsure unanswered
+	unsure timeout
 }
 
 // pay charges the pending usage of those keys that somebody counts by their whole limit,
 // and returns how many keys could not be paid. Usage that the owner may have charged
 // already, because it was only slow to answer, is dropped.
 func (s *Share) pay(ctx context.Context, r Sender, subjects []limiter.Subject) (unpaid int) {
-	a := s.arrears
+	a := s.pending
 	peeks := a.peeks(subjects)
 	r.DoEachBy(ctx, time.Time{}, peeks)
 	var payments []payment
@@ -102,7 +101,7 @@ func (s *Share) pay(ctx context.Context, r Sender, subjects []limiter.Subject) (
 		}
 		defer a.underWay(peek.Call.Subject, peek.Call.Conserve)() // until the whole batch is answered
 		calls, unsure := a.take(peek.Call.Subject)
-		charged := source != limiter.SourceStandby && unsure.reached(s.view())
+		charged := source != limiter.SourceStandby && unsure.delivered(s.view())
 		for _, call := range calls {
 			if !charged || call.Op == limiter.Occupy {
 				payments = append(payments, payment{call, unsure})
@@ -122,7 +121,7 @@ func transfer(ctx context.Context, r Sender, payments []payment) (again []*payme
 	for i := range payments {
 		jobs[i] = newJob(&payments[i].call)
 	}
-	r.DoEachBy(ctx, time.Now().Add(payWithin), jobs)
+	r.DoEachBy(ctx, time.Now().Add(sendTimeout), jobs)
 	for i, j := range jobs {
 		if p := &payments[i]; j.Err != nil && (p.call.Conserve || notCharged(j.Err)) {
 			again = append(again, p)
@@ -142,7 +141,7 @@ func notCharged(err error) bool {
 }
 
 // underWay has a key count as owed until done is called.
-func (a *arrears) underWay(subject limiter.Subject, conserve bool) (done func()) {
+func (a *pendingUsage) underWay(subject limiter.Subject, conserve bool) (done func()) {
 	count := func(n int32) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -150,29 +149,4 @@ func (a *arrears) underWay(subject limiter.Subject, conserve bool) (done func())
 	}
 	count(1)
 	return func() { count(-1) }
-}
-
-// Apply charges the pending usage of a key whose counters are here, so that the next call
-// finds it. That of conserved limits is left to Reconcile: the owner has reserved it.
-func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
-	a := s.arrears
-	if a.owed.Load() == 0 && !a.folding.Load() {
-		return
-	}
-	if !table.Has(ring.Partition(subject.Point())) {
-		return
-	}
-	a.folds.Lock()
-	defer a.folds.Unlock()
-	a.folding.Store(true)
-	defer a.folding.Store(false)
-	if !a.owesAvailable(subject) {
-		return
-	}
-	payments, unsure := a.take(subject)
-	for i := range payments {
-		if owed := &payments[i]; table.Do(now, owed, make([]limiter.Result, len(owed.Charges))) != nil {
-			a.restore(owed, unsure) // the counters have just been handed off
-		}
-	}
 }
