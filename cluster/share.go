@@ -44,7 +44,7 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 func (s *Share) Debts(yield func(partition int, conserve bool) bool) { s.impl().Pending(yield) }
 
 // Pay reconciles pending usage until ctx ends: it charges what the share has admitted to
-// the keys' owners, through r.
+// the keys' owners, through r. A charge that gets no answer is sent again, and counts once.
 func (s *Share) Pay(ctx context.Context, r *Router) {
 	s.impl().Reconcile(ctx, r.impl)
 }

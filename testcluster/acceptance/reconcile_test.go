@@ -8,49 +8,89 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// A second split interrupts reconciliation, with payments or with their answers in
-// flight. No key is charged twice, and only the batch in flight can be lost.
+// A second split interrupts reconciliation, with a batch or its answers in flight. Every
+// key is charged exactly once, also if the partitions have another owner by then.
 func TestSplitDuringReconcile(t *testing.T) {
 	slow(t)
 	t.Parallel()
-	for _, after := range []time.Duration{7 * time.Millisecond, 17 * time.Millisecond} {
-		t.Run(after.String(), func(t *testing.T) {
-			run(t, 3, testcluster.Options{}, func(c *trial) {
-				const n, batch = 4000, 1024
-				keys := c.keysOf(daily, 3*n, "n1")
-				c.Delay(5*time.Millisecond, 0)
-				c.Cut([]string{"n1", "n2"}, []string{"n3"})
-				time.Sleep(3 * time.Second)
-				var spent []string
-				for _, key := range keys {
-					if len(spent) < n && c.ask(c.named("n3"), daily, []string{key}, 1, 0).admitted == 1 {
-						spent = append(spent, key)
-					}
-				}
-				// charged counts keys by the units that n1 has charged, which takes no virtual time.
-				charged := func(keys []string) map[int64]int {
-					counts := make(map[int64]int)
-					for _, key := range keys {
-						d, _ := c.Node("n1").Check(c.t.Context(), policy.Request{Policy: daily.Name, Key: key, Cost: limit, Peek: true})
-						counts[limit-d.Remaining]++
-					}
-					return counts
-				}
-				c.Heal()
-				for i := 0; i < 10_000 && charged(spent[:50])[1] == 0; i++ {
-					time.Sleep(time.Millisecond)
-				}
-				time.Sleep(after)
-				c.Cut([]string{"n1", "n2"}, []string{"n3"})
-				time.Sleep(5 * time.Second)
-				before := charged(spent)[1]
-				c.Heal()
-				c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
-				time.Sleep(5 * time.Second)
-				got := charged(spent)
-				c.require(before > 0 && before < n, "%d of %d keys were charged at the second split, want some", before, n)
-				c.require(got[0] <= batch && got[0]+got[1] == n, "keys by units charged: %v, want at most %d with 0 and the rest of %d with 1", got, batch, n)
+	for _, row := range []struct {
+		name   string
+		policy policy.Policy
+		after  time.Duration
+	}{
+		{"available, answers lost", daily, 0},
+		{"available, calls lost", daily, 17 * time.Millisecond},
+		{"conserved, answers lost", conserved, 0},
+		{"conserved, calls lost", conserved, 37 * time.Millisecond}, // the first batch waits for the standby
+	} {
+		for name, change := range map[string]func(*trial){
+			"same owner": func(*trial) {},
+			"failover":   func(c *trial) { c.Kill("n2") },
+			"handoff":    func(c *trial) { c.Stop("n2") },
+		} {
+			t.Run(row.name+", "+name, func(t *testing.T) {
+				run(t, 4, testcluster.Options{Policies: []policy.Policy{row.policy}}, func(c *trial) {
+					splitDuringReconcile(c, row.policy, row.after, change)
+				})
 			})
-		})
+		}
 	}
+}
+
+// splitDuringReconcile has n4 reconcile keys of n2. It splits n4 off again the given time
+// after n2 has charged the first batch, and calls change during that split.
+func splitDuringReconcile(c *trial, p policy.Policy, after time.Duration, change func(*trial)) {
+	const n, batch = 1200, 1024
+	majority, minority := []string{"n1", "n2", "n3"}, []string{"n4"}
+	keys, unused := c.keysOf(p, 5*n, "n2"), c.keysOf(p, 1, "n2")[0]
+	c.Delay(5*time.Millisecond, 0)
+	c.Cut(majority, minority)
+	time.Sleep(3 * time.Second)
+	var spent []string
+	for _, key := range keys {
+		if len(spent) < n && c.ask(c.named("n4"), p, []string{key}, 1, 0).admitted == 1 {
+			spent = append(spent, key)
+		}
+	}
+	if len(spent) < n {
+		c.t.Fatalf("the minority admitted only %d of %d first calls", len(spent), len(keys))
+	}
+	// remaining asks a key's owner, which takes no virtual time.
+	remaining := func(key string) int64 {
+		for _, node := range c.Nodes() {
+			if owns, _ := node.IsAuthority(p.Name, key); owns {
+				d, _ := node.Check(c.t.Context(), policy.Request{Policy: p.Name, Key: key, Cost: limit, Peek: true})
+				return d.Remaining
+			}
+		}
+		return -1
+	}
+	// charged counts keys by their units. An absent node's escrow lowers a conserved limit,
+	// so it compares them with an unused key.
+	charged := func(keys []string) map[int64]int {
+		counts, whole := make(map[int64]int), remaining(unused)
+		for _, key := range keys {
+			counts[whole-remaining(key)]++
+		}
+		return counts
+	}
+	c.Heal()
+	for i := 0; i < 10_000 && charged(spent[:50])[1] == 0; i++ {
+		time.Sleep(time.Millisecond)
+	}
+	for i := 0; i < 100 && charged(spent)[1] < batch; i++ { // a batch can arrive in parts
+		time.Sleep(time.Millisecond)
+	}
+	time.Sleep(after)
+	c.Cut(majority, minority)
+	time.Sleep(5 * time.Second)
+	before := charged(spent)[1]
+	change(c)
+	time.Sleep(10 * time.Second)
+	c.Heal()
+	c.Await(10*time.Second, "the nodes to reconnect", c.Connected)
+	time.Sleep(5 * time.Second)
+	got := charged(spent)
+	c.require(before > 0, "%d of %d keys were charged at the second split, want some", before, n)
+	c.require(got[1] == n, "keys by units charged: %v, want all %d with 1", got, n)
 }

@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -24,9 +25,11 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 		return
 	}
 	calls, timedOut := p.take(subject)
-	for i := range calls {
-		if call := &calls[i]; table.Do(now, call, make([]limiter.Result, len(call.Charges))) != nil {
-			p.restore(call, timedOut) // the counters have just been handed off
+	for _, u := range calls {
+		u.Hold = randid.New[limiter.HoldID]()
+		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
+			p.restore(&u.Call, timedOut) // the counters have just been handed off
 		}
 	}
+	p.done(calls...)
 }

@@ -2,9 +2,11 @@
 // are unreachable, and reconciles that usage afterwards.
 //
 // [Share.Do] charges this node's share and records the charge as pending usage.
-// [Share.Reconcile] later sends pending usage to the keys' owners, in batches, through a
-// [Sender]. If this node has the counters itself, the ownership code calls
-// [Share.Apply] before it decides the next call.
+// [Share.Reconcile] later sends pending usage to the keys' owners, in numbered batches,
+// through a [Sender]. A call that gets no answer is sent again under the same number, and
+// the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
+// counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //
-// Pending usage is kept in memory and is bounded: a crash or an overflow loses it.
+// Pending usage is kept in memory and is bounded: a crash or an overflow loses it. A call
+// is not sent again once its usage has expired, nor after 24 hours unless it is conserved.
 package fallback

@@ -91,7 +91,8 @@ func (p *pendingUsage) record(call *limiter.Call, results []limiter.Result, time
 		usage = confirmation(call)
 	case limiter.Confirm, limiter.Settle:
 	case limiter.Reset:
-		p.take(call.Subject)
+		dropped, _ := p.take(call.Subject)
+		p.done(dropped...)
 		return
 	default:
 		return
@@ -184,16 +185,10 @@ func (p *pendingUsage) peeks(subjects []limiter.Subject) []limiter.Job {
 	return jobs
 }
 
-// remind signals wake if any usage is pending.
-func (p *pendingUsage) remind() {
-	if p.numKeys.Load() > 0 {
-		base.Signal(p.wake)
-	}
-}
-
-// take removes the pending usage of a key and returns the calls that charge it. There are
-// none if the usage has expired.
-func (p *pendingUsage) take(subject limiter.Subject) (calls []limiter.Call, timedOut timeout) {
+// take removes the pending usage of a key and returns the calls that charge it, without
+// their Hold. There are none if the usage has expired. Each call still counts as pending
+// until it is passed to done.
+func (p *pendingUsage) take(subject limiter.Subject) (calls []*usageCall, timedOut timeout) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key, known := p.keys[subject]
@@ -201,27 +196,49 @@ func (p *pendingUsage) take(subject limiter.Subject) (calls []limiter.Call, time
 		return nil, timedOut
 	}
 	now := p.clock.Now()
-	p.count(subject, key.conserve, -1)
+	calls = key.slotCalls(subject, now)
+	if units := p.takeUnits(subject, &key, now); len(units.Charges) > 0 {
+		calls = append(calls, units)
+	}
+	p.count(subject, key.conserve, int32(len(calls))-1)
 	delete(p.keys, subject)
 	p.numKeys.Store(int64(len(p.keys)))
-	calls = key.slotCalls(subject, now)
-	units := limiter.Call{Op: limiter.Confirm, Subject: subject, Hold: randid.New[limiter.HoldID](), Conserve: key.conserve}
+	return calls, key.timedOut
+}
+
+// takeUnits resets a key's pending counters and returns the call that charges what they
+// had counted. The caller holds mu.
+func (p *pendingUsage) takeUnits(subject limiter.Subject, key *pendingKey, now limiter.Instant) *usageCall {
+	u := &usageCall{Call: limiter.Call{Op: limiter.Confirm, Subject: subject, Conserve: key.conserve}, taken: now}
 	results := make([]limiter.Result, len(key.charges))
 	whole := limiter.Call{Op: limiter.Peek, Subject: subject, Charges: key.charges}
 	if p.table.Do(now, &whole, results) != nil {
-		return calls, key.timedOut
+		return u
 	}
 	for i, c := range key.charges {
-		if c.Cost = c.Limit.Capacity() - results[i].Remaining; c.Cost > 0 {
-			units.Charges = append(units.Charges, c)
+		if c.Cost = c.Limit.Capacity() - results[i].Remaining; c.Cost <= 0 {
+			continue
 		}
+		lifetime := results[i].ResetAfter
+		if c.Limit.Algorithm == limiter.SlidingWindow && !key.conserve {
+			// The usage fades during the next window, but a resend would charge it in full.
+			// Only a conserved limit prefers that to losing it.
+			lifetime = c.Limit.WindowEnd(now)
+		}
+		u.Charges, u.lifetimes = append(u.Charges, c), append(u.lifetimes, lifetime)
 	}
 	whole.Op = limiter.Reset
 	_ = p.table.Do(now, &whole, results) // the peek has shown that the call is valid
-	if len(units.Charges) > 0 {
-		calls = append(calls, units)
+	return u
+}
+
+// done reports that calls from take were charged or dropped.
+func (p *pendingUsage) done(calls ...*usageCall) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, u := range calls {
+		p.count(u.Subject, u.Conserve, -1)
 	}
-	return calls, key.timedOut
 }
 
 // onlyAvailable reports whether a key has pending usage, and only of available limits.

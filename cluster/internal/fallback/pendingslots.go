@@ -2,9 +2,9 @@ package fallback
 
 import (
 	"maps"
+	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -42,11 +42,13 @@ func (p *pendingUsage) trackSlots(call *limiter.Call) {
 }
 
 // slotCalls returns the calls that occupy the key's unexpired slots at the owner.
-func (k *pendingKey) slotCalls(subject limiter.Subject, now limiter.Instant) (calls []limiter.Call) {
+func (k *pendingKey) slotCalls(subject limiter.Subject, now limiter.Instant) (calls []*usageCall) {
 	for id, s := range k.slots {
 		if s.expires > now.Mono {
-			calls = append(calls, limiter.Call{
-				Op: limiter.Occupy, Subject: subject, Charges: s.charges, Hold: randid.New[limiter.HoldID](), Lease: id, TTL: s.ttl, Conserve: k.conserve,
+			calls = append(calls, &usageCall{
+				Call:      limiter.Call{Op: limiter.Occupy, Subject: subject, Charges: s.charges, Lease: id, TTL: s.ttl, Conserve: k.conserve},
+				taken:     now,
+				lifetimes: slices.Repeat([]time.Duration{time.Duration(s.expires - now.Mono)}, len(s.charges)),
 			})
 		}
 	}

@@ -10,15 +10,11 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// If a network split takes the answer to a payment, nobody knows whether it was charged.
-// A payment of an available limit is then not sent again, so it can be lost. One of a
-// conserved limit is sent until a standby has it too, so it can be charged twice.
-
 const (
-	// passInterval is the pause between passes, and after batchKeys keys could not be paid.
+	// passInterval is the pause between passes, and after batchKeys keys have failed.
 	passInterval = 100 * time.Millisecond
-	// sendTimeout bounds the wait for a batch of payments. An owner that takes longer has
-	// lost its session by then.
+	// sendTimeout bounds the wait for the answers to a batch. An owner that takes longer
+	// has lost its session by then.
 	sendTimeout = time.Second
 	// batchKeys is the number of keys in a batch. One batch is in flight at a time, and
 	// takes a quarter of a session's window, which leaves the rest to checks.
@@ -31,8 +27,7 @@ type Sender interface {
 	DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job)
 }
 
-// Reconcile charges what this node has spent as shares to whoever counts the keys, until
-// ctx ends.
+// Reconcile charges pending usage to the keys' owners until ctx ends.
 func (s *Share) Reconcile(ctx context.Context, r Sender) {
 	for {
 		select {
@@ -40,8 +35,7 @@ func (s *Share) Reconcile(ctx context.Context, r Sender) {
 			return
 		case <-s.pending.wake:
 		}
-		s.payAll(ctx, r)
-		s.pending.remind()
+		s.reconcilePass(ctx, r)
 		pause(ctx)
 	}
 }
@@ -53,100 +47,115 @@ func pause(ctx context.Context) {
 	}
 }
 
-// payAll makes one pass over the pending keys. A batch has the keys of one owner, so that
-// an owner that does not answer delays no payment to another.
-func (s *Share) payAll(ctx context.Context, r Sender) {
+// reconcilePass repeats the unanswered calls and then sends the pending usage.
+func (s *Share) reconcilePass(ctx context.Context, r Sender) {
+	s.outbox.mu.Lock()
+	defer s.outbox.mu.Unlock()
+	s.resend(ctx, r)
+	s.sendPending(ctx, r)
+	if len(s.outbox.unanswered) > 0 || s.pending.numKeys.Load() > 0 {
+		base.Signal(s.pending.wake)
+	}
+}
+
+// resend repeats the unanswered calls, and drops those that have expired.
+func (s *Share) resend(ctx context.Context, r Sender) {
+	for batch := range slices.Chunk(s.outbox.drain(), batchKeys) {
+		var due []*usageCall
+		now := s.clock.Now()
+		for _, u := range batch {
+			switch left := u.trim(now); {
+			case left <= 0:
+				s.pending.done(u)
+			case left < sendTimeout: // it could arrive in the next window
+				s.outbox.keep(u)
+			default:
+				due = append(due, u)
+			}
+		}
+		s.send(ctx, r, due)
+	}
+}
+
+// sendPending makes one pass over the pending keys. A batch has the keys of one owner, so
+// that an owner that does not answer delays no other.
+func (s *Share) sendPending(ctx context.Context, r Sender) {
 	v, byOwner := s.view(), make(map[string][]limiter.Subject)
 	for _, subject := range s.pending.subjects() {
 		owner := v.OwnerID(subject)
 		byOwner[owner] = append(byOwner[owner], subject)
 	}
-	failed := 0
+	failedSincePause := 0
 	for _, subjects := range byOwner {
 		for batch := range slices.Chunk(subjects, batchKeys) {
-			if failed >= batchKeys {
-				failed = 0
+			if failedSincePause >= batchKeys {
+				failedSincePause = 0
 				pause(ctx)
 			}
 			if ctx.Err() != nil {
 				return
 			}
-			unpaid := s.pay(ctx, r, batch)
-			if failed += unpaid; unpaid == len(batch) {
+			failed := s.sendBatch(ctx, r, batch)
+			if failedSincePause += failed; failed == len(batch) {
 				break // the owner is still unreachable
 			}
 		}
 	}
 }
 
-// payment is pending usage that has been taken out to be sent.
-type payment struct {
-	call   limiter.Call
-	unsure timeout
-}
-
-// pay charges the pending usage of those keys that somebody counts by their whole limit,
-// and returns how many keys could not be paid. Usage that the owner may have charged
-// already, because it was only slow to answer, is dropped.
-func (s *Share) pay(ctx context.Context, r Sender, subjects []limiter.Subject) (unpaid int) {
-	a := s.pending
-	peeks := a.peeks(subjects)
+// sendBatch sends the pending usage of those keys whose owners count by the whole limit,
+// and returns how many keys failed. It drops usage that a slow owner has charged already.
+func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subject) (failed int) {
+	peeks := s.pending.peeks(subjects)
+	failed = len(peeks)
+	peeks = slices.DeleteFunc(peeks, func(j limiter.Job) bool { return s.outbox.blocked[sequenceOf(j.Call)] })
+	failed -= len(peeks)
 	r.DoEachBy(ctx, time.Time{}, peeks)
-	var payments []payment
+
+	var calls []*usageCall
+	batch := s.outbox.newBatch()
 	for _, peek := range peeks {
 		source := peek.Results[0].Source
 		if peek.Err != nil || !source.Whole() {
-			unpaid++
+			failed++
 			continue
 		}
-		defer a.underWay(peek.Call.Subject, peek.Call.Conserve)() // until the whole batch is answered
-		calls, unsure := a.take(peek.Call.Subject)
-		charged := source != limiter.SourceStandby && unsure.delivered(s.view())
-		for _, call := range calls {
-			if !charged || call.Op == limiter.Occupy {
-				payments = append(payments, payment{call, unsure})
+		taken, timedOut := s.pending.take(peek.Call.Subject)
+		charged := source != limiter.SourceStandby && timedOut.delivered(s.view())
+		for _, u := range taken {
+			if charged && u.Op != limiter.Occupy {
+				s.pending.done(u)
+				continue
 			}
+			// The peek names the sequence, which is known to be unblocked: the key may have
+			// become conserved since.
+			batch.number(u, sequenceOf(peek.Call))
+			calls = append(calls, u)
 		}
 	}
-	for _, p := range transfer(ctx, r, payments) {
-		a.restore(&p.call, p.unsure)
-		unpaid++
-	}
-	return min(unpaid, len(subjects))
+	return min(failed+s.send(ctx, r, calls), len(subjects))
 }
 
-// transfer sends the payments, and returns those that must be sent again.
-func transfer(ctx context.Context, r Sender, payments []payment) (again []*payment) {
-	jobs := make([]limiter.Job, len(payments))
-	for i := range payments {
-		jobs[i] = newJob(&payments[i].call)
+// send sends numbered calls. It keeps those that fail in the outbox and returns their
+// number. Available usage that a full table refuses is dropped.
+func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed int) {
+	jobs := make([]limiter.Job, len(calls))
+	for i, u := range calls {
+		jobs[i] = newJob(&u.Call)
 	}
 	r.DoEachBy(ctx, time.Now().Add(sendTimeout), jobs)
-	for i, j := range jobs {
-		if p := &payments[i]; j.Err != nil && (p.call.Conserve || notCharged(j.Err)) {
-			again = append(again, p)
+	for i, u := range calls {
+		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) {
+			s.pending.done(u)
+		} else {
+			s.outbox.keep(u)
+			failed++
 		}
 	}
-	return again
+	return failed
 }
 
 func newJob(call *limiter.Call) limiter.Job {
 	call.Purpose = limiter.ForReconcile
 	return limiter.Job{Call: call, Results: make([]limiter.Result, len(call.Charges))}
-}
-
-// notCharged reports whether a payment that failed with err can safely be sent again.
-func notCharged(err error) bool {
-	return base.IsElsewhere(err) || errors.Is(err, base.ErrNoSession) || errors.Is(err, base.ErrNoOwner) || errors.Is(err, base.ErrNotSent)
-}
-
-// underWay has a key count as owed until done is called.
-func (a *pendingUsage) underWay(subject limiter.Subject, conserve bool) (done func()) {
-	count := func(n int32) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.count(subject, conserve, n)
-	}
-	count(1)
-	return func() { count(-1) }
 }

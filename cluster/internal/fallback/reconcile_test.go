@@ -3,6 +3,7 @@ package fallback
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,14 +46,19 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 	}
 }
 
-// reconcile runs Reconcile for that long, and returns the owners.
+// reconcile runs Reconcile for d against new owners, and returns them.
 func (f *shareFixture) reconcile(t *testing.T, d time.Duration, fault func(*limiter.Call) (bool, error)) *owners {
 	t.Helper()
 	o := &owners{clock: f.share.clock, table: limiter.NewTable(limiter.TableOptions{}), fault: fault}
+	f.reconcileWith(t, o, d)
+	return o
+}
+
+func (f *shareFixture) reconcileWith(t *testing.T, o *owners, d time.Duration) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	f.share.Reconcile(ctx, o)
-	return o
 }
 
 // spend charges 2 units of n keys of an owner to the share.
@@ -94,42 +100,151 @@ func TestReconcileInBatches(t *testing.T) {
 			if o.widest != batchKeys || o.calls != trips*len(subjects) {
 				t.Errorf("%d calls, up to %d at once; want %d and %d", o.calls, o.widest, trips*len(subjects), batchKeys)
 			}
-			for p := range f.share.Pending {
-				t.Errorf("partition %d is still pending", p)
-			}
+			f.wantNothingPending(t)
 		})
 	}
 }
 
-// One payment of a batch fails once. The others are charged exactly once.
+func (f *shareFixture) wantNothingPending(t *testing.T) {
+	t.Helper()
+	for p := range f.share.Pending {
+		t.Errorf("partition %d is still pending", p)
+	}
+	if f.share.PendingConserved() {
+		t.Error("conserved usage is still pending")
+	}
+}
+
+// One call of a batch fails for a minute, while its partition gets more usage. Everything
+// is charged exactly once.
 func TestFailedPayment(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
+		decided bool
+		err     error
+	}{
+		"not sent":    {err: base.ErrNotSent},
+		"no session":  {err: base.ErrNoSession},
+		"redirected":  {err: &base.ElsewhereError{}},
+		"call lost":   {err: errNoAnswer},
+		"answer lost": {decided: true, err: errNoAnswer},
+		"unconfirmed": {decided: true, err: base.ErrNotKept},
+	} {
+		for _, conserve := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, conserve=%t", name, conserve), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					f := newShareFixture(t, "a", "b", "c")
+					subjects := f.spend(t, "b", 3*sequenceCalls, conserve)
+					o := f.reconcile(t, time.Second, func(call *limiter.Call) (bool, error) {
+						if call.Op != limiter.Confirm || call.Subject != subjects[0] {
+							return true, nil
+						}
+						return row.decided, row.err
+					})
+					o.wantUsed(t, subjects[1:], 2)
+					if got := f.share.PendingConserved(); got != conserve {
+						t.Errorf("PendingConserved is %t while a call is unanswered", got)
+					}
+					f.spend(t, "b", len(subjects), conserve)
+					f.reconcileWith(t, o, time.Minute)
+					o.fault = nil
+					f.reconcileWith(t, o, time.Second)
+					o.wantUsed(t, subjects, 4)
+					f.wantNothingPending(t)
+				})
+			})
+		}
+	}
+}
+
+// lostConfirms is a fault that loses every call except peeks.
+func lostConfirms(call *limiter.Call) (bool, error) {
+	if call.Op == limiter.Peek {
+		return true, nil
+	}
+	return false, errNoAnswer
+}
+
+// A resend leaves out the limits whose usage has expired, and charges the others.
+func TestResendSkipsExpiredUsage(t *testing.T) {
+	t.Parallel()
+	forRates(t, func(t *testing.T, f *shareFixture, a limiter.Algorithm) {
+		for i, row := range []struct {
+			split time.Duration
+			want  int64
+		}{{2 * time.Second, 4}, {time.Minute - sendTimeout/2, 5}, {time.Minute + time.Second, 5}} {
+			time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
+			call, results := clustertest.Take(limiter.Subject{Hi: uint64(i)}, perMinute(a, 5), daily)
+			admitted(t, f.share, call, results, 1)
+			o := f.reconcile(t, row.split, lostConfirms)
+			o.fault = nil
+			f.reconcileWith(t, o, 2*time.Second)
+			call.Op = limiter.Peek
+			if err := o.table.Do(o.clock.Now(), call, results); err != nil || results[0].Remaining != row.want || results[1].Remaining != daily.Count-1 {
+				t.Errorf("after %v: %v, %+v; want %d left of the minute and 1 used of the day", row.split, err, results, row.want)
+			}
+			f.wantNothingPending(t)
+		}
+	})
+}
+
+func TestResendBound(t *testing.T) {
+	t.Parallel()
+	yearly := limiter.Limit{Name: "y", Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 90, Period: 365 * 24 * time.Hour}
+	for name, row := range map[string]struct {
 		conserve, decided bool
-		err               error
+		split             time.Duration
 		want              int64
 	}{
-		"not sent":             {err: base.ErrNotSent, want: 2},
-		"no session":           {err: base.ErrNoSession, want: 2},
-		"redirected":           {err: &base.ElsewhereError{}, want: 2},
-		"answer lost":          {decided: true, err: errNoAnswer, want: 2},
-		"call lost":            {err: errNoAnswer, want: 0},
-		"conserved, call lost": {conserve: true, err: errNoAnswer, want: 2},
+		"call lost":                   {split: resendFor - time.Minute, want: 1},
+		"answer lost":                 {decided: true, split: resendFor - time.Minute, want: 1},
+		"beyond the bound":            {split: resendFor, want: 0},
+		"conserved, beyond the bound": {conserve: true, split: 2 * resendFor, want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newShareFixture(t, "a", "b", "c")
-				subjects, failed := f.spend(t, "b", 10, row.conserve), false
+				call, results := clustertest.Take(limiter.Subject{Hi: 1}, yearly)
+				call.Conserve = row.conserve
+				if err := f.share.Spend(call, results, Fraction{1, 3}, nil); err != nil {
+					t.Fatal(err)
+				}
 				o := f.reconcile(t, time.Second, func(call *limiter.Call) (bool, error) {
-					if failed || call.Op != limiter.Confirm || call.Subject != subjects[0] {
-						return true, nil
-					}
-					failed = true
-					return row.decided, row.err
+					decided, err := lostConfirms(call)
+					return decided || row.decided, err
 				})
-				o.wantUsed(t, subjects[:1], row.want)
-				o.wantUsed(t, subjects[1:], 2)
+				time.Sleep(row.split)
+				o.table.Sweep(o.clock.Now(), 1<<30)
+				o.fault = nil
+				f.reconcileWith(t, o, time.Second)
+				call.Op = limiter.Peek
+				if err := o.table.Do(o.clock.Now(), call, results); err != nil || yearly.Count-results[0].Remaining != row.want {
+					t.Errorf("%v, %+v; want %d used", err, results[0], row.want)
+				}
+				f.wantNothingPending(t)
 			})
+		})
+	}
+}
+
+func TestSlotIsResentUntilItExpires(t *testing.T) {
+	t.Parallel()
+	for split, want := range map[time.Duration]int64{time.Second: 29, time.Minute: 30} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newShareFixture(t, "a", "b", "c")
+			call, results := clustertest.Take(limiter.Subject{Hi: 1}, perMinute(limiter.Concurrency, 30))
+			call.Op, call.Lease, call.TTL = limiter.Acquire, limiter.LeaseID{Lo: 1}, time.Minute
+			if err := f.share.Spend(call, results, Fraction{1, 3}, nil); err != nil {
+				t.Fatal(err)
+			}
+			o := f.reconcile(t, split, lostConfirms)
+			o.fault = nil
+			f.reconcileWith(t, o, time.Second)
+			call.Op = limiter.Peek
+			if err := o.table.Do(o.clock.Now(), call, results); err != nil || results[0].Remaining != want {
+				t.Errorf("after %v: %v, %+v; want %d free slots", split, err, results[0], want)
+			}
+			f.wantNothingPending(t)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -31,6 +32,7 @@ type Share struct {
 	view  func() *base.View
 
 	pending *pendingUsage
+	outbox  outbox
 	// fraction is nil until DivideBy is called.
 	fraction  atomic.Pointer[func(partition int) (Fraction, bool)]
 	estimates estimates
@@ -40,7 +42,7 @@ type Share struct {
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	return &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock)}
+	return &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock), outbox: outbox{sender: randid.New[limiter.HoldID]().Hi}}
 }
 
 // Do decides call from the share and fills results. A share starts unused. A denial's
