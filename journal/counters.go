@@ -19,7 +19,7 @@ const counterBucket Bucket = "counters"
 type Counters struct {
 	records *Records
 	log     *slog.Logger
-	now     func() int64 // Unix ns; never steps
+	now     func() int64 // Unix ns; see Reopen for steps
 	// wentBack is set at the start if the history shows that the clock was once ahead.
 	wentBack bool
 	// complained is when the log was last told of the file. Only the flusher uses
@@ -34,6 +34,9 @@ type Counters struct {
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
 	future  map[limiter.CounterID][]counter // see historyFields.Future
 	uptime  uint64                          // see uptimeKey
+	// lapsed are the stored windows that had ended at the start. Reopen needs them, and
+	// they are dropped after an hour.
+	lapsed map[limiter.CounterID]counter
 	// handedOff are restored windows that another node has taken. A joining node
 	// hands off its counters before it gets its partitions back.
 	handedOff map[limiter.CounterID]limiter.Window
@@ -224,9 +227,9 @@ func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.S
 }
 
 // CountersBy returns the durable counters whose window is open. now is the clock
-// that ends windows, in Unix ns; it must not step. partition says which counters
-// change owner together. Call it once, and call [Counters.Close] before closing
-// the journal.
+// that ends windows, in Unix ns; if it steps back, call [Counters.Reopen]. partition
+// says which counters change owner together. Call it once, and call [Counters.Close]
+// before closing the journal.
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
 		records: j.Bucket(counterBucket), log: log, now: now,
@@ -276,6 +279,7 @@ func (c *Counters) load(now int64) error {
 		c.log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", unknown)
 	}
 	c.loadHistory(history, ended, now, edits)
+	c.lapsed = ended
 	j.backlog.add(edits)
 	_ = j.commit(nil) // retried every sweep, and reported by Trouble
 	return nil

@@ -152,6 +152,21 @@ func (c *Counters) reinstate(r counter, edits changes) {
 	})
 }
 
+// Reopen brings back the stored windows that seemed to have ended at the start, and are
+// open now that the clock has been set back. It skips counters that were used since.
+func (c *Counters) Reopen() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, edits := c.now(), make(changes)
+	for id, r := range c.lapsed {
+		if r.end > now && c.marks.of(id) == nil {
+			c.reinstate(r, edits)
+			delete(c.lapsed, id)
+		}
+	}
+	c.records.journal.backlog.add(edits)
+}
+
 // Resume offers open the windows of a counter that were used while the clock was
 // further ahead and that end after now, in Unix ns. The first one that open
 // accepts becomes the counter's window. open must not call the Counters.
@@ -215,6 +230,9 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 // ageHistory counts one hour of running time and deletes the records that have
 // been kept long enough.
 func (c *Counters) ageHistory(now int64) {
+	c.mu.Lock()
+	c.lapsed = nil
+	c.mu.Unlock()
 	history := c.records.journal.Bucket(historyBucket)
 	all, err := history.All()
 	if err != nil {

@@ -78,6 +78,8 @@ func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 		e.state = state{a: min(w.Used, maxSpent), b: w.End}
 		e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
 		s.note(e)
+	} else if w.End == e.state.b { // the clock may have been set back
+		e.expires = max(e.expires, expiry(now.Mono, time.Duration(w.End-now.Wall)))
 	}
 	return nil
 }

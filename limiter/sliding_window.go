@@ -12,7 +12,7 @@ func (w sliding) at(start, period int64) sliding {
 	switch {
 	case w.current|w.previous == 0:
 		return sliding{start: start}
-	case w.start >= start: // never later, as a table's clock does not run back
+	case w.start >= start: // later only after Table.SetBack
 		return w
 	case w.start == start-period:
 		return sliding{start: start, previous: w.current}

@@ -116,7 +116,8 @@ func shardsFor(keys, partitions int) int {
 // All charges are decided in one step: if any limit denies, none is charged,
 // and every result describes its counter as it is.
 //
-// A table's clock never runs back: a call counts at the latest time that any
+// Only [Table.SetBack] makes a table's clock run back. Otherwise
+// a call counts at the latest time that any
 // call on its subject gave, and at most 1 ms before the latest that any
 // earlier call on another subject gave. Readings beyond 2^62 ns from 1970
 // (the years 1823 to 2116) count as that bound.

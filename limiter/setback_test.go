@@ -1,0 +1,50 @@
+package limiter_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func TestSetBack(t *testing.T) {
+	t.Parallel()
+	const hour = int64(time.Hour)
+	table := limiter.NewTable(limiter.TableOptions{})
+	limit := limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}
+	windowEnd := func(key uint64, now limiter.Instant) int64 {
+		call := limiter.Call{Op: limiter.Take, Subject: limiter.Subject{Hi: key, Lo: key}, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}
+		if err := table.Do(now, &call, make([]limiter.Result, 1)); err != nil {
+			t.Fatal(err)
+		}
+		return table.Window(call.Charges[0].ID(call.Subject)).End / hour
+	}
+	wrong := limiter.Instant{Mono: 1, Wall: 5 * hour}
+	windowEnd(1, wrong)
+	table.SetBack(limiter.Instant{Mono: 2, Wall: hour})
+	if got := windowEnd(2, wrong); got != 2 {
+		t.Errorf("a call that read the old clock opened a window until hour %d, want 2", got)
+	}
+	if got := windowEnd(3, limiter.Instant{Mono: 3, Wall: 2 * hour}); got != 3 {
+		t.Errorf("a later call opened a window until hour %d, want 3", got)
+	}
+	if got := windowEnd(1, limiter.Instant{Mono: 4, Wall: 2 * hour}); got != 6 {
+		t.Errorf("the old counter's window lasts until hour %d, want 6", got)
+	}
+}
+
+func TestRestoreAfterSetBackLastsUntilTheWindowEnds(t *testing.T) {
+	t.Parallel()
+	const hour = int64(time.Hour)
+	table := limiter.NewTable(limiter.TableOptions{})
+	id, w := limiter.CounterID{Algorithm: limiter.Quota}, limiter.Window{Used: 1, End: 5 * hour}
+	for _, now := range []limiter.Instant{{Wall: 4 * hour}, {Mono: 1}} {
+		table.SetBack(now)
+		if err := table.Restore(now, id, w); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if dropped := table.Sweep(limiter.At(4*hour), 1<<30); dropped != 0 {
+		t.Error("the counter was dropped an hour before its window ends")
+	}
+}
