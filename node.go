@@ -79,7 +79,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		options: o, clock: cluster.NewClockBy(o.WallClock),
+		options: o, clock: cluster.NewClockFrom(o.WallClock),
 		news: make(chan struct{}, 1), closing: make(chan struct{}), stopped: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
@@ -114,7 +114,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	o := &n.options // whose Name is known by now
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
-		View: n.view, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.stopped,
+		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.stopped,
 		Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)

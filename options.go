@@ -82,8 +82,9 @@ type Options struct {
 	// Network is where the node listens and how it reaches others. Nil: the
 	// machine's.
 	Network Network
-	// WallClock is the time of day that windows follow from the start on, by running at
-	// most 1/1000 fast or slow. It is for tests that step it. Nil: time.Now.
+	// WallClock is the time of day at which windows start, and which they then follow by
+	// running at most 1/1000 fast or slow. A node that joins a cluster takes the cluster's
+	// time instead. It is for tests that set or step it. Nil: time.Now.
 	WallClock func() time.Time
 	// Deadline bounds a check that has to ask another node. 0: DefaultDeadline.
 	Deadline time.Duration

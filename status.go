@@ -25,7 +25,8 @@ func (n *Node) Members() []cluster.MemberStatus {
 // Options.DataDir there is a condition "data_dir", which does not bear on that: it
 // fails if the directory cannot be written, or was written with another identity key.
 // Nor does "deadline", which is present only while some owner answers most of this
-// node's checks after Options.Deadline.
+// node's checks after Options.Deadline, or "clock", which is present only while the
+// wall clocks of the members differ by more than a second.
 func (n *Node) Readiness() cluster.Readiness {
 	r := cluster.Readiness{Ready: true}
 	if n.members != nil {
@@ -35,6 +36,11 @@ func (n *Node) Readiness() cluster.Readiness {
 		r.Conditions = append(r.Conditions, cluster.Condition{Name: "deadline", Detail: fmt.Sprintf(
 			"checks forwarded to %s take longer than cluster.deadline (%v): raise it, or fix the network or those nodes",
 			strings.Join(slow, ", "), n.options.Deadline)})
+	}
+	if n.custody != nil {
+		if skew := n.custody.ClockSkew(); skew != "" {
+			r.Conditions = append(r.Conditions, cluster.Condition{Name: "clock", Detail: skew})
+		}
 	}
 	if n.options.DataDir == "" {
 		return r

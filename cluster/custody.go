@@ -92,6 +92,10 @@ func (c *Custody) Settle(ctx context.Context) error { return c.impl().Settle(ctx
 // limit, as far as this node has a part in that; empty if all is well.
 func (c *Custody) Trouble() string { return c.impl().Trouble() }
 
+// ClockSkew says which wall clocks are more than a second off, and what to do about it.
+// It is empty if none is known to be.
+func (c *Custody) ClockSkew() string { return c.impl().ClockSkew() }
+
 // Keeps reports whether this node has durable counters on its disk that, for all it
 // knows, no other node has.
 func (c *Custody) Keeps() bool { return c.impl().Keeps() }

@@ -89,10 +89,11 @@ type Readiness struct {
 // Condition is one thing that was looked at.
 type Condition struct {
 	// Name is "joined", "settled" or "peers", or of a node with a data directory
-	// "data_dir". A node whose forwarded checks are late also has "deadline".
+	// "data_dir". A node whose forwarded checks are late also has "deadline", and
+	// one that knows of a wrong wall clock has "clock".
 	Name string
-	// OK is set when all is well. The conditions "peers", "deadline" and "data_dir"
-	// do not bear on Ready, nor does "settled" once the node was ready.
+	// OK is set when all is well. The conditions "peers", "deadline", "clock" and
+	// "data_dir" do not bear on Ready, nor does "settled" once the node was ready.
 	OK bool
 	// Detail is for people; empty when there is nothing to say.
 	Detail string

@@ -27,6 +27,7 @@ func (s *Share) impl() *fallback.Share { return (*fallback.Share)(s) }
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
+	clock.impl().Attach(table)
 	return (*Share)(fallback.NewShare(table, clock.impl(), internalViews(view)))
 }
 

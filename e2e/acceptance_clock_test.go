@@ -55,6 +55,7 @@ func TestAcceptanceWrongClockJoinsAndLeaves(t *testing.T) {
 	}
 	runTrial(t, trialOptions{size: 3}, func(c *trial) {
 		whileThere, afterwards := c.spend("hourly", 300, trialLimit), c.spend("hourly", 300, trialLimit)
+		_, charge := c.nodes[0].post("/v1/check", `{"policy":"daily","key":"receipt","receipt":true}`)
 		s := c.each("skewed")
 		s.by = []string{"sh", "-c", `shift; exec "$0" "$@"`, skewed} // in place of the usual program
 		c.each = alike(s)
@@ -65,8 +66,27 @@ func TestAcceptanceWrongClockJoinsAndLeaves(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		c.requireSpent("hourly", whileThere)
+		status, got := n.post("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":2}`, charge["receipt"]))
+		c.require(status == http.StatusOK, "the skewed node settles an earlier receipt: %d %v", status, got["error"])
+		ready := string(c.nodes[0].get("/readyz"))
+		c.require(strings.Contains(ready, "the clock of skewed is 1h0m0s ahead"), "readiness names the skewed node: %s", ready)
+		c.requireOverrideLasts(c.nodes[0], n)
+		c.requireOverrideLasts(n, c.nodes[0])
 		c.end(n)
 		time.Sleep(5 * time.Second)
 		c.requireSpent("hourly", append(whileThere, afterwards...))
 	})
+}
+
+// requireOverrideLasts requires that a block that is set on one node holds on
+// another until it expires.
+func (c *trial) requireOverrideLasts(on, other *node) {
+	c.t.Helper()
+	key, set := c.freshKeys(1)[0], time.Now()
+	on.putIn("daily", key, `{"blocked":true,"expires_in":"3s"}`)
+	blocked := func() bool { return !c.take(other, "daily", key, 0).Allowed }
+	eventually(c.t, "the block to arrive", blocked)
+	eventually(c.t, "the block to expire", func() bool { return !blocked() })
+	lasted := time.Since(set)
+	c.require((lasted-3*time.Second).Abs() < time.Second, "a block for 3s from %s lasted %v on %s", on.name, lasted, other.name)
 }

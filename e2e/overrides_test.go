@@ -15,7 +15,13 @@ import (
 // put sets an override for key on n.
 func (n *node) put(key, override string) {
 	n.t.Helper()
-	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodPut, "http://"+n.http+"/v1/overrides/reloaded/"+key, strings.NewReader(override))
+	n.putIn("reloaded", key, override)
+}
+
+// putIn is put for any policy.
+func (n *node) putIn(policy, key, override string) {
+	n.t.Helper()
+	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodPut, "http://"+n.http+"/v1/overrides/"+policy+"/"+key, strings.NewReader(override))
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -48,8 +48,8 @@ type NodeOptions struct {
 	// group that can fail together; see [Cluster.Zone] and [Cluster.CutZone].
 	Zone string
 	// ClockOffset is how far the node's murmurate.Options.WallClock is ahead
-	// from its start on, or behind if negative. Windows follow that clock only
-	// as fast as the option says.
+	// from its start on, or behind if negative. A node that joins others takes
+	// their time for its windows.
 	ClockOffset time.Duration
 }
 

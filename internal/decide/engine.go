@@ -40,6 +40,8 @@ type Options struct {
 	Tokens token.Signer
 	// View returns the current view of the cluster.
 	View func() *cluster.View
+	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
+	Clock *cluster.Clock
 	// Router has calls decided by their owners, and Share decides when it cannot.
 	Router *cluster.Router
 	Share  *cluster.Share

@@ -22,7 +22,7 @@ func (e *Engine) draft(r *policy.Request, applied []policy.Applied) (*draft, err
 	}
 	d := &draft{receipt.Receipt{
 		ID:      randid.New[limiter.ReceiptID](),
-		Expires: time.Now().Add(limiter.ReceiptLife),
+		Expires: e.clusterTime().Add(limiter.ReceiptLife),
 		Node:    e.options.Name,
 	}}
 	for i := range applied {
@@ -39,6 +39,9 @@ func (e *Engine) draft(r *policy.Request, applied []policy.Applied) (*draft, err
 	}
 	return d, nil
 }
+
+// clusterTime is the time by which receipts expire.
+func (e *Engine) clusterTime() time.Time { return time.Unix(0, e.options.Clock.Now().Wall) }
 
 // settleable are those of limits that have units: a slot is released, whatever
 // its holder has cost.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/receipt"
@@ -43,7 +42,7 @@ func (e *Engine) openReceipt(receiptText string, actual int64) (*receipt.Receipt
 	if actual < 0 || actual > limiter.MaxCount {
 		return nil, &policy.InputError{Field: "cost", Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual)}
 	}
-	r, err := e.receipts.Open(receiptText, time.Now())
+	r, err := e.receipts.Open(receiptText, e.clusterTime())
 	if err != nil {
 		return nil, &policy.InputError{Field: "receipt", Detail: err.Error(), Expired: errors.Is(err, receipt.ErrExpired)}
 	}

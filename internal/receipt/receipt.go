@@ -36,7 +36,7 @@ const (
 // Receipt is what one check has charged.
 type Receipt struct {
 	ID limiter.ReceiptID
-	// Expires is a wall time of the node that made the receipt, in whole
+	// Expires is by the window time of the node that made the receipt, in whole
 	// milliseconds.
 	Expires time.Time
 	// Node is the id of that node.

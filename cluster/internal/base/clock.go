@@ -1,6 +1,7 @@
 package base
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,11 +19,16 @@ const (
 // Clock is the time of the node that decides. One monotonic reading gives
 // both halves of an Instant: Mono never steps, and Wall follows the wall
 // clock by running at most 1/1000 fast or slow, so that a step of the wall
-// clock neither closes nor reopens a window.
+// clock neither closes nor reopens a window. Only [Clock.Step] makes Wall jump.
 type Clock struct {
 	start time.Time
 	wall  func() int64 // Unix ns, may step
 	slew  atomic.Pointer[slew]
+	// reference is how far the time that Wall follows is ahead of Mono. Nil: it follows wall.
+	reference atomic.Pointer[int64]
+
+	mu     sync.Mutex
+	tables []*limiter.Table // see Attach
 }
 
 // slew is the way of the wall clock since one look at it: Wall runs ahead of
@@ -37,6 +43,15 @@ func NewClockBy(wall func() time.Time) *Clock {
 	return newClock(func() int64 { return wall().UnixNano() })
 }
 
+// NewClockFrom starts at wall's time, and follows it.
+func NewClockFrom(wall func() time.Time) *Clock {
+	c := NewClockBy(wall)
+	mono := c.mono()
+	ahead := c.wall() - mono
+	c.slew.Store(&slew{at: mono, from: ahead, target: ahead})
+	return c
+}
+
 func newClock(wall func() int64) *Clock {
 	c := &Clock{start: time.Now(), wall: wall}
 	c.slew.Store(&slew{at: c.start.UnixNano()})
@@ -45,14 +60,53 @@ func newClock(wall func() int64) *Clock {
 
 // Now reads the clock.
 func (c *Clock) Now() limiter.Instant {
-	mono := c.start.UnixNano() + int64(time.Since(c.start))
+	mono := c.start.UnixNano() + int64(time.Since(c.start)) // c.mono, which is not inlined
 	s := c.slew.Load()
 	ahead := s.ahead(mono)
 	if mono-s.at >= slewEvery {
 		// Whoever loses this race has read an older, equally valid way.
-		c.slew.CompareAndSwap(s, &slew{at: mono, from: ahead, target: c.wall() - mono})
+		c.slew.CompareAndSwap(s, &slew{at: mono, from: ahead, target: c.target(mono)})
 	}
 	return limiter.Instant{Mono: mono, Wall: mono + ahead}
+}
+
+func (c *Clock) mono() int64 { return c.start.UnixNano() + int64(time.Since(c.start)) }
+
+func (c *Clock) target(mono int64) int64 {
+	if ahead := c.reference.Load(); ahead != nil {
+		return *ahead
+	}
+	return c.wall() - mono
+}
+
+// System reads the node's own wall clock, in Unix ns.
+func (c *Clock) System() int64 { return c.wall() }
+
+// Follow makes Wall slew towards Mono plus ahead, whatever the wall clock says.
+func (c *Clock) Follow(ahead int64) { c.reference.Store(&ahead) }
+
+// FollowSystem makes Wall slew towards the wall clock again.
+func (c *Clock) FollowSystem() { c.reference.Store(nil) }
+
+// Step sets Wall to Mono plus ahead, and follows that time. It sets the attached tables
+// back if necessary, and returns the new time for the caller's other tables.
+func (c *Clock) Step(ahead int64) limiter.Instant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Follow(ahead)
+	c.slew.Store(&slew{at: c.mono(), from: ahead, target: ahead})
+	now := c.Now() // not before any reading of the old time
+	for _, t := range c.tables {
+		t.SetBack(now)
+	}
+	return now
+}
+
+// Attach has Step correct the time of a table that counts by this clock.
+func (c *Clock) Attach(t *limiter.Table) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.tables = append(c.tables, t)
 }
 
 // TimeAt is the time at which Instant.Mono is mono.

@@ -83,6 +83,7 @@ type Driver struct {
 	peers
 	disk
 	reporter
+	skew skew
 }
 
 // routing is what a check needs to know. It is immutable.
@@ -152,6 +153,7 @@ func (d *Driver) start(v *base.View) {
 		s.Attach(d)
 	}
 	if v.Role == base.RoleClient {
+		d.running.Go(d.pollTime)
 		return
 	}
 	stored := d.load(shared)
@@ -197,6 +199,7 @@ func (d *Driver) update(change func()) bool {
 		d.breakIfFull(s)
 	}
 	d.run()
+	d.syncClock()
 	d.bootstrap()
 	for d.authority(); len(d.events) > 0; d.authority() { // publishing can queue events
 		d.run()

@@ -47,6 +47,7 @@ type link struct {
 	greetAt  ownership.Time // when the next may be sent
 	// unsent holds the items that may be lost: heartbeats and Paxos.
 	unsent []byte
+	clock  reading
 }
 
 // refuser is a base.Peer that can tell a dead process from a silent one.
@@ -190,9 +191,11 @@ func (d *Driver) exchange(peer base.Peer, h header, items []byte, within time.Du
 
 // transmit is exchange on a link. done is told whether the peer has accepted the parcel.
 func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration, done func(accepted bool)) {
+	sent := d.now()
 	d.exchange(l.peer, h, items, within, func(a *answer) {
 		if a != nil {
 			d.answered(l, a)
+			d.noteTime(l, sent, &a.Time)
 		} else if d.noteRefusal(l); len(d.dead) != len(d.told.Dead) {
 			d.tellPeers()
 		}

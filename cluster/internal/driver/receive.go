@@ -15,6 +15,7 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 			return
 		}
 		a.Process, a.InCluster = d.self, d.authority().Config(ownership.Primary).Epoch > 0
+		a.Time = d.timestamp()
 		switch {
 		case h.Evict != nil:
 			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))

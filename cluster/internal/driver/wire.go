@@ -46,6 +46,7 @@ type answer struct {
 	Accepted     bool
 	// Refusal answers header.Evict: an index of evictionErrors.
 	Refusal int
+	Time    timestamp
 }
 
 func (a *answer) code(c *coder) {
@@ -54,6 +55,7 @@ func (a *answer) code(c *coder) {
 	c.flag(&a.InCluster)
 	c.flag(&a.Accepted)
 	upTo(c, &a.Refusal, len(evictionErrors)-1)
+	c.record(a.Time.code)
 }
 
 type item interface {
