@@ -1,11 +1,8 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -15,12 +12,6 @@ import (
 // The TestAcceptance tests repeat on real processes those tests of
 // testcluster/acceptance that involve signals, disks or CPU. Unlike most tests
 // here, they use the default deadline of 50 ms.
-
-// unmetList names the tests whose requirement is not met yet. They run in
-// full, but a missed requirement skips them instead of failing them.
-const unmetList = "../testcluster/acceptance/testdata/unmet.txt"
-
-var strict = flag.Bool("strict", false, "fail the tests listed in "+unmetList+" when they miss a requirement")
 
 const (
 	trialLimit    = 100
@@ -39,12 +30,11 @@ const (
 	healsWithin = 15 * time.Second
 )
 
-// trial is one acceptance test's cluster and results.
+// trial is one acceptance test's cluster.
 type trial struct {
 	*fleet
 	disks           map[string]string // by node name; nil: nodes have none
 	names, keysMade int
-	missed          []string
 }
 
 type trialOptions struct {
@@ -52,26 +42,10 @@ type trialOptions struct {
 	disks bool
 }
 
-// runTrial runs test with the nodes n1 to nN, and then fails, skips or passes
-// t by the requirements that were missed.
+// runTrial runs test with the nodes n1 to nN.
 func runTrial(t *testing.T, o trialOptions, test func(c *trial)) {
 	t.Helper()
-	list, err := os.ReadFile(unmetList)
-	if err != nil {
-		t.Fatal(err)
-	}
-	listed := slices.Contains(strings.Fields(string(list)), "e2e/"+t.Name())
-	c := newTrial(t, o)
-	test(c)
-	switch {
-	case t.Failed():
-	case len(c.missed) > 0 && (*strict || !listed):
-		t.Errorf("not met: %s", strings.Join(c.missed, "\n"))
-	case len(c.missed) > 0:
-		t.Skip("known limitation, listed in", unmetList)
-	case listed:
-		t.Log("met in this run; if it always is, remove it from", unmetList)
-	}
+	test(newTrial(t, o))
 }
 
 func newTrial(t *testing.T, o trialOptions) *trial {
@@ -100,16 +74,14 @@ func newTrial(t *testing.T, o trialOptions) *trial {
 	return c
 }
 
-// require logs a measurement and whether it meets its requirement.
+// require logs a measurement, and fails the test unless it meets its requirement.
 func (c *trial) require(met bool, format string, args ...any) {
 	c.t.Helper()
-	text := fmt.Sprintf(format, args...)
 	if met {
-		c.t.Log("met:", text)
-		return
+		c.t.Logf("met: "+format, args...)
+	} else {
+		c.t.Errorf("NOT MET: "+format, args...)
 	}
-	c.t.Log("NOT MET:", text)
-	c.missed = append(c.missed, text)
 }
 
 func (c *trial) freshName() string {
