@@ -196,9 +196,8 @@ func (n *Node) standby() *cluster.StandbyOptions {
 	return &cluster.StandbyOptions{Copies: n.tables.Replicas}
 }
 
-// payArrears charges, in the background, what was spent of keys while their counters
-// were out of reach.
-func (n *Node) payArrears() {
+// startReconciling charges pending usage to the owners in the background.
+func (n *Node) startReconciling() {
 	if n.options.Alone {
 		return
 	}
@@ -209,17 +208,17 @@ func (n *Node) payArrears() {
 		defer close(ended)
 		n.share.Pay(ctx, quiet)
 	}()
-	n.onClose("arrears", func(closing context.Context) error {
-		n.repay(closing)
+	n.onClose("reconciliation", func(closing context.Context) error {
+		n.awaitReconciled(closing)
 		cancel()
 		<-ended
 		return nil
 	})
 }
 
-// repay waits, the first time, for what is owed to be paid.
-func (n *Node) repay(ctx context.Context) {
-	if n.repaid.CompareAndSwap(false, true) {
+// awaitReconciled waits, the first time, until no usage is pending.
+func (n *Node) awaitReconciled(ctx context.Context) {
+	if n.reconciled.CompareAndSwap(false, true) {
 		n.custody.Repay(ctx)
 	}
 }

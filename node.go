@@ -48,13 +48,13 @@ type Node struct {
 	leases *lease.Keeper
 	waits  *wait.Scheduler
 
-	closes   atomic.Bool   // somebody has called Close
-	repaid   atomic.Bool   // it has waited for its debts to be paid
-	closing  chan struct{} // closed when Close begins
-	stopped  chan struct{} // closed when calls are refused, before the counters are saved
-	ended    chan struct{} // closed when Close is done
-	closed   error         // what Close returns, once ended
-	teardown []release     // ended last in, first out
+	closes     atomic.Bool   // somebody has called Close
+	reconciled atomic.Bool   // it has waited for its pending usage to be charged
+	closing    chan struct{} // closed when Close begins
+	stopped    chan struct{} // closed when calls are refused, before the counters are saved
+	ended      chan struct{} // closed when Close is done
+	closed     error         // what Close returns, once ended
+	teardown   []release     // ended last in, first out
 }
 
 // release ends one thing that Start began.
@@ -110,7 +110,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.payArrears()
+	n.startReconciling()
 	o := &n.options // whose Name is known by now
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,

@@ -121,7 +121,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	if n.members == nil {
 		return nil
 	}
-	n.repay(ctx)
+	n.awaitReconciled(ctx)
 	if err := n.members.Drain(ctx); err != nil {
 		return err
 	}

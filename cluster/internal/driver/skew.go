@@ -202,10 +202,8 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	if to > from {
 		return
 	}
-	for _, t := range append(d.ownTables(), d.o.Table, d.o.Replicas) {
-		if t != nil {
-			t.SetBack(now)
-		}
+	for _, t := range d.allTables() {
+		t.SetBack(now)
 	}
 	journal, ok := d.o.Journal.(reopener)
 	if !ok {
@@ -214,6 +212,9 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	// The stored quotas were restored by the wrong time: some not at all, others to expire early.
 	journal.Reopen()
 	t := d.scopes[ownership.Primary]
+	for p := range ring.Partitions {
+		d.catchUp(p)
+	}
 	_ = journal.Each(func(id limiter.CounterID, w limiter.Window) error {
 		p := ring.Partition(id.Subject.Point())
 		if t.partitions[p].copy.Role != ownership.None {

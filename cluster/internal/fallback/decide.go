@@ -38,33 +38,6 @@ func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction,
 	return Decide(s.table, s.clock.Now(), call, results, f, left)
 }
 
-// DoIncomplete has table decide call although the real counters may be across a network
-// split. It admits a fraction of the limits. The call is also charged to the share, so
-// that the next split does not give this node the same units again.
-func (s *Share) DoIncomplete(table *limiter.Table, call *limiter.Call, results []limiter.Result, f Fraction) error {
-	s.decideMu.Lock()
-	defer s.decideMu.Unlock()
-	now, peek := s.clock.Now(), *call
-	defer markShare(results)
-	if peek.Op = limiter.Peek; canDeny(call.Op) && call.Op != limiter.Peek {
-		if err := doFraction(s.table, now, &peek, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
-			return err
-		}
-	}
-	if err := doFraction(table, now, call, results, f); err != nil || slices.ContainsFunc(results, base.Denied) {
-		return err
-	}
-	switch spent := confirmation(call); call.Op {
-	case limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy, limiter.Reset:
-		if spent.Receipt = (limiter.ReceiptID{}); call.Op == limiter.Reset {
-			spent = *call
-		}
-		_ = doFraction(s.table, now, &spent, make([]limiter.Result, len(results)), f) // a full table forgets it
-	default:
-	}
-	return nil
-}
-
 // canDeny reports whether a limit denies op when it has too few units left.
 func canDeny(op limiter.Op) bool {
 	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek

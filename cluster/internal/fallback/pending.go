@@ -75,10 +75,12 @@ func (t timeout) delivered(v *base.View) bool {
 }
 
 func newPendingUsage(clock *base.Clock) *pendingUsage {
-	return &pendingUsage{
+	p := &pendingUsage{
 		clock: clock, wake: make(chan struct{}, 1), limits: make(map[limiter.Limit]*limiter.Limit),
 		table: limiter.NewTable(limiter.TableOptions{MaxKeys: maxPending}), keys: make(map[limiter.Subject]pendingKey),
 	}
+	clock.Attach(p.table)
+	return p
 }
 
 // record adds what call has charged to the share. timedOut is not zero if the owner may
