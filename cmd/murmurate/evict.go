@@ -21,16 +21,16 @@ func newEvict(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "evict ID",
 		Short: "Give the keys of a node that is gone for good to the others",
-		Long: `Evict takes the place of a node away that will not come back, so that the others
-own its keys at once. They do so by themselves when more than half of them have
-not reached it for cluster.evict_after. A node that comes back all the same claims
-its place anew.
+		Long: `Evict removes a node that will not come back. The cluster does this by itself
+after cluster.evict_after. Until then it reserves the node's share of conserved
+limits, and refuses quotas that have no other copy. After the eviction, counters
+without a copy start from zero. An evicted node can join again.
 
-A node that is alive is not evicted: stop it with SIGTERM. Neither does a node evict
-that reaches fewer than half of the others, as it may be the one that is cut off;
---force is for the survivors of a cluster that has lost most of its nodes. Its
-counters are gone on with from their copies; those without one begin anew. It is
-administration: a node that listens beyond loopback asks for a token.`,
+A node that is alive is not evicted: stop it with SIGTERM. The node that you ask
+must reach a majority of the voting members, or exactly half of them including
+the first by name, because it may otherwise be the one that is cut off. Use
+--force only if the others are gone for good: if they still run, both sides
+admit every limit. A node that listens beyond loopback asks for an admin token.`,
 		Example: `  murmurate members evict n3
   murmurate members evict n3 --force --server http://10.0.0.7:7380 --token-file admin.token`,
 		Args: arguments("ID"),
@@ -51,7 +51,7 @@ administration: a node that listens beyond loopback asks for a token.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "even if the asked node reaches fewer than half of the others")
+	cmd.Flags().BoolVar(&force, "force", false, "evict even if the asked node does not reach a majority")
 	return cmd
 }
 
