@@ -80,13 +80,10 @@ func TestLongMillion(t *testing.T) {
 		return moved > counters/3 && moved+first.keys() == counters
 	})
 	fmt.Printf("%d of %d counters moved within %v of the second node's start\n", moved, counters, time.Since(began).Round(time.Millisecond))
+	began = time.Now()
 	f.end(first)
+	fmt.Printf("the first node handed off the rest and exited within %v\n", time.Since(began).Round(time.Millisecond))
 	got := load.end()
-	for line := range strings.Lines(first.said()) {
-		if strings.Contains(line, "counters handed over") {
-			fmt.Print(line)
-		}
-	}
 	fmt.Println("meanwhile:", got.report(0))
 	got.inTime(t)
 	if has := second.keys(); has != counters {
