@@ -19,7 +19,10 @@ import (
 // The data is written and read on virtual time, which always starts on
 // 2000-01-01, so the recorded quotas never expire.
 
-const customers = 60
+const (
+	customers      = 60
+	recordedSecret = "the secret of the recorded cluster"
+)
 
 var (
 	nodeNames = []string{"n1", "n2", "n3"}
@@ -40,15 +43,7 @@ func TestDataDirectories(t *testing.T) {
 		return
 	}
 	for _, file := range recordings(t, "data.zip") {
-		archive, err := zip.OpenReader(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer archive.Close()
-		dir := t.TempDir()
-		if err := os.CopyFS(dir, archive); err != nil {
-			t.Fatal(err)
-		}
+		dir := unzip(t, file)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)
 			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
@@ -67,9 +62,54 @@ func TestDataDirectories(t *testing.T) {
 	}
 }
 
+// Two of three directories come back under new names. They can serve every quota only if
+// they still read their member IDs, votes and partition headers: a node that cannot
+// read these joins as a new member, and then waits for the three old names.
+func TestMemberRecords(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		t.Skip("TestDataDirectories records the data")
+	}
+	files := slices.DeleteFunc(recordings(t, "data.zip"), func(file string) bool {
+		return filepath.Base(filepath.Dir(file)) == "475bc80" // which stored no member record
+	})
+	if len(files) == 0 {
+		t.Fatal("no recording has member records")
+	}
+	for _, file := range files {
+		dir := unzip(t, file)
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Hour)
+			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
+			for _, name := range nodeNames[1:] {
+				c.Start("new-"+name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), Secret: recordedSecret})
+			}
+			time.Sleep(15 * time.Second)
+			for _, n := range c.Nodes() {
+				checkData(t, n)
+			}
+		})
+	}
+}
+
+// unzip extracts an archive into a new directory.
+func unzip(t *testing.T, file string) (dir string) {
+	t.Helper()
+	archive, err := zip.OpenReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	dir = t.TempDir()
+	if err := os.CopyFS(dir, archive); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 func startNodes(c *testcluster.Cluster, dir string, names []string) {
 	for _, name := range names {
-		c.Start(name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), Secret: "the secret of the recorded cluster"})
+		c.Start(name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), Secret: recordedSecret})
 	}
 	c.Await(time.Minute, "the nodes to agree", func() bool { return c.Agree() && c.Connected() })
 	time.Sleep(5 * time.Second)

@@ -155,3 +155,18 @@ func TestLongKilledClusterKeepsItsQuotas(t *testing.T) {
 	long(t)
 	killed(t, 3, 20)
 }
+
+func TestCopiedDataDirectoryIsReported(t *testing.T) {
+	t.Parallel()
+	original, copied := t.TempDir(), t.TempDir()
+	f := newFleet(t, 1, alike(setup{args: []string{"--data-dir", original}}))
+	f.end(f.nodes[0])
+	if err := os.CopyFS(copied, os.DirFS(original)); err != nil {
+		t.Fatal(err)
+	}
+	first := f.begin("n1")
+	second := start(t, setup{name: "n2", args: []string{"--data-dir", copied, "--join", first.gossip}})
+	for _, n := range []*node{first, second} {
+		n.awaitLog("another node runs on a copy of this node's data directory")
+	}
+}
