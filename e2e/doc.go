@@ -4,6 +4,6 @@
 // The tests need nothing but Go, and run with the others; -short leaves them
 // out. Those of servers that are not installed (nginx, Caddy, HAProxy) are
 // skipped, unless the environment has CI=true; so are those that cut networks, which
-// need root, iproute2 and nftables. Those in the folder long take minutes and run
-// on their own.
+// need root, iproute2 and nftables, and TestUpgrade, which builds an earlier release
+// from the git history. Those in the folder long take minutes and run on their own.
 package e2e

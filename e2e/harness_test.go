@@ -3,6 +3,7 @@ package e2e
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,8 +59,10 @@ type node struct {
 	gossip string
 	peer   string
 	cmd    *exec.Cmd
-	ready  chan struct{} // closed when it has said "ready"
-	done   chan struct{} // closed when it has ended
+
+	listening chan struct{} // closed when it has printed its addresses
+	ready     chan struct{} // closed when it has said "ready"
+	done      chan struct{} // closed when it has ended
 
 	mu  sync.Mutex
 	log bytes.Buffer // stdout and stderr
@@ -72,12 +75,22 @@ type setup struct {
 	env  []string // MURMURATE_...
 	args []string
 	by   []string // the command line that runs the program, if something is to stand before it
+	// program is the binary to run, if it is not the one built from this tree.
+	program string
 	// log receives the node's output, which a failing test then does not print.
 	log io.Writer
 }
 
 // start runs `serve` on free ports and waits until it listens.
 func start(t *testing.T, s setup) *node {
+	t.Helper()
+	n := spawn(t, s)
+	n.await(n.listening, "listen")
+	return n
+}
+
+// spawn is start without the wait. The node's addresses are known once it listens.
+func spawn(t *testing.T, s setup) *node {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -86,8 +99,8 @@ func start(t *testing.T, s setup) *node {
 	if !strings.Contains(strings.Join(s.args, " "), "--gossip") {
 		args = append(args, "--gossip", "127.0.0.1:0")
 	}
-	n := &node{t: t, name: s.name, tee: s.log, ready: make(chan struct{}), done: make(chan struct{})}
-	line := slices.Concat(s.by, []string{program}, args)
+	n := &node{t: t, name: s.name, tee: s.log, listening: make(chan struct{}), ready: make(chan struct{}), done: make(chan struct{})}
+	line := slices.Concat(s.by, []string{cmp.Or(s.program, program)}, args)
 	n.cmd = exec.Command(line[0], line[1:]...)
 	n.cmd.Env = append(os.Environ(), s.env...)
 	stdout, err := n.cmd.StdoutPipe()
@@ -98,9 +111,8 @@ func start(t *testing.T, s setup) *node {
 	if err := n.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	listening := make(chan struct{})
 	read := make(chan struct{})
-	go func() { defer close(read); n.follow(stdout, listening) }()
+	go func() { defer close(read); n.follow(stdout) }()
 	go func() { <-read; _ = n.cmd.Wait(); close(n.done) }()
 	t.Cleanup(func() {
 		_ = n.cmd.Process.Kill()
@@ -109,14 +121,13 @@ func start(t *testing.T, s setup) *node {
 			t.Logf("%s said:\n%s", n.name, n.said())
 		}
 	})
-	n.await(listening, "listen")
 	return n
 }
 
 var listener = regexp.MustCompile(`^(http|gossip|peer)\s.*?(\d+\.\d+\.\d+\.\d+:\d+)`)
 
 // follow reads the addresses and the word "ready" from the node's output.
-func (n *node) follow(stdout io.Reader, listening chan struct{}) {
+func (n *node) follow(stdout io.Reader) {
 	lines := bufio.NewScanner(stdout)
 	for lines.Scan() {
 		line := lines.Text()
@@ -125,9 +136,9 @@ func (n *node) follow(stdout io.Reader, listening chan struct{}) {
 			*map[string]*string{"http": &n.http, "gossip": &n.gossip, "peer": &n.peer}[found[1]] = found[2]
 			if n.http != "" && n.gossip != "" && n.peer != "" {
 				select {
-				case <-listening:
+				case <-n.listening:
 				default:
-					close(listening)
+					close(n.listening)
 				}
 			}
 		}

@@ -10,6 +10,7 @@ jobs:
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # e2e builds an earlier release
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: sudo apt-get update && sudo apt-get install -y hey
