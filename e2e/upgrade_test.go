@@ -151,6 +151,7 @@ func testRolling(u *upgrade) {
 		n := u.nodes[name]
 		n.await(n.ready, "become ready")
 		n.awaitLog(newRefusesOld)
+		n.awaitReadiness(newRefusesOld)
 		u.checkRefused(n)
 		u.charge(1)
 	}

@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -70,6 +72,9 @@ func (m *Membership) admissible(n *memberlist.Node) error {
 		return nil
 	}
 	refusal := fmt.Errorf("%s %s %w", refusalMark, net.JoinHostPort(n.Addr.String(), fmt.Sprint(n.Port)), err)
+	if errors.Is(err, errOldProtocol) {
+		m.lastOld.Store(&oldNode{id: meta.ID, seen: time.Now()})
+	}
 	if m.refused.first(n.Addr.String()) {
 		m.log.Warn(refusal.Error())
 	}

@@ -7,6 +7,7 @@ import "strings"
 // that fits counts.
 var joinFaults = []struct{ fragment, words string }{
 	{strings.ToLower(otherShared), otherShared},
+	{errOldProtocol.Error(), errOldProtocol.Error()},
 	{"versions are too far apart", "runs a version too far from this node's"},
 	{"could decrypt the message", "has another cluster.secret"},
 	{"is encrypted and encryption is not configured", "has a cluster.secret, which this node has not"},

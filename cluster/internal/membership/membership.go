@@ -25,6 +25,7 @@ type Membership struct {
 	table     *gossipTable
 	seeds     *seeds
 	refused   throttle
+	lastOld   atomic.Pointer[oldNode]
 	gossip    *memberlist.Memberlist
 	failed    chan error
 	// ownersKnown is closed, once, by noteOwners.

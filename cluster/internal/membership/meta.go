@@ -59,6 +59,8 @@ func (m *meta) encode() []byte {
 	return b
 }
 
+var errOldProtocol = errors.New("runs an older cluster protocol: stop all old nodes before you start new ones (see docs/upgrading.md)")
+
 var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
 
 func decodeMeta(b []byte) (meta, error) {
@@ -91,8 +93,7 @@ func decodeMeta(b []byte) (meta, error) {
 func (m *meta) fits(shared uint64) error {
 	switch {
 	case m.protocols[1] < protocolMin:
-		return fmt.Errorf("%s runs version %q, whose cluster protocol %d cannot be mixed with this node's protocol %d: "+
-			"stop all old nodes before you start new ones (see docs/upgrading.md)", m.ID, m.Version, m.protocols[1], protocolMin)
+		return fmt.Errorf("%s (version %q, protocol %d) %w", m.ID, m.Version, m.protocols[1], errOldProtocol)
 	case m.protocols[0] > protocolMax:
 		return fmt.Errorf("%s speaks protocols %d to %d, this node %d to %d: the versions are too far apart",
 			m.ID, m.protocols[0], m.protocols[1], protocolMin, protocolMax)

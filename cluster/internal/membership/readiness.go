@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 )
@@ -105,8 +106,20 @@ func (m *Membership) peersCondition() Condition {
 	if !c.OK {
 		c.Detail = fmt.Sprintf("%d of %d owners out of reach: %s", len(missing), len(m.ring.Members()), strings.Join(missing, ", "))
 	}
+	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {
+		c.OK, c.Detail = false, strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")
+	}
 	return c
 }
+
+// oldNode is a node that was refused with errOldProtocol.
+type oldNode struct {
+	id   string
+	seen time.Time
+}
+
+// oldNodeMemory is how long readiness reports an oldNode that has not been upgraded.
+const oldNodeMemory = time.Minute
 
 // reaches reports whether the session to the member is up.
 func (m *Membership) reaches(id string) bool {
