@@ -200,7 +200,7 @@ func testRollingWithoutDirectories(u *upgrade) {
 	}
 }
 
-// The old release opens the directories that the new one has written.
+// The old release opens the directories that the new one has written, and the reverse.
 func testDowngrade(u *upgrade, stop func()) {
 	u.kill()
 	u.startTogether(program)
@@ -210,6 +210,11 @@ func testDowngrade(u *upgrade, stop func()) {
 	u.unprobed = true // the old release can admit too much while its nodes start
 	u.startTogether(u.old)
 	u.checkData("after the downgrade")
+	u.charge(1)
+	stop()
+	u.unprobed = false
+	u.startTogether(program)
+	u.checkData("after the second upgrade")
 }
 
 // What each side logs about the other.

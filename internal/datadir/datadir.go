@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/journal"
@@ -34,6 +36,13 @@ type Dir struct {
 
 // placesKey names the latest placement in journal.Placement.
 const placesKey = "state"
+
+// placesCopyKey names a copy of that placement. Release 475bc80 does not update the copy,
+// so the two differ after it has run on the directory.
+const placesCopyKey = "copy-of-state"
+
+// memberPrefix begins the keys of the member records, which the cluster's driver writes.
+const memberPrefix = "member-"
 
 // Open opens the directory at path, and creates it if needed. With an empty path
 // it returns a Dir that keeps nothing.
@@ -136,6 +145,9 @@ func (d *Dir) LastPlacement(shared uint64) ([]byte, error) {
 		return nil, nil
 	}
 	all, err := d.places.All()
+	if err == nil {
+		err = d.dropOutdatedMembers(all)
+	}
 	last := all[placesKey]
 	if last == nil || sharedOf(last) == shared {
 		return last, err
@@ -146,6 +158,22 @@ func (d *Dir) LastPlacement(shared uint64) ([]byte, error) {
 		return own, err
 	}
 	return last, err // the membership rejects it and logs why
+}
+
+// dropOutdatedMembers removes the member records if release 475bc80 has run since they were
+// written. It moves counters without updating the partition headers in those records.
+func (d *Dir) dropOutdatedMembers(all map[string][]byte) error {
+	if all[placesCopyKey] == nil || bytes.Equal(all[placesKey], all[placesCopyKey]) {
+		return nil
+	}
+	changes := map[string][]byte{placesCopyKey: all[placesKey]}
+	for key := range all {
+		if strings.HasPrefix(key, memberPrefix) {
+			changes[key] = nil
+		}
+	}
+	d.log.Info("an older release has used the data directory; joining as a new member with the stored counters")
+	return d.places.Put(changes)
 }
 
 // sharedOf returns the cluster hash that follows the version
@@ -163,8 +191,9 @@ func (d *Dir) PlacementSaver() func(state []byte) {
 		return nil
 	}
 	return func(state []byte) {
-		if err := d.places.Put(map[string][]byte{placesKey: state}); err != nil {
-			d.places.PutSoon(map[string][]byte{placesKey: state})
+		records := map[string][]byte{placesKey: state, placesCopyKey: state}
+		if err := d.places.Put(records); err != nil {
+			d.places.PutSoon(records)
 			d.log.Error("cannot save the member list; retrying every second",
 				"error", err)
 		}
