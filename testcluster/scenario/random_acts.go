@@ -186,6 +186,7 @@ func (g *generator) stop() bool {
 
 func (g *generator) delay() bool {
 	if g.late = !g.late; g.late {
+		g.slowed = true
 		g.say("delay %dms jitter=%dms", g.between(0, 15), g.between(0, 15))
 	} else {
 		g.say("delay 0ms")
@@ -217,7 +218,7 @@ func (g *generator) slowDown() bool {
 		g.slow = ""
 		return true
 	}
-	g.slow = g.one(g.running)
+	g.slow, g.slowed = g.one(g.running), true
 	g.say("slow %s %dms", g.slow, g.between(5, 300))
 	return true
 }

@@ -19,6 +19,8 @@ const (
 	// owner that is lost and have been paid what was spent until then.
 	copiedIn = 100 * time.Millisecond
 	actedIn  = time.Second
+	// leaseShrinksIn is when the long leases of a slow network have run out.
+	leaseShrinksIn = 8 * time.Second
 	// backIn is when members reach each other again after a short cut.
 	backIn = 3 * time.Second
 	// forgottenIn is longer than gossip looks for those it has lost.
@@ -37,7 +39,10 @@ func (g *generator) drill() bool {
 	if g.unheard {
 		return false
 	}
-	g.restore()
+	if g.restore(); g.slowed {
+		g.slowed = false
+		g.advance(leaseShrinksIn)
+	}
 	g.drills++
 	d := drill{generator: g, key: fmt.Sprintf("d%d-", g.drills)}
 	d.placed = slices.DeleteFunc(slices.Clone(g.running), func(name string) bool { return !strings.HasPrefix(name, "n") })
