@@ -1,29 +1,19 @@
 // Package cluster decides which node counts a key, and asks it.
 //
-// A call enters at [Router.Do], which takes one [View] (ring, sessions) and
-// finds the owner of the call's subject. If this node has its counters, the
-// [Owner] decides from its table; otherwise the owner's [Peer] carries the call,
-// and on the other side it reaches that node's Owner, which has no way to
-// forward it again. A node that has not got the counters answers who has
-// ([*ElsewhereError]), and the router asks that one. When the owner
-// cannot be asked in time the router returns one typed error
-// ([*UnreachableError]), and the caller applies the policy's failure mode;
-// [Share] is the one that counts.
+// A call enters at [Router.Do]. If this node owns the call's subject, the [Owner]
+// decides it from its table. Otherwise a [Peer] carries it to the owner, which decides
+// it or answers with a redirect ([*ElsewhereError]), but never forwards it. If no
+// owner answers in time, the router returns an [*UnreachableError], and the caller
+// applies the policy's failure mode. [Share] is the mode that counts locally.
 //
-// Beside it, [Membership] listens to gossip, merges the placement (who owns
-// partitions), opens and closes sessions, and swaps Views.
+// [Membership] finds peers by gossip, opens sessions to them, and publishes a [View].
+// [Custody] agrees with those peers on who owns each key, replicates counters, and
+// hands them off; see DESIGN.md. [Overrides] are the same on every node.
 //
-// [Overrides] are the same on every node, whoever owns what: each holds them
-// all, and tells the others what is new over the sessions that there are.
+// While members reach each other, every key has one counter, so its limit is exact
+// through joins and leaves. A crash can lose what the owner admitted in its last 20 ms,
+// and a network split can admit more than the limit; docs/guarantees.md has the bounds.
 //
-// [Custody] sees to it that the counters of every key are with one node, and
-// brings them to the owner when the placement changes.
-//
-// Guaranteed: while members reach each other, every key has one counter, so its
-// limit is exact, whoever joins or leaves. At any time at most one node decides for
-// a key by its whole limit. Not guaranteed: that a node which acts for another knows
-// what that one admitted in its last 20 ms.
-//
-// This package declares the released API. The types are thin wrappers around the
-// packages in cluster/internal: route, custody, membership, fallback and overrides.
+// This package declares the released API. Its types are thin wrappers around the
+// packages in cluster/internal.
 package cluster
