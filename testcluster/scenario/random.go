@@ -47,7 +47,7 @@ type generator struct {
 	// What was done to the network.
 	cut, late, lossy, twice bool
 	slow                    string
-	slowed                  bool // whether messages were delayed since the last drill
+	slowed                  bool // whether messages were delayed or lost since the last drill
 	// unheard: a node has left while others may not have heard it, so all may never be
 	// well again.
 	unheard bool

@@ -196,6 +196,7 @@ func (g *generator) delay() bool {
 
 func (g *generator) lose() bool {
 	if g.lossy = !g.lossy; g.lossy {
+		g.slowed = true
 		g.say("loss %d%%", g.between(1, 20))
 	} else {
 		g.say("loss 0%%")

@@ -7,8 +7,9 @@ import "time"
 type Core interface {
 	// Evict gives up on an unreachable member. It may wait for another node.
 	Evict(name string, force bool) error
-	// Omits reports whether the agreed configuration is known not to list the member.
-	Omits(name string) bool
+	// Omits reports whether the agreed configuration is known not to list a name, and
+	// whether an earlier one did.
+	Omits(name string) (omits, listedBefore bool)
 }
 
 // Settings are what a core needs to know of its membership.

@@ -270,8 +270,11 @@ func (d *Driver) publish() {
 	next.owned[ownership.Primary] = d.o.Table
 	previous := d.published.Swap(next)
 	d.exactUntil.Store(int64(next.ExactUntil()))
-	if previous == nil || next.Config(ownership.Primary) != previous.Config(ownership.Primary) ||
+	if previous == nil {
+		d.reconfigured(next)
+	} else if next.Config(ownership.Primary) != previous.Config(ownership.Primary) ||
 		next.Config(ownership.Provisional) != previous.Config(ownership.Provisional) {
+		d.noteUnlisted(previous, next)
 		d.reconfigured(next)
 	}
 	d.reportLease(next)

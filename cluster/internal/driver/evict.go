@@ -58,16 +58,36 @@ func (d *Driver) forwardEviction(e ownership.Evict) error {
 	return ownership.ErrNoQuorum
 }
 
-// Omits reports whether this node has a current configuration that does not list the member.
-func (d *Driver) Omits(name string) bool {
+// Omits reports whether this node has a current configuration that does not list a name,
+// and whether an earlier one of the same cluster did.
+func (d *Driver) Omits(name string) (omits, listedBefore bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	r := d.published.Load()
-	if r == nil || !r.leased(d.now()) {
-		return false
+	if r == nil || !r.leased(d.now()) || r.lists(name) {
+		return false, false
 	}
-	for _, c := range r.configs() {
-		if slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left }) {
-			return false
+	return true, d.unlisted[name]
+}
+
+func (r *routing) lists(name string) bool {
+	return slices.ContainsFunc(r.configs(), func(c *ownership.Config) bool {
+		return slices.ContainsFunc(c.Members, func(m ownership.Member) bool { return m.Name == name && m.Status != ownership.Left })
+	})
+}
+
+// noteUnlisted records the names that a new configuration has dropped, for as long as the
+// placement has them.
+func (d *Driver) noteUnlisted(previous, next *routing) {
+	if previous.Config(ownership.Primary).Chain.Founded != next.Config(ownership.Primary).Chain.Founded {
+		clear(d.unlisted)
+		return
+	}
+	for _, c := range previous.configs() {
+		for _, m := range c.Members {
+			d.unlisted[m.Name] = true
 		}
 	}
-	return true
+	placed := d.view.Load().Holders
+	maps.DeleteFunc(d.unlisted, func(name string, _ bool) bool { return next.lists(name) || !slices.Contains(placed, name) })
 }

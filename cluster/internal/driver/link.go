@@ -17,10 +17,12 @@ type peers struct {
 	// strangers counts the links whose process is not known yet.
 	strangers int
 	// dead are the members whose process is known to have ended.
-	dead    map[ownership.ID]bool
-	told    ownership.Peers // what the machine knows
-	streams map[ownership.ID]*stream
-	inboxes map[ownership.ID]*inbox
+	dead map[ownership.ID]bool
+	// unlisted are the names that the configuration has dropped and the placement still has.
+	unlisted map[string]bool
+	told     ownership.Peers // what the machine knows
+	streams  map[ownership.ID]*stream
+	inboxes  map[ownership.ID]*inbox
 	// opened counts the streams, and requests the requests for confirmation.
 	opened, requests uint64
 }
@@ -28,7 +30,7 @@ type peers struct {
 func newPeers() peers {
 	return peers{
 		links: make(map[string]*link), byID: make(map[ownership.ID]*link), dead: make(map[ownership.ID]bool),
-		streams: make(map[ownership.ID]*stream), inboxes: make(map[ownership.ID]*inbox),
+		streams: make(map[ownership.ID]*stream), inboxes: make(map[ownership.ID]*inbox), unlisted: make(map[string]bool),
 	}
 }
 

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -64,16 +65,23 @@ func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 // majority reports whether some members are more than half of all.
 func majority(some, all int) bool { return 2*some > all }
 
-// followCore removes the members from the placement that the core has evicted. The
-// caller holds mu.
-func (m *Membership) followCore(core base.Core) {
+// followCore removes the names from the placement that the core has dropped. A name that it
+// never admitted may belong to a cluster that has yet to merge, and is kept for EvictAfter.
+// The caller holds mu.
+func (m *Membership) followCore(core base.Core, now time.Time) {
+	since := make(map[string]time.Time)
 	for _, id := range m.placement.keepers(m.self.ID) {
-		if core.Omits(id) && !m.reaches(id) && !m.seen(id) {
+		if m.reaches(id) || m.seen(id) {
+			continue
+		}
+		since[id] = cmp.Or(m.absences.since[id], now)
+		if omits, listedBefore := core.Omits(id); omits && (listedBefore || now.Sub(since[id]) >= m.o.EvictAfter) {
 			if err := m.evict(id); err != nil {
 				m.log.Error("cannot remove an evicted member from the ring", "member", id, "error", err)
 			}
 		}
 	}
+	m.absences.since = since
 }
 
 // evictAbsent takes the places of owners away that have been out of reach for
@@ -83,7 +91,7 @@ func (m *Membership) evictAbsent(now time.Time) {
 		return
 	}
 	if core := m.core.Load(); core != nil {
-		m.followCore(*core)
+		m.followCore(*core, now)
 		return
 	}
 	m.absences.look(now, len(m.ring.Members()), m.absent())
