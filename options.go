@@ -36,7 +36,7 @@ const maxZone = 128
 // Options configures a Node. The zero value is a lone node on loopback with
 // the built-in policy.
 type Options struct {
-	// Name is the node's stable id, unique in the cluster. Empty:
+	// Name is the node's name, unique in the cluster. Empty:
 	// HOSTNAME-GOSSIPPORT.
 	Name string
 	// Zone is the node's failure domain, such as an availability zone or a
@@ -98,9 +98,9 @@ type Options struct {
 	// NoDeniedCache has the node ask a key's owner for every denial, and not repeat one
 	// for up to a second.
 	NoDeniedCache bool
-	// EvictAfter is how long a member may be out of reach of more than half of
-	// the owners before they take its place and its keys, at least 1 s; see
-	// also Node.Evict. 0: cluster.DefaultEvictAfter, 5 minutes.
+	// EvictAfter is how long the cluster waits for a member that is down before it
+	// gives up on that member's counters, at least 1 s; see also Node.Evict.
+	// 0: cluster.DefaultEvictAfter, 5 minutes.
 	EvictAfter time.Duration
 	// DataDir is a directory for what the node keeps over a restart: durable
 	// counters, who had a place in the cluster, and the overrides that were set

@@ -70,7 +70,7 @@ var settingFields = map[string]about{
 
 	"Node.data_dir": {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at an orderly stop. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
 	"Node.zone":     {text: "The node's failure domain, such as an availability zone or a rack, in at most 128 bytes of printable text. A key's owner and standby are placed in different zones where possible."},
-	"Node.name": {text: "The node's name. It must be unique in the cluster and stable across restarts. If empty, it is HOSTNAME-GOSSIPPORT.",
+	"Node.name": {text: "The node's name. It must be unique in the cluster. It can change at a restart, but keeping it moves no keys. If empty, it is HOSTNAME-GOSSIPPORT.",
 		pattern: `^([A-Za-z0-9][A-Za-z0-9._-]*)?$`},
 
 	"HTTP.listen":       {text: "The address of the HTTP API, as HOST:PORT. Omit HOST to listen on all interfaces.", pattern: endpointPattern},
@@ -105,7 +105,7 @@ var settingFields = map[string]about{
 	"Cluster.token_leases": {text: "Whether this node borrows tokens from busy buckets on other nodes, to admit requests without a network hop. The limit stays exact."},
 	"Cluster.denied_cache": {text: "Whether this node caches denials from other nodes for up to a second. A reset through another node can take that long to apply."},
 	"Cluster.standby":      {text: "Whether nodes replicate counters and take over from a failed node. Use the same value on every node. If false, a crash loses that node's counters."},
-	"Cluster.evict_after":  {text: "How long a node may be unreachable by most other nodes before they evict it and take over its keys; at least 1s. An evicted node can rejoin.", pattern: durationPattern},
+	"Cluster.evict_after":  {text: "How long the cluster waits for a node that is down before it releases that node's share of conserved limits and gives up on its counters; at least 1s. An evicted node can rejoin.", pattern: durationPattern},
 
 	"Cluster.secondary_secret": {text: "A second secret that this node accepts from other nodes while you rotate secret. The node never sends with it. Requires identity_key."},
 

@@ -74,7 +74,7 @@ func (m *Membership) Renew() {
 	}
 	m.self.Incarnation++
 	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
-		m.log.Error("cannot take this node's place anew", "error", err)
+		m.log.Error("cannot renew this node's ring entry", "error", err)
 	}
 	base.Signal(m.announcing)
 	base.Signal(m.news)
@@ -94,11 +94,11 @@ func (m *Membership) refresh(ctx context.Context) {
 	}
 	m.mu.Unlock()
 	for _, s := range ended {
-		m.log.Info("a member is gone, or its boot is", "member", s.boot.ID, "address", s.boot.Address)
+		m.log.Info("peer left or restarted", "member", s.boot.ID, "address", s.boot.Address)
 		s.peer.Close()
 	}
 	for _, s := range opened {
-		m.log.Info("a member has appeared", "member", s.boot.ID, "address", s.boot.Address)
+		m.log.Info("peer discovered", "member", s.boot.ID, "address", s.boot.Address)
 	}
 }
 
@@ -121,7 +121,7 @@ func (m *Membership) follow() (opened, ended []*session) {
 	}
 	opened, ended = m.sessions.follow(m.self.ID, chosen)
 	if err := m.apply(entries); err != nil {
-		m.log.Error("cannot follow gossip", "error", err)
+		m.log.Error("cannot apply gossip to the ring", "error", err)
 	}
 	m.buildView(boots)
 	m.table.keepLost(m.wanted(boots))

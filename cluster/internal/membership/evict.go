@@ -103,10 +103,10 @@ func (m *Membership) evictAbsent(now time.Time) {
 	}
 	gone = append(gone, m.lingered(now)...)
 	for _, id := range gone {
-		m.log.Warn("a member has been out of reach for too long: its place goes to the others",
+		m.log.Warn("evicting a member that has been unreachable for too long",
 			"member", id, "after", m.o.EvictAfter)
 		if err := m.evict(id); err != nil {
-			m.log.Error("cannot take a member's place away", "member", id, "error", err)
+			m.log.Error("cannot evict a member", "member", id, "error", err)
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (m *Membership) activate(now time.Time) {
 		return
 	}
 	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
-		m.log.Error("cannot take a place in the ring", "error", err)
+		m.log.Error("cannot join the ring", "error", err)
 	}
 }
 
@@ -224,6 +224,6 @@ func (m *Membership) announce(timeout time.Duration) {
 	m.announceMu.Lock()
 	defer m.announceMu.Unlock()
 	if err := m.gossip.UpdateNode(timeout); err != nil {
-		m.log.Debug("announcing this node takes long", "error", err)
+		m.log.Debug("announcing this node timed out", "error", err)
 	}
 }

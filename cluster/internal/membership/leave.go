@@ -61,7 +61,7 @@ func (m *Membership) retire(to base.State) bool {
 		return true
 	}
 	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {
-		m.log.Error("cannot give up this node's place", "error", err)
+		m.log.Error("cannot leave the ring", "error", err)
 	}
 	return true
 }
@@ -100,7 +100,7 @@ func (m *Membership) farewell(ctx context.Context) {
 		return
 	}
 	if err := m.gossip.Leave(patience); err != nil {
-		m.log.Debug("the farewell takes long", "error", err)
+		m.log.Debug("announcing the departure timed out", "error", err)
 	}
 }
 
