@@ -1,0 +1,50 @@
+package acceptance_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// client starts a node in the client role.
+func (c *trial) client() *testcluster.Node {
+	c.t.Helper()
+	n := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
+	c.Await(time.Minute, "the client to connect", c.Connected)
+	return n
+}
+
+// A client knows only the ring, and still finds the counters after a leave and a crash.
+func TestClientFollowsLeaveAndCrash(t *testing.T) {
+	run(t, 4, testcluster.Options{}, func(c *trial) {
+		client := nodes{c.client()}
+		keys := c.spend(daily, 100, limit)
+		c.Stop("n1")
+		got := c.ask(client, daily, keys, 1, 0)
+		c.require(got.admitted+got.errors == 0, "spent keys after the leave: %+v, want all denied", got)
+		c.PowerOff("n2")
+		time.Sleep(2 * time.Second)
+		got = c.ask(client, daily, keys, 1, time.Second)
+		c.require(got.admitted+got.errors == 0, "spent keys after the crash: %+v, want all denied", got)
+	})
+}
+
+// A client passes an eviction on to an owner, and returns that owner's answer.
+func TestEvictAtClient(t *testing.T) {
+	run(t, 3, testcluster.Options{Policies: []policy.Policy{conserved}}, func(c *trial) {
+		client := c.client()
+		c.PowerOff("n3")
+		time.Sleep(healsWithin)
+		for name, want := range map[string]error{"n2": cluster.ErrMemberAlive, "n9": cluster.ErrNoMember, "n3": nil} {
+			err := client.Evict(name, false)
+			c.require(errors.Is(err, want), "evicting %s returned %v, want %v", name, err, want)
+		}
+		time.Sleep(failsOverWithin)
+		got := c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
+		c.require(got.denied+got.errors == 0, "keys that ask for the whole conserved limit: %+v, want all admitted", got)
+	})
+}

@@ -1,0 +1,144 @@
+package acceptance_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// stopTogether sends SIGTERM to all nodes at the same time.
+func (c *trial) stopTogether() {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
+	defer cancel()
+	var closing sync.WaitGroup
+	for _, n := range c.Nodes() {
+		closing.Go(func() { _ = n.Close(ctx) }) // a node that cannot hand off says so
+	}
+	closing.Wait()
+	c.killAll()
+}
+
+// Nodes with disks that stop in order keep ordinary counters, whether or not they can hand off.
+func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]struct {
+		size int
+		all  func(c *trial)
+	}{
+		"together": {3, (*trial).stopTogether},
+		"together_with_delay": {3, func(c *trial) {
+			c.Delay(time.Millisecond, 0)
+			c.stopTogether()
+		}},
+		"cut_off_from_each_other": {3, func(c *trial) {
+			c.Cut([]string{"n1"}, []string{"n2", "n3"})
+			c.Cut([]string{"n2"}, []string{"n3"})
+			for _, n := range c.Nodes() {
+				c.Stop(n.Name())
+			}
+			c.Heal()
+		}},
+		"after_the_peer_has_crashed": {2, func(c *trial) {
+			c.Kill("n1")
+			time.Sleep(time.Second)
+			c.Stop("n2")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, stop.size, testcluster.Options{Disks: true}, func(c *trial) {
+				keys, all := c.spend(daily, 100, limit), c.Nodes()
+				stop.all(c)
+				for _, n := range all {
+					c.Restart(n.Name())
+				}
+				time.Sleep(healsWithin)
+				c.requireSpent(daily, keys)
+			})
+		})
+	}
+}
+
+// Nodes that left earlier wait for the one that left last, even one that the first never met.
+func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
+	run(t, 2, durable, func(c *trial) {
+		keys := c.spend(quota, 100, limit)
+		c.Stop("n1")
+		c.form("")
+		c.Stop("n2")
+		c.Stop("n3")
+		c.Restart("n1")
+		c.Restart("n2")
+		time.Sleep(5 * time.Second)
+		c.requireSpent(quota, keys)
+	})
+}
+
+// A node that restarts alone has no sessions, so it learns by probing that the others are dead.
+func TestLoneSurvivorRestarts(t *testing.T) {
+	run(t, 3, testcluster.Options{Disks: true}, func(c *trial) {
+		c.killAll()
+		start := time.Now()
+		n := c.Restart("n1")
+		c.requireWhole(healsWithin-time.Since(start), "its start returned")
+		c.require(n.Readiness().Ready, "readiness is %+v, want ready", n.Readiness())
+	})
+}
+
+// The node with the tie-break restarts without a disk. The two regain a quorum by its name.
+func TestRestartWithoutDiskRestoresQuorum(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		policy    policy.Policy
+		noStandby bool
+	}{"conserved": {conserved, false}, "no_standby": {daily, true}} {
+		t.Run(name, func(t *testing.T) {
+			p := c.policy
+			run(t, 2, testcluster.Options{Policies: []policy.Policy{p}, NoStandby: c.noStandby}, func(c *trial) {
+				c.Restart("n1")
+				time.Sleep(healsWithin)
+				got := c.ask(c.Nodes(), p, c.keys(100), limit, 0)
+				c.require(got.denied+got.errors == 0, "new keys that ask for their whole limit: %+v, want all admitted", got)
+			})
+		})
+	}
+}
+
+// A confirmed reset of a quota survives a crash of the owner right after it.
+func TestResetSurvivesCrash(t *testing.T) {
+	run(t, 3, durable, func(c *trial) {
+		keys := c.spendOn(quota, c.keysOf(quota, 1, "n3"), limit)
+		if _, err := c.Node("n1").Reset(c.t.Context(), quota.Name, keys[0]); err != nil {
+			c.t.Fatal(err)
+		}
+		c.Restart("n3")
+		time.Sleep(5 * time.Second)
+		c.requireCounts(quota, keys, 0)
+	})
+}
+
+// A new node takes a silent member's name. The old member keeps its escrow until it is evicted.
+func TestEvictMemberWhoseNameIsTaken(t *testing.T) {
+	run(t, 3, testcluster.Options{Policies: []policy.Policy{daily, conserved}}, func(c *trial) {
+		c.PowerOff("n3")
+		time.Sleep(healsWithin)
+		c.Move("n3")
+		c.Start("n3", testcluster.NodeOptions{})
+		c.requireWhole(5*time.Second, "the new n3 started")
+		got := c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
+		c.require(got.admitted == 0, "before the eviction, %d keys got the whole conserved limit, want 0", got.admitted)
+
+		err := c.Node("n1").Evict("n3", false)
+		c.require(err == nil, "evicting the old n3 returned %v", err)
+		time.Sleep(failsOverWithin)
+		got = c.ask(c.Nodes(), conserved, c.keys(50), limit, 0)
+		c.require(got.denied+got.errors == 0, "after it, keys that ask for the whole conserved limit: %+v, want all admitted", got)
+		err = c.Node("n1").Evict("n3", false)
+		c.require(errors.Is(err, cluster.ErrMemberAlive), "evicting the new n3 returned %v, want a refusal", err)
+	})
+}
