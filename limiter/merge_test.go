@@ -33,3 +33,34 @@ func TestOldBucketDoesNotReplaceANewerOne(t *testing.T) {
 		t.Error("one a second was admitted twice in 0.2 s")
 	}
 }
+
+// Each side of a split opens its own window. While both are open the fuller one counts,
+// whichever ends first.
+func TestMergeOfTwoWindows(t *testing.T) {
+	t.Parallel()
+	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour, Align: limiter.AlignFirst}
+	for name, c := range map[string]struct {
+		early, late int64 // used in the windows that open at 0 and after 10 minutes
+		at          time.Duration
+		remaining   int64
+		reset       time.Duration
+	}{
+		"the earlier is fuller": {8, 2, 20 * time.Minute, 2, 40 * time.Minute},
+		"the later is fuller":   {2, 8, 20 * time.Minute, 2, 50 * time.Minute},
+		"both are as full":      {5, 5, 20 * time.Minute, 5, 50 * time.Minute},
+		"the fuller has ended":  {8, 2, 65 * time.Minute, 8, 5 * time.Minute},
+	} {
+		for into := range 2 {
+			one := limiter.TableOptions{Partitions: 1}
+			tables, now := [...]*limiter.Table{limiter.NewTable(one), limiter.NewTable(one)}, epoch+int64(c.at)
+			take(t, tables[0], l, 0, c.early)
+			take(t, tables[1], l, 10*time.Minute, c.late)
+			if err := tables[into].Deposit(limiter.At(now), 0, tables[1-into].State(limiter.At(now), 0)); err != nil {
+				t.Fatal(err)
+			}
+			if got := do(t, tables[into], now, callOf(limiter.Peek, somebody, l, 0)); got.Remaining != c.remaining || got.ResetAfter != c.reset {
+				t.Errorf("%s, into table %d: %+v, want %d remaining for %v", name, into, got, c.remaining, c.reset)
+			}
+		}
+	}
+}

@@ -99,3 +99,66 @@ func TestCopyUnderCalls(t *testing.T) {
 		}
 	}
 }
+
+// State has the counters, but leaves their changes to be told to the other replicas.
+func TestStateKeepsChanges(t *testing.T) {
+	t.Parallel()
+	now, p, l := limiter.At(epoch), partitionOf(somebody), perHour(5)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
+	take(t, table, l, 0, 3)
+	other := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+	if err := other.Deposit(now, p, table.State(now, p)); err != nil {
+		t.Fatal(err)
+	}
+	if got := take(t, other, l, 0, 1); got.Remaining != 1 {
+		t.Errorf("%d remain in the other table, want 1", got.Remaining)
+	}
+	told := 0
+	table.Changed(now, func(int, []byte) { told++ })
+	if told != 1 || !table.Has(p) || table.State(now, pieces) != nil {
+		t.Errorf("%d changes told, want 1; open: %t", told, table.Has(p))
+	}
+}
+
+// Every call is either in the last changes or refused.
+func TestCloseChangedUnderCalls(t *testing.T) {
+	t.Parallel()
+	const count = 1_000_000
+	now, p, l := limiter.At(epoch), partitionOf(somebody), perHour(count)
+	for range 50 {
+		table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
+		replica := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+		take(t, table, l, 0, 1)
+		admitted, started := int64(1), make(chan struct{})
+		var taking sync.WaitGroup
+		taking.Go(func() {
+			call, results := callOf(limiter.Take, somebody, l, 1), make([]limiter.Result, 1)
+			for close(started); table.Do(now, call, results) == nil && results[0].Allowed; {
+				admitted++
+			}
+		})
+		<-started
+		table.CloseChanged(now, p, func(p int, state []byte) {
+			if err := replica.Update(now, p, state); err != nil {
+				t.Error(err)
+			}
+		})
+		taking.Wait()
+		replica.Open(p)
+		if got := do(t, replica, epoch, callOf(limiter.Peek, somebody, l, 0)); got.Remaining != count-admitted || table.Has(p) {
+			t.Fatalf("the replica counts %d of %d; open: %t", count-got.Remaining, admitted, table.Has(p))
+		}
+	}
+}
+
+func TestCloseChangedWithoutTracking(t *testing.T) {
+	t.Parallel()
+	table, p := limiter.NewTable(limiter.TableOptions{Partitions: pieces}), partitionOf(somebody)
+	take(t, table, perHour(5), 0, 1)
+	for _, partition := range []int{-1, pieces, p} {
+		table.CloseChanged(limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was told") })
+	}
+	if table.Has(p) || !table.Has((p+1)%pieces) || table.Len() != 1 {
+		t.Errorf("open: %t, the next partition: %t, %d counters", table.Has(p), table.Has((p+1)%pieces), table.Len())
+	}
+}

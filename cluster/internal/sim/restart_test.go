@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+// An owner decides until its lease ends, although no replica hears of it any more.
+func TestARemovedOwnersLastWritesAreMerged(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, nil)
+	cutOff := hosts[2]
+	var owned []int
+	for partition := range w.Partitions {
+		if cutOff.node.authority.Role(ownership.Primary, partition) == ownership.Owner {
+			owned = append(owned, partition)
+		}
+	}
+	if len(owned) == 0 {
+		t.Fatal("n3 owns nothing")
+	}
+	w.Split(cutOff)
+	key := keyOf(available, 0)
+	for _, partition := range owned {
+		cutOff.node.call(partition, key, Limit, w.now+w.Timing.Deadline)
+	}
+	w.Await(time.Second, whole(w, available, hosts[:2]...))
+	w.Recover()
+	spend(w, available, 0, hosts...)
+	wantAdmitted(t, w, available, 0, Limit, Limit)
+}
+
+// n1 remembers only n2, and n2 only n3, which has the counters. n2 is there when n1
+// founds a cluster, or joins it later.
+func TestARestartedClusterWaitsForSuccessors(t *testing.T) {
+	t.Parallel()
+	for _, pause := range []time.Duration{0, 2 * seedTimeout} {
+		t.Run(fmt.Sprint(pause), func(t *testing.T) {
+			t.Parallel()
+			// A simulated node ends as soon as it has left, so only a fast disk records that.
+			w, hosts := form(t, 2, func(o *Options) { o.Disks, o.DiskLatency = true, 0 })
+			spend(w, durable, 0, hosts[0])
+			leave := func(h *Host) {
+				h.Leave(5 * time.Second)
+				w.Run(6 * time.Second)
+			}
+			leave(hosts[0])
+			last := w.Start("n3", "")
+			w.Await(5*time.Second, w.Healed)
+			leave(hosts[1])
+			leave(last)
+
+			hosts[0].Restart()
+			w.Run(pause)
+			hosts[1].Restart()
+			w.Await(15*time.Second, whole(w, available))
+			w.Run(5 * time.Second)
+			for partition := range w.Partitions {
+				if at, d := hosts[0].node.route(partition, durable); d.Mode != ownership.Unavailable {
+					t.Fatalf("%s handles the quotas of partition %d in mode %d without n3", at.Name, partition, d.Mode)
+				}
+			}
+			last.Restart()
+			w.Await(15*time.Second, whole(w, durable))
+			for partition := range w.Partitions {
+				owner, _ := last.node.route(partition, durable)
+				if has := owner.tables[ownership.Primary][partition].copy[durableKey]; has != Limit {
+					t.Errorf("partition %d has counted %d of %d", partition, has, Limit)
+				}
+			}
+		})
+	}
+}
+
+// Two of three voters end. A quorum returns only if they are known dead and their names are in use again.
+func TestNewNodesReplaceDeadVotersByName(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		dead     bool
+		names    []string
+		restored bool
+	}{
+		"dead":        {true, []string{"n1", "n2"}, true},
+		"only silent": {false, []string{"n1", "n2"}, false},
+		"other names": {true, []string{"x1", "x2"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, hosts := form(t, 3, nil)
+			for i, name := range c.names {
+				hosts[i].Kill(c.dead)
+				w.Start(name, "")
+			}
+			w.Run(15 * time.Second)
+			if got := hosts[2].node.authority.HasLease(ownership.Primary, hosts[2].node.clock()); got != c.restored {
+				t.Errorf("the survivor has a primary lease: %t, want %t", got, c.restored)
+			}
+			if c.restored {
+				w.Await(0, whole(w, durable))
+			}
+		})
+	}
+}
