@@ -129,7 +129,7 @@ func TestMutations(t *testing.T) {
 				mustBeFound(t, binary)
 			case *mutations, *searched:
 				build(t, binary, overlay, m.dir)
-				mustFail(t, binary, m.tests)
+				mustFail(t, binary, m.dir, m.tests)
 			}
 		})
 	}
@@ -162,10 +162,12 @@ func mustBeFound(t *testing.T, binary string) {
 	t.Errorf("none of %d random scenarios has found it", most)
 }
 
-// mustFail runs tests of the binary.
-func mustFail(t *testing.T, binary string, arguments []string) {
+// mustFail runs tests of the binary in their package's directory, where they find their files.
+func mustFail(t *testing.T, binary, dir string, arguments []string) {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), binary, append([]string{"-test.timeout=2m", mutantRuns}, arguments...)...).CombinedOutput()
+	tests := exec.CommandContext(t.Context(), binary, append([]string{"-test.timeout=2m", "-test.failfast", mutantRuns}, arguments...)...)
+	tests.Dir = filepath.Join(root, dir)
+	out, err := tests.CombinedOutput()
 	if err == nil {
 		t.Fatalf("nothing noticed the mutation:\n%s", out)
 	}
