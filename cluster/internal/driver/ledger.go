@@ -51,7 +51,9 @@ func (l *ledger) lock() {
 	if l.accounts == nil {
 		l.holds = make(map[holdKey]*stagedCall)
 		l.last = make(map[limiter.Subject]chan struct{})
+		l.accountsMu.Lock()
 		l.accounts = make(map[limiter.CounterID]account)
+		l.accountsMu.Unlock()
 	}
 }
 

@@ -118,7 +118,7 @@ func (c *Config) Valid() bool {
 	var previous ID
 	var escrow int64
 	for _, m := range c.Members {
-		if m.ID <= previous {
+		if m.ID <= previous || m.Replaced && m.Status != Down {
 			return false
 		}
 		previous, escrow = m.ID, escrow+int64(m.Escrow)

@@ -152,6 +152,9 @@ func (g *group) receiveOrdered(from ID, body Body) {
 			g.stream(from, Ack{b.Partition})
 		})
 	case Transfer:
+		if slices.ContainsFunc(b.Replicas, func(id ID) bool { return !g.config.Member(id).votes() }) {
+			return
+		}
 		at(b.Partition, func(p *partition) {
 			p.replicas = append(staleReplicas(b.Replicas), replica{from, synced})
 			g.setCopy(OpLabel, b.Partition, Owner, transferTerm(g.config.Epoch), p.Gap)
