@@ -27,6 +27,7 @@ type batchRecord struct {
 	charged  uint64 // one bit for each call of that batch
 	lo       uint64 // Subject.Lo of any key in the partition
 	expires  int64  // Instant.Mono
+	conserve bool   // of the calls
 }
 
 // batchKey identifies a record in a shard.
@@ -55,7 +56,7 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
 	record := batchRecord{
 		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
-		lo: call.Subject.Lo, expires: now.Mono + batchMemory,
+		lo: call.Subject.Lo, expires: now.Mono + batchMemory, conserve: call.Conserve,
 	}
 	if known := s.findBatch(batchKey{partition, record.sequence}); known != nil && known.covers(&record) {
 		s.peek(now, call, results)

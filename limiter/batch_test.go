@@ -137,3 +137,20 @@ func TestBatchRecordsAreBounded(t *testing.T) {
 	table.Sweep(limiter.At(epoch+int64(26*time.Hour)), 1<<30)
 	wantReconciled(t, table, 26*time.Hour, numbered(2, 1, 0), sequences+3)
 }
+
+// A former owner charged a call that it never confirmed. Its count loses the merge, so
+// the repeat of a conserved call must be charged.
+func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
+	t.Parallel()
+	options := limiter.TableOptions{Partitions: 1}
+	former, owner := limiter.NewTable(options), limiter.NewTable(options)
+	call := numbered(1, 1, 0)
+	call.Conserve = true
+	wantReconciled(t, former, 0, call, 1)
+	take(t, owner, yearly, 0, 3)
+	if err := owner.Deposit(limiter.At(epoch), 0, former.Withdraw(limiter.At(epoch), 0)); err != nil {
+		t.Fatal(err)
+	}
+	wantReconciled(t, owner, 0, call, 4)
+	wantReconciled(t, owner, 0, call, 4)
+}

@@ -98,7 +98,9 @@ func decode(now Instant, encoded []byte, mine func(lo uint64) bool) (*parcel, er
 		case recordSettled:
 			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.word(), r.word()}, ends: r.rest(settledMemory)})
 		case recordBatch:
-			p.batches = append(p.batches, batchRecord{lo: r.lo(), sequence: r.word(), number: r.word(), charged: r.word(), expires: r.rest(batchMemory)})
+			p.batches = append(p.batches, batchRecord{
+				lo: r.lo(), sequence: r.word(), number: r.word(), charged: r.word(), expires: r.rest(batchMemory), conserve: r.byte() != 0,
+			})
 		case recordGone:
 			p.gone = append(p.gone, r.counter(Algorithm(r.byte())))
 		case recordChanges:

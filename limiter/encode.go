@@ -85,6 +85,11 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 		w.byte(recordBatch)
 		w.words(b.lo, b.sequence, b.number, b.charged)
 		w.rest(b.expires)
+		if b.conserve {
+			w.byte(1)
+		} else {
+			w.byte(0)
+		}
 	}
 	return w.buf
 }

@@ -1,5 +1,7 @@
 package limiter
 
+import "slices"
+
 // Withdraw closes a partition and takes everything out of the table that
 // belongs to it, in one step: counters, cool-downs, leases, holds and receipts,
 // those included that have ended and must be remembered. The state is for the
@@ -54,6 +56,11 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if t.Has(partition) {
+		// Only one of two counts is kept, so a charge in the state may be lost. A conserved
+		// one must then be charged again when it is repeated.
+		p.batches = slices.DeleteFunc(p.batches, func(b batchRecord) bool { return b.conserve })
+	}
 	s.merge(now, uint(partition), p)
 	t.partitions.set(uint(partition), true)
 	return nil
