@@ -118,7 +118,7 @@ func (d *Driver) syncClock() {
 		s.compared, s.compareAt = config.Version, now+syncInterval
 		d.compareClocks(r)
 	}
-	if s.established == 0 && r.leased(now) {
+	if s.established == 0 && r.HasLease(ownership.Primary, now) {
 		s.established = config.Chain.Founded
 	}
 }

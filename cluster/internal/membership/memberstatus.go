@@ -44,7 +44,7 @@ func (m *Membership) Members() []MemberStatus {
 	known[m.self.ID] = m.self
 	statuses := make([]MemberStatus, 0, len(known))
 	for id, member := range known {
-		s := MemberStatus{Member: member, Reachable: id == m.self.ID || m.reaches(id)}
+		s := MemberStatus{Member: member, Reachable: id == m.self.ID || m.sessions.byID[id].steady()}
 		if i, placed := slices.BinarySearch(m.ring.Members(), id); placed {
 			s.Placed, s.Owned = true, m.ring.Owned(i)
 		}

@@ -1,15 +1,26 @@
 package membership
 
 import (
+	"time"
+
 	"github.com/murmurate/murmurate/cluster/internal/base"
 )
 
 // session is the conversation with one boot of one member.
 type session struct {
-	boot boot
-	peer base.Peer
+	boot   boot
+	peer   base.Peer
+	opened time.Time
 	// up is whether the peer was within reach at the last look.
 	up bool
+}
+
+// steadyFor is how long a session that was down must be up again to be reported as up.
+const steadyFor = time.Second
+
+// steady reports whether the session is up, and has not just had a break.
+func (s *session) steady() bool {
+	return s != nil && s.peer.Reachable() && s.peer.Lasts() >= min(steadyFor, time.Since(s.opened)-steadyFor)
 }
 
 // sessions holds one session for each live owner, by id.
@@ -41,7 +52,7 @@ func (s *sessions) follow(self string, chosen map[string]boot) (opened, ended []
 			old.boot = b
 			continue
 		}
-		s.byID[id] = &session{boot: b, peer: s.connect(b.Member)}
+		s.byID[id] = &session{boot: b, peer: s.connect(b.Member), opened: time.Now()}
 		opened = append(opened, s.byID[id])
 		s.generation++
 	}

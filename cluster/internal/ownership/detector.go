@@ -164,7 +164,7 @@ func (g *group) candidates() (ids []ID) {
 // voters that others still hear. Replication needs all links, so one end of each
 // must go: the one with several broken links, or else the one with the later name.
 func (g *group) withdraws() bool {
-	if !g.joined() {
+	if !g.joined() || g.unreplicated {
 		return false
 	}
 	broken, latestName, since := 0, true, Never
