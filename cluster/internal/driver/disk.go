@@ -45,6 +45,7 @@ func (s *storedState) code(c *coder) {
 	optional(c, &s.State.Config, codeConfig)
 	codeVote(c, &s.State.Vote)
 	list(c, &s.State.Abandoned, codeVersion)
+	c.flag(&s.State.Departed)
 	codeCopies(c, &s.Copies)
 	list(c, &s.Strays, codeStray)
 }

@@ -97,10 +97,12 @@ func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	if p.Process != m.From || p.version != m.Version || !p.beat.Health.equal(beat.Health) {
 		g.upToDate = false
 	}
+	sinceLast := g.now - p.heard
 	p.Process, p.version, p.beat, p.heard = m.From, m.Version, beat, g.now
 	if beat.Echo > 0 {
-		// The estimate falls at once and rises slowly, so that a stall does not count.
-		p.roundTrip = min(max(g.now-beat.Echo-beat.Held, 0), p.roundTrip+p.roundTrip/4+2*time.Millisecond)
+		// The estimate falls at once and rises slowly, so that a stall does not count,
+		// nor the heartbeats that arrive together after it.
+		p.roundTrip = min(max(g.now-beat.Echo-beat.Held, 0), p.roundTrip+min(p.roundTrip/4+2*time.Millisecond, sinceLast))
 		g.noteGrants(p)
 	}
 }

@@ -102,6 +102,8 @@ type State struct {
 	Vote   Vote
 	// Abandoned has the last version that the node knew of each chain it has left.
 	Abandoned []Version
+	// Departed says that the node has left, and that a quorum knows it.
+	Departed bool
 }
 
 // Op is a change to one partition of the counter tables. Each scope has a table of

@@ -29,7 +29,7 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 	g.abandoned = d.State.Abandoned
 	switch c := d.State.Config; {
 	case c == nil:
-	case !c.Member(g.self.ID).remains():
+	case d.State.Departed:
 		// The node had left, so it starts as a newcomer. If it finds no cluster, it
 		// must still wait for the counters that it left with the others.
 		g.abandon(c.Version)
@@ -103,7 +103,7 @@ func (g *group) save() uint64 {
 		return 0
 	}
 	g.written++
-	g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote, Abandoned: g.abandoned}
+	g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote, Abandoned: g.abandoned, Departed: g.departed}
 	return g.written
 }
 
@@ -140,6 +140,10 @@ func (g *group) advance() {
 	g.advanceEscrow()
 	g.updateHealth()
 	g.advanceAgreement()
+	if g.scope == Primary && !g.departed && g.departure() == Departed {
+		g.departed = true
+		g.save()
+	}
 	if len(g.peers) > 0 && g.passed(g.nextBeat) {
 		g.sendHeartbeats()
 	}

@@ -43,10 +43,10 @@ type Machine struct {
 	// abandoned is State.Abandoned.
 	abandoned []Version
 	// remaining are the members that were left when this node departed in its last run.
-	remaining []Identity
-	escrow    escrow
-	members   Peers
-	leaving   bool
+	remaining         []Identity
+	escrow            escrow
+	members           Peers
+	leaving, departed bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
 	written, saved uint64
