@@ -106,3 +106,32 @@ func reconcile(t *testing.T, n int) {
 		c.require(charged == n, "%d of %d keys were charged exactly once within 5 s, want all", charged, n)
 	})
 }
+
+// An owner spends its escrow, returns, and is cut off again while it reconciles with itself.
+func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
+	t.Parallel()
+	for _, up := range []time.Duration{70 * time.Millisecond, 100 * time.Millisecond} {
+		t.Run(up.String(), func(t *testing.T) {
+			run(t, 3, bothModes, func(c *trial) {
+				keys, totals := c.keysOf(conserved, 5, "n3"), make([]int, 5)
+				useUp := func(via string) {
+					for i, admitted := range c.exhaust(c.named(via), conserved, keys) {
+						totals[i] += admitted
+					}
+				}
+				c.Pause("n3")
+				time.Sleep(time.Second)
+				useUp("n3")
+				c.Resume("n3")
+				time.Sleep(up)
+				c.Cut([]string{"n3"}, []string{"n1", "n2"})
+				time.Sleep(2 * time.Second)
+				useUp("n1")
+				c.Heal()
+				time.Sleep(healsWithin)
+				useUp("n1")
+				c.require(slices.Max(totals) <= limit, "conserve admitted up to %d, want at most %d", slices.Max(totals), limit)
+			})
+		})
+	}
+}

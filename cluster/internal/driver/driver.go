@@ -211,6 +211,9 @@ func (d *Driver) update(change func()) bool {
 	}
 	d.send()
 	d.setTimer()
+	if d.handedOff+d.reopened > 0 && d.now() >= d.progressAt+reportAfter {
+		d.reportMoves()
+	}
 	return true
 }
 
@@ -275,6 +278,7 @@ func (d *Driver) publish() {
 	} else if next.Config(ownership.Primary) != previous.Config(ownership.Primary) ||
 		next.Config(ownership.Provisional) != previous.Config(ownership.Provisional) {
 		d.noteUnlisted(previous, next)
+		d.reportConfig(previous, next)
 		d.reconfigured(next)
 	}
 	d.reportLease(next)
@@ -290,7 +294,6 @@ func (d *Driver) reconfigured(r *routing) {
 		}
 	}
 	d.forgetPeers(r)
-	d.reportConfig(r)
 	base.Signal(d.chores)
 }
 

@@ -29,7 +29,7 @@ func (d *Driver) Drain(ctx context.Context) error {
 			d.post(ownership.Leave{})
 		}
 	})
-	defer d.update(d.reportHandoffs)
+	defer d.update(d.reportMoves)
 	for {
 		var outcome error
 		poll, cancel := context.WithTimeout(ctx, 4*pollInterval)

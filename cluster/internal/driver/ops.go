@@ -15,6 +15,8 @@ import (
 type backlog struct {
 	work  [ring.Partitions][]func(limiter.Instant)
 	queue []int // partitions that may have some
+	// imported is the size of a dropped scope's tables, from which work may still read.
+	imported int
 }
 
 func (d *Driver) later(p int, work func(limiter.Instant)) {
@@ -47,7 +49,7 @@ const batchCounters = 4096
 
 // batchSize returns how many partitions have about that many.
 func (d *Driver) batchSize() int {
-	counters := 1
+	counters := 1 + d.backlog.imported
 	for _, table := range d.allTables() {
 		counters += table.Len()
 	}
@@ -61,6 +63,9 @@ func (d *Driver) workOff() {
 		p := b.queue[0]
 		b.queue = b.queue[1:]
 		d.catchUp(p)
+	}
+	if len(b.queue) == 0 {
+		b.imported = 0
 	}
 }
 
@@ -87,6 +92,12 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	default:
 	}
 	other := d.scopes[1-op.Scope]
+	if op.Kind == ownership.OpImport {
+		d.backlog.imported = 2 * other.owned.Len() // with as many replicas
+	}
+	if op.Kind == ownership.OpOpen && h.stray == nil && op.Copy.Span.Since < op.Copy.GapEpoch {
+		d.reopened++
+	}
 	d.later(p, func(now limiter.Instant) {
 		if err := t.apply(now, op, counters, transferred, other); err != nil {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)

@@ -47,6 +47,7 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
 		delete(d.dead, from.ID)
 		d.tellPeers()
+		d.probeSoon()
 	}
 	for it, ok := range decodeItems(items) {
 		if !ok {

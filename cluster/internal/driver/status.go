@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
@@ -12,11 +13,11 @@ import (
 
 // reporter is what the driver has logged so far.
 type reporter struct {
-	reported [2]ownership.Version // by scope
 	// leaseLost is set from a warning about the lease until the node has one again.
 	hadLease, leaseLost bool
 	cloneReported       bool
-	handedOff           int // partitions since the last report
+	// Partitions since the last report: those handed off, and those opened without a copy.
+	handedOff, reopened int
 	// progressAt is when a partition last changed its role or counters.
 	progressAt ownership.Time
 }
@@ -55,12 +56,15 @@ func (d *Driver) Trouble() string {
 	r, p, now := d.authority(), d.machine.Progress(), d.now()
 	switch {
 	case !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0:
-		effect := "limits are reduced to this node's share, and durable quotas are refused"
+		effect := "this node admits only its share of each limit, and refuses quotas"
 		if r.HasLease(ownership.Provisional, now) {
-			effect = "available limits are whole on this side, conserved limits are reduced, and durable quotas are refused"
+			effect = "this side admits available limits in full, reduces conserved limits, and refuses quotas"
 		}
-		return fmt.Sprintf("cut off from most members (%s): %s; if they are gone for good, run `murmurate members evict %s --force`",
-			strings.Join(p.Unreachable, ", "), effect, p.Unreachable[0])
+		advice := fmt.Sprintf("if they are gone for good, run `murmurate members evict %s --force`", p.Unreachable[0])
+		if len(p.Unreachable) > 1 {
+			advice += ", and then evict the others too"
+		}
+		return fmt.Sprintf("cut off from most members (%s): %s; %s", strings.Join(p.Unreachable, ", "), effect, advice)
 	case !p.Recovered || !r.leased(now):
 		return "waiting for the members to agree on a configuration"
 	case p.Incoming > 0:
@@ -73,8 +77,8 @@ func (d *Driver) Trouble() string {
 		return "waiting for a member that was down to reconcile its usage"
 	case p.Gaps > 0:
 		down := names(r.Config(ownership.Primary), ownership.Down)
-		return fmt.Sprintf("%d partitions lost all their copies: their conserved and durable limits wait for %s to return, or for `murmurate members evict NAME`",
-			p.Gaps, strings.Join(down, ", "))
+		return fmt.Sprintf("%d partitions may have counts that only %s know: their conserved limits and quotas are refused until those return; "+
+			"if they are gone for good, run `murmurate members evict NAME` for each", p.Gaps, strings.Join(down, ", "))
 	}
 	return ""
 }
@@ -89,27 +93,45 @@ func names(c *ownership.Config, s ownership.Status) (list []string) {
 	return list
 }
 
-func (d *Driver) reportConfig(r *routing) {
-	d.reportHandoffs()
-	for scope, message := range [...]string{
-		ownership.Primary:     "cluster configuration changed",
-		ownership.Provisional: "the nodes on this side count available limits by themselves until a majority returns",
-	} {
-		c := r.Config(ownership.Scope(scope))
-		if c == nil || c.Version == d.reported[scope] {
-			continue
+// reportConfig logs how the members have changed.
+func (d *Driver) reportConfig(previous, next *routing) {
+	if c := next.Config(ownership.Provisional); c != nil && previous.Config(ownership.Provisional) == nil {
+		d.log.Warn("no majority has returned; the nodes on this side now admit available limits in full", "nodes", names(c, ownership.Active))
+	}
+	before, after := previous.Config(ownership.Primary), next.Config(ownership.Primary)
+	if before == after {
+		return
+	}
+	d.log.Debug("members agreed on a new epoch", "epoch", after.Epoch, "lease", after.Lease)
+	for _, m := range after.Members {
+		switch old := before.Member(m.ID); {
+		case old != nil && old.Status == m.Status:
+		case m.Status == ownership.Down:
+			d.log.Warn("member is down; the others take over its keys", "member", m.Name, "evict_after", d.timing.EvictAfter)
+		case m.Status == ownership.Active:
+			d.log.Info("member joined", "member", m.Name, "zone", m.Zone)
+		case m.Status == ownership.Left:
+			d.log.Info("member left", "member", m.Name)
 		}
-		d.reported[scope] = c.Version
-		d.log.Info(message, "epoch", c.Epoch, "active", names(c, ownership.Active), "leaving", names(c, ownership.Leaving),
-			"down", names(c, ownership.Down), "lease", c.Lease)
+	}
+	for _, m := range before.Members {
+		if m.Status == ownership.Down && after.Member(m.ID) == nil {
+			d.log.Warn("member evicted; counters that only it had start from zero", "member", m.Name)
+		}
 	}
 }
 
-func (d *Driver) reportHandoffs() {
+// reportAfter is how long partitions must have been at rest before their moves are logged.
+const reportAfter = 250 * time.Millisecond
+
+func (d *Driver) reportMoves() {
 	if d.handedOff > 0 {
 		d.log.Info("counters handed off", "partitions", d.handedOff)
-		d.handedOff = 0
 	}
+	if d.reopened > 0 {
+		d.log.Warn("took over partitions that have no reachable replica; their counts are unknown", "partitions", d.reopened)
+	}
+	d.handedOff, d.reopened = 0, 0
 }
 
 func (d *Driver) reportLease(r *routing) {

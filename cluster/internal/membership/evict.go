@@ -168,6 +168,9 @@ func (m *Membership) Evict(id string, force bool) error {
 	core := m.core.Load()
 	listed := m.mayEvict(id, force || core != nil)
 	err := listed
+	if errors.Is(listed, ErrMemberAlive) && !m.View().Reaches(id) && id != m.o.ID {
+		return listed // gossip still sees it
+	}
 	if core != nil {
 		// The two can differ: a member may have died before the core admitted it, or
 		// after another took its name.

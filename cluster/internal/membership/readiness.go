@@ -85,10 +85,10 @@ func (m *Membership) settledCondition(boots []boot) Condition {
 	c := Condition{Name: "settled", OK: m.progress.ready && trouble == ""}
 	switch {
 	case c.OK || m.self.State != base.StateActive:
-	case !m.reachesAll(boots):
-		c.Detail = "waiting for the sessions to other owners"
 	case trouble != "":
 		c.Detail = trouble
+	case !m.reachesAll(boots):
+		c.Detail = "waiting for the sessions to other owners"
 	default:
 		c.Detail = "waiting for the view of the cluster to stay the same"
 	}
@@ -105,6 +105,9 @@ func (m *Membership) peersCondition() Condition {
 	c := Condition{Name: "peers", OK: len(missing) == 0}
 	if !c.OK {
 		c.Detail = fmt.Sprintf("%d of %d owners out of reach: %s", len(missing), len(m.ring.Members()), strings.Join(missing, ", "))
+	}
+	if trouble := m.seeds.trouble(); !c.OK && trouble != "" && !m.progress.contacted {
+		c.Detail += "; no seed has accepted this node: " + trouble
 	}
 	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {
 		c.OK, c.Detail = false, strings.TrimPrefix(fmt.Sprintf("%s; %s %v", c.Detail, old.id, errOldProtocol), "; ")

@@ -24,6 +24,8 @@ type view struct {
 	reachable []ID
 	// recovering is set while the owners of this epoch are about to become known.
 	recovering bool
+	// returning is set while a voter that was down has yet to hand in its strays.
+	returning bool
 	// share is this node's part of the members that may be alive, and votersShare that
 	// of all voters. A node that is no member has no share.
 	share, votersShare Fraction
@@ -82,6 +84,7 @@ func (g *group) view() view {
 	})
 	v := view{
 		scope: g.scope, self: g.self.Process, config: c, routes: g.buildRoutes(), leaseEnd: g.leaseEnd, joined: g.joined(),
+		returning:  c.returning(),
 		reachable:  make([]ID, 0, len(g.peers)),
 		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters()),
 	}
@@ -140,9 +143,15 @@ func (g *group) departure() Departure {
 		if c.voters() == 1 && me.votes() {
 			return LastNode
 		}
-	case g.drained() && (c.Epoch == 0 || c.quorum(func(m *Member) bool { return g.current(m) != nil })):
-		// The others may need this node's vote until they have the new configuration.
+	case g.drained() && (c.Epoch == 0 || g.announced()):
 		return Departed
 	}
 	return Draining
+}
+
+// announced reports whether the voters have this node's configuration. Until a quorum does,
+// they may need its vote. Until all that it reaches do, they may send it calls.
+func (g *group) announced() bool {
+	return g.config.quorum(func(m *Member) bool { return g.current(m) != nil }) &&
+		g.config.count(func(m *Member) bool { return g.reachesVoter(m) && g.current(m) == nil }) == 0
 }

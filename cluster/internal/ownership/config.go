@@ -158,6 +158,10 @@ func (c *Config) count(match func(*Member) bool) (n int) {
 
 func (c *Config) voters() int { return c.count((*Member).votes) }
 
+func (c *Config) returning() bool {
+	return c.count(func(m *Member) bool { return m.votes() && m.reserved() }) > 0
+}
+
 func (c *Config) has(s Status) bool {
 	return c.count(func(m *Member) bool { return m.Status == s }) > 0
 }

@@ -108,7 +108,7 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 	case r.Role == Owner:
 	case v.reaches(r.target):
 		return Decision{Mode: Redirect, To: r.target}
-	case v.reaches(r.owner):
+	case v.reaches(r.owner) && v.config.Member(r.owner).votes():
 		return Decision{Mode: Redirect, To: r.owner}
 	case v.recovering:
 		return Decision{Mode: Redirect}
@@ -131,7 +131,7 @@ func (a *Authority) full(v *view, partition int, class Class) Decision {
 	}
 	switch {
 	case class == Available:
-		if d.Incomplete && v.votersShare < Whole {
+		if d.Incomplete && (v.votersShare < Whole || v.returning) {
 			d.Part, d.UsesShare = min(v.votersShare, Whole/2), true // the other side may have the real count
 		}
 	case len(r.replicas) == 0 && !a.unreplicated && v.config.count(v.config.assignable) > 1:

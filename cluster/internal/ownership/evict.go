@@ -78,9 +78,13 @@ func (m *Machine) force(known []Identity) {
 
 // replaceDead restores a quorum that was lost with voters that have restarted without their
 // disks. A dead member whose name is in use again counts as evicted, here as by force.
+//
+// Those voters may have agreed on later configurations. So this process must have been a voter
+// itself until they went, and no voter may be merely silent.
 func (m *Machine) replaceDead() {
 	g := m.primary
-	if g.hasQuorum || m.leaving || !g.mayVote(m.self.Process) || len(m.members.Dead) == 0 {
+	if g.hasQuorum || m.leaving || !g.joined() || len(m.members.Dead) == 0 ||
+		g.config.count(func(v *Member) bool { return v.votes() && !g.reachesVoter(v) && !slices.Contains(m.members.Dead, v.ID) }) > 0 {
 		return
 	}
 	replaced := func(v *Member) bool {

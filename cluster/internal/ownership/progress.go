@@ -29,7 +29,7 @@ func (m *Machine) Progress() Progress {
 		}
 	}
 	slices.Sort(s.Unreachable)
-	s.Returning = g.config.count(func(m *Member) bool { return m.votes() && m.reserved() }) > 0
+	s.Returning = g.config.returning()
 	if m.provisional != nil {
 		g = m.provisional
 	}

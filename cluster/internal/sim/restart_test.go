@@ -104,3 +104,39 @@ func TestNewNodesReplaceDeadVotersByName(t *testing.T) {
 		})
 	}
 }
+
+func wantNoLease(t *testing.T, h *Host) {
+	t.Helper()
+	if h.node.authority.HasLease(ownership.Primary, h.node.clock()) {
+		t.Errorf("%s has a primary lease", h.Name)
+	}
+}
+
+// The majority has removed n1 and goes on. One of its nodes then dies and comes back on n1's side.
+func TestAMinorityReplacesNoVoter(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, nil)
+	w.Split(hosts[0])
+	w.Run(3 * time.Second)
+	hosts[2].Kill(true)
+	w.Heal()
+	w.Split(hosts[1])
+	w.sameSide(w.Start(hosts[2].Name, ""), hosts[0])
+	w.Run(15 * time.Second)
+	wantNoLease(t, hosts[0])
+}
+
+// While n2 was down, n3 joined and took counts that n2's configuration knows nothing of.
+func TestARestartedNodeReplacesNoVoter(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 2, func(o *Options) { o.Disks = true })
+	hosts[1].Kill(true)
+	third := w.Start("n3", "")
+	w.Run(3 * time.Second)
+	third.Kill(true)
+	hosts[0].Kill(true)
+	hosts[1].Restart()
+	w.Start(hosts[0].Name, "")
+	w.Run(15 * time.Second)
+	wantNoLease(t, hosts[1])
+}
