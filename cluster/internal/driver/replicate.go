@@ -183,7 +183,7 @@ func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
 	c := s.waiting[it.Number]
 	delete(s.waiting, it.Number)
 	if it.Reply != ownership.Behind {
-		c.answer(it.Reply == ownership.Confirm)
+		c.answer(it.Reply == ownership.Confirm && d.authority().Continues(c.request.Write, from))
 		return
 	}
 	if c.giveUp == 0 {

@@ -194,7 +194,9 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
-// Continues reports whether the sender and a receiver of a write have been voters ever since.
+// Continues reports whether the sender and a receiver of a write have been voters ever
+// since. Otherwise the sender must not count a confirmation: the receiver may have spent and
+// reconciled escrow before the write reached it.
 func (a *Authority) Continues(w Write, to Process) bool {
 	v := a.view(w.Scope)
 	if v == nil || !v.joined || w.Version.Chain != v.config.Chain {

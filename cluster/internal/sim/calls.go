@@ -132,7 +132,7 @@ func (n *node) replicate(p *packet) {
 			n.tables[w.Scope][w.Partition].copy[key] = p.counters[key]
 		}
 	}
-	if reply == ownership.Confirm && w.done != nil && n.w.now < w.expires && p.from.alive() {
+	if reply == ownership.Confirm && w.done != nil && n.w.now < w.expires && p.from.alive() && p.from.authority.Continues(w.Write, n.Process) {
 		if w.confirmed++; w.confirmed == len(w.replicas) {
 			w.done()
 		}
