@@ -30,7 +30,8 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	}
 	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
 	var decision ownership.Decision
-	if r != nil && call.Purpose == limiter.ForReconcile && r.Unmerged(p) {
+	// Conserved usage must not wait, because strays can be waiting for it.
+	if r != nil && call.Purpose == limiter.ForReconcile && !call.Conserve && r.Unmerged(p) {
 		return ""
 	}
 	if r != nil {
