@@ -16,9 +16,7 @@ import (
 
 var shiftSeeds = flag.Uint64("shifts", 4, "how many seeds TestShiftingCuts plays")
 
-// tellingShifts are seeds that are always played. In them a lien ends before its grantor has heard of
-// the newest counters (46), a payment meets a cut (159), and an owner hears that it is acted for
-// before it notices the cut (287, 410).
+// tellingShifts are seeds that are always played, because they have found faults.
 var tellingShifts = []uint64{46, 159, 287, 410}
 
 const (

@@ -10,7 +10,7 @@ import (
 // shares is a bound for cuts and crashes, however many: within a stretch a key is
 // admitted at most three times its limit. One is that of whoever decides by the
 // whole limit; one is the shares of all askers, who have lost the owner and do not
-// know yet who acts for it; and one is the parts of those who act without a mandate.
+// know yet who acts for it; and one is what owners admit of partitions that have lost their copies.
 // With on_cut=conserve it is once the limit (I3).
 // Each share of a leaky bucket serves one unit of its own beside that, and a share
 // that is too small for a call admits one such call a period.

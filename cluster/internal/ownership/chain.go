@@ -63,8 +63,9 @@ func (g *group) adopts(m *Message) bool {
 	beat, _ := m.Body.(Heartbeat)
 	working := beat.Health.is(HasLease)
 	if theirs.outranks(mine) {
-		// A new chain cannot work until the voters that it lists have adopted it.
-		invited := theirs.Epoch == 1 && theirs.Member(g.self.ID).votes() && (mine.Epoch == 1 || !g.hasQuorum)
+		// A new chain cannot work until its founding voters have adopted it.
+		me := theirs.Member(g.self.ID)
+		invited := me.votes() && me.Since == 1 && (mine.Epoch == 1 || !g.hasQuorum)
 		return working || invited || mine.Lone()
 	}
 	return working && !theirs.Lone() && !g.hasQuorum && g.now >= g.quorumChanged+g.timing.DeadAfter

@@ -50,3 +50,13 @@ func TestASeedIsOneRun(t *testing.T) {
 		t.Errorf("12 seeds have %d different runs", len(digests))
 	}
 }
+
+// These seeds have found faults.
+func TestSeedsThatFailed(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{1080, 4441, 25953, 35365} {
+		if err := Random(seed, tracer()).Err(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
