@@ -51,7 +51,7 @@ func TestConservedLimitBesideQuota(t *testing.T) {
 			c.t.Fatalf("spending on a healthy cluster: %+v", got)
 		}
 		c.Kill("n3") // before the changes are sent in the background
-		time.Sleep(failsOverWithin)
+		time.Sleep(healsWithin)
 		if err := c.Node("n1").Evict("n3", false); err != nil { // its escrow alone would deny a limit of 1
 			c.t.Fatal(err)
 		}
