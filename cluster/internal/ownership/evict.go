@@ -69,21 +69,33 @@ func (m *Machine) evict(e Evict) error {
 	return nil
 }
 
-// force starts a chain that replaces the primary one. Those of known that the node does
-// not reach are down in it.
+// force starts a chain that replaces those of this node and of the peers that it reaches.
+// The other members of known are down in it.
 func (m *Machine) force(known []Identity) {
-	old := m.primary.config.Chain
-	m.primary.install(m.found(Chain{Rank: old.Rank + 1, Founded: old.Founded}, known))
+	g := m.primary
+	g.install(m.found(Chain{Rank: g.highestRank() + 1, Founded: g.config.Chain.Founded}, known))
+}
+
+// highestRank returns the highest rank among the chains of this node and the peers that it reaches.
+func (g *group) highestRank() uint64 {
+	rank := g.config.Chain.Rank
+	for _, p := range g.peers {
+		if p.reachable {
+			rank = max(rank, p.version.Chain.Rank)
+		}
+	}
+	return rank
 }
 
 // replaceDead restores a quorum that was lost with voters that have restarted without their
 // disks. A dead member whose name is in use again counts as evicted, here as by force.
 //
 // Those voters may have agreed on later configurations. So this process must have been a voter
-// itself until they went, and no voter may be merely silent.
+// itself until they went, no peer may have followed a forced eviction since, and no voter may be
+// merely silent.
 func (m *Machine) replaceDead() {
 	g := m.primary
-	if g.hasQuorum || m.leaving || !g.joined() || len(m.members.Dead) == 0 ||
+	if g.hasQuorum || m.leaving || !g.joined() || len(m.members.Dead) == 0 || g.highestRank() > g.config.Chain.Rank ||
 		g.config.count(func(v *Member) bool { return v.votes() && !g.reachesVoter(v) && !slices.Contains(m.members.Dead, v.ID) }) > 0 {
 		return
 	}

@@ -140,3 +140,33 @@ func TestARestartedNodeReplacesNoVoter(t *testing.T) {
 	w.Run(15 * time.Second)
 	wantNoLease(t, hosts[1])
 }
+
+// n2 has followed a forced eviction that n3 missed, and neither has a quorum.
+func TestOneForcedEvictionIsEnough(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 5, nil)
+	w.Split(hosts[2])
+	hosts[3].Kill(true)
+	hosts[4].Kill(true)
+	w.Run(3 * time.Second)
+	if err := hosts[0].Evict("n5", true); err != nil {
+		t.Fatal(err)
+	}
+	w.Run(3 * time.Second)
+	hosts[0].Kill(true)
+	w.Run(time.Second)
+	w.Heal()
+	w.Run(3 * time.Second)
+	wantNoLease(t, hosts[1])
+	wantNoLease(t, hosts[2])
+
+	if err := hosts[2].Evict("n1", true); err != nil {
+		t.Fatal(err)
+	}
+	w.Run(3 * time.Second)
+	for _, h := range hosts[1:3] {
+		if !h.node.authority.HasLease(ownership.Primary, h.node.clock()) {
+			t.Errorf("%s has no primary lease", h.Name)
+		}
+	}
+}
