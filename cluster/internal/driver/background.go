@@ -15,14 +15,21 @@ const (
 	// sweepBudget slots each.
 	sweepInterval = 100 * time.Millisecond
 	sweepBudget   = 4096
+	// After a batch of the backlog, the lock and the processor are left to checks for
+	// restFactor times as long as the batch took.
+	restFactor = 2
 )
 
 // background replicates changes, works off the backlog and sweeps, until Close.
 func (d *Driver) background() {
 	var news [2]<-chan struct{}
-	var flush, sweep <-chan time.Time
+	var flush, sweep, rest <-chan time.Time
 	look := func() {
-		d.workOff()
+		if rest == nil && len(d.backlog.queue) > 0 {
+			began := time.Now()
+			d.workOff()
+			rest = time.After(restFactor * time.Since(began))
+		}
 		for scope, t := range d.scopes {
 			if news[scope] = nil; t != nil && flush == nil { // or nearly every check would wake this goroutine
 				news[scope] = t.owned.News()
@@ -33,9 +40,15 @@ func (d *Driver) background() {
 		}
 	}
 	for d.update(look) {
+		chores := d.chores
+		if rest != nil {
+			chores = nil
+		}
 		select {
 		case <-d.ctx.Done():
-		case <-d.chores:
+		case <-chores:
+		case <-rest:
+			rest = nil
 		case <-news[ownership.Primary]:
 			flush = time.After(flushAfter)
 		case <-news[ownership.Provisional]:

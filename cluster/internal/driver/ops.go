@@ -45,7 +45,7 @@ func (d *Driver) catchUp(p int) {
 }
 
 // batchCounters is about how many counters are moved without releasing the lock.
-const batchCounters = 4096
+const batchCounters = 2048
 
 // batchSize returns how many partitions have about that many.
 func (d *Driver) batchSize() int {

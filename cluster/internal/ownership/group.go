@@ -138,6 +138,7 @@ func (g *group) advance() {
 	g.detect()
 	g.renewLease()
 	g.advanceEscrow()
+	g.resumeTransfers()
 	g.updateHealth()
 	g.advanceAgreement()
 	if g.scope == Primary && !g.departed && g.departure() == Departed {

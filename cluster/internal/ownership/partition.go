@@ -65,6 +65,9 @@ type holdings struct {
 	reports           map[ID]Report
 	// wantsEpoch is set if the reports must be repeated, as when strays were added.
 	wantsEpoch bool
+	// transfers counts the current batch of transfers, of which the latest was sent at lastTransfer.
+	transfers    int
+	lastTransfer Time
 	// routes caches the partitions for the Authority. A change sets its chunk to nil.
 	routes routeTable
 	// hasGaps says whether one of the routes has a gap.

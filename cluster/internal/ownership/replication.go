@@ -121,9 +121,11 @@ func (g *group) replicate(i int) {
 // is lost with the epoch, recovery finds this copy to be the best.
 func (g *group) transfer(i int) {
 	p := &g.partitions[i]
-	if target := g.peer(p.target); target == nil || !target.serving {
+	if target := g.peer(p.target); target == nil || !target.serving || g.transfers == g.transferBatch() {
 		return
 	}
+	g.transfers++
+	g.lastTransfer = g.now
 	t := Transfer{Partition: i}
 	for _, r := range p.replicas {
 		if r.id != p.target {
@@ -133,6 +135,18 @@ func (g *group) transfer(i int) {
 	p.replicas, p.owner = nil, p.target
 	g.setCopy(OpLabel, i, Replica, transferTerm(g.config.Epoch), p.Gap)
 	g.stream(p.target, t)
+}
+
+// transferBatch is how many partitions are transferred before a pause. Nobody decides a
+// partition while its Transfer waits in the target's queue, so that queue must stay short.
+func (g *group) transferBatch() int { return max(len(g.partitions)/64, 1) }
+
+// resumeTransfers starts the next batch once the pause is over.
+func (g *group) resumeTransfers() {
+	for g.transfers == g.transferBatch() && g.passed(g.lastTransfer+g.lease().transferPause()) {
+		g.transfers = 0
+		g.replicateAll()
+	}
 }
 
 func (g *group) receiveOrdered(from ID, body Body) {

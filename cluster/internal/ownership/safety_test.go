@@ -146,3 +146,39 @@ func TestAHandoffResumesWhenItsTargetIsReachable(t *testing.T) {
 		t.Errorf("sent %+v, want the transfer of partition %d", got, i)
 	}
 }
+
+func TestTransfersLeaveInBatches(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	d.learn(t, configOf(Active, Active, Active))
+	d.do(t, Peers{Live: []ID{2, 3}})
+	due := 0
+	for i, p := range d.primary.partitions {
+		if p.target == 2 { // n1 becomes its owner while n2 cannot take it
+			d.tell(t, 2, Snapshot{Partition: i})
+			d.tell(t, 2, Transfer{Partition: i})
+			due++
+		}
+	}
+	transfers := func() (n int) {
+		for _, m := range d.outbox {
+			if _, ok := m.Body.(Transfer); ok {
+				n++
+			}
+		}
+		d.outbox = nil
+		return n
+	}
+	start := d.clock
+	d.tell(t, 2, Heartbeat{Sent: d.clock, Echo: d.clock, Health: &Health{Name: "n2", Flags: HasLease}})
+	for due > 0 && d.clock < start+minLease/2 {
+		wake, n := d.do(t, Tick{}), transfers()
+		if n > 64 {
+			t.Fatalf("%d transfers at once, want at most 64", n)
+		}
+		due, d.clock = due-n, wake
+	}
+	if due != 0 {
+		t.Errorf("%d partitions are not transferred after %v", due, d.clock-start)
+	}
+}

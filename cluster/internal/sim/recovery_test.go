@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -250,18 +251,26 @@ func TestLeaveAfterAStall(t *testing.T) {
 	}
 }
 
+// Depending on how the stalls fall between heartbeats, they count as round trip time. The lease
+// may then grow and shrink again, but the members must not change.
 func TestAThrottledNodeKeepsItsLease(t *testing.T) {
 	t.Parallel()
-	w, hosts := form(t, 3, nil)
-	epoch := w.latest.Epoch
-	for range 200 {
-		hosts[0].Stall(80 * time.Millisecond)
-		w.Run(81 * time.Millisecond)
-		w.Await(0, whole(w, conserved))
-		w.Run(19 * time.Millisecond)
-	}
-	if w.latest.Epoch != epoch {
-		t.Errorf("%d reconfigurations, want none", w.latest.Epoch-epoch)
+	for phase := time.Duration(0); phase < 50*time.Millisecond; phase += 5 * time.Millisecond {
+		w, hosts := form(t, 3, nil)
+		w.Run(phase)
+		before := w.latest
+		for range 200 {
+			hosts[0].Stall(80 * time.Millisecond)
+			w.Run(81 * time.Millisecond)
+			w.Await(0, whole(w, conserved))
+			w.Run(19 * time.Millisecond)
+		}
+		if !slices.Equal(w.latest.Members, before.Members) {
+			t.Errorf("phase %v: the members changed from %+v to %+v", phase, before.Members, w.latest.Members)
+		}
+		if n := w.latest.Epoch - before.Epoch; n > 2 {
+			t.Errorf("phase %v: %d reconfigurations, want at most 2", phase, n)
+		}
 	}
 }
 
