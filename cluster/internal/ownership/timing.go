@@ -83,8 +83,14 @@ func (l lease) granted() time.Duration { return time.Duration(l) }
 // rates differ by up to 6%.
 func (l lease) usable() time.Duration { return time.Duration(l - l/16) }
 
-// heartbeat is the interval between heartbeats.
-func (l lease) heartbeat() time.Duration { return time.Duration(l / 6) }
+// heartbeat is the interval between heartbeats. A renewal takes up to two. A long lease
+// still leaves a second for stalls with fewer heartbeats, which saves large clusters CPU.
+func (l lease) heartbeat() time.Duration {
+	if l.granted() >= largeClusterLease {
+		return time.Duration(l / 4)
+	}
+	return time.Duration(l / 6)
+}
 
 // coalesce is the least interval between heartbeats that carry news.
 func (l lease) coalesce() time.Duration { return time.Duration(l / 60) }
