@@ -14,6 +14,19 @@ func whole(c *testcluster.Cluster) func() bool {
 	return func() bool { return c.Agree() && c.Connected() }
 }
 
+// healthy reports whether no node has a failing readiness condition. A member that was
+// removed reports one until it is readmitted, which is a moment after its sessions are up.
+func healthy(c *testcluster.Cluster) bool {
+	for _, n := range c.Nodes() {
+		for _, condition := range n.Readiness().Conditions {
+			if !condition.OK {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 func TestCutsHeal(t *testing.T) {
 	for _, tc := range []struct {
 		name string
@@ -49,7 +62,7 @@ func TestCutsHeal(t *testing.T) {
 					if n3 := c.Node("n3"); n3.Paused() {
 						c.Resume("n3")
 					}
-					took := c.Await(10*time.Second, "the cluster to be whole", whole(c))
+					took := c.Await(10*time.Second, "the cluster to be whole", func() bool { return whole(c)() && healthy(c) })
 					t.Logf("healed after %v", took)
 					if c.Node("n1").Digest() != digest {
 						t.Error("keys have moved")
