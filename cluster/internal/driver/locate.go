@@ -30,10 +30,6 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	}
 	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
 	var decision ownership.Decision
-	// Conserved usage must not wait, because strays can be waiting for it.
-	if r != nil && call.Purpose == limiter.ForReconcile && !call.Conserve && r.Unmerged(p) {
-		return ""
-	}
 	if r != nil {
 		decision = r.Decide(p, classOf(call), o.driver.now())
 	}
@@ -139,14 +135,20 @@ func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 	}
 }
 
-// share returns this node's share of the available limits of a partition. It reports
+// Fraction returns this node's share of the available limits of a partition. It reports
 // false if the node knows no configuration.
-func (d *Driver) share(p int) (fallback.Fraction, bool) {
+func (d *Driver) Fraction(p int) (fallback.Fraction, bool) {
 	r := d.published.Load()
 	if r == nil || r.Config(ownership.Primary).Epoch == 0 {
 		return fallback.Fraction{}, false
 	}
 	return fraction(r.Fallback(p, ownership.Available).Part), true
+}
+
+// Unmerged reports whether this node has counters of a partition that its owner has yet to merge.
+func (d *Driver) Unmerged(p int) bool {
+	r := d.published.Load()
+	return r != nil && r.Unmerged(p)
 }
 
 // Rules reports whether this node decides a partition's available limits in full.

@@ -52,7 +52,7 @@ func NewOwner(o OwnerOptions) *Owner {
 	if d := o.Driver; d != nil {
 		d.update(func() { d.owner = owner })
 		if o.Share != nil {
-			o.Share.DivideBy(d.share)
+			o.Share.Follow(d)
 		}
 	}
 	return owner

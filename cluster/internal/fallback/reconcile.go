@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 const (
@@ -69,6 +70,8 @@ func (s *Share) resend(ctx context.Context, r Sender) {
 				s.pending.done(u)
 			case left < sendTimeout: // it could arrive in the next window
 				s.outbox.keep(u)
+			case s.awaitsMerge(&u.Call):
+				s.outbox.keep(u)
 			default:
 				due = append(due, u)
 			}
@@ -116,7 +119,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	batch := s.outbox.newBatch()
 	for _, peek := range peeks {
 		source := peek.Results[0].Source
-		if peek.Err != nil || !source.Whole() {
+		if peek.Err != nil || !source.Whole() || s.awaitsMerge(peek.Call) {
 			failed++
 			continue
 		}
@@ -134,6 +137,14 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 		}
 	}
 	return min(failed+s.send(ctx, r, calls), len(subjects))
+}
+
+// awaitsMerge reports whether a call's usage must wait until the owner has merged this
+// node's counters. A merge keeps only the higher count, so it would hide usage that
+// arrived first. Conserved usage never waits, because the merge can be waiting for it.
+func (s *Share) awaitsMerge(call *limiter.Call) bool {
+	core := s.core.Load()
+	return core != nil && !call.Conserve && (*core).Unmerged(ring.Partition(call.Subject.Point()))
 }
 
 // send sends numbered calls. It keeps those that fail in the outbox and returns their

@@ -105,6 +105,42 @@ func TestReconcileInBatches(t *testing.T) {
 	}
 }
 
+// mergingCore is a Core whose counters are unmerged while the value is true.
+type mergingCore bool
+
+func (*mergingCore) Fraction(int) (Fraction, bool) { return Fraction{}, false }
+func (c *mergingCore) Unmerged(int) bool           { return bool(*c) }
+
+// A merge keeps only the higher count, so available usage must arrive after it, however
+// the router finds the owner.
+func TestUsageWaitsForTheMerge(t *testing.T) {
+	t.Parallel()
+	for _, resent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f, unmerged := newShareFixture(t, "a", "b", "c"), new(mergingCore)
+			f.share.Follow(unmerged)
+			available, conserved := f.spend(t, "b", 3, false), f.spend(t, "c", 3, true)
+			if resent {
+				f.reconcile(t, time.Second, func(c *limiter.Call) (bool, error) {
+					if c.Op == limiter.Peek {
+						return true, nil
+					}
+					return false, errNoAnswer
+				})
+			}
+			*unmerged = true
+			o := f.reconcile(t, time.Second, nil)
+			o.wantUsed(t, available, 0)
+			o.wantUsed(t, conserved, 2)
+
+			*unmerged = false
+			f.reconcileWith(t, o, time.Second)
+			o.wantUsed(t, available, 2)
+			f.wantNothingPending(t)
+		})
+	}
+}
+
 func (f *shareFixture) wantNothingPending(t *testing.T) {
 	t.Helper()
 	for p := range f.share.Pending {

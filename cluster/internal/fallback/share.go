@@ -33,8 +33,8 @@ type Share struct {
 
 	pending *pendingUsage
 	outbox  outbox
-	// fraction is nil until DivideBy is called.
-	fraction  atomic.Pointer[func(partition int) (Fraction, bool)]
+	// core is nil until Follow is called.
+	core      atomic.Pointer[Core]
 	estimates estimates
 	// decideMu serializes the decisions that read two counters.
 	decideMu sync.Mutex
@@ -74,13 +74,21 @@ func (s *Share) DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	return s.Spend(call, results, s.fractionOf(call.Subject), left)
 }
 
-// DivideBy makes fraction the source of the share's size. Where it reports false, the size
-// follows from the view.
-func (s *Share) DivideBy(fraction func(partition int) (Fraction, bool)) { s.fraction.Store(&fraction) }
+// Core is what the ownership core tells a Share about a partition.
+type Core interface {
+	// Fraction returns the size of the share. If it reports false, the size follows from
+	// the view.
+	Fraction(partition int) (Fraction, bool)
+	// Unmerged reports whether this node has counters that the owner has yet to merge.
+	Unmerged(partition int) bool
+}
+
+// Follow makes the Share consult core.
+func (s *Share) Follow(core Core) { s.core.Store(&core) }
 
 func (s *Share) fractionOf(subject limiter.Subject) Fraction {
-	if fraction := s.fraction.Load(); fraction != nil {
-		if f, known := (*fraction)(ring.Partition(subject.Point())); known {
+	if core := s.core.Load(); core != nil {
+		if f, known := (*core).Fraction(ring.Partition(subject.Point())); known {
 			return f
 		}
 	}
