@@ -78,7 +78,7 @@ func (c *conn) serve() {
 	c.in.source.heard = s.presence.enter(peer.Identity, c.in.source.at)
 	defer func() { s.presence.leave(c.in.source.heard, s.clock.now()) }()
 	if err := c.loop(); !errors.Is(err, io.EOF) && !s.isClosing() {
-		s.log.write(slog.LevelWarn, "connection of a peer lost", peer.ID, err, remote)
+		s.log.write(slog.LevelWarn, "connection from peer lost", peer.ID, err, remote)
 	}
 }
 
@@ -229,13 +229,13 @@ func (c *conn) ping(body []byte) error {
 
 func (c *conn) merge(state []byte) {
 	if err := c.server.options.Placement.Merge(state); err != nil {
-		c.server.log.write(slog.LevelWarn, "a peer's placement was not taken in", "", err)
+		c.server.log.write(slog.LevelWarn, "ignoring a peer's member list", "", err)
 	}
 }
 
 func (c *conn) learn(records []byte) {
 	if err := c.feeder.merge(records); err != nil {
-		c.server.log.write(slog.LevelWarn, "the records of a peer were not taken in", "", err)
+		c.server.log.write(slog.LevelWarn, "ignoring a peer's overrides", "", err)
 	}
 }
 

@@ -36,7 +36,7 @@ func (c *Client) run(ctx context.Context) {
 		if errors.Is(err, errLeaving) {
 			level = slog.LevelInfo
 		}
-		c.log.write(level, "no session with the peer", c.options.Peer, err, slog.String("address", c.options.Address))
+		c.log.write(level, "no connection to peer", c.options.Peer, err, slog.String("address", c.options.Address))
 		wait := backoff(c.clock.now()-lost, rand.Float64()) //nolint:gosec // jitter is no secret
 		select {
 		case <-time.After(wait):
@@ -74,7 +74,7 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 		_ = raw.Close()
 		return nil, err
 	}
-	c.log.write(slog.LevelInfo, "session with the peer", peer.ID, nil,
+	c.log.write(slog.LevelInfo, "connected to peer", peer.ID, nil,
 		slog.String("address", c.options.Address), slog.String("version", peer.Version))
 	speaks := min(peer.max, maxProtocol)
 	s := &session{

@@ -281,7 +281,7 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 		if err := <-failed; err != nil {
 			t.Errorf("the session did not survive: %v", err)
 		}
-		mustLog(t, &out, "the records of the peer were not taken in", "odd length")
+		mustLog(t, &out, "ignoring a peer's overrides", "odd length")
 
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Logger: out.logger(), Feed: holding()})
@@ -289,7 +289,7 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 		client.send(odd)
 		client.send(appendPing(nil, framePing, 0, 1))
 		client.expect(framePong)
-		mustLog(t, &out, "the records of a peer were not taken in")
+		mustLog(t, &out, "ignoring a peer's overrides")
 	})
 }
 

@@ -123,6 +123,6 @@ func TestPlacementThatCannotBeMerged(t *testing.T) {
 		if err := <-failed; err != nil {
 			t.Errorf("the session did not survive: %v", err)
 		}
-		mustLog(t, &out, `the peer's placement was not taken in`, "odd length")
+		mustLog(t, &out, `ignoring a peer's member list`, "odd length")
 	})
 }

@@ -145,7 +145,7 @@ func TestClientsThatSendNonsense(t *testing.T) {
 				if s.Stats().Connections != 0 || count.total() != 0 {
 					t.Errorf("%+v, %d charged", s.Stats(), count.total())
 				}
-				mustLog(t, &out, "connection of a peer lost", "malformed frame", "peer=client")
+				mustLog(t, &out, "connection from peer lost", "malformed frame", "peer=client")
 			})
 		})
 	}

@@ -129,7 +129,7 @@ func (s *session) compare(theirs uint64) {
 
 func (s *session) merge(state []byte) {
 	if err := s.client.options.Placement.Merge(state); err != nil {
-		s.client.log.write(slog.LevelWarn, "the peer's placement was not taken in", s.client.options.Peer, err)
+		s.client.log.write(slog.LevelWarn, "ignoring a peer's member list", s.client.options.Peer, err)
 	}
 }
 
@@ -140,7 +140,7 @@ func (s *session) learn(records []byte) {
 		s.refresh()
 	}
 	if err := s.feeder.merge(records); err != nil {
-		s.client.log.write(slog.LevelWarn, "the records of the peer were not taken in", s.client.options.Peer, err)
+		s.client.log.write(slog.LevelWarn, "ignoring a peer's overrides", s.client.options.Peer, err)
 	}
 }
 

@@ -198,7 +198,7 @@ type reopener interface {
 // stepClock changes the offset of the window time.
 func (d *Driver) stepClock(to, from time.Duration) {
 	now := d.o.Clock.Step(int64(to))
-	d.log.Info("set the time of windows to the cluster's", "step", (to - from).Round(time.Millisecond).String())
+	d.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
 	if to > from {
 		return
 	}

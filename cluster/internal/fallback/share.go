@@ -97,7 +97,7 @@ func (s *Share) fractionOf(subject limiter.Subject) Fraction {
 
 // ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
 // across a network split, so a node cannot spend a share of it on its own.
-var ErrConserved = errors.New("the limit is not to be exceeded while the network is cut")
+var ErrConserved = errors.New("a conserved limit cannot be decided without its counter")
 
 // record marks results as those of a share, and adds what call has charged to the
 // pending usage.

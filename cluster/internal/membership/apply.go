@@ -34,7 +34,7 @@ func (m *Membership) apply(entries []placed) error {
 		if r, err = ring.Build(owners); err != nil {
 			return fmt.Errorf("build the ring: %w", err)
 		}
-		m.log.Info("placement changed", "owners", owners, "digest", fmt.Sprintf("%016x", r.Digest()))
+		m.log.Info("ring changed", "owners", owners, "digest", fmt.Sprintf("%016x", r.Digest()))
 	}
 	if self != m.self {
 		m.self = self

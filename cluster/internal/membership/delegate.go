@@ -24,7 +24,7 @@ func (d delegate) LocalState(bool) []byte { return d.m.State() }
 // without holding its locks.
 func (d delegate) MergeRemoteState(b []byte, _ bool) {
 	if err := d.m.Merge(b); err != nil {
-		d.m.log.Warn("ignored the placement of a gossip peer", "error", err)
+		d.m.log.Warn("ignoring a peer's member list", "error", err)
 		return
 	}
 	d.m.contact()

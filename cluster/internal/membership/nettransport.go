@@ -75,7 +75,7 @@ func (t *netTransport) admit(conn net.Conn) {
 	case t.slots <- struct{}{}:
 	default:
 		if t.refused.first("") {
-			t.log.Warn("closed a gossip stream at once: too many are open", "from", conn.RemoteAddr(), "open", maxStreams)
+			t.log.Warn("refused a gossip connection: too many are open", "from", conn.RemoteAddr(), "open", maxStreams)
 		}
 		_ = conn.Close()
 		return
