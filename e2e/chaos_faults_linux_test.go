@@ -1,0 +1,127 @@
+package e2e
+
+import (
+	"syscall"
+	"time"
+)
+
+// chaosFaults are the faults by name. A run goes through all of them in random
+// order, again and again. Each begins in a cluster that has recovered from the
+// last, so a quorum survives or returns on its disks, and no node is killed
+// before it could reconcile.
+var chaosFaults = map[string]func(*chaos){
+	"restart":        func(c *chaos) { c.crash(1, keepDisk|keepName) },
+	"rename":         func(c *chaos) { c.crash(1, keepDisk) },
+	"replace":        func(c *chaos) { c.crash(1, 0) },
+	"kill-many":      func(c *chaos) { c.crash(2+c.rng.IntN(len(c.running)-1), keepDisk) },
+	"hiccup":         func(c *chaos) { c.stall(c.between(50*time.Millisecond, 600*time.Millisecond)) },
+	"stall":          func(c *chaos) { c.stall(c.between(time.Second, 8*time.Second)) },
+	"scale":          (*chaos).scale,
+	"split-two":      func(c *chaos) { c.split(twoWayFactor, 2) },
+	"split-three":    func(c *chaos) { c.split(sharesFactor, 3) },
+	"split-shifting": func(c *chaos) { c.split(shiftingFactor, 2, 2+c.rng.IntN(2), 2) },
+}
+
+// inject runs one fault and waits until the cluster has recovered.
+func (c *chaos) inject(kind string) {
+	c.fault = &chaosFault{kind: kind, began: time.Now(), factor: sharesFactor}
+	c.record.faults = append(c.record.faults, c.fault)
+	c.note("fault %d: %s, with %d nodes", len(c.record.faults), kind, len(c.running))
+	chaosFaults[kind](c)
+	c.fault.ended = time.Now()
+	err := c.awaitHealthy()
+	c.fault.healed = time.Now()
+	if err != nil {
+		// More faults would take the run outside the documented bounds.
+		c.record.violate("no recovery", "%s: %v after %v: %v", stamp(c.fault.healed), patience, c.fault, err)
+		c.t.FailNow()
+	}
+	c.note("healthy after %v", c.fault.healed.Sub(c.fault.ended).Round(time.Millisecond))
+}
+
+func (c *chaos) markOnset() { c.fault.onsets = append(c.fault.onsets, time.Now()) }
+
+// What the successor of a killed process keeps.
+const (
+	keepDisk = 1 << iota
+	keepName
+)
+
+// crash kills count processes together, and starts as many a little later.
+func (c *chaos) crash(count, keep int) {
+	victims := shuffled(c.rng, c.running)[:count]
+	c.fault.killed = count
+	c.markOnset()
+	c.terminate(syscall.SIGKILL, victims...)
+	time.Sleep(c.between(0, 4*time.Second))
+	for _, p := range victims {
+		var name, disk string
+		if keep&keepName != 0 {
+			name = p.name
+		}
+		if keep&keepDisk != 0 {
+			disk = p.disk
+		}
+		c.launch(name, disk)
+	}
+}
+
+func (c *chaos) stall(d time.Duration) {
+	p := c.running[c.rng.IntN(len(c.running))]
+	c.note("stall %s for %v", p.id, d)
+	c.mu.Lock()
+	p.stalled = true
+	c.mu.Unlock()
+	c.markOnset()
+	p.signal(syscall.SIGSTOP)
+	time.Sleep(d)
+	p.signal(syscall.SIGCONT)
+	c.mu.Lock()
+	p.stalled, p.resumed = false, time.Now()
+	c.mu.Unlock()
+}
+
+// scale goes to another size, one node at a time.
+func (c *chaos) scale() {
+	c.fault.factor = exactFactor
+	size := len(c.running)
+	for size == len(c.running) {
+		size = chaosMinNodes + c.rng.IntN(chaosMaxNodes-chaosMinNodes+1)
+	}
+	for len(c.running) < size {
+		c.launch("", "")
+	}
+	for len(c.running) > size {
+		c.terminate(syscall.SIGTERM, c.running[c.rng.IntN(len(c.running))])
+	}
+}
+
+// split silently divides the nodes into each number of sides in turn, and then
+// heals the network.
+func (c *chaos) split(factor float64, shapes ...int) {
+	c.fault.factor, c.fault.split = factor, true
+	for _, count := range shapes {
+		nodes := shuffled(c.rng, c.running)
+		side, sides := make([]int, len(nodes)), make([][]string, count)
+		for i, p := range nodes {
+			if side[i] = i; i >= count {
+				side[i] = c.rng.IntN(count)
+			}
+			sides[side[i]] = append(sides[side[i]], p.id)
+		}
+		var links []link
+		for i, from := range nodes {
+			for j, to := range nodes {
+				if side[i] != side[j] {
+					links = append(links, link{from.host, to.host})
+				}
+			}
+		}
+		d := c.between(time.Second, chaosMaxSplit/time.Duration(len(shapes)))
+		c.note("split into %v for %v", sides, d)
+		c.bridge.dropLinks(c.t, links...)
+		c.markOnset()
+		time.Sleep(d)
+	}
+	c.bridge.dropLinks(c.t)
+}

@@ -1,0 +1,107 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+)
+
+// chaosKeys picks the keys of one policy. A few keys at a time are asked for
+// far more often than any bound admits. One call in five goes to an older key,
+// to see that it stays spent.
+type chaosKeys struct {
+	policy string
+	life   time.Duration // how long a key is surely in its first window
+	active [8]struct {
+		key  string
+		left int
+	}
+	old  []string
+	born []time.Time
+}
+
+func (k *chaosKeys) next(rng *rand.Rand, fresh func() string) string {
+	for len(k.old) > 0 && time.Since(k.born[0]) > k.life {
+		k.old, k.born = k.old[1:], k.born[1:]
+	}
+	if len(k.old) > 0 && rng.IntN(5) == 0 {
+		return k.old[rng.IntN(len(k.old))]
+	}
+	a := &k.active[rng.IntN(len(k.active))]
+	if a.left == 0 || !slices.Contains(k.old, a.key) {
+		a.key, a.left = fresh(), 3*chaosLimit+rng.IntN(3*chaosLimit)
+		k.old, k.born = append(k.old, a.key), append(k.born, time.Now())
+	}
+	a.left--
+	return a.key
+}
+
+func (c *chaos) freshKey() string {
+	c.keysMade++
+	return fmt.Sprint("k", c.keysMade)
+}
+
+// startLoad sends checks at a fixed rate, whether or not earlier ones have been
+// answered, until stop is called.
+func (c *chaos) startLoad(rng *rand.Rand) (stop func()) {
+	streams := []*chaosKeys{
+		{policy: "available", life: chaosWindow - patience},
+		{policy: "conserve", life: chaosWindow - patience},
+		{policy: "durable", life: 23 * time.Hour},
+	}
+	stopped := make(chan struct{})
+	var calls sync.WaitGroup
+	calls.Go(func() {
+		ticker := time.NewTicker(time.Second / time.Duration(*chaosRate))
+		defer ticker.Stop()
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-ticker.C:
+			}
+			p := c.pick(rng)
+			if p == nil {
+				continue
+			}
+			var call chaosCall
+			if rng.IntN(10) == 0 {
+				call = chaosCall{policy: []string{"login", "available"}[rng.IntN(2)], key: c.freshKey(), first: true}
+			} else {
+				keys := streams[rng.IntN(len(streams))]
+				call = chaosCall{policy: keys.policy, key: keys.next(rng, c.freshKey)}
+			}
+			calls.Go(func() { c.call(p, call) })
+		}
+	})
+	return sync.OnceFunc(func() { close(stopped); calls.Wait() })
+}
+
+// pick returns a process that has become ready, or nil. A stalled process gets
+// fewer calls, which it decides when it resumes.
+func (c *chaos) pick(rng *rand.Rand) *chaosProcess {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range shuffled(rng, c.running) {
+		if isClosed(p.ready) && (!p.stalled || rng.IntN(5) == 0) {
+			return p
+		}
+	}
+	return nil
+}
+
+// call makes one check and records it.
+func (c *chaos) call(p *chaosProcess, call chaosCall) chaosCall {
+	call.process, call.sent = p.id, time.Now()
+	a, err := check(p.http, fmt.Sprintf(`{"policy":%q,"key":%q}`, call.policy, call.key))
+	call.done, call.err = time.Now(), err
+	call.status, call.allowed, call.remaining, call.source = a.Status, a.Allowed, a.Remaining, a.Source
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// A process that resumes closes the connections that have timed out meanwhile.
+	call.live = !p.ending && !p.stalled && call.sent.After(p.resumed.Add(500*time.Millisecond))
+	c.record.calls = append(c.record.calls, call)
+	return call
+}
