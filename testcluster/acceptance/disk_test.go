@@ -43,6 +43,23 @@ func TestQuotaOneOfThreeDead(t *testing.T) {
 	})
 }
 
+// Two nodes crash with both copies of some quotas, and return on their disks. A node
+// that had died earlier has nothing newer, so nobody waits for its eviction.
+func TestQuotasReturnBesideADeadNode(t *testing.T) {
+	run(t, 6, durable, func(c *trial) {
+		c.Kill("n6")
+		time.Sleep(failsOverWithin)
+		keys := c.spend(quota, 300, quotaUsed)
+		c.Kill("n4")
+		c.Kill("n5")
+		time.Sleep(failsOverWithin)
+		c.Restart("n4")
+		c.Restart("n5")
+		time.Sleep(2 * time.Second)
+		c.requireQuotas(keys, "2 s after both have restarted")
+	})
+}
+
 // Of two nodes, the one with the first name holds the tie-break.
 func TestQuotaOneOfTwoDead(t *testing.T) {
 	t.Parallel()

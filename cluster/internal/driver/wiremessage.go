@@ -58,6 +58,7 @@ var bodies = []bodyFormat{
 		number(c, &b.Term)
 		upTo(c, &b.Gap, ownership.AllLost)
 		number(c, &b.GapEpoch)
+		codeCoverage(c, &b.Coverage)
 	}),
 	format(func(c *coder, b *ownership.Transfer) {
 		codePartition(c, &b.Partition)
@@ -66,11 +67,20 @@ var bodies = []bodyFormat{
 	format(func(c *coder, b *ownership.Drop) { codePartition(c, &b.Partition) }),
 	format(func(c *coder, b *ownership.Ack) { codePartition(c, &b.Partition) }),
 	format(func(c *coder, b *ownership.Fetch) { codePartition(c, &b.Partition) }),
-	format(func(c *coder, b *ownership.Merge) { codePartition(c, &b.Partition) }),
+	format(func(c *coder, b *ownership.Merge) {
+		codePartition(c, &b.Partition)
+		codeCoverage(c, &b.Coverage)
+	}),
 	format(func(c *coder, b *ownership.Discard) { codePartition(c, &b.Partition) }),
 }
 
 func codePartition(c *coder, p *int) { upTo(c, p, ring.Partitions-1) }
+
+func codeCoverage(c *coder, coverage *ownership.Coverage) {
+	for gap := range coverage {
+		number(c, &coverage[gap])
+	}
+}
 
 func codeProcess(c *coder, p *ownership.Process) {
 	number(c, &p.ID)

@@ -62,6 +62,10 @@ type Member struct {
 // reserved reports whether owners leave the member's escrow unused.
 func (m *Member) reserved() bool { return m.Removed != 0 }
 
+// downBy reports whether a down member is sure to have been down since an epoch. Removed
+// does not show that if the member has been back in between.
+func (m *Member) downBy(epoch uint64) bool { return m.Since < m.Removed && m.Removed <= epoch }
+
 func (m *Member) votes() bool { return m != nil && m.Status <= Leaving }
 
 // remains reports whether m is a member that may have counters.

@@ -45,7 +45,10 @@ func (g *group) restore(d *Disk, strays []Stray) error {
 		}
 		c.Role, c.Gap = Replica, max(c.Gap, MemoryLost)
 		c.GapEpoch = 0
-		g.partitions[c.Partition].Copy = c
+		p := &g.partitions[c.Partition]
+		if p.Copy = c; g.config.Member(g.self.ID).votes() && c.Span == g.span() {
+			p.coverage.extend(c.Gap, g.config.Epoch)
+		}
 	}
 	for _, s := range strays {
 		if !g.valid(s.Partition) {

@@ -132,6 +132,7 @@ type Snapshot struct {
 	Term      uint64
 	Gap       Gap
 	GapEpoch  uint64
+	Coverage  Coverage
 }
 
 // Transfer makes a replica the owner. The driver first stops deciding for the
@@ -152,7 +153,10 @@ type Ack struct{ Partition int }
 type Fetch struct{ Partition int }
 
 // Merge answers Fetch. The driver attaches the stray's counters.
-type Merge struct{ Partition int }
+type Merge struct {
+	Partition int
+	Coverage  Coverage
+}
 
 // Discard tells a node that its stray is no longer needed.
 type Discard struct{ Partition int }

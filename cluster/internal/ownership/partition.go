@@ -43,6 +43,24 @@ type Copy struct {
 	GapEpoch uint64
 }
 
+// Coverage says how recent a node's counters are. Coverage[gap] is an epoch of the current
+// chain, or 0. Of the writes that were confirmed before that epoch, the counters lack no
+// more than a copy with that gap does.
+type Coverage [AllLost]uint64
+
+// extend records that the counters had at most the given gap in an epoch.
+func (c *Coverage) extend(gap Gap, epoch uint64) {
+	for ; gap < AllLost; gap++ {
+		c[gap] = epoch
+	}
+}
+
+func (c *Coverage) merge(other Coverage) {
+	for gap, epoch := range other {
+		c[gap] = max(c[gap], epoch)
+	}
+}
+
 // An epoch has at most two changes of a partition's owner.
 func recoveryTerm(epoch uint64) uint64 { return 2 * epoch }
 func transferTerm(epoch uint64) uint64 { return 2*epoch + 1 }
@@ -78,6 +96,8 @@ type partition struct {
 	Copy
 	gapSince Time // when this node learned of the gap
 	stray    *Stray
+	// coverage is that of the copy, and strayCoverage that of the stray. Neither is saved.
+	coverage, strayCoverage Coverage
 	// deposed is set on the copy of an owner that was removed. Its last available
 	// writes may have reached no replica.
 	deposed bool
@@ -112,6 +132,7 @@ func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 		p.gapSince = g.now
 	}
 	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap, GapEpoch: p.GapEpoch}
+	p.coverage.extend(gap, g.config.Epoch)
 	g.apply(kind, i)
 }
 

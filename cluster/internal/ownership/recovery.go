@@ -14,6 +14,9 @@ func (g *group) restartHoldings(old *Config) {
 	for i := range g.partitions {
 		p := &g.partitions[i]
 		p.offers, p.dropFor = nil, 0
+		if old.Chain != g.config.Chain {
+			p.coverage, p.strayCoverage = Coverage{}, Coverage{}
+		}
 		if p.Role == Owner && (!joined || p.Span != g.span()) {
 			p.Role, p.replicas, p.deposed = Replica, nil, true
 		}
@@ -21,8 +24,12 @@ func (g *group) restartHoldings(old *Config) {
 			// Owners did not wait for this node while it was down. If it was evicted
 			// too, they have stopped expecting its counts.
 			p.addStray(i, p.Term, p.deposed || p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved())
+			p.strayCoverage.merge(p.coverage)
 			p.Copy, p.deposed = Copy{}, false
 			g.apply(OpDemote, i)
+		}
+		if joined && p.Role != None {
+			p.coverage.extend(p.Gap, g.config.Epoch)
 		}
 		g.reviewReplicas(p, old)
 		if p.Role != None {
@@ -110,7 +117,7 @@ func (g *group) recoverPartitions() (done bool) {
 			p.GapEpoch = cmp.Or(c.GapEpoch, g.config.Epoch)
 			g.setCopy(OpLabel, i, Owner, term, c.Gap)
 		default:
-			p.GapEpoch = g.config.Epoch
+			p.GapEpoch, p.coverage = g.config.Epoch, Coverage{}
 			g.setCopy(OpOpen, i, Owner, term, AllLost)
 		}
 		p.replicas = staleReplicas(others[i])
@@ -135,8 +142,7 @@ const (
 	merged // or not needed
 )
 
-// collectStrays fetches the strays that an owner needs, and closes its gap once no
-// member is left that could fill it.
+// collectStrays fetches the strays that an owner needs, and then narrows its gap.
 func (g *group) collectStrays(i int) {
 	p := &g.partitions[i]
 	for j := range p.offers {
@@ -149,22 +155,37 @@ func (g *group) collectStrays(i int) {
 			o.state = merged
 		}
 	}
-	mayFill := func(m *Member) bool { return m.Status == Down && m.Removed <= p.GapEpoch }
-	if p.Gap != Complete && !p.fetching() && g.config.count(mayFill) == 0 {
-		g.setCopy(OpLabel, i, Owner, p.Term, Complete)
+	if p.Gap == Complete || p.fetching() {
+		return
+	}
+	if gap := p.remainingGap(g.config); gap < p.Gap {
+		g.setCopy(OpLabel, i, Owner, p.Term, gap)
 		p.resync()
 	}
+}
+
+// remainingGap returns the gap that down members could still fill. A member that went down
+// after the gap began has nothing for it, and neither has one that was already down when the
+// merged strays were current.
+func (p *partition) remainingGap(c *Config) Gap {
+	for gap := range p.Gap {
+		if c.count(func(m *Member) bool { return m.Status == Down && m.Removed <= p.GapEpoch && !m.downBy(p.coverage[gap]) }) == 0 {
+			return gap
+		}
+	}
+	return p.Gap
 }
 
 func (p *partition) fetching() bool {
 	return slices.ContainsFunc(p.offers, func(o offer) bool { return o.state != merged })
 }
 
-func (g *group) receiveMerge(from ID, i int) {
-	p := &g.partitions[i]
+func (g *group) receiveMerge(from ID, m Merge) {
+	p := &g.partitions[m.Partition]
 	if j := slices.IndexFunc(p.offers, func(o offer) bool { return o.holder == from && o.state == fetching }); j >= 0 {
 		p.offers[j].state = merged
-		g.apply(OpMerge, i)
+		p.coverage.merge(m.Coverage)
+		g.apply(OpMerge, m.Partition)
 		p.resync()
 	}
 }
@@ -181,7 +202,7 @@ func (g *group) releaseStrays(i int) {
 
 func (g *group) receiveDiscard(i int) {
 	if p := &g.partitions[i]; p.stray != nil && !g.wantsEpoch {
-		p.stray = nil
+		p.stray, p.strayCoverage = nil, Coverage{}
 		g.apply(OpDiscard, i)
 	}
 }

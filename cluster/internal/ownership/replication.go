@@ -98,7 +98,7 @@ func (g *group) replicate(i int) {
 	for j := range p.replicas {
 		if r := &p.replicas[j]; r.state == stale {
 			r.state = syncing
-			g.stream(r.id, Snapshot{i, p.Term, p.Gap, p.GapEpoch})
+			g.stream(r.id, Snapshot{i, p.Term, p.Gap, p.GapEpoch, p.coverage})
 		}
 	}
 	if !g.placed || slices.ContainsFunc(p.replicas, func(r replica) bool { return r.state != synced }) {
@@ -161,7 +161,7 @@ func (g *group) receiveOrdered(from ID, body Body) {
 		g.receiveReport(from, b)
 	case Snapshot:
 		at(b.Partition, func(p *partition) {
-			p.owner, p.GapEpoch = from, b.GapEpoch
+			p.owner, p.GapEpoch, p.coverage = from, b.GapEpoch, b.Coverage
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
 			g.stream(from, Ack{b.Partition})
 		})
@@ -181,9 +181,9 @@ func (g *group) receiveOrdered(from ID, body Body) {
 	case Ack:
 		at(b.Partition, func(p *partition) { g.receiveAck(p, from) })
 	case Fetch:
-		at(b.Partition, func(*partition) { g.stream(from, Merge(b)) })
+		at(b.Partition, func(p *partition) { g.stream(from, Merge{b.Partition, p.strayCoverage}) })
 	case Merge:
-		at(b.Partition, func(*partition) { g.receiveMerge(from, b.Partition) })
+		at(b.Partition, func(*partition) { g.receiveMerge(from, b) })
 	case Discard:
 		at(b.Partition, func(*partition) { g.receiveDiscard(b.Partition) })
 	}
