@@ -65,15 +65,15 @@ func (d *daemon) drain() {
 		within time.Duration
 		run    func(context.Context) error
 	}{
-		{"handing over the keys", leaveWithin, d.node.Drain},
-		{"waiting for requests to cease", lingerWithin, d.linger},
-		{"taking in who is connected", stopWithin, d.front.stop},
-		{"ending the requests in flight", finishWithin, d.front.shutdown},
-		{"closing the node", closeWithin, d.close},
+		{"hand off counters", leaveWithin, d.node.Drain},
+		{"wait for requests to stop", lingerWithin, d.linger},
+		{"close the listener", stopWithin, d.front.stop},
+		{"finish requests in flight", finishWithin, d.front.shutdown},
+		{"close the node", closeWithin, d.close},
 	} {
 		ctx, cancel := context.WithTimeout(context.Background(), step.within)
 		if err := step.run(ctx); err != nil {
-			d.log.Warn("drained in part", "step", step.name, "error", err)
+			d.log.Warn("a shutdown step did not finish", "step", step.name, "error", err)
 		}
 		cancel()
 	}
