@@ -97,6 +97,33 @@ func (s *shard) mergeBatch(partition uint, record batchRecord) {
 	s.changes.batch(key)
 }
 
+// intersectConserved prepares the merge of p into a partition. A merge keeps only one of two
+// counts, so a call that only one side has charged may be lost. A conserved one must then be
+// charged again when it is repeated, so its record remains only if both sides have it.
+func (s *shard) intersectConserved(partition uint, p *parcel) {
+	records := s.batches[partition]
+	kept := records[:0]
+	for _, own := range records {
+		i := slices.IndexFunc(p.batches, func(b batchRecord) bool { return b.sequence == own.sequence })
+		switch {
+		case !own.conserve:
+		case i < 0:
+			continue
+		case p.batches[i].number < own.number:
+			own = p.batches[i]
+		case p.batches[i].number == own.number:
+			own.charged &= p.batches[i].charged
+		}
+		kept = append(kept, own)
+	}
+	if len(kept) > 0 {
+		s.batches[partition] = kept
+	} else {
+		delete(s.batches, partition)
+	}
+	p.batches = slices.DeleteFunc(p.batches, func(b batchRecord) bool { return b.conserve })
+}
+
 // packBatches adds to p the unexpired records of the partition that mine selects.
 func (s *shard) packBatches(now Instant, mine func(lo uint64) bool, p *parcel) {
 	for _, records := range s.batches {

@@ -2,6 +2,7 @@ package limiter_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -139,18 +140,37 @@ func TestBatchRecordsAreBounded(t *testing.T) {
 }
 
 // A former owner charged a call that it never confirmed. Its count loses the merge, so
-// the repeat of a conserved call must be charged.
+// the repeat of a conserved call must be charged, whichever table receives the other.
+// A call that both tables have charged stays a repeat.
 func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
 	t.Parallel()
-	options := limiter.TableOptions{Partitions: 1}
-	former, owner := limiter.NewTable(options), limiter.NewTable(options)
-	call := numbered(1, 1, 0)
-	call.Conserve = true
-	wantReconciled(t, former, 0, call, 1)
-	take(t, owner, yearly, 0, 3)
-	if err := owner.Deposit(limiter.At(epoch), 0, former.Withdraw(limiter.At(epoch), 0)); err != nil {
-		t.Fatal(err)
+	conserved := func(sequence, batch, place uint64) *limiter.Call {
+		call := numbered(sequence, batch, place)
+		call.Conserve = true
+		return call
 	}
-	wantReconciled(t, owner, 0, call, 4)
-	wantReconciled(t, owner, 0, call, 4)
+	for name, lost := range map[string]*limiter.Call{
+		"another sequence": conserved(2, 1, 0), "a later batch": conserved(1, 2, 0), "the same batch": conserved(1, 1, 1),
+	} {
+		for _, intoFormer := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/", intoFormer), func(t *testing.T) {
+				options := limiter.TableOptions{Partitions: 1}
+				former, owner, shared := limiter.NewTable(options), limiter.NewTable(options), conserved(1, 1, 0)
+				wantReconciled(t, former, 0, shared, 1)
+				wantReconciled(t, owner, 0, shared, 1)
+				wantReconciled(t, former, 0, lost, 2)
+				take(t, owner, yearly, 0, 3)
+				from, to := former, owner
+				if intoFormer {
+					from, to = owner, former
+				}
+				if err := to.Deposit(limiter.At(epoch), 0, from.Withdraw(limiter.At(epoch), 0)); err != nil {
+					t.Fatal(err)
+				}
+				wantReconciled(t, to, 0, shared, 4)
+				wantReconciled(t, to, 0, lost, 5)
+				wantReconciled(t, to, 0, lost, 5)
+			})
+		}
+	}
 }

@@ -1,7 +1,5 @@
 package limiter
 
-import "slices"
-
 // Withdraw closes a partition and takes everything out of the table that
 // belongs to it, in one step: counters, cool-downs, leases, holds and receipts,
 // those included that have ended and must be remembered. The state is for the
@@ -57,9 +55,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t.Has(partition) {
-		// Only one of two counts is kept, so a charge in the state may be lost. A conserved
-		// one must then be charged again when it is repeated.
-		p.batches = slices.DeleteFunc(p.batches, func(b batchRecord) bool { return b.conserve })
+		s.intersectConserved(uint(partition), p)
 	}
 	s.merge(now, uint(partition), p)
 	t.partitions.set(uint(partition), true)

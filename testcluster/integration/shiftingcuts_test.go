@@ -17,7 +17,7 @@ import (
 var shiftSeeds = flag.Uint64("shifts", 4, "how many seeds TestShiftingCuts plays")
 
 // tellingShifts are seeds that are always played, because they have found faults.
-var tellingShifts = []uint64{46, 159, 287, 410}
+var tellingShifts = []uint64{21, 46, 159, 287, 410}
 
 const (
 	shiftLimit = 420 // which 3 to 7 members divide without a rest
