@@ -59,6 +59,8 @@ func (m *Machine) evict(e Evict) error {
 	switch {
 	case g.reachedByAny(target.ID) && !target.Replaced, g.hasQuorum && target.votes():
 		return ErrReachable
+	case !e.Force && g.foundedByMinority():
+		return ErrNoQuorum
 	case g.hasQuorum && g.mayVote(m.self.Process):
 		g.absences[target.ID] = absence{evicted: true}
 	case g.hasQuorum || !e.Force:
@@ -67,6 +69,13 @@ func (m *Machine) evict(e Evict) error {
 		m.force(g.config.identities(target.ID))
 	}
 	return nil
+}
+
+// foundedByMinority reports whether the chain was started, not by force, without members
+// that still outnumber its voters. Those may be running as the real cluster.
+func (g *group) foundedByMinority() bool {
+	c := g.config
+	return c.Chain.Rank == 1 && c.count(func(m *Member) bool { return m.Status == Down && m.Removed == 1 }) > c.voters()
 }
 
 // force starts a chain that replaces those of this node and of the peers that it reaches.

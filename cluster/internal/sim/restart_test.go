@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -72,6 +73,24 @@ func TestARestartedClusterWaitsForSuccessors(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// n3 has left, and restarts where it cannot reach the others. Its own chain has a quorum
+// of one, but theirs is the real cluster.
+func TestANodeThatRestartsAloneEvictsOnlyByForce(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, func(o *Options) { o.Disks, o.DiskLatency = true, 0 })
+	hosts[2].Leave(5 * time.Second)
+	w.Run(6 * time.Second)
+	w.Split(hosts[2])
+	hosts[2].Restart()
+	w.Run(15 * time.Second)
+	if err := hosts[2].Evict("n1", false); !errors.Is(err, ownership.ErrNoQuorum) {
+		t.Errorf("without force: %v, want %v", err, ownership.ErrNoQuorum)
+	}
+	if err := hosts[2].Evict("n1", true); err != nil {
+		t.Errorf("with force: %v", err)
 	}
 }
 
