@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -168,5 +169,25 @@ func TestCopiedDataDirectoryIsReported(t *testing.T) {
 	second := start(t, setup{name: "n2", args: []string{"--data-dir", copied, "--join", first.gossip}})
 	for _, n := range []*node{first, second} {
 		n.awaitLog("another node runs on a copy of this node's data directory")
+	}
+}
+
+// Nodes that start together hear of each other before they are members. That is no failure.
+func TestFirstStartReportsNoLoss(t *testing.T) {
+	t.Parallel()
+	seeds := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
+	var nodes []*node
+	for i, gossip := range seeds {
+		args := []string{"--data-dir", t.TempDir(), "--gossip", gossip, "--join", strings.Join(seeds, ",")}
+		nodes = append(nodes, spawn(t, setup{name: fmt.Sprint("n", i+1), args: args}))
+	}
+	for _, n := range nodes {
+		n.await(n.ready, "become ready")
+	}
+	eventually(t, "all nodes to agree", func() bool { return agreed(nodes) })
+	for _, n := range nodes {
+		if strings.Contains(n.said(), "member evicted") {
+			t.Errorf("%s reports an eviction", n.name)
+		}
 	}
 }

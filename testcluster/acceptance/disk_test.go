@@ -2,6 +2,9 @@ package acceptance_test
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,5 +149,26 @@ func TestLoneNodeKeepsCounters(t *testing.T) {
 		c.Stop("n1")
 		c.Restart("n1")
 		c.requireCounts(daily, keys, used)
+	})
+}
+
+// A second node is set up with a copy of n3's directory. n3 keeps its place, and says what is wrong.
+func TestCopiedDiskDoesNotDisplaceTheOriginal(t *testing.T) {
+	run(t, 3, durable, func(c *trial) {
+		original, copied := c.Node("n3").DataDir(), c.t.TempDir()
+		c.Stop("n3")
+		if err := os.CopyFS(copied, os.DirFS(original)); err != nil {
+			c.t.Fatal(err)
+		}
+		c.Restart("n3")
+		keys := c.spend(quota, 100, quotaUsed)
+		c.Start("n4", testcluster.NodeOptions{DataDir: copied})
+		time.Sleep(healsWithin)
+		readiness := fmt.Sprint(c.Node("n3").Readiness())
+		c.require(strings.Contains(readiness, "n4 and this node run on copies of one data directory"), "n3's readiness is %s", readiness)
+
+		c.Kill("n4")
+		time.Sleep(2 * time.Second)
+		c.requireQuotas(keys, "2 s after the copy has ended")
 	})
 }

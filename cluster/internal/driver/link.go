@@ -44,12 +44,37 @@ type link struct {
 	capabilities uint64
 	inCluster    bool // whether the process knows a configuration
 	refused      bool // whether the address refuses connections
+	clone        bool // whether the process has this node's ID
 
 	greeting bool           // whether a greeting is in flight
 	greetAt  ownership.Time // when the next may be sent
 	// unsent holds the items that may be lost: heartbeats and Paxos.
 	unsent []byte
 	clock  reading
+}
+
+// supersedes reports whether l, and not other, leads to the member whose ID both have. A
+// newer process takes over only once the older is gone, or else it runs on a copy of that
+// one's data directory.
+func (l *link) supersedes(other *link) bool {
+	if l.process.Instance > other.process.Instance {
+		return !other.peer.Reachable()
+	}
+	return l.peer.Reachable()
+}
+
+// isClone reports whether a process, which calls itself name, has the ID of an older one
+// that still runs under another name.
+func (d *Driver) isClone(name string, p ownership.Process) bool {
+	older := d.byID[p.ID]
+	if older == nil || older == d.links[name] || older.process.Instance >= p.Instance {
+		return false
+	}
+	if older.peer.Reachable() {
+		return true
+	}
+	d.tellPeers()
+	return false
 }
 
 // refuser is a base.Peer that can tell a dead process from a silent one.
@@ -82,7 +107,7 @@ func (d *Driver) tellPeers() {
 	for _, l := range d.links {
 		if other := d.byID[l.process.ID]; l.process.ID == 0 {
 			d.strangers++
-		} else if other == nil || other.process.Instance < l.process.Instance {
+		} else if other == nil || l.supersedes(other) {
 			d.byID[l.process.ID] = l
 		}
 	}
@@ -208,11 +233,11 @@ func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration,
 // answered notes which process answers on a link.
 func (d *Driver) answered(l *link, a *answer) {
 	l.refused, l.inCluster, l.capabilities = false, a.InCluster, a.Capabilities&capabilities
-	if a.Process == l.process || a.Process.ID == 0 {
+	if l.clone = a.Process.ID == d.self.ID; l.clone {
+		d.reportClone(l.address)
 		return
 	}
-	if a.Process.ID == d.self.ID {
-		d.reportClone(l.address)
+	if a.Process == l.process || a.Process.ID == 0 {
 		return
 	}
 	if d.byID[l.process.ID] == l {

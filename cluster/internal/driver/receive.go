@@ -19,14 +19,14 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 		switch {
 		case h.Evict != nil:
 			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))
-		case h.From.ID == 0 || h.From.ID == d.self.ID:
+		case h.From.ID == 0 || h.From.ID == d.self.ID || d.isClone(from, h.From):
 		case h.Number == 0:
 			a.Accepted = true
 			d.deliver(h.From, items)
 		case h.To == d.self:
 			a.Accepted = d.receiveOrdered(&h, items)
 		}
-		if l := d.links[from]; l != nil && l.process.ID == 0 {
+		if l := d.links[from]; l != nil && l.process.ID == 0 && !l.clone {
 			l.greetAt = 0 // it has become active
 		}
 	})

@@ -54,11 +54,18 @@ func (d *Driver) Trouble() string {
 		return ""
 	}
 	r, p, now := d.authority(), d.machine.Progress(), d.now()
-	switch {
+	for name, l := range d.links {
+		if l.clone && l.peer.Reachable() {
+			return fmt.Sprintf("%s and this node run on copies of one data directory; stop the one that started later, and give it an empty directory", name)
+		}
+	}
+	switch me := r.Config(ownership.Primary).Member(d.self.ID); {
+	case me != nil && me.Instance > d.self.Instance:
+		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
 	case !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0:
 		effect := "this node admits only its share of each limit, and refuses quotas"
 		if r.HasLease(ownership.Provisional, now) {
-			effect = "this side admits available limits in full, reduces conserved limits, and refuses quotas"
+			effect = "this side admits `on_cut: available` limits in full, reduces `on_cut: conserve` limits, and refuses quotas"
 		}
 		advice := fmt.Sprintf("if they are gone for good, run `murmurate members evict %s --force`", p.Unreachable[0])
 		if len(p.Unreachable) > 1 {
@@ -77,8 +84,12 @@ func (d *Driver) Trouble() string {
 		return "waiting for a member that was down to reconcile its usage"
 	case p.Gaps > 0:
 		down := names(r.Config(ownership.Primary), ownership.Down)
-		return fmt.Sprintf("%d partitions may have counts that only %s know: their conserved limits and quotas are refused until those return; "+
-			"if they are gone for good, run `murmurate members evict NAME` for each", p.Gaps, strings.Join(down, ", "))
+		if len(down) == 0 {
+			return "merging the counters of members that were down"
+		}
+		return fmt.Sprintf("%d partitions refuse quotas or `on_cut: conserve` limits, because a down member (%s) may have their counts; "+
+			"restart it or restore its connection, or if it is gone for good, run `murmurate members evict %s`",
+			p.Gaps, strings.Join(down, ", "), down[0])
 	}
 	return ""
 }
@@ -96,7 +107,7 @@ func names(c *ownership.Config, s ownership.Status) (list []string) {
 // reportConfig logs how the members have changed.
 func (d *Driver) reportConfig(previous, next *routing) {
 	if c := next.Config(ownership.Provisional); c != nil && previous.Config(ownership.Provisional) == nil {
-		d.log.Warn("no majority has returned; the nodes on this side now admit available limits in full", "nodes", names(c, ownership.Active))
+		d.log.Warn("no majority has returned; the nodes on this side now admit `on_cut: available` limits in full", "nodes", names(c, ownership.Active))
 	}
 	before, after := previous.Config(ownership.Primary), next.Config(ownership.Primary)
 	if before == after {
@@ -106,8 +117,12 @@ func (d *Driver) reportConfig(previous, next *routing) {
 	for _, m := range after.Members {
 		switch old := before.Member(m.ID); {
 		case old != nil && old.Status == m.Status:
+		case m.Instance == 0: // a placeholder for a node that has yet to join
+		case m.Status == ownership.Down && m.ID == d.self.ID:
+			d.log.Warn("the other members have marked this node as down; rejoining")
 		case m.Status == ownership.Down:
-			d.log.Warn("member is down; the others take over its keys", "member", m.Name, "evict_after", d.timing.EvictAfter)
+			d.log.Warn("member is down; the others take over its keys, and reserve its share of `on_cut: conserve` limits until it returns or is evicted",
+				"member", m.Name, "evict_after", d.timing.EvictAfter)
 		case m.Status == ownership.Active:
 			d.log.Info("member joined", "member", m.Name, "zone", m.Zone)
 		case m.Status == ownership.Left:
@@ -115,7 +130,8 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		}
 	}
 	for _, m := range before.Members {
-		if m.Status == ownership.Down && after.Member(m.ID) == nil {
+		arrived := m.Instance == 0 && slices.ContainsFunc(after.Members, func(o ownership.Member) bool { return o.Name == m.Name })
+		if m.Status == ownership.Down && after.Member(m.ID) == nil && !arrived {
 			d.log.Warn("member evicted; counters that only it had start from zero", "member", m.Name)
 		}
 	}
@@ -150,6 +166,6 @@ func (d *Driver) reportLease(r *routing) {
 func (d *Driver) reportClone(address string) {
 	if !d.cloneReported {
 		d.cloneReported = true
-		d.log.Error("another node runs on a copy of this node's data directory; stop one of them and give it an empty directory", "address", address)
+		d.log.Error("another node runs on a copy of this node's data directory; stop the one that started later, and give it an empty directory", "address", address)
 	}
 }
