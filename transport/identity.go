@@ -58,7 +58,7 @@ func judge(self Identity, h *hello, wanted string) *refusal {
 		// Another node of this name is not refused: only by its answer can a
 		// newcomer tell that the name is taken.
 		return &refusal{reason: reasonSelf, detail: fmt.Sprintf(
-			"%q dialled itself: its address is wrong somewhere", self.ID)}
+			"%q dialled itself: another member has this node's address, or had it before", self.ID)}
 	case wanted != "" && h.ID != wanted:
 		return &refusal{reason: reasonOtherPeer, detail: fmt.Sprintf(
 			"the address of %q belongs to %q now", wanted, h.ID)}

@@ -19,7 +19,7 @@ func newEvict(sh *shell) *cobra.Command {
 		force bool
 	)
 	cmd := &cobra.Command{
-		Use:   "evict ID",
+		Use:   "evict NAME",
 		Short: "Give the keys of a node that is gone for good to the others",
 		Long: `Evict removes a node that will not come back. The cluster does this by itself
 after cluster.evict_after. Until then it reserves the node's share of conserved
@@ -33,7 +33,7 @@ the first by name, because it may otherwise be the one that is cut off. Use
 admit every limit. A node that listens beyond loopback asks for an admin token.`,
 		Example: `  murmurate members evict n3
   murmurate members evict n3 --force --server http://10.0.0.7:7380 --token-file admin.token`,
-		Args: arguments("ID"),
+		Args: arguments("NAME"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
 			target := "/v1/members/" + pathSegment(args[0])
 			if force {

@@ -66,7 +66,7 @@ The exit code is 5 if the node that owns KEY is unreachable.`,
 			}
 			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()} // a sketch counts no quota
 			if !slices.Contains(known, d.Source) {
-				return &unreachableError{fmt.Sprintf("the quota use of KEY is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", d.Source)}
+				return &unreachableError{fmt.Sprintf("the key's quota use is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", d.Source)}
 			}
 			return sh.print(use)
 		}),

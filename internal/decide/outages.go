@@ -27,7 +27,7 @@ func (o *outages) report(owner string, err error) {
 	case errors.Is(err, limiter.ErrFull):
 		message = "owner is full: new keys are refused, raise limiter.max_keys"
 	case errors.Is(err, cluster.ErrNotKept):
-		message = "owner could not store a counter; the policy's on_unreachable setting applies"
+		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
 	}
 	if skipped, due := o.lines.Due(outage{owner, message}, time.Now()); due {
 		o.log.Warn(message, "owner", owner, "error", err, "more_since_last_line", skipped)

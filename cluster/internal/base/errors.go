@@ -15,7 +15,7 @@ var ErrNoOwner = errors.New("no owner is known")
 
 // ErrNoSession is the UnreachableError.Err when the session to the owner is
 // down, so that nothing was sent.
-var ErrNoSession = errors.New("no session")
+var ErrNoSession = errors.New("not connected")
 
 // ElsewhereError is what a node answers that has not got the counters of a call.
 // Nothing was charged.
@@ -47,6 +47,9 @@ func (e *UnreachableError) Error() string {
 	if e.Member == "" {
 		return e.Err.Error()
 	}
+	if errors.Is(e.Err, ErrNotKept) {
+		return fmt.Sprintf("owner %s refused the call: %v", e.Member, e.Err)
+	}
 	return fmt.Sprintf("owner %s is out of reach: %v", e.Member, e.Err)
 }
 
@@ -65,7 +68,7 @@ func IsElsewhere(err error) bool {
 // ErrNotKept means that a counter could not be kept where it is to outlive its owner,
 // in time or at all: a durable one on disk, or one of a limit that cuts must not exceed
 // on the standby. A call with a durable limit was not charged; any other may have been.
-var ErrNotKept = errors.New("the owner could not store the counter")
+var ErrNotKept = errors.New("the counter cannot be updated safely")
 
 // Kept waits until something is on disk. Its error says why it is not.
 type Kept = func(within time.Duration) error

@@ -29,7 +29,7 @@ type Journal interface {
 }
 
 // errNoJournal is the ErrNotKept of an owner that never keeps anything.
-var errNoJournal = fmt.Errorf("%w: it has no data directory", base.ErrNotKept)
+var errNoJournal = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
 
 // waitAll waits until all writes are on disk. Its error is an ErrNotKept.
 func waitAll(writes []base.Kept, deadline time.Time) error {

@@ -33,7 +33,7 @@ func (d *Driver) Evict(name string, force bool) error {
 	case errors.Is(err, ownership.ErrReachable):
 		return base.MemberAlive(name)
 	case err != nil:
-		return fmt.Errorf("%w: ask a node on the other side, or use force if the others are gone for good", base.ErrMinority)
+		return fmt.Errorf("%w: ask a node on the other side, or use --force if the others are gone for good", base.ErrMinority)
 	}
 	return nil
 }

@@ -198,9 +198,9 @@ func usedUp(call *limiter.Call, since ownership.Time, now limiter.Instant) (left
 
 // The reasons why a conserved or durable call is not decided.
 var (
-	errNoQuorum = fmt.Errorf("%w: it has no majority of the members, or has only just regained one", base.ErrNotKept)
+	errNoQuorum = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
 	errGap      = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
-	errClosed   = fmt.Errorf("%w: it is shutting down", base.ErrNotKept)
+	errClosed   = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
 )
 
 // doConfirmed decides a call that the replicas must have before it is answered. It holds

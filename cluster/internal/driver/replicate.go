@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-var errUnconfirmed = fmt.Errorf("%w: its standby has not confirmed the change", base.ErrNotKept)
+var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
 
 // flush queues the changed counters of a scope for their replicas.
 func (d *Driver) flush(scope ownership.Scope) {

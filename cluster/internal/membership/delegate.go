@@ -71,7 +71,7 @@ func (m *Membership) admissible(n *memberlist.Node) error {
 	if err == nil {
 		return nil
 	}
-	refusal := fmt.Errorf("%s %s %w", refusalMark, net.JoinHostPort(n.Addr.String(), fmt.Sprint(n.Port)), err)
+	refusal := fmt.Errorf("%s %s: %w", refusalMark, net.JoinHostPort(n.Addr.String(), fmt.Sprint(n.Port)), err)
 	if errors.Is(err, errOldProtocol) {
 		m.lastOld.Store(&oldNode{id: meta.ID, seen: time.Now()})
 	}

@@ -201,7 +201,7 @@ func (m *Membership) mayEvict(id string, force bool) error {
 	case id == m.self.ID || m.reaches(id) || m.seen(id):
 		return base.MemberAlive(id)
 	case !force && 2*(owners-absent) < owners:
-		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use force if the others are gone for good",
+		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use --force if the others are gone for good",
 			ErrMinority, owners-absent, owners)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log"
 	"log/slog"
+	"slices"
 	"strings"
 )
 
@@ -45,13 +46,17 @@ var plainWords = []struct{ fragment, words string }{
 	{"failed to read remote state", unreadable},
 }
 
+// routine marks the lines that need no warning: a refusal that is logged already, a probe
+// of a node that has died, and a send during shutdown.
+var routine = []string{refusalMark, "Failed fallback TCP ping", "use of closed network connection"}
+
 const unreadable = "refused gossip that could not be read"
 
 // Write logs one line of memberlist's.
 func (g *gossipLog) Write(line []byte) (int, error) {
 	level, text := splitGossipLine(strings.TrimSpace(string(line)))
-	if strings.Contains(text, refusalMark) {
-		level = slog.LevelDebug // logged when it was refused
+	if slices.ContainsFunc(routine, func(fragment string) bool { return strings.Contains(text, fragment) }) {
+		level = slog.LevelDebug
 	}
 	if !g.to.Enabled(context.Background(), level) {
 		return len(line), nil

@@ -14,6 +14,7 @@ func TestGossipLog(t *testing.T) {
 		{"[ERR] memberlist: Push/Pull with n2 failed: EOF", `level=WARN msg="Push/Pull with n2 failed: EOF"`},
 		{"[WARN] memberlist: Refuting a suspect message (from: n2)", "level=DEBUG"},
 		{"[DEBUG] memberlist: Stream connection from=10.0.0.1:1", "level=DEBUG"},
+		{"[ERR] memberlist: Failed fallback TCP ping: EOF", "level=DEBUG"},
 		{"no prefix at all", `level=WARN msg="no prefix at all"`},
 		{`[ERR] memberlist: discarding stream with unacceptable label "x": from=10.0.0.1:1`, "another cluster.label"},
 		{"[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.1:1", "another cluster.secret"},

@@ -88,7 +88,7 @@ func (m *Membership) settledCondition(boots []boot) Condition {
 	case trouble != "":
 		c.Detail = trouble
 	case !m.reachesAll(boots):
-		c.Detail = "waiting for the sessions to other owners"
+		c.Detail = "waiting for connections to the other owners"
 	default:
 		c.Detail = "waiting for the view of the cluster to stay the same"
 	}
