@@ -49,13 +49,17 @@ func (a *API) requireCaller(next http.Handler) http.Handler {
 				return
 			}
 		}
-		if crossOrigin.Check(r) != nil {
+		if fromBrowser(r.Header) && crossOrigin.Check(r) != nil {
 			a.reject(w, r, errCrossSite)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
+
+// fromBrowser reports whether a request has a header by which it could be cross-origin.
+// It is cheaper than the check itself.
+func fromBrowser(h http.Header) bool { return h["Sec-Fetch-Site"] != nil || h["Origin"] != nil }
 
 // admitGateway reports whether a gateway's request may be decided, and answers
 // it if not. It ignores Authorization and Origin, which are the client's.

@@ -31,6 +31,9 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
 	var decision ownership.Decision
 	if r != nil {
+		if to := r.name(r.Forward(p)); to != "" {
+			return to
+		}
 		decision = r.Decide(p, classOf(call), o.driver.now())
 	}
 	if to := locate(v, r, p, decision); to != "" || len(v.Ring.Members()) == 0 {

@@ -87,7 +87,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	}
 	confirmed := needsConfirmation(call)
 	if !confirmed && now.Mono < d.exactUntil.Load() {
-		if err = o.count(o.table, now, call, results); !errors.Is(err, limiter.ErrElsewhere) {
+		if err = o.count(o.table, now, call, results); err == nil || !errors.Is(err, limiter.ErrElsewhere) {
 			return nil, err
 		}
 	}

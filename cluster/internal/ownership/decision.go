@@ -118,6 +118,15 @@ func (a *Authority) decideIn(v *view, partition int, class Class, now Time) Deci
 	return a.share(v, partition, class)
 }
 
+// Forward is a shortcut for the usual call whose counters are elsewhere. If it returns a
+// member, Decide redirects there at any time and for any class. Otherwise it returns 0.
+func (a *Authority) Forward(partition int) ID {
+	if r := a.primary.routes.at(partition); a.provisional == nil && r.Role != Owner && a.primary.reaches(r.target) {
+		return r.target
+	}
+	return 0
+}
+
 func (v *view) reaches(id ID) bool {
 	_, found := slices.BinarySearch(v.reachable, id)
 	return found

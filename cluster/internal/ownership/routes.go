@@ -4,11 +4,11 @@ import "slices"
 
 // route is what a check needs to know of a partition.
 type route struct {
+	owner, standby, target ID // target is next to the role, because every forwarded call reads both
 	Copy
-	gapSince               Time
-	owner, target, standby ID
-	replicas               []ID
-	acting, hasStray       bool
+	gapSince         Time
+	replicas         []ID
+	acting, hasStray bool
 }
 
 // routeTable holds the routes in immutable chunks, so that a change of one

@@ -122,7 +122,7 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
-		if err := r.own(deadline, call, results); !base.IsElsewhere(err) {
+		if err := r.own(deadline, call, results); err == nil || !base.IsElsewhere(err) {
 			return err
 		}
 	}

@@ -23,6 +23,9 @@ func (n *node) route(partition int, class ownership.Class) (*node, ownership.Dec
 	at := n
 	for range maxHops {
 		d := at.authority.Decide(partition, class, at.clock())
+		if to := at.authority.Forward(partition); to != 0 && (d.Mode != ownership.Redirect || d.To != to) {
+			n.w.fail("%s would forward partition %d to %d, but decides %+v", at.Name, partition, to, d)
+		}
 		if d.Mode != ownership.Redirect || d.To == 0 {
 			return at, d
 		}
