@@ -126,6 +126,7 @@ func (c *conn) flush() error {
 // calls decides a batch.
 func (c *conn) calls(body []byte, arrived time.Duration) error {
 	s, d := c.server, codec.Reader{Rest: body}
+	s.stalls.noteCall(s.clock.now())
 	c.theirs = d.Uint64()
 	ahead := lookahead{d, s.options.Prefetch}
 	ahead.advance(limiter.PrefetchDistance)

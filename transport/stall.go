@@ -14,6 +14,12 @@ const (
 	// aftermath is how long after a stop bytes may still be read that had
 	// come during it.
 	aftermath = 10 * time.Millisecond
+
+	// After idleAfter without a call, the beat slows to idleBeatEvery, because waking up
+	// for it would be half of an idle node's CPU time. Shorter stops can then go unnoticed,
+	// which at worst has the next call decided after its deadline.
+	idleAfter     = 10 * time.Second
+	idleBeatEvery = 200 * time.Millisecond
 )
 
 // stallWatch knows when this process last stood still. A reader that waits
@@ -26,7 +32,11 @@ type stallWatch struct {
 	mu      sync.Mutex
 	readers int
 	stop    chan struct{} // ends the beat
+	ticker  *time.Ticker
 	beat    time.Duration // the last one
+	// lastCall is when calls last arrived. idle is set while the beat is slow.
+	lastCall time.Duration
+	idle     bool
 	// from and to are the beats around the last stop.
 	from, to time.Duration
 }
@@ -39,8 +49,9 @@ func (w *stallWatch) enter() {
 	defer w.mu.Unlock()
 	if w.readers++; w.readers == 1 {
 		w.beat, w.stop = w.clock.now(), make(chan struct{})
-		stop := w.stop
-		w.beating.Go(func() { w.run(stop) })
+		w.ticker, w.lastCall, w.idle = time.NewTicker(beatEvery), w.beat, false
+		ticker, stop := w.ticker, w.stop
+		w.beating.Go(func() { w.run(ticker, stop) })
 	}
 }
 
@@ -53,8 +64,7 @@ func (w *stallWatch) leave() {
 	}
 }
 
-func (w *stallWatch) run(stop <-chan struct{}) {
-	ticker := time.NewTicker(beatEvery)
+func (w *stallWatch) run(ticker *time.Ticker, stop <-chan struct{}) {
 	defer ticker.Stop()
 	for {
 		select {
@@ -70,10 +80,37 @@ func (w *stallWatch) run(stop <-chan struct{}) {
 func (w *stallWatch) mark(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now-w.beat >= lateBeat {
+	w.noteBeat(now)
+	if !w.idle && now-w.lastCall >= idleAfter {
+		w.idle = true
+		w.ticker.Reset(idleBeatEvery)
+	}
+}
+
+// noteCall records that calls have arrived. The caller must be a reader.
+func (w *stallWatch) noteCall(now time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.lastCall = now; w.idle {
+		w.noteBeat(now)
+		w.idle = false
+		w.ticker.Reset(beatEvery)
+	}
+}
+
+func (w *stallWatch) noteBeat(now time.Duration) {
+	if w.overdue(now) {
 		w.from, w.to = w.beat, now
 	}
 	w.beat = now
+}
+
+// overdue reports whether the process must have been stopped since the last beat.
+func (w *stallWatch) overdue(now time.Duration) bool {
+	if w.idle {
+		return now-w.beat >= lateBeat+idleBeatEvery-beatEvery
+	}
+	return now-w.beat >= lateBeat
 }
 
 // earliest is when bytes that are read at now can have come at the earliest,
@@ -82,7 +119,7 @@ func (w *stallWatch) earliest(now time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case now-w.beat >= lateBeat: // a stop that the next beat will find
+	case w.overdue(now): // a stop that the next beat will find
 		return w.beat
 	case now-w.to < aftermath:
 		return w.from

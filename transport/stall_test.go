@@ -3,6 +3,7 @@ package transport
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -53,4 +54,41 @@ func TestBytesThatCameDuringAStopAreOld(t *testing.T) {
 			t.Errorf("%s: came at %v", name, r.at)
 		}
 	}
+}
+
+// An idle process beats slowly without taking that for a stop, and quickly again after a call.
+func TestStallWatchSlowsDownWhileIdle(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newStallWatch(newClock())
+		w.enter()
+		defer w.beating.Wait()
+		defer w.leave()
+		longestGap := func() (longest time.Duration) {
+			for range 1000 {
+				time.Sleep(time.Millisecond)
+				synctest.Wait()
+				now := w.clock.now()
+				if got := w.earliest(now); got != now {
+					t.Fatalf("at %v, a stop since %v is reported", now, got)
+				}
+				w.mu.Lock()
+				longest = max(longest, now-w.beat+time.Millisecond)
+				w.mu.Unlock()
+			}
+			return longest
+		}
+		time.Sleep(idleAfter)
+		if got := longestGap(); got != idleBeatEvery {
+			t.Errorf("while idle, beats are %v apart, want %v", got, idleBeatEvery)
+		}
+		if now := w.clock.now(); w.earliest(now+2*idleBeatEvery) > now {
+			t.Error("a long stop is not noticed while idle")
+		}
+		time.Sleep(idleBeatEvery / 2)
+		w.noteCall(w.clock.now())
+		if got := longestGap(); got != beatEvery {
+			t.Errorf("after a call, beats are %v apart, want %v", got, beatEvery)
+		}
+	})
 }
