@@ -20,22 +20,24 @@ const module = "github.com/murmurate/murmurate"
 // ours and of others, tests aside. A package that is not listed may import
 // nothing, so a new package begins with a line here.
 const importRules = `
-limiter                          <
+internal/counter                 <
+limiter                          < internal/counter
+internal/countercall             < limiter internal/counter
 limiter/limitertest              < limiter
 limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter internal/httpsyntax internal/denial
 internal/httpsyntax              <
-transport                        < limiter internal/certexpiry internal/codec internal/resources
+transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources
 cluster/internal/base            < limiter ring
 cluster/internal/clustertest     < limiter ring cluster/internal/base
 cluster/internal/ownership       <
 cluster/internal/sim             < cluster/internal/ownership
 cluster/internal/overrides       < limiter cluster/internal/base internal/codec internal/resources
-cluster/internal/fallback        < limiter ring cluster/internal/base internal/randid
+cluster/internal/fallback        < limiter internal/counter internal/countercall ring cluster/internal/base internal/randid
 cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
 cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey
-cluster/internal/route           < limiter cluster/internal/base internal/hotkey internal/randid
+cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid
 cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
 journal                          < limiter
 internal/certexpiry              <
@@ -69,7 +71,7 @@ internal/peering                 < limiter transport cluster
 internal/policydigest            < policy
 internal/overrideindex           < limiter policy cluster
 internal/topkeys                 < limiter
-internal/decide                  < limiter policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
+internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
 httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys
@@ -133,7 +135,7 @@ internal/suggest < github.com/cespare/xxhash/v2
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/hotkey", "cluster/internal/ownership", "cluster/internal/sim"}
+var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/hotkey", "cluster/internal/ownership", "cluster/internal/sim"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()

@@ -124,7 +124,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	o := &n.options // whose Name is known by now
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
-		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, MaxDebt: o.MaxDebt, Closed: n.stopped,
+		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: n.stopped,
 		Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
@@ -291,6 +291,7 @@ func (n *Node) GossipAddr() net.Addr {
 
 func init() {
 	demohook.CrashNode = func(node any) { node.(*Node).crash() }
+	decide.Of = func(node any) *decide.Engine { return node.(*Node).engine }
 	peercall.Of = func(node any) *peercall.Exchange { return node.(*Node).calls }
 	testhook.Of = func(node any) testhook.Parts {
 		n := node.(*Node)

@@ -78,6 +78,11 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 // call that has something else to wait for, a disk or counters on their way, has a goroutine.
 func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) { r.impl.DoEach(ctx, jobs) }
 
+// DoEachBy is DoEach with a deadline in place of the router's. Zero: the router's.
+func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
+	r.impl.DoEachBy(ctx, deadline, jobs)
+}
+
 // DoAll has the asks decided by the owners of their subjects: Takes, or
 // Acquires, all or nothing, other calls each by itself. All must have the same
 // Op. It returns within the deadline, and every ask has its answer then.

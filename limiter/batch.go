@@ -52,13 +52,20 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 	return nil
 }
 
-// reconcile decides a numbered Confirm or Occupy. A repeat is admitted without a charge.
-func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
-	record := batchRecord{
+// recordOf returns the record of a numbered call, and whether the shard has charged it before.
+func (s *shard) recordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
+	record = batchRecord{
 		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
 		lo: call.Subject.Lo, expires: now.Mono + batchMemory, conserve: call.Conserve,
 	}
-	if known := s.findBatch(batchKey{partition, record.sequence}); known != nil && known.covers(&record) {
+	known := s.findBatch(batchKey{partition, record.sequence})
+	return record, known != nil && known.covers(&record)
+}
+
+// reconcile decides a numbered Confirm or Occupy. A repeat is admitted without a charge.
+func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
+	record, repeat := s.recordOf(now, partition, call)
+	if repeat {
 		s.peek(now, call, results)
 		admitAll(results)
 		return nil

@@ -2,6 +2,8 @@ package limiter
 
 import (
 	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
 )
 
 // Instant is one reading of the deciding node's clock, in nanoseconds. Only
@@ -65,6 +67,9 @@ const (
 	// left its window or been reset since. Settling again changes nothing. It
 	// answers as an admission, with the counters as they are then.
 	Settle
+	// Update runs the call's Counter operations. It is for the daemon's Redis and Envoy
+	// listeners, and cannot be used outside this module.
+	Update
 )
 
 // OfHold reports whether calls of op name a hold.
@@ -146,6 +151,9 @@ type Call struct {
 	// Loan is what a call that is [Call.Lendable] borrows or brings back. In others it
 	// means nothing.
 	Loan Loan
+	// Counter holds the operations of an Update, which run in order and as one step on the
+	// subject's plain counter. Charges has a placeholder for each. Other calls have none.
+	Counter []counter.Op
 }
 
 // Job is one of many calls that are decided each by itself, with the place for its answer.
@@ -172,7 +180,7 @@ const (
 	// ForReconcile charges the owner with what was admitted from a share, or is the
 	// Peek that precedes that.
 	//
-	// The Hold of such a Confirm or Occupy names no hold. It numbers the call, so that a
+	// The Hold of such a Confirm, Occupy or Update names no hold. It numbers the call, so that a
 	// Table charges it only once: Hi identifies a sequence of batches, Lo/64 is the batch's
 	// number, and Lo%64 is the call's place in the batch. The sender must use a higher
 	// number only when it no longer needs the calls of lower ones charged.

@@ -40,6 +40,8 @@ func (e *CallError) Error() string { return "limiter: " + e.Field + ": " + e.Det
 // not fit. It does not validate the limits: see [Limit.Validate].
 func (c *Call) check(results int) error {
 	switch {
+	case c.Op == Update && len(c.Counter) > 0:
+		return c.checkUpdate(results)
 	case c.Op > Settle:
 		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy or settle, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:

@@ -186,6 +186,10 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	defer s.mu.Unlock()
 	now = t.latest.after(now.clamp(), s.clock)
 	s.clock = now
+	if call.Op == Update {
+		s.readCounter(now, call.Subject, results)
+		return nil
+	}
 	s.lapseLoans(call.Subject, now)
 	s.peek(now, call, results)
 	return nil

@@ -184,6 +184,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 		return ErrElsewhere
 	}
 	now = t.advance(s, now)
+	if call.Op == Update {
+		return s.update(now, partition, call, results)
+	}
 	if s.book != nil {
 		s.lapseLoans(call.Subject, now)
 		s.rerateLoans(call)

@@ -53,6 +53,8 @@ type Options struct {
 	// Router has calls decided by their owners, and Share decides when it cannot.
 	Router *cluster.Router
 	Share  *cluster.Share
+	// Deadline is the Router's.
+	Deadline time.Duration
 	// MaxDebt is that of the counter tables.
 	MaxDebt time.Duration
 	// Closed is closed once the node has shut down.
@@ -75,6 +77,9 @@ type Engine struct {
 	denials   denials
 	settling  chan struct{} // holds a token for each settlement in the background
 }
+
+// Of returns the Engine of a *murmurate.Node. The root package sets it.
+var Of func(node any) *Engine
 
 // New returns an Engine. Close it while the router still works.
 func New(o Options) *Engine {

@@ -1,0 +1,162 @@
+package counter
+
+import (
+	"math"
+	"time"
+)
+
+const nsPerMs = int64(time.Millisecond)
+
+// State is a counter. The zero value is a missing one.
+type State struct {
+	Value int64
+	// End is the Unix time, in ms, from which the counter is missing.
+	End int64
+	// Expires says that End is an expiry that a caller gave, and not the maximum life.
+	Expires bool
+}
+
+func (s State) exists(now int64) bool { return s.End > now/nsPerMs }
+
+// Apply runs op on s at now, in Unix ns, and returns the next state.
+func (op *Op) Apply(s State, now int64) (State, Result) {
+	r := Result{Existed: s.exists(now)}
+	if !r.Existed {
+		s = State{}
+	}
+	r.Before = s.Value
+	switch op.Kind {
+	case Get:
+		r.Applied = true
+	case Add:
+		s, r.Applied = op.add(s, now)
+	case Set:
+		s, r.Applied = op.set(s, now)
+	case Expire:
+		if r.Existed {
+			s, r.Applied = op.expire(s, now)
+		}
+	case Delete:
+		s, r.Applied = State{}, r.Existed
+	case Throttle:
+		s, r.Applied = op.throttle(s, now)
+	case Merge:
+		s, r.Applied = op.merge(s, now), true
+	}
+	if r.Value = s.Value; op.Kind == Throttle {
+		r.Value = s.debt(now)
+	}
+	switch {
+	case !s.exists(now):
+		s, r.TTL = State{}, Missing
+	case s.Expires:
+		r.TTL = s.End - now/nsPerMs
+	default:
+		r.TTL = NoExpiry
+	}
+	return s, r
+}
+
+func (op *Op) add(s State, now int64) (State, bool) {
+	low, high := int64(math.MinInt64), int64(math.MaxInt64)
+	if op.Flags&Bounded != 0 {
+		low, high = op.Min, op.Max
+	}
+	sum, exact := addClamped(s.Value, op.Value)
+	if (!exact || sum < low || sum > high) && op.Flags&Saturate == 0 {
+		return s, false
+	}
+	if s.Value = min(max(sum, low), high); s.End == 0 {
+		s.End = op.endOfLife(now)
+	}
+	s, _ = op.expire(s, now)
+	return s, true
+}
+
+func (op *Op) set(s State, now int64) (State, bool) {
+	if exists := s.End != 0; exists && op.Flags&IfMissing != 0 || !exists && op.Flags&IfExists != 0 {
+		return s, false
+	}
+	if s.Value = op.Value; !s.Expires {
+		s.End = op.endOfLife(now)
+	}
+	s, _ = op.expire(s, now)
+	return s, true
+}
+
+// expire gives s the expiry of op, and reports whether the conditions of op allow that.
+func (op *Op) expire(s State, now int64) (State, bool) {
+	if op.Expiry.When == Keep {
+		return s, true
+	}
+	current, end := int64(math.MaxInt64), op.Expiry.end(now)
+	if s.Expires {
+		current = s.End
+	}
+	switch f := op.Flags; {
+	case f&IfNoExpiry != 0 && s.Expires, f&IfExpiry != 0 && !s.Expires,
+		f&IfLater != 0 && end <= current, f&IfEarlier != 0 && end >= current:
+		return s, false
+	case op.Expiry.When != Never:
+		s.End, s.Expires = end, true
+	case s.Expires:
+		s.End, s.Expires = op.endOfLife(now), false
+	}
+	return s, true
+}
+
+// end returns the expiry in Unix ms.
+func (e Expiry) end(now int64) int64 {
+	ms, end := now/nsPerMs, e.Millis
+	switch e.When {
+	case Keep, Never:
+		return math.MaxInt64
+	case After:
+		end, _ = addClamped(ms, e.Millis)
+	case At:
+	case WindowEnd:
+		end, _ = addClamped(ms-ms%e.Millis, e.Millis)
+	case MonthEnd:
+		year, month, _ := time.UnixMilli(ms).UTC().Date()
+		end = time.Date(year, month+1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
+	}
+	return min(end, MaxExpiry)
+}
+
+func (op *Op) endOfLife(now int64) int64 {
+	if op.MaxLife == 0 {
+		return now/nsPerMs + DefaultMaxLife
+	}
+	return Expiry{After, op.MaxLife}.end(now)
+}
+
+// debt returns how far a throttle's time is ahead of now, in ns.
+func (s State) debt(now int64) int64 { return max(s.Value, now) - now }
+
+func (op *Op) throttle(s State, now int64) (State, bool) {
+	debt, exact := addClamped(s.debt(now), op.Value)
+	if !exact || debt > op.Max {
+		return s, false
+	}
+	return withDebt(debt, now), true
+}
+
+// withDebt returns the state of a throttle that owes debt ns.
+func withDebt(debt, now int64) State {
+	if debt <= 0 {
+		return State{}
+	}
+	due, _ := addClamped(now, debt)
+	return State{Value: due, End: (due-1)/nsPerMs + 1, Expires: true}
+}
+
+// addClamped returns a+b, or the end of int64 that the sum passes.
+func addClamped(a, b int64) (sum int64, exact bool) {
+	switch sum = a + b; {
+	case b > 0 && sum < a:
+		return math.MaxInt64, false
+	case b < 0 && sum > a:
+		return math.MinInt64, false
+	}
+	return sum, true
+}

@@ -1,0 +1,151 @@
+package counter
+
+// LocalLife is the maximum life, in ms, of a counter that was created without its owner and has
+// no expiry. It is short because the caller's Expire may have gone to the owner, which had no
+// such counter yet. The counter would then deny its key for the whole maximum life.
+const LocalLife = 5 * 60 * 1000
+
+// Local is a node's own copy of a counter whose owner it cannot reach, with what the owner has
+// yet to be told. The zero value is a missing counter.
+type Local struct {
+	state State
+	// initial is what a Set stored. added is the sum of the additions since then, and unsure
+	// is the part of it that the owner may have counted too.
+	initial, added, unsure int64
+	// expiry is the latest known expiry in Unix ms, or 0. It outlasts state, because the owner's
+	// counter may lack one.
+	expiry int64
+	flags  Flags // replaces and drains
+	dirty  bool
+}
+
+// NewLocal returns a copy that starts from a replica's answer to a Get at now.
+func NewLocal(replica Result, now int64) Local {
+	switch replica.TTL {
+	case Missing:
+		return Local{}
+	case NoExpiry:
+		return Local{state: State{Value: replica.Value, End: now/nsPerMs + DefaultMaxLife}}
+	}
+	end := Expiry{After, replica.TTL}.end(now)
+	return Local{state: State{Value: replica.Value, End: end, Expires: true}, expiry: end}
+}
+
+// Changed reports whether the owner has anything to be told.
+func (l *Local) Changed() bool { return l.dirty }
+
+// Apply runs op on the copy at now. unsure says that the owner may have applied op too.
+func (l *Local) Apply(op Op, now int64, unsure bool) Result {
+	if unsure && !l.dirty && op.Kind == Add && !l.state.Expires && l.state.Value == op.Value {
+		// The replica may show this very addition. The caller must still see that it was the
+		// first, or it would never set an expiry.
+		l.state = State{}
+	}
+	if l.state.End != 0 && !l.state.exists(now) {
+		*l = Local{expiry: l.expiry, dirty: l.dirty}
+	}
+	if op.MaxLife == 0 || op.MaxLife > LocalLife {
+		op.MaxLife = LocalLife
+	}
+	var r Result
+	if l.state, r = op.Apply(l.state, now); op.Kind != Get {
+		l.record(&op, &r, now, unsure)
+	}
+	return r
+}
+
+// record notes what op has changed.
+func (l *Local) record(op *Op, r *Result, now int64, unsure bool) {
+	l.dirty = true
+	switch {
+	case op.Kind == Delete, op.Kind != Throttle && r.Applied && r.TTL == Missing:
+		*l = Local{flags: replaces, dirty: true}
+	case op.Kind == Expire && !r.Existed:
+		l.NoteExpiry(op, now) // the owner may have the counter
+	case !r.Applied:
+	case op.Kind == Set:
+		if l.initial, l.added, l.unsure = op.Value, 0, 0; op.Flags&IfMissing == 0 {
+			l.flags = replaces
+		}
+	case op.Kind == Add:
+		l.add(r.Value-r.Before, 0, unsure)
+	case op.Kind == Throttle:
+		l.add(op.Value, drains, unsure)
+	}
+	switch {
+	case l.state.Expires:
+		l.expiry = l.state.End
+	case l.state.End != 0 && (op.Expiry.When == Never || l.expiry <= now/nsPerMs):
+		l.expiry = 0 // it was that of an earlier counter
+	}
+}
+
+// add records an addition. kind is drains for a throttle's ns, which do not mix with units.
+func (l *Local) add(n int64, kind Flags, unsure bool) {
+	if l.flags&drains != kind {
+		l.flags, l.added, l.unsure = l.flags&^drains|kind, 0, 0
+	}
+	if l.added, _ = addClamped(l.added, n); unsure {
+		l.unsure, _ = addClamped(l.unsure, n)
+	}
+}
+
+// NoteExpiry takes over the expiry of an op that did not find the counter, so that the additions
+// here do not reach the owner without one.
+func (l *Local) NoteExpiry(op *Op, now int64) {
+	if op.Kind != Expire || op.Expiry.When == Keep || op.Expiry.When == Never || op.Flags&(IfExpiry|IfLater) != 0 || l.state.Expires {
+		return
+	}
+	if l.expiry = max(op.Expiry.end(now), 1); l.state.End != 0 {
+		l.state.End, l.state.Expires = l.expiry, true
+	}
+}
+
+// Pending returns the operation that tells the owner what happened here, or false if there is
+// nothing to tell. delivered says that the owner did apply the unsure operations.
+func (l *Local) Pending(now int64, delivered bool) (Op, bool) {
+	var expiry Expiry
+	if l.expiry != 0 {
+		expiry = Expiry{At, l.expiry}
+	}
+	switch {
+	case !l.dirty:
+		return Op{}, false
+	case l.state.exists(now):
+		op := Op{Kind: Merge, Flags: l.flags, Value: l.added, Min: l.initial, Expiry: expiry}
+		if delivered {
+			op.Value -= l.unsure
+		}
+		return op, true
+	case l.state.End == 0 && l.flags&replaces != 0:
+		return Op{Kind: Delete}, true
+	}
+	return Op{Kind: Expire, Flags: IfNoExpiry, Expiry: expiry}, l.expiry != 0 && l.flags&drains == 0
+}
+
+// merge adds Value to the counter, which starts from Min if it is missing. An expiry that the
+// owner has set stays: the other node may have taken the counter for a new one.
+func (op *Op) merge(s State, now int64) State {
+	end := op.Expiry.end(now)
+	if op.Flags&replaces != 0 {
+		s = State{}
+	}
+	if op.Flags&drains != 0 {
+		undrained := min(max(end-now/nsPerMs, 0), maxDebtMillis) * nsPerMs
+		debt, _ := addClamped(s.debt(now), min(op.Value, undrained))
+		return withDebt(debt, now)
+	}
+	if s.End == 0 {
+		s = State{Value: op.Min, End: now/nsPerMs + LocalLife}
+	}
+	if end > now/nsPerMs { // or the additions belong to a window that has ended
+		s.Value, _ = addClamped(s.Value, op.Value)
+	}
+	if op.Expiry.When == At && !s.Expires {
+		s.End, s.Expires = end, true
+	}
+	return s
+}
+
+// maxDebtMillis is the most ms that fit in an int64 of ns.
+const maxDebtMillis = (1<<63 - 1) / nsPerMs

@@ -1,0 +1,122 @@
+package counter
+
+// Kind says what an [Op] does. The numbers travel between nodes: the list is only appended to.
+type Kind uint8
+
+const (
+	// Get changes nothing.
+	Get Kind = iota
+	// Add adds Value, which may be negative. A missing counter starts from 0. If the sum would
+	// leave [Min, Max] (with [Bounded]) or overflow, nothing changes, except with [Saturate].
+	// The counter keeps its expiry unless the Op gives one.
+	Add
+	// Set stores Value. The counter keeps its expiry unless the Op gives one.
+	Set
+	// Expire changes the expiry of a counter that exists.
+	Expire
+	// Delete removes the counter.
+	Delete
+	// Throttle is the generic cell rate algorithm. The counter holds a time in Unix ns, and its
+	// debt is how far that is ahead of now. Throttle adds Value ns to the debt, unless the debt
+	// would then exceed Max ns. The counter expires when its debt has drained.
+	Throttle
+	// Merge charges what another node has counted meanwhile. Only [Local.Pending] makes one.
+	Merge
+)
+
+// Flags modify an [Op]. The numbers travel between nodes.
+type Flags uint16
+
+const (
+	// Bounded makes an Add respect Min and Max.
+	Bounded Flags = 1 << iota
+	// Saturate makes an Add stop at the bound, or at the end of int64, instead of doing nothing.
+	Saturate
+	// IfMissing and IfExists are conditions of a Set.
+	IfMissing
+	IfExists
+	// IfNoExpiry, IfExpiry, IfLater and IfEarlier are conditions on the counter's current expiry,
+	// where none counts as infinitely late. An Expire is not applied unless all hold. An Add
+	// still adds, and leaves the expiry alone.
+	IfNoExpiry
+	IfExpiry
+	IfLater
+	IfEarlier
+	// replaces makes a Merge delete the counter first.
+	replaces
+	// drains marks the Merge of a throttle.
+	drains
+
+	allFlags = drains<<1 - 1
+)
+
+// When says how [Expiry.Millis] is meant. The numbers travel between nodes.
+type When uint8
+
+const (
+	// Keep leaves the expiry as it is. A new counter has none.
+	Keep When = iota
+	// Never removes the expiry. The counter then lives for the Op's MaxLife.
+	Never
+	// After is Millis from now.
+	After
+	// At is the Unix time Millis.
+	At
+	// WindowEnd is the next multiple of Millis since the Unix epoch.
+	WindowEnd
+	// MonthEnd is the start of the next calendar month in UTC.
+	MonthEnd
+)
+
+// Expiry is the expiry that an [Op] gives its counter. The node that applies the Op reads the
+// clock. A time that is not in the future deletes the counter.
+type Expiry struct {
+	When   When
+	Millis int64
+}
+
+// MaxExpiry is the latest expiry, in Unix ms: some 30 million years ahead. Later ones become this.
+const MaxExpiry = 1_000_000_000_000_000_000
+
+// Op is one operation on a counter. The zero value is a Get.
+type Op struct {
+	Kind     Kind
+	Flags    Flags
+	Value    int64
+	Min, Max int64
+	Expiry   Expiry
+	// MaxLife is how long, in ms, a counter lives if this Op leaves it without an expiry by
+	// creating it, setting it or removing its expiry. Additions do not prolong that.
+	// 0 is [DefaultMaxLife].
+	MaxLife int64
+}
+
+// DefaultMaxLife is a day, in ms.
+const DefaultMaxLife = 24 * 60 * 60 * 1000
+
+// Valid reports whether this version knows what op means.
+func (op *Op) Valid() bool {
+	return op.Kind <= Merge && op.Flags <= allFlags && op.Expiry.When <= MonthEnd && op.MaxLife >= 0 &&
+		(op.Expiry.When != WindowEnd || op.Expiry.Millis > 0)
+}
+
+// The values of [Result.TTL] that are not durations. They are those of Redis.
+const (
+	NoExpiry = -1
+	Missing  = -2
+)
+
+// Result is the answer to an [Op].
+type Result struct {
+	// Applied is false if a condition or a bound refused the Op, or if an Expire or a Delete
+	// found no counter.
+	Applied bool
+	// Existed and Before describe the counter before the Op. A missing counter's value is 0.
+	Existed bool
+	Before  int64
+	// Value is the value that the Op left, even if its expiry then deleted the counter.
+	// For a Throttle it is the debt in ns, including Op.Value only if that was applied.
+	Value int64
+	// TTL is the time until the counter expires after the Op, in ms, or [NoExpiry] or [Missing].
+	TTL int64
+}

@@ -1,0 +1,49 @@
+package countercall
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// MaxOps is the most operations that one call can have.
+const MaxOps = limiter.MaxCharges
+
+// placeholders are the charges of every call. They give code that looks at any call one
+// result for each operation, and a limit that is not durable. Nothing may change them.
+var placeholders = slices.Repeat([]limiter.Charge{{
+	Limit: &limiter.Limit{Algorithm: limiter.SlidingWindow, Period: time.Second},
+}}, MaxOps)
+
+// Charges returns the charges of a call with n operations.
+func Charges(n int) []limiter.Charge { return placeholders[:n:n] }
+
+// New returns the call that runs 1 to [MaxOps] operations on the counter of subject.
+func New(subject limiter.Subject, ops []counter.Op) limiter.Call {
+	return limiter.Call{Op: limiter.Update, Subject: subject, Counter: ops, Charges: Charges(len(ops))}
+}
+
+var get = []counter.Op{{Kind: counter.Get}}
+
+// Get returns the call that reads the counter of subject.
+func Get(subject limiter.Subject, purpose limiter.Purpose) *limiter.Call {
+	call := New(subject, get)
+	call.Purpose = purpose
+	return &call
+}
+
+// Result reads the answer to an operation.
+func Result(r *limiter.Result) counter.Result {
+	return counter.Result{Applied: r.Allowed, Existed: r.NextUnit != 0, Before: r.Limit, Value: r.Remaining, TTL: int64(r.ResetAfter)}
+}
+
+// Answer is the inverse of [Result].
+func Answer(c counter.Result, source limiter.Source) limiter.Result {
+	r := limiter.Result{Allowed: c.Applied, Source: source, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
+	if c.Existed {
+		r.NextUnit = 1
+	}
+	return r
+}

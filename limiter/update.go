@@ -1,0 +1,123 @@
+package limiter
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
+)
+
+// A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
+// not know plain counters still replicates, hands off, saves and restores them. The three words
+// are ordered so that a merge keeps the counter that ends later, or else the higher value:
+//
+//	a  State.End
+//	b  the upper half of the value, offset to be positive
+//	c  the lower half of the value, then a bit for State.Expires
+const (
+	counterAlgorithm = SlidingWindow
+	counterTag       = 0x636f756e74657231
+	upperOffset      = 1<<31 + 1 // never 0, which would be an unused slot
+)
+
+func packCounter(c counter.State) state {
+	s := state{a: c.End, b: c.Value>>32 + upperOffset, c: c.Value & math.MaxUint32 << 1}
+	if c.Expires {
+		s.c |= 1
+	}
+	return s
+}
+
+func unpackCounter(s state) counter.State {
+	return counter.State{Value: (s.b-upperOffset)<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
+}
+
+// checkUpdate is [Call.check] for an Update.
+func (c *Call) checkUpdate(results int) error {
+	if n := len(c.Counter); n > MaxCharges || n != len(c.Charges) || n != results {
+		return &CallError{"counter", fmt.Sprintf("needs one charge and one result for each of at most %d operations", MaxCharges)}
+	}
+	for i := range c.Counter {
+		if !c.Counter[i].Valid() {
+			return &CallError{fmt.Sprintf("counter[%d]", i), "is not a known operation"}
+		}
+	}
+	return nil
+}
+
+// update decides an Update. One that reconciles and has a number is applied only once.
+func (s *shard) update(now Instant, partition uint, call *Call, results []Result) error {
+	if call.Purpose != ForReconcile || call.Hold == (HoldID{}) {
+		return s.updateCounter(now, call, results)
+	}
+	record, repeat := s.recordOf(now, partition, call)
+	if repeat {
+		s.readCounter(now, call.Subject, results)
+		return nil
+	}
+	err := s.updateCounter(now, call, results)
+	if err == nil {
+		s.mergeBatch(partition, record)
+	}
+	return err
+}
+
+// loadCounter returns a plain counter and the index of its slot, or -1.
+func (s *shard) loadCounter(now Instant, id identity) (c counter.State, at int) {
+	if at = s.slots.find(id, counterAlgorithm); at >= 0 && !s.slots.at(at).expires.over(now.Mono) {
+		c = unpackCounter(s.slots.at(at).state)
+	}
+	return c, at
+}
+
+// readCounter fills every result with the answer to a Get.
+func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
+	c, _ := s.loadCounter(now, identify(subject, counterTag))
+	_, r := new(counter.Op).Apply(c, now.Wall)
+	for i := range results {
+		results[i].setCounter(r)
+	}
+}
+
+// updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
+func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
+	id := identify(call.Subject, counterTag)
+	before, at := s.loadCounter(now, id)
+	after := before
+	for i := range call.Counter {
+		var r counter.Result
+		after, r = call.Counter[i].Apply(after, now.Wall)
+		results[i].setCounter(r)
+	}
+	switch {
+	case after == before:
+		return nil
+	case after == counter.State{}:
+		s.note(s.slots.at(at))
+		s.remove(at)
+		return nil
+	case at < 0:
+		if !s.makeRoomForOne(now) {
+			return ErrFull
+		}
+		at = s.slots.insert(id, counterAlgorithm)
+	}
+	e := s.slots.at(at)
+	e.state = packCounter(after)
+	if after.End != before.End { // otherwise a clock that was set back would prolong it
+		rest := min(after.End-now.Wall/int64(time.Millisecond), math.MaxInt64/int64(time.Millisecond))
+		e.expires = expiry(now.Mono, time.Duration(rest)*time.Millisecond)
+	}
+	s.note(e)
+	return nil
+}
+
+// setCounter stores the answer to a counter operation in the fields of r, as
+// internal/countercall reads them.
+func (r *Result) setCounter(c counter.Result) {
+	*r = Result{Allowed: c.Applied, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
+	if c.Existed {
+		r.NextUnit = 1
+	}
+}
