@@ -71,12 +71,13 @@ internal/peering                 < limiter transport cluster
 internal/policydigest            < policy
 internal/overrideindex           < limiter policy cluster
 internal/topkeys                 < limiter
+internal/listenerlabel           <
 internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
-httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys
+httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
-observe                          < . internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
+observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
 internal/waiter                  < limiter policy
 internal/limitspec               < limiter policy
 internal/wire                    < limiter policy internal/codec internal/httpsyntax internal/limitspec

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/murmurate/murmurate/internal/listenerlabel"
 	"github.com/murmurate/murmurate/internal/topkeys"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -25,7 +26,7 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var unknown error
-	if q.Policy != "" && q.Policy != policy.InlineName {
+	if q.Policy != "" && q.Policy != policy.InlineName && !listenerlabel.Is(q.Policy) {
 		_, unknown = a.node.Policies().Policy(q.Policy)
 	}
 	report := a.node.(topNode).TopKeys(r.Context(), q)
@@ -44,8 +45,8 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 			return q, fault(name, "must be given at most once")
 		}
 	}
-	if q.Policy != "" && !policy.ValidName(q.Policy) {
-		return q, fault("policy", policy.NameRule)
+	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
+		return q, fault("policy", policy.NameRule+", or redis:counter, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/listenerlabel"
 )
 
 // Values of the policy label that name no configured policy.
@@ -27,6 +29,8 @@ const (
 	maxPolicies = 1000
 	// maxRemoved is how many policies keep their series after a reload has removed them.
 	maxRemoved = 100
+	// maxListenerLabels is how many labels of the Redis and Envoy listeners have series of their own.
+	maxListenerLabels = 500
 	// maxLimits is how many limits, of all policies together, have series of their own.
 	maxLimits = 5000
 )
@@ -36,6 +40,8 @@ type policies struct {
 	slots atomic.Pointer[index[slot]]
 	// limits counts the limits with series of their own.
 	limits atomic.Int64
+	// listenerLabels counts the labels of listeners in slots. They are never removed.
+	listenerLabels atomic.Int64
 
 	mu         sync.Mutex
 	configured []string // sorted, without the built-in labels
@@ -73,14 +79,39 @@ func newPolicies(names []string) *policies {
 func (p *policies) find(name string) *policySeries {
 	slots := p.slots.Load()
 	s := slots.get(name)
-	if s == nil {
+	switch {
+	case s != nil:
+	case !listenerlabel.Is(name):
 		s = slots.get(UnknownPolicy)
+	case p.listenerLabels.Load() < maxListenerLabels:
+		return p.addListenerLabel(name)
+	default:
+		name, s = overflow, slots.get(overflow)
 	}
 	if series := s.series.Load(); series != nil {
 		return series
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.assign(name)
+}
+
+// addListenerLabel gives a listener's label series at its first use. These labels are not
+// announced, because an xDS server can add a domain at any time.
+func (p *policies) addListenerLabel(name string) *policySeries {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	slots := p.slots.Load()
+	if slots.get(name) == nil {
+		if p.listenerLabels.Load() == maxListenerLabels {
+			return p.assign(overflow)
+		}
+		next := maps.Clone(slots.byName)
+		next[name] = new(slot)
+		next[name].series.Store(newPolicySeries(name, false))
+		p.slots.Store(newIndex(next))
+		p.listenerLabels.Add(1)
+	}
 	return p.assign(name)
 }
 
@@ -112,6 +143,11 @@ func (p *policies) set(names []string) {
 	names = slices.Compact(slices.DeleteFunc(slices.Sorted(slices.Values(names)), builtIn))
 	old := p.slots.Load().byName
 	next := map[string]*slot{InlinePolicy: old[InlinePolicy], UnknownPolicy: old[UnknownPolicy], overflow: old[overflow]}
+	for name, s := range old {
+		if listenerlabel.Is(name) {
+			next[name] = s
+		}
+	}
 	p.labelled = 0
 	complete := 0
 	for _, name := range names {

@@ -32,6 +32,9 @@ To see the keys too, set top.reveal_keys on the nodes. A range such as 950-962 m
 that the true count lies within it. Members that could not be counted are named on
 standard error.
 
+Keys of the Redis and Envoy listeners appear under redis:counter, redis:throttle and
+envoy:DOMAIN. They belong to no policy, so peek, reset and override do not apply.
+
 This command needs an admin token (--token-file), unless the node listens on loopback
 and has no tokens.`,
 		Example: `  murmurate top
@@ -58,7 +61,7 @@ and has no tokens.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	cmd.Flags().StringVar(&q.Policy, "policy", "", "list only the keys of the policy `NAME`")
+	cmd.Flags().StringVar(&q.Policy, "policy", "", "list only the keys of the policy `NAME`, or of a label such as envoy:DOMAIN")
 	cmd.Flags().IntVarP(&q.Limit, "limit", "n", topkeys.DefaultLimit, "list up to `N` keys in each table, at most 100")
 	cmd.Flags().DurationVar(&q.Window, "window", topkeys.DefaultWindow, "count this much recent `TIME`, from 1m to 1h")
 	return cmd

@@ -61,7 +61,7 @@ func (s *Service) listMembers(now time.Duration, origin time.Time) []Member {
 		}
 		if h := &c.health; c.reporting(now) {
 			m.Reporting, m.Started = true, origin.Add(h.Started+c.ahead).Round(time.Second).UnixMilli()
-			m.Keys, m.ChecksPerSecond = h.Keys, h.ChecksPerSecond
+			m.Keys, m.ChecksPerSecond, m.Listeners = h.Keys, h.ChecksPerSecond, h.Listeners
 			m.HandoffsIn, m.HandoffsOut, m.PendingIn, m.PendingOut = h.HandoffsIn, h.HandoffsOut, h.PendingIn, h.PendingOut
 		}
 		members = append(members, m)

@@ -17,6 +17,8 @@ type Reloads struct {
 // health is what a node tells the others about itself.
 type health struct {
 	Zone string `json:"zone,omitempty"`
+	// Listeners are those of Options.
+	Listeners []string `json:"listeners,omitempty"`
 	// Started is on the node's timeline.
 	Started         time.Duration `json:"started"`
 	Keys            int           `json:"keys"`

@@ -80,6 +80,8 @@ type Member struct {
 	Started         int64   `json:"started"`
 	Keys            int     `json:"keys"`
 	ChecksPerSecond float64 `json:"checks_per_second"`
+	// Listeners names its optional listeners: "redis" and "grpc".
+	Listeners []string `json:"listeners,omitempty"`
 	// The partitions that it has received and handed off, and those that it has yet to.
 	HandoffsIn  uint64 `json:"handoffs_in"`
 	HandoffsOut uint64 `json:"handoffs_out"`

@@ -11,13 +11,15 @@ import (
 	"github.com/murmurate/murmurate/internal/peercall"
 )
 
-// Options are the parts of a server that a Service uses. All but Zone are required.
+// Options are the parts of a server that a Service uses. All but Zone and Listeners are required.
 type Options struct {
 	Node    *murmurate.Node
 	Zone    string
 	Role    cluster.Role
 	Tap     metrictap.Tap
 	Reloads func() Reloads
+	// Listeners names the optional listeners that are on.
+	Listeners []string
 }
 
 // Service records the activity of one node, and collects that of the others. It is safe for
@@ -114,7 +116,7 @@ func (s *Service) sample() {
 		s.own.record(end, s.options.Tap.Counters())
 	}
 	h := healthOf(s.options.Node, s.options.Reloads())
-	h.Zone, h.Started = s.options.Zone, s.started
+	h.Zone, h.Listeners, h.Started = s.options.Zone, s.options.Listeners, s.started
 	_, cutOff := h.Faults[faultNoMajority]
 	if !s.wasCutOff { // a throttled node often loses its lease for a moment
 		delete(h.Faults, faultNoMajority)

@@ -69,6 +69,7 @@ export interface Member {
   state: 'joining' | 'active' | 'leaving' | 'down';
   owned: number;
   reporting: boolean;
+  listeners?: string[];
   started: number;
   keys: number;
   checks_per_second: number;

@@ -50,6 +50,19 @@ export const counters = new Feed(() => {
 /** @param {string} name */
 export const policyNamed = (name) => policies.data?.policies.find((policy) => policy.name === name);
 
+/**
+ * describeLabel explains a name that appears among the policies but is none. The keys under such
+ * a name cannot be looked up, reset or overridden. For a policy's name, it returns ''.
+ * @param {string} name
+ */
+export function describeLabel(name) {
+  if (name === 'inline') return 'Limits that callers send with their checks.';
+  if (name === 'redis:counter') return 'Counters of Redis clients. After INCR, the client decides, so only INCREX shows denials.';
+  if (name === 'redis:throttle') return 'CL.THROTTLE commands of Redis clients.';
+  if (name === 'envoy:') return 'Requests from Envoy for a domain that has no rules. All are allowed.';
+  return name.startsWith('envoy:') ? 'Requests from Envoy for this domain.' : '';
+}
+
 /** @param {keyof typeof windows} window */
 export function selectWindow(window) {
   selected.window = window;

@@ -1,6 +1,6 @@
 // A list of top keys, with the actions on each.
 /** @import { Target, Top, TopKey } from '../../types.js' */
-import { activity, period, selectTarget } from '../core/data.js';
+import { activity, describeLabel, period, selectTarget } from '../core/data.js';
 import { Component, createRef, html } from '../core/dom.js';
 import { ago, clock, count, exact } from '../core/format.js';
 import { KeyActions } from './actions.js';
@@ -40,12 +40,12 @@ function Since({ row }) {
 /** @param {{row: TopKey, denied: boolean, most: number}} props */
 function Row({ row, denied, most }) {
   const target = targetOf(row);
-  const inline = row.policy === 'inline';
+  const ofPolicy = !describeLabel(row.policy);
   const key = html`<${Key} text=${target.label} />`;
-  const limit = inline ? row.inline_name : row.limit;
+  const limit = row.policy === 'inline' ? row.inline_name : row.limit;
   return html`
     <tr>
-      <th scope="row" class="lead">${inline ? key : html`<button class="link" onClick=${() => lookUp(target)}>${key}</button>`}</th>
+      <th scope="row" class="lead">${ofPolicy ? html`<button class="link" onClick=${() => lookUp(target)}>${key}</button>` : key}</th>
       <td data-label=${denied ? 'Denied by' : 'Policy'}>
         ${row.policy} ${row.shadow && html`<${Badge} tone="shadow">Shadow<//>`} ${row.blocked && html`<${Badge} tone="critical">Blocked<//>`}
         ${limit && limit !== row.policy && html`<small>${limit}</small>`}
@@ -57,7 +57,7 @@ function Row({ row, denied, most }) {
         <${Meter} share=${row.count / most} kind=${row.shadow ? 'shadow' : denied ? 'denied' : 'admitted'} />
       </td>
       ${denied && html`<td data-label="Since"><${Since} row=${row} /></td>`}
-      <td class="actions">${!inline && html`<${KeyActions} target=${target} />`}</td>
+      <td class="actions">${ofPolicy && html`<${KeyActions} target=${target} />`}</td>
     </tr>`;
 }
 

@@ -68,6 +68,7 @@ function MemberRow({ member, report, most }) {
       <th scope="row" class="lead">
         <bdi>${member.id}</bdi> ${member.id === report.self && html`<${Badge}>This node<//>`}
         <small>${[member.address, member.role, member.version].filter(Boolean).join(' · ')}</small>
+        ${member.listeners && html`<small>Also serves ${member.listeners.join(' and ')}</small>`}
       </th>
       <td data-label="State">
         <${Badge} tone=${tone}>${state}<//>

@@ -1,5 +1,5 @@
 /** @import { Override, Top } from '../../types.js' */
-import { overriddenKeys, overrides, period, policies, selected, selectPolicy, top } from '../core/data.js';
+import { activity, describeLabel, overriddenKeys, overrides, period, policies, selected, selectPolicy, top } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
 import { count, duration } from '../core/format.js';
@@ -30,7 +30,8 @@ class TopKeys extends Component {
   };
 
   render() {
-    const names = new Set([...(policies.data?.policies ?? []).map((policy) => policy.name), 'inline', selected.policy]);
+    const labels = (activity.data?.policies ?? []).map((use) => use.name).filter(describeLabel);
+    const names = new Set([...(policies.data?.policies ?? []).map((policy) => policy.name), 'inline', ...labels, selected.policy]);
     names.delete('');
     const tools = !top.error?.refused && html`
       <${Choice} label="List" options=${lists} value=${this.state.list}

@@ -1,5 +1,5 @@
 /** @import { Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
-import { period, policies, selectPolicy } from '../core/data.js';
+import { describeLabel, period, policies, selectPolicy } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { count, limitText, percent, plural } from '../core/format.js';
 import { firstStep, peak, resample, totals } from '../core/series.js';
@@ -103,12 +103,12 @@ const PolicyEntry = ({ name, policy, use, first }) => html`
     <div class="policy-head">
       <h3>${name}</h3>
       ${policy?.shadow && html`<${Badge} tone="shadow">Shadow<//>`}
-      ${(policy || name === 'inline') && html`
+      ${(policy || describeLabel(name)) && html`
         <a href="#/keys" aria-label="Top keys of ${name}" onClick=${() => selectPolicy(name)}>Top keys</a>`}
     </div>
     ${policy
       ? html`<${Rules} policy=${policy} use=${use} />`
-      : html`<p class="note">${name === 'inline' ? 'Limits that callers send with their checks.' : "Not in this node's configuration."}</p>`}
+      : html`<p class="note">${describeLabel(name) || "Not in this node's configuration."}</p>`}
     <${Use} use=${use} first=${first} />
   </li>`;
 
