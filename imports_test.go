@@ -104,6 +104,8 @@ cmd/murmurate                    < . internal/activity internal/demohook config 
 internal/logsort                 < internal/accesslog
 internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
 internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
+internal/envoy/rules             < limiter internal/configfile
+internal/envoy/xds               < internal/envoy/rules internal/logsample
 `
 
 // thirdPartyRules says which package may import which module. Each module
@@ -132,6 +134,8 @@ internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term
 internal/load < github.com/HdrHistogram/hdrhistogram-go
 internal/suggest < github.com/cespare/xxhash/v2
+internal/envoy/rules < go.yaml.in/yaml/v3
+internal/envoy/xds < google.golang.org/grpc google.golang.org/protobuf google.golang.org/genproto/googleapis/rpc github.com/envoyproxy/go-control-plane
 `
 
 // pure packages take the time as an argument and start no goroutine.

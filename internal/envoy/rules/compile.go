@@ -1,0 +1,163 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// MaxLabel is the greatest length of a label, in bytes.
+const MaxLabel = 200
+
+// maxDepth is how deep descriptors may be nested.
+const maxDepth = 100
+
+// New checks configs and compiles them. Any error refuses them all.
+func New(configs []Config, o Options) (*Set, error) {
+	c := newCompiler(o)
+	for i := range configs {
+		c.add(&configs[i])
+	}
+	return c.finish()
+}
+
+// compiler builds a Set from one config after another.
+type compiler struct {
+	Options
+	domains          map[string]*Domain
+	errors, warnings problems
+
+	// source and domain belong to the config being added.
+	source string
+	domain *Domain
+}
+
+func newCompiler(o Options) *compiler {
+	return &compiler{Options: o, domains: make(map[string]*Domain)}
+}
+
+func (c *compiler) finish() (*Set, error) {
+	if err := c.errors.err(); err != nil {
+		return nil, err
+	}
+	return &Set{domains: c.domains, warnings: c.warnings}, nil
+}
+
+func (c *compiler) errorf(line int, format string, args ...any) {
+	c.errors.addf(c.source, line, format, args...)
+}
+
+func (c *compiler) warnf(line int, format string, args ...any) {
+	c.warnings.addf(c.source, line, format, args...)
+}
+
+func (c *compiler) add(config *Config) {
+	c.warnings.add(config.Warnings...)
+	c.source, c.domain = config.Source, c.domains[config.Domain]
+	switch {
+	case config.Domain == "":
+		c.errorf(config.Line, "config file cannot have empty domain: set domain to the name that Envoy sends")
+		return
+	case c.domain == nil:
+		c.domain = &Domain{name: config.Domain, label: printable(config.Domain, MaxLabel), source: config.Source}
+		c.domains[config.Domain] = c.domain
+	case !c.MergeDomains:
+		c.errorf(config.Line, "duplicate domain '%s' in config file: %s has it too; rename one, or set grpc.merge_domains",
+			config.Domain, c.domain.source)
+		return
+	}
+	c.addChildren(&c.domain.root, "", config.Descriptors, 1)
+}
+
+// addChildren adds descriptors to parent, whose label and a dot are in prefix.
+func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descriptor, depth int) {
+	if parent.children == nil && len(descriptors) > 0 {
+		parent.children = make(map[string]*node, len(descriptors))
+	}
+	for i := range descriptors {
+		d := &descriptors[i]
+		composite := d.Key
+		if d.Value != "" {
+			composite += "_" + d.Value
+		}
+		label := printable(prefix+composite, MaxLabel)
+		switch {
+		case depth > maxDepth:
+			c.errorf(d.Line, "descriptors are nested more than %d levels deep: use fewer levels", maxDepth)
+			return
+		case d.Key == "":
+			c.errorf(d.Line, "descriptor has empty key: set key to the descriptor key that Envoy sends")
+			continue
+		case parent.children[composite] != nil:
+			c.errorf(d.Line, "duplicate descriptor composite key '%s.%s': combine the two descriptors, or change a key or value",
+				c.domain.name, label)
+			continue
+		}
+		n := new(node)
+		parent.children[composite] = n
+		if strings.Contains(composite, "*") {
+			parent.wildcards = append(parent.wildcards, newWildcard(composite, n))
+		} else if d.ShareThreshold {
+			c.errorf(d.Line, "share_threshold can only be used with wildcard values, and '%s' has no *: add one, or remove share_threshold", label)
+		}
+		if d.ShareThreshold {
+			n.shared = cmp.Or(d.Value, d.Key)
+		}
+		if d.RateLimit != nil {
+			n.rule = c.rule(d, label)
+			c.domain.rules = append(c.domain.rules, n.rule)
+		}
+		c.addChildren(n, label+".", d.Descriptors, depth+1)
+	}
+}
+
+func (c *compiler) rule(d *Descriptor, label string) *Rule {
+	l := d.RateLimit
+	unit, valid := ParseUnit(l.Unit)
+	r := &Rule{
+		RequestsPerUnit: l.RequestsPerUnit, Unit: unit, Unlimited: l.Unlimited, Name: l.Name, Replaces: l.Replaces,
+		Shadow: d.ShadowMode, Quota: d.QuotaMode, Metadata: d.Metadata, Label: label,
+	}
+	switch line := cmp.Or(l.UnitLine, l.Line); {
+	case l.Unlimited && valid:
+		c.errorf(line, "should not specify rate limit unit when unlimited: remove unit or unlimited from '%s'", label)
+	case !l.Unlimited && !valid:
+		c.errorf(line, "invalid rate limit unit '%s' in '%s': set unit to second, minute, hour, day, week, month or year", l.Unit, label)
+	case l.Algorithm != "" || l.Burst != 0:
+		r.Limit = c.limit(l, unit)
+	}
+	switch {
+	case slices.Contains(l.Replaces, ""):
+		c.errorf(l.Line, "should not have an empty replaces entry: give each entry in '%s' the name of a rule", label)
+	case slices.Contains(l.Replaces, l.Name):
+		c.errorf(l.Line, "replaces should not contain name of same descriptor: remove '%s' from it", l.Name)
+	}
+	return r
+}
+
+// algorithms are those that a rule may name. The others need what Envoy's protocol lacks:
+// a way to delay a request, or to report its end.
+var algorithms = []limiter.Algorithm{limiter.TokenBucket, limiter.SlidingWindow, limiter.SlidingLog, limiter.FixedWindow}
+
+// limit returns the limit of a block that uses algorithm or burst.
+func (c *compiler) limit(l *RateLimit, unit Unit) *limiter.Limit {
+	algorithm, _ := limiter.ParseAlgorithm(strings.ToLower(l.Algorithm))
+	limit := &limiter.Limit{Algorithm: algorithm, Count: int64(l.RequestsPerUnit), Period: unit.Duration(), Burst: int64(l.Burst)}
+	switch {
+	case l.Unlimited:
+		c.errorf(l.Line, "an unlimited rule counts nothing: remove algorithm and burst, or unlimited")
+	case algorithm == limiter.LeakyBucket:
+		c.errorf(l.Line, "leaky_bucket delays requests, which Envoy cannot do: use token_bucket, with burst: 1 for even spacing")
+	case l.Algorithm != "" && !slices.Contains(algorithms, algorithm):
+		c.errorf(l.Line, "invalid algorithm '%s': use token_bucket, sliding_window, sliding_log or fixed_window", l.Algorithm)
+	case l.Burst != 0 && algorithm != limiter.TokenBucket:
+		c.errorf(l.Line, "only a token bucket has a burst: set algorithm: token_bucket, or remove burst")
+	default:
+		if err := limit.Validate(); err != nil {
+			c.errorf(l.Line, "%s: change requests_per_unit, unit or algorithm", err.Error())
+		}
+	}
+	return limit
+}

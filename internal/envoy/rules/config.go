@@ -1,0 +1,46 @@
+package rules
+
+// Config is one file or xDS resource as written. [New] checks it.
+type Config struct {
+	// Source names the file or resource in errors.
+	Source      string
+	Domain      string
+	Descriptors []Descriptor
+	// Warnings are passed on to [Set.Warnings].
+	Warnings []Problem
+	// Line is that of the domain. Lines count from 1, and are 0 outside files.
+	Line int
+}
+
+// Descriptor is an entry of a descriptors list.
+type Descriptor struct {
+	Key, Value     string
+	RateLimit      *RateLimit
+	Descriptors    []Descriptor
+	ShadowMode     bool
+	QuotaMode      bool
+	ShareThreshold bool
+	Metadata       map[string]any
+	Line           int
+}
+
+// RateLimit is a rate_limit block.
+type RateLimit struct {
+	Unit            string
+	RequestsPerUnit uint32
+	Unlimited       bool
+	Name            string
+	Replaces        []string
+	// Algorithm and Burst are Murmurate's extension.
+	Algorithm string
+	Burst     uint32
+	// Line is that of the block, and UnitLine that of its unit.
+	Line, UnitLine int
+}
+
+// Options say how configs are combined.
+type Options struct {
+	// MergeDomains lets several configs have the same domain, as upstream's
+	// MERGE_DOMAIN_CONFIG does. Their top-level descriptors must differ.
+	MergeDomains bool
+}

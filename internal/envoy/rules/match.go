@@ -1,0 +1,114 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/binary"
+)
+
+// Entry is an entry of a request's descriptor. Envoy's generated type implements it.
+type Entry interface {
+	GetKey() string
+	GetValue() string
+}
+
+// Match returns the rule for a descriptor, and dst with the name of its counter appended.
+// If the descriptor has no limit, it returns nil and dst at its old length. It does not
+// allocate if dst has room for the name.
+//
+// Names are binary, and none is a prefix of another. They leave out the unit and the
+// amount, so the caller appends what tells windows apart.
+func Match[E Entry](d *Domain, entries []E, dst []byte) (*Rule, []byte) {
+	start := len(dst)
+	dst = appendHead(dst, d, len(entries))
+	n := &d.root
+	for _, entry := range entries {
+		key, value := entry.GetKey(), entry.GetValue()
+		end := len(dst)
+		dst = append(append(append(dst, key...), '_'), value...) // scratch space
+		if n = n.child(key, dst[end:]); n == nil {
+			return nil, dst[:start]
+		}
+		if n.shared != "" {
+			value = n.shared
+		}
+		dst = appendText(appendText(dst[:end], key), value)
+	}
+	if n.rule == nil {
+		return nil, dst[:start]
+	}
+	return n.rule, dst
+}
+
+// AppendKey appends the name of the counter for a descriptor that brings its own limit.
+// It is the name that [Match] gives, except that share_threshold does not apply.
+func AppendKey[E Entry](d *Domain, entries []E, dst []byte) []byte {
+	dst = appendHead(dst, d, len(entries))
+	for _, entry := range entries {
+		dst = appendText(appendText(dst, entry.GetKey()), entry.GetValue())
+	}
+	return dst
+}
+
+// appendHead and appendText define the names of counters. All nodes of a cluster must
+// agree on them, also across versions.
+func appendHead(dst []byte, d *Domain, entries int) []byte {
+	return binary.AppendUvarint(appendText(dst, d.name), uint64(entries)) //nolint:gosec // a length
+}
+
+func appendText(dst []byte, s string) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
+}
+
+// node is a descriptor in the configuration, or the root of a domain.
+type node struct {
+	// children are found by composite key: "key_value", or "key" if there is no value.
+	children  map[string]*node
+	wildcards []wildcard
+	rule      *Rule
+	// shared replaces the request's value in the counter's name, for share_threshold.
+	shared string
+}
+
+// child returns the node that an entry leads to, or nil.
+func (n *node) child(key string, composite []byte) *node {
+	if exact := n.children[string(composite)]; exact != nil {
+		return exact
+	}
+	for i := range n.wildcards {
+		if w := &n.wildcards[i]; w.matches(composite) {
+			return w.node
+		}
+	}
+	return n.children[key]
+}
+
+// wildcard is a composite key, split at each *.
+type wildcard struct {
+	prefix, suffix []byte
+	middle         [][]byte
+	node           *node
+}
+
+func newWildcard(pattern string, n *node) wildcard {
+	parts := bytes.Split([]byte(pattern), []byte("*"))
+	w := wildcard{prefix: parts[0], suffix: parts[len(parts)-1], node: n}
+	for _, part := range parts[1 : len(parts)-1] {
+		if len(part) > 0 {
+			w.middle = append(w.middle, part)
+		}
+	}
+	return w
+}
+
+// matches takes the first occurrence of each part, which leaves the most room for the
+// others. It therefore needs one pass and never backtracks.
+func (w *wildcard) matches(text []byte) bool {
+	text, ok := bytes.CutPrefix(text, w.prefix)
+	if ok {
+		text, ok = bytes.CutSuffix(text, w.suffix)
+	}
+	for i := 0; ok && i < len(w.middle); i++ {
+		_, text, ok = bytes.Cut(text, w.middle[i])
+	}
+	return ok
+}
