@@ -77,6 +77,37 @@ cluster:
   denied_cache: true        # cache denials from other nodes for up to a second
   evict_after: 5m           # evict a node that most others cannot reach for this long
 
+redis:                      # for Redis clients, with the tokens and TLS of http; see docs/redis.md
+  listen: ""                # such as 127.0.0.1:6379; "" is off
+  max_life: 24h             # of a counter that never gets an expiry
+
+grpc:                       # Envoy's rate limit service, with the tokens and TLS of http; see docs/envoy.md
+  listen: ""                # such as 127.0.0.1:8081; "" is off
+  domains_dir: ""           # rule files of envoyproxy/ratelimit; relative to this file
+  merge_domains: false      # true: several files may have the same domain
+  max_connection_age: 24h   # then a client is asked to reconnect; 0s is never
+  shadow_mode: false        # true: count, but allow every request
+  quota_mode: false         # true: every rule has quota_mode
+  all_or_nothing: false     # true: a denied request is not charged
+  calendar_months: false    # true: a month is a calendar month in UTC, not 30 days
+  dynamic_metadata: false   # true: return the request and its rules' metadata to Envoy
+  health_requires_rules: false # true: not ready while no domain is loaded
+  response_headers: false   # true: Envoy adds the next three headers
+  limit_header: RateLimit-Limit
+  remaining_header: RateLimit-Remaining
+  reset_header: RateLimit-Reset
+  xds:                      # rules from a management server, instead of domains_dir; see docs/envoy-rules.md
+    address: ""             # such as envoy-gateway:18001
+    node_id: default
+    node_metadata: ""       # a JSON object, as a string
+    headers: ""             # NAME:VALUE,NAME:VALUE
+    tls:                    # on if any of these is set
+      enabled: false
+      cert: ""
+      key: ""
+      ca: ""                # "" is the system's authorities
+      server_name: ""       # "" is the host of address
+
 limiter:
   max_keys:                 # most counters held at once; empty is 10M, or what fits the memory limit
   max_debt: 0s              # longest wait that a settlement causes in a bucket; 0s is 30 days or ten periods

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,8 +102,11 @@ testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey internal/jwtauth internal/weborigin
 internal/replay                  < cluster config limiter policy internal/accesslog internal/identitykey internal/logrequest internal/logsort
 internal/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
-server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys
-cmd/murmurate                    < . internal/activity internal/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/configfile internal/fromconfig internal/identitykey internal/load client internal/atomicfile internal/backupfile internal/topkeys internal/replay internal/accesslog internal/logsort internal/logrequest internal/suggest
+server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
+internal/listeners               < . config httpapi internal/metrictap
+server/redis                     < . config internal/decide internal/listeners internal/metrictap internal/resp
+server/envoy                     < config httpapi internal/decide internal/envoy internal/envoy/rules internal/envoy/xds internal/listeners internal/metrictap
+cmd/murmurate                    < . internal/activity internal/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/configfile internal/fromconfig internal/identitykey internal/load client internal/atomicfile internal/backupfile internal/topkeys internal/replay internal/accesslog internal/logsort internal/logrequest internal/suggest internal/listeners server/redis server/envoy
 internal/logsort                 < internal/accesslog
 internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
 internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
@@ -280,6 +284,21 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 	for _, m := range linked {
 		if !slices.Contains(allowed, m) {
 			t.Errorf("the root and httpapi link %s", m)
+		}
+	}
+}
+
+// Only programs that import server/redis or server/envoy link those listeners.
+func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/resp|redis`
+	for packages, forbidden := range map[string]string{
+		". ./httpapi ./client ./server": envoy + "|" + redis,
+		"./server/redis":                envoy,
+	} {
+		linked, err := exec.Command("go", append([]string{"list", "-deps"}, strings.Fields(packages)...)...).Output()
+		if found := regexp.MustCompile(".*(" + forbidden + ").*").Find(linked); err != nil || found != nil {
+			t.Errorf("%s link %s, %v", packages, found, err)
 		}
 	}
 }

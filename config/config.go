@@ -12,6 +12,8 @@ type Config struct {
 	Node    Node    `yaml:"node"`
 	HTTP    HTTP    `yaml:"http"`
 	Cluster Cluster `yaml:"cluster"`
+	Redis   Redis   `yaml:"redis"`
+	GRPC    GRPC    `yaml:"grpc"`
 	Limiter Limiter `yaml:"limiter"`
 	Log     Log     `yaml:"log"`
 	Tracing Tracing `yaml:"tracing"`
@@ -219,6 +221,14 @@ func Default() *Config {
 			TokenLeases: true,
 			DeniedCache: true,
 			EvictAfter:  5 * time.Minute,
+		},
+		Redis: Redis{MaxLife: 24 * time.Hour},
+		GRPC: GRPC{
+			MaxConnectionAge: 24 * time.Hour,
+			LimitHeader:      "RateLimit-Limit",
+			RemainingHeader:  "RateLimit-Remaining",
+			ResetHeader:      "RateLimit-Reset",
+			XDS:              XDS{NodeID: "default"},
 		},
 		Limiter: Limiter{MaxKeys: 10_000_000},
 		Log:     Log{Level: "info", Format: "text"},

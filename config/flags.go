@@ -16,6 +16,9 @@ var flagNames = map[string]string{
 	"cluster.gossip": "--gossip",
 	"cluster.peer":   "--peer",
 	"cluster.join":   "--join",
+	"redis.listen":   "--redis",
+	"grpc.listen":    "--grpc",
+	domainsDirPath:   "--domains-dir",
 }
 
 // readFlags reads the values of flags by the path of their setting.

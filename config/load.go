@@ -69,6 +69,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 		return nil, &Faults{List: faults}
 	}
 	c.complete()
+	c.resolveDomainsDir(o)
 	for i := range c.validities {
 		c.validities[i].place = o.locate(c.validities[i].path)
 	}

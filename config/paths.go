@@ -33,6 +33,10 @@ func (v *validator) paths() {
 		{"cluster.tls.cert", v.Cluster.TLS.Cert},
 		{"cluster.tls.key", v.Cluster.TLS.Key},
 		{"cluster.tls.ca", v.Cluster.TLS.CA},
+		{domainsDirPath, v.GRPC.DomainsDir},
+		{"grpc.xds.tls.cert", v.GRPC.XDS.TLS.Cert},
+		{"grpc.xds.tls.key", v.GRPC.XDS.TLS.Key},
+		{"grpc.xds.tls.ca", v.GRPC.XDS.TLS.CA},
 		{policiesDirPath, v.PoliciesDir},
 	} {
 		if strings.Contains(s.path, "${") && v.locate(s.setting).Var == "" {

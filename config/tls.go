@@ -68,13 +68,16 @@ func (c *Config) WithCertificates() (renewed *Config, ok bool) {
 	return renewed, ok
 }
 
-// certificates reads and judges the files of both groups.
+// certificates reads and judges the files of every group.
 func (v *validator) certificates() {
 	server, peer := v.HTTP.TLS, v.Cluster.TLS
 	v.serverPEM = v.pem("http.tls", server.Cert, server.Key)
 	v.serverPEM.CA = v.authorities("http.tls.client_ca", server.ClientCA)
 	v.peerPEM = v.pem("cluster.tls", peer.Cert, peer.Key)
 	v.peerPEM.CA = v.authorities("cluster.tls.ca", peer.CA)
+	xds := v.GRPC.XDS.TLS
+	v.pem("grpc.xds.tls", xds.Cert, xds.Key)
+	v.authorities("grpc.xds.tls.ca", xds.CA)
 }
 
 // pem reads a certificate and its key, and reports what cannot be used, as

@@ -32,6 +32,8 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v.node()
 	v.http()
 	v.cluster()
+	v.redis()
+	v.grpc()
 	v.certificates()
 	v.secrets()
 	v.valuelessProtections()

@@ -55,8 +55,11 @@ func (v *validator) listeners() {
 		{"http.admin_listen", v.HTTP.AdminListen, parseEndpoint, v.exposedAdmin},
 		{"cluster.gossip", v.Cluster.Gossip, parseLiteral, v.exposedNode},
 		{"cluster.peer", v.Cluster.Peer, parseLiteral, v.exposedNode},
+		{"redis.listen", v.Redis.Listen, parseEndpoint, func(string, endpoint) {}},
+		{"grpc.listen", v.GRPC.Listen, parseEndpoint, func(string, endpoint) {}},
 	} {
-		if l.path == "http.admin_listen" && l.written == "" || !v.sound(l.path) {
+		optional := l.path == "http.admin_listen" || l.path == "redis.listen" || l.path == "grpc.listen"
+		if optional && l.written == "" || !v.sound(l.path) {
 			continue
 		}
 		e, err := l.parse(l.written)

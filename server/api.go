@@ -43,14 +43,14 @@ func (s *Server) MiddlewareOptions() []httpapi.Option {
 
 // serveAPI builds the handlers once the node runs, and opens the listeners to them.
 func (s *Server) serveAPI() {
-	s.handler = s.traced(s.newAPI(false).Handler())
+	s.handler = s.withServiceRoutes(s.traced(s.newAPI(false).Handler()))
 	if s.http == nil {
 		return
 	}
 	api := s.newAPI(isLoopback(s.admin.Addr()))
-	s.admin.open(s.closeWhileDraining(s.traced(api.Handler())))
+	s.admin.open(s.closeWhileDraining(s.withServiceRoutes(s.traced(api.Handler()))))
 	if s.http != s.admin {
-		s.http.open(s.closeWhileDraining(s.traced(api.Public())))
+		s.http.open(s.closeWhileDraining(s.withServiceRoutes(s.traced(api.Public()))))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/certexpiry"
 )
 
-// certificates are those of the HTTPS listeners. They can be replaced while
+// certificates are those of the listeners for clients. They can be replaced while
 // the listeners serve: connections that come later get the new ones.
 type certificates struct{ current atomic.Pointer[httpsConfig] }
 
@@ -44,6 +44,22 @@ func (c *certificates) config() *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.current.Load().tls, nil },
+	}
+}
+
+// serviceConfig is config without HTTP's application protocols (ALPN). Redis has none, and gRPC
+// adds its own.
+func (c *certificates) serviceConfig() *tls.Config {
+	if c == nil {
+		return nil
+	}
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			current := c.current.Load().tls.Clone()
+			current.NextProtos = nil
+			return current, nil
+		},
 	}
 }
 

@@ -8,6 +8,9 @@
 // HTTP API on its own listener with [Server.Handler]. [Server.Close] hands the node's
 // counters to the others and leaves the cluster.
 //
+// The listeners for Redis clients and for Envoy (redis.listen and grpc.listen) are linked
+// only into programs that import packages server/redis and server/envoy.
+//
 // The package does not handle signals, tune the garbage collector or register anything
 // globally. It links viper and the Prometheus client; a program that needs neither
 // can use [murmurate.Start] and package httpapi directly.

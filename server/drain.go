@@ -48,12 +48,16 @@ func (s *Server) runDrain() error {
 		s.log.Info("not ready; still serving until http.shutdown_delay has passed", "delay", delay.String())
 		time.Sleep(delay)
 	}
+	// Until now, a client that reconnected could have been sent here again.
+	for _, v := range s.services {
+		v.Drain()
+	}
 	return s.step("hand off counters", leaveWithin, s.node.Drain)
 }
 
 func (s *Server) runClose() error {
 	errs := []error{s.Drain()}
-	if s.http != nil {
+	if len(s.front.listeners) > 0 {
 		errs = append(errs,
 			s.step("wait for requests to stop", lingerWithin, s.linger),
 			s.step("close the listener", stopWithin, s.front.stop),
@@ -94,13 +98,20 @@ func (s *Server) closeWhileDraining(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
-			select {
-			case s.arrived <- struct{}{}:
-			default:
-			}
+			s.noteRequest()
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// noteRequest tells linger that requests still come.
+func (s *Server) noteRequest() {
+	if s.draining.Load() {
+		select {
+		case s.arrived <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // linger waits until requests stop. It is not an error if they still come when ctx ends,

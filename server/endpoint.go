@@ -27,10 +27,13 @@ func (s *Server) urlOf(e *endpoint) string {
 
 // listen opens the configured listeners.
 func (s *Server) listen(ctx context.Context) (err error) {
-	if s.options.NoListen {
+	if s.options.NoListen && len(s.services) == 0 {
 		return nil
 	}
 	if s.certificates, err = newCertificates(s.cfg.ServerPEM()); err != nil {
+		return err
+	}
+	if err := s.bindServices(ctx); err != nil || s.options.NoListen {
 		return err
 	}
 	if s.http, err = s.newEndpoint(ctx, s.cfg.HTTP.Listen, "http.listen or --http"); err != nil {
@@ -49,6 +52,11 @@ func (s *Server) abortListeners() {
 	defer cancel()
 	close(s.stopping)
 	_ = s.front.shutdown(ctx) // the caller reports why the start failed
+	for _, v := range s.services {
+		if v.socket != nil {
+			_ = v.socket.Close()
+		}
+	}
 }
 
 // endpoint is a listener that serves from before the node has started. Until then it
@@ -61,7 +69,7 @@ type endpoint struct {
 }
 
 func (s *Server) newEndpoint(ctx context.Context, addr, setting string) (*endpoint, error) {
-	l, err := listenHTTP(ctx, addr, setting)
+	l, err := bind(ctx, "http", addr, setting)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"sync"
 
@@ -15,20 +14,24 @@ import (
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
-// front serves HTTP on one or more listeners. The zero value is not usable;
-// see newFront.
+// front runs the servers of all listeners, and stops them together. The zero value is not
+// usable; see newFront.
 type front struct {
-	servers   []*http.Server
 	listeners []*listener
-	conns     *connlimit.Limiter
+	shutdowns []func(context.Context) error
+	// connLimit is the cap for HTTP, and for each service. With separate caps, the clients
+	// of a service cannot lock out health probes.
+	connLimit int
+	conns     *connlimit.Limiter // of HTTP
 	running   sync.WaitGroup
 	failed    chan error // delivers the first listener that broke
 	log       *slog.Logger
 }
 
-func newFront(log *slog.Logger) *front {
-	conns := connlimit.New(resources.DescriptorLimit().HTTPConnections(), log)
-	return &front{conns: conns, failed: make(chan error, 1), log: log}
+// newFront divides the file descriptors for clients among HTTP and that many services.
+func newFront(log *slog.Logger, services int) *front {
+	limit := max(resources.DescriptorLimit().HTTPConnections()/(1+services), 1)
+	return &front{connLimit: limit, conns: connlimit.New(limit, log), failed: make(chan error, 1), log: log}
 }
 
 // serve answers on l with h until shutdown, over TLS if config is not nil.
@@ -36,13 +39,24 @@ func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
 	server := httpapi.NewServer(h, f.log)
 	server.TLSConfig = config
 	f.conns.Apply(server)
-	f.servers, f.listeners = append(f.servers, server), append(f.listeners, l)
-	f.running.Go(func() {
-		serve := server.Serve
+	f.run(l, func() error {
 		if config != nil {
-			serve = func(l net.Listener) error { return server.ServeTLS(l, "", "") }
+			return server.ServeTLS(l, "", "")
 		}
-		if err := serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return server.Serve(l)
+	}, func(ctx context.Context) error {
+		if err := server.Shutdown(ctx); err != nil {
+			return errors.Join(err, server.Close())
+		}
+		return nil
+	})
+}
+
+// run starts serve, which accepts connections on l until stop or until shutdown is called.
+func (f *front) run(l *listener, serve func() error, shutdown func(context.Context) error) {
+	f.listeners, f.shutdowns = append(f.listeners, l), append(f.shutdowns, shutdown)
+	f.running.Go(func() {
+		if err := serve(); err != nil && !errors.Is(err, http.ErrServerClosed) {
 			select {
 			case f.failed <- fmt.Errorf("serving on %s: %w", l.Addr(), err):
 			default: // one reason to end is enough
@@ -70,12 +84,12 @@ func (f *front) stop(ctx context.Context) error {
 // shutdown closes the listeners, lets the requests in flight end, and cuts
 // off those that ctx does not wait for.
 func (f *front) shutdown(ctx context.Context) error {
-	var errs []error
-	for _, server := range f.servers {
-		if err := server.Shutdown(ctx); err != nil {
-			errs = append(errs, err, server.Close())
-		}
+	errs := make([]error, len(f.shutdowns))
+	var all sync.WaitGroup
+	for i, shutdown := range f.shutdowns {
+		all.Go(func() { errs[i] = shutdown(ctx) })
 	}
+	all.Wait()
 	f.running.Wait()
 	return errors.Join(errs...)
 }

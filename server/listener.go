@@ -60,20 +60,20 @@ func (l *listener) stop() error {
 	return errors.Join(refused, l.SetDeadline(time.Now())) // wakes an Accept that waits
 }
 
-// listenHTTP binds addr. change says what sets the address, for the error.
-func listenHTTP(ctx context.Context, addr, change string) (*listener, error) {
+// bind listens on addr. For the error, protocol names the listener and change says what sets its address.
+func bind(ctx context.Context, protocol, addr, change string) (*listener, error) {
 	var config net.ListenConfig
 	config.SetMultipathTCP(false) // its sockets cannot refuse connections before they close
 	l, err := config.Listen(ctx, "tcp", addr)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("the http address %s is in use by another process: choose another with %s: %w", addr, change, err)
+		return nil, fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", protocol, addr, change, err)
 	case err != nil:
-		return nil, fmt.Errorf("cannot listen on the http address %s (%s): %w", addr, change, err)
+		return nil, fmt.Errorf("cannot listen on the %s address %s (%s): %w", protocol, addr, change, err)
 	}
 	tcp, ok := l.(*net.TCPListener)
 	if !ok {
-		return nil, errors.Join(fmt.Errorf("the http address %s is not one of TCP", addr), l.Close())
+		return nil, errors.Join(fmt.Errorf("the %s address %s is not one of TCP", protocol, addr), l.Close())
 	}
 	return &listener{TCPListener: tcp}, nil
 }

@@ -32,7 +32,9 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 	if s.node, err = murmurate.Start(ctx, o); err != nil {
 		return err
 	}
-	s.activity = activity.Start(activity.Options{Node: s.node, Zone: o.Zone, Role: o.Role, Tap: tap, Reloads: s.reloads.activity})
+	s.activity = activity.Start(activity.Options{
+		Node: s.node, Zone: o.Zone, Role: o.Role, Tap: tap, Reloads: s.reloads.activity, Listeners: s.serviceNames(),
+	})
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -60,7 +61,7 @@ func (f *reloader) run() {
 		case <-f.stopping:
 			return
 		case <-poll.C:
-			if f.watch.Changed() {
+			if rules := f.hasRuleFiles() && f.rules.Changed(); f.watch.Changed() || rules {
 				_ = f.reload("a file has changed") // logged, and shown in /readyz
 			}
 		case r := <-f.reloadRequests:
@@ -69,14 +70,15 @@ func (f *reloader) run() {
 	}
 }
 
-// reload reads the configuration, and applies it if it has no errors.
+// reload reads the configuration and the rule files, and applies them if neither has errors.
 func (f *reloader) reload(cause string) error {
-	if !f.watch.HasFiles() {
+	if !f.watch.HasFiles() && !f.hasRuleFiles() {
 		f.log.Warn(errNoFiles.Error(), "cause", cause)
 		return errNoFiles
 	}
 	next, err := f.watch.Reload(f.inForce)
-	if err == nil {
+	applyRules, rulesErr := f.loadRules() // also after an error, so that this change counts as seen
+	if err = cmp.Or(err, rulesErr); err == nil {
 		err = f.apply(next)
 	}
 	if err != nil {
@@ -86,15 +88,24 @@ func (f *reloader) reload(cause string) error {
 		f.renewCertificatesOnly()
 		return err
 	}
+	applyRules()
 	f.inForce, f.logged = next, ""
 	f.reloads.succeeded(time.Now())
 	f.reloads.applied.Add(1)
 	f.log.Info("configuration reloaded", "cause", cause, "policies", len(next.Policies))
 	f.loaded(next)
+	f.logRules()
 	if names := f.cfg.NeedRestart(next); len(names) > 0 {
 		f.log.Warn("changed settings need a restart to take effect", "settings", strings.Join(names, ", "))
 	}
 	return nil
+}
+
+func (f *reloader) loadRules() (apply func(), err error) {
+	if !f.hasRuleFiles() {
+		return func() {}, nil
+	}
+	return f.rules.Load()
 }
 
 // apply changes what can be changed while the node runs, or nothing if there
@@ -117,6 +128,9 @@ func (f *reloader) apply(next *config.Config) error {
 		return err
 	}
 	f.setAccess(&next.HTTP)
+	for _, v := range f.services {
+		v.Configure(next)
+	}
 	f.top.Configure(topSettings(next))
 	f.level.Set(logLevel(next.Log))
 	return nil

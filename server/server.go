@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
 	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/internal/fromconfig"
+	"github.com/murmurate/murmurate/internal/listeners"
 	"github.com/murmurate/murmurate/internal/topkeys"
 	"github.com/murmurate/murmurate/internal/tracing"
 	"github.com/murmurate/murmurate/observe"
@@ -40,7 +41,8 @@ type Options struct {
 	Policies *policy.Set
 
 	// NoListen opens no HTTP listener, so the HTTP API is available only through
-	// [Server.Handler]. The node still listens for other nodes.
+	// [Server.Handler]. The node still listens for other nodes, and on redis.listen and
+	// grpc.listen if they are set.
 	NoListen bool
 	// Profiler, if not nil, answers administrators' requests for /debug/pprof/. This
 	// package does not import net/http/pprof, which would publish the program's profiles
@@ -82,6 +84,8 @@ type Server struct {
 	front        *front
 	http         *endpoint // nil with NoListen
 	admin        *endpoint // the same as http without http.admin_listen
+	services     []*service
+	rules        listeners.RuleService // the service that has rules, or nil
 
 	reloads        reloads
 	reloadRequests chan reloadRequest
@@ -137,10 +141,13 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 	if s.log == nil {
 		s.log = newLogger(o.LogOutput, cfg.Log, &s.level)
 	}
-	s.front = newFront(s.log)
 	s.top = topkeys.NewRecorder(topSettings(cfg), time.Now())
 	s.reloads.succeeded(time.Now())
 	s.loaded(cfg)
+	if err := s.openServices(); err != nil {
+		return nil, err
+	}
+	s.front = newFront(s.log, len(s.services))
 	if err := s.open(ctx); err != nil {
 		s.abortListeners()
 		s.jwt.Close()
@@ -149,7 +156,7 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 	return &reloader{Server: s, watch: watch, inForce: cfg}, nil
 }
 
-// open starts the parts. HTTP comes before the node, so that an address in use is found
+// open starts the parts. Listeners come before the node, so that an address in use is found
 // before other nodes hear of this one, and so that /livez answers while it joins.
 func (s *Server) open(ctx context.Context) (err error) {
 	if s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP); err != nil {
@@ -170,6 +177,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 	}
 	s.serveTop()
 	s.startTracing(ctx)
+	s.startServices()
 	s.serveAPI()
 	return nil
 }

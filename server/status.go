@@ -73,5 +73,9 @@ func (s *Server) Readiness() httpapi.Readiness {
 		r.Conditions = append(r.Conditions, httpapi.Condition{Name: "draining", Detail: "this node is shutting down"})
 	}
 	r.Conditions = append(r.Conditions, s.reloads.condition())
+	if s.rules != nil {
+		c, ready := s.rules.Readiness()
+		r.Conditions, r.Ready = append(r.Conditions, c), r.Ready && ready
+	}
 	return r
 }

@@ -120,7 +120,7 @@ func TestTracingOffAddsNoWrapper(t *testing.T) {
 
 func TestOnlyServerLinksOpenTelemetry(t *testing.T) {
 	t.Parallel()
-	for packages, forbidden := range map[string]string{".. ../httpapi ../config": "opentelemetry|grpc", "../cmd/murmurate": "grpc"} {
+	for packages, forbidden := range map[string]string{".. ../httpapi ../config": "opentelemetry|grpc", ".": "grpc"} {
 		linked, err := exec.Command("go", append([]string{"list", "-deps"}, strings.Fields(packages)...)...).Output()
 		if found := regexp.MustCompile(".*(" + forbidden + ").*").Find(linked); err != nil || found != nil {
 			t.Errorf("%s link %s, %v", packages, found, err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/listeners"
 )
 
 func newConfig(sh *shell) *cobra.Command {
@@ -26,32 +28,41 @@ func newConfig(sh *shell) *cobra.Command {
 
 func newConfigValidate(sh *shell) *cobra.Command {
 	var (
-		source config.Source
-		strict bool
+		source     config.Source
+		strict     bool
+		domainsDir string
 	)
 	cmd := &cobra.Command{
 		Use:   "validate [FILE]",
 		Short: "Check a configuration for errors",
-		Long: `Validate reads FILE, the files in its policies_dir and the environment as serve
-would. It prints the first 50 errors, each with its file and line, and exits with
-code 4 if there are any. FILE may be /dev/stdin and defaults to MURMURATE_CONFIG.
-With neither, only the environment is checked.
+		Long: `Validate reads FILE, the files in its policies_dir and grpc.domains_dir, and the
+environment as serve would. It prints the first 50 errors, each with its file and line,
+and exits with code 4 if there are any. FILE may be /dev/stdin and defaults to
+MURMURATE_CONFIG. With neither, only the environment and --domains-dir are checked.
 
 Settings that are valid but probably mistakes, such as an expired certificate,
 cause warnings on standard error. With --strict they also cause exit code 4.`,
 		Example: `  murmurate config validate murmurate.yaml
   murmurate config validate --strict murmurate.yaml
+  murmurate config validate --domains-dir ratelimit/config
   murmurate config validate murmurate.yaml -o json`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
 			if err := sh.completeSource(cmd, &source, args); err != nil {
 				return err
 			}
+			if cmd.Flags().Changed(domainsDirFlag) {
+				if domainsDir == "" {
+					return usagef("--domains-dir is empty: name a directory")
+				}
+				source.Flags = map[string]any{domainsDirSetting: domainsDir}
+			}
 			return sh.validate(source, strict)
 		}),
 	}
 	sourceFlags(cmd, &source)
 	cmd.Flags().BoolVar(&strict, "strict", false, "fail if there are warnings")
+	cmd.Flags().StringVar(&domainsDir, domainsDirFlag, "", "check the Envoy rule files in `DIR`, in place of grpc.domains_dir")
 	return cmd
 }
 
@@ -60,6 +71,9 @@ cause warnings on standard error. With --strict they also cause exit code 4.`,
 func (sh *shell) validate(source config.Source, strict bool) error {
 	cfg, err := config.Load(source)
 	v := validation{File: source.File, Faults: []config.Fault{}}
+	if err == nil && cfg.GRPC.DomainsDir != "" {
+		v.Envoy, err = validateRules(cfg)
+	}
 	if faults, ok := errors.AsType[*config.Faults](err); ok && sh.output == formatJSON {
 		v.Faults, v.OmittedFaults = firstFaults(faults.List)
 		if err := sh.print(v); err != nil {
@@ -70,6 +84,11 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 		return err
 	}
 	warnings := slices.Concat(cfg.CertificateWarnings(time.Now()), cfg.Warnings())
+	if v.Envoy != nil {
+		// With the flag, the rules are checked by themselves, so grpc.listen need not be set.
+		warnings = slices.DeleteFunc(warnings, func(w config.Fault) bool { return w.Var == "--"+domainsDirFlag })
+		warnings = append(warnings, v.Envoy.warnings...)
+	}
 	if sh.output != formatJSON {
 		sh.warn(warnings)
 	}
@@ -84,6 +103,24 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 		}
 	}
 	return strictFailure(source.File, len(warnings))
+}
+
+// ruleFiles describes valid rule files.
+type ruleFiles struct {
+	Dir      string `json:"domains_dir"`
+	Domains  int    `json:"domains"`
+	Rules    int    `json:"rules"`
+	warnings []config.Fault
+}
+
+// validateRules loads grpc.domains_dir as serve does.
+func validateRules(cfg *config.Config) (*ruleFiles, error) {
+	service, err := listeners.Open(listeners.GRPC, cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	r := service.(listeners.RuleService).Rules()
+	return &ruleFiles{cfg.GRPC.DomainsDir, r.Domains, r.Rules, r.Warnings}, nil
 }
 
 // strictFailure is the error of a configuration that has only warnings.
@@ -118,6 +155,7 @@ type validation struct {
 	Valid    bool           `json:"valid"`
 	Policies int            `json:"policies"`
 	BuiltIn  bool           `json:"built_in,omitempty"`
+	Envoy    *ruleFiles     `json:"envoy,omitempty"`
 	Faults   []config.Fault `json:"faults"`
 	Warnings []config.Fault `json:"warnings,omitempty"`
 
@@ -126,18 +164,22 @@ type validation struct {
 }
 
 func (v validation) text(w *strings.Builder) {
-	name, policies := v.File, "policies"
-	if name == "" {
-		name = "environment"
-	}
+	name := cmp.Or(v.File, "environment")
 	if v.BuiltIn {
 		fmt.Fprintf(w, "%s: ok, no policies: the built-in default policy applies\n", name)
-		return
+	} else {
+		fmt.Fprintf(w, "%s: ok, %s\n", name, counted(v.Policies, "policy", "policies"))
 	}
-	if v.Policies == 1 {
-		policies = "policy"
+	if r := v.Envoy; r != nil {
+		fmt.Fprintf(w, "%s: ok, %s, %s\n", printable(r.Dir), counted(r.Domains, "domain", "domains"), counted(r.Rules, "rule", "rules"))
 	}
-	fmt.Fprintf(w, "%s: ok, %d %s\n", name, v.Policies, policies)
+}
+
+func counted(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
 }
 
 func newConfigPrint(sh *shell) *cobra.Command {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/server"
+	_ "github.com/murmurate/murmurate/server/envoy" // --grpc
+	_ "github.com/murmurate/murmurate/server/redis" // --redis
 )
 
 // serveFlags are the flags of serve that stand for a setting.
@@ -16,6 +18,9 @@ var serveFlags = []struct{ flag, setting, usage string }{
 	{"http", "http.listen", "serve the HTTP API on `ADDR`, host:port"},
 	{"gossip", "cluster.gossip", "listen for other nodes on `ADDR`, ip:port, TCP and UDP"},
 	{"peer", "cluster.peer", "listen for checks forwarded by other nodes on `ADDR`, ip:port"},
+	{"redis", "redis.listen", "answer Redis clients on `ADDR`, host:port (default off)"},
+	{"grpc", "grpc.listen", "serve Envoy's rate limit service on `ADDR`, host:port (default off)"},
+	{domainsDirFlag, domainsDirSetting, "read the rule files for --grpc from `DIR`"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
 	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR` (default memory only)"},
 	{"zone", "node.zone", "failure domain of this node; a key's owner and standby avoid sharing a `ZONE`"},
@@ -24,6 +29,9 @@ var serveFlags = []struct{ flag, setting, usage string }{
 const (
 	joinFlag    = "join"
 	joinSetting = "cluster.join"
+
+	domainsDirFlag    = "domains-dir"
+	domainsDirSetting = "grpc.domains_dir"
 )
 
 func newServe(sh *shell) *cobra.Command {
@@ -48,11 +56,13 @@ for http.shutdown_delay. Then it hands its keys to other nodes, answers until
 requests stop (at most two seconds), finishes those in flight and leaves the
 cluster. A second signal stops it immediately.
 
-Policies, tokens, http.jwt, certificates, top and log.level reload without a restart:
-on SIGHUP, or a few seconds after one of their files changes. If the new
-configuration has errors, the node logs them and keeps the previous one.`,
+Policies, Envoy's rule files, tokens, http.jwt, certificates, top and log.level reload
+without a restart: on SIGHUP, or a few seconds after one of their files changes. If
+the new configuration has errors, the node logs them and keeps the previous one.`,
 		Example: `  murmurate serve
   murmurate serve --config murmurate.yaml
+  murmurate serve --redis 127.0.0.1:6379
+  murmurate serve --grpc 127.0.0.1:8081 --domains-dir ratelimit/config
   murmurate serve --http 127.0.0.1:7480 --gossip 127.0.0.1:7481 --peer 127.0.0.1:7482 --join 127.0.0.1:7381`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && !cmd.Flags().Changed("config") {

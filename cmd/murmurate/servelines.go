@@ -21,6 +21,11 @@ func listenersOf(srv *server.Server) []listening {
 	if admin := srv.AdminURL(); admin != srv.URL() {
 		list = append(list, listening{"admin", admin})
 	}
+	for _, l := range []listening{{"redis", srv.RedisAddr()}, {"grpc", srv.GRPCAddr()}} {
+		if l.Address != "" {
+			list = append(list, l)
+		}
+	}
 	return append(list,
 		listening{"gossip", srv.Node().GossipAddr().String()},
 		listening{"peer", srv.Node().PeerAddr().String()})

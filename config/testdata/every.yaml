@@ -32,6 +32,27 @@ cluster:
   token_leases: false
   denied_cache: false
   evict_after: 1h
+redis: {listen: ":6379", max_life: 2d}
+grpc:
+  listen: ":8082"
+  merge_domains: true
+  max_connection_age: 1h
+  shadow_mode: true
+  quota_mode: true
+  all_or_nothing: true
+  calendar_months: true
+  dynamic_metadata: true
+  health_requires_rules: true
+  response_headers: true
+  limit_header: X-Limit
+  remaining_header: X-Remaining
+  reset_header: X-Reset
+  xds:
+    address: gateway.example:18001
+    node_id: envoy-ratelimit
+    node_metadata: '{"region": "eu"}'
+    headers: "authorization: Bearer for the xDS server"
+    tls: {enabled: true, server_name: xds.example}
 limiter: {max_keys: 2M}
 log: {level: debug, format: json}
 tracing: {endpoint: "https://collector.example.com/otlp", sample_ratio: 0.25}

@@ -35,6 +35,8 @@ type Decision struct {
 
 	Outcome Outcome
 	Source  limiter.Source
+	// NearLimit is set if the key has used at least 90% of its limit.
+	NearLimit bool
 }
 
 // Report adds one check of a listener to the metrics, the dashboard and the top keys. began is
@@ -54,6 +56,9 @@ func (e *Engine) Report(began time.Duration, outcome Outcome, decisions ...Decis
 	for i := range decisions {
 		d := &decisions[i]
 		o.Decision(d.Label, string(d.Outcome), d.Source)
+		if d.NearLimit && e.details != nil {
+			e.details.NearLimit(d.Label, d.Fingerprint.Lo)
+		}
 		c := topkeys.Check{Policy: d.Label, Fingerprint: d.Fingerprint, Key: d.Key}
 		if d.Outcome == Denied || d.Outcome == ShadowDenied {
 			o.Denied(d.Label, d.Limit)

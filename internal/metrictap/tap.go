@@ -36,3 +36,16 @@ type Tap interface {
 
 // New returns a Tap on a *observe.Metrics. Package observe sets it.
 var New func(metrics any) Tap
+
+// Sample is the current value of one series.
+type Sample struct {
+	Name, Help string
+	// Counter is false for a gauge.
+	Counter bool
+	// Label is empty for a metric without labels.
+	Label, LabelValue string
+	Value             float64
+}
+
+// Export adds what samples returns to each scrape of a *observe.Metrics. Package observe sets it.
+var Export func(metrics any, samples func() []Sample)

@@ -14,7 +14,7 @@ func (d Descriptors) PeerConnections() int { return d.part(4, 2048) }
 // GossipStreams returns the cap on incoming gossip streams.
 func (d Descriptors) GossipStreams() int { return d.part(16, 256) }
 
-// HTTPConnections returns the cap on connections to all HTTP listeners together.
+// HTTPConnections returns the cap on connections to all HTTP, Redis and gRPC listeners together.
 func (d Descriptors) HTTPConnections() int {
 	const files = 16 // standard streams, listeners, the poller, data and configuration files
 	outgoing := d.part(8, 2048)

@@ -1,0 +1,56 @@
+package envoy
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/envoy/rules"
+	"github.com/murmurate/murmurate/internal/listeners"
+)
+
+func (s *service) ruleOptions() rules.Options {
+	return rules.Options{MergeDomains: s.cfg.GRPC.MergeDomains}
+}
+
+func (s *service) setRules(set *rules.Set) {
+	s.server.SetRules(set)
+	s.rules.Store(set)
+}
+
+func (s *service) Rules() listeners.Rules {
+	set := s.rules.Load()
+	if set == nil {
+		return listeners.Rules{}
+	}
+	return listeners.Rules{Domains: len(set.Domains()), Rules: set.Len(), Warnings: faults(set.Warnings())}
+}
+
+func (s *service) Changed() bool { return s.files.Changed() }
+
+func (s *service) Load() (apply func(), err error) {
+	set, err := s.loadFiles()
+	return func() { s.setRules(set) }, err
+}
+
+// loadFiles reports errors as those of any other configuration file.
+func (s *service) loadFiles() (*rules.Set, error) {
+	set, err := s.files.Load(s.ruleOptions())
+	if invalid, ok := errors.AsType[*rules.Error](err); ok {
+		return nil, &config.Faults{List: faults(invalid.Problems)}
+	}
+	return set, err
+}
+
+func faults(problems []rules.Problem) (list []config.Fault) {
+	for _, p := range problems {
+		file := p.Source
+		if !utf8.ValidString(file) || strings.ContainsFunc(file, func(r rune) bool { return !strconv.IsPrint(r) }) {
+			file = strconv.Quote(file)
+		}
+		list = append(list, config.Fault{File: file, Line: p.Line, Detail: p.Detail})
+	}
+	return list
+}

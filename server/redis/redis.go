@@ -1,0 +1,88 @@
+package redis
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/listeners"
+	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/resp"
+)
+
+func init() {
+	listeners.Register(listeners.Redis, func(cfg *config.Config, log *slog.Logger) (listeners.Service, error) {
+		return &service{cfg: cfg, log: log, commands: make([]commandCounts, len(resp.CommandNames()))}, nil
+	})
+}
+
+// service implements listeners.Service.
+type service struct {
+	cfg      *config.Config // at the start
+	log      *slog.Logger
+	commands []commandCounts // in the order of resp.CommandNames
+
+	server *resp.Server
+	tls    *tls.Config
+}
+
+type commandCounts struct{ answered, failed atomic.Int64 }
+
+func (s *service) Start(h listeners.Host) {
+	s.tls = h.TLS
+	s.server = resp.New(resp.Options{
+		Engine: decide.Of(h.Node), Check: h.Node.Check, Version: murmurate.Version(), Logger: s.log,
+		Tokens: s.cfg.HTTP.AuthTokens, CheckTokens: s.cfg.HTTP.CheckTokens, MaxLife: s.cfg.Redis.MaxLife,
+		Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
+	})
+}
+
+func (s *service) Serve(l net.Listener) error {
+	if s.tls != nil {
+		l = tls.NewListener(l, s.tls)
+	}
+	if err := s.server.Serve(l); !errors.Is(err, resp.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func (s *service) Configure(next *config.Config) {
+	s.server.SetTokens(next.HTTP.AuthTokens, next.HTTP.CheckTokens)
+	s.server.SetMaxLife(next.Redis.MaxLife)
+}
+
+func (s *service) Drain() { s.server.Drain() }
+
+func (s *service) Shutdown(ctx context.Context) error { return s.server.Shutdown(ctx) }
+
+func (s *service) count(name, n, failed int) {
+	s.commands[name].answered.Add(int64(n))
+	if failed > 0 {
+		s.commands[name].failed.Add(int64(failed))
+	}
+}
+
+// Samples leaves out the commands that no client has sent.
+func (s *service) Samples() (samples []metrictap.Sample) {
+	for i, name := range resp.CommandNames() {
+		failed, answered := s.commands[i].failed.Load(), s.commands[i].answered.Load()
+		if answered == 0 {
+			continue
+		}
+		samples = append(samples, metrictap.Sample{
+			Name: "murmurate_redis_commands_total", Help: "Redis commands answered, by name.",
+			Counter: true, Label: "command", LabelValue: name, Value: float64(answered),
+		}, metrictap.Sample{
+			Name: "murmurate_redis_errors_total", Help: "Redis commands answered with an error, by name.",
+			Counter: true, Label: "command", LabelValue: name, Value: float64(failed),
+		})
+	}
+	return samples
+}
