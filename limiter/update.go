@@ -10,27 +10,33 @@ import (
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
 // not know plain counters still replicates, hands off, saves and restores them. The three words
-// are ordered so that a merge keeps the counter that ends later, or else the higher value:
+// are ordered so that a merge prefers a counter with an expiry, then the later end, and then the
+// higher value:
 //
-//	a  State.End
-//	b  the upper half of the value, offset to be positive
-//	c  the lower half of the value, then a bit for State.Expires
+//	a  State.End, less noExpiryOffset if that is no expiry
+//	b  the upper half of the value, plus upperOffset
+//	c  the lower half of the value
 const (
 	counterAlgorithm = SlidingWindow
 	counterTag       = 0x636f756e74657231
-	upperOffset      = 1<<31 + 1 // never 0, which would be an unused slot
+	noExpiryOffset   = 2 * counter.MaxExpiry
+	upperOffset      = 1<<31 + 1 // makes b positive; 0 would be an unused slot
 )
 
 func packCounter(c counter.State) state {
-	s := state{a: c.End, b: c.Value>>32 + upperOffset, c: c.Value & math.MaxUint32 << 1}
-	if c.Expires {
-		s.c |= 1
+	s := state{a: c.End, b: c.Value>>32 + upperOffset, c: c.Value & math.MaxUint32}
+	if !c.Expires {
+		s.a -= noExpiryOffset
 	}
 	return s
 }
 
 func unpackCounter(s state) counter.State {
-	return counter.State{Value: (s.b-upperOffset)<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
+	c := counter.State{Value: (s.b-upperOffset)<<32 | s.c, End: s.a, Expires: s.a >= 0}
+	if !c.Expires {
+		c.End += noExpiryOffset
+	}
+	return c
 }
 
 // checkUpdate is [Call.check] for an Update.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -63,6 +64,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	b = append(b, op)
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Hi)
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Lo)
+	if call.Op == limiter.Update {
+		return appendUpdate(b, call), nil
+	}
 	if call.Op.OfHold() {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
@@ -98,6 +102,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // protocolOf is the least version of the protocol in which call can be said, but
 // for what encodeCall leaves out.
 func protocolOf(call *limiter.Call) uint8 {
+	if call.Op == limiter.Update {
+		return protocolV6
+	}
 	if call.Op > limiter.Cancel || hasReceipt(call) {
 		return protocolV3
 	}
@@ -117,6 +124,7 @@ type callSpace struct {
 	call    limiter.Call
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
+	ops     [limiter.MaxCharges]counter.Op
 }
 
 // decode reads a call and reports whether it makes sense. The call is valid
@@ -127,7 +135,10 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
 	s.call.Conserve = op&flagConserve != 0
 	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}
-	s.call.Hold, s.call.Lapse = limiter.HoldID{}, 0
+	if op == byte(limiter.Update) {
+		return s.decodeUpdate(&d, s.call.Subject)
+	}
+	s.call.Hold, s.call.Lapse, s.call.Counter = limiter.HoldID{}, 0, nil
 	s.call.Receipt, s.call.Charged = limiter.ReceiptID{}, 0
 	if s.call.Op.OfHold() {
 		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
@@ -166,8 +177,13 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
 	}
-	if s.call.Purpose = limiter.ForCheck; len(d.Rest) > 0 {
-		if s.call.Purpose = limiter.Purpose(d.Uint8()); s.call.Purpose == limiter.ForCheck || s.call.Purpose > limiter.ForReconcile {
+	return decodePurpose(&d, &s.call)
+}
+
+// decodePurpose reads the end of a call.
+func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
+	if call.Purpose = limiter.ForCheck; len(d.Rest) > 0 {
+		if call.Purpose = limiter.Purpose(d.Uint8()); call.Purpose == limiter.ForCheck || call.Purpose > limiter.ForReconcile {
 			return false
 		}
 	}

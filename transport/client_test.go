@@ -50,7 +50,7 @@ func TestCallsAreAnswered(t *testing.T) {
 
 func TestCallsThatAreNeverSent(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	_, c := pair(t, ServerOptions{Handler: count}, ClientOptions{})
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -77,7 +77,7 @@ func TestCallsThatAreNeverSent(t *testing.T) {
 
 func TestManyCallersAtOnce(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	_, c := pair(t, ServerOptions{Handler: count}, ClientOptions{})
 	const callers, each = 32, 100
 	var wg sync.WaitGroup
@@ -101,7 +101,7 @@ func TestManyCallersAtOnce(t *testing.T) {
 // are answered.
 func TestFiveThousandAtOnce(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	_, c := pair(t, ServerOptions{Handler: count}, ClientOptions{})
 	var wg sync.WaitGroup
 	for i := range 5000 {
@@ -121,7 +121,7 @@ func TestFiveThousandAtOnce(t *testing.T) {
 // are charged at most 100 together, and none of them later.
 func TestTimedOutCallsAreNotSentAgain(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	release := make(chan struct{})
 	slow := handlerFunc(func(call *limiter.Call, results []limiter.Result) Code {
 		<-release
@@ -175,7 +175,7 @@ func TestCallersLeaveWhileAnswersArrive(t *testing.T) {
 // that says whether it may have been charged, and nothing is sent again.
 func TestBrokenMidBatch(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	var calls atomic.Int64
 	release := make(chan struct{})
 	h := handlerFunc(func(call *limiter.Call, results []limiter.Result) Code {

@@ -35,7 +35,7 @@ func FuzzCall(f *testing.F) {
 		}
 		f.Add(appendCooldowns(body, c))
 	}
-	for _, c := range sampleConserving(f) {
+	for _, c := range append(sampleConserving(f), sampleUpdate()) {
 		body, err := encodeCall(nil, c, maxProtocol)
 		if err != nil {
 			f.Fatal(err)

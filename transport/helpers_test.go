@@ -27,18 +27,18 @@ func (f handlerFunc) Handle(call *limiter.Call, results []limiter.Result) Verdic
 	return Verdict{Code: f(call, results)}
 }
 
-// counter is a Handler that adds up costs per subject and answers with the
+// spendings is a Handler that adds up costs per subject and answers with the
 // sum as Remaining.
-type counter struct {
+type spendings struct {
 	mu    sync.Mutex
 	spent map[limiter.Subject]int64
 }
 
-func (c *counter) Handle(call *limiter.Call, results []limiter.Result) Verdict {
+func (c *spendings) Handle(call *limiter.Call, results []limiter.Result) Verdict {
 	return Verdict{Code: c.count(call, results)}
 }
 
-func (c *counter) count(call *limiter.Call, results []limiter.Result) Code {
+func (c *spendings) count(call *limiter.Call, results []limiter.Result) Code {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.spent == nil {
@@ -51,13 +51,13 @@ func (c *counter) count(call *limiter.Call, results []limiter.Result) Code {
 	return CodeOK
 }
 
-func (c *counter) of(s limiter.Subject) int64 {
+func (c *spendings) of(s limiter.Subject) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.spent[s]
 }
 
-func (c *counter) total() (sum int64) {
+func (c *spendings) total() (sum int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, n := range c.spent {
@@ -165,7 +165,7 @@ func startServer(t testing.TB, o ServerOptions) *Server {
 		o.Self = node("server")
 	}
 	if o.Handler == nil {
-		o.Handler = &counter{}
+		o.Handler = &spendings{}
 	}
 	if o.Placement == nil {
 		o.Placement = placed()

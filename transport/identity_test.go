@@ -38,7 +38,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var serverLog, clientLog logBuffer
-			count := &counter{}
+			count := &spendings{}
 			test.server.Handler, test.server.Logger = count, serverLog.logger()
 			s := startServer(t, test.server)
 			test.client.Address, test.client.Logger = s.Addr().String(), clientLog.logger()

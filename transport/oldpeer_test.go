@@ -58,7 +58,7 @@ func TestOldPeerIsAskedOnlyWhatItKnows(t *testing.T) {
 		{protocolHolds, sampleHolds(), ofV3},
 		{protocolV3, append(sampleHolds(), ofV3...), nil},
 	} {
-		spent := &counter{}
+		spent := &spendings{}
 		_, c := pair(t, ServerOptions{Handler: spent}, oldPeer(row.latest))
 		for _, call := range row.unknown {
 			if _, err := ask(c, time.Minute, call); !errors.Is(err, ErrOldPeer) {
@@ -78,14 +78,14 @@ func TestOldPeerIsAskedOnlyWhatItKnows(t *testing.T) {
 
 // keeper is a Handler that keeps what the last call said besides its costs.
 type keeper struct {
-	counter
+	spendings
 	patient, conserve bool
 	charge            limiter.Charge
 }
 
 func (k *keeper) Handle(call *limiter.Call, results []limiter.Result) Verdict {
 	k.patient, k.conserve, k.charge = call.Patient, call.Conserve, call.Charges[0]
-	return k.counter.Handle(call, results)
+	return k.spendings.Handle(call, results)
 }
 
 // A peer of an older version is asked for all but the cool-down.

@@ -17,7 +17,7 @@ func TestRotatingSecretTLS(t *testing.T) {
 	}
 	rounds := []*tls.Config{secretTLS(t, "old"), rotating("old", "new"), rotating("new", "old"), secretTLS(t, "new")}
 	for i, server := range rounds {
-		s := startServer(t, ServerOptions{TLS: server, Handler: &counter{}})
+		s := startServer(t, ServerOptions{TLS: server, Handler: &spendings{}})
 		for j, client := range rounds {
 			c := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: client})
 			if max(i-j, j-i) <= 1 {

@@ -75,7 +75,7 @@ func (s *script) codes() map[uint64]Code {
 
 func TestOneBadCallDoesNotSpoilTheBatch(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		count := &counter{}
+		count := &spendings{}
 		m := newMemory()
 		s := startServer(t, ServerOptions{Listener: m, Handler: count})
 		peer := introduced(t, m)
@@ -95,7 +95,7 @@ func TestOneBadCallDoesNotSpoilTheBatch(t *testing.T) {
 // counts against it.
 func TestLateCallsAreNotCharged(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		count := &counter{}
+		count := &spendings{}
 		slow := handlerFunc(func(call *limiter.Call, results []limiter.Result) Code {
 			time.Sleep(10 * time.Millisecond)
 			return count.count(call, results)
@@ -135,7 +135,7 @@ func TestClientsThatSendNonsense(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				var out logBuffer
-				count := &counter{}
+				count := &spendings{}
 				m := newMemory()
 				s := startServer(t, ServerOptions{Listener: m, Handler: count, Logger: out.logger()})
 				peer := introduced(t, m)
@@ -159,7 +159,7 @@ func TestRandomBytes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var out logBuffer
-			count := &counter{}
+			count := &spendings{}
 			so, co := ServerOptions{Handler: count, Logger: out.logger()}, ClientOptions{}
 			if secret != "" {
 				so.TLS, co.TLS = secretTLS(t, secret), secretTLS(t, secret)
@@ -347,7 +347,7 @@ func TestCloseByContext(t *testing.T) {
 // TestDrainLosesNoCall: every call is answered when a server closes under load.
 func TestDrainLosesNoCall(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	s, c := pair(t, ServerOptions{Handler: count}, ClientOptions{})
 	type outcome struct {
 		answered int64
@@ -396,7 +396,7 @@ func TestListen(t *testing.T) {
 		t.Error("without a handler: no error")
 	}
 	s := startServer(t, ServerOptions{})
-	_, err := Listen(ServerOptions{Address: s.Addr().String(), Self: node("n"), Handler: &counter{}, Placement: placed()})
+	_, err := Listen(ServerOptions{Address: s.Addr().String(), Self: node("n"), Handler: &spendings{}, Placement: placed()})
 	if err == nil || !strings.Contains(err.Error(), s.Addr().String()) {
 		t.Errorf("a port in use: %v", err)
 	}

@@ -49,7 +49,7 @@ func TestSecretTLS(t *testing.T) {
 // scenario 56: whoever reached the peer port could overwrite counters.
 func TestNoCertificateNoEntry(t *testing.T) {
 	t.Parallel()
-	count := &counter{}
+	count := &spendings{}
 	s := startServer(t, ServerOptions{TLS: secretTLS(t, "secret"), Handler: count})
 	anonymous := secretTLS(t, "secret")
 	anonymous.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &tls.Certificate{}, nil }

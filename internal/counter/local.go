@@ -31,6 +31,37 @@ func NewLocal(replica Result, now int64) Local {
 	return Local{state: State{Value: replica.Value, End: end, Expires: true}, expiry: end}
 }
 
+// Get returns the copy as it is at now.
+func (l *Local) Get(now int64) Result {
+	_, r := new(Op).Apply(l.state, now)
+	return r
+}
+
+// Refresh raises the copy to what the owner will have once it is told, given a replica's answer
+// to a Get at now. So a node sees what others have added.
+func (l *Local) Refresh(replica Result, now int64) {
+	l.roll(now)
+	if l.flags&replaces != 0 || replica.TTL == Missing {
+		return
+	}
+	s := NewLocal(replica, now).state
+	if op, due := l.Pending(now, true); due {
+		s, _ = op.Apply(s, now)
+	}
+	if l.state.End == 0 || s.Value > l.state.Value {
+		if l.state = s; s.Expires {
+			l.expiry = s.End
+		}
+	}
+}
+
+// roll forgets the additions of a window that has ended.
+func (l *Local) roll(now int64) {
+	if l.state.End != 0 && !l.state.exists(now) {
+		*l = Local{expiry: l.expiry, flags: l.flags & drains, dirty: l.dirty}
+	}
+}
+
 // Changed reports whether the owner has anything to be told.
 func (l *Local) Changed() bool { return l.dirty }
 
@@ -41,9 +72,7 @@ func (l *Local) Apply(op Op, now int64, unsure bool) Result {
 		// first, or it would never set an expiry.
 		l.state = State{}
 	}
-	if l.state.End != 0 && !l.state.exists(now) {
-		*l = Local{expiry: l.expiry, dirty: l.dirty}
-	}
+	l.roll(now)
 	if op.MaxLife == 0 || op.MaxLife > LocalLife {
 		op.MaxLife = LocalLife
 	}

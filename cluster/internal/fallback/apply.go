@@ -21,7 +21,7 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 	defer p.applyMu.Unlock()
 	p.applying.Store(true)
 	defer p.applying.Store(false)
-	if !p.onlyAvailable(subject) {
+	if p.applyCounter(now, subject, table) || !p.onlyAvailable(subject) {
 		return
 	}
 	calls, timedOut := p.take(subject)

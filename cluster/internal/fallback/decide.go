@@ -20,6 +20,13 @@ func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
 // usage. left is a replica's answer to a peek, or nil if there is no replica. The share
 // admits no more than left allows, less what it has admitted already.
 func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if call.Op == limiter.Update {
+		if left != nil {
+			s.learnCounter(call.Subject, &left[0])
+		}
+		s.update(call, results, timeout{})
+		return nil
+	}
 	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}

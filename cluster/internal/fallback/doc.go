@@ -7,6 +7,8 @@
 // the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
 // counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //
+// A plain counter has no share: the node counts on a copy, and reconciles that in the same way.
+//
 // Pending usage is kept in memory and is bounded: a crash or an overflow loses it. A call
 // is not sent again once its usage has expired, nor after 24 hours unless it is conserved.
 package fallback

@@ -30,6 +30,10 @@ type estimate struct {
 
 // Learn records a replica's answer to a peek of call, for the [Share.Do] that follows.
 func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
+	if call.Op == limiter.Update {
+		s.learnCounter(call.Subject, &left[0])
+		return
+	}
 	e := estimate{left: left, at: s.clock.Now().Mono}
 	for _, c := range call.Charges {
 		e.tags = append(e.tags, c.Tag)

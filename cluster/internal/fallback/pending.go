@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/countercall"
 	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -61,6 +63,8 @@ type pendingKey struct {
 	// slots are the concurrency slots granted from the share. Their holders will renew them
 	// with the owner.
 	slots map[limiter.LeaseID]slot
+	// counter is set if the key is a plain counter. It has no charges or slots then.
+	counter *counter.Local
 }
 
 // timeout records a check that its owner did not answer in time.
@@ -183,7 +187,9 @@ func (p *pendingUsage) peeks(subjects []limiter.Subject) []limiter.Job {
 	defer p.mu.Unlock()
 	jobs := make([]limiter.Job, 0, len(subjects))
 	for _, subject := range subjects {
-		if key, pending := p.keys[subject]; pending {
+		if key, pending := p.keys[subject]; key.counter != nil {
+			jobs = append(jobs, newJob(countercall.Get(subject, limiter.ForReconcile)))
+		} else if pending {
 			jobs = append(jobs, newJob(&limiter.Call{Op: limiter.Peek, Subject: subject, Charges: key.charges, Conserve: key.conserve}))
 		}
 	}
@@ -251,7 +257,7 @@ func (p *pendingUsage) onlyAvailable(subject limiter.Subject) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key, pending := p.keys[subject]
-	return pending && !key.conserve
+	return pending && !key.conserve && key.counter == nil
 }
 
 // Pending yields each partition with usage that is not yet reconciled, and whether any of

@@ -53,6 +53,7 @@ func (s *Share) reconcilePass(ctx context.Context, r Sender) {
 	s.outbox.mu.Lock()
 	defer s.outbox.mu.Unlock()
 	s.resend(ctx, r)
+	s.pending.dropExpiredCounters()
 	s.sendPending(ctx, r)
 	if len(s.outbox.unanswered) > 0 || s.pending.numKeys.Load() > 0 {
 		base.Signal(s.pending.wake)
@@ -123,13 +124,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 			failed++
 			continue
 		}
-		taken, timedOut := s.pending.take(peek.Call.Subject)
-		charged := source != limiter.SourceStandby && timedOut.delivered(s.view())
-		for _, u := range taken {
-			if charged && u.Op != limiter.Occupy {
-				s.pending.done(u)
-				continue
-			}
+		for _, u := range s.takeUnsent(peek.Call, source) {
 			// The peek names the sequence, which is known to be unblocked: the key may have
 			// become conserved since.
 			batch.number(u, sequenceOf(peek.Call))
@@ -137,6 +132,29 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 		}
 	}
 	return min(failed+s.send(ctx, r, calls), len(subjects))
+}
+
+// takeUnsent removes the pending usage of the key that source has answered a peek for, and
+// returns the calls for what that node has not charged already.
+func (s *Share) takeUnsent(peek *limiter.Call, source limiter.Source) []*usageCall {
+	v := s.view()
+	delivered := func(t timeout) bool { return source != limiter.SourceStandby && t.delivered(v) }
+	if peek.Op == limiter.Update {
+		if u := s.takeCounter(peek.Subject, delivered); u != nil {
+			return []*usageCall{u}
+		}
+		return nil
+	}
+	taken, timedOut := s.pending.take(peek.Subject)
+	if !delivered(timedOut) {
+		return taken
+	}
+	return slices.DeleteFunc(taken, func(u *usageCall) bool {
+		if u.Op != limiter.Occupy {
+			s.pending.done(u)
+		}
+		return u.Op != limiter.Occupy
+	})
 }
 
 // awaitsMerge reports whether a call's usage must wait until the owner has merged this
@@ -156,6 +174,9 @@ func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed 
 	}
 	r.DoEachBy(ctx, time.Now().Add(sendTimeout), jobs)
 	for i, u := range calls {
+		if u.Op == limiter.Update && jobs[i].Err == nil {
+			s.learnCounter(u.Subject, &jobs[i].Results[0])
+		}
 		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) {
 			s.pending.done(u)
 		} else {

@@ -53,16 +53,19 @@ func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *
 // Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,
 // [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
+	var timedOut timeout
+	if unsure {
+		timedOut = timeout{s.view().OwnerID(call.Subject), time.Now()}
+	}
 	f := s.fractionOf(call.Subject)
 	switch {
+	case call.Op == limiter.Update:
+		s.update(call, results, timedOut)
+		return nil
 	case f.N == 0:
 		return base.ErrNoOwner
 	case call.Conserve && call.Op != limiter.Settle:
 		return ErrConserved
-	}
-	var timedOut timeout
-	if unsure {
-		timedOut = timeout{s.view().OwnerID(call.Subject), time.Now()}
 	}
 	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
 		return err

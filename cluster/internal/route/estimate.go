@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/countercall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -21,6 +22,8 @@ type Share interface {
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	// Learn gives the share that bound for a call that the failure mode is about to decide.
 	Learn(call *limiter.Call, left []limiter.Result)
+	// Updated hears of each Update that another node has decided.
+	Updated(call *limiter.Call)
 }
 
 // sharable reports whether a share may decide call.
@@ -32,7 +35,10 @@ func (r *Router) sharable(call *limiter.Call) bool {
 // the member has no copy or does not answer.
 func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string, call *limiter.Call) []limiter.Result {
 	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
-	left, v := make([]limiter.Result, len(call.Charges)), r.view()
+	if call.Op == limiter.Update {
+		peek = countercall.Get(call.Subject, limiter.ForEstimate)
+	}
+	left, v := make([]limiter.Result, len(peek.Charges)), r.view()
 	err := base.ErrNoSession
 	if holder == v.Self {
 		_, err = r.local.Do(peek, left)

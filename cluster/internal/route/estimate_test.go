@@ -25,6 +25,8 @@ func (s *shareLog) DoFrom(_ *limiter.Call, _, left []limiter.Result) error {
 
 func (s *shareLog) Learn(_ *limiter.Call, left []limiter.Result) { s.learned = append(s.learned, left) }
 
+func (*shareLog) Updated(*limiter.Call) {}
+
 // isEstimate reports whether the share was given exactly one estimate, from a copy.
 func isEstimate(given [][]limiter.Result) bool {
 	return len(given) == 1 && len(given[0]) == 1 && given[0][0].Remaining == estimated

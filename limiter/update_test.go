@@ -1,0 +1,106 @@
+package limiter_test
+
+import (
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var (
+	counterNow = limiter.At(1_800_000_000e9)
+	counterKey = limiter.Subject{Hi: 1, Lo: 2}
+)
+
+func counterTable(ops ...counter.Op) *limiter.Table {
+	table := limiter.NewTable(limiter.TableOptions{Partitions: 1, MaxKeys: 1})
+	call := countercall.New(counterKey, ops)
+	if len(ops) > 0 && table.Do(counterNow, &call, make([]limiter.Result, len(ops))) != nil {
+		return nil
+	}
+	return table
+}
+
+func readCounter(t *testing.T, table *limiter.Table, now limiter.Instant) counter.Result {
+	t.Helper()
+	results := make([]limiter.Result, 1)
+	if err := table.Do(now, countercall.Get(counterKey, limiter.ForCheck), results); err != nil {
+		t.Fatal(err)
+	}
+	return countercall.Result(&results[0])
+}
+
+// setCounter has no expiry if ttl is counter.NoExpiry.
+func setCounter(value, ttl int64) counter.Op {
+	op := counter.Op{Kind: counter.Set, Value: value}
+	if ttl != counter.NoExpiry {
+		op.Expiry = counter.Expiry{When: counter.After, Millis: ttl}
+	}
+	return op
+}
+
+func TestPlainCountersAreHandedOverWhole(t *testing.T) {
+	t.Parallel()
+	for _, value := range []int64{0, 1, -1, 1 << 32, -1 << 32, math.MaxInt64, math.MinInt64} {
+		for _, ttl := range []int64{counter.NoExpiry, 1, 1e13, counter.MaxExpiry - counterNow.Wall/1e6} {
+			next := counterTable()
+			if err := next.Deposit(counterNow, 0, counterTable(setCounter(value, ttl)).Withdraw(counterNow, 0)); err != nil {
+				t.Fatal(err)
+			}
+			if r := readCounter(t, next, counterNow); !r.Existed || r.Value != value || r.TTL != ttl {
+				t.Errorf("%d for %d ms became %+v", value, ttl, r)
+			}
+		}
+	}
+}
+
+func TestMergingPlainCounters(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string][2]counter.Op{ // the first must win
+		"the higher value":   {setCounter(3, 500), setCounter(-4, 500)},
+		"the later window":   {setCounter(1, 900), setCounter(50, 500)},
+		"one with an expiry": {setCounter(1, 500), setCounter(50, counter.NoExpiry)},
+	} {
+		for i := range c {
+			table := counterTable(c[i])
+			if err := table.Deposit(counterNow, 0, counterTable(c[1-i]).Withdraw(counterNow, 0)); err != nil {
+				t.Fatal(err)
+			}
+			if got := readCounter(t, table, counterNow).Value; got != c[0].Value {
+				t.Errorf("%s: got %d", name, got)
+			}
+		}
+	}
+}
+
+func TestPlainCountersUseTheTablesRoom(t *testing.T) {
+	t.Parallel()
+	table, results := counterTable(setCounter(1, 1000)), make([]limiter.Result, 1)
+	other := countercall.New(limiter.Subject{Hi: 3, Lo: 4}, []counter.Op{setCounter(1, 1000)})
+	if err := table.Do(counterNow, &other, results); !errors.Is(err, limiter.ErrFull) {
+		t.Errorf("a second counter in a table of one: %v", err)
+	}
+	if err := table.Do(limiter.At(counterNow.Wall+int64(10*time.Second)), &other, results); err != nil || table.Len() != 1 {
+		t.Errorf("after the first has expired: %v, %d counters", err, table.Len())
+	}
+}
+
+func TestANumberedUpdateIsAppliedOnce(t *testing.T) {
+	t.Parallel()
+	table := counterTable()
+	call := countercall.New(counterKey, []counter.Op{{Kind: counter.Merge, Value: 5}})
+	call.Purpose = limiter.ForReconcile
+	for _, number := range []uint64{64, 64, 65, 128, 64} {
+		call.Hold = limiter.HoldID{Hi: 7, Lo: number}
+		if err := table.Do(counterNow, &call, make([]limiter.Result, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := readCounter(t, table, counterNow).Value; got != 15 {
+		t.Errorf("three different calls added %d", got)
+	}
+}

@@ -1,0 +1,49 @@
+package transport
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// An Update has no charges on the wire. Its subject is followed by its Hold (two uvarints), the
+// number of its operations (uint8) and the operations.
+
+func appendUpdate(b []byte, call *limiter.Call) []byte {
+	b = binary.AppendUvarint(b, call.Hold.Hi)
+	b = binary.AppendUvarint(b, call.Hold.Lo)
+	b = append(b, byte(len(call.Counter)))
+	for i := range call.Counter {
+		op := &call.Counter[i]
+		b = append(b, byte(op.Kind), byte(op.Expiry.When))
+		b = binary.AppendUvarint(b, uint64(op.Flags))
+		for _, n := range [...]int64{op.Value, op.Min, op.Max, op.Expiry.Millis, op.MaxLife} {
+			b = binary.AppendVarint(b, n)
+		}
+	}
+	return b
+}
+
+// decodeUpdate reads what follows the subject of an Update, and reports whether it makes sense.
+func (s *callSpace) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
+	hold, n := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}, int(d.Uint8())
+	if n == 0 || n > countercall.MaxOps {
+		return false
+	}
+	for i := range s.ops[:n] {
+		op := &s.ops[i]
+		op.Kind, op.Expiry.When = counter.Kind(d.Uint8()), counter.When(d.Uint8())
+		op.Flags = counter.Flags(min(d.Uvarint(), math.MaxUint16))
+		op.Value, op.Min, op.Max, op.Expiry.Millis, op.MaxLife = d.Varint(), d.Varint(), d.Varint(), d.Varint(), d.Varint()
+		if !op.Valid() {
+			return false
+		}
+	}
+	s.call = countercall.New(subject, s.ops[:n])
+	s.call.Hold = hold
+	return decodePurpose(d, &s.call)
+}

@@ -1,0 +1,61 @@
+package transport
+
+import (
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func sampleUpdate() *limiter.Call {
+	c := countercall.New(limiter.Subject{Hi: 1, Lo: 2}, []counter.Op{
+		{Kind: counter.Add, Flags: counter.Bounded | counter.IfNoExpiry, Value: -3, Min: math.MinInt64, Max: math.MaxInt64,
+			Expiry: counter.Expiry{When: counter.After, Millis: -5}, MaxLife: 7},
+		{Kind: counter.Get},
+	})
+	c.Purpose, c.Hold = limiter.ForReconcile, limiter.HoldID{Hi: math.MaxUint64, Lo: 9}
+	return &c
+}
+
+func TestUpdateOnTheWire(t *testing.T) {
+	t.Parallel()
+	want := sampleUpdate()
+	body, err := encodeCall(nil, want, maxProtocol)
+	var space callSpace
+	if err != nil || !space.decode(body, new(zones)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
+		t.Fatalf("%+v became %+v: %v", want, space.call, err)
+	}
+	for n := range len(body) - 1 { // the last byte is the optional purpose
+		if space.decode(body[:n], new(zones)) {
+			t.Errorf("accepted the first %d of %d bytes", n, len(body))
+		}
+	}
+	if !space.decode(encoded(t, call(1, 2)), new(zones)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
+		t.Errorf("the next call is %+v", space.call)
+	}
+	want.Counter[1].Kind = counter.Merge + 1
+	if body, _ = encodeCall(nil, want, maxProtocol); space.decode(body, new(zones)) {
+		t.Error("accepted an unknown operation")
+	}
+}
+
+func TestOldPeerIsSentNoUpdate(t *testing.T) {
+	t.Parallel()
+	want := counter.Result{Applied: true, Existed: true, Before: math.MinInt64, Value: -1, TTL: counter.NoExpiry}
+	answer := handlerFunc(func(_ *limiter.Call, results []limiter.Result) Code {
+		results[1] = countercall.Answer(want, limiter.SourceOwner)
+		return CodeOK
+	})
+	for _, latest := range []uint8{protocolV5, protocolV6} {
+		_, c := pair(t, ServerOptions{Handler: answer}, oldPeer(latest))
+		results := make([]limiter.Result, 2)
+		err := c.Do(t.Context(), time.Now().Add(time.Minute), sampleUpdate(), results)
+		if latest < protocolV6 && !errors.Is(err, ErrOldPeer) || latest >= protocolV6 && (err != nil || countercall.Result(&results[1]) != want) {
+			t.Errorf("protocol %d: %+v, %v", latest, results[1], err)
+		}
+	}
+}
