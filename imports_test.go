@@ -135,7 +135,7 @@ cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMach
 internal/load < github.com/HdrHistogram/hdrhistogram-go
 internal/suggest < github.com/cespare/xxhash/v2
 internal/envoy/rules < go.yaml.in/yaml/v3
-internal/envoy/xds < google.golang.org/grpc google.golang.org/protobuf google.golang.org/genproto/googleapis/rpc github.com/envoyproxy/go-control-plane
+internal/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
 `
 
 // pure packages take the time as an argument and start no goroutine.

@@ -11,8 +11,15 @@ import (
 // MaxLabel is the greatest length of a label, in bytes.
 const MaxLabel = 200
 
-// maxDepth is how deep descriptors may be nested.
-const maxDepth = 100
+const (
+	// maxDepth is how deep descriptors may be nested.
+	maxDepth = 100
+	// maxDescriptors bounds a Set.
+	maxDescriptors = 1_000_000
+	// maxSearches bounds the sibling wildcards that have text between two *. Each may cost
+	// a pass over the request's value. The others compare only its ends.
+	maxSearches = 1000
+)
 
 // New checks configs and compiles them. Any error refuses them all.
 func New(configs []Config, o Options) (*Set, error) {
@@ -27,6 +34,7 @@ func New(configs []Config, o Options) (*Set, error) {
 type compiler struct {
 	Options
 	domains          map[string]*Domain
+	descriptors      int
 	errors, warnings problems
 
 	// source and domain belong to the config being added.
@@ -45,12 +53,13 @@ func (c *compiler) finish() (*Set, error) {
 	return &Set{domains: c.domains, warnings: c.warnings}, nil
 }
 
-func (c *compiler) errorf(line int, format string, args ...any) {
-	c.errors.addf(c.source, line, format, args...)
+// stopped reports whether more input would only cost time.
+func (c *compiler) stopped() bool {
+	return c.descriptors > maxDescriptors || len(c.errors) == maxProblems
 }
 
-func (c *compiler) warnf(line int, format string, args ...any) {
-	c.warnings.addf(c.source, line, format, args...)
+func (c *compiler) errorf(line int, format string, args ...any) {
+	c.errors.addf(c.source, line, format, args...)
 }
 
 func (c *compiler) add(config *Config) {
@@ -76,14 +85,18 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 	if parent.children == nil && len(descriptors) > 0 {
 		parent.children = make(map[string]*node, len(descriptors))
 	}
-	for i := range descriptors {
+	for i := 0; i < len(descriptors) && !c.stopped(); i++ {
 		d := &descriptors[i]
+		c.descriptors++
 		composite := d.Key
 		if d.Value != "" {
 			composite += "_" + d.Value
 		}
 		label := printable(prefix+composite, MaxLabel)
 		switch {
+		case c.descriptors > maxDescriptors:
+			c.errorf(d.Line, "there are more than %d descriptors in all: use a key without a value for what they have in common", maxDescriptors)
+			return
 		case depth > maxDepth:
 			c.errorf(d.Line, "descriptors are nested more than %d levels deep: use fewer levels", maxDepth)
 			return
@@ -98,9 +111,10 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 		n := new(node)
 		parent.children[composite] = n
 		if strings.Contains(composite, "*") {
-			parent.wildcards = append(parent.wildcards, newWildcard(composite, n))
+			c.addWildcard(parent, newWildcard(composite, n), d.Line)
 		} else if d.ShareThreshold {
-			c.errorf(d.Line, "share_threshold can only be used with wildcard values, and '%s' has no *: add one, or remove share_threshold", label)
+			c.errorf(d.Line, "share_threshold can only be used with wildcard values (containing '*'), but found key '%s': "+
+				"add a *, or remove share_threshold", label)
 		}
 		if d.ShareThreshold {
 			n.shared = cmp.Or(d.Value, d.Key)
@@ -110,6 +124,16 @@ func (c *compiler) addChildren(parent *node, prefix string, descriptors []Descri
 			c.domain.rules = append(c.domain.rules, n.rule)
 		}
 		c.addChildren(n, label+".", d.Descriptors, depth+1)
+	}
+}
+
+func (c *compiler) addWildcard(parent *node, w wildcard, line int) {
+	parent.wildcards = append(parent.wildcards, w)
+	if len(w.middle) == 0 {
+		return
+	}
+	if parent.searches++; parent.searches == maxSearches+1 {
+		c.errorf(line, "more than %d values in one list have text between two *: use fewer, or one * in each", maxSearches)
 	}
 }
 

@@ -64,6 +64,7 @@ type node struct {
 	// children are found by composite key: "key_value", or "key" if there is no value.
 	children  map[string]*node
 	wildcards []wildcard
+	searches  int // wildcards with a middle
 	rule      *Rule
 	// shared replaces the request's value in the counter's name, for share_threshold.
 	shared string
