@@ -107,6 +107,7 @@ internal/logsort                 < internal/accesslog
 internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
 internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
 internal/envoy/rules             < limiter internal/configfile
+internal/envoy                   < limiter cluster internal/counter internal/decide internal/envoy/rules internal/listenerlabel internal/logsample
 internal/envoy/xds               < internal/envoy/rules internal/logsample
 `
 
@@ -125,6 +126,7 @@ journal       < go.etcd.io/bbolt
 internal/diskfault < golang.org/x/sys
 internal/accesslog < golang.org/x/text
 internal/jwtauth < github.com/golang-jwt/jwt/v5
+internal/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/leak < go.uber.org/goleak
 internal/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf

@@ -1,0 +1,125 @@
+package envoy
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/envoy/rules"
+	"github.com/murmurate/murmurate/internal/logsample"
+)
+
+const (
+	// handshakeTimeout ends a connection that does not complete its TLS and HTTP/2 handshakes.
+	handshakeTimeout = 5 * time.Second
+	// ageGrace is how long calls may go on after their connection has reached its maximum age.
+	ageGrace = 30 * time.Second
+	// pingAfter is how long a connection may be silent before the server checks that the client
+	// is still there.
+	pingAfter = 2 * time.Minute
+	// workersPerCPU goroutines serve calls, so that a call does not have to grow a new stack.
+	// When all are busy, a call gets a goroutine of its own.
+	workersPerCPU = 32
+)
+
+// Server is the rate limit service of one node. It is safe for concurrent use.
+type Server struct {
+	engine *decide.Engine
+	ready  func() bool
+	log    *slog.Logger
+	grpc   *grpc.Server
+
+	settings atomic.Pointer[settings]
+	rules    atomic.Pointer[ruleSet] // nil until SetRules
+	// open counts the gRPC calls in progress.
+	open    atomic.Int32
+	denials logsample.Sampler[error]
+
+	// draining is closed by Drain, and stopping by Shutdown and Close.
+	draining, stopping chan struct{}
+	drain, stop        func()
+}
+
+// New returns a server without rules: calls fail until [Server.SetRules]. It starts goroutines,
+// which end with [Server.Shutdown] or [Server.Close].
+func New(o Options) *Server {
+	s := &Server{
+		engine: o.Engine, ready: o.Ready, log: o.Logger,
+		draining: make(chan struct{}), stopping: make(chan struct{}),
+	}
+	if s.log == nil {
+		s.log = slog.New(slog.DiscardHandler)
+	}
+	s.drain = sync.OnceFunc(func() { close(s.draining) })
+	s.stop = sync.OnceFunc(func() { s.drain(); close(s.stopping) })
+	s.SetSettings(o.Settings)
+
+	options := []grpc.ServerOption{
+		grpc.MaxRecvMsgSize(maxMessageBytes),
+		grpc.MaxHeaderListSize(maxHeaderBytes),
+		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.InTapHandle(limitDuration),
+		grpc.StreamInterceptor(s.admitStream),
+		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))), //nolint:gosec // a small number
+		grpc.KeepaliveParams(keepalive.ServerParameters{
+			MaxConnectionAge: o.MaxConnectionAge, MaxConnectionAgeGrace: ageGrace, Time: pingAfter,
+		}),
+		// By default gRPC disconnects a client that pings more often than every five minutes.
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Nanosecond, PermitWithoutStream: true}),
+	}
+	if o.TLS != nil {
+		options = append(options, grpc.Creds(credentials.NewTLS(o.TLS)))
+	}
+	s.grpc = grpc.NewServer(options...)
+	s.grpc.RegisterService(s.service(), nil)
+	healthpb.RegisterHealthServer(s.grpc, health{server: s})
+	reflection.Register(s.grpc)
+	return s
+}
+
+// SetRules replaces the rules from the next call on. Counters are kept. A nil set means that no
+// rules have been loaded, and calls fail. An empty set allows everything.
+func (s *Server) SetRules(set *rules.Set) { s.rules.Store(newRuleSet(set)) }
+
+// Serve accepts gRPC connections on l, and closes l when it returns. It returns nil after
+// [Server.Shutdown] or [Server.Close].
+func (s *Server) Serve(l net.Listener) error {
+	if err := s.grpc.Serve(l); !errors.Is(err, grpc.ErrServerStopped) {
+		return err
+	}
+	return nil
+}
+
+// Drain makes the health checks fail from now on. Calls are still answered.
+func (s *Server) Drain() { s.drain() }
+
+// Shutdown drains, closes the listeners, tells clients to go away and waits for calls in
+// progress. If ctx ends first, it closes the connections and returns the context's error.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop()
+	cancel := context.AfterFunc(ctx, s.grpc.Stop)
+	s.grpc.GracefulStop()
+	if cancel() {
+		return nil
+	}
+	return ctx.Err()
+}
+
+// Close closes the listeners and all connections at once.
+func (s *Server) Close() {
+	s.stop()
+	s.grpc.Stop()
+}
