@@ -99,7 +99,7 @@ grpc:                       # Envoy's rate limit service, with the tokens and TL
   xds:                      # rules from a management server, instead of domains_dir; see docs/envoy-rules.md
     address: ""             # such as envoy-gateway:18001
     node_id: default
-    node_metadata: ""       # a JSON object, as a string
+    node_metadata: ""       # KEY=VALUE,KEY=VALUE
     headers: ""             # NAME:VALUE,NAME:VALUE
     tls:                    # on if any of these is set
       enabled: false

@@ -155,7 +155,7 @@ var settingFields = map[string]about{
 
 	"XDS.address":       {text: "The server's address, as HOST:PORT.", pattern: orEmpty(endpointPattern)},
 	"XDS.node_id":       {text: "The node ID under which the server keeps the rules.", pattern: `[\s\S]`},
-	"XDS.node_metadata": {text: "A JSON object, written as a string, that is sent as the node's metadata."},
+	"XDS.node_metadata": {text: "The node's metadata, as KEY=VALUE,KEY=VALUE."},
 	"XDS.headers":       {text: "Headers to send to the server, as NAME:VALUE,NAME:VALUE."},
 	"XDS.tls":           {text: "TLS for the connection to the server. It is on if any of these settings is set. The files are read again for each connection."},
 

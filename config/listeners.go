@@ -1,10 +1,8 @@
 package config
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"time"
 )
 
@@ -56,7 +54,7 @@ type XDS struct {
 	Address string `yaml:"address"`
 	// NodeID selects the rules on the server.
 	NodeID string `yaml:"node_id"`
-	// NodeMetadata is a JSON object, or empty.
+	// NodeMetadata is sent to the server, and written as KEY=VALUE,KEY=VALUE.
 	NodeMetadata string `yaml:"node_metadata"`
 	// Headers are sent to the server, and written as NAME:VALUE,NAME:VALUE.
 	Headers string `yaml:"headers" secret:"true"`
@@ -90,8 +88,6 @@ func (v *validator) redis() {
 		v.report("redis.max_life", "must be 1s to 366d, got %v", d)
 	}
 }
-
-var httpName = regexp.MustCompile(httpNamePattern)
 
 func (v *validator) grpc() {
 	g := &v.GRPC
@@ -127,6 +123,8 @@ func (v *validator) ruleSource() {
 	}
 }
 
+var xdsMetadata = regexp.MustCompile(`^([^=,]+=[^,]*(,[^=,]+=[^,]*)*)?$`)
+
 // xdsHeaders matches NAME:VALUE,NAME:VALUE with the names and values that gRPC can send.
 var xdsHeaders = regexp.MustCompile(`^( *[0-9A-Za-z_.-]+ *:[\x20-\x2b\x2d-\x7e]*(,|$))*$`)
 
@@ -138,8 +136,8 @@ func (v *validator) xds() {
 	if x.NodeID == "" {
 		v.report("grpc.xds.node_id", "must not be empty: set the ID under which the server keeps the rules")
 	}
-	if m := x.NodeMetadata; m != "" && (!json.Valid([]byte(m)) || !strings.HasPrefix(strings.TrimSpace(m), "{")) {
-		v.report("grpc.xds.node_metadata", `must be a JSON object in quotes, such as '{"region": "eu"}'`)
+	if !xdsMetadata.MatchString(x.NodeMetadata) {
+		v.report("grpc.xds.node_metadata", "must be KEY=VALUE pairs separated by commas, such as region=eu,tier=edge")
 	}
 	if x.Headers == Hidden {
 		v.report("grpc.xds.headers", maskedSecret)

@@ -129,7 +129,7 @@ func TestDrainUnderLoadLosesNothing(t *testing.T) {
 // refusesNew reports whether refuseNew works for this process.
 func refusesNew(t *testing.T) bool {
 	t.Helper()
-	l, err := listenHTTP(t.Context(), anyPort, "--http")
+	l, err := bind(t.Context(), "http", anyPort, "--http")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func refusesNew(t *testing.T) bool {
 func TestStopTakesInWhoIsQueued(t *testing.T) {
 	t.Parallel()
 	const queued = 20
-	l, err := listenHTTP(t.Context(), anyPort, "--http")
+	l, err := bind(t.Context(), "http", anyPort, "--http")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestStopTakesInWhoIsQueued(t *testing.T) {
 		}
 		defer func() { _ = conns[i].Close() }()
 	}
-	f := newFront(slog.New(slog.DiscardHandler))
+	f := newFront(slog.New(slog.DiscardHandler), 0)
 	f.serve(l, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), nil)
 	if err := f.stop(t.Context()); err != nil {
 		t.Fatal(err)

@@ -282,12 +282,12 @@ func selfSigned(t *testing.T, certFile, keyFile string, change ...func(*x509.Cer
 // A request that outlasts its time does not keep the daemon from ending.
 func TestShutdownCutsOffWhoTakesTooLong(t *testing.T) {
 	t.Parallel()
-	l, err := listenHTTP(t.Context(), anyPort, "--http")
+	l, err := bind(t.Context(), "http", anyPort, "--http")
 	if err != nil {
 		t.Fatal(err)
 	}
 	began := make(chan struct{})
-	f := newFront(slog.New(slog.DiscardHandler))
+	f := newFront(slog.New(slog.DiscardHandler), 0)
 	f.serve(l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		close(began)
 		<-r.Context().Done()

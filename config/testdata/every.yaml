@@ -50,7 +50,7 @@ grpc:
   xds:
     address: gateway.example:18001
     node_id: envoy-ratelimit
-    node_metadata: '{"region": "eu"}'
+    node_metadata: region=eu
     headers: "authorization: Bearer for the xDS server"
     tls: {enabled: true, server_name: xds.example}
 limiter: {max_keys: 2M}
