@@ -18,12 +18,12 @@ func TestBadFiles(t *testing.T) {
 		{"misspelt", "http:\n  listn: :80\n", []string{`2: http.listn: unknown setting (did you mean "listen"?)`}},
 		{"other case", "Policies: []\n", []string{`1: Policies: unknown setting (did you mean "policies"?)`}},
 		{"camel case", "limiter: {maxKeys: 5}\n", []string{`1: limiter.maxKeys: unknown setting (did you mean "max_keys"?)`}},
-		{"unlike any", "grpc: {listen: x}\n", []string{`1: grpc: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies`}},
-		{"dotted", "http.listen: :80\n", []string{`1: http.listen: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies`}},
-		{"empty name", "\"\": 1\n", []string{`1: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies`}},
-		{"unprintable name", "\"a\\nb\": 1\n", []string{`1: a\nb: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies`}},
+		{"unlike any", "websocket: {listen: x}\n", []string{`1: websocket: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
+		{"dotted", "http.listen: :80\n", []string{`1: http.listen: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
+		{"empty name", "\"\": 1\n", []string{`1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
+		{"unprintable name", "\"a\\nb\": 1\n", []string{`1: a\nb: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
 		{"name that is a list", "? [http]\n: x\n", []string{`1: expected the name of a setting, got a list or map; quote a value that begins with {{`}},
-		{"number as a name", "1: x\n", []string{`1: 1: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies`}},
+		{"number as a name", "1: x\n", []string{`1: 1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
 		{"given twice", "log: {level: info}\nhttp: {}\nlog: {format: json}\n", []string{"3: log: is already set on line 1"}},
 		{"given twice inside", "log:\n  level: info\n  level: warn\n", []string{"3: log.level: is already set on line 2"}},
 		{"misspelt beside the setting that was meant", "log: {levl: a, level: loud}\ncluster: {role: ownr, rol: x}\n", []string{
@@ -41,7 +41,7 @@ func TestBadFiles(t *testing.T) {
 			`1: polices: unknown setting (did you mean "policies"?)`,
 			`5: cluster.sercet: unknown setting (did you mean "secret"?)`}},
 		{"dotted beside the group that was meant", "log.level: info\nlog: {level: loud}\n", []string{
-			"1: log.level: unknown setting; the settings here are node, http, cluster, limiter, log, tracing, top, policies_dir, policies",
+			"1: log.level: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies",
 			`2: log.level: must be debug, info, warn or error, got "loud"`}},
 		{"given twice, the first time wrongly", "policies:\n- name: a\n  limits: x\n  limits: []\n", []string{
 			`3: policies[0].limits: expected a list such as [{name: ..., algorithm: ...}], got "x"`,

@@ -144,7 +144,7 @@ func TestSchemaRefusesWhatDoesNotLoad(t *testing.T) {
 		// names
 		"http: {listn: ':80'}\n",
 		"Http: {listen: ':80'}\n",
-		"grpc: {listen: ':80'}\n",
+		"websocket: {listen: ':80'}\n",
 		onePolicy("shdow: true"),
 		onePolicy("match: {pth: /v1}"),
 		onePolicy("match: {header: [{nme: A}]}"),

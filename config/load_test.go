@@ -125,6 +125,16 @@ func TestEverySetting(t *testing.T) {
 
 			SecondarySecret: "the secret that is rotated out",
 		},
+		Redis: Redis{Listen: ":6379", MaxLife: 48 * time.Hour},
+		GRPC: GRPC{
+			Listen: ":8082", MergeDomains: true, MaxConnectionAge: time.Hour, ShadowMode: true, QuotaMode: true,
+			AllOrNothing: true, CalendarMonths: true, DynamicMetadata: true, HealthRequiresRules: true,
+			ResponseHeaders: true, LimitHeader: "X-Limit", RemainingHeader: "X-Remaining", ResetHeader: "X-Reset",
+			XDS: XDS{
+				Address: "gateway.example:18001", NodeID: "envoy-ratelimit", NodeMetadata: "region=eu",
+				Headers: "authorization: Bearer for the xDS server", TLS: ClientTLS{Enabled: true, ServerName: "xds.example"},
+			},
+		},
 		Limiter: Limiter{MaxKeys: 2_000_000},
 		Log:     Log{Level: "debug", Format: "json"},
 		Tracing: Tracing{Endpoint: "https://collector.example.com/otlp", SampleRatio: 0.25},
@@ -353,7 +363,7 @@ func TestPrintHidesEverySecret(t *testing.T) {
 			}
 		}
 	}
-	if secrets != 6 {
+	if secrets != 7 {
 		t.Errorf("%d settings are secret", secrets)
 	}
 	if !reflect.DeepEqual(*c, before) {

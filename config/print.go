@@ -29,6 +29,7 @@ func (c *Config) Redacted() *Config {
 	hide(&shown.Cluster.Secret)
 	hide(&shown.Cluster.SecondarySecret)
 	hide(&shown.Cluster.IdentityKey)
+	hide(&shown.GRPC.XDS.Headers)
 	for _, tokens := range []*[]string{&shown.HTTP.AuthTokens, &shown.HTTP.CheckTokens} {
 		*tokens = slices.Clone(*tokens)
 		for i := range *tokens {

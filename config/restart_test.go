@@ -3,6 +3,7 @@ package config
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -10,11 +11,14 @@ import (
 // Every setting needs a restart, or is listed here.
 func TestNeedRestart(t *testing.T) {
 	t.Parallel()
+	live := strings.Fields(`log.level policies_dir http.auth_tokens http.check_tokens http.inline_limits redis.max_life
+		grpc.shadow_mode grpc.quota_mode grpc.all_or_nothing grpc.calendar_months grpc.dynamic_metadata grpc.health_requires_rules
+		grpc.response_headers grpc.limit_header grpc.remaining_header grpc.reset_header`)
 	for _, s := range settings() {
 		next := Default()
 		change(t, reflect.ValueOf(next).Elem().FieldByIndex(s.index))
 		var want []string
-		if !slices.Contains([]string{"log.level", "policies_dir", "http.auth_tokens", "http.check_tokens", "http.inline_limits"}, s.path) && parent(s.path) != "http.jwt" && parent(s.path) != "top" {
+		if !slices.Contains(live, s.path) && parent(s.path) != "http.jwt" && parent(s.path) != "top" {
 			want = []string{s.path}
 		}
 		if got := Default().NeedRestart(next); !slices.Equal(got, want) {

@@ -68,7 +68,12 @@ func TestDeployHelmRefusesBadValues(t *testing.T) {
 	helm := newHelm(t)
 	const limit = "limits: [{algorithm: token_bucket, rate: 1/s}]"
 	for values, want := range map[string]string{
-		"replicas: 3": "'replicas' not allowed",
+		"replicas: 3":           "'replicas' not allowed",
+		"grpc: {enabled: true}": "exactly one source of rules",
+		"grpc: {enabled: true, domainsConfigMap: a, domains: {a.yaml: b}}":          "exactly one source of rules",
+		"grpc: {domains: {a.yaml: {domain: a}}}":                                    "/grpc/domains/a.yaml",
+		"redis: {enabled: true, port: 7380}":                                        "redis.port is the same as service.port",
+		"config: {redis: {listen: ':6379'}}":                                        "set redis.enabled=true instead",
 		"image: {repository: 'example.com:5000/m:1.0'}":                             "set image.tag instead",
 		"resources: {limits: {memory: 512m}}":                                       "write Mi",
 		"networkPolicy: {clients: [{namespaceSelector: {team: a}}]}":                "under matchLabels",
@@ -189,12 +194,15 @@ func TestDeployHelmRestartsOnlyWhenNeeded(t *testing.T) {
 	for values, restarts := range map[string]bool{
 		"config: {x-limit: &l {algorithm: token_bucket, rate: 1/s}, policies: [{name: a, limits: *l}]}": false,
 		"config: {log: {level: debug}, http: {inline_limits: false, jwt: {unverified: true}}}":          false,
-		"replicaCount: 5":                       false,
-		"config: {top: {reveal_keys: true}}":    false,
-		"config: {log: {format: json}}":         true,
-		"config: {cluster: {deadline: 100ms}}":  true,
-		"config: {http: {ipv6_prefix: 48}}":     true,
-		"config: {limiter: {max_keys: 100000}}": true,
+		"config: {redis: {max_life: 1h}, grpc: {shadow_mode: true}}":                                    false,
+		"config: {grpc: {merge_domains: true}}":                                                         true,
+		"redis: {enabled: true}":                                                                        true,
+		"replicaCount: 5":                                                                               false,
+		"config: {top: {reveal_keys: true}}":                                                            false,
+		"config: {log: {format: json}}":                                                                 true,
+		"config: {cluster: {deadline: 100ms}}":                                                          true,
+		"config: {http: {ipv6_prefix: 48}}":                                                             true,
+		"config: {limiter: {max_keys: 100000}}":                                                         true,
 	} {
 		if got := helm.render(values).podTemplate().String() != before; got != restarts {
 			t.Errorf("%s: the pod template changed: %v, want %v", values, got, restarts)

@@ -14,14 +14,27 @@ imagePullSecrets: []
 fullnameOverride: ""
 
 # The configuration file (docs/configuration.md), without addresses and secrets.
-# Changes to policies, log.level, top, http.inline_limits and http.jwt reload in the
-# running pods. Any other change replaces the pods one at a time.
+# Changes to policies and to the settings marked "live" there reload in the running
+# pods. Any other change replaces the pods one at a time.
 config:
   # If there are none, a policy named default allows 100/min for each key.
   policies: []
 
 # A ConfigMap of yours with further policies, one per key, such as login.yaml.
 policiesConfigMap: ""
+
+# Answers Redis clients on this port of the Service (docs/redis.md).
+redis:
+  enabled: false
+  port: 6379
+
+# Serves Envoy's rate limit service on this port of the Service (docs/envoy.md). It
+# needs one source of rules: domains, domainsConfigMap or config.grpc.xds.
+grpc:
+  enabled: false
+  port: 8081
+  domains: {}           # the text of each rule file, by a name such as edge.yaml
+  domainsConfigMap: ""  # a ConfigMap of yours, with one rule file per key
 
 # Runs a StatefulSet with a volume per pod instead of a Deployment. Quotas need it.
 # Kubernetes does not let an upgrade change the size or the class.
@@ -40,7 +53,7 @@ secret:
   acceptSecondary: false
 
 tls:
-  # A Secret with tls.crt and tls.key. If set, the API uses HTTPS.
+  # A Secret with tls.crt and tls.key. If set, the API and the Redis and gRPC ports use TLS.
   existingSecret: ""
 
 service:
@@ -51,10 +64,11 @@ service:
 # Only the release's own pods may reach the gossip and peer ports.
 networkPolicy:
   enabled: true
-  # Who may call the API, as NetworkPolicy peers. Default: pods in this namespace.
+  # Who may call the API and the Redis and gRPC ports, as NetworkPolicy peers.
+  # Default: pods in this namespace.
   clients:
     - podSelector: {}
-  # Who else may call it when podMonitor or scrapeAnnotations is on.
+  # Who else may call the API when podMonitor or scrapeAnnotations is on.
   scrapers:
     - namespaceSelector:
         matchLabels:

@@ -52,6 +52,12 @@ env:
   {{- if .Values.policiesConfigMap }}
   - {name: MURMURATE_POLICIES_DIR, value: /etc/murmurate/policies}
   {{- end }}
+  {{- range $name, $listener := include "murmurate.listeners" . | fromYaml }}
+  - {name: MURMURATE_{{ upper $name }}_LISTEN, value: ":{{ $listener.containerPort }}"}
+  {{- end }}
+  {{- if include "murmurate.domainsName" . }}
+  - {name: MURMURATE_GRPC_DOMAINS_DIR, value: /etc/murmurate/domains}
+  {{- end }}
   {{- if .Values.tls.existingSecret }}
   - {name: MURMURATE_HTTP_TLS_CERT, value: /etc/murmurate/tls/tls.crt}
   - {name: MURMURATE_HTTP_TLS_KEY, value: /etc/murmurate/tls/tls.key}
@@ -64,6 +70,9 @@ ports:
   - {name: tcp-gossip, containerPort: 7381, protocol: TCP}
   - {name: udp-gossip, containerPort: 7381, protocol: UDP}
   - {name: tcp-peer, containerPort: 7382, protocol: TCP}
+  {{- range $name, $listener := include "murmurate.listeners" . | fromYaml }}
+  - {name: {{ $name }}, containerPort: {{ $listener.containerPort }}, protocol: TCP}
+  {{- end }}
 {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
 {{ $probe }}:
   httpGet: {path: {{ $path }}, port: http, scheme: {{ include "murmurate.scheme" $ | upper }}}
@@ -82,6 +91,9 @@ volumeMounts:
   - {name: secret, mountPath: /etc/murmurate/secret, readOnly: true}
   {{- if .Values.policiesConfigMap }}
   - {name: policies, mountPath: /etc/murmurate/policies, readOnly: true}
+  {{- end }}
+  {{- if include "murmurate.domainsName" . }}
+  - {name: domains, mountPath: /etc/murmurate/domains, readOnly: true}
   {{- end }}
   {{- if .Values.tls.existingSecret }}
   - {name: tls, mountPath: /etc/murmurate/tls, readOnly: true}

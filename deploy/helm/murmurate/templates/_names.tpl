@@ -23,6 +23,27 @@ for that ends in a hash, so that two releases never share it.
 {{ .Values.secret.existingSecret | default (include "murmurate.fullname" .) }}
 {{- end -}}
 
+{{/* The ConfigMap with Envoy's rule files. It is empty if there is none. */}}
+{{- define "murmurate.domainsName" -}}
+{{- if (.Values.grpc).enabled -}}
+{{ if .Values.grpc.domains }}{{ include "murmurate.fullname" . }}-domains{{ else }}{{ .Values.grpc.domainsConfigMap }}{{ end }}
+{{- end -}}
+{{- end -}}
+
+{{/*
+The optional listeners that are on. After helm upgrade --reuse-values their values can be
+missing, so the defaults are repeated.
+*/}}
+{{- define "murmurate.listeners" -}}
+{{- $tls := ternary "tls" "" (not (empty .Values.tls.existingSecret)) -}}
+{{- if (.Values.redis).enabled }}
+redis: {containerPort: 6379, port: {{ .Values.redis.port | default 6379 | int }}, appProtocol: {{ $tls | default "tcp" }}}
+{{- end }}
+{{- if (.Values.grpc).enabled }}
+grpc: {containerPort: 8081, port: {{ .Values.grpc.port | default 8081 | int }}, appProtocol: {{ $tls | default "grpc" }}}
+{{- end }}
+{{- end -}}
+
 {{- define "murmurate.scheme" -}}
 {{ if .Values.tls.existingSecret }}https{{ else }}http{{ end }}
 {{- end -}}

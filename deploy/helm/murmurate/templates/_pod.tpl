@@ -76,6 +76,11 @@ spec:
       configMap:
         name: {{ quote . }}
     {{- end }}
+    {{- with include "murmurate.domainsName" . }}
+    - name: domains
+      configMap:
+        name: {{ quote . }}
+    {{- end }}
     {{- with .Values.tls.existingSecret }}
     - name: tls
       secret:

@@ -22,6 +22,10 @@
   "cluster.secret" $secret
   "cluster.secondary_secret" $secret
   "cluster.identity_key" $secret
+  "redis.listen" "set redis.enabled=true instead"
+  "grpc.listen" "set grpc.enabled=true instead"
+  "grpc.domains_dir" "set grpc.domains or grpc.domainsConfigMap instead"
+  "grpc.xds.headers" "it would be readable in the ConfigMap; set MURMURATE_GRPC_XDS_HEADERS from a Secret in extraEnv"
   "policies_dir" "set policiesConfigMap instead"
 -}}
 {{- range $path, $reason := $reserved -}}
@@ -38,6 +42,18 @@
 {{- range $i, $policy := ternary $policies (list $policies) (kindIs "slice" $policies) -}}
   {{- $path := printf "config.policies[%d]" $i -}}
   {{- include "murmurate.validatePolicy" (list $path $policy nil $.Values.persistence.enabled) -}}
+{{- end -}}
+
+{{- $sources := len (compact (list (.Values.grpc).domains (.Values.grpc).domainsConfigMap (($config.grpc).xds).address)) -}}
+{{- if and (.Values.grpc).enabled (ne $sources 1) -}}
+  {{- fail "grpc.enabled needs exactly one source of rules: grpc.domains, grpc.domainsConfigMap or config.grpc.xds.address" -}}
+{{- end -}}
+{{- $ports := dict (toString (int .Values.service.port)) "service" -}}
+{{- range $name, $listener := include "murmurate.listeners" . | fromYaml -}}
+  {{- with get $ports (toString $listener.port) -}}
+    {{- fail (printf "%s.port is the same as %s.port: change one of them" $name .) -}}
+  {{- end -}}
+  {{- $_ := set $ports (toString $listener.port) $name -}}
 {{- end -}}
 
 {{- if regexMatch "[:@][^/]*$" .Values.image.repository -}}

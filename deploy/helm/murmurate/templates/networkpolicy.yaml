@@ -28,4 +28,13 @@ spec:
       ports:
         - {port: 7380, protocol: TCP}
     {{- end }}
+    {{- $listeners := include "murmurate.listeners" . | fromYaml }}
+    {{- if and $listeners .Values.networkPolicy.clients }}
+    - from:
+        {{- toYaml .Values.networkPolicy.clients | nindent 8 }}
+      ports:
+        {{- range $listeners }}
+        - {port: {{ .containerPort }}, protocol: TCP}
+        {{- end }}
+    {{- end }}
 {{- end }}

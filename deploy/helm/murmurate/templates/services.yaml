@@ -14,6 +14,12 @@ spec:
     - name: {{ include "murmurate.scheme" . }}
       port: {{ int .Values.service.port }}
       targetPort: http
+    {{- range $name, $listener := include "murmurate.listeners" . | fromYaml }}
+    - name: {{ $name }}
+      port: {{ $listener.port }}
+      targetPort: {{ $name }}
+      appProtocol: {{ $listener.appProtocol }}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
