@@ -76,6 +76,9 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 		}
 		return cmp.Or(expires, debt) > 0
 	case SlidingWindow:
+		if isCounter(a) && isCounter(b) {
+			return unpackCounter(*a).Outranks(unpackCounter(*b), now.Wall)
+		}
 		return cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b), cmp.Compare(a.c, b.c)) > 0
 	case SlidingLog:
 		return a.a > b.a

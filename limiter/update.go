@@ -9,35 +9,32 @@ import (
 )
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
-// not know plain counters still replicates, hands off, saves and restores them. The three words
-// are ordered so that a merge prefers a counter with an expiry, then the later end, and then the
-// higher value:
+// not know plain counters still replicates, hands off and saves them. The three words are:
 //
-//	a  State.End, less noExpiryOffset if that is no expiry
-//	b  the upper half of the value, plus upperOffset
-//	c  the lower half of the value
+//	a  State.End
+//	b  counterMark, and below it the upper half of the value
+//	c  the lower half of the value, and below it a bit for State.Expires
 const (
 	counterAlgorithm = SlidingWindow
 	counterTag       = 0x636f756e74657231
-	noExpiryOffset   = 2 * counter.MaxExpiry
-	upperOffset      = 1<<31 + 1 // makes b positive; 0 would be an unused slot
+	// counterMark tells a merge, which has no tag, that a slot is a plain counter. It is far
+	// above MaxCount and below maxSpent.
+	counterMark = 0x05a5a5a5 << 32
 )
 
 func packCounter(c counter.State) state {
-	s := state{a: c.End, b: c.Value>>32 + upperOffset, c: c.Value & math.MaxUint32}
-	if !c.Expires {
-		s.a -= noExpiryOffset
+	s := state{a: c.End, b: counterMark | c.Value>>32&math.MaxUint32, c: c.Value & math.MaxUint32 << 1}
+	if c.Expires {
+		s.c |= 1
 	}
 	return s
 }
 
 func unpackCounter(s state) counter.State {
-	c := counter.State{Value: (s.b-upperOffset)<<32 | s.c, End: s.a, Expires: s.a >= 0}
-	if !c.Expires {
-		c.End += noExpiryOffset
-	}
-	return c
+	return counter.State{Value: s.b<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
 }
+
+func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 
 // checkUpdate is [Call.check] for an Update.
 func (c *Call) checkUpdate(results int) error {

@@ -60,17 +60,19 @@ func TestPlainCountersAreHandedOverWhole(t *testing.T) {
 
 func TestMergingPlainCounters(t *testing.T) {
 	t.Parallel()
+	later := limiter.At(counterNow.Wall + int64(100*time.Millisecond))
 	for name, c := range map[string][2]counter.Op{ // the first must win
 		"the higher value":   {setCounter(3, 500), setCounter(-4, 500)},
-		"the later window":   {setCounter(1, 900), setCounter(50, 500)},
+		"the fuller window":  {setCounter(50, 500), setCounter(1, 900)},
+		"one that exists":    {setCounter(1, 900), setCounter(50, 100)},
 		"one with an expiry": {setCounter(1, 500), setCounter(50, counter.NoExpiry)},
 	} {
 		for i := range c {
 			table := counterTable(c[i])
-			if err := table.Deposit(counterNow, 0, counterTable(c[1-i]).Withdraw(counterNow, 0)); err != nil {
+			if err := table.Deposit(later, 0, counterTable(c[1-i]).Withdraw(counterNow, 0)); err != nil {
 				t.Fatal(err)
 			}
-			if got := readCounter(t, table, counterNow).Value; got != c[0].Value {
+			if got := readCounter(t, table, later).Value; got != c[0].Value {
 				t.Errorf("%s: got %d", name, got)
 			}
 		}

@@ -18,6 +18,21 @@ type State struct {
 
 func (s State) exists(now int64) bool { return s.End > now/nsPerMs }
 
+// Outranks reports whether a merge at now keeps s rather than other, as when both sides of a
+// network split have counted. It prefers a counter that exists, then one with an expiry, then the
+// higher value, and then the later end.
+func (s State) Outranks(other State, now int64) bool {
+	switch {
+	case s.exists(now) != other.exists(now):
+		return s.exists(now)
+	case s.Expires != other.Expires:
+		return s.Expires
+	case s.Value != other.Value:
+		return s.Value > other.Value
+	}
+	return s.End > other.End
+}
+
 // Apply runs op on s at now, in Unix ns, and returns the next state.
 func (op *Op) Apply(s State, now int64) (State, Result) {
 	r := Result{Existed: s.exists(now)}
