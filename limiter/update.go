@@ -9,20 +9,21 @@ import (
 )
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
-// not know plain counters still replicates, hands off, saves and restores them. The three words
-// are ordered so that a merge keeps the counter that ends later, or else the higher value:
+// not know plain counters still replicates, hands off and saves them. The three words are:
 //
 //	a  State.End
-//	b  the upper half of the value, offset to be positive
-//	c  the lower half of the value, then a bit for State.Expires
+//	b  counterMark, and below it the upper half of the value
+//	c  the lower half of the value, and below it a bit for State.Expires
 const (
 	counterAlgorithm = SlidingWindow
 	counterTag       = 0x636f756e74657231
-	upperOffset      = 1<<31 + 1 // never 0, which would be an unused slot
+	// counterMark tells a merge, which has no tag, that a slot is a plain counter. It is far
+	// above MaxCount and below maxSpent.
+	counterMark = 0x05a5a5a5 << 32
 )
 
 func packCounter(c counter.State) state {
-	s := state{a: c.End, b: c.Value>>32 + upperOffset, c: c.Value & math.MaxUint32 << 1}
+	s := state{a: c.End, b: counterMark | c.Value>>32&math.MaxUint32, c: c.Value & math.MaxUint32 << 1}
 	if c.Expires {
 		s.c |= 1
 	}
@@ -30,8 +31,10 @@ func packCounter(c counter.State) state {
 }
 
 func unpackCounter(s state) counter.State {
-	return counter.State{Value: (s.b-upperOffset)<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
+	return counter.State{Value: s.b<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
 }
+
+func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 
 // checkUpdate is [Call.check] for an Update.
 func (c *Call) checkUpdate(results int) error {
