@@ -75,7 +75,7 @@ internal/topkeys                 < limiter
 internal/listenerlabel           <
 internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
-internal/resp                    < limiter policy internal/counter internal/decide internal/logsample
+internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
 httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth

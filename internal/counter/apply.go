@@ -81,7 +81,11 @@ func (op *Op) add(s State, now int64) (State, bool) {
 	if (!exact || sum < low || sum > high) && op.Flags&Saturate == 0 {
 		return s, false
 	}
-	if s.Value = min(max(sum, low), high); s.End == 0 {
+	sum = min(max(sum, low), high)
+	if applied := sum - s.Value; (applied < 0) != (sum < s.Value) {
+		return s, false // the distance to the bound overflows
+	}
+	if s.Value = sum; s.End == 0 {
 		s.End = op.endOfLife(now)
 	}
 	s, _ = op.expire(s, now)

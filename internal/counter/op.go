@@ -31,6 +31,7 @@ const (
 	// Bounded makes an Add respect Min and Max.
 	Bounded Flags = 1 << iota
 	// Saturate makes an Add stop at the bound, or at the end of int64, instead of doing nothing.
+	// It still does nothing if the counter is so far outside the bounds that the change overflows.
 	Saturate
 	// IfMissing and IfExists are conditions of a Set.
 	IfMissing

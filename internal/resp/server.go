@@ -2,14 +2,18 @@ package resp
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/logsample"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -52,12 +56,30 @@ type Server struct {
 	tokens  atomic.Pointer[tokenSet]
 	maxLife atomic.Int64 // ms
 
-	mu sync.Mutex
+	// ctx ends at Close.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	started  time.Time
+	lastID   atomic.Int64
+	held     atomic.Int64 // bytes that count towards maxHeld
+	warnings logsample.Sampler[string]
+
+	mu        sync.Mutex
+	closed    bool
+	listeners map[net.Listener]struct{}
+	conns     map[*conn]struct{}
+	running   sync.WaitGroup // counts conns
+	watchdog  *time.Timer    // nil while there are no connections
 }
 
 // New returns a server that has no listener yet.
 func New(o Options) *Server {
-	s := &Server{options: o}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	s := &Server{options: o, started: time.Now(), listeners: map[net.Listener]struct{}{}, conns: map[*conn]struct{}{}}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.SetTokens(o.Tokens, o.CheckTokens)
 	s.SetMaxLife(o.MaxLife)
 	return s
@@ -72,20 +94,130 @@ func (s *Server) SetMaxLife(d time.Duration) {
 // Serve accepts connections on l until Shutdown or Close, and then returns [ErrServerClosed].
 // It closes l. TLS and a limit on connections are up to l. Its connections should have a
 // CloseWrite method, as those of TCP and TLS do, so that a client learns of a close at once.
-func (s *Server) Serve(l net.Listener) error { return errors.Join(l.Close(), ErrServerClosed) }
+func (s *Server) Serve(l net.Listener) error {
+	s.mu.Lock()
+	closed := s.closed
+	s.listeners[l] = struct{}{}
+	s.mu.Unlock()
+	defer func() { _ = l.Close() }()
+	for !closed {
+		socket, err := l.Accept()
+		if err == nil {
+			s.admit(socket)
+			continue
+		}
+		s.mu.Lock()
+		closed = s.closed
+		s.mu.Unlock()
+		switch {
+		case closed:
+		case errors.Is(err, net.ErrClosed):
+			return err
+		default: // such as a lack of file descriptors, which passes
+			s.warn("cannot accept a Redis connection", "error", err)
+			time.Sleep(acceptRetry)
+		}
+	}
+	return ErrServerClosed
+}
+
+func (s *Server) admit(socket net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		abort(socket)
+		return
+	}
+	c := newConn(s, socket)
+	s.conns[c] = struct{}{}
+	s.running.Add(1)
+	if s.watchdog == nil {
+		s.watchdog = time.AfterFunc(watchInterval, s.watch)
+	}
+	go c.start()
+}
+
+func (s *Server) forget(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c)
+	s.running.Done()
+}
+
+// watch finds the connections that are blocked in a write. One timer for all of them saves each
+// write a deadline of its own.
+func (s *Server) watch() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) == 0 {
+		s.watchdog = nil
+		return
+	}
+	for c := range s.conns {
+		c.relieveIfBlocked()
+	}
+	s.watchdog.Reset(watchInterval)
+}
+
+// warn logs a message that clients can cause, at most once in ten seconds.
+func (s *Server) warn(message string, args ...any) {
+	if skipped, due := s.warnings.Due(message, time.Now()); due {
+		s.options.Logger.Warn(message, append(args, "skipped", skipped)...)
+	}
+}
 
 // Drain asks the clients that are connected now to move: each connection closes once it is
 // between commands, outside a transaction, and has been sent its replies. Connections that are
 // accepted later are served until Shutdown. Drain does not wait.
-func (s *Server) Drain() {}
+func (s *Server) Drain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		c.drain()
+	}
+}
 
 // Shutdown closes the listeners, drains all connections and waits for them. If ctx ends first,
 // it calls Close and returns the context's error.
-func (s *Server) Shutdown(ctx context.Context) error { return ctx.Err() }
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stopListening()
+	s.Drain()
+	stop := context.AfterFunc(ctx, func() { _ = s.Close() })
+	s.running.Wait()
+	if !stop() {
+		return ctx.Err()
+	}
+	return s.Close()
+}
 
 // Close closes the listeners and all connections at once, and waits for their goroutines.
-func (s *Server) Close() error { s.mu.Lock(); defer s.mu.Unlock(); return nil }
+func (s *Server) Close() error {
+	s.stopListening()
+	s.mu.Lock()
+	for c := range s.conns {
+		abort(c.socket)
+	}
+	s.mu.Unlock()
+	s.cancel()
+	s.running.Wait()
+	return nil
+}
 
-// CommandNames returns the names by which [Hooks.Commands] counts, in lower case. The list is
-// fixed. Its first entry, "unknown", stands for every other command and for malformed input.
-func CommandNames() []string { return []string{"unknown"} }
+func (s *Server) stopListening() {
+	s.mu.Lock()
+	s.closed = true
+	listeners := slices.Collect(maps.Keys(s.listeners))
+	clear(s.listeners)
+	s.mu.Unlock()
+	for _, l := range listeners {
+		_ = l.Close()
+	}
+}
+
+// abort closes a socket without TLS's closing message, which could block.
+func abort(socket net.Conn) {
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	_ = socket.Close()
+}
