@@ -72,3 +72,21 @@ func limitDuration(ctx context.Context, info *tap.Info) (context.Context, error)
 	}
 	return ctx, nil
 }
+
+// checkRequest refuses a request that is incomplete or too large.
+func checkRequest(request *rls.RateLimitRequest) error {
+	switch n := len(request.GetDescriptors()); {
+	case request.GetDomain() == "":
+		return errNoDomain
+	case n == 0:
+		return errNoDescriptors
+	case n > maxDescriptors:
+		return status.Errorf(codes.InvalidArgument, "the request has %d descriptors: send at most %d", n, maxDescriptors)
+	}
+	for i, d := range request.GetDescriptors() {
+		if n := len(d.GetEntries()); n > maxEntries {
+			return status.Errorf(codes.InvalidArgument, "descriptors[%d] has %d entries: send at most %d", i, n, maxEntries)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package envoy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// takeLimits counts the descriptors that go through the limiter, which charges nothing for a
+// denial.
+func (c *call) takeLimits(ctx context.Context, deadline time.Time) error {
+	// One quota with room is enough, which the limiter cannot express. So quotas are taken apart
+	// from the rest, and a look beforehand spares the rest if all quotas are used up.
+	if c.settings.AllOrNothing && slices.ContainsFunc(c.descriptors, func(d descriptor) bool { return d.counted() && c.isQuota(&d) }) {
+		halfway := deadline
+		if !deadline.IsZero() {
+			halfway = deadline.Add(-time.Until(deadline) / 2)
+		}
+		if err := c.askLimiter(ctx, halfway, limiter.Peek); err != nil || c.overLimit() {
+			return err
+		}
+	}
+	return c.askLimiter(ctx, deadline, limiter.Take)
+}
+
+func (c *call) askLimiter(ctx context.Context, deadline time.Time, op limiter.Op) error {
+	var asks []cluster.Ask
+	var asked []*descriptor
+	for i := range c.descriptors {
+		if d := &c.descriptors[i]; d.treatment == byLimiter {
+			asked = append(asked, d)
+			asks = append(asks, cluster.Ask{
+				Call:    &limiter.Call{Op: op, Subject: d.key, Charges: []limiter.Charge{d.charge()}},
+				Results: make([]limiter.Result, 1),
+				// Such an ask is taken by itself, unless the others deny.
+				Shadow: !c.settings.AllOrNothing || d.rule.Shadow || d.refund || c.isQuota(d),
+			})
+		}
+	}
+	if err := c.engine.Limit(ctx, deadline, asks); err != nil {
+		return err
+	}
+	for i, d := range asked {
+		r := &asks[i].Results[0]
+		reset := r.ResetAfter
+		switch {
+		case !r.Allowed && r.RetryAfter > 0 && !r.Contended:
+			reset = r.RetryAfter
+		case asks[i].Call.Charges[0].Limit.Algorithm == limiter.FixedWindow:
+			reset = d.window.rest(c.engine.Now()) // also for an unused counter
+		}
+		d.setResult(!r.Allowed, r.Remaining, reset, r.Source)
+	}
+	return nil
+}
+
+// charge returns what d asks of the limiter. That takes nothing back without a receipt, so a
+// refund only reads.
+func (d *descriptor) charge() limiter.Charge {
+	limit := d.rule.Limit
+	if limit == nil || limit.Algorithm == limiter.FixedWindow {
+		limit = d.window.limit(d.amount)
+	}
+	charge := limiter.Charge{Limit: limit, Tag: limit.Tag()}
+	if !d.refund {
+		charge.Cost = min(d.cost, limiter.MaxCount)
+	}
+	return charge
+}

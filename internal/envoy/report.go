@@ -1,0 +1,62 @@
+package envoy
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+
+	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// report tells the metrics, the dashboard and the top keys about a request. Labels come only from
+// the configuration.
+func (c *call) report(began time.Duration, over bool) {
+	denied, outcome := over && !c.settings.ShadowMode, decide.Allowed
+	for i := range c.descriptors {
+		d := &c.descriptors[i]
+		if !d.counted() {
+			continue
+		}
+		decision := decide.Decision{
+			Label: c.domain.label, Limit: d.rule.Label, Fingerprint: d.key, Key: c.keyText(c.request.GetDescriptors()[i]),
+			Outcome: decide.Allowed, Source: d.source,
+		}
+		switch {
+		case denied && d.denies():
+			decision.Outcome, outcome = decide.Denied, decide.Denied
+		case d.over:
+			if decision.Outcome = decide.ShadowDenied; !denied {
+				outcome = decide.ShadowDenied
+			}
+		}
+		c.decisions = append(c.decisions, decision)
+	}
+	if len(c.decisions) == 0 {
+		c.decisions = append(c.decisions, decide.Decision{Label: c.domain.label, Outcome: decide.Allowed, Source: limiter.SourceNone})
+	}
+	c.engine.Report(began, outcome, c.decisions...)
+}
+
+// reportFailure reports a request that gets an error.
+func (c *call) reportFailure(ctx context.Context, began time.Duration, err error) {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		c.engine.ObserveCheck(ctx, began, err)
+		return
+	}
+	c.engine.Report(began, decide.Failed, decide.Decision{Label: c.domain.label, Outcome: decide.Failed, Source: limiter.SourceFailClosed})
+}
+
+// keyText returns a descriptor as the top keys show it: "key=value,key=value".
+func (c *call) keyText(wire *common.RateLimitDescriptor) string {
+	c.text = c.text[:0]
+	for i, entry := range wire.GetEntries() {
+		if i > 0 {
+			c.text = append(c.text, ',')
+		}
+		c.text = append(append(append(c.text, entry.GetKey()...), '='), entry.GetValue()...)
+	}
+	return string(c.text)
+}
