@@ -103,6 +103,7 @@ config                           < . policy limiter cluster internal/resources i
 internal/replay                  < cluster config limiter policy internal/accesslog internal/identitykey internal/logrequest internal/logsort
 internal/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
 server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
+internal/servertest              < server internal/testcert
 internal/listeners               < . config httpapi internal/metrictap
 server/redis                     < . config internal/decide internal/listeners internal/metrictap internal/resp
 server/envoy                     < config httpapi internal/decide internal/envoy internal/envoy/rules internal/envoy/xds internal/listeners internal/metrictap

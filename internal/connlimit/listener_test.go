@@ -1,0 +1,61 @@
+package connlimit
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+)
+
+func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
+	t.Parallel()
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := Listen(socket, 2, slog.New(slog.DiscardHandler))
+	accepted := make(chan *conn)
+	go func() {
+		defer close(accepted)
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			accepted <- c.(*conn)
+		}
+	}()
+	defer func() { l.Close(); <-accepted }()
+	dial := func() net.Conn {
+		c, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { c.Close() })
+		c.SetDeadline(time.Now().Add(30 * time.Second))
+		return c
+	}
+	expectClosed := func(name string, c net.Conn) {
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("the %s connection: got %v, want EOF", name, err)
+		}
+	}
+
+	idleClient, idle := dial(), <-accepted
+	_, busy := dial(), <-accepted
+	idle.lastWrite.Store(int64(time.Hour))
+	busy.lastWrite.Store(int64(time.Hour))
+	expectClosed("surplus", dial())
+
+	idle.lastWrite.Store(-int64(time.Minute))
+	busy.lastWrite.Store(-int64(time.Hour))
+	busy.Write([]byte("reply"))
+	_, next := dial(), <-accepted
+	expectClosed("idle", idleClient)
+	if open, dropped := l.Stats(); open != 2 || dropped != 2 {
+		t.Errorf("%d open and %d dropped, want 2 and 2", open, dropped)
+	}
+	busy.Close()
+	next.Close()
+	if open, _ := l.Stats(); open != 0 {
+		t.Errorf("%d open after Close", open)
+	}
+}

@@ -1,0 +1,20 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/listenerlabel"
+	"github.com/murmurate/murmurate/internal/race"
+)
+
+func TestReportDoesNotAllocate(t *testing.T) {
+	if race.Enabled {
+		t.Skip("the race detector allocates")
+	}
+	engine := decide.Of(startWith(t, testOptions(t, "top: {reveal_keys: true}")).Node())
+	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key("envoy", "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
+	if n := testing.AllocsPerRun(1000, func() { engine.Report(engine.Stopwatch(), decide.Denied, d, d) }); n != 0 {
+		t.Errorf("Report allocates %v times", n)
+	}
+}
