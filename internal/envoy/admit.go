@@ -35,6 +35,9 @@ func (s *Server) service() *grpc.ServiceDesc {
 }
 
 func (s *Server) handle(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC's signature
+	if s.request != nil {
+		s.request()
+	}
 	if err := s.authorize(ctx); err != nil {
 		return nil, err
 	}

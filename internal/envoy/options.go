@@ -22,6 +22,8 @@ type Options struct {
 	MaxConnectionAge time.Duration
 	// Ready reports whether the node is ready. Only health checks call it. Nil: always.
 	Ready func() bool
+	// Request, if not nil, is called at the start of each ShouldRateLimit over gRPC.
+	Request func()
 	// Logger receives refused tokens. Nil: nothing is logged.
 	Logger *slog.Logger
 }

@@ -23,6 +23,7 @@ func (c *call) report(began time.Duration, over bool) {
 		decision := decide.Decision{
 			Label: c.domain.label, Limit: d.rule.Label, Fingerprint: d.key, Key: c.keyText(c.request.GetDescriptors()[i]),
 			Outcome: decide.Allowed, Source: d.source,
+			NearLimit: d.remaining < d.amount && d.remaining <= d.amount/10,
 		}
 		switch {
 		case denied && d.denies():

@@ -36,10 +36,11 @@ const (
 
 // Server is the rate limit service of one node. It is safe for concurrent use.
 type Server struct {
-	engine *decide.Engine
-	ready  func() bool
-	log    *slog.Logger
-	grpc   *grpc.Server
+	engine  *decide.Engine
+	ready   func() bool
+	request func()
+	log     *slog.Logger
+	grpc    *grpc.Server
 
 	settings atomic.Pointer[settings]
 	rules    atomic.Pointer[ruleSet] // nil until SetRules
@@ -56,7 +57,7 @@ type Server struct {
 // which end with [Server.Shutdown] or [Server.Close].
 func New(o Options) *Server {
 	s := &Server{
-		engine: o.Engine, ready: o.Ready, log: o.Logger,
+		engine: o.Engine, ready: o.Ready, request: o.Request, log: o.Logger,
 		draining: make(chan struct{}), stopping: make(chan struct{}),
 	}
 	if s.log == nil {
@@ -95,7 +96,7 @@ func New(o Options) *Server {
 func (s *Server) SetRules(set *rules.Set) { s.rules.Store(newRuleSet(set)) }
 
 // Serve accepts gRPC connections on l, and closes l when it returns. It returns nil after
-// [Server.Shutdown] or [Server.Close].
+// [Server.Shutdown] or [Server.Close]. Open connections outlast an error of l.
 func (s *Server) Serve(l net.Listener) error {
 	if err := s.grpc.Serve(l); !errors.Is(err, grpc.ErrServerStopped) {
 		return err

@@ -1,0 +1,92 @@
+package envoy_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+
+	"github.com/murmurate/murmurate/internal/envoy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+const daily = `
+- {key: a, rate_limit: {unit: day, requests_per_unit: 30}}
+- {key: b, rate_limit: {unit: day, requests_per_unit: 300}}
+- {key: t, rate_limit: {algorithm: sliding_window, unit: day, requests_per_unit: 30}}
+- {key: q, quota_mode: true, rate_limit: {unit: day, requests_per_unit: 30}}
+`
+
+func serveAll(t *testing.T, c *testcluster.Cluster, allOrNothing bool) (services []*service) {
+	t.Helper()
+	for _, node := range c.Nodes() {
+		s := serve(t, node.Node, envoy.Options{Settings: envoy.Settings{AllOrNothing: allOrNothing}})
+		s.load(daily)
+		services = append(services, s)
+	}
+	return services
+}
+
+func TestClusterAdmitsExactlyTheLimit(t *testing.T) {
+	bothWays(t, func(t *testing.T, allOrNothing bool) {
+		testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+			services := serveAll(t, c, allOrNothing)
+			var admitted atomic.Int32
+			var callers sync.WaitGroup
+			for i := range 90 {
+				callers.Go(func() {
+					response, err := services[i%3].client.ShouldRateLimit(t.Context(), request(desc("a=1"), desc("b=1")))
+					if err != nil {
+						t.Error(err)
+					} else if response.GetOverallCode() == rls.RateLimitResponse_OK {
+						admitted.Add(1)
+					}
+				})
+			}
+			callers.Wait()
+			if admitted.Load() != 30 {
+				t.Errorf("admitted %d, want 30", admitted.Load())
+			}
+			services[0].expect(map[bool]string{false: "OK: OK 210/300", true: "OK: OK 270/300"}[allOrNothing], costing("b=1", 0))
+		})
+	})
+}
+
+func TestDeadlineIsMetWhenAnOwnerDoesNotAnswer(t *testing.T) {
+	bothWays(t, func(t *testing.T, allOrNothing bool) {
+		testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+			s := serveAll(t, c, allOrNothing)[0]
+			s.expect("OK: OK 29/30", desc("a=connect"))
+			c.Pause("n2")
+			const keys = 20
+			var slowest time.Duration
+			for i := range keys {
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+				began := time.Now()
+				response, err := s.client.ShouldRateLimit(ctx, request(desc(fmt.Sprint("a=", i)), desc(fmt.Sprint("t=", i)), desc(fmt.Sprint("q=", i))))
+				cancel()
+				if err != nil || response.GetOverallCode() != rls.RateLimitResponse_OK {
+					t.Fatalf("key %d: %v, %v", i, response, err)
+				}
+				slowest = max(slowest, time.Since(began))
+			}
+			if slowest < 10*time.Millisecond || slowest > 15*time.Millisecond {
+				t.Errorf("the slowest call took %v, want it to wait for the owner, but for at most 15ms", slowest)
+			}
+
+			c.Resume("n2")
+			time.Sleep(10 * time.Second)
+			for i := range keys {
+				// A call that timed out may reach the owner as well as the local count.
+				response := s.call(request(costing(fmt.Sprint("a=", i), 0)))
+				if left := response.GetStatuses()[0].GetLimitRemaining(); left != 29 && left != 28 {
+					t.Errorf("key %d has %d left after reconciling", i, left)
+				}
+			}
+		})
+	})
+}
