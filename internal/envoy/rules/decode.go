@@ -58,7 +58,8 @@ func (p *parser) descriptor(n *yaml.Node, d *Descriptor) {
 		case "share_threshold":
 			d.ShareThreshold = p.boolean(key, value)
 		case "detailed_metric", "value_to_metric":
-			if p.boolean(key, value) {
+			if p.boolean(key, value) && !p.warnedOfMetrics {
+				p.warnedOfMetrics = true
 				p.warnf(key, "%s has no effect, because metrics never hold values from requests: add a descriptor for each value to tell apart", key.Value)
 			}
 		case "metadata":
@@ -77,12 +78,13 @@ func (p *parser) rateLimit(field, n *yaml.Node, l *RateLimit) *RateLimit {
 		l = new(RateLimit)
 	}
 	l.Line = field.Line
+	hasAmount := l.RequestsPerUnit > 0
 	for key, value := range pairs(n) {
 		switch key.Value {
 		case "unit":
 			l.Unit, l.UnitLine = p.text(key, value), key.Line
 		case "requests_per_unit":
-			l.RequestsPerUnit = p.number(key, value)
+			l.RequestsPerUnit, hasAmount = p.number(key, value), !isNull(value)
 		case "unlimited":
 			l.Unlimited = p.boolean(key, value)
 		case "name":
@@ -96,6 +98,9 @@ func (p *parser) rateLimit(field, n *yaml.Node, l *RateLimit) *RateLimit {
 		default:
 			p.misplaced(key)
 		}
+	}
+	if !hasAmount && !l.Unlimited {
+		p.warnf(field, "requests_per_unit is missing, so this rule denies every hit: set it, to 0 if that is meant")
 	}
 	return l
 }

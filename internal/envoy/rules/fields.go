@@ -106,9 +106,10 @@ func (p *parser) checkValue(field string, n *yaml.Node) {
 	}
 }
 
+var letters = strings.NewReplacer("_", "", "-", "", " ", "")
+
 // advice says what to do about an unknown field.
 func advice(unknown string) string {
-	letters := strings.NewReplacer("_", "", "-", "", " ", "")
 	wanted := strings.TrimSuffix(letters.Replace(strings.ToLower(unknown)), "s")
 	for _, name := range fieldNames {
 		if strings.TrimSuffix(letters.Replace(name), "s") == wanted {

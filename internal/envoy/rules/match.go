@@ -52,7 +52,7 @@ func AppendKey[E Entry](d *Domain, entries []E, dst []byte) []byte {
 // appendHead and appendText define the names of counters. All nodes of a cluster must
 // agree on them, also across versions.
 func appendHead(dst []byte, d *Domain, entries int) []byte {
-	return binary.AppendUvarint(appendText(dst, d.name), uint64(entries)) //nolint:gosec // a length
+	return binary.AppendUvarint(appendText(dst, d.name), uint64(entries))
 }
 
 func appendText(dst []byte, s string) []byte {

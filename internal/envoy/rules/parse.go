@@ -29,6 +29,7 @@ func Parse(name string, data []byte) (Config, error) {
 type parser struct {
 	source           string
 	errors, warnings problems
+	warnedOfMetrics  bool
 }
 
 func (p *parser) errorf(at *yaml.Node, format string, args ...any) {
@@ -84,7 +85,7 @@ func (p *parser) syntaxError(e *configfile.Error) {
 	if e.Line > 0 {
 		detail = fmt.Sprintf("line %d: %s", e.Line, detail)
 	}
-	p.errors.addf(p.source, e.Line, "error loading config file: yaml: %s", detail)
+	p.errors.add(Problem{p.source, e.Line, "error loading config file: yaml: " + printable(detail, 2*maxQuoted)})
 }
 
 func (p *parser) warnOfMoreDocuments(decoder *yaml.Decoder) {

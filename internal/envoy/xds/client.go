@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/resolver"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/murmurate/murmurate/internal/envoy/rules"
@@ -28,7 +30,7 @@ type Options struct {
 	Address string
 	// NodeID selects the rules on the server (CONFIG_GRPC_XDS_NODE_ID). Empty is "default".
 	NodeID string
-	// NodeMetadata is a JSON object, or empty (CONFIG_GRPC_XDS_NODE_METADATA).
+	// NodeMetadata is "key=value,key=value", or empty (CONFIG_GRPC_XDS_NODE_METADATA).
 	NodeMetadata string
 	// Headers are sent when a stream opens (CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS).
 	Headers map[string]string
@@ -86,18 +88,31 @@ func New(o Options) (*Client, error) {
 	if o.Address == "" {
 		return nil, errors.New("the xDS server has no address: give its host:port")
 	}
-	c := &Client{options: o, sleep: sleep, node: &corev3.Node{Id: cmp.Or(o.NodeID, "default"), UserAgentName: "murmurate"}}
-	if o.NodeMetadata != "" {
-		c.node.Metadata = new(structpb.Struct)
-		if err := c.node.Metadata.UnmarshalJSON([]byte(o.NodeMetadata)); err != nil {
-			return nil, fmt.Errorf(`the xDS node metadata must be a JSON object such as {"zone": "a"}: %w`, err)
-		}
+	if scheme, _, ok := strings.Cut(o.Address, "://"); ok && resolver.Get(scheme) == nil {
+		return nil, fmt.Errorf("invalid xDS server address %q: give host:port without a scheme", o.Address)
 	}
+	metadata, err := parseMetadata(o.NodeMetadata)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{options: o, sleep: sleep, node: &corev3.Node{Id: cmp.Or(o.NodeID, "default"), Metadata: metadata, UserAgentName: "murmurate"}}
 	conn, err := c.newConn()
 	if err != nil {
 		return nil, fmt.Errorf("invalid xDS server address %q: %w", o.Address, err)
 	}
 	return c, conn.Close()
+}
+
+func parseMetadata(text string) (*structpb.Struct, error) {
+	fields := make(map[string]any)
+	for entry := range strings.SplitSeq(text, ",") {
+		if key, value, ok := strings.Cut(entry, "="); ok {
+			fields[key] = value
+		} else if entry != "" {
+			return nil, fmt.Errorf("invalid xDS node metadata %q: write key=value,key=value", entry)
+		}
+	}
+	return structpb.NewStruct(fields)
 }
 
 // newConn returns a connection that dials when it is first used.

@@ -39,7 +39,7 @@ func (c *Client) subscribe(ctx context.Context) error {
 	// The first request names no version, even after a reconnect. Envoy Gateway numbers its
 	// versions from 1 when it starts, so the same version may stand for other rules.
 	request := &discoveryv3.DiscoveryRequest{Node: c.node, TypeUrl: typeURL}
-	var rejected *string // the version of the last response, if it was rejected
+	rejected := "" // the version and error of the last response, if it was rejected
 	for {
 		// After io.EOF, Recv returns the reason.
 		if err := stream.Send(request); err != nil && !errors.Is(err, io.EOF) {
@@ -53,16 +53,16 @@ func (c *Client) subscribe(ctx context.Context) error {
 			Node: c.node, TypeUrl: typeURL, VersionInfo: request.GetVersionInfo(), ResponseNonce: response.GetNonce(),
 		}
 		if err = c.accept(ctx, response); err == nil {
-			request.VersionInfo, rejected = response.GetVersionInfo(), nil
+			request.VersionInfo, rejected = response.GetVersionInfo(), ""
 			continue
 		}
 		request.ErrorDetail = status.New(codes.InvalidArgument, err.Error()).Proto()
-		if rejected != nil && *rejected == response.GetVersionInfo() {
+		if this := response.GetVersionInfo() + "\n" + err.Error(); this == rejected {
 			c.sleep(ctx, repeatPause)
 		} else {
+			rejected = this
 			c.reject(ctx, response, err)
 		}
-		rejected = new(response.GetVersionInfo())
 	}
 }
 
