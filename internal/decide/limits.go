@@ -21,13 +21,17 @@ func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []cluster.A
 		defer cancel()
 	}
 	e.DoAll(ctx, asks, func(i int) {
-		a, mode := &asks[i], policy.Local
-		if cancelled(ctx) {
+		a, mode, cause := &asks[i], policy.Local, asks[i].Err
+		switch op := a.Call.Op; {
+		case op == limiter.Confirm || op == limiter.Cancel:
+			// The hold is in the share. If the owner got one too, that lapses uncharged.
+			cause = cluster.ErrNoOwner
+		case cancelled(ctx):
 			mode = policy.Deny
-		} else if !a.Call.Op.OfHold() || a.Call.Op == limiter.Hold {
-			e.outages.report(e.options.View().OwnerID(a.Call.Subject), a.Err)
+		default:
+			e.outages.report(e.options.View().OwnerID(a.Call.Subject), cause)
 		}
-		e.failureMode(mode, a.Err, &scratch{call: *a.Call, results: a.Results})
+		e.failureMode(mode, cause, &scratch{call: *a.Call, results: a.Results})
 	})
 	for i := range asks {
 		if a := &asks[i]; a.Err != nil && a.Results[0].Source == limiter.SourceFailClosed {

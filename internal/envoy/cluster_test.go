@@ -81,11 +81,8 @@ func TestDeadlineIsMetWhenAnOwnerDoesNotAnswer(t *testing.T) {
 			c.Resume("n2")
 			time.Sleep(10 * time.Second)
 			for i := range keys {
-				// A call that timed out may reach the owner as well as the local count.
-				response := s.call(request(costing(fmt.Sprint("a=", i), 0)))
-				if left := response.GetStatuses()[0].GetLimitRemaining(); left != 29 && left != 28 {
-					t.Errorf("key %d has %d left after reconciling", i, left)
-				}
+				s.expect("OK: OK 29/30, OK 29/30, OK 29/30",
+					costing(fmt.Sprint("a=", i), 0), costing(fmt.Sprint("t=", i), 0), costing(fmt.Sprint("q=", i), 0))
 			}
 		})
 	})
