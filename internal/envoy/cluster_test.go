@@ -56,34 +56,53 @@ func TestClusterAdmitsExactlyTheLimit(t *testing.T) {
 	})
 }
 
+// callWithin20ms calls with Envoy's default deadline, and returns how long the answer took.
+func (s *service) callWithin20ms(descriptors ...*descriptor) time.Duration {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Millisecond)
+	defer cancel()
+	began := time.Now()
+	response, err := s.client.ShouldRateLimit(ctx, request(descriptors...))
+	if err != nil || response.GetOverallCode() != rls.RateLimitResponse_OK {
+		s.t.Fatalf("%v: %v, %v", descriptors, response, err)
+	}
+	return time.Since(began)
+}
+
 func TestDeadlineIsMetWhenAnOwnerDoesNotAnswer(t *testing.T) {
 	bothWays(t, func(t *testing.T, allOrNothing bool) {
-		testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 			s := serveAll(t, c, allOrNothing)[0]
-			s.expect("OK: OK 29/30", desc("a=connect"))
 			c.Pause("n2")
-			const keys = 20
 			var slowest time.Duration
-			for i := range keys {
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-				began := time.Now()
-				response, err := s.client.ShouldRateLimit(ctx, request(desc(fmt.Sprint("a=", i)), desc(fmt.Sprint("t=", i)), desc(fmt.Sprint("q=", i))))
-				cancel()
-				if err != nil || response.GetOverallCode() != rls.RateLimitResponse_OK {
-					t.Fatalf("key %d: %v, %v", i, response, err)
-				}
-				slowest = max(slowest, time.Since(began))
+			for i := range 10 {
+				slowest = max(slowest, s.callWithin20ms(desc(fmt.Sprint("a=", i)), desc(fmt.Sprint("t=", i)), desc(fmt.Sprint("q=", i))))
 			}
 			if slowest < 10*time.Millisecond || slowest > 15*time.Millisecond {
 				t.Errorf("the slowest call took %v, want it to wait for the owner, but for at most 15ms", slowest)
 			}
-
-			c.Resume("n2")
-			time.Sleep(10 * time.Second)
-			for i := range keys {
-				s.expect("OK: OK 29/30, OK 29/30, OK 29/30",
-					costing(fmt.Sprint("a=", i), 0), costing(fmt.Sprint("t=", i), 0), costing(fmt.Sprint("q=", i), 0))
+			for i := range 10 { // the calls were counted
+				if summary(s.call(request(costing(fmt.Sprint("a=", i), 30)))) != "OVER: OVER 0/30" {
+					t.Errorf("key %d still has its whole limit", i)
+				}
 			}
 		})
+	})
+}
+
+// The owner charges nothing for a hold that it answers too late, so the node must report it.
+func TestDeadlineMissedByAHoldIsReconciled(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		s := serveAll(t, c, true)[0]
+		c.Pause("n2")
+		for i := range 10 {
+			s.callWithin20ms(desc(fmt.Sprint("a=", i)), desc(fmt.Sprint("b=", i))) // the smaller limit is held
+		}
+		c.Resume("n2")
+		time.Sleep(time.Second)
+		for i := range 10 {
+			s.expect("OK: OK 29/30", costing(fmt.Sprint("a=", i), 0))
+		}
 	})
 }
