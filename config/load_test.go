@@ -315,6 +315,7 @@ func TestPrintReadsBack(t *testing.T) {
 		"MURMURATE_HTTP_AUTH_TOKENS=0123456789abcdef,fedcba9876543210==",
 		"MURMURATE_HTTP_CHECK_TOKENS=check-0123456789",
 		"MURMURATE_HTTP_JWT_SECRET=the secret that signs tokens",
+		"MURMURATE_GRPC_XDS_HEADERS=authorization: Bearer for the xDS server",
 	}
 	for _, c := range []struct {
 		name string

@@ -21,6 +21,9 @@ const (
 	lastCalls = 3
 )
 
+// errStopped ends an accept loop in good order. Some loops retry after any error but net.ErrClosed.
+var errStopped = fmt.Errorf("%w: %w", http.ErrServerClosed, net.ErrClosed)
+
 // listener is a listener that can stop without turning anybody away. Close
 // alone resets the connections that the kernel has completed and nobody has
 // accepted yet, and their clients have sent requests by then.
@@ -30,8 +33,7 @@ type listener struct {
 }
 
 // Accept waits for the next connection. After stop it fails with
-// http.ErrServerClosed, which ends the server in good order, as soon as
-// nobody is left.
+// errStopped as soon as nobody is left.
 func (l *listener) Accept() (net.Conn, error) {
 	if !l.stopping.Load() {
 		conn, err := l.TCPListener.Accept()
@@ -48,7 +50,7 @@ func (l *listener) Accept() (net.Conn, error) {
 			return conn, err
 		}
 	}
-	return nil, http.ErrServerClosed
+	return nil, errStopped
 }
 
 // stop makes Accept fail once it has returned everybody who is connected.

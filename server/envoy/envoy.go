@@ -52,7 +52,7 @@ func open(cfg *config.Config, log *slog.Logger) (listeners.Service, error) {
 func (s *service) Start(h listeners.Host) {
 	s.server = envoy.New(envoy.Options{
 		Engine: decide.Of(h.Node), TLS: h.TLS, MaxConnectionAge: s.cfg.GRPC.MaxConnectionAge,
-		Ready: h.Ready, Logger: s.log,
+		Ready: h.Ready, Request: h.Request, Logger: s.log,
 	})
 	s.Configure(s.cfg)
 	if s.xds == nil {
