@@ -71,7 +71,7 @@ func (b *batch) full() bool {
 func (b *batch) translate(cmd *command, args []string) {
 	b.command = cmd
 	waiting := len(b.pending)
-	if f := cmd.handle(b, args); len(b.pending) == waiting {
+	if f := cmd.handle(b, args); len(b.pending) <= waiting { // EXEC empties pending
 		b.answered(cmd, f)
 	}
 }

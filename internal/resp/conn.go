@@ -46,9 +46,6 @@ func newConn(s *Server, socket net.Conn) *conn {
 }
 
 func (c *conn) start() {
-	if hook := c.server.options.Hooks.Connections; hook != nil {
-		hook(1)
-	}
 	if secure, ok := c.socket.(*tls.Conn); ok {
 		timer := time.AfterFunc(stallTimeout, func() { abort(secure) })
 		err := secure.HandshakeContext(c.server.ctx)
@@ -245,9 +242,6 @@ func (c *conn) close() {
 	timer.Stop()
 	abort(c.socket)
 	c.hold(-int(c.held.Load()))
-	if hook := c.server.options.Hooks.Connections; hook != nil {
-		hook(-1)
-	}
 	c.server.forget(c)
 }
 

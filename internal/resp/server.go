@@ -43,8 +43,6 @@ type Hooks struct {
 	// Commands reports n answered commands with the name CommandNames()[name], of which failed
 	// got an error reply.
 	Commands func(name, n, failed int)
-	// Connections reports that a connection has opened (+1) or closed (-1).
-	Connections func(delta int)
 	// Request reports that commands have arrived that read or change a counter. It is called once
 	// for a pipeline, and not for commands that health checks send, such as PING.
 	Request func()
@@ -92,8 +90,10 @@ func (s *Server) SetMaxLife(d time.Duration) {
 }
 
 // Serve accepts connections on l until Shutdown or Close, and then returns [ErrServerClosed].
-// It closes l. TLS and a limit on connections are up to l. Its connections should have a
-// CloseWrite method, as those of TCP and TLS do, so that a client learns of a close at once.
+// If l fails first, Serve returns that error and the open connections stay. It closes l.
+//
+// TLS and a limit on connections are up to l. Its connections should have a CloseWrite method,
+// as those of TCP and TLS do, so that a client learns of a close at once.
 func (s *Server) Serve(l net.Listener) error {
 	s.mu.Lock()
 	closed := s.closed
@@ -109,13 +109,14 @@ func (s *Server) Serve(l net.Listener) error {
 		s.mu.Lock()
 		closed = s.closed
 		s.mu.Unlock()
+		var passing interface{ Temporary() bool } // such as a lack of file descriptors
 		switch {
 		case closed:
-		case errors.Is(err, net.ErrClosed):
-			return err
-		default: // such as a lack of file descriptors, which passes
+		case errors.As(err, &passing) && passing.Temporary():
 			s.warn("cannot accept a Redis connection", "error", err)
 			time.Sleep(acceptRetry)
+		default:
+			return err
 		}
 	}
 	return ErrServerClosed
