@@ -158,7 +158,13 @@ func (p *parser) freeForm(n *yaml.Node) any {
 			list[i] = p.freeForm(target(item))
 		}
 		return list
+	default:
+		return p.jsonScalar(n)
 	}
+}
+
+// jsonScalar is like scalar, but every number is a float64.
+func (p *parser) jsonScalar(n *yaml.Node) any {
 	switch value := p.scalar(n).(type) {
 	case int:
 		return float64(value)
@@ -224,7 +230,7 @@ func (p *parser) number(key, n *yaml.Node) uint32 {
 	if !p.is(yaml.ScalarNode, n, key.Value, want) {
 		return 0
 	}
-	f, ok := p.freeForm(n).(float64)
+	f, ok := p.jsonScalar(n).(float64)
 	if !ok || !(f >= 0 && f <= math.MaxUint32) {
 		p.mismatch(n, key.Value, want)
 		return 0

@@ -31,7 +31,7 @@ func compile(resources []*anypb.Any, o rules.Options) (*rules.Set, error) {
 	for i, resource := range resources {
 		var message confv3.RateLimitConfig
 		if err := resource.UnmarshalTo(&message); err != nil {
-			return nil, fmt.Errorf("resource %d is not a valid RateLimitConfig: %.200q", i+1, err)
+			return nil, fmt.Errorf("resource %d is not a valid RateLimitConfig: %.200q", i+1, err.Error())
 		}
 		c := converter{Source: "resource " + cmp.Or(message.GetName(), fmt.Sprint(i+1)), Domain: message.GetDomain()}
 		c.warnOfUnknown(&message)
