@@ -6,6 +6,7 @@ import { demoTests } from './demo.js';
 import { extremeTests } from './extremes.js';
 import { formatTests } from './format.js';
 import { keyTests } from './keys.js';
+import { listenerTests } from './listeners.js';
 
 const browser = await launchChromium();
 
@@ -15,4 +16,5 @@ describe('the dashboard', { concurrency: true }, () => {
   demoTests(browser);
   keyTests(browser);
   extremeTests(browser);
+  listenerTests(browser);
 });
