@@ -49,6 +49,7 @@ func (f figures) listAims() []aim {
 		{"three nodes, batches: rate / gubernator's", ratio(ours3Batch, guber3Batch, rate), atLeast, 15},
 		{"quiet: p50 forwarded / local", ratio(oursForwarded, oursLocal, p50), atMost, 2.5},
 		{"quiet: gubernator's p50 forwarded / ours", ratio(guberForwarded, oursForwarded, p50), atLeast, 5},
+		{"ShouldRateLimit: rate / empty gRPC handler's", ratio(oursEnvoy, emptyGRPC, rate), atLeast, 0.8},
 		{hotExcess + ", worst run", f[hotExcess].worst(), atMost, 0},
 		{hotNoHop, f[hotNoHop], atLeast, 90},
 		{hotMessages, f[hotMessages], atMost, 700},

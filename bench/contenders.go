@@ -54,6 +54,17 @@ func (s *system) awaitPage(l *lab, path, pattern string) error {
 	})
 }
 
+// awaitPort waits until s accepts connections for gRPC or Redis.
+func (s *system) awaitPort(l *lab) error {
+	return l.await(s.other, func() error {
+		conn, err := new(net.Dialer).DialContext(l.ctx, "tcp", s.other)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+}
+
 // murmurate starts the nodes n0, n1 and so on.
 func (l *lab) murmurate(nodes int) (*system, error) {
 	program, err := l.program("..", "./cmd/murmurate")
@@ -113,8 +124,8 @@ func (l *lab) gubernator(nodes int) (*system, error) {
 
 func (l *lab) trivial() (*system, error) { return l.front(new(system), "./trivial") }
 
-// redis starts a server that keeps nothing on disk, with redis_rate behind net/http before it.
-func (l *lab) redis() (*system, error) {
+// redisServer starts a server that keeps nothing on disk.
+func (l *lab) redisServer() (*system, error) {
 	at, err := l.addresses(1, 1)
 	if err != nil {
 		return nil, err
@@ -124,7 +135,16 @@ func (l *lab) redis() (*system, error) {
 	if err := s.add(l, nil, "redis-server", "--bind", host, "--port", port, "--save", ""); err != nil {
 		return nil, err
 	}
-	return l.front(s, "./redisrate", "-redis", at[0], "-count", fmt.Sprint(limitCount), "-period", limitPeriod.String())
+	return s, s.awaitPort(l)
+}
+
+// redis starts a server with redis_rate behind net/http before it.
+func (l *lab) redis() (*system, error) {
+	s, err := l.redisServer()
+	if err != nil {
+		return nil, err
+	}
+	return l.front(s, "./redisrate", "-redis", s.other, "-count", fmt.Sprint(limitCount), "-period", limitPeriod.String())
 }
 
 // front adds one of this module's HTTP servers to s.

@@ -33,9 +33,9 @@ type lab struct {
 
 func (l *lab) open(ctx context.Context) (err error) {
 	l.ctx = ctx
-	for tool, debian := range map[string]string{"taskset": "util-linux", "redis-server": "redis-server"} {
+	for tool, remedy := range map[string]string{"taskset": "apt-get install util-linux", "redis-server": "install Redis 8.8 or later"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("%s is missing: apt-get install %s", tool, debian)
+			return fmt.Errorf("%s is missing: %s", tool, remedy)
 		}
 	}
 	var allowed unix.CPUSet

@@ -1,8 +1,9 @@
 // Bench measures Murmurate beside the floor and its peers, on loopback, and writes
 // docs/benchmarks.md. It needs Linux, two processors, user namespaces, taskset and
-// redis-server; the rest it builds. From this directory:
+// redis-server 8.8 or later; the rest it builds. From this directory:
 //
-//	go run .                        # everything, in some eight minutes
+//	go run .                        # everything, in some ten minutes
+//	go run . -groups protocols      # Redis and Envoy only, in two minutes; other figures stay
 //	go run . -groups hot -rounds 1  # a look; fewer than five rounds write nothing
 package main
 
@@ -25,18 +26,19 @@ const leastRounds = 5
 
 // groups are measured one after the other. What is compared is in one group.
 var groups = map[string]func(*lab) error{
-	"table":  (*lab).table,
-	"memory": (*lab).memory,
-	"checks": (*lab).checks,
-	"hot":    (*lab).hotKeys,
+	"table":     (*lab).table,
+	"memory":    (*lab).memory,
+	"checks":    (*lab).checks,
+	"hot":       (*lab).hotKeys,
+	"protocols": (*lab).protocols,
 }
 
 func main() {
 	l := &lab{figures: make(figures)}
-	names := flag.String("groups", "table,memory,checks,hot", "what to measure; the page keeps its other figures")
+	names := flag.String("groups", "table,memory,checks,hot,protocols", "what to measure; the page keeps its other figures")
 	flag.IntVar(&l.rounds, "rounds", leastRounds, "how often each figure is measured")
 	flag.DurationVar(&l.length, "length", 2*time.Second, "of one run")
-	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "a pattern for the names of the runs of the group checks to make; nothing is written then")
+	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "a pattern for the names of the runs of the groups checks and protocols to make; nothing is written then")
 	flag.Parse()
 	if err := l.run(strings.FieldsFunc(*names, func(r rune) bool { return r == ',' })); err != nil {
 		log.Fatal(err)
@@ -46,7 +48,7 @@ func main() {
 func (l *lab) run(names []string) error {
 	for _, name := range names {
 		if groups[name] == nil {
-			return fmt.Errorf("-groups: %q is none of table, memory, checks and hot", name)
+			return fmt.Errorf("-groups: %q is none of table, memory, checks, hot and protocols", name)
 		}
 	}
 	if l.rounds < 1 || l.length <= 0 {
@@ -65,9 +67,9 @@ func (l *lab) run(names []string) error {
 		}
 		l.stopAll()
 	}
-	fmt.Print(l.figures.aims(), "\n", l.figures.runs(), "\n", l.figures.others())
+	fmt.Print(l.figures.aims(), "\n", l.figures.runs(), "\n", l.figures.comparisons(), "\n", l.figures.others())
 	if l.rounds < leastRounds || l.only.String() != "" {
 		return nil
 	}
-	return l.publish()
+	return l.publish(names)
 }

@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -19,35 +21,65 @@ const (
 	// dataDir has the plots, and every figure of every round.
 	dataDir  = "../docs/benchmarks/"
 	dataFile = dataDir + "figures.json"
+	// setupsFile says when and on what each group was measured.
+	setupsFile = dataDir + "setups.json"
 )
 
 //go:embed page.md
 var page string
 
 // publish writes the page, with the figures that it has of groups that were not measured.
-func (l *lab) publish() error {
-	all := make(figures)
-	data, err := os.ReadFile(dataFile)
-	if err == nil {
-		err = json.Unmarshal(data, &all)
+func (l *lab) publish(measured []string) error {
+	setups, setup := make(map[string]string), l.machine()
+	for _, group := range measured {
+		setups[group] = setup
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	all, err := update(dataFile, l.figures)
+	if err != nil {
 		return err
 	}
-	maps.Copy(all, l.figures)
-	if data, err = json.MarshalIndent(all, "", " "); err != nil {
+	if setups, err = update(setupsFile, setups); err != nil {
 		return err
 	}
-	text := strings.NewReplacer("MACHINE", l.machine(), "AIMS\n", all.aims(), "RUNS\n", all.runs(), "OTHERS\n", all.others()).Replace(page)
+	text := strings.NewReplacer("SETUPS\n", listSetups(setups), "AIMS\n", all.aims(), "RUNS\n", all.runs(),
+		"COMPARISONS\n", all.comparisons(), "OTHERS\n", all.others()).Replace(page)
 	singles := []string{floor, ours, ours3, redisRate, guberGRPC, guber3, guberHTTP}
 	return errors.Join(
-		os.MkdirAll(dataDir, 0o750),
-		os.WriteFile(dataFile, append(data, '\n'), 0o600),
 		os.WriteFile(pageFile, []byte(text), 0o600),
 		all.plot("rate.svg", rate, singles),
 		all.plot("cpu.svg", cpu, singles),
 		all.plot("batches.svg", rate, []string{oursBatch, ours3Batch, guberBatch, guber3Batch}),
 	)
+}
+
+// update adds entries to the JSON object in a file, and returns the whole object.
+func update[M ~map[string]V, V any](file string, entries M) (M, error) {
+	all := make(M)
+	data, err := os.ReadFile(file) //nolint:gosec // the page's own files
+	if err == nil {
+		err = json.Unmarshal(data, &all)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	maps.Copy(all, entries)
+	if data, err = json.MarshalIndent(all, "", " "); err != nil {
+		return nil, err
+	}
+	return all, errors.Join(os.MkdirAll(filepath.Dir(file), 0o750), os.WriteFile(file, append(data, '\n'), 0o600))
+}
+
+// listSetups has one line for the groups that share a setup.
+func listSetups(setups map[string]string) string {
+	sharing := make(map[string][]string)
+	for _, group := range slices.Sorted(maps.Keys(setups)) {
+		sharing[setups[group]] = append(sharing[setups[group]], group)
+	}
+	var b strings.Builder
+	for _, setup := range slices.Sorted(maps.Keys(sharing)) {
+		fmt.Fprintf(&b, "- `-groups %s` on %s.\n", strings.Join(sharing[setup], ","), setup)
+	}
+	return b.String()
 }
 
 // machine says on what, and what, was measured.

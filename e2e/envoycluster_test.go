@@ -1,0 +1,88 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// ShouldRateLimit admits exactly 100 of 1,000 parallel calls through three nodes, and the counts
+// survive a rolling restart.
+func TestEnvoyCountsExactlyAcrossRollingRestart(t *testing.T) {
+	t.Parallel()
+	const (
+		calls, limit = 1000, 100
+		year         = 365 * 24 * 60 * 60
+		rules        = `domain: edge
+descriptors:
+  - key: user
+    rate_limit: {unit: year, requests_per_unit: 100}
+`
+	)
+	if time.Now().Unix()%year > year-120 {
+		t.Skip("the window is about to end")
+	}
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "edge.yaml"), []byte(rules), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f := newFleet(t, 3, alike(setup{args: []string{"--grpc", "127.0.0.1:0"}, env: []string{roomy, "MURMURATE_GRPC_DOMAINS_DIR=" + dir}}))
+	ask := func(client rls.RateLimitServiceClient, user string) (admitted bool, remaining int) {
+		got, err := client.ShouldRateLimit(t.Context(), &rls.RateLimitRequest{Domain: "edge", Descriptors: []*common.RateLimitDescriptor{
+			{Entries: []*common.RateLimitDescriptor_Entry{{Key: "user", Value: user}}},
+		}})
+		if err != nil || len(got.GetStatuses()) != 1 {
+			t.Errorf("%s: %v (%v)", user, got, err)
+			return false, 0
+		}
+		return got.GetOverallCode() == rls.RateLimitResponse_OK, int(got.GetStatuses()[0].GetLimitRemaining())
+	}
+
+	clients := f.envoyClients()
+	var admitted atomic.Int64
+	inParallel(calls, 48, func(i int) {
+		if ok, _ := ask(clients[i%3], "busy"); ok {
+			admitted.Add(1)
+		}
+	})
+	if admitted.Load() != limit {
+		t.Errorf("admitted %d of %d calls, want %d", admitted.Load(), calls, limit)
+	}
+
+	used := 0
+	askAll := func(*node) {
+		used++
+		clients := f.envoyClients()
+		for i, user := range numbered(30) {
+			if ok, remaining := ask(clients[i%3], user); !ok || remaining != limit-used {
+				t.Errorf("call %d of %s: admitted %t with %d remaining", used, user, ok, remaining)
+			}
+		}
+		if ok, _ := ask(clients[used%3], "busy"); ok {
+			t.Errorf("a spent limit admits a call after %d restarts", used-1)
+		}
+	}
+	askAll(nil)
+	f.roll(askAll)
+}
+
+// envoyClients returns one client for each node.
+func (f *fleet) envoyClients() (clients []rls.RateLimitServiceClient) {
+	f.t.Helper()
+	for _, n := range f.nodes {
+		conn, err := grpc.NewClient(n.address("grpc"), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		f.t.Cleanup(func() { _ = conn.Close() })
+		clients = append(clients, rls.NewRateLimitServiceClient(conn))
+	}
+	return clients
+}
