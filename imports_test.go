@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,12 +72,14 @@ internal/peering                 < limiter transport cluster
 internal/policydigest            < policy
 internal/overrideindex           < limiter policy cluster
 internal/topkeys                 < limiter
+internal/listenerlabel           <
 internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
+internal/resp                    < limiter policy internal/counter internal/decide internal/logsample
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
-httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys
+httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
-observe                          < . internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
+observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
 internal/waiter                  < limiter policy
 internal/limitspec               < limiter policy
 internal/wire                    < limiter policy internal/codec internal/httpsyntax internal/limitspec
@@ -99,11 +102,17 @@ testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey internal/jwtauth internal/weborigin
 internal/replay                  < cluster config limiter policy internal/accesslog internal/identitykey internal/logrequest internal/logsort
 internal/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
-server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys
-cmd/murmurate                    < . internal/activity internal/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/configfile internal/fromconfig internal/identitykey internal/load client internal/atomicfile internal/backupfile internal/topkeys internal/replay internal/accesslog internal/logsort internal/logrequest internal/suggest
+server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
+internal/listeners               < . config httpapi internal/metrictap
+server/redis                     < . config internal/decide internal/listeners internal/metrictap internal/resp
+server/envoy                     < config httpapi internal/decide internal/envoy internal/envoy/rules internal/envoy/xds internal/listeners internal/metrictap
+cmd/murmurate                    < . internal/activity internal/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/configfile internal/fromconfig internal/identitykey internal/load client internal/atomicfile internal/backupfile internal/topkeys internal/replay internal/accesslog internal/logsort internal/logrequest internal/suggest internal/listeners server/redis server/envoy
 internal/logsort                 < internal/accesslog
 internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
 internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
+internal/envoy/rules             < limiter internal/configfile
+internal/envoy                   < limiter cluster internal/counter internal/decide internal/envoy/rules internal/listenerlabel internal/logsample
+internal/envoy/xds               < internal/envoy/rules internal/logsample
 `
 
 // thirdPartyRules says which package may import which module. Each module
@@ -121,6 +130,7 @@ journal       < go.etcd.io/bbolt
 internal/diskfault < golang.org/x/sys
 internal/accesslog < golang.org/x/text
 internal/jwtauth < github.com/golang-jwt/jwt/v5
+internal/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/leak < go.uber.org/goleak
 internal/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
@@ -132,6 +142,8 @@ internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term
 internal/load < github.com/HdrHistogram/hdrhistogram-go
 internal/suggest < github.com/cespare/xxhash/v2
+internal/envoy/rules < go.yaml.in/yaml/v3
+internal/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
 `
 
 // pure packages take the time as an argument and start no goroutine.
@@ -274,6 +286,21 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 	for _, m := range linked {
 		if !slices.Contains(allowed, m) {
 			t.Errorf("the root and httpapi link %s", m)
+		}
+	}
+}
+
+// Only programs that import server/redis or server/envoy link those listeners.
+func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/resp|redis`
+	for packages, forbidden := range map[string]string{
+		". ./httpapi ./client ./server": envoy + "|" + redis,
+		"./server/redis":                envoy,
+	} {
+		linked, err := exec.Command("go", append([]string{"list", "-deps"}, strings.Fields(packages)...)...).Output()
+		if found := regexp.MustCompile(".*(" + forbidden + ").*").Find(linked); err != nil || found != nil {
+			t.Errorf("%s link %s, %v", packages, found, err)
 		}
 	}
 }
