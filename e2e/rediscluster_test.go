@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net"
 	"regexp"
@@ -39,8 +40,8 @@ func (f *fleet) redisClients() (clients []*redis.Client) {
 }
 
 // The classic pattern admits exactly 100 of 1,000 parallel calls through three nodes. Then every
-// node restarts under load. No call fails or counts twice, although go-redis repeats a command
-// whose connection breaks, and the first key keeps its count and its expiry.
+// node restarts under load. Every answered call counts once, although go-redis repeats a command or
+// pipeline whose connection breaks. The first key keeps its count and its expiry.
 func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 	t.Parallel()
 	const calls, limit = 1000, 100
@@ -64,9 +65,27 @@ func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 	balanced := newRedisClient(t, &redis.Options{Dialer: front.dial})
 	keys := numbered(30)
 	sent := make([]atomic.Int64, len(keys))
-	stop := sendAtRate(t, 500, func(i int) error {
+	stop := sendAtRate(t, 500, func(i int) (err error) {
+		key := keys[i%len(keys)]
 		sent[i%len(keys)].Add(1)
-		_, err := classic(ctx, balanced, keys[i%len(keys)])
+		both := func(p redis.Pipeliner) error {
+			p.Incr(ctx, key)
+			p.ExpireNX(ctx, key, time.Hour)
+			return nil
+		}
+		switch i / len(keys) % 3 {
+		case 0:
+			_, err = classic(ctx, balanced, key)
+		case 1:
+			_, err = balanced.Pipelined(ctx, both)
+		default:
+			// go-redis does not repeat a transaction that it sent just as the node closed the
+			// connection. The node must not have counted it.
+			if _, err = balanced.TxPipelined(ctx, both); errors.Is(err, io.EOF) {
+				sent[i%len(keys)].Add(-1)
+				return nil
+			}
+		}
 		return err
 	})
 	f.roll(front.add)
