@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -18,13 +19,18 @@ const (
 	maxHeaderBytes  = 32 << 10
 	maxDescriptors  = 512
 	maxEntries      = 64
-	// maxStreams is per connection, and maxOpenCalls for the server.
-	maxStreams   = 512
-	maxOpenCalls = 2048
-	maxCallTime  = 10 * time.Second
+	// maxStreams is per connection. maxOpenCalls is for ShouldRateLimit on all connections, and
+	// maxOpenOthers for health checks, and again for watches and reflection.
+	maxStreams    = 512
+	maxOpenCalls  = 2048
+	maxOpenOthers = 512
+	maxCallTime   = 10 * time.Second
 )
 
-var errBusy = status.Errorf(codes.ResourceExhausted, "the node already has %d calls in progress: retry, or add nodes", maxOpenCalls)
+var (
+	errBusy          = status.Errorf(codes.ResourceExhausted, "the node already has %d calls in progress: retry, or add nodes", maxOpenCalls)
+	errTooManyOthers = status.Errorf(codes.ResourceExhausted, "the node already has %d calls of this kind in progress: retry later", maxOpenOthers)
+)
 
 // service describes RateLimitService. Unlike the generated description, its handler can refuse a
 // call before the message is read into memory.
@@ -41,8 +47,8 @@ func (s *Server) handle(_ any, ctx context.Context, decode func(any) error, _ gr
 	if err := s.authorize(ctx); err != nil {
 		return nil, err
 	}
-	defer s.open.Add(-1)
-	if s.open.Add(1) > maxOpenCalls {
+	defer s.openCalls.Add(-1)
+	if s.openCalls.Add(1) > maxOpenCalls {
 		return nil, errBusy
 	}
 	request := new(rls.RateLimitRequest)
@@ -62,18 +68,37 @@ func (s *Server) admitStream(service any, stream grpc.ServerStream, info *grpc.S
 	return next(service, stream)
 }
 
-// limitDuration ends a call whose message does not arrive, so that stalled clients cannot use up
-// maxOpenCalls. Envoy's calls have a shorter deadline of their own.
-func limitDuration(ctx context.Context, info *tap.Info) (context.Context, error) {
-	if info.FullMethodName != rls.RateLimitService_ShouldRateLimit_FullMethodName {
-		return ctx, nil
+// limitCall bounds what stalled clients can hold. It runs for every call, before gRPC starts a
+// handler. Each kind of call has its own count, so that one kind cannot lock out the others.
+func (s *Server) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
+	switch info.FullMethodName {
+	case rls.RateLimitService_ShouldRateLimit_FullMethodName:
+		return limitDuration(ctx), nil // its handler counts, which is cheaper
+	case healthpb.Health_Check_FullMethodName, healthpb.Health_List_FullMethodName:
+		return countOpen(limitDuration(ctx), &s.openProbes)
 	}
-	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > maxCallTime {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, maxCallTime)
-		_ = cancel // gRPC cancels the parent when the call ends
+	return countOpen(ctx, &s.openStreams)
+}
+
+// countOpen counts a call until it ends, or refuses it.
+func countOpen(ctx context.Context, open *atomic.Int32) (context.Context, error) {
+	if open.Add(1) > maxOpenOthers {
+		open.Add(-1)
+		return ctx, errTooManyOthers
 	}
+	context.AfterFunc(ctx, func() { open.Add(-1) })
 	return ctx, nil
+}
+
+// limitDuration ends a call whose message does not arrive. Envoy's calls have a shorter deadline
+// of their own.
+func limitDuration(ctx context.Context) context.Context {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= maxCallTime {
+		return ctx
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxCallTime)
+	_ = cancel // gRPC cancels the parent when the call ends
+	return ctx
 }
 
 // checkRequest refuses a request that is incomplete or too large.

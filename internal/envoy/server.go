@@ -44,9 +44,10 @@ type Server struct {
 
 	settings atomic.Pointer[settings]
 	rules    atomic.Pointer[ruleSet] // nil until SetRules
-	// open counts the gRPC calls in progress.
-	open    atomic.Int32
-	denials logsample.Sampler[error]
+	denials  logsample.Sampler[error]
+
+	// These count the gRPC calls in progress; see limitCall.
+	openCalls, openProbes, openStreams atomic.Int32
 
 	// draining is closed by Drain, and stopping by Shutdown and Close.
 	draining, stopping chan struct{}
@@ -72,7 +73,7 @@ func New(o Options) *Server {
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.InTapHandle(limitDuration),
+		grpc.InTapHandle(s.limitCall),
 		grpc.StreamInterceptor(s.admitStream),
 		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))), //nolint:gosec // a small number
 		grpc.KeepaliveParams(keepalive.ServerParameters{

@@ -300,3 +300,29 @@ func TestLimitsOnStalledCalls(t *testing.T) {
 		s.expect("OK: OK 1/2", desc("a=1"))
 	})
 }
+
+func TestLimitsOnStalledHealthCalls(t *testing.T) {
+	run(t, envoy.Settings{}, twoLimits, func(t *testing.T, s *service) {
+		open := func(conn *grpc.ClientConn, method string) grpc.ClientStream {
+			stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{}, method)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return stream
+		}
+		for _, method := range []string{healthpb.Health_Watch_FullMethodName, healthpb.Health_Check_FullMethodName} {
+			s.expectHealth(serving)
+			synctest.Wait()
+			conn := s.dial()
+			for range 512 {
+				open(conn, method)
+			}
+			synctest.Wait()
+			wantStatus(t, open(s.conn, method).RecvMsg(new(healthpb.HealthCheckResponse)), codes.ResourceExhausted, "512 calls")
+			s.expect("OK: OK 2/2", costing("a=1", 0))
+		}
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		s.expectHealth(serving)
+	})
+}
