@@ -96,8 +96,8 @@ func limitDuration(ctx context.Context) context.Context {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= maxCallTime {
 		return ctx
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxCallTime)
-	_ = cancel // gRPC cancels the parent when the call ends
+	ctx, cancel := context.WithTimeout(ctx, maxCallTime) //nolint:gosec // gRPC cancels the parent when the call ends
+	_ = cancel
 	return ctx
 }
 

@@ -105,5 +105,5 @@ func (d *descriptor) setResult(over bool, remaining int64, reset time.Duration, 
 		remaining = 0
 	}
 	d.over, d.reset, d.source = over && !d.refund, wholeSeconds(reset), source
-	d.remaining = uint32(min(max(remaining, 0), math.MaxUint32)) //nolint:gosec // clamped
+	d.remaining = uint32(min(max(remaining, 0), math.MaxUint32))
 }

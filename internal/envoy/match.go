@@ -105,6 +105,6 @@ func (c *call) prepare(d *descriptor, wire *common.RateLimitDescriptor) {
 
 	d.cost, d.refund = int64(max(c.request.GetHitsAddend(), 1)), wire.GetIsNegativeHits()
 	if own := wire.GetHitsAddend(); own != nil {
-		d.cost = int64(min(own.GetValue(), math.MaxInt64)) //nolint:gosec // clamped
+		d.cost = int64(min(own.GetValue(), math.MaxInt64))
 	}
 }

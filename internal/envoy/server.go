@@ -75,7 +75,7 @@ func New(o Options) *Server {
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.InTapHandle(s.limitCall),
 		grpc.StreamInterceptor(s.admitStream),
-		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))), //nolint:gosec // a small number
+		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionAge: o.MaxConnectionAge, MaxConnectionAgeGrace: ageGrace, Time: pingAfter,
 		}),

@@ -25,7 +25,7 @@ var wireUnits = []rls.RateLimitResponse_RateLimit_Unit{
 // unitOf is the inverse of wireUnits.
 func unitOf(wire rls.RateLimitResponse_RateLimit_Unit) (rules.Unit, bool) {
 	i := slices.Index(wireUnits, wire)
-	return rules.Unit(max(i, 0)), i > 0 //nolint:gosec // an index of wireUnits
+	return rules.Unit(max(i, 0)), i > 0
 }
 
 // window is the period of a limit: a calendar month, or a number of units counted from the Unix
@@ -48,7 +48,7 @@ func (w window) id() uint64 {
 	if w.calendar {
 		return 0
 	}
-	return uint64(w.length() / time.Second) //nolint:gosec // positive
+	return uint64(w.length() / time.Second)
 }
 
 // expiry ends a plain counter with the window.
