@@ -23,7 +23,7 @@ const (
 	// Patience bounds a wait for something that must happen.
 	Patience = 30 * time.Second
 	// AdminToken is the server's admin token.
-	AdminToken = "the-admin-token-of-this-test" //nolint:gosec // for tests only
+	AdminToken = "the-admin-token-of-this-test"
 )
 
 // Server is a server and the directory of its files.

@@ -1,4 +1,4 @@
-# Turns on every option of the chart.
+# Turns on every option of the chart but redis and grpc, which TestDeployHelmListeners covers.
 replicaCount: 5
 image:
   repository: registry.example.com/murmurate
