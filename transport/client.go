@@ -97,7 +97,7 @@ func Dial(o ClientOptions) *Client {
 // for each charge, only if it returns nil. It returns by the deadline or when
 // ctx ends, whichever is first.
 //
-// The errors are ErrDown, ErrQueueFull and ErrOldPeer (nothing was sent), ErrDeadline,
+// The errors are ErrDown, ErrQueueFull, ErrOldPeer and ErrNotSent (nothing was sent), ErrDeadline,
 // ErrBroken and that of ctx (the call may have been charged if its bytes were
 // sent), a *[RefusedError] (answered, nothing charged), and others for calls
 // that cannot be sent at all. No call is ever sent twice.
@@ -111,6 +111,9 @@ func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call,
 // Each has the Err that Do would have returned.
 func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s, err := c.session.Load(), ctx.Err()
+	if err != nil {
+		err = notSent(err)
+	}
 	if err != nil || s == nil {
 		for _, j := range jobs {
 			j.Err = cmp.Or(err, ErrDown)

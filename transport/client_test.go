@@ -59,7 +59,7 @@ func TestCallsThatAreNeverSent(t *testing.T) {
 	if err := c.Do(ended, later, call(1, 1), one); !errors.Is(err, context.Canceled) {
 		t.Errorf("context ended: %v", err)
 	}
-	if err := c.Do(t.Context(), time.Now(), call(1, 1), one); !errors.Is(err, ErrDeadline) {
+	if err := c.Do(t.Context(), time.Now(), call(1, 1), one); !errors.Is(err, ErrDeadline) || !errors.Is(err, ErrNotSent) {
 		t.Errorf("deadline passed: %v", err)
 	}
 	if err := c.Do(t.Context(), later, call(1, 1), nil); err == nil {

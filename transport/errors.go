@@ -16,14 +16,16 @@ var (
 	// call or the parcel cannot be said. Nothing was sent.
 	ErrOldPeer = errors.New("transport: the peer runs a version that does not know what it is asked (about several policies at once, a quota, a concurrency limit, a receipt or a parcel); upgrade it")
 	// ErrDeadline means: no answer in time. The call may have been charged if its
-	// bytes were sent; one that was still queued is never sent.
+	// bytes were sent; one that was still queued is also ErrNotSent.
 	ErrDeadline = errors.New("transport: no answer from the peer within the deadline")
 	// ErrBroken means: the connection ended after bytes of the call may have left.
 	// It may have been charged.
 	ErrBroken = errors.New("transport: the connection to the peer broke before it answered")
-	// ErrNotSent means, of a parcel only: given up before all of it was sent. The
+	// ErrNotSent means that a call or a parcel was given up before all of it was sent. The
 	// peer does not take it in. The error wraps the reason too.
-	ErrNotSent = errors.New("transport: the parcel was not sent")
+	ErrNotSent = errors.New("transport: not sent")
+
+	errExpiredUnsent = notSent(ErrDeadline)
 )
 
 func notSent(reason error) error { return fmt.Errorf("%w: %w", ErrNotSent, reason) }

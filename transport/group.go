@@ -79,7 +79,7 @@ func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
 		case down:
 			p.progress, p.err = done, ErrDown
 		case g.deadline <= now:
-			p.progress, p.err = done, ErrDeadline
+			p.progress, p.err = done, errExpiredUnsent
 		case s.queue.n >= s.client.options.Queue:
 			p.progress, p.err = done, ErrQueueFull
 		default:
@@ -98,12 +98,14 @@ func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
 func (s *session) leave(g *group, err error) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	unsent := notSent(err)
 	for i := range g.calls {
-		p := &g.calls[i]
-		if p.progress == queued {
+		switch p := &g.calls[i]; p.progress {
+		case done:
+		case queued:
 			s.queue.remove(p)
-		}
-		if p.progress != done {
+			p.progress, p.err = abandoned, unsent
+		default:
 			p.progress, p.err = abandoned, err
 		}
 	}

@@ -101,7 +101,7 @@ func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []by
 		s.queue.remove(p)
 		left := p.group.deadline - now
 		if left < time.Microsecond {
-			p.finish(nil, ErrDeadline)
+			p.finish(nil, errExpiredUnsent)
 			continue
 		}
 		if n == 0 {

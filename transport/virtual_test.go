@@ -210,7 +210,7 @@ func TestOnDemandFindsADeadPeerByTheFirstCall(t *testing.T) {
 		go peer.discard()
 		time.Sleep(time.Hour)
 		start := time.Now()
-		if _, err := ask(c, 50*time.Millisecond, call(1, 1)); !errors.Is(err, ErrDeadline) || time.Since(start) != 50*time.Millisecond {
+		if _, err := ask(c, 50*time.Millisecond, call(1, 1)); !errors.Is(err, ErrDeadline) || errors.Is(err, ErrNotSent) || time.Since(start) != 50*time.Millisecond {
 			t.Errorf("got %v after %v", err, time.Since(start))
 		}
 		time.Sleep(250 * time.Millisecond)
@@ -363,7 +363,7 @@ func TestQueuedCallsAreWithdrawnAtTheirDeadline(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		start := time.Now()
-		if err := <-withdrawn; !errors.Is(err, ErrDeadline) || time.Since(start) != 50*time.Millisecond {
+		if err := <-withdrawn; !errors.Is(err, ErrDeadline) || !errors.Is(err, ErrNotSent) || time.Since(start) != 50*time.Millisecond {
 			t.Errorf("got %v after %v", err, time.Since(start))
 		}
 		first, _ := peer.entries()

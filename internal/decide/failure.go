@@ -39,7 +39,9 @@ func (e *Engine) failureMode(mode policy.Unreachable, cause error, s *scratch) {
 		// An owner without room was reached: a share would be spent beside it.
 		// A node that has left has none.
 		none := errors.Is(cause, limiter.ErrFull) || errors.Is(cause, ErrClosed)
-		if !none && e.options.Share.Do(&s.call, s.results, !NotCharged(cause)) == nil {
+		// A hold that the owner has made too late lapses uncharged.
+		unsure := !NotCharged(cause) && !s.call.Op.OfHold()
+		if !none && e.options.Share.Do(&s.call, s.results, unsure) == nil {
 			return
 		}
 	case policy.Deny:
@@ -60,7 +62,7 @@ func (s *scratch) fill(r limiter.Result) {
 func NotCharged(err error) bool {
 	for _, certain := range []error{
 		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed,
-		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer,
+		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer, transport.ErrNotSent,
 	} {
 		if errors.Is(err, certain) {
 			return true

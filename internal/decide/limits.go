@@ -24,8 +24,7 @@ func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []cluster.A
 		a, mode, cause := &asks[i], policy.Local, asks[i].Err
 		switch op := a.Call.Op; {
 		case op == limiter.Confirm || op == limiter.Cancel:
-			// The hold is in the share. If the owner got one too, that lapses uncharged.
-			cause = cluster.ErrNoOwner
+			// The hold is in the share, and must end there.
 		case cancelled(ctx):
 			mode = policy.Deny
 		default:

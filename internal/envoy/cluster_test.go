@@ -106,3 +106,22 @@ func TestDeadlineMissedByAHoldIsReconciled(t *testing.T) {
 		}
 	})
 }
+
+// A late owner can use up the time of a request, so that the next owner is never asked.
+func TestDescriptorsThatWereNeverSentAreReconciled(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		s := serveAll(t, c, true)[0]
+		time.Sleep(2 * time.Second)
+		for i := range 20 {
+			c.Pause("n2")
+			s.callWithin20ms(desc(fmt.Sprint("a=", i)), desc(fmt.Sprint("b=", i)))
+			c.Resume("n2")
+			time.Sleep(time.Second)
+			if got := s.call(request(costing(fmt.Sprint("a=", i), 0), costing(fmt.Sprint("b=", i), 0))); got.Statuses[0].LimitRemaining != 29 ||
+				got.Statuses[1].LimitRemaining != got.Statuses[1].CurrentLimit.RequestsPerUnit-1 {
+				t.Errorf("request %d left %s", i, summary(got))
+			}
+		}
+	})
+}
