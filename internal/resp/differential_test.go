@@ -167,8 +167,9 @@ func (g *generator) wellFormed() []string {
 	case 18:
 		return append([]string{"getex", key}, g.options(2, "persist", "expiry")...)
 	}
+	// AUTH is left out: Redis 8.8.0 without a password does not reply if it names an unknown user.
 	return strings.Fields(g.pick("ping", "ping a", "echo a", "unwatch", "nonsense", "nonsense a b", "select 16", "select x",
-		"select 99999999999", "hello 4", "hello x", "hello 2 nonsense", "auth a", "get", "incr a b"))
+		"select 99999999999", "hello 4", "hello x", "hello 2 nonsense", "get", "incr a b"))
 }
 
 // pipeline returns commands that leave no transaction open.
@@ -259,7 +260,7 @@ func TestInlineCommandsAsInRedis(t *testing.T) {
 		`echo 'a\'b\n'` + "\n", `echo ""` + "\n", `echo "a` + "\n", `echo "a"b` + "\n", `echo 'a'b` + "\n", `echo "a\` + "\n",
 		"*a\r\n", "*1\r\nx\r\n", "*1\r\n$a\r\n", "*1\r\n$-1\r\n", "*01\r\n", "POST / HTTP/1.1\r\n", "host: a\r\n",
 		"client getname\r\n", "client setname\r\n", "client setname 'a b'\r\n", "client setinfo a b\r\n", "client setinfo LIB-VER 'a b'\r\n",
-		"client maint_notifications on\r\n", "config get save\r\n", "config get\r\n", "role\r\n", "quit\r\n", "reset\r\n", "info cluster\r\n",
+		"client maint_notifications on\r\n", "config get save\r\n", "config get\r\n", "role\r\n", "auth a\r\n", "quit\r\n", "reset\r\n", "info cluster\r\n",
 	} {
 		ours, theirs := dial(t, l.Addr().String()), dial(t, redis)
 		ours.write(input)
