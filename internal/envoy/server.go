@@ -36,16 +36,18 @@ const (
 
 // Server is the rate limit service of one node. It is safe for concurrent use.
 type Server struct {
-	engine *decide.Engine
-	ready  func() bool
-	log    *slog.Logger
-	grpc   *grpc.Server
+	engine  *decide.Engine
+	ready   func() bool
+	request func()
+	log     *slog.Logger
+	grpc    *grpc.Server
 
 	settings atomic.Pointer[settings]
 	rules    atomic.Pointer[ruleSet] // nil until SetRules
-	// open counts the gRPC calls in progress.
-	open    atomic.Int32
-	denials logsample.Sampler[error]
+	denials  logsample.Sampler[error]
+
+	// These count the gRPC calls in progress; see limitCall.
+	openCalls, openProbes, openStreams atomic.Int32
 
 	// draining is closed by Drain, and stopping by Shutdown and Close.
 	draining, stopping chan struct{}
@@ -56,7 +58,7 @@ type Server struct {
 // which end with [Server.Shutdown] or [Server.Close].
 func New(o Options) *Server {
 	s := &Server{
-		engine: o.Engine, ready: o.Ready, log: o.Logger,
+		engine: o.Engine, ready: o.Ready, request: o.Request, log: o.Logger,
 		draining: make(chan struct{}), stopping: make(chan struct{}),
 	}
 	if s.log == nil {
@@ -71,9 +73,9 @@ func New(o Options) *Server {
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.InTapHandle(limitDuration),
+		grpc.InTapHandle(s.limitCall),
 		grpc.StreamInterceptor(s.admitStream),
-		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))), //nolint:gosec // a small number
+		grpc.NumStreamWorkers(uint32(workersPerCPU * runtime.GOMAXPROCS(0))),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			MaxConnectionAge: o.MaxConnectionAge, MaxConnectionAgeGrace: ageGrace, Time: pingAfter,
 		}),
@@ -95,7 +97,7 @@ func New(o Options) *Server {
 func (s *Server) SetRules(set *rules.Set) { s.rules.Store(newRuleSet(set)) }
 
 // Serve accepts gRPC connections on l, and closes l when it returns. It returns nil after
-// [Server.Shutdown] or [Server.Close].
+// [Server.Shutdown] or [Server.Close]. Open connections outlast an error of l.
 func (s *Server) Serve(l net.Listener) error {
 	if err := s.grpc.Serve(l); !errors.Is(err, grpc.ErrServerStopped) {
 		return err
