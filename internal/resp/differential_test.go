@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	osexec "os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -169,7 +170,7 @@ func (g *generator) wellFormed() []string {
 	}
 	// AUTH is left out: Redis 8.8.0 without a password does not reply if it names an unknown user.
 	return strings.Fields(g.pick("ping", "ping a", "echo a", "unwatch", "nonsense", "nonsense a b", "select 16", "select x",
-		"select 99999999999", "hello 4", "hello x", "hello 2 nonsense", "get", "incr a b"))
+		"select 99999999999", "hello 4", "hello x", "hello 2 no sense", "get", "incr a b"))
 }
 
 // pipeline returns commands that leave no transaction open.
@@ -194,9 +195,13 @@ func (g *generator) pipeline() (commands [][]string) {
 	return commands
 }
 
+// serverDetails are the parts of HELLO's reply that differ between two Redis servers too.
+var serverDetails = regexp.MustCompile(`\$id :\d+|\$modules (\*0|\*1 .*?\$args \*0)`)
+
 // sameReply allows the integers of a reply to differ by tolerance if they are times to live. The
 // generator's counters are below 1,000 or far beyond its expiries, which are over an hour.
 func sameReply(got, want string, tolerance int64) bool {
+	got, want = serverDetails.ReplaceAllString(got, ""), serverDetails.ReplaceAllString(want, "")
 	return slices.EqualFunc(strings.Split(got, " "), strings.Split(want, " "), func(got, want string) bool {
 		if !strings.HasPrefix(got, ":") || !strings.HasPrefix(want, ":") {
 			return got == want
