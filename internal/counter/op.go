@@ -33,15 +33,19 @@ const (
 	// Saturate makes an Add stop at the bound, or at the end of int64, instead of doing nothing.
 	// It still does nothing if the counter is so far outside the bounds that the change overflows.
 	Saturate
-	// IfMissing and IfExists are conditions of a Set.
+	// IfMissing makes a Set apply only to a missing counter.
 	IfMissing
+	// IfExists makes a Set apply only to a counter that exists.
 	IfExists
-	// IfNoExpiry, IfExpiry, IfLater and IfEarlier are conditions on the counter's current expiry,
+	// IfNoExpiry and the next three flags are conditions on the counter's current expiry,
 	// where none counts as infinitely late. An Expire is not applied unless all hold. An Add
 	// still adds, and leaves the expiry alone.
 	IfNoExpiry
+	// IfExpiry holds if the counter has an expiry.
 	IfExpiry
+	// IfLater holds if the new expiry is later than the current one.
 	IfLater
+	// IfEarlier holds if the new expiry is earlier than the current one.
 	IfEarlier
 	// replaces makes a Merge delete the counter first.
 	replaces
