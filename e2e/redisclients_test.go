@@ -33,8 +33,8 @@ func TestRedisClients(t *testing.T) {
 		"go-redis":       goRedis,
 		"node-redis":     nodeScript("node-redis.mjs"),
 		"ioredis":        nodeScript("ioredis.mjs"),
-		"redis-py":       pythonScript("import redis"),
-		"redis-py-resp3": pythonScript("import redis; redis.Redis(protocol=3)", "RESP3=1"),
+		"redis-py":       pythonScript(),
+		"redis-py-resp3": pythonScript("RESP3=1"),
 	}
 	for name, password := range map[string]string{"open": "", "password": "a-check-token-that-is-long-enough"} {
 		t.Run(name, func(t *testing.T) {
@@ -170,14 +170,13 @@ func nodeScript(script string) redisClient {
 	}
 }
 
-// pythonScript needs a python3 in which the statement probe succeeds.
-func pythonScript(probe string, env ...string) redisClient {
+func pythonScript(env ...string) redisClient {
 	return func(t *testing.T, addr, prefix, password string) string {
-		python := find(t, "python3")
-		if exec.CommandContext(t.Context(), python, "-c", probe).Run() != nil {
-			notInstalled(t, "a redis-py that can run `"+probe+"`")
+		out := runClient(t, env, "", find(t, "python3"), scriptArguments("redis_py.py", addr, prefix, password)...)
+		if what, missing := strings.CutPrefix(out, "missing: "); missing {
+			notInstalled(t, strings.TrimSpace(what))
 		}
-		return runClient(t, env, "", python, scriptArguments("redis_py.py", addr, prefix, password)...)
+		return out
 	}
 }
 

@@ -3,11 +3,18 @@
 import os
 import sys
 
-import redis
+try:
+    import redis
+except ImportError:
+    print("missing: redis-py")
+    sys.exit()
 
 host, port, prefix, *password = sys.argv[1:]
 options = {"password": password[0]} if password else {}
 if "RESP3" in os.environ:  # the default since redis-py 8
+    if redis.VERSION < (5,):
+        print("missing: redis-py 5 or later")
+        sys.exit()
     options["protocol"] = 3
 client = redis.Redis(host, int(port), **options)
 
