@@ -42,6 +42,7 @@ cluster/internal/route           < limiter internal/countercall cluster/internal
 cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
 journal                          < limiter
 internal/certexpiry              <
+internal/apitoken                <
 internal/codec                   <
 internal/configfile              <
 internal/denial                  <
@@ -75,9 +76,9 @@ internal/topkeys                 < limiter
 internal/listenerlabel           <
 internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
-internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample
+internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample internal/apitoken
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
-httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel
+httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel internal/apitoken
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
 observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
 internal/waiter                  < limiter policy
@@ -112,7 +113,7 @@ internal/logsort                 < internal/accesslog
 internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
 internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
 internal/envoy/rules             < limiter internal/configfile
-internal/envoy                   < limiter cluster internal/counter internal/decide internal/envoy/rules internal/listenerlabel internal/logsample
+internal/envoy                   < limiter cluster internal/counter internal/decide internal/envoy/rules internal/listenerlabel internal/logsample internal/apitoken
 internal/envoy/xds               < internal/envoy/rules internal/logsample
 `
 

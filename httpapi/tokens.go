@@ -1,10 +1,9 @@
 package httpapi
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
 	"net/http"
-	"strings"
+
+	"github.com/murmurate/murmurate/internal/apitoken"
 )
 
 // tokenHeader carries a token when Authorization belongs to someone else, as
@@ -20,34 +19,21 @@ const (
 	roleAdmin
 )
 
-// digest is the hash of a token. Digests have equal lengths, so comparing them
-// takes the same time whatever was sent.
-type digest [sha256.Size]byte
-
 // tokenSet is the tokens in force. It is immutable.
-type tokenSet struct{ admin, check []digest }
+type tokenSet struct{ admin, check apitoken.List }
 
 // SetTokens replaces Options.Tokens and Options.CheckTokens. All handlers of
 // the API use the new tokens from their next request on.
 func (a *API) SetTokens(admin, check []string) {
-	a.tokens.Store(&tokenSet{admin: digests(admin), check: digests(check)})
-}
-
-func digests(tokens []string) []digest {
-	list := make([]digest, len(tokens))
-	for i, token := range tokens {
-		list[i] = sha256.Sum256([]byte(token))
-	}
-	return list
+	a.tokens.Store(&tokenSet{admin: apitoken.NewList(admin), check: apitoken.NewList(check)})
 }
 
 func (s *tokenSet) roleOf(token string) role {
 	if token == "" {
 		return roleNone
 	}
-	var buf [256]byte // keeps the copy of a usual token off the heap
-	given := digest(sha256.Sum256(append(buf[:0], token...)))
-	switch admin, check := given.in(s.admin), given.in(s.check); {
+	given := apitoken.Hash(token)
+	switch admin, check := s.admin.Contains(&given), s.check.Contains(&given); {
 	case admin:
 		return roleAdmin
 	case check:
@@ -67,20 +53,5 @@ func (s *tokenSet) identify(r *http.Request) (string, role) {
 	return first, firstRole
 }
 
-// in reports, in constant time, whether list contains d.
-func (d *digest) in(list []digest) bool {
-	found := 0
-	for i := range list {
-		found |= subtle.ConstantTimeCompare(d[:], list[i][:])
-	}
-	return found == 1
-}
-
-// bearer returns the bearer token of r (RFC 6750, section 2.1), or "".
-func bearer(r *http.Request) string {
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "bearer") {
-		return ""
-	}
-	return strings.TrimLeft(token, " ")
-}
+// bearer returns the bearer token of r, or "".
+func bearer(r *http.Request) string { return apitoken.Bearer(r.Header.Get("Authorization")) }

@@ -9,6 +9,8 @@ import (
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/murmurate/murmurate/internal/apitoken"
 )
 
 // maxErrorLength bounds the parser's message, which quotes the input.
@@ -56,7 +58,7 @@ func (s *Server) ServeJSON(w http.ResponseWriter, r *http.Request) {
 
 // admitHTTP reports whether r may be decided, and answers it if not.
 func (s *Server) admitHTTP(w http.ResponseWriter, r *http.Request) bool {
-	if err := s.settings.Load().verify(bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")); err != nil {
+	if err := s.settings.Load().verify(apitoken.Bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")); err != nil {
 		s.logDenial(r.RemoteAddr, err)
 		w.Header().Set("WWW-Authenticate", `Bearer realm="murmurate"`)
 		http.Error(w, status.Convert(err).Message(), http.StatusUnauthorized)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/apitoken"
 	"github.com/murmurate/murmurate/internal/decide"
 )
 
@@ -58,8 +59,7 @@ type Settings struct {
 // settings are Settings with the defaults filled in and the tokens hashed. They are immutable.
 type settings struct {
 	Settings
-	// tokens is empty if calls need no token.
-	tokens []digest
+	tokens apitoken.List
 }
 
 // SetSettings replaces the settings from the next call on.
@@ -67,5 +67,5 @@ func (s *Server) SetSettings(next Settings) {
 	next.LimitHeader = cmp.Or(next.LimitHeader, "RateLimit-Limit")
 	next.RemainingHeader = cmp.Or(next.RemainingHeader, "RateLimit-Remaining")
 	next.ResetHeader = cmp.Or(next.ResetHeader, "RateLimit-Reset")
-	s.settings.Store(&settings{Settings: next, tokens: acceptedTokens(next.CheckTokens, next.AdminTokens)})
+	s.settings.Store(&settings{Settings: next, tokens: apitoken.NewList(next.CheckTokens, next.AdminTokens)})
 }

@@ -1,12 +1,13 @@
 package resp
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/apitoken"
 )
 
 // redisVersion is the version whose replies the server gives. Clients choose features by it.
@@ -20,7 +21,7 @@ type session struct {
 
 	// authenticated says whether tokens admit password.
 	authenticated bool
-	password      digest
+	password      apitoken.Digest
 	tokens        *tokenSet
 }
 
@@ -51,7 +52,7 @@ func (c *conn) limits() *clientLimits {
 
 // logIn checks a password. Tokens have no user names, so any name will do.
 func (c *conn) logIn(password string) failure {
-	given := digest(sha256.Sum256([]byte(password)))
+	given := apitoken.Hash(password)
 	if !c.tokens.admits(&given) {
 		c.warn("rejected a Redis client's password: it must be one of http.check_tokens or http.auth_tokens")
 		return "WRONGPASS invalid username-password pair or user is disabled."
@@ -64,7 +65,7 @@ func auth(b *batch, args []string) failure {
 	switch {
 	case len(args) > 3:
 		return errSyntax
-	case len(args) == 2 && len(b.conn.tokens.digests) == 0:
+	case len(args) == 2 && len(b.conn.tokens.accepted) == 0:
 		return "ERR AUTH <password> called without any password configured for the default user. " +
 			"Are you sure your configuration is correct?"
 	}
