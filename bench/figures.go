@@ -83,7 +83,7 @@ func (f figures) others() string {
 	var b strings.Builder
 	b.WriteString("| figure | measured | runs |\n|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(f)) {
-		if !slices.ContainsFunc([]string{rate, p50, p99, cpu, busy}, func(of string) bool { return strings.HasSuffix(name, of) }) {
+		if !slices.ContainsFunc([]string{rate, p50, p99, cpu, busy, loadBusy}, func(of string) bool { return strings.HasSuffix(name, of) }) {
 			fmt.Fprintf(&b, "| %s | %v | %d |\n", name, f[name], len(f[name]))
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	oursEnvoy      = "ShouldRateLimit, Murmurate"
 )
 
-// busy is the server's use of its processor.
-const busy = ": % busy"
+// The use that the server and the load make of their processors.
+const busy, loadBusy = ": % busy", ": load's % busy"
 
 // envoyRules keep the limit that every contender keeps.
 var envoyRules = fmt.Sprintf(`domain: bench
@@ -78,8 +78,12 @@ func (l *lab) protocols() (err error) {
 
 func (r protocolRun) measure(s *system, length time.Duration, into figures) error {
 	calls, began := 0, time.Now()
+	var own usage
 	used, err := during(s.processes, func() (err error) {
-		calls, err = r.load(s.other, began.Add(length))
+		own, err = during([]process{process(os.Getpid())}, func() (err error) {
+			calls, err = r.load(s.other, began.Add(length))
+			return err
+		})
 		return err
 	})
 	if err != nil {
@@ -89,13 +93,14 @@ func (r protocolRun) measure(s *system, length time.Duration, into figures) erro
 	into.add(r.name+rate, float64(calls)/took)
 	into.add(r.name+cpu, used.cpu.Seconds()/float64(calls)*1e6)
 	into.add(r.name+busy, used.cpu.Seconds()/took*100)
+	into.add(r.name+loadBusy, own.cpu.Seconds()/took*100)
 	return nil
 }
 
 // comparisons is the table of the group protocols.
 func (f figures) comparisons() string {
 	var b strings.Builder
-	b.WriteString("| run | calls/s | CPU µs per call | % busy | rate / row above | CPU / row above |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| run | calls/s | CPU µs per call | % busy: server, load | rate / row above | CPU / row above |\n|---|---|---|---|---|---|\n")
 	for _, r := range protocolRuns {
 		if len(f[r.name+rate]) == 0 {
 			continue
@@ -104,7 +109,8 @@ func (f figures) comparisons() string {
 		if len(f[r.baseline+rate]) > 0 {
 			ratios = fmt.Sprintf("%v | %v", f[r.name+rate].over(f[r.baseline+rate]), f[r.name+cpu].over(f[r.baseline+cpu]))
 		}
-		fmt.Fprintf(&b, "| %s | %v | %v | %s | %s |\n", r.name, f[r.name+rate], f[r.name+cpu], digits(f[r.name+busy].median()), ratios)
+		fmt.Fprintf(&b, "| %s | %v | %v | %s, %s | %s |\n", r.name, f[r.name+rate], f[r.name+cpu],
+			digits(f[r.name+busy].median()), digits(f[r.name+loadBusy].median()), ratios)
 	}
 	return b.String()
 }

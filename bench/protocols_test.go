@@ -87,11 +87,11 @@ func TestGroupsThatWereNotMeasuredKeepTheirSetup(t *testing.T) {
 
 func TestComparisonsGoByEachRoundsRatio(t *testing.T) {
 	f := figures{
-		redisPlain + rate: {100, 200}, redisPlain + cpu: {4, 2}, redisPlain + busy: {99},
-		oursPlain + rate: {50, 100}, oursPlain + cpu: {8, 4}, oursPlain + busy: {98},
+		redisPlain + rate: {100, 200}, redisPlain + cpu: {4, 2}, redisPlain + busy: {99}, redisPlain + loadBusy: {80},
+		oursPlain + rate: {50, 100}, oursPlain + cpu: {8, 4}, oursPlain + busy: {98}, oursPlain + loadBusy: {40},
 	}
-	want := `| INCREX, Redis | 150 (100 to 200) | 3 (2 to 4) | 99 | | |
-| INCREX, Murmurate | 75 (50 to 100) | 6 (4 to 8) | 98 | 0.5 | 2 |
+	want := `| INCREX, Redis | 150 (100 to 200) | 3 (2 to 4) | 99, 80 | | |
+| INCREX, Murmurate | 75 (50 to 100) | 6 (4 to 8) | 98, 40 | 0.5 | 2 |
 `
 	if _, got, _ := strings.Cut(f.comparisons(), "---|\n"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
