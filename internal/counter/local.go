@@ -125,7 +125,7 @@ func (l *Local) NoteExpiry(op *Op, now int64) {
 	if op.Kind != Expire || op.Expiry.When == Keep || op.Expiry.When == Never || op.Flags&(IfExpiry|IfLater) != 0 || l.state.Expires {
 		return
 	}
-	if l.expiry = max(op.Expiry.end(now), 1); l.state.End != 0 {
+	if l.expiry, l.dirty = max(op.Expiry.end(now), 1), true; l.state.End != 0 {
 		l.state.End, l.state.Expires = l.expiry, true
 	}
 }
@@ -163,6 +163,9 @@ func (op *Op) merge(s State, now int64) State {
 		undrained := min(max(end-now/nsPerMs, 0), maxDebtMillis) * nsPerMs
 		debt, _ := addClamped(s.debt(now), min(op.Value, undrained))
 		return withDebt(debt, now)
+	}
+	if s.End == 0 && op.Value == 0 && op.Min == 0 && op.Flags&replaces == 0 && op.Expiry.When == Keep {
+		return s
 	}
 	if s.End == 0 {
 		s = State{Value: op.Min, End: now/nsPerMs + LocalLife}

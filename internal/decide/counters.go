@@ -15,6 +15,11 @@ import (
 // MaxAtomic is how many commands on one key [Engine.Count] runs as one step.
 const MaxAtomic = countercall.MaxOps
 
+// Patience is how long [Engine.Count] waits for an owner, unless the cluster's deadline is longer.
+// It outlasts a handoff on a busy machine: the callers of plain counters are used to exact
+// values, and have timeouts of their own.
+const Patience = 500 * time.Millisecond
+
 // Command is an operation on a plain counter, with the place for its answer.
 type Command struct {
 	// Key is from [Engine.Key].
@@ -42,9 +47,8 @@ func (e *Engine) Key(listener, key string) limiter.Subject {
 // Commands on one key run in order. Up to [MaxAtomic] of them run as one step, which no other
 // caller can interleave with. Commands on different keys run in any order.
 //
-// It waits for other nodes until deadline, or for the cluster's deadline if that is sooner or
-// deadline is zero. The cluster's deadline applies to each round: one holds up to 128 keys, with
-// one step for each.
+// It waits for other nodes until deadline, unless that is zero, and for at most [Patience] in
+// each round. A round holds up to 128 keys, with one step for each.
 func (e *Engine) Count(ctx context.Context, deadline time.Time, commands []Command) {
 	r := rounds.Get().(*round)
 	defer rounds.Put(r)
@@ -111,7 +115,10 @@ func (e *Engine) runRound(ctx context.Context, deadline time.Time, r *round, com
 		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
 	}
 	if !e.hasEnded() {
-		e.options.Router.DoEachBy(ctx, e.sooner(deadline), jobs)
+		if latest := time.Now().Add(max(e.options.Deadline, Patience)); deadline.IsZero() || latest.Before(deadline) {
+			deadline = latest
+		}
+		e.options.Router.DoEachBy(ctx, deadline, jobs)
 	}
 	for k := range jobs {
 		j := &jobs[k]
@@ -123,14 +130,6 @@ func (e *Engine) runRound(ctx context.Context, deadline time.Time, r *round, com
 			c.Result, c.Source, c.Err = countercall.Result(&j.Results[n]), j.Results[n].Source, j.Err
 		}
 	}
-}
-
-// sooner returns deadline if it comes before the cluster's, and otherwise zero.
-func (e *Engine) sooner(deadline time.Time) time.Time {
-	if !deadline.IsZero() && time.Until(deadline) > e.options.Deadline {
-		return time.Time{}
-	}
-	return deadline
 }
 
 // countLocally decides a job that its owner did not.

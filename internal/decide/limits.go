@@ -15,7 +15,7 @@ import (
 //
 // An error means that an ask could not be decided at all. Its results are then a denial.
 func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []cluster.Ask) error {
-	if deadline = e.sooner(deadline); !deadline.IsZero() {
+	if !deadline.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()

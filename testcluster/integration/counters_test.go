@@ -230,3 +230,44 @@ func TestCountersAreSavedAtAnOrderlyStop(t *testing.T) {
 		}
 	})
 }
+
+func TestCountersWaitForAStalledOwner(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		key := counterOf(n, "n3")
+		classic(t, n, key)
+		c.Pause("n3")
+		resume := time.AfterFunc(150*time.Millisecond, func() { c.Resume("n3") })
+		defer resume.Stop()
+		if got := runOp(t, n, key, opIncr); got.Result.Value != 2 || got.Source != limiter.SourceOwner {
+			t.Errorf("during a short stall: %+v", got)
+		}
+		time.Sleep(5 * time.Second)
+		c.Pause("n3")
+		began := time.Now()
+		if got := runOp(t, n, key, opIncr); got.Source == limiter.SourceOwner || time.Since(began) > decide.Patience {
+			t.Errorf("during a long stall, after %v: %+v", time.Since(began), got)
+		}
+		c.Resume("n3")
+	})
+}
+
+// The increment is counted locally and never reaches the owner. The expiry does, at any moment of
+// the reconciliation.
+func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		key := counterOf(n, "n3")
+		c.Delay(time.Millisecond, time.Millisecond)
+		for pause := time.Duration(0); pause < 8*time.Millisecond; pause += 250 * time.Microsecond {
+			runOp(t, n, key, counter.Op{Kind: counter.Delete})
+			decide.Of(n.Node).Count(t.Context(), time.Now(), []decide.Command{{Key: key, Op: opIncr}})
+			time.Sleep(pause)
+			runOp(t, n, key, opHour)
+			time.Sleep(500 * time.Millisecond)
+			wantCount(t, c, key, 1)
+		}
+	})
+}

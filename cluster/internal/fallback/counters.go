@@ -17,33 +17,39 @@ import (
 
 // update decides an Update from this node's copy of the counter.
 func (s *Share) update(call *limiter.Call, results []limiter.Result, timedOut timeout) {
+	s.noteUse(limiter.Take)
+	s.change(call.Subject, timedOut, func(local *counter.Local, now int64) {
+		for i := range call.Counter {
+			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, timedOut != timeout{}), limiter.SourceShare)
+		}
+	})
+}
+
+// change runs edit on the copy of a counter, which is pending from then on if it has changed.
+func (s *Share) change(subject limiter.Subject, timedOut timeout, edit func(local *counter.Local, now int64)) {
 	p := s.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := s.clock.Now()
-	key, known := p.keys[call.Subject]
+	key, known := p.keys[subject]
 	if !known {
-		key.counter = new(s.loadCopy(now, call.Subject))
+		key.counter = new(s.loadCopy(now, subject))
 	}
-	for i := range call.Counter {
-		r := key.counter.Apply(call.Counter[i], now.Wall, timedOut != timeout{})
-		results[i] = countercall.Answer(r, limiter.SourceShare)
-	}
-	s.noteUse(limiter.Take)
+	edit(key.counter, now.Wall)
 	switch {
 	case !key.counter.Changed():
 		return
 	case known:
 	case len(p.keys) >= maxPending: // the owner never hears of it
-		s.storeCopy(now, call.Subject, key.counter.Get(now.Wall))
+		s.storeCopy(now, subject, key.counter.Get(now.Wall))
 		return
 	default:
-		p.count(call.Subject, false, 1)
+		p.count(subject, false, 1)
 	}
 	if timedOut.at.After(key.timedOut.at) {
 		key.timedOut = timedOut
 	}
-	p.keys[call.Subject] = key
+	p.keys[subject] = key
 	p.numKeys.Store(int64(len(p.keys)))
 	base.Signal(p.wake)
 }
@@ -83,18 +89,16 @@ func (s *Share) storeCopy(now limiter.Instant, subject limiter.Subject, c counte
 	_ = s.table.Do(now, &call, make([]limiter.Result, 1)) // without room, counting starts from 0
 }
 
-// Updated is told of an Update that its owner has decided. If that sets an expiry and the
-// additions before it are still pending here, they must take the expiry along.
-func (s *Share) Updated(call *limiter.Call) {
-	p := s.pending
-	if p.numKeys.Load() == 0 || call.Purpose != limiter.ForCheck {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if local := p.keys[call.Subject].counter; local != nil {
-		for i := range call.Counter {
-			local.NoteExpiry(&call.Counter[i], s.clock.Now().Wall)
+// Updated is told of an Update that has been decided. If an expiry has found no counter, the
+// additions that create it may still be here or on their way, so the expiry must follow them.
+func (s *Share) Updated(j *limiter.Job) {
+	for i := range j.Call.Counter {
+		op, r := &j.Call.Counter[i], &j.Results[i]
+		if op.Kind != counter.Expire || countercall.Result(r).Existed || j.Call.Purpose != limiter.ForCheck {
+			continue
+		}
+		if status := s.Status(); status.InUse || status.Pending > 0 {
+			s.change(j.Call.Subject, timeout{}, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
 		}
 	}
 }

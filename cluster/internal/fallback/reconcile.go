@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/countercall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -119,12 +120,11 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	var calls []*usageCall
 	batch := s.outbox.newBatch()
 	for _, peek := range peeks {
-		source := peek.Results[0].Source
-		if peek.Err != nil || !source.Whole() || s.awaitsMerge(peek.Call) {
+		if peek.Err != nil || !peek.Results[0].Source.Whole() || s.awaitsMerge(peek.Call) {
 			failed++
 			continue
 		}
-		for _, u := range s.takeUnsent(peek.Call, source) {
+		for _, u := range s.takeUnsent(peek.Call, &peek.Results[0]) {
 			// The peek names the sequence, which is known to be unblocked: the key may have
 			// become conserved since.
 			batch.number(u, sequenceOf(peek.Call))
@@ -134,11 +134,12 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	return min(failed+s.send(ctx, r, calls), len(subjects))
 }
 
-// takeUnsent removes the pending usage of the key that source has answered a peek for, and
-// returns the calls for what that node has not charged already.
-func (s *Share) takeUnsent(peek *limiter.Call, source limiter.Source) []*usageCall {
+// takeUnsent removes the pending usage of a key whose peek has been answered, and returns the
+// calls for what the node that answered has not charged already.
+func (s *Share) takeUnsent(peek *limiter.Call, answer *limiter.Result) []*usageCall {
 	v := s.view()
-	delivered := func(t timeout) bool { return source != limiter.SourceStandby && t.delivered(v) }
+	uncharged := answer.Source == limiter.SourceStandby || peek.Op == limiter.Update && !countercall.Result(answer).Existed
+	delivered := func(t timeout) bool { return !uncharged && t.delivered(v) }
 	if peek.Op == limiter.Update {
 		if u := s.takeCounter(peek.Subject, delivered); u != nil {
 			return []*usageCall{u}

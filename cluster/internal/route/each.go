@@ -47,6 +47,11 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 		}
 	}
 	e.away.Wait()
+	for i := range jobs {
+		if j := &jobs[i]; j.Call.Op == limiter.Update && j.Err == nil && r.share != nil {
+			r.share.Updated(j)
+		}
+	}
 }
 
 // each is one run of DoEach.

@@ -22,8 +22,8 @@ type Share interface {
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	// Learn gives the share that bound for a call that the failure mode is about to decide.
 	Learn(call *limiter.Call, left []limiter.Result)
-	// Updated hears of each Update that another node has decided.
-	Updated(call *limiter.Call)
+	// Updated hears of each Update that DoEach has had decided.
+	Updated(j *limiter.Job)
 }
 
 // sharable reports whether a share may decide call.

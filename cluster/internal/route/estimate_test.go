@@ -25,7 +25,7 @@ func (s *shareLog) DoFrom(_ *limiter.Call, _, left []limiter.Result) error {
 
 func (s *shareLog) Learn(_ *limiter.Call, left []limiter.Result) { s.learned = append(s.learned, left) }
 
-func (*shareLog) Updated(*limiter.Call) {}
+func (*shareLog) Updated(*limiter.Job) {}
 
 // isEstimate reports whether the share was given exactly one estimate, from a copy.
 func isEstimate(given [][]limiter.Result) bool {

@@ -31,9 +31,6 @@ func (r *Router) recall(q *hotkey.Question, healthy bool) bool {
 
 // learn takes in, at now, what became of q.
 func (r *Router) learn(q *hotkey.Question, now int64, err error) {
-	if err == nil && q.Call.Op == limiter.Update && r.share != nil {
-		r.share.Updated(q.Call)
-	}
 	if r.hot == nil {
 		return
 	}
