@@ -27,7 +27,7 @@ internal/countercall             < limiter internal/counter
 limiter/limitertest              < limiter
 limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
-policy                           < limiter internal/httpsyntax internal/denial
+policy                           < limiter internal/httpsyntax internal/denial internal/listenerlabel
 internal/httpsyntax              <
 transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources
 cluster/internal/base            < limiter ring

@@ -110,6 +110,8 @@ func (d *document) unknown(entry *configfile.Node, s *schema, path string, top b
 	case near != "":
 		d.faultBeside(line, at, "unknown setting (did you mean %q?)", near)
 		d.meant = append(d.meant, join(path, near))
+	case sharedWithHTTP[at] != "":
+		d.faultBeside(line, at, "unknown setting; this listener uses %s", sharedWithHTTP[at])
 	default:
 		d.faultBeside(line, at, "unknown setting; the settings here are %s", strings.Join(s.names, ", "))
 	}
@@ -178,4 +180,9 @@ func spaceHint(n *configfile.Node, s *schema) string {
 		return ""
 	}
 	return fmt.Sprintf(`; remove the space in "%s: %s"`, printable(n.Children[0].Key), printable(n.Children[0].Value))
+}
+
+// sharedWithHTTP maps settings that users expect the other listeners to have to the real ones.
+var sharedWithHTTP = map[string]string{ //nolint:gosec // names of settings
+	"redis.password": "http.check_tokens", "redis.requirepass": "http.check_tokens", "redis.tls": "http.tls", "grpc.tls": "http.tls",
 }

@@ -126,6 +126,8 @@ func unknownVariables(given map[string]string, used map[string]bool) []Fault {
 		detail := "unknown variable, ignored"
 		if near := policy.Nearest(strings.TrimPrefix(name, prefix), short); near != "" {
 			detail += fmt.Sprintf(" (did you mean %q?)", prefix+near)
+		} else if nested := prefix + "GRPC_" + strings.TrimPrefix(name, prefix); slices.Contains(known, nested) {
+			detail += fmt.Sprintf(" (did you mean %q?)", nested) // envoyproxy/ratelimit's name
 		}
 		faults = append(faults, Fault{Var: printable(name), Detail: detail})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/murmurate/murmurate/internal/listenerlabel"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -139,6 +140,9 @@ func (s *Set) unknown(name string) error {
 		return &InputError{Field: "policy", Detail: "must name a policy, or the check must bring attributes that policies match, or a limit"}
 	}
 	detail := fmt.Sprintf("there is no policy %q%s", clip(name), didYouMean(name, s.Names()))
+	if listenerlabel.Is(name) {
+		detail = fmt.Sprintf("%q labels a listener's counters and is no policy, so it has no check, peek, reset or override; for a Redis key, use GET or DEL", clip(name))
+	}
 	return &InputError{Field: "policy", Detail: detail, Unknown: true}
 }
 

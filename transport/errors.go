@@ -14,7 +14,7 @@ var (
 	ErrQueueFull = errors.New("transport: the queue to the peer is full")
 	// ErrOldPeer means: the peer speaks a version of the protocol in which the
 	// call or the parcel cannot be said. Nothing was sent.
-	ErrOldPeer = errors.New("transport: the peer runs a version that does not know what it is asked (about several policies at once, a quota, a concurrency limit, a receipt or a parcel); upgrade it")
+	ErrOldPeer = errors.New("transport: the peer runs a version that does not know what it is asked (about several policies at once, a quota, a concurrency limit, a receipt, a plain counter or a parcel); upgrade it")
 	// ErrDeadline means: no answer in time. The call may have been charged if its
 	// bytes were sent; one that was still queued is also ErrNotSent.
 	ErrDeadline = errors.New("transport: no answer from the peer within the deadline")

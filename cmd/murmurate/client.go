@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -181,6 +182,9 @@ func (c *client) readToken() error {
 func (c *client) unreachable(err error) error {
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err // without the URL, which is named anyway
+	}
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+		return &unreachableError{fmt.Sprintf("cannot verify %s: %v; set SSL_CERT_FILE to the file of its CA", c.server, err)}
 	}
 	return &unreachableError{fmt.Sprintf("no answer from %s: %v; start a node with 'murmurate serve', or name another with --server", c.server, err)}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -70,6 +71,7 @@ cause warnings on standard error. With --strict they also cause exit code 4.`,
 // set, warnings make it invalid too.
 func (sh *shell) validate(source config.Source, strict bool) error {
 	cfg, err := config.Load(source)
+	pointToDomainsDir(err, source.File)
 	v := validation{File: source.File, Faults: []config.Fault{}}
 	if err == nil && cfg.GRPC.DomainsDir != "" {
 		v.Envoy, err = validateRules(cfg)
@@ -103,6 +105,21 @@ func (sh *shell) validate(source config.Source, strict bool) error {
 		}
 	}
 	return strictFailure(source.File, len(warnings))
+}
+
+// pointToDomainsDir adds advice to the errors that Envoy's rule files cause when they are given
+// as the configuration.
+func pointToDomainsDir(err error, file string) {
+	faults, ok := errors.AsType[*config.Faults](err)
+	if !ok {
+		return
+	}
+	info, err := os.Stat(file)
+	for i := range faults.List {
+		if f := &faults.List[i]; f.Path == "domain" || err == nil && info.IsDir() {
+			f.Detail += "; to check Envoy's rule files, pass their directory with --domains-dir"
+		}
+	}
 }
 
 // ruleFiles describes valid rule files.

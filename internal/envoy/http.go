@@ -14,7 +14,7 @@ import (
 )
 
 // maxErrorLength bounds the parser's message, which quotes the input.
-const maxErrorLength = 200
+const maxErrorLength = 120
 
 var crossOrigin = http.NewCrossOriginProtection()
 
@@ -73,6 +73,9 @@ func (s *Server) admitHTTP(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
+const jsonAdvice = `POST a body such as {"domain":"d","descriptors":[{"entries":[{"key":"k","value":"v"}]}]}; ` +
+	"the unit of a limit is SECOND, MINUTE, HOUR, DAY, MONTH or YEAR"
+
 var errTooLarge = fmt.Errorf("the body is larger than %d bytes: send fewer or shorter descriptors", maxMessageBytes)
 
 // readJSON returns the request in r, or the status code and the error to answer with.
@@ -88,7 +91,7 @@ func readJSON(w http.ResponseWriter, r *http.Request) (*rls.RateLimitRequest, in
 	}
 	request := new(rls.RateLimitRequest)
 	if err := protojson.Unmarshal(body, request); err != nil {
-		return nil, http.StatusBadRequest, fmt.Errorf("the body is not a RateLimitRequest in protobuf JSON: %+.*q", maxErrorLength, err.Error())
+		return nil, http.StatusBadRequest, fmt.Errorf("the body is not a RateLimitRequest in protobuf JSON: %+.*q; %s", maxErrorLength, err.Error(), jsonAdvice)
 	}
 	return request, 0, nil
 }

@@ -47,6 +47,8 @@ func (c *call) askLimiter(ctx context.Context, deadline time.Time, op limiter.Op
 		r := &asks[i].Results[0]
 		reset := r.ResetAfter
 		switch {
+		case r.RetryAfter == limiter.Never && asks[i].Call.Charges[0].Limit.Algorithm != limiter.FixedWindow:
+			reset = d.window.length() // the protocol cannot say never
 		case !r.Allowed && r.RetryAfter > 0 && !r.Contended:
 			reset = r.RetryAfter
 		case asks[i].Call.Charges[0].Limit.Algorithm == limiter.FixedWindow:

@@ -19,7 +19,7 @@ func TestAlgorithmTokenBucket(t *testing.T) {
 		s.expectReset("OVER: OVER 0/6", 10*time.Second, desc("t=1"))
 		time.Sleep(10 * time.Second)
 		s.expect("OK: OK 0/6", desc("t=1"))
-		s.expect("OVER: OVER 0/6", costing("t=2", math.MaxUint64))
+		s.expectReset("OVER: OVER 0/6", time.Minute, costing("t=2", math.MaxUint64))
 		s.expect("OK: OK 2/6", desc("t=2"))
 	})
 }

@@ -194,6 +194,8 @@ var clientArity = map[string]int{
 func client(b *batch, args []string) failure {
 	c, w, sub := b.conn, &b.early, strings.ToLower(clip(args[1]))
 	switch arity, known := clientArity[sub]; {
+	case sub == "tracking" || sub == "caching":
+		return errUnsupported("CLIENT "+strings.ToUpper(sub), "turn off client-side caching")
 	case !known:
 		return errSubcommand(args)
 	case len(args) != arity:

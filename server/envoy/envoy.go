@@ -69,6 +69,9 @@ func (s *service) Serve(l net.Listener) error { return s.server.Serve(l) }
 
 func (s *service) Configure(next *config.Config) {
 	g := &next.GRPC
+	if g.ShadowMode {
+		s.log.Warn("grpc.shadow_mode is on: the Envoy service denies nothing")
+	}
 	s.requireRules.Store(g.HealthRequiresRules)
 	s.server.SetSettings(envoy.Settings{
 		CheckTokens: next.HTTP.CheckTokens, AdminTokens: next.HTTP.AuthTokens,

@@ -75,7 +75,7 @@ func (c *compiler) add(config *Config) {
 	case !c.MergeDomains:
 		c.errorf(config.Line, "duplicate domain '%s' in config file: %s has it too; rename one, or set grpc.merge_domains",
 			config.Domain, c.domain.source)
-		return
+		c.domain = &Domain{name: config.Domain} // to find this file's other errors
 	}
 	c.addChildren(&c.domain.root, "", config.Descriptors, 1)
 }
@@ -180,7 +180,7 @@ func (c *compiler) limit(l *RateLimit, unit Unit) *limiter.Limit {
 		c.errorf(l.Line, "only a token bucket has a burst: set algorithm: token_bucket, or remove burst")
 	default:
 		if err := limit.Validate(); err != nil {
-			c.errorf(l.Line, "%s: change requests_per_unit, unit or algorithm", err.Error())
+			c.errorf(l.Line, "%s: change requests_per_unit, unit or algorithm", strings.Replace(err.Error(), "count:", "requests_per_unit", 1))
 		}
 	}
 	return limit

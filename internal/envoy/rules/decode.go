@@ -60,7 +60,7 @@ func (p *parser) descriptor(n *yaml.Node, d *Descriptor) {
 		case "detailed_metric", "value_to_metric":
 			if p.boolean(key, value) && !p.warnedOfMetrics {
 				p.warnedOfMetrics = true
-				p.warnf(key, "%s has no effect, because metrics never hold values from requests: add a descriptor for each value to tell apart", key.Value)
+				p.warnf(key, "%s has no effect, because metrics never hold values from requests: remove it; murmurate top shows the values if top.reveal_keys is set", key.Value)
 			}
 		case "metadata":
 			d.Metadata = p.metadata(value, d.Metadata)

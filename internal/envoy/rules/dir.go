@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // Limits of a directory with its subdirectories.
@@ -55,6 +56,9 @@ func (s *snapshot) equal(other *snapshot) bool {
 
 func (s *snapshot) walk(dir string) {
 	entries, err := os.ReadDir(dir)
+	if errors.Is(err, syscall.ENOTDIR) {
+		err = errors.New("not a directory: name the directory that holds the rule files")
+	}
 	if err != nil {
 		s.unreadable(dir, err)
 		return

@@ -139,7 +139,11 @@ func (c *Client) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		c.logSampled(ctx, slog.LevelWarn, "no connection to the xDS server: the current rules stay in effect", "error", err)
+		effect := "the current rules stay in effect"
+		if c.Status().Accepted == 0 {
+			effect = "there are no rules yet, so calls from Envoy fail"
+		}
+		c.logSampled(ctx, slog.LevelWarn, "no connection to the xDS server: "+effect, "error", err)
 		// Only a stream that lasted resets the pause. A server may answer and hang up each time.
 		if time.Since(start) > maxPause {
 			pause = minPause
