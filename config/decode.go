@@ -183,6 +183,6 @@ func spaceHint(n *configfile.Node, s *schema) string {
 }
 
 // sharedWithHTTP maps settings that users expect the other listeners to have to the real ones.
-var sharedWithHTTP = map[string]string{ //nolint:gosec // names of settings
+var sharedWithHTTP = map[string]string{
 	"redis.password": "http.check_tokens", "redis.requirepass": "http.check_tokens", "redis.tls": "http.tls", "grpc.tls": "http.tls",
 }
