@@ -5,9 +5,9 @@ local passed = {
     "origin", "access-control-request-method", "access-control-request-headers", -- for CORS
     "content-type", -- for gRPC
 }
--- A request gets 431 if those headers have more lines, or more bytes together with the URL.
+-- A request gets 431 if those headers exceed most_lines, or with the URL exceed most_bytes.
 local most_lines, most_bytes = 32, 12288
--- true: requests pass while murmurate is down. false: they get 503.
+-- true: requests pass while Murmurate is down. false: they get 503.
 local open = true
 -- One of http.check_tokens.
 local token = os.getenv("CHECK_TOKEN")
@@ -56,7 +56,7 @@ local function decide(txn)
         return txn:reply{ status = 431 }
     end
     local answer = core.httpclient():get{ url = "http://murmurate/gateway", dst = "abns@murmurate", headers = headers }
-    if first(answer.headers, "cache-control") ~= "no-store" then -- not a decision of murmurate
+    if first(answer.headers, "cache-control") ~= "no-store" then -- not a decision of Murmurate
         local malformed = answer.status and answer.status >= 400 and answer.status < 500
         if malformed then
             return txn:reply{ status = 400 }
@@ -64,7 +64,7 @@ local function decide(txn)
         return not open and txn:reply{ status = 503 } or nil
     end
     if first(answer.headers, "x-ratelimit-status") == "unauthorized" then
-        return txn:reply{ status = 503 } -- murmurate refused the gateway's token
+        return txn:reply{ status = 503 } -- Murmurate refused the gateway's token
     end
     if answer.status == 200 then
         txn:set_var("txn.ratelimit", first(answer.headers, "ratelimit") or "")

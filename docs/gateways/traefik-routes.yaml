@@ -7,7 +7,7 @@ http:
       rule: PathPrefix(`/`)
       middlewares: [murmurate]
       service: app
-    app-grpc:                   # only for gRPC, like all else named grpc here
+    app-grpc:                   # entries with grpc in their name are needed only for gRPC
       entryPoints: [web]
       rule: HeaderRegexp(`Content-Type`, `^application/grpc($|\+)`)
       middlewares: [grpc-denial, murmurate]

@@ -2,7 +2,7 @@
 entryPoints:
   web:
     address: 127.0.0.1:8000
-  # ForwardAuth calls murmurate through this entry point. Keep it on loopback:
+  # ForwardAuth calls Murmurate through this entry point. Keep it on loopback:
   # it adds the gateway's token to every request.
   murmurate:
     address: 127.0.0.1:8001
