@@ -58,7 +58,8 @@ internal/memnet                  <
 internal/race                    <
 internal/randid                  <
 internal/resources               < limiter
-internal/connlimit               <
+internal/socket                  < internal/race
+internal/connlimit               < internal/socket
 internal/testcert                <
 internal/token                   <
 internal/identitykey             < transport cluster internal/token

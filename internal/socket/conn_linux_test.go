@@ -1,0 +1,33 @@
+//go:build amd64 || arm64
+
+package socket
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+func TestWaitsFirstOnlyAfterAReply(t *testing.T) {
+	server, client := pair(t)
+	c, fast := server.(*conn)
+	if !fast {
+		if os.Getenv("CI") == "true" {
+			t.Fatal("the fast path is off")
+		}
+		t.Skip("this kernel's TCP_INQ does not report the end of a stream")
+	}
+	exchange(t, server, client)
+	if !c.mayWait() {
+		t.Error("after a reply, Read would make a system call that fails")
+	}
+	must(t, server.SetReadDeadline(time.Now().Add(shortDeadline/2)))
+	if c.mayWait() {
+		t.Error("with a short deadline, Read could time out on input that has arrived")
+	}
+	must(t, server.SetReadDeadline(time.Now().Add(patience)))
+	send(t, client, "request")
+	if expect(t, server, "request"); c.mayWait() {
+		t.Error("without a reply, Read could miss a reset")
+	}
+}

@@ -1,0 +1,8 @@
+//go:build !linux || !(amd64 || arm64)
+
+package socket
+
+import "net"
+
+// New returns c.
+func New(c *net.TCPConn) Conn { return c }

@@ -1,0 +1,22 @@
+// Package socket reads and writes TCP connections with less overhead than package net, for
+// servers that answer small requests at a high rate. It saves two costs:
+//
+//   - Package net tries to read before it waits. Right after a reply that nearly always fails,
+//     so a request takes three system calls. Here it takes two.
+//   - Package net announces each system call to the scheduler as one that might block. That wakes
+//     the runtime's monitor thread, which then polls every 20 µs. These calls never block.
+//
+// A connection still waits in the runtime's poller, so deadlines, Close and errors are those of
+// package net, and TLS works on top of it.
+//
+// Only Linux on amd64 and arm64 has the fast path.
+package socket
+
+import "net"
+
+// Conn is a TCP connection from [New]. It must be closed, even after an error. Like an iterator
+// from iter.Pull, it must not be created or read by a goroutine that is locked to its thread.
+type Conn interface {
+	net.Conn
+	CloseWrite() error
+}
