@@ -115,7 +115,9 @@ func (e *Engine) runRound(ctx context.Context, deadline time.Time, r *round, com
 		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
 	}
 	if !e.hasEnded() {
-		if latest := time.Now().Add(max(e.options.Deadline, Patience)); deadline.IsZero() || latest.Before(deadline) {
+		// time.Now would read the wall clock too.
+		latest := e.started.Add(time.Since(e.started) + max(e.options.Deadline, Patience))
+		if deadline.IsZero() || latest.Before(deadline) {
 			deadline = latest
 		}
 		e.options.Router.DoEachBy(ctx, deadline, jobs)

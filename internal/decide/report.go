@@ -43,12 +43,22 @@ type Decision struct {
 // from [Engine.Stopwatch], and outcome is the answer to the check as a whole. It does not
 // allocate.
 func (e *Engine) Report(began time.Duration, outcome Outcome, decisions ...Decision) {
+	e.ReportDuration(e.Stopwatch()-began, 1)
+	e.ReportOutcome(outcome, decisions...)
+}
+
+// ReportDuration is the part of Report that checks can share if they were decided together.
+func (e *Engine) ReportDuration(took time.Duration, checks int) {
+	if e.details != nil && checks > 0 {
+		e.details.CheckDuration(took, checks)
+	}
+}
+
+// ReportOutcome is Report without the duration.
+func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 	o := e.options.Observer
 	if o == nil {
 		return
-	}
-	if e.details != nil {
-		e.details.CheckDuration(e.Stopwatch()-began, 1)
 	}
 	if e.recorders != nil && e.recorders.checks != nil {
 		e.recorders.checks.CheckOutcome(string(outcome))

@@ -27,19 +27,22 @@ type batch struct {
 	pending []pending
 
 	// out is the replies in order.
-	out   writer
-	began time.Duration
-	tally tally
+	out writer
+	// took is how long ops ran, and reported is how many decisions came of them.
+	took     time.Duration
+	reported int
+	tally    tally
+
+	checks checks
 }
 
 // pending is a command that waits for its operations.
 type pending struct {
 	command *command
 	reply   replyFunc
-	// policy is that of MURMURATE.CHECK.
-	key, policy string
-	// number is the interval of CL.THROTTLE, or the cost of MURMURATE.CHECK.
-	number int64
+	key     string
+	// interval is that of CL.THROTTLE, in ns.
+	interval int64
 	// opsEnd and earlyEnd are the lengths of the batch's ops and early after this command.
 	opsEnd, earlyEnd int
 	resp3            bool
@@ -120,8 +123,9 @@ func (b *batch) send(ops []decide.Command) {
 	if hook := b.conn.server.options.Hooks.Request; hook != nil {
 		hook()
 	}
-	b.began = b.engine.Stopwatch()
+	began := b.engine.Stopwatch()
 	b.engine.Count(b.conn.server.ctx, time.Time{}, ops)
+	b.took = b.engine.Stopwatch() - began
 }
 
 func (b *batch) reply() {
@@ -143,6 +147,8 @@ func (b *batch) reply() {
 		b.count(p.command, f)
 	}
 	b.out.buf = append(b.out.buf, b.early.buf[earlyEnd:]...)
+	b.engine.ReportDuration(b.took, b.reported)
+	b.reported = 0
 	b.discard()
 	b.flushTally()
 }
@@ -150,6 +156,7 @@ func (b *batch) reply() {
 // discard forgets the commands that have not been answered into out.
 func (b *batch) discard() {
 	b.ops, b.pending, b.early.buf = b.ops[:0], b.pending[:0], b.early.buf[:0]
+	b.checks.reset()
 }
 
 func failureOf(ops []decide.Command) failure {
@@ -173,7 +180,8 @@ const (
 
 // report adds a command to the decision metrics, the dashboard and the top keys.
 func (b *batch) report(p *pending, op *decide.Command, outcome decide.Outcome) {
-	b.engine.Report(b.began, outcome, decide.Decision{
+	b.reported++
+	b.engine.ReportOutcome(outcome, decide.Decision{
 		Label: p.command.label, Limit: p.command.name, Outcome: outcome, Source: op.Source,
 		Fingerprint: op.Key, Key: p.key[:min(len(p.key), policy.MaxKeyBytes)],
 	})

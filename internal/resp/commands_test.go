@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/big"
@@ -170,6 +171,30 @@ func TestCheck(t *testing.T) {
 		p.expect("murmurate.check nonsense k", `-ERR policy: there is no policy "nonsense"`)
 		p.expect("murmurate.check api \xff", "-ERR key: must be valid UTF-8")
 	})
+}
+
+func TestPipelinedChecksKeepTheOrderOfEachKey(t *testing.T) {
+	var groups []string
+	l := newPipes()
+	s := serve(t, startNode(t, murmurate.Options{}), l, Options{})
+	s.options.CheckAll = func(_ context.Context, _ []policy.Outcome, rs []policy.Request) []policy.Outcome {
+		outcomes, keys := make([]policy.Outcome, len(rs)), ""
+		for i, r := range rs {
+			outcomes[i].Decision.Allowed, outcomes[i].Decision.Remaining = true, r.Cost
+			keys += r.Key
+		}
+		groups = append(groups, keys)
+		return outcomes
+	}
+	p := l.dial(t)
+	p.expect("murmurate.check p a 1; incr n; murmurate.check p b 2; murmurate.check p c x; murmurate.check q a 3; murmurate.check p b 4",
+		"*6 :0 :0 :1 :-1 :0 :0; :1; *6 :0 :0 :2 :-1 :0 :0; -ERR cost: must be an integer, 0 or more; *6 :0 :0 :3 :-1 :0 :0; *6 :0 :0 :4 :-1 :0 :0")
+	// A discarded transaction leaves no check behind.
+	p.do("multi; murmurate.check p x;" + strings.Repeat("incr n; expire n 9;", 17) + "exec")
+	p.expect("murmurate.check p d 5", "*6 :0 :0 :5 :-1 :0 :0")
+	if got := strings.Join(groups, " "); got != "ab ab d" {
+		t.Errorf("got the groups %q", got)
+	}
 }
 
 func TestLongTransactions(t *testing.T) {

@@ -1,16 +1,12 @@
 package resp
 
 import (
-	"errors"
 	"math"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/decide"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // increx reports the first of several errors in the same order as Redis.
@@ -117,7 +113,7 @@ func throttle(b *batch, args []string) failure {
 	}
 	cost, _ := multiply(quantity, interval)
 	b.add(args[1], counter.Op{Kind: counter.Throttle, Value: cost, Max: tolerance})
-	b.later(args[1], replyThrottle).number = interval
+	b.later(args[1], replyThrottle).interval = interval
 	return ""
 }
 
@@ -125,7 +121,7 @@ func throttle(b *batch, args []string) failure {
 const maxRefill = int64(200 * 365 * 24 * time.Hour)
 
 func replyThrottle(b *batch, p *pending, ops []decide.Command) failure {
-	interval, cost, tolerance, debt := p.number, ops[0].Op.Value, ops[0].Op.Max, ops[0].Result.Value
+	interval, cost, tolerance, debt := p.interval, ops[0].Op.Value, ops[0].Op.Max, ops[0].Result.Value
 	limited, retry, outcome := int64(0), int64(-1), decide.Allowed
 	if !ops[0].Result.Applied {
 		limited, outcome = 1, decide.Denied
@@ -154,66 +150,4 @@ func multiply(a, b int64) (product int64, exact bool) {
 		return math.MinInt64, false
 	}
 	return math.MaxInt64, false
-}
-
-// check handles MURMURATE.CHECK policy key [cost].
-func check(b *batch, args []string) failure {
-	cost := int64(-1) // the policy's
-	switch len(args) {
-	case 3:
-	case 4:
-		var ok bool
-		if cost, ok = parseInt(args[3]); !ok || cost < 0 {
-			return "ERR cost: must be an integer, 0 or more"
-		}
-	default:
-		return errArity(b.command.name)
-	}
-	p := b.later(args[2], replyCheck)
-	p.policy, p.number = args[1], cost
-	return ""
-}
-
-func replyCheck(b *batch, p *pending, _ []decide.Command) failure {
-	r := policy.Request{Policy: strings.Clone(p.policy), Key: strings.Clone(p.key), Cost: max(p.number, 0)}
-	if p.number == 0 {
-		r.Peek, r.Cost = true, 1
-	}
-	// After any other error, d is the decision of the policy's failure mode.
-	d, err := b.conn.server.options.Check(b.conn.server.ctx, r)
-	if errors.Is(err, policy.ErrInput) {
-		return failure("ERR " + err.Error())
-	}
-	limited, retry, delay := int64(0), int64(-1), int64(0)
-	switch {
-	case !d.Allowed:
-		if limited = 1; d.RetryAfter != limiter.Never {
-			retry = roundUp(d.RetryAfter, time.Second)
-		}
-	case !r.Peek:
-		delay = roundUp(d.Delay, time.Millisecond)
-	}
-	b.out.integers(limited, capacity(&d), d.Remaining, retry, roundUp(d.ResetAfter, time.Second), delay)
-	return ""
-}
-
-// capacity returns that of the limit closest to denying, which the top of d describes.
-func capacity(d *policy.Decision) int64 {
-	var closest *policy.LimitResult
-	for i := range d.Limits {
-		if l := &d.Limits[i]; closest == nil || policy.Closer(&l.Result, &closest.Result) {
-			closest = l
-		}
-	}
-	if closest == nil {
-		return d.Limit
-	}
-	return closest.Capacity
-}
-
-func roundUp(d, unit time.Duration) int64 {
-	if d <= 0 {
-		return 0
-	}
-	return int64((d-1)/unit + 1)
 }

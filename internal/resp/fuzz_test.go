@@ -59,7 +59,7 @@ func FuzzParse(f *testing.F) {
 func FuzzCommands(f *testing.F) {
 	addSeeds(f)
 	node := startNode(f, murmurate.Options{})
-	s := New(Options{Engine: decide.Of(node), Check: node.Check})
+	s := New(Options{Engine: decide.Of(node), CheckAll: node.CheckAllInto})
 	f.Fuzz(func(t *testing.T, in string) {
 		l := newPipes()
 		go func() { (<-l.conns).Close() }()

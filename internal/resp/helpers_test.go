@@ -35,7 +35,7 @@ func startNode(t testing.TB, o murmurate.Options) *murmurate.Node {
 }
 
 func serve(t testing.TB, node *murmurate.Node, l net.Listener, o Options) *Server {
-	o.Engine, o.Check = decide.Of(node), node.Check
+	o.Engine, o.CheckAll = decide.Of(node), node.CheckAllInto
 	s := New(o)
 	served := make(chan error)
 	go func() { served <- s.Serve(l) }()

@@ -20,12 +20,12 @@ import (
 // ErrServerClosed is what [Server.Serve] returns after Shutdown or Close.
 var ErrServerClosed = errors.New("resp: server closed")
 
-// Options configure a [Server]. Engine and Check are required.
+// Options configure a [Server]. Engine and CheckAll are required.
 type Options struct {
 	// Engine counts, and is told of each decision.
 	Engine *decide.Engine
-	// Check decides MURMURATE.CHECK. It is the node's Check method.
-	Check func(context.Context, policy.Request) (policy.Decision, error)
+	// CheckAll decides MURMURATE.CHECK. It is the node's CheckAllInto method.
+	CheckAll func(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome
 	// Tokens and CheckTokens are the first arguments of [Server.SetTokens].
 	Tokens, CheckTokens []string
 	// MaxLife is the first argument of [Server.SetMaxLife].

@@ -37,7 +37,7 @@ type commandCounts struct{ answered, failed atomic.Int64 }
 func (s *service) Start(h listeners.Host) {
 	s.tls = h.TLS
 	s.server = resp.New(resp.Options{
-		Engine: decide.Of(h.Node), Check: h.Node.Check, Version: murmurate.Version(), Logger: s.log,
+		Engine: decide.Of(h.Node), CheckAll: h.Node.CheckAllInto, Version: murmurate.Version(), Logger: s.log,
 		Tokens: s.cfg.HTTP.AuthTokens, CheckTokens: s.cfg.HTTP.CheckTokens, MaxLife: s.cfg.Redis.MaxLife,
 		Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
 	})
