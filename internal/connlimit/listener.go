@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/socket"
 )
 
 // Listener caps the connections of a protocol whose clients stay connected, such as Redis or
@@ -35,7 +37,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &conn{TCPConn: accepted.(*net.TCPConn), listener: l}
+		c := &conn{Conn: socket.New(accepted.(*net.TCPConn)), listener: l}
 		c.touch()
 		surplus := l.add(c)
 		if surplus != nil {
@@ -83,7 +85,7 @@ func (l *Listener) Stats() (open int, dropped uint64) {
 // conn notes writes rather than reads, so that a client cannot hold its place by trickling in
 // a request that never ends.
 type conn struct {
-	*net.TCPConn
+	socket.Conn
 	listener  *Listener
 	lastWrite atomic.Int64 // since listener.started
 }
@@ -92,12 +94,12 @@ func (c *conn) touch() { c.lastWrite.Store(int64(time.Since(c.listener.started))
 
 func (c *conn) Write(p []byte) (int, error) {
 	c.touch()
-	return c.TCPConn.Write(p)
+	return c.Conn.Write(p)
 }
 
 func (c *conn) Close() error {
 	c.listener.mu.Lock()
 	delete(c.listener.conns, c)
 	c.listener.mu.Unlock()
-	return c.TCPConn.Close()
+	return c.Conn.Close()
 }
