@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/murmurate/murmurate/internal/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -19,16 +20,22 @@ import (
 // An inline limit (r.Limit) is always isolated from the counters of policies.
 func (c *Client) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	x := c.decide(ctx, wire.Check, &r)
-	return c.conclude(ctx, x)
+	d, err := c.conclude(ctx, x)
+	*x = exchange{}
+	exchanges.Put(x)
+	return d, err
 }
+
+// exchanges saves a check half of the memory that it would allocate.
+var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // decide runs one check or acquisition.
 func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exchange {
-	x := c.newCheck(op, r)
-	if x.err == nil {
-		c.run(ctx, &x)
+	x := exchanges.Get().(*exchange)
+	if *x = c.newCheck(op, r); x.err == nil {
+		c.run(ctx, x)
 	}
-	return &x
+	return x
 }
 
 // conclude returns the node's decision or, without one, that of the failure mode.

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -14,6 +15,9 @@ const (
 	stall = 5 * time.Millisecond
 	// batchBytes bounds a batch of several messages. A larger message travels alone.
 	batchBytes = 64 << 10
+	// minShare is the fewest messages for each lane that are worth dividing among the lanes. The
+	// server then decides one part while the callers of another are running.
+	minShare = 32
 )
 
 // ErrClosed is the error of a message that was submitted after Close.
@@ -33,6 +37,9 @@ type Batcher struct {
 	busy    int // lanes
 	closed  bool
 	senders sync.WaitGroup
+	// woken is set when a batch has answered several callers, who may be about to submit again.
+	// gathering is set while they are given the chance.
+	woken, gathering bool
 }
 
 // Pending is a message on its way.
@@ -91,8 +98,17 @@ func (b *Batcher) Abandon(p *Pending) (wasSent, done bool) {
 
 // dispatch fills the free lanes. The caller holds mu.
 func (b *Batcher) dispatch() {
-	for b.busy < lanes && len(b.queue) > 0 {
-		batch := b.take()
+	for b.busy < lanes && len(b.queue) > 0 && !b.gathering {
+		if b.woken {
+			b.woken, b.gathering = false, true
+			b.senders.Go(b.gather)
+			return
+		}
+		size := len(b.queue)
+		if share := size / (lanes - b.busy); share >= minShare {
+			size = share
+		}
+		batch := b.take(min(size, b.Max))
 		if len(batch) > 0 {
 			b.busy++
 			b.senders.Go(func() { b.send(batch) })
@@ -100,10 +116,20 @@ func (b *Batcher) dispatch() {
 	}
 }
 
-// take removes the next batch from the queue. The caller holds mu.
-func (b *Batcher) take() []*Pending {
-	batch := make([]*Pending, 0, min(len(b.queue), b.Max))
-	for size := 0; len(b.queue) > 0 && len(batch) < b.Max; b.queue[0], b.queue = nil, b.queue[1:] {
+// gather dispatches after the goroutines that are ready have run. Otherwise the first caller to
+// submit again would take a lane for itself, and the others would wait for it.
+func (b *Batcher) gather() {
+	runtime.Gosched()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.gathering = false
+	b.dispatch()
+}
+
+// take removes up to n messages from the queue. The caller holds mu.
+func (b *Batcher) take(n int) []*Pending {
+	batch := make([]*Pending, 0, n)
+	for size := 0; len(b.queue) > 0 && len(batch) < n; b.queue[0], b.queue = nil, b.queue[1:] {
 		p := b.queue[0]
 		if p.state == abandoned {
 			continue
@@ -142,6 +168,7 @@ func (b *Batcher) send(batch []*Pending) {
 		p.state = answered
 		close(p.Done)
 	}
+	b.woken = b.woken || len(batch) > 1
 	b.mu.Unlock()
 	free()
 	for _, p := range orphans {

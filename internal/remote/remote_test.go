@@ -114,3 +114,36 @@ func TestBatcher(t *testing.T) {
 		}
 	})
 }
+
+func TestBatcherDividesACrowdAmongItsLanes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sizes := make(chan int, 8)
+		b := &Batcher{Max: 256, Send: func(messages [][]byte) ([][]byte, error) {
+			sizes <- len(messages)
+			time.Sleep(time.Millisecond)
+			return messages, nil
+		}}
+		// Each crowd but the first follows a batch that has woken several callers.
+		for _, want := range [][]int{{minShare, minShare + 1}, {2*minShare - 1}, {1}, {150, 150}} {
+			var crowd []*Pending
+			for _, size := range want {
+				for range size {
+					crowd = append(crowd, new(Pending))
+				}
+			}
+			b.Submit(crowd...)
+			synctest.Wait()
+			var got []int
+			for len(sizes) > 0 {
+				got = append(got, <-sizes)
+			}
+			if slices.Sort(got); !slices.Equal(got, want) {
+				t.Errorf("%d messages left at once in batches of %v, want %v", len(crowd), got, want)
+			}
+			time.Sleep(stall)
+		}
+		if err := b.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}

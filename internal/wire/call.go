@@ -43,7 +43,11 @@ func (call *Call) Idempotent() bool {
 
 // Encode returns the encoded call. An inline limit must be valid.
 func (call *Call) Encode() []byte {
-	c := coder{out: make([]byte, 0, 128)}
+	size := 24 + len(call.Token) + len(call.Request.Policy) + len(call.Request.Key)
+	if call.Snapshot != nil || call.Request.Limit != nil {
+		size += 128
+	}
+	c := coder{out: make([]byte, 0, size)}
 	_ = call.code(&c) // only reading fails
 	return c.out
 }
