@@ -56,6 +56,7 @@ internal/leak                    <
 internal/load                    <
 internal/memnet                  <
 internal/race                    <
+internal/fulltest                <
 internal/randid                  <
 internal/resources               < limiter
 internal/connlimit               <
