@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -141,6 +142,7 @@ func (f *flaky) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, name := range []string{"hung", "draining", "hung and alone"} {
 		t.Run(name, func(t *testing.T) {

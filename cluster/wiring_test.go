@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -377,6 +378,7 @@ func TestWiredClusterCountsExactly(t *testing.T) {
 }
 
 func TestWiredClusterKeepsCountsThroughJoinAndLeave(t *testing.T) {
+	fulltest.Only(t)
 	c := newWiredCluster(t)
 	c.take(&wiredWindow, 5, 5)
 
@@ -392,6 +394,7 @@ func TestWiredClusterKeepsCountsThroughJoinAndLeave(t *testing.T) {
 }
 
 func TestWiredClusterKeepsCountsThroughCrash(t *testing.T) {
+	fulltest.Only(t)
 	c := newWiredCluster(t)
 	c.take(&wiredWindow, 12, 12)
 	// Replication takes about 20 ms, and the released API does not report its progress.
@@ -405,6 +408,7 @@ func TestWiredClusterKeepsCountsThroughCrash(t *testing.T) {
 
 // All nodes stop without a handoff, so only the disks have the counts.
 func TestWiredClusterKeepsQuotasThroughRestart(t *testing.T) {
+	fulltest.Only(t)
 	c := newWiredCluster(t)
 	c.take(&wiredQuota, 12, 12)
 

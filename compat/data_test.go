@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -42,12 +43,13 @@ func TestDataDirectories(t *testing.T) {
 		synctest.Test(t, recordData)
 		return
 	}
-	for _, file := range recordings(t, "data.zip") {
+	files := recordings(t, "data.zip")
+	for _, file := range fulltest.Pick(files[:1], files) {
 		dir := unzip(t, file)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)
 			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
-			for range 2 { // the second start reads what the first may have migrated
+			for range fulltest.Pick(1, 2) { // the second start reads what the first may have migrated
 				startNodes(c, dir, nodeNames[:1])
 				checkPlacement(t, c.Node("n1"))
 				startNodes(c, dir, nodeNames[1:])

@@ -1,9 +1,14 @@
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
+)
 
 // Containers get their addresses at run time, so all nodes have the same settings.
 func TestAdvertiseAuto(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	b := newBridge(t, 2)
 	f := newFleet(t, 2, func(name string) setup {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // administer runs a command of the program against n, and decodes its JSON into result.
@@ -72,6 +73,7 @@ func (c *storingCluster) kill() {
 // Three nodes are backed up under load, and restored into one and into five under load.
 // All of those are killed as soon as the restore has succeeded.
 func TestBackupAndRestore(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const keys = 200
 	file := filepath.Join(t.TempDir(), "quotas.backup")

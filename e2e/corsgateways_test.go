@@ -4,9 +4,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func TestBrowserReadsDenialsThroughGateways(t *testing.T) {
+	fulltest.Only(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 const (
@@ -223,6 +225,7 @@ var cutConfig = fmt.Sprintf(`policies:
 // Whatever way the network falls apart, each side goes on answering, and all
 // find each other again by themselves.
 func TestCuts(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	cutsFor(t, 2*time.Second, 1200*time.Millisecond, configured(t, cutConfig))
 }

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // The daemon keeps a quota exact through a file size limit, failed recoveries of
 // a damaged file, and a start with the wrong secret.
 func TestQuotaSurvivesABadDisk(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	dir, config := t.TempDir(), filepath.Join(t.TempDir(), "config.yaml")
 	text := "node: {data_dir: " + dir + "}\ncluster: {deadline: 5s}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"

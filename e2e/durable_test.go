@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // planned has one durable quota, of which a thousandth is reserved ahead.
@@ -138,11 +140,13 @@ func killed(t *testing.T, size, times int) {
 // A quota never starts afresh because a process was killed, at whatever
 // moment.
 func TestKilledNodeKeepsItsQuotas(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	killed(t, 1, 5)
 }
 
 func TestKilledClusterKeepsItsQuotas(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	killed(t, 3, 2)
 }
@@ -158,6 +162,7 @@ func TestLongKilledClusterKeepsItsQuotas(t *testing.T) {
 }
 
 func TestCopiedDataDirectoryIsReported(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	original, copied := t.TempDir(), t.TempDir()
 	f := newFleet(t, 1, alike(setup{args: []string{"--data-dir", original}}))
@@ -174,6 +179,7 @@ func TestCopiedDataDirectoryIsReported(t *testing.T) {
 
 // Nodes that start together hear of each other before they are members. That is no failure.
 func TestFirstStartReportsNoLoss(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	seeds := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
 	var nodes []*node

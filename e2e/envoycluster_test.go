@@ -11,11 +11,14 @@ import (
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // ShouldRateLimit admits exactly 100 of 1,000 parallel calls through three nodes, and the counts
 // survive a rolling restart.
 func TestEnvoyCountsExactlyAcrossRollingRestart(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const (
 		calls, limit = 1000, 100

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // roomy keeps a busy machine from turning slowness into shares.
@@ -32,6 +34,7 @@ func inParallel(n, width int, do func(i int)) {
 // nodes: each address is admitted as often as it asked, up to its limit, and
 // not once more.
 func TestReplayedTrafficIsExact(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	t.Run("generated", func(t *testing.T) { replayExactly(t, addresses(t, generatedLog())) })
 	t.Run("public", func(t *testing.T) { replayExactly(t, addresses(t, publicLog(t))) })
@@ -121,6 +124,7 @@ func TestParallelChecksOverThreeNodes(t *testing.T) {
 }
 
 func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 3, setup{env: []string{roomy}})
 	for i := range 30 {
@@ -134,6 +138,7 @@ func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
 // TestSmallLimitsOverManyNodes: a limit smaller than the number of nodes
 // still admits what it says.
 func TestSmallLimitsOverManyNodes(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 7, setup{env: []string{roomy}})
 	t.Run("1 per minute over 7", func(t *testing.T) {

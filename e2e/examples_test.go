@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // example builds a program of examples/ and returns its path.
@@ -69,6 +71,7 @@ func instance(t *testing.T, binary string, args ...string) (address, gossip stri
 // limit says, and say so in the headers. Counts are exact only while checks meet
 // their deadline, and other tests share the processors.
 func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	binary := example(t, "service")
 	var addresses []string
@@ -123,6 +126,7 @@ func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
 }
 
 func TestExampleWorkerKeepsToTheRate(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	out, err := exec.Command(example(t, "worker"), "-messages", "21", "-rate", "20/s").Output()
 	var sent int
@@ -136,6 +140,7 @@ func TestExampleWorkerKeepsToTheRate(t *testing.T) {
 }
 
 func TestExampleWorkerClosesOnSIGTERM(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	var out strings.Builder
 	cmd := exec.CommandContext(t.Context(), example(t, "worker"), "-messages", "1000", "-rate", "1/s")
@@ -153,6 +158,7 @@ func TestExampleWorkerClosesOnSIGTERM(t *testing.T) {
 
 // The embedded node is administered like a daemon, and saves its counters on SIGTERM.
 func TestExampleEmbeddedKeepsCountersOverARestart(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	binary, api := example(t, "embedded"), lastingAddr(t)
 	args := configured(t, fmt.Sprintf(`node: {name: app, data_dir: %q}

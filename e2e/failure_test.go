@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // TestKilledOwner: the checks go on over the survivors, each decided in time. Those
@@ -115,6 +117,7 @@ func metric(n *node, part string) bool {
 
 // TestNodeBeforeItsPeers: it serves alone, says so, and joins by itself.
 func TestNodeBeforeItsPeers(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	later := freeAddr(t)
 	early := start(t, setup{name: "early", args: []string{"--join", later}})
@@ -135,6 +138,7 @@ func TestNodeBeforeItsPeers(t *testing.T) {
 // TestStrangersStayOut: a node with another secret, label or identity key
 // never becomes a member, and says so.
 func TestStrangersStayOut(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	env := func(secret, label, key string) []string {
 		return []string{
@@ -182,6 +186,7 @@ func TestStrangersStayOut(t *testing.T) {
 // TestNoiseOnThePorts: random bytes on the gossip and peer ports change
 // nothing.
 func TestNoiseOnThePorts(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 2, setup{})
 	noise := make([]byte, 4096)
@@ -217,6 +222,7 @@ func TestNoiseOnThePorts(t *testing.T) {
 // under load. No check fails, neither on the others nor on the leaving one
 // for as long as it takes connections.
 func TestTermination(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 3, setup{env: []string{roomy}})
 	leaving := nodes[2]

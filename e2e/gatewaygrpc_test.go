@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // grpcStatusOf makes a gRPC call over HTTP/2 without TLS. It returns the status
@@ -70,6 +72,7 @@ func grpcStatusOf(t *testing.T, addr, method string) string {
 
 // A denied gRPC call ends with RESOURCE_EXHAUSTED.
 func TestGatewaysDenyGRPCCalls(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const config = "policies: [{name: all, match: {path: /**}, key: [global], limits: [{algorithm: sliding_log, rate: 1/h}]}]"
 	withHTTP2 := strings.NewReplacer("100ms", "20s", "50ms", "20s", "listen 127.0.0.1:8000;", "listen 127.0.0.1:8000 http2;")

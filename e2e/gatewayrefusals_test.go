@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // refusing admits one request to each path, and has every kind of refusal.
@@ -83,6 +85,7 @@ func (r reply) want(t *testing.T, status int, header ...string) {
 
 // Each gateway passes on as much of a refusal as the page on gateways says.
 func TestGatewaysPassRefusalsOn(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {
@@ -159,6 +162,7 @@ func TestGatewaysPassRefusalsOn(t *testing.T) {
 
 // A 503 of on_unreachable: deny is a denial. No recipe may take it for an outage and fail open.
 func TestGatewaysDoNotAdmitUndecidedDenials(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	// A client node without a cluster can reach no owner.
 	config := `

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // gateway is a real reverse proxy with its recipe from docs/gateways.
@@ -288,6 +290,7 @@ func stopped(t *testing.T, pid int) bool {
 // While the limiter is away, requests pass with their bodies or do not, as the
 // gateway is told; and from the first one after that on they are counted.
 func TestGatewaysWithoutALimiter(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

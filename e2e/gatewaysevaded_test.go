@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // tempting is three requests an hour for each key, or without one for each
@@ -183,6 +185,7 @@ func TestGatewaysAreNotEvaded(t *testing.T) {
 // The largest answer that there is gets to the client, and the body of the
 // application with it.
 func TestGatewaysPassTheLargestAnswerOn(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	config := "http: {headers: [ietf12, legacy, x]}\npolicies:\n"
 	rate := "3/h"

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func TestGatewayTokens(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const token = "the-token-of-the-gateway"
 	config := strings.Replace(behind, "http: {", "http: {check_tokens: ["+token+"], ", 1)

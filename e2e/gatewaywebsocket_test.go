@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"golang.org/x/net/websocket"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // A WebSocket works through every gateway. Its handshake counts as one request,
 // and its messages do not count.
 func TestGatewaysPassWebSockets(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // put sets an override for key on n.
@@ -46,6 +48,7 @@ func (n *node) denies(key string) bool {
 // was started anew, after all were killed at once, and after its expiry no
 // more.
 func TestOverridesHoldOnEveryNode(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "murmurate.yaml")
 	if err := os.WriteFile(file, []byte(allowing(100_000)), 0o600); err != nil {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // mark begins every key of TestKeysStayOutOfSight. What follows says where
@@ -95,6 +97,7 @@ var markedTraffic = []struct{ method, path, body string }{
 // metric, file or answer, whether its checks are admitted, denied, wrong, or
 // meant for a node that is dead.
 func TestKeysStayOutOfSight(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, format := range []string{"text", "json"} {
 		t.Run(format, func(t *testing.T) {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // A cluster is stopped node by node, and started node by node. The first to start has
 // not got what the last had: it may not take that for unused.
 func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	s := configured(t, `policies:
   - name: plan

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // allowing is a policy that admits n a day for each key.
@@ -102,6 +104,7 @@ func limit(n *node, key string) (limit, remaining int64) {
 // checks a second, by a swapped link and by a signal: none fails, and what was
 // spent counts.
 func TestReloadUnderLoad(t *testing.T) {
+	fulltest.Only(t)
 	m := mount(t, config(allowing(100)))
 	nodes := cluster(t, 2, setup{env: []string{roomy}, args: []string{"--config", m.file("murmurate.yaml")}})
 	for range 50 {

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // postJSON sends a JSON body and decodes the response into result.
@@ -52,6 +54,7 @@ func (n *node) checkKeys(batches int) (admitted int) {
 }
 
 func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, c := range []struct {
 		env  []string
@@ -73,6 +76,7 @@ func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
 }
 
 func TestStoredQuotasOpenUnderALowerMemoryLimit(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "quota.yaml")
 	text := "policies: [{name: default, limits: [{algorithm: fixed_window, rate: 1/24h, align: first, durable: true}]}]"

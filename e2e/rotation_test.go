@@ -9,12 +9,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // The documented rotation, under load: no check fails, nothing is lost, and the old
 // secret is refused at the end. The nodes run with the default deadline, which a busy
 // machine can miss, so only the decisions of owners are compared.
 func TestSecretRotation(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const (
 		oldSecret, newSecret = "the old secret of the cluster", "the new secret of the cluster"

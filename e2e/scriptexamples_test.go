@@ -5,11 +5,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // The Python and Node.js examples wait after a denial, stop if a node refuses them, and go
 // on if it is unreachable.
 func TestExampleScripts(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const token = "a-check-token-that-is-long-enough"
 	for interpreter, script := range map[string]string{"python3": "python/check.py", "node": "nodejs/check.mjs"} {

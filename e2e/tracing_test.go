@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/tracing/tracingtest"
 )
 
@@ -48,6 +49,7 @@ func TestTracesAreFlushedOnSIGTERM(t *testing.T) {
 
 // The exports may take an hour here, so a check or a shutdown that waited for one would fail the test.
 func TestBrokenCollectorDelaysNothing(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for name, broken := range map[string]http.HandlerFunc{
 		"stalls": func(_ http.ResponseWriter, r *http.Request) {

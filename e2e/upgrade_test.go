@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // oldRelease is the last release with the previous peer protocol.
@@ -57,6 +59,7 @@ func buildCommit(t *testing.T, commit string) string {
 // TestUpgrade checks what docs/upgrading.md says, with the real binary of the old release.
 // It starts many nodes, so it does not run in parallel with other tests.
 func TestUpgrade(t *testing.T) {
+	fulltest.Only(t)
 	old := buildCommit(t, oldRelease)
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
 	// All at once would starve the old nodes of CPU.

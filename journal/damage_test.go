@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // sample is a file of some pages with branches, free pages and two buckets, and
@@ -115,7 +117,7 @@ func TestTruncatedFiles(t *testing.T) {
 			t.Errorf("cut to %d, %d in use: reported %s", n, inUse, log)
 		}
 		if n == 2*step { // past the first header
-			step = 1531
+			step = fulltest.Pick(10_007, 1531)
 		}
 	}
 }
@@ -137,11 +139,11 @@ func TestFlippedBits(t *testing.T) {
 			t.Errorf("bit %d: %d of %d records are lost", bit, len(records)-kept, len(records))
 		}
 	}
-	for range 100 {
+	for range fulltest.Pick(10, 100) {
 		flip(random.IntN(8 * len(file)))
 	}
 	for start := 0; start < len(file); start += pageBytes { // where it hurts most
-		for range 8 {
+		for range fulltest.Pick(1, 8) {
 			flip(8*start + random.IntN(8*(headerBytes+3*elementBytes)))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/diskfault"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -24,6 +25,7 @@ import (
 // calls in a row, and for good. Before every call, each file that a kill or a
 // power loss could leave must hold all that was acknowledged.
 func TestFailureAtEverySystemCall(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		for _, start := range []string{"new", "intact", "damaged"} {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,7 +15,7 @@ import (
 // counter the highest is taken.
 func TestCountersOfADamagedFile(t *testing.T) {
 	t.Parallel()
-	for _, keys := range []uint64{8, 200} {
+	for _, keys := range fulltest.Pick([]uint64{8}, []uint64{8, 200}) {
 		dir := t.TempDir()
 		j, c := openCounters(t, dir)
 		for used := range int64(3) {

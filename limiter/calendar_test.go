@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func allZones(t *testing.T) []*time.Location {
@@ -36,6 +38,7 @@ func calendarLimit(c Calendar, zone *time.Location, anchor int) *Limit {
 
 // Windows tile the line in every zone, around every change of its clock.
 func TestCalendarWindowsTile(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	limits := []*Limit{
 		calendarLimit(Minute, nil, 0), calendarLimit(Hour, nil, 0), calendarLimit(Day, nil, 0),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/activity"
 	"github.com/murmurate/murmurate/internal/demohook"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func activityOf(t *testing.T, s *Server) (r activity.Report) {
@@ -21,6 +22,7 @@ func activityOf(t *testing.T, s *Server) (r activity.Report) {
 }
 
 func TestDashboardShowsThreeServers(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	var servers []*Server
 	for i := range 3 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -174,6 +175,7 @@ func joining(t *testing.T) (url string, started <-chan *Server) {
 }
 
 func TestProbesAnswerWhileJoining(t *testing.T) {
+	fulltest.Only(t)
 	url, started := joining(t) // not parallel: another test could take the port
 	client := newTestClient(t, nil)
 	get := func(path string) string {
@@ -215,6 +217,7 @@ func TestFailedStartReleasesItsListeners(t *testing.T) {
 }
 
 func TestShutdownDelayKeepsAQuietNodeServing(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const delay = 2 * time.Second
 	s := startTestServer(t, "  shutdown_delay: "+delay.String())

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/peercall"
 	"github.com/murmurate/murmurate/internal/topkeys"
 	"github.com/murmurate/murmurate/policy"
@@ -251,6 +252,7 @@ func TestTopSettingsReload(t *testing.T) {
 }
 
 func TestTopOfThreeNodes(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const settings = "top: {reveal_keys: true}" + topPolicies
 	first := startTop(t, "n1", settings)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -28,6 +29,7 @@ func healthy(c *testcluster.Cluster) bool {
 }
 
 func TestCutsHeal(t *testing.T) {
+	fulltest.Only(t)
 	for _, tc := range []struct {
 		name string
 		cut  func(c *testcluster.Cluster)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -43,6 +44,7 @@ func TestStallAndThrottleDelayAnswers(t *testing.T) {
 }
 
 func TestSilentAndRefusedConnections(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	heal := (*testcluster.Cluster).Heal
 	restart := func(c *testcluster.Cluster) { c.Restart("n3") }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // smallReads keeps blocks too short to be parsed in parallel.
@@ -15,6 +17,7 @@ type smallReads struct{ io.Reader }
 func (r smallReads) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 4096)]) }
 
 func TestParallelParsingChangesNothing(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const combined = `192.0.2.1 - ana [17/May/2024:10:05:03 +0000] "GET /%d HTTP/1.1" 200 5 "-" "agent"` + "\n"
 	usual := []string{combined, `{"time":"2024-05-17T10:05:03Z","ip":"192.0.2.2","path":"/%d"}` + "\r\n"}

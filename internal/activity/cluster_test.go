@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/metrictap"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
@@ -169,6 +170,7 @@ func long(t *testing.T) {
 const joined = "joined the cluster."
 
 func TestNewestStepHasNoDip(t *testing.T) {
+	fulltest.Only(t)
 	runFleet(t, "a b", func(t *testing.T, f *fleet) {
 		f.send(10 * time.Second)
 		for range 20 {

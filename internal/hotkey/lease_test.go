@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -153,7 +154,8 @@ func (w *world) upset() {
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
 	leased := 0
-	for seed := range int64(60) {
+	seeds := fulltest.Pick[int64](6, 60)
+	for seed := range seeds {
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
 		w.loss, w.delay = float64(seed%3)/20, []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
 		rate := func() float64 { return []float64{0, 0, 300, 1000, 10_000}[w.random.IntN(5)] }
@@ -163,7 +165,7 @@ func TestNeverOneTooMany(t *testing.T) {
 		}
 		leased += w.leased
 	}
-	if leased < 10_000 {
+	if leased < fulltest.Pick(1000, 10_000) {
 		t.Errorf("only %d were admitted from leases: too few to tell anything", leased)
 	}
 }

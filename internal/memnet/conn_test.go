@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/memnet"
 )
 
@@ -57,6 +58,7 @@ func TestConnKeepsItsContract(t *testing.T) {
 }
 
 func TestConnKeepsItsContractOnRealTime(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for name, delay := range map[string]time.Duration{"at once": 0, "delay": 100 * time.Microsecond} {
 		for _, row := range contract {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/accesslog"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -95,6 +96,7 @@ func TestSampleLog(t *testing.T) {
 }
 
 func TestRandomLogs(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	seeds := uint64(6)
 	if os.Getenv("E2E_LONG") != "" {

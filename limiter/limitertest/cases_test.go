@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
@@ -30,7 +31,9 @@ func TestRecordedCases(t *testing.T) {
 		if err != nil || len(wrong) > 0 {
 			t.Errorf("%s: %v, wrong: %v", c.Name, err, wrong)
 		}
-		checkOracle(t, c, file.Tolerance)
+		if i%fulltest.Pick(10, 1) == 0 {
+			checkOracle(t, c, file.Tolerance)
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -45,6 +46,7 @@ func crashLoop(t *testing.T, crashes int) {
 
 // Two deploys kill each node in turn and replace it under a new name.
 func TestDeploysUnderNewNames(t *testing.T) {
+	fulltest.Only(t)
 	slow(t)
 	run(t, 3, testcluster.Options{}, func(c *trial) {
 		spent := c.spend(daily, 300, limit)
@@ -67,6 +69,7 @@ var majorityLosses = []struct{ from, to int }{{6, 2}, {3, 1}}
 
 // Most nodes are killed at once. Their ports refuse connections.
 func TestMajorityKilled(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, size := range majorityLosses {
 		t.Run(fmt.Sprintf("%d_to_%d", size.from, size.to), func(t *testing.T) {
@@ -83,6 +86,7 @@ func TestMajorityKilled(t *testing.T) {
 // Most nodes vanish without a sign. That could be a split, so the survivors
 // must keep to their shares until evict_after.
 func TestMajoritySilent(t *testing.T) {
+	fulltest.Only(t)
 	slow(t)
 	t.Parallel()
 	for _, size := range majorityLosses {
@@ -108,6 +112,7 @@ func TestMajoritySilent(t *testing.T) {
 
 // Two of six nodes die together and are replaced under new names.
 func TestTwoOfSixDie(t *testing.T) {
+	fulltest.Only(t)
 	slow(t)
 	run(t, 6, testcluster.Options{}, func(c *trial) {
 		c.Kill("n5")
@@ -123,6 +128,7 @@ func TestTwoOfSixDie(t *testing.T) {
 // The two nodes that die are one zone of three, so every counter has a replica
 // that survives.
 func TestZoneDies(t *testing.T) {
+	fulltest.Only(t)
 	run(t, 0, testcluster.Options{}, func(c *trial) {
 		c.form("a", "a", "b", "b", "c", "c")
 		const used = 60

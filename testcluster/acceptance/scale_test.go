@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -40,6 +41,7 @@ func TestIdleMessagesAt100Nodes(t *testing.T) {
 }
 
 func TestIdleMessagesWithDeadNode(t *testing.T) {
+	fulltest.Only(t)
 	slow(t)
 	t.Parallel()
 	for name, end := range map[string]func(*testcluster.Cluster, string){
@@ -61,6 +63,7 @@ func TestIdleMessagesWithDeadNode(t *testing.T) {
 // The assignment of partitions depends only on the owners' names, so this test
 // needs no running nodes.
 func TestOwner101Joins(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	var names []string
 	for i := range 101 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
@@ -17,6 +18,7 @@ var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAu
 // I3, I4: at no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
 func TestOneAuthority(t *testing.T) {
+	fulltest.Only(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
@@ -46,6 +47,7 @@ func footprintOf(n *testcluster.Node, m *observe.Metrics) footprint {
 //
 // scenario 27: joins and leaves left members, timers and series behind.
 func TestChurnLeavesNothingBehind(t *testing.T) {
+	fulltest.Only(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

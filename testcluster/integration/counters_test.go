@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/testhook"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
@@ -62,6 +63,7 @@ func wantCount(t *testing.T, c *testcluster.Cluster, key limiter.Subject, want i
 }
 
 func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -81,6 +83,7 @@ func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
 }
 
 func TestCountersAreExactInARollingRestart(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		const keys = 12
@@ -169,6 +172,7 @@ func TestCountersAreReconciledAfterASplit(t *testing.T) {
 
 // A counter without an expiry would deny its client for a day.
 func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -197,6 +201,7 @@ func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
 
 // If every answer comes after the caller's deadline, the nodes still see each other's counts.
 func TestCountersWithAlwaysLateOwners(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := counterOf(c.Node("n1"), "n3")
@@ -232,6 +237,7 @@ func TestCountersAreSavedAtAnOrderlyStop(t *testing.T) {
 }
 
 func TestCountersWaitForAStalledOwner(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -256,6 +262,7 @@ func TestCountersWaitForAStalledOwner(t *testing.T) {
 // The increment is counted locally and never reaches the owner. The expiry does, at any moment of
 // the reconciliation.
 func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -213,6 +214,7 @@ func TestDurableLimitThatNobodyCounts(t *testing.T) {
 
 // Nor does a rolling restart, in which each counter moves several times.
 func TestRollingRestartsTakeNothingFromQuotas(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const count, keys = 1_000_000, 60
 	large := monthly

@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/diskfault"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -116,6 +117,7 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 // With a disk that fails at random, concurrent calls are charged exactly what
 // was acknowledged, with and without a reserve ahead.
 func TestChargesMatchAnswersOnAFlakyDisk(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		for _, count := range []int64{200, 1500, 20_000} {

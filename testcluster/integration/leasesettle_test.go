@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -16,6 +17,7 @@ import (
 // What is acquired at an estimate is settled by its receipt, over several
 // policies and owners, and its slots are released by the lease.
 func TestWhatWasAcquiredIsSettled(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	slots, jobs := atOnce("slots", 2), named("jobs", hourly(100))
 	slots.Match.Path, jobs.Match.Path = "/job", "/job"

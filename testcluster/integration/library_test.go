@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -188,6 +189,7 @@ func TestAfterCloseTheFailureModeDecides(t *testing.T) {
 
 // To cancel a check is no way around a limit, whatever the failure mode.
 func TestWhoLeavesIsNotAdmitted(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := nodes(t, 2, policies(t,
 		policy.Policy{Name: "local", Limits: []limiter.Limit{limiter.PerHour(100)}},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/leak"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -210,6 +211,7 @@ func TestPortInUseSaysWhatToChange(t *testing.T) {
 // Many lives leave nothing behind. Goroutines are goleak's to find; this
 // looks at the heap.
 func TestStartAndCloseLeaveNothing(t *testing.T) {
+	fulltest.Only(t)
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()

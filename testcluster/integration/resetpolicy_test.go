@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/overrideindex"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/limiter"
@@ -37,6 +38,7 @@ func wantRemaining(t *testing.T, n *murmurate.Node, policyName, key string, want
 }
 
 func TestResetPolicyHoldsOnEveryNodeAndAfterRestarts(t *testing.T) {
+	fulltest.Only(t)
 	if race.Enabled {
 		t.Skip("the race detector has been seen to crash in bubbles with many timers")
 	}
@@ -100,6 +102,7 @@ func TestResetPolicyHoldsOnEveryNodeAndAfterRestarts(t *testing.T) {
 }
 
 func TestResetPolicyKeepsEverythingElse(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	p := policy.Policy{Name: "p", Key: []string{"attr:user"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour}}
 	members := threeNodes(t, policies(t, p, atOnce("slots", 1)))

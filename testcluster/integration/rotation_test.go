@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/identitykey"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -247,6 +248,7 @@ func TestDataDirRefusesAnotherKeyInARotation(t *testing.T) {
 // A node that has stored nothing learns of the mistake from its seeds, and can
 // start once it is corrected.
 func TestClusterRefusesAnotherKeyInARotation(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	rounds := rotation(t)
 	for name, test := range map[string]struct {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -29,6 +30,7 @@ const (
 // I3, I13: cuts that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {
+	fulltest.Only(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

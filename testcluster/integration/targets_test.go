@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -80,6 +81,7 @@ func resetTarget(t *testing.T, n *murmurate.Node, target policy.Target, notFound
 }
 
 func TestResetByAttributesEndsALockout(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	cluster := threeNodes(t, policies(t, policy.Policy{
 		Name: "p", Key: []string{"attr:user", "ip"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour},
@@ -194,6 +196,7 @@ func TestTargetsCoverTheFormerKey(t *testing.T) {
 }
 
 func TestOverrideOfAnAddressCoversItsNetwork(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t,
 		policy.Policy{Name: "p", Key: []string{"ip"}, Limits: logOf(5, time.Hour)},

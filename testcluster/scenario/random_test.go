@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 
@@ -17,6 +18,7 @@ var (
 // TestRandom plays random scenarios. One that breaks an invariant is written
 // to a file, in the language of the others.
 func TestRandom(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	virtual(t)
 	for i := range *seeds {

@@ -4,9 +4,11 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/leak"
 	"github.com/murmurate/murmurate/internal/race"
 	"github.com/murmurate/murmurate/testcluster/scenario"
@@ -28,7 +30,13 @@ func virtual(t *testing.T) {
 	}
 }
 
-// TestFiles plays every scenario in testdata.
+// quickFiles are the scenarios of the quick run: a cheap one for each main guarantee.
+var quickFiles = []string{
+	"all_or_none.txt", "clock_steps.txt", "conserve_patient.txt", "cut_heals.txt", "denied_key.txt",
+	"exact_parallel.txt", "owner_dies.txt", "rolling_restart.txt", "says_source.txt", "sent_once.txt",
+}
+
+// TestFiles plays the scenarios in testdata.
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	virtual(t)
@@ -41,6 +49,9 @@ func TestFiles(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+			if !slices.Contains(quickFiles, filepath.Base(path)) {
+				fulltest.Only(t)
+			}
 			t.Parallel()
 			text, err := os.ReadFile(path)
 			if err != nil {

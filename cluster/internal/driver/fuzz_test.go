@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // receive gives a some bytes as a parcel. It then gives it the items that they decode to
@@ -55,6 +56,7 @@ func seedItems() (seeds [][]byte) {
 
 // No parcel makes a member of a working cluster panic, at once or later.
 func FuzzReceive(f *testing.F) {
+	fulltest.Only(f)
 	all := slices.Concat(seedItems()...)
 	f.Add([]byte{})
 	f.Add(all)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -143,6 +144,7 @@ func TestAckWaitsForTheDisk(t *testing.T) {
 }
 
 func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) { // of two, a would need no other vote
 		var votes atomic.Int64

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func TestOverdue(t *testing.T) {
@@ -66,6 +67,7 @@ func TestDeadMemberLosesItsPlace(t *testing.T) {
 }
 
 func TestMinorityEvictsNobody(t *testing.T) {
+	fulltest.Only(t)
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		c.network.Cut(n3.host, n1.host)
@@ -79,6 +81,7 @@ func TestMinorityEvictsNobody(t *testing.T) {
 
 // A member that others reach is not gone.
 func TestMemberThatOthersSeeStays(t *testing.T) {
+	fulltest.Only(t)
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		c.network.Cut(n1.host, n3.host)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/clustertest"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // loopbackOptions are for a real node on 127.0.0.1, at any free port.
@@ -22,6 +23,7 @@ func loopbackOptions(id string, join ...string) Options {
 }
 
 func TestRealSocketsFormACluster(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	first, err := Start(t.Context(), loopbackOptions("n1"))
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func TestThreeNodesForm(t *testing.T) {
@@ -320,6 +321,7 @@ func TestClientNeverOwns(t *testing.T) {
 }
 
 func TestJoinsAndLeavesLeaveNothingBehind(t *testing.T) {
+	fulltest.Only(t)
 	inBubble(t, func(c *testCluster) {
 		n1 := c.start("n1", 1, nil)
 		const cycles = 100

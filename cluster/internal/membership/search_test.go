@@ -10,11 +10,13 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // A node that was started without seeds restarts so. It serves at once, and
 // the others have to find it.
 func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
+	fulltest.Only(t)
 	crash, leave := (*testNode).Close, (*testNode).leave
 	for _, tc := range []struct {
 		name   string
@@ -87,6 +89,7 @@ func (d *dialCounter) DialTimeout(addr string, timeout time.Duration) (net.Conn,
 }
 
 func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
+	fulltest.Only(t)
 	inBubble(t, func(c *testCluster) {
 		counter := &dialCounter{addr: gossipAt(host(2)).String()}
 		n1 := c.start("n1", 1, nil, func(o *Options) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/clustertest"
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -112,7 +113,7 @@ func TestHoldsUnderFaults(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				for range 50 {
+				for range fulltest.Pick(5, 50) {
 					m := newMesh(t, "a", "b", "c") // all of b and c is remote to a
 					m.loses, m.trip = test.loses, test.trip
 					r := requestOf(subjectsOf(m.nodes["a"].view, "b", 1)[0], subjectsOf(m.nodes["a"].view, "c", 1)[0])

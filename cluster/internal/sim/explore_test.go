@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 var depth = flag.Int("depth", 0, "how many faults TestExplore injects, in all situations; 0 is one fault in a sample")
@@ -14,7 +16,7 @@ func TestExplore(t *testing.T) {
 		for _, change := range []Change{Join, Leave, Crash, Isolate} {
 			for host := range size {
 				for _, disks := range []bool{false, true} {
-					inSample := size == 3 && host == 0 && disks && !testing.Short()
+					inSample := size == 3 && host == 0 && disks && !testing.Short() && fulltest.Pick(change == Crash, true)
 					if change == Join && host > 0 || *depth == 0 && !inSample {
 						continue
 					}

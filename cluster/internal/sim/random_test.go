@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 var (
@@ -24,7 +26,7 @@ func tracer() io.Writer {
 
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	count := *seeds
+	count := fulltest.Pick(20, *seeds)
 	if testing.Short() {
 		count = min(count, 20)
 	}
@@ -38,7 +40,8 @@ func TestRandom(t *testing.T) {
 func TestASeedIsOneRun(t *testing.T) {
 	t.Parallel()
 	digests := make(map[uint64]bool)
-	for seed := range uint64(12) {
+	count := fulltest.Pick(2, 12)
+	for seed := range uint64(count) {
 		var first, second strings.Builder
 		a, b, untraced := Random(seed, &first), Random(seed, &second), Random(seed, nil)
 		if a.digest != b.digest || a.digest != untraced.digest || first.String() != second.String() {
@@ -46,8 +49,8 @@ func TestASeedIsOneRun(t *testing.T) {
 		}
 		digests[a.digest] = true
 	}
-	if len(digests) != 12 {
-		t.Errorf("12 seeds have %d different runs", len(digests))
+	if len(digests) != count {
+		t.Errorf("%d seeds have %d different runs", count, len(digests))
 	}
 }
 
