@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 func TestExpandEnv(t *testing.T) {
@@ -122,8 +124,9 @@ func filesWith(s *schema, value string) []string {
 
 func TestErrorsDoNotShowExpandedValues(t *testing.T) {
 	t.Parallel()
+	secrets := []string{"Xyzzy!7", "Xyzzy/Xyzzy+0123456789=", "a:Xyzzy", "\"Xyzzy\n" + strings.Repeat("Xyzzy ", 60)}
 	for _, text := range filesWith(root, "'${S}'") {
-		for _, secret := range []string{"Xyzzy!7", "Xyzzy/Xyzzy+0123456789=", "a:Xyzzy", "\"Xyzzy\n" + strings.Repeat("Xyzzy ", 60)} {
+		for _, secret := range fulltest.Pick(secrets[:1], secrets) {
 			c, err := load(readDocument("FILE", []byte(text)), Source{Env: []string{"S=" + secret}, ExpandEnv: true}, newFiles())
 			shown := fmt.Sprint(err)
 			if err == nil {

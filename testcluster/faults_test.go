@@ -140,6 +140,7 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 }
 
 func TestSlowNodeIsLate(t *testing.T) {
+	fulltest.Only(t)
 	running(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := keyOf(t, c.Node("n1"), "n2")
 		for _, tc := range []struct {

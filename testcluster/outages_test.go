@@ -76,6 +76,7 @@ func TestSilentAndRefusedConnections(t *testing.T) {
 }
 
 func TestCutZoneAppliesToLaterNodes(t *testing.T) {
+	fulltest.Only(t)
 	inBubble(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		a1 := c.Start("a1", testcluster.NodeOptions{Zone: "a"})
 		b1 := c.Start("b1", testcluster.NodeOptions{Zone: "b"})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/accesslog"
 	"github.com/murmurate/murmurate/internal/accesslog/accesslogtest"
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 const (
@@ -117,6 +118,7 @@ func checkDaily(t *testing.T, original string, records []accesslog.Record) {
 }
 
 func TestReplayCountsPublicLog(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	const path = "../../../shared/data/access.log.gz"
 	file, err := os.Open(path)

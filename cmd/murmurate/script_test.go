@@ -4,12 +4,15 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/leak"
 )
 
@@ -28,6 +31,9 @@ func (l leakChecked) Run() int { return leak.Run(l.M) }
 // runs on would otherwise hold them up.
 const scriptsEnd = 2 * time.Minute
 
+// slowScripts take seconds each, and are left to the full run.
+var slowScripts = []string{"alone", "bench", "cluster", "demo", "reload", "targets", "tokens"}
+
 // TestScripts runs testdata/*.txtar. Besides testscript's own commands they
 // have exits, and those of node_test.go.
 func TestScripts(t *testing.T) {
@@ -39,6 +45,9 @@ func TestScripts(t *testing.T) {
 		RequireUniqueNames:  true,
 		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(env *testscript.Env) error {
+			if t := env.T().(testing.TB); slices.Contains(slowScripts, path.Base(t.Name())) {
+				fulltest.Only(t)
+			}
 			env.Values[processesKey{}] = processes{}
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // under the race detector, every command would sleep for a second
 			return nil

@@ -17,7 +17,6 @@ type smallReads struct{ io.Reader }
 func (r smallReads) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 4096)]) }
 
 func TestParallelParsingChangesNothing(t *testing.T) {
-	fulltest.Only(t)
 	t.Parallel()
 	const combined = `192.0.2.1 - ana [17/May/2024:10:05:03 +0000] "GET /%d HTTP/1.1" 200 5 "-" "agent"` + "\n"
 	usual := []string{combined, `{"time":"2024-05-17T10:05:03Z","ip":"192.0.2.2","path":"/%d"}` + "\r\n"}
@@ -32,7 +31,7 @@ func TestParallelParsingChangesNothing(t *testing.T) {
 		"#Fields: date time c-ip cs-uri-stem\n2024-05-17 10:05:03 192.0.2.7 /%d\n",
 		"\x00\x00\x00" + combined,
 	}
-	for seed := range uint64(20) {
+	for seed := range fulltest.Pick[uint64](3, 20) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var log strings.Builder
 		for i := range 4000 {

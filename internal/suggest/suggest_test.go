@@ -96,9 +96,8 @@ func TestSampleLog(t *testing.T) {
 }
 
 func TestRandomLogs(t *testing.T) {
-	fulltest.Only(t)
 	t.Parallel()
-	seeds := uint64(6)
+	seeds := fulltest.Pick[uint64](1, 6)
 	if os.Getenv("E2E_LONG") != "" {
 		seeds = 300
 	}

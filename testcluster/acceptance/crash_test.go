@@ -19,7 +19,10 @@ const (
 
 // A pod beside three healthy nodes crashes again and again, each time under a
 // new name.
-func TestCrashLoop(t *testing.T) { crashLoop(t, 4) }
+func TestCrashLoop(t *testing.T) {
+	fulltest.Only(t)
+	crashLoop(t, 4)
+}
 
 func TestCrashLoop50Times(t *testing.T) {
 	expensive(t)

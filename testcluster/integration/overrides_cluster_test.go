@@ -65,6 +65,7 @@ func everywhere(t *testing.T, c *testcluster.Cluster, within time.Duration, key,
 }
 
 func TestOverrideReachesEveryNode(t *testing.T) {
+	fulltest.Only(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		for i, n := range c.Nodes() {
 			key := fmt.Sprint("set on ", n.Name())
@@ -255,7 +256,6 @@ func TestRemovedOverrideStaysRemoved(t *testing.T) {
 // The owner judges by the limit that the asker found, so one counter is right
 // whoever asks.
 func TestOverriddenKeyHasOneCounter(t *testing.T) {
-	fulltest.Only(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("c2").Node, "k", perHour(40), 0)
 		everywhere(t, c, reach, "k", "40")

@@ -73,6 +73,7 @@ func (l *rotationLoad) run(t *testing.T, names []string, stop <-chan struct{}) {
 }
 
 func TestSecretRotation(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
