@@ -154,8 +154,7 @@ func (w *world) upset() {
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
 	leased := 0
-	seeds := fulltest.Pick[int64](6, 60)
-	for seed := range seeds {
+	for seed := fulltest.Pick[int64](52, 0); seed < 60; seed++ { // the last ones lease the most
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
 		w.loss, w.delay = float64(seed%3)/20, []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
 		rate := func() float64 { return []float64{0, 0, 300, 1000, 10_000}[w.random.IntN(5)] }
@@ -165,7 +164,7 @@ func TestNeverOneTooMany(t *testing.T) {
 		}
 		leased += w.leased
 	}
-	if leased < fulltest.Pick(1000, 10_000) {
+	if leased < 10_000 {
 		t.Errorf("only %d were admitted from leases: too few to tell anything", leased)
 	}
 }
