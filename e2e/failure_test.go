@@ -20,6 +20,7 @@ import (
 // TestKilledOwner: the checks go on over the survivors, each decided in time. Those
 // of the dead node's keys say that they are shares, and then that its standby acts.
 func TestKilledOwner(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 3, steady(t))
 	killed, survivors := nodes[2], nodes[:2]
@@ -222,7 +223,6 @@ func TestNoiseOnThePorts(t *testing.T) {
 // under load. No check fails, neither on the others nor on the leaving one
 // for as long as it takes connections.
 func TestTermination(t *testing.T) {
-	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 3, setup{env: []string{roomy}})
 	leaving := nodes[2]
