@@ -13,11 +13,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
 // TestKilledOwner: the checks go on over the survivors, each decided in time. Those
 // of the dead node's keys say that they are shares, and then that its standby acts.
 func TestKilledOwner(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 3, steady(t))
 	killed, survivors := nodes[2], nodes[:2]
@@ -115,6 +118,7 @@ func metric(n *node, part string) bool {
 
 // TestNodeBeforeItsPeers: it serves alone, says so, and joins by itself.
 func TestNodeBeforeItsPeers(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	later := freeAddr(t)
 	early := start(t, setup{name: "early", args: []string{"--join", later}})
@@ -135,6 +139,7 @@ func TestNodeBeforeItsPeers(t *testing.T) {
 // TestStrangersStayOut: a node with another secret, label or identity key
 // never becomes a member, and says so.
 func TestStrangersStayOut(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	env := func(secret, label, key string) []string {
 		return []string{
@@ -182,6 +187,7 @@ func TestStrangersStayOut(t *testing.T) {
 // TestNoiseOnThePorts: random bytes on the gossip and peer ports change
 // nothing.
 func TestNoiseOnThePorts(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	nodes := cluster(t, 2, setup{})
 	noise := make([]byte, 4096)
