@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,6 +29,7 @@ type exchange struct {
 	items    []batchItem
 	checks   []policy.Request
 	outcomes []policy.Outcome // of the checks
+	replies  []wire.Reply     // to the calls of a client's batch
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
@@ -42,7 +44,8 @@ func (x *exchange) release() {
 	x.request.Reset()
 	clear(x.items)
 	clear(x.checks)
-	x.answer, x.items, x.checks = x.answer[:0], x.items[:0], x.checks[:0]
+	clear(x.replies)
+	x.answer, x.items, x.checks, x.replies = x.answer[:0], x.items[:0], x.checks[:0], x.replies[:0]
 	exchanges.Put(x)
 }
 

@@ -74,7 +74,8 @@ func (p prefixBits) key(addr netip.Addr) string {
 	case addr.Is4():
 		bits = p.ipv4
 	}
-	return netip.PrefixFrom(addr, bits).Masked().String()
+	var room [len("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128")]byte // String would allocate twice
+	return string(netip.PrefixFrom(addr, bits).Masked().AppendTo(room[:0]))
 }
 
 // Unknown returns how many times Key was "unknown", for a metric. It only

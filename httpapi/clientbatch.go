@@ -44,7 +44,8 @@ func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
 
 // execute runs the checks together, and each other call in a goroutine beside them.
 func (a *API) execute(ctx context.Context, x *exchange, calls [][]byte) []wire.Reply {
-	set, replies := a.node.Policies(), make([]wire.Reply, len(calls))
+	x.replies = append(x.replies, make([]wire.Reply, len(calls))...)
+	set, replies := a.node.Policies(), x.replies
 	checks := make([]int, 0, len(calls))
 	var others sync.WaitGroup
 	for i, data := range calls {
@@ -54,7 +55,8 @@ func (a *API) execute(ctx context.Context, x *exchange, calls [][]byte) []wire.R
 		case call.Op == wire.Check:
 			x.checks, checks = append(x.checks, call.Request), append(checks, i)
 		default:
-			others.Go(func() { replies[i] = a.executeOther(ctx, &call) })
+			other := new(call) // only these are allocated
+			others.Go(func() { replies[i] = a.executeOther(ctx, other) })
 		}
 	}
 	if len(checks) > 0 {

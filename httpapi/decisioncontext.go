@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/murmurate/murmurate/policy"
 )
@@ -20,6 +21,20 @@ func DecisionFrom(ctx context.Context) (d policy.Decision, ok bool) {
 	return policy.Decision{}, false
 }
 
-func withDecision(ctx context.Context, d *policy.Decision) context.Context {
-	return context.WithValue(ctx, decisionKey{}, d)
+// decisionContext is context.WithValue for a decision, in one allocation instead of two.
+type decisionContext struct {
+	context.Context
+	decision policy.Decision
+}
+
+func (c *decisionContext) Value(key any) any {
+	if key == (decisionKey{}) {
+		return &c.decision
+	}
+	return c.Context.Value(key)
+}
+
+// String keeps the decision, which may hold a receipt, out of a printed context.
+func (c *decisionContext) String() string {
+	return fmt.Sprint(context.WithValue(c.Context, decisionKey{}, &c.decision))
 }

@@ -18,25 +18,25 @@ const (
 	reducedCapacity = "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity"
 )
 
-// shownLimits are the limits of decisions as the fields of one answer show
+// shownLimits appends to buf the limits of decisions as the fields of one answer show
 // them. Only those of a denial count as violated. A limit that was asked under
 // several keys is shown once, as it is closest to denying.
-func shownLimits(decisions []policy.Decision) []limitFields {
-	var all policy.Decision
-	for i := range decisions {
-		d := &decisions[i]
+func shownLimits(buf []limitFields, decisions ...*policy.Decision) []limitFields {
+	var room [usualLimits]policy.LimitResult
+	all := room[:0]
+	for _, d := range decisions {
 		for _, l := range d.Limits {
 			l.Allowed = l.Allowed || d.Allowed
-			same := slices.IndexFunc(all.Limits, func(other policy.LimitResult) bool { return other.Name == l.Name })
+			same := slices.IndexFunc(all, func(other policy.LimitResult) bool { return other.Name == l.Name })
 			switch {
 			case same < 0:
-				all.Limits = append(all.Limits, l)
-			case policy.Closer(&l.Result, &all.Limits[same].Result):
-				all.Limits[same] = l
+				all = append(all, l)
+			case policy.Closer(&l.Result, &all[same].Result):
+				all[same] = l
 			}
 		}
 	}
-	return fieldsOf(nil, &all)
+	return fieldsOf(buf, &policy.Decision{Limits: all})
 }
 
 // deny answers a denied request. The RateLimit fields are set already.
@@ -79,24 +79,24 @@ func denialOf(d *policy.Decision, limits []limitFields) *problem {
 			p.Violated = append(p.Violated, limits[i].name)
 		}
 	}
-	p.Detail = "limit exceeded: " + strings.Join(p.Violated, ", ")
+	reason := "limit exceeded: "
 	switch {
 	case usedUp(limits):
 		p.Title, p.Policy = "Plan Quota Used Up", d.Policy
-		p.Detail = "the plan's quota is used up: " + strings.Join(p.Violated, ", ")
+		reason = "the plan's quota is used up: "
 	case slices.ContainsFunc(limits, func(l limitFields) bool { return l.cooling && !l.allowed }):
 		p.Type, p.Title = abnormalUsage, "Abnormal Usage Detected"
-		p.Detail = "limit exceeded, and cooling down: " + strings.Join(p.Violated, ", ")
+		reason = "limit exceeded, and cooling down: "
 	}
 	if d.Source >= limiter.SourceShare {
 		p.Type, p.Title = reducedCapacity, "Temporary Reduced Capacity"
-		p.Detail = "the capacity to count is reduced for now, so less is admitted: " + strings.Join(p.Violated, ", ")
+		reason = "the capacity to count is reduced for now, so less is admitted: "
 	}
+	advice, wait := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked", ""
 	if seconds := retryAfter(limits); seconds != never {
-		p.Detail += "; try again in " + spoken(seconds)
-	} else {
-		p.Detail += "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked"
+		advice, wait = "; try again in ", spoken(seconds)
 	}
+	p.Detail = reason + strings.Join(p.Violated, ", ") + advice + wait
 	return p
 }
 

@@ -9,6 +9,9 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
+// usualLimits is how many limits of one request fit on the stack. More are allocated.
+const usualLimits = 4
+
 // limitFields is one limit as the fields show it.
 type limitFields struct {
 	name       string // without its policy, as long as that is unambiguous

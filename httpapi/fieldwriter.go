@@ -47,7 +47,7 @@ func newFieldWriter(fields Fields, policies func() *policy.Set) *fieldWriter {
 // says, and Retry-After on an answer that denies. To tell about a key that is
 // at its limit denies nothing.
 func (f *fieldWriter) write(h http.Header, d *policy.Decision, denies bool) {
-	var room [4]limitFields // most policies have fewer, and then nothing is allocated
+	var room [usualLimits]limitFields
 	limits := fieldsOf(room[:0], d)
 	f.writeLimits(h, d.Policy, limits)
 	if denies {

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/url"
@@ -69,8 +68,8 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.unheeded.note(r)
-	ctx, cancel := context.WithTimeout(r.Context(), gatewayBound)
-	defer cancel()
+	ctx := withLazyTimeout(r.Context(), gatewayBound)
+	defer ctx.stop()
 	d, err := a.node.Check(ctx, policy.Request{
 		Attributes: original,
 		DefaultKey: policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: original.ipKey}),
@@ -84,7 +83,8 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	limits := shownLimits([]policy.Decision{d})
+	var room [usualLimits]limitFields
+	limits := shownLimits(room[:0], &d)
 	a.fields.writeLimits(w.Header(), d.Policy, limits)
 	if d.Allowed {
 		a.admitForGateway(w, r, &d, limits)

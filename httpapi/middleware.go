@@ -148,6 +148,13 @@ func missing(v any) bool {
 	return v == nil || pointer.Kind() == reflect.Pointer && pointer.IsNil()
 }
 
+// visit is the memory of one request, in one allocation. The handler may keep it, so it
+// is never reused.
+type visit struct {
+	attributes requestAttributes
+	passedOn   http.Request // the request with the decision in its context
+}
+
 func (g *gate) serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	if g.skip != nil && g.skip(r) {
 		next.ServeHTTP(w, r)
@@ -157,14 +164,15 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 		g.misused(w, r, g.fault)
 		return
 	}
+	v := &visit{attributes: requestAttributes{request: r, address: g.address, attr: g.attr, readers: g.readers}}
 	check := policy.Request{
 		Policy:        g.policy,
-		Attributes:    &requestAttributes{request: r, address: g.address, attr: g.attr, readers: g.readers},
+		Attributes:    &v.attributes,
 		OnUnreachable: g.mode,
 		Receipt:       g.after != nil,
 		Peek:          g.after != nil && g.look,
 	}
-	check.DefaultKey, check.FormerKey = g.key.spellings(r)
+	check.DefaultKey, check.FormerKey = g.key.spellings(&v.attributes)
 	if g.cost != nil {
 		check.Cost = g.cost(r)
 		switch {
@@ -184,7 +192,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	if lease != nil {
 		defer func() { _ = lease.Release(r.Context()) }() // the node tries again
 	}
-	if fault := afterReading(w, check.Attributes); fault != "" {
+	if fault := v.attributes.afterReading(w); fault != "" {
 		g.misused(w, r, fault)
 		return
 	}
@@ -204,18 +212,22 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 		g.misused(w, r, misuseOf(err))
 		return
 	}
-	g.answer(w, r, next, &d)
+	g.answer(w, v, next, &d)
 }
 
-// answer lets r through, or not.
-func (g *gate) answer(w http.ResponseWriter, r *http.Request, next http.Handler, d *policy.Decision) {
-	all, shown := *d, []policy.Decision{*d}
-	if outer, nested := DecisionFrom(r.Context()); nested {
-		all, shown = both(&outer, d), []policy.Decision{outer, *d}
+// answer lets the request through, or not.
+func (g *gate) answer(w http.ResponseWriter, v *visit, next http.Handler, d *policy.Decision) {
+	r := v.attributes.request
+	ctx := &decisionContext{r.Context(), *d}
+	outer, nested := DecisionFrom(r.Context())
+	if nested {
+		ctx.decision = both(&outer, d)
 	}
-	limits := shownLimits(shown)
+	var room [usualLimits]limitFields
+	limits := shownLimits(room[:0], &outer, d)
 	g.writer.writeLimits(w.Header(), d.Policy, limits)
-	r = r.WithContext(withDecision(r.Context(), &all))
+	v.passedOn = *r.WithContext(ctx)
+	r = &v.passedOn
 	behind := late(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:

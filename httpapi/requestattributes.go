@@ -16,6 +16,7 @@ type requestAttributes struct {
 	address *ClientAddress                            // nil: nobody says whose word counts, so there is no address
 	attr    func(r *http.Request, name string) string // nil: there are none
 	readers requestReaders
+	ipKey   string        // empty: not made yet
 	query   url.Values    // nil: not parsed yet
 	token   *requestToken // nil: not verified yet
 	body    *requestBody  // nil: not read yet
@@ -45,7 +46,10 @@ func (a *requestAttributes) IPKey() string {
 	if a.address == nil {
 		return unknownKey
 	}
-	return a.address.Key(a.request)
+	if a.ipKey == "" {
+		a.ipKey = a.address.Key(a.request)
+	}
+	return a.ipKey
 }
 
 // PeerKey is IPKey, but uses the address of the connection's peer if the

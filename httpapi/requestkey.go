@@ -24,21 +24,45 @@ import (
 // method that does not exist, gives it as many counters as it likes. Limit by
 // what the application authenticates, or by [ByClientAddress].
 type Key struct {
-	// parts appends the parts of a request's key.
-	parts func(parts []policy.KeyPart, r *http.Request) []policy.KeyPart
-	// plain, if not nil, makes the whole key instead, as long as this Key is
-	// not a part of another.
-	plain func(*http.Request) string
+	// A Key is a single part with a value, or is made of other keys.
+	kind    policy.KeyKind
+	name    string
+	value   func(*http.Request) string
+	address *ClientAddress // of ByClientAddress
+
+	keys    []Key
+	firstOf bool // keys are alternatives
+
 	fault string // what to change in how the Key was made
 }
 
-// spellings returns the key of r, and the spelling that the first release gave it if that differs.
-func (k *Key) spellings(r *http.Request) (key, former string) {
-	if k.plain != nil {
-		return policy.PlainKey(k.plain(r)), ""
+// appendParts appends the parts of a request's key.
+func (k *Key) appendParts(parts []policy.KeyPart, a *requestAttributes) []policy.KeyPart {
+	switch {
+	case k.address != nil && k.address == a.address: // policies may need the same text
+		return append(parts, policy.KeyPart{Kind: k.kind, Value: a.IPKey()})
+	case k.value != nil:
+		return append(parts, policy.KeyPart{Kind: k.kind, Name: k.name, Value: k.value(a.request)})
+	}
+	before := len(parts)
+	for i := range k.keys {
+		if k.firstOf {
+			parts = parts[:before]
+		}
+		if parts = k.keys[i].appendParts(parts, a); k.firstOf && complete(parts[before:]) {
+			break
+		}
+	}
+	return parts
+}
+
+// spellings returns the key of a request, and the spelling that the first release gave it if that differs.
+func (k *Key) spellings(a *requestAttributes) (key, former string) {
+	if k.kind == policy.KeyFunc {
+		return policy.PlainKey(k.value(a.request)), ""
 	}
 	var room [4]policy.KeyPart
-	parts := k.parts(room[:0], r)
+	parts := k.appendParts(room[:0], a)
 	for i := range parts {
 		if normal := normalValue(&parts[i]); normal != parts[i].Value {
 			if former == "" {
@@ -175,7 +199,7 @@ func ByClientAddress(a *ClientAddress) Key {
 	if a == nil {
 		return faulty("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
 	}
-	return one(policy.KeyIP, "", a.Key)
+	return Key{kind: policy.KeyIP, value: a.Key, address: a}
 }
 
 // ByFunc tells requests apart by what f returns, such as the user that the
@@ -188,9 +212,7 @@ func ByFunc(f func(*http.Request) string) Key {
 	if f == nil {
 		return faulty("ByFunc needs a function")
 	}
-	key := one(policy.KeyFunc, "", f)
-	key.plain = f
-	return key
+	return one(policy.KeyFunc, "", f)
 }
 
 // Join tells requests apart by all of keys together: each combination has a
@@ -199,13 +221,7 @@ func Join(keys ...Key) Key {
 	if fault := faultOf("Join", keys); fault != "" {
 		return faulty(fault)
 	}
-	keys = slices.Clone(keys)
-	return Key{parts: func(parts []policy.KeyPart, r *http.Request) []policy.KeyPart {
-		for i := range keys {
-			parts = keys[i].parts(parts, r)
-		}
-		return parts
-	}}
+	return Key{keys: slices.Clone(keys)}
 }
 
 // FirstOf tells requests apart by the first of keys that they have: an API
@@ -215,24 +231,12 @@ func FirstOf(keys ...Key) Key {
 	if fault := faultOf("FirstOf", keys); fault != "" {
 		return faulty(fault)
 	}
-	keys = slices.Clone(keys)
-	return Key{parts: func(parts []policy.KeyPart, r *http.Request) []policy.KeyPart {
-		before := len(parts)
-		for i := range keys {
-			parts = keys[i].parts(parts[:before], r)
-			if complete(parts[before:]) {
-				break
-			}
-		}
-		return parts
-	}}
+	return Key{keys: slices.Clone(keys), firstOf: true}
 }
 
 // one is the Key of a single part.
 func one(kind policy.KeyKind, name string, value func(*http.Request) string) Key {
-	return Key{parts: func(parts []policy.KeyPart, r *http.Request) []policy.KeyPart {
-		return append(parts, policy.KeyPart{Kind: kind, Name: name, Value: value(r)})
-	}}
+	return Key{kind: kind, name: name, value: value}
 }
 
 func complete(parts []policy.KeyPart) bool {
@@ -261,7 +265,7 @@ func faultOf(maker string, keys []Key) string {
 
 // check returns what to change, or nothing.
 func (k *Key) check() string {
-	if k.fault == "" && k.parts == nil {
+	if k.fault == "" && k.value == nil && k.keys == nil {
 		return "the key is the zero Key, which says nothing of requests; make one with ByHeader, ByClientAddress, ByFunc and their like"
 	}
 	return k.fault

@@ -222,7 +222,7 @@ func TestKeysOfOptions(t *testing.T) {
 }
 
 func (k *Key) of(r *http.Request) string {
-	key, _ := k.spellings(r)
+	key, _ := k.spellings(&requestAttributes{request: r})
 	return key
 }
 
@@ -232,7 +232,7 @@ func TestEquivalentRequestsShareAKey(t *testing.T) {
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodHead, "/", nil)
 	r.Header.Set("Authorization", "bearer  k")
 	r.Header.Set("Cookie", `a=b; id=j:{"ü"}`)
-	got, former := key.spellings(r)
+	got, former := key.spellings(&requestAttributes{request: r})
 	if want := `header:authorization=Bearer k&method=GET&cookie:id=j:{"ü"}`; got != want {
 		t.Errorf("key %q, want %q", got, want)
 	}

@@ -34,7 +34,7 @@ func spoken(seconds int64) string {
 	minutes, hours := (seconds+59)/60, (seconds+3599)/3600
 	switch {
 	case seconds < 3600:
-		return fmt.Sprintf("%d s", seconds)
+		return strconv.FormatInt(seconds, 10) + " s"
 	case minutes < 24*60:
 		return inParts(minutes, 60, "h", "min")
 	}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -25,7 +26,7 @@ var (
 
 // read finds the readings of path. It reports false if path is plainly normal.
 func (r *readings) read(path string) (unusual bool) {
-	if isNormal(path) {
+	if path = cmp.Or(path, "/"); isNormal(path) {
 		r.plain[0] = path
 		return false
 	}

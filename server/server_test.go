@@ -31,7 +31,7 @@ const (
 func TestMain(m *testing.M) { os.Exit(leak.Run(m)) }
 
 // testOptions are those of a server on free ports whose file holds text.
-func testOptions(t *testing.T, text string) Options {
+func testOptions(t testing.TB, text string) Options {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "murmurate.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

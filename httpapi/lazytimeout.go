@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
+// check that this node decides never looks at its context, and costs less than a timer.
+type lazyTimeout struct {
+	parent   context.Context
+	deadline time.Time
+
+	mu      sync.Mutex
+	started context.Context // nil until it is used
+	cancel  context.CancelFunc
+}
+
+func withLazyTimeout(parent context.Context, timeout time.Duration) *lazyTimeout {
+	return &lazyTimeout{parent: parent, deadline: time.Now().Add(timeout)}
+}
+
+func (c *lazyTimeout) Deadline() (time.Time, bool) { return c.start().Deadline() }
+func (c *lazyTimeout) Done() <-chan struct{}       { return c.start().Done() }
+func (c *lazyTimeout) Err() error                  { return c.start().Err() }
+func (c *lazyTimeout) Value(key any) any           { return c.start().Value(key) }
+
+func (c *lazyTimeout) start() context.Context {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.started == nil {
+		c.started, c.cancel = context.WithDeadline(c.parent, c.deadline)
+	}
+	return c.started
+}
+
+// stop cancels c if it has been used. If it is first used later, it ends by its deadline.
+func (c *lazyTimeout) stop() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cancel != nil {
+		c.cancel()
+	}
+}
