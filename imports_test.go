@@ -59,6 +59,7 @@ internal/race                    <
 internal/randid                  <
 internal/resources               < limiter
 internal/connlimit               <
+internal/fastserve               < internal/connlimit
 internal/testcert                <
 internal/token                   <
 internal/identitykey             < transport cluster internal/token
@@ -103,7 +104,7 @@ testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey internal/jwtauth internal/weborigin
 internal/replay                  < cluster config limiter policy internal/accesslog internal/identitykey internal/logrequest internal/logsort
 internal/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
-server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
+server                           < . internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fastserve internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
 internal/servertest              < server internal/testcert
 internal/listeners               < . config httpapi internal/metrictap
 server/redis                     < . config internal/decide internal/listeners internal/metrictap internal/resp
@@ -133,6 +134,7 @@ internal/diskfault < golang.org/x/sys
 internal/accesslog < golang.org/x/text
 internal/jwtauth < github.com/golang-jwt/jwt/v5
 internal/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
+internal/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
 internal/leak < go.uber.org/goleak
 internal/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
@@ -299,6 +301,7 @@ func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 	for packages, forbidden := range map[string]string{
 		". ./httpapi ./client ./server": envoy + "|" + redis,
 		"./server/redis":                envoy,
+		". ./httpapi ./client":          "fasthttp",
 	} {
 		linked, err := exec.Command("go", append([]string{"list", "-deps"}, strings.Fields(packages)...)...).Output()
 		if found := regexp.MustCompile(".*(" + forbidden + ").*").Find(linked); err != nil || found != nil {

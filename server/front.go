@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync"
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/fastserve"
 	"github.com/murmurate/murmurate/internal/resources"
 )
 
@@ -36,20 +38,24 @@ func newFront(log *slog.Logger, services int) *front {
 
 // serve answers on l with h until shutdown, over TLS if config is not nil.
 func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
-	server := httpapi.NewServer(h, f.log)
-	server.TLSConfig = config
-	f.conns.Apply(server)
-	f.run(l, func() error {
-		if config != nil {
-			return server.ServeTLS(l, "", "")
-		}
-		return server.Serve(l)
-	}, func(ctx context.Context) error {
+	server := fastserve.New(l, fastserve.Options{HTTP: httpapi.NewServer(h, f.log), TLS: config, Limiter: f.conns, Hot: isHot})
+	f.run(l, server.Serve, func(ctx context.Context) error {
 		if err := server.Shutdown(ctx); err != nil {
 			return errors.Join(err, server.Close())
 		}
 		return nil
 	})
+}
+
+// isHot reports whether a request for path may take the fast path. These are the routes that
+// are called for each request of an application.
+func isHot(path string, bodyPending bool) bool {
+	switch path {
+	case "/v1/check", "/v1/check/batch", "/v1/acquire", "/v1/renew", "/v1/release", "/v1/settle":
+		return true
+	}
+	// A gateway gets its answer without waiting for the body.
+	return !bodyPending && (path == "/gateway" || strings.HasPrefix(path, "/gateway/"))
 }
 
 // run starts serve, which accepts connections on l until stop or until shutdown is called.

@@ -1,7 +1,6 @@
 package connlimit
 
 import (
-	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -25,24 +24,23 @@ const (
 type Limiter struct {
 	limit   int
 	log     *slog.Logger
+	started time.Time
 	closed  chan struct{} // signals that a connection has closed
 	waiting atomic.Int32  // accept loops that are waiting for room
 
 	mu     sync.Mutex
-	conns  map[net.Conn]time.Time // when each connection's grace period ends
+	slots  map[*Slot]struct{}
 	logged time.Time
 }
 
 // New returns a Limiter that allows limit connections, which must be at least 1.
 func New(limit int, log *slog.Logger) *Limiter {
-	return &Limiter{limit: limit, log: log, closed: make(chan struct{}, 1), conns: make(map[net.Conn]time.Time)}
+	return &Limiter{limit: limit, log: log, closed: make(chan struct{}, 1), started: time.Now(), slots: make(map[*Slot]struct{})}
 }
 
-// Apply puts a server under the cap. It replaces the server's ConnState hook and wraps its handler.
-func (l *Limiter) Apply(server *http.Server) {
-	next := server.Handler
-	server.ConnState = l.connState
-	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// Handler returns next, but asks clients to reconnect while others wait for room.
+func (l *Limiter) Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if l.waiting.Load() > 0 {
 			w.Header().Set("Connection", "close")
 		}
@@ -50,54 +48,70 @@ func (l *Limiter) Apply(server *http.Server) {
 	})
 }
 
-func (l *Limiter) connState(conn net.Conn, state http.ConnState) {
+// Slot is the place of one connection under the cap. Its methods are safe for concurrent use.
+type Slot struct {
+	limiter  *Limiter
+	socket   net.Conn
+	graceEnd atomic.Int64 // since limiter.started
+}
+
+// Add waits until there is room for socket, which the Limiter may later close to make room for
+// another. It must not be a TLS connection, because closing one can block.
+func (l *Limiter) Add(socket net.Conn) *Slot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if state == http.StateNew {
-		l.makeRoom() // net/http reports StateNew from its accept loop, which waits meanwhile
-	} else if _, ok := l.conns[conn]; !ok {
-		return // already evicted
-	}
-	switch state {
-	case http.StateNew, http.StateIdle:
-		l.conns[conn] = time.Now().Add(idleGrace)
-	case http.StateActive:
-		l.conns[conn] = time.Now().Add(activeGrace)
-	case http.StateClosed, http.StateHijacked:
-		delete(l.conns, conn)
-		select {
-		case l.closed <- struct{}{}:
-		default:
-		}
+	l.makeRoom()
+	s := &Slot{limiter: l, socket: socket}
+	s.Idle(time.Now())
+	l.slots[s] = struct{}{}
+	return s
+}
+
+// Active notes that the head of a request has arrived.
+func (s *Slot) Active(now time.Time) { s.protect(now, activeGrace) }
+
+// Idle notes that the connection waits for a request.
+func (s *Slot) Idle(now time.Time) { s.protect(now, idleGrace) }
+
+func (s *Slot) protect(now time.Time, grace time.Duration) {
+	s.graceEnd.Store(int64(now.Sub(s.limiter.started) + grace))
+}
+
+// Release frees the slot of a connection that has closed.
+func (s *Slot) Release() {
+	l := s.limiter
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.slots, s)
+	select {
+	case l.closed <- struct{}{}:
+	default:
 	}
 }
 
 // makeRoom returns when another connection fits. It releases mu while it waits.
 func (l *Limiter) makeRoom() {
-	for len(l.conns) >= l.limit {
+	for len(l.slots) >= l.limit {
 		if time.Since(l.logged) >= logInterval {
 			l.logged = time.Now()
 			l.log.Warn("HTTP connection limit reached: closing idle connections; raise the open file limit (ulimit -n) to allow more", "limit", l.limit)
 		}
-		conn, graceEnd := l.oldest()
-		if wait := time.Until(graceEnd); wait > 0 {
+		slot, graceEnd := l.oldest()
+		if wait := graceEnd - time.Since(l.started); wait > 0 {
 			l.wait(min(wait, idleGrace)) // an active connection may become idle meanwhile
 			continue
 		}
-		delete(l.conns, conn)
-		if secure, ok := conn.(*tls.Conn); ok {
-			conn = secure.NetConn() // closing a TLS connection writes to it, which can block
-		}
-		_ = conn.Close()
+		delete(l.slots, slot)
+		_ = slot.socket.Close()
 	}
 }
 
-// oldest returns the connection whose grace period ends first, among a random sample.
-func (l *Limiter) oldest() (oldest net.Conn, graceEnd time.Time) {
+// oldest returns the slot whose grace period ends first, among a random sample.
+func (l *Limiter) oldest() (oldest *Slot, graceEnd time.Duration) {
 	seen := 0
-	for conn, end := range l.conns {
-		if oldest == nil || end.Before(graceEnd) {
-			oldest, graceEnd = conn, end
+	for slot := range l.slots {
+		if end := time.Duration(slot.graceEnd.Load()); oldest == nil || end < graceEnd {
+			oldest, graceEnd = slot, end
 		}
 		if seen++; seen == candidates {
 			break

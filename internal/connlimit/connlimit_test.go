@@ -1,4 +1,4 @@
-package connlimit
+package connlimit_test
 
 import (
 	"bufio"
@@ -13,6 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/fastserve"
 	"github.com/murmurate/murmurate/internal/memnet"
 )
 
@@ -22,18 +25,24 @@ const (
 )
 
 // serve starts a capped server on a network in memory, and returns a function that connects to it.
-func serve(t *testing.T, log io.Writer) (dial func() net.Conn) {
+func serve(t *testing.T, log io.Writer, fast bool) (dial func() net.Conn) {
 	network := memnet.New(1)
 	listener, err := network.Host(netip.MustParseAddr("10.0.0.1")).Listen(80)
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		time.Sleep(10 * time.Millisecond)
-	})}
-	New(limit, slog.New(slog.NewTextHandler(log, nil))).Apply(server)
-	go server.Serve(listener)
+	})
+	logger := slog.New(slog.NewTextHandler(log, nil))
+	patient := httpapi.NewServer(handler, logger) // so that only the limiter closes connections
+	patient.ReadHeaderTimeout, patient.ReadTimeout, patient.WriteTimeout, patient.IdleTimeout = time.Hour, time.Hour, time.Hour, time.Hour
+	server := fastserve.New(listener, fastserve.Options{
+		HTTP: patient, Limiter: connlimit.New(limit, logger),
+		Hot: func(string, bool) bool { return fast },
+	})
+	go server.Serve()
 	t.Cleanup(func() { server.Close(); time.Sleep(time.Minute) })
 	client := network.Host(netip.MustParseAddr("10.0.0.2"))
 	return func() net.Conn {
@@ -42,6 +51,13 @@ func serve(t *testing.T, log io.Writer) (dial func() net.Conn) {
 			panic(err)
 		}
 		return conn
+	}
+}
+
+// onBothPaths runs test with requests that take the fast path, and with requests that do not.
+func onBothPaths(t *testing.T, test func(t *testing.T, fast bool)) {
+	for _, fast := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) { test(t, fast) })
 	}
 }
 
@@ -58,9 +74,9 @@ func TestNewConnectionReplacesTheOldestStalledOne(t *testing.T) {
 		"GET / HT": time.Second / 2,
 		"PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\n{": 3 * time.Second,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		onBothPaths(t, func(t *testing.T, fast bool) {
 			var log strings.Builder
-			dial := serve(t, &log)
+			dial := serve(t, &log, fast)
 			var stalled []net.Conn
 			for range limit {
 				conn := dial()
@@ -85,8 +101,8 @@ func TestNewConnectionReplacesTheOldestStalledOne(t *testing.T) {
 }
 
 func TestBusyClientsTakeTurnsWithoutErrors(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		dial := serve(t, io.Discard)
+	onBothPaths(t, func(t *testing.T, fast bool) {
+		dial := serve(t, io.Discard, fast)
 		var clients sync.WaitGroup
 		for range 3 * limit {
 			clients.Go(func() {

@@ -1,0 +1,97 @@
+package fastserve
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"net/textproto"
+	"time"
+)
+
+// headSlack is more than net/http reads beyond MaxHeaderBytes before it refuses a head.
+const headSlack = 8 << 10
+
+var errHeadSize = errors.New("the head is too long")
+
+// scanner finds the end of a request without consuming it. It runs net/http's own parser over
+// the input, so it cannot disagree with the server that then reads the same bytes.
+type scanner struct {
+	in      *input
+	parser  *bufio.Reader // reads from the scanner
+	offset  int           // in the input, of the first byte that parser has not been given
+	limit   int           // of offset while the head is read, and then 0
+	request *http.Request // nil if the head is invalid
+	err     error         // io.EOF at the end of the request; any other if the end is unknown
+}
+
+// scanHead reads the head of the request that began to arrive at start.
+func (c *conn) scanHead(start time.Time) *scanner {
+	h := c.server.opts.HTTP
+	c.flush()
+	c.setReadDeadline(start.Add(h.ReadHeaderTimeout))
+	s := &scanner{in: &c.in, limit: h.MaxHeaderBytes + headSlack}
+	s.parser = bufio.NewReader(s)
+	s.request, s.err = http.ReadRequest(s.parser)
+	s.limit = 0
+	switch {
+	case errors.Is(s.err, io.EOF):
+		s.err = io.ErrUnexpectedEOF
+	case s.err == nil && s.request.Body == http.NoBody:
+		s.err = io.EOF
+	}
+	return s
+}
+
+// Read gives the parser the bytes that it has not seen.
+func (s *scanner) Read(p []byte) (int, error) {
+	if s.limit > 0 && s.offset >= s.limit {
+		return 0, errHeadSize
+	}
+	if err := s.in.fillTo(s.offset + 1); err != nil {
+		return 0, err
+	}
+	n := copy(p, s.in.bytes()[s.offset:])
+	s.offset += n
+	return n, nil
+}
+
+// scanned returns the unconsumed bytes that are known to belong to the request.
+func (s *scanner) scanned() []byte { return s.in.bytes()[:s.offset-s.parser.Buffered()] }
+
+// hasTwoLengths reports whether the head has both Content-Length and Transfer-Encoding. net/http
+// drops one of them silently, but a proxy in front of it may have used that one.
+func (s *scanner) hasTwoLengths() bool {
+	r := s.request
+	if r == nil || r.ProtoAtLeast(1, 1) && r.TransferEncoding == nil {
+		return false
+	}
+	head := textproto.NewReader(bufio.NewReader(bytes.NewReader(s.scanned())))
+	_, _ = head.ReadLine()
+	header, _ := head.ReadMIMEHeader() // it has been parsed before
+	return header["Content-Length"] != nil && header["Transfer-Encoding"] != nil
+}
+
+// next consumes the next bytes of the request into p. At the end of the request it returns 0 and
+// no error. If the request is invalid, it passes on whatever the client sends.
+func (s *scanner) next(p []byte) (int, error) {
+	for s.err == nil && len(s.scanned()) == 0 {
+		_, s.err = s.request.Body.Read(p)
+	}
+	if s.err == nil || errors.Is(s.err, io.EOF) {
+		n := copy(p, s.scanned())
+		s.in.discard(n)
+		s.offset -= n
+		return n, nil
+	}
+	if err := s.in.fillTo(1); err != nil {
+		return 0, err
+	}
+	n := copy(p, s.in.bytes())
+	s.in.discard(n)
+	return n, nil
+}
+
+// done reports whether the request has been consumed exactly.
+func (s *scanner) done() bool { return errors.Is(s.err, io.EOF) && len(s.scanned()) == 0 }

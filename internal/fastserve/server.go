@@ -1,0 +1,147 @@
+package fastserve
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/connlimit"
+)
+
+// Options configure a Server. All but TLS are required.
+type Options struct {
+	// HTTP answers the requests that do not take the fast path. Its Handler, ErrorLog,
+	// MaxHeaderBytes and four timeouts apply to all requests, and must be set. The Server
+	// takes it over.
+	HTTP *http.Server
+	// TLS is nil for plain HTTP.
+	TLS *tls.Config
+	// Limiter caps the connections.
+	Limiter *connlimit.Limiter
+	// Hot reports whether a request for path may take the fast path. bodyPending means
+	// that the fast path would wait for the rest of the body before it calls the handler.
+	Hot func(path string, bodyPending bool) bool
+}
+
+// Server serves HTTP on one listener.
+type Server struct {
+	opts     Options
+	listener net.Listener
+	loans    *loanListener
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	closing  atomic.Bool
+
+	mu      sync.Mutex
+	conns   map[*conn]struct{}
+	drained chan struct{} // closed when the server is closing and has no connections
+}
+
+// New returns a server for the connections of l.
+func New(l net.Listener, o Options) *Server {
+	s := &Server{
+		opts: o, listener: l, conns: make(map[*conn]struct{}), drained: make(chan struct{}),
+		loans: &loanListener{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})},
+	}
+	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))
+	o.HTTP.Handler = o.Limiter.Handler(o.HTTP.Handler)
+	o.HTTP.ConnState = lentConnState
+	return s
+}
+
+// Serve accepts connections until the listener fails, and then closes it. Open connections are
+// served until Shutdown or Close, after which Serve returns [http.ErrServerClosed].
+func (s *Server) Serve() error {
+	defer func() { _ = s.listener.Close() }()
+	go func() { _ = s.opts.HTTP.Serve(s.loans) }() // fails only when it is shut down
+	var pause time.Duration
+	for {
+		socket, err := s.listener.Accept()
+		switch {
+		case err == nil:
+			pause = 0
+			s.start(socket)
+		case s.closing.Load():
+			return http.ErrServerClosed
+		case isTemporary(err):
+			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+			s.opts.HTTP.ErrorLog.Printf("http: Accept error: %v; retrying in %v", err, pause)
+			time.Sleep(pause)
+		default:
+			return err
+		}
+	}
+}
+
+// isTemporary reports whether Accept may succeed later, as when file descriptors have run out.
+func isTemporary(err error) bool {
+	var t interface{ Temporary() bool }
+	return errors.As(err, &t) && t.Temporary()
+}
+
+// start waits until there is room for socket, and serves it in a new goroutine.
+func (s *Server) start(socket net.Conn) {
+	c := &conn{server: s, socket: socket, stream: socket, slot: s.opts.Limiter.Add(socket)}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Load() {
+		_ = socket.Close()
+		c.slot.Release()
+		return
+	}
+	s.conns[c] = struct{}{}
+	go func() {
+		defer s.remove(c)
+		c.serve()
+	}()
+}
+
+func (s *Server) remove(c *conn) {
+	c.slot.Release()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c)
+	if s.closing.Load() && len(s.conns) == 0 {
+		close(s.drained)
+	}
+}
+
+// Shutdown closes the listener and the idle connections, and waits until the requests in flight
+// are answered or ctx ends.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop((*conn).closeIfIdle)
+	if err := s.opts.HTTP.Shutdown(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-s.drained:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Close closes the listener and all connections. It does not wait for handlers.
+func (s *Server) Close() error {
+	s.stop(func(c *conn) { _ = c.socket.Close() })
+	s.cancel()
+	return s.opts.HTTP.Close()
+}
+
+// stop refuses new connections, and calls end for each open one.
+func (s *Server) stop(end func(*conn)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closing.Swap(true) && len(s.conns) == 0 {
+		close(s.drained)
+	}
+	_ = s.listener.Close() // Serve may have closed it
+	for c := range s.conns {
+		end(c)
+	}
+}

@@ -1,0 +1,89 @@
+package fastserve
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+)
+
+// watchAfter is how long a handler waits before the server watches for its client to disconnect.
+// Watching takes a goroutine and system calls, which would double the cost of a quick request.
+const watchAfter = 5 * time.Millisecond
+
+// watchContext is the context of a connection's requests on the fast path. It ends when the
+// client disconnects while a handler is waiting, which shows by the handler's call to Done.
+type watchContext struct {
+	context.Context
+	cancel context.CancelFunc
+	conn   *conn
+
+	mu      sync.Mutex
+	state   watchState
+	timer   *time.Timer
+	watcher sync.WaitGroup
+}
+
+type watchState int
+
+const (
+	noHandler watchState = iota
+	unwatched
+	timerSet
+	watching
+)
+
+// Done implements context.Context.
+func (x *watchContext) Done() <-chan struct{} {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.state == unwatched {
+		x.state = timerSet
+		if x.timer == nil {
+			x.timer = time.AfterFunc(watchAfter, x.watch)
+		} else {
+			x.timer.Reset(watchAfter)
+		}
+	}
+	return x.Context.Done()
+}
+
+// watch reads from the client until it disconnects or sends more, or until end interrupts.
+func (x *watchContext) watch() {
+	x.mu.Lock()
+	if x.state != timerSet {
+		x.mu.Unlock()
+		return
+	}
+	x.state = watching
+	x.watcher.Add(1)
+	defer x.watcher.Done()
+	_ = x.conn.socket.SetReadDeadline(time.Time{})
+	x.mu.Unlock()
+	if err := x.conn.in.readAhead(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		x.cancel()
+	}
+}
+
+// begin is called before the handler. Until end, the connection must leave its input alone.
+func (x *watchContext) begin() { x.swap(unwatched) }
+
+// end is called after the handler.
+func (x *watchContext) end() {
+	switch x.swap(noHandler) {
+	case timerSet:
+		x.timer.Stop()
+	case watching:
+		x.conn.setReadDeadline(longAgo)
+		x.watcher.Wait()
+	case noHandler, unwatched:
+	}
+}
+
+func (x *watchContext) swap(next watchState) (previous watchState) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	previous, x.state = x.state, next
+	return previous
+}
