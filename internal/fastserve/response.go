@@ -171,6 +171,7 @@ func (w *response) Write(p []byte) (int, error) {
 func (w *response) Flush() {
 	w.WriteHeader(http.StatusOK)
 	w.flushed = true
+	w.hasType = w.hasType || len(w.out.body) == 0 // net/http would have nothing to detect it from
 }
 
 // EnableFullDuplex is for http.ResponseController. The body has been read already.
