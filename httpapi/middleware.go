@@ -192,7 +192,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	if lease != nil {
 		defer func() { _ = lease.Release(r.Context()) }() // the node tries again
 	}
-	if fault := v.attributes.afterReading(w); fault != "" {
+	if fault := afterReading(w, check.Attributes); fault != "" {
 		g.misused(w, r, fault)
 		return
 	}

@@ -63,7 +63,11 @@ func AttributesOf(r *http.Request, opts ...Option) (policy.Attributes, error) {
 
 // afterReading deals with what policies have read of a middleware's request. It
 // returns what to change in how the middleware is used, or "".
-func (a *requestAttributes) afterReading(w http.ResponseWriter) (fault string) {
+func afterReading(w http.ResponseWriter, read policy.Attributes) (fault string) {
+	a, ok := read.(*requestAttributes)
+	if !ok {
+		return ""
+	}
 	if a.body != nil && a.body.partial && a.request.ProtoMajor == 1 {
 		// Once Body is replaced, net/http no longer notices that a handler has left
 		// part of it unread, and could take that part for the next request.
