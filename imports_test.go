@@ -59,8 +59,9 @@ internal/race                    <
 internal/fulltest                <
 internal/randid                  <
 internal/resources               < limiter
-internal/connlimit               <
-internal/fastserve               < internal/connlimit
+internal/socket                  < internal/race
+internal/connlimit               < internal/socket
+internal/fastserve               < internal/connlimit internal/socket
 internal/testcert                <
 internal/token                   <
 internal/identitykey             < transport cluster internal/token

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/socket"
 )
 
 // Options configure a Server. All but TLS are required.
@@ -61,11 +62,11 @@ func (s *Server) Serve() error {
 	go func() { _ = s.opts.HTTP.Serve(s.loans) }() // fails only when it is shut down
 	var pause time.Duration
 	for {
-		socket, err := s.listener.Accept()
+		accepted, err := s.listener.Accept()
 		switch {
 		case err == nil:
 			pause = 0
-			s.start(socket)
+			s.start(accepted)
 		case s.closing.Load():
 			return http.ErrServerClosed
 		case isTemporary(err):
@@ -84,13 +85,16 @@ func isTemporary(err error) bool {
 	return errors.As(err, &t) && t.Temporary()
 }
 
-// start waits until there is room for socket, and serves it in a new goroutine.
-func (s *Server) start(socket net.Conn) {
-	c := &conn{server: s, socket: socket, stream: socket, slot: s.opts.Limiter.Add(socket)}
+// start waits until there is room for a connection, and serves it in a new goroutine.
+func (s *Server) start(accepted net.Conn) {
+	if tcp, ok := accepted.(*net.TCPConn); ok {
+		accepted = socket.New(tcp)
+	}
+	c := &conn{server: s, socket: accepted, stream: accepted, slot: s.opts.Limiter.Add(accepted)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() {
-		_ = socket.Close()
+		_ = accepted.Close()
 		c.slot.Release()
 		return
 	}
