@@ -25,7 +25,7 @@ type output struct {
 	wire     []byte // finished responses, and then the head of the current one
 	complete int    // the length of the finished responses
 	body     []byte
-	headers  []header
+	headers  []header // of the last response
 }
 
 type header struct {
@@ -34,6 +34,24 @@ type header struct {
 }
 
 var outputs = sync.Pool{New: func() any { return new(output) }}
+
+// sort returns the headers in the order of their names, which are usually those of the last response.
+func (o *output) sort(all http.Header) []header {
+	same := len(all) == len(o.headers)
+	for i := 0; same && i < len(o.headers); i++ {
+		h := &o.headers[i]
+		h.values, same = all[h.name]
+	}
+	if same {
+		return o.headers
+	}
+	o.headers = o.headers[:0]
+	for name, values := range all {
+		o.headers = append(o.headers, header{name, values})
+	}
+	slices.SortFunc(o.headers, func(a, b header) int { return strings.Compare(a.name, b.name) })
+	return o.headers
+}
 
 // response is the http.ResponseWriter that a connection reuses. It adds the headers that
 // net/http adds, in the same order.
@@ -79,19 +97,14 @@ func (w *response) WriteHeader(status int) {
 	}
 	w.status = status
 	b := w.appendStatusLine(w.out.wire)
-	headers := w.out.headers[:0]
-	for name, values := range w.header {
-		headers = append(headers, header{name, values})
-	}
-	slices.SortFunc(headers, func(a, b header) int { return strings.Compare(a.name, b.name) })
-	for _, h := range headers {
+	for _, h := range w.out.sort(w.header) {
 		if w.note(h) {
 			for _, value := range h.values {
 				b = appendHeader(b, h.name, value)
 			}
 		}
 	}
-	w.out.wire, w.out.headers = b, headers
+	w.out.wire = b
 }
 
 func (w *response) appendStatusLine(b []byte) []byte {

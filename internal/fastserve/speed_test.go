@@ -1,0 +1,100 @@
+package fastserve
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/race"
+)
+
+var (
+	ordinary = []byte(post("/v1/check", check, "User-Agent: test", "Content-Type: application/json", "Accept-Encoding: gzip"))
+	jsonType = []string{"application/json"}
+	allowed  = []byte(`{"allowed":true}`)
+)
+
+func constant(w http.ResponseWriter, r *http.Request) {
+	io.Copy(io.Discard, r.Body)
+	w.Header()["Content-Type"] = jsonType
+	w.Write(allowed)
+}
+
+// connect starts a server on loopback, and returns a function that makes one request to it. The
+// server is "fast", "lent" (nothing is hot) or "net/http".
+func connect(t testing.TB, kind string) (roundTrip func()) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	standard := httpapi.NewServer(http.HandlerFunc(constant), log)
+	if kind == "net/http" {
+		go standard.Serve(l)
+		t.Cleanup(func() { standard.Close() })
+	} else {
+		s := New(l, Options{HTTP: standard, Limiter: connlimit.New(1, log), Hot: func(string, bool) bool { return kind == "fast" }})
+		go s.Serve()
+		t.Cleanup(func() { s.Close() })
+	}
+	c, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	answer := make([]byte, 1024)
+	return func() {
+		c.Write(ordinary)
+		if n, err := c.Read(answer); !bytes.HasSuffix(answer[:n], allowed) {
+			t.Fatalf("got %q, %v", answer[:n], err)
+		}
+	}
+}
+
+func TestFastPathAllocatesOnlyTheStringsOfTheHead(t *testing.T) {
+	if race.Enabled {
+		t.Skip("the race detector empties pools")
+	}
+	if n := testing.AllocsPerRun(200, connect(t, "fast")); n > 1 {
+		t.Errorf("%v allocations for a request", n)
+	}
+}
+
+// With one processor, another goroutine runs only if the connection yields.
+func TestFloodOfRequestsLetsOtherGoroutinesRun(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		var served, servedBefore atomic.Int64
+		s := start(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			if served.Add(1) == 1 {
+				go func() { servedBefore.Store(served.Load()) }()
+			}
+		}))
+		long := with("X-A: " + strings.Repeat("a", yieldAfter/10))
+		s.send(strings.Repeat(long, 60))
+		if n := servedBefore.Load(); n > 30 || served.Load() != 60 {
+			t.Errorf("another goroutine waited for %d of %d requests", n, served.Load())
+		}
+	})
+}
+
+func BenchmarkRoundTrip(b *testing.B) {
+	for _, kind := range []string{"fast", "lent", "net/http"} {
+		b.Run(kind, func(b *testing.B) {
+			roundTrip := connect(b, kind)
+			b.ReportAllocs()
+			for b.Loop() {
+				roundTrip()
+			}
+		})
+	}
+}
