@@ -103,24 +103,29 @@ func (c *conn) recoverPanic() {
 // serveRequest answers the request that began to arrive at start, and reports whether the
 // connection stays open.
 func (c *conn) serveRequest(start time.Time) bool {
-	r, o := &c.request, &c.server.opts
 	var scanned *scanner
 	head := c.bufferedHead()
 	if head == nil {
 		scanned = c.scanHead(start)
 		head = c.bufferedHead()
 	}
-	if head != nil && r.parse(head) && r.ContentLength <= maxBody {
-		size := len(head) + int(r.ContentLength)
-		if o.Hot(r.URL.Path, len(c.in.bytes()) < size) {
-			c.slot.Active(start)
-			if c.awaitBody(size, start) {
-				return c.serveFast(len(head), size)
-			}
-		}
+	r, headSize := &c.request, len(head)
+	hot := head != nil && r.parse(head) && r.ContentLength <= maxBody
+	chunked, size := r.ContentLength < 0, headSize+int(r.ContentLength)
+	if hot = hot && c.server.opts.Hot(r.URL.Path, chunked || len(c.in.bytes()) < size); hot {
+		c.slot.Active(start)
+	}
+	if hot && !chunked && c.awaitBody(size, start) {
+		return c.serveFast(c.in.bytes()[headSize:size], size)
 	}
 	if scanned == nil {
 		scanned = c.scanHead(start)
+	}
+	if hot && chunked {
+		c.setReadDeadline(start.Add(c.server.opts.HTTP.ReadTimeout))
+		if body, ok := scanned.decodeBody(); ok {
+			return c.serveFast(body, len(scanned.scanned()))
+		}
 	}
 	return c.serveSlow(scanned)
 }
@@ -148,9 +153,9 @@ func (c *conn) awaitBody(size int, start time.Time) bool {
 }
 
 // serveFast calls the handler for the parsed request, which is the first size bytes of the input.
-func (c *conn) serveFast(headSize, size int) bool {
+func (c *conn) serveFast(body []byte, size int) bool {
 	r, w := &c.request, &c.response
-	r.setBody(c.in.bytes()[headSize:size])
+	r.setBody(body)
 	c.afterPost = r.Method == http.MethodPost
 	w.begin(&r.Request)
 	c.callHandler()

@@ -52,7 +52,12 @@ var conversations = []struct{ name, sent, paths string }{
 	{"line break after a body", post("/v1/check", check) + "\r\n" + post("/livez", "x") + "\r\n\n", "FSF"},
 	{"line break before a request", "\r\n" + get, ""},
 
-	{"chunked", chunked + chunks + "\r\n", "SF"},
+	{"chunked", chunked + chunks + "\r\n" + chunked + "0\r\n\r\n", "FFF"},
+	{"chunked, cold", strings.Replace(chunked, "/v1/check", "/gateway", 1) + chunks + "\r\n", "SF"},
+	{"large chunks", strings.Replace(chunked, "check", "check?empty", 1) + strings.Repeat("1000\r\n"+strings.Repeat(" ", 0x1000)+"\r\n", 70) + "0\r\n\r\n", "SF"},
+	{"declared trailer", with("Transfer-Encoding: Chunked", "Trailer: X-Sum") + "0\r\n\r\n", "SF"},
+	{"chunked twice", with("Transfer-Encoding: chunked", "Transfer-Encoding: chunked") + "0\r\n\r\n", ""},
+	{"chunked in HTTP/1.0", "GET /v1/check HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", "S"},
 	{"trailer", chunked + chunks + "X-Sum: 1\r\n\r\n", "SF"},
 	{"invalid chunk", chunked + "zz\r\n", "S"},
 	{"other coding", with("Transfer-Encoding: gzip"), ""},
@@ -241,7 +246,7 @@ func TestLengthWithTransferEncodingIsRefused(t *testing.T) {
 		"POST /v1/check HTTP/1.1\nHost: h\ncontent-length: 5\nTransfer-Encoding: chunked\n\n0\r\n\r\n",
 		"POST /v1/check HTTP/1.0\r\nConnection: keep-alive\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
 	} {
-		for before, paths := range map[string]string{"": "", get: "F", chunked + chunks + "\r\n": "S"} {
+		for before, paths := range map[string]string{"": "", get: "F", chunked + chunks + "X-Sum: 1\r\n\r\n": "S"} {
 			synctest.Test(t, func(t *testing.T) {
 				s := start(t, http.HandlerFunc(echo))
 				if got, _ := s.converse([]string{before + sent + get}, true); !strings.HasSuffix(got, badRequest) || s.paths != paths {

@@ -1,7 +1,6 @@
 package fastserve
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -9,60 +8,15 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 
-	"github.com/valyala/fasthttp"
 	"golang.org/x/net/http/httpguts"
 )
-
-const (
-	// maxHead and maxHeaders bound a head on the fast path, and so the memory that a
-	// connection keeps.
-	maxHead    = 16 << 10
-	maxHeaders = 100
-)
-
-// parser is the memory for parsing one head.
-type parser struct {
-	source bytes.Reader
-	reader *bufio.Reader // gives fasthttp a copy, which it may change
-	header fasthttp.RequestHeader
-	text   []byte // the method, the target, and each header's name and value
-	ends   []int  // of those in text
-}
-
-var parsers = sync.Pool{New: func() any { return &parser{reader: bufio.NewReaderSize(nil, maxHead)} }}
-
-// parse reports whether head is well-formed, with one header on each line and CRLF after each.
-func (p *parser) parse(head []byte) bool {
-	p.source.Reset(head)
-	p.reader.Reset(&p.source)
-	h := &p.header
-	if len(head) > maxHead || h.Read(p.reader) != nil || p.reader.Buffered() > 0 {
-		return false
-	}
-	p.text, p.ends = p.text[:0], p.ends[:0]
-	p.add(h.Method())
-	p.add(h.RequestURI())
-	headers := 0
-	for name, value := range h.AllInOrder() {
-		p.add(name)
-		p.add(value)
-		headers++
-	}
-	lines := headers + 2
-	return headers <= maxHeaders && bytes.Count(head, []byte{'\n'}) == lines && bytes.Count(head, []byte{'\r'}) == lines
-}
-
-func (p *parser) add(part []byte) {
-	p.text = append(p.text, part...)
-	p.ends = append(p.ends, len(p.text))
-}
 
 // request is the http.Request that a connection reuses.
 type request struct {
 	http.Request
 	blank  *http.Request // the fields that all requests of the connection share
+	head   parsedHead
 	url    url.URL
 	values []string // of the headers
 	body   body
@@ -79,29 +33,33 @@ func (r *request) init(ctx context.Context, remoteAddr string, state *tls.Connec
 
 // parse fills r from head as net/http would. It reports false unless the request is ordinary.
 func (r *request) parse(head []byte) bool {
-	p := parsers.Get().(*parser)
-	defer parsers.Put(p)
-	if !p.parse(head) {
+	h := &r.head
+	if !h.parse(head) {
 		return false
 	}
 	r.Request = *r.blank
-	switch string(p.header.Protocol()) {
+	r.Method, r.RequestURI, r.Proto = h.method, h.target, h.protocol
+	switch r.Proto {
 	case "HTTP/1.1":
-		r.Proto, r.ProtoMinor = "HTTP/1.1", 1
+		r.ProtoMinor = 1
 	case "HTTP/1.0":
-		r.Proto, r.Close = "HTTP/1.0", true
+		r.Close = true
 	default:
 		return false
 	}
-	text, ends := string(p.text), p.ends // the one copy, so that handlers may keep strings
-	r.Method, r.RequestURI = text[:ends[0]], text[ends[0]:ends[1]]
 	if r.Method == http.MethodConnect || !r.setURL() {
 		return false
 	}
 	clear(r.Header)
 	r.values = r.values[:0]
-	for i := 2; i < len(ends); i += 2 {
-		if !r.addHeader(text[ends[i-1]:ends[i]], text[ends[i]:ends[i+1]]) {
+	for i := 0; i < len(h.headers); i += 2 {
+		if !r.addHeader(h.headers[i], h.headers[i+1]) {
+			return false
+		}
+	}
+	if r.TransferEncoding != nil {
+		r.ContentLength = -1
+		if r.Header["Content-Length"] != nil {
 			return false
 		}
 	}
@@ -138,7 +96,7 @@ func isUnescaped(path string) bool {
 }
 
 // addHeader reports whether the header is ordinary. fasthttp has checked the bytes of its value,
-// and has refused a second Host or Content-Length.
+// and has refused a second Host, Content-Length or Transfer-Encoding, and the last in HTTP/1.0.
 func (r *request) addHeader(name, value string) bool {
 	earlier := r.Header[name]
 	switch name {
@@ -156,7 +114,10 @@ func (r *request) addHeader(name, value string) bool {
 		if earlier != nil || !r.Close && !is(value, "keep-alive") {
 			return false
 		}
-	case "Transfer-Encoding", "Expect", "Upgrade":
+	case "Transfer-Encoding":
+		r.TransferEncoding = []string{"chunked"}
+		return is(value, "chunked")
+	case "Expect", "Upgrade":
 		return false
 	}
 	if earlier != nil {
@@ -173,7 +134,7 @@ func (r *request) addHeader(name, value string) bool {
 func is(value, word string) bool { return len(value) == len(word) && strings.EqualFold(value, word) }
 
 func (r *request) setBody(b []byte) {
-	if r.body.Reset(b); len(b) > 0 {
+	if r.body.Reset(b); r.ContentLength != 0 {
 		r.Body = &r.body
 	}
 }

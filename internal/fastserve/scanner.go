@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/textproto"
+	"slices"
 	"time"
 )
 
@@ -71,6 +72,17 @@ func (s *scanner) hasTwoLengths() bool {
 	_, _ = head.ReadLine()
 	header, _ := head.ReadMIMEHeader() // it has been parsed before
 	return header["Content-Length"] != nil && header["Transfer-Encoding"] != nil
+}
+
+// decodeBody returns a chunked body, unless it is invalid, is too long or has trailers.
+func (s *scanner) decodeBody() (body []byte, ok bool) {
+	for s.err == nil && len(s.scanned()) <= maxBody {
+		body = slices.Grow(body, bytes.MinRead)
+		var n int
+		n, s.err = s.request.Body.Read(body[len(body):][:bytes.MinRead])
+		body = body[:len(body)+n]
+	}
+	return body, errors.Is(s.err, io.EOF) && len(body) <= maxBody && s.request.Trailer == nil
 }
 
 // next consumes the next bytes of the request into p. At the end of the request it returns 0 and

@@ -60,11 +60,11 @@ func connect(t testing.TB, kind string) (roundTrip func()) {
 	}
 }
 
-func TestFastPathAllocatesOnlyTheStringsOfTheHead(t *testing.T) {
+func TestRepeatedRequestAllocatesNothing(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the race detector empties pools")
 	}
-	if n := testing.AllocsPerRun(200, connect(t, "fast")); n > 1 {
+	if n := testing.AllocsPerRun(200, connect(t, "fast")); n > 0 {
 		t.Errorf("%v allocations for a request", n)
 	}
 }
