@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"runtime"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -20,10 +19,6 @@ const (
 	maxBody = 256<<10 - 1
 	// maxUnsent is how many bytes of pipelined responses may wait for the next response.
 	maxUnsent = 32 << 10
-	// yieldAfter is how many bytes of requests a connection serves before it lets other
-	// goroutines run. A client that always has a request ready would otherwise hold the
-	// processor for 10 ms at a time, and a few of them would make peers miss their deadlines.
-	yieldAfter = 8 << 10
 	// deadlineSlack is the fraction by which the idle and write timeouts may fall short,
 	// because their deadlines are not renewed for every request.
 	deadlineSlack = 64
@@ -48,16 +43,15 @@ type conn struct {
 	request  request
 	response response
 	ctx      watchContext
-	returned chan struct{} // signals that net/http is done with the connection
+	resume   chan struct{} // signals that net/http is done with the connection, or that its turn has come
 
 	renewAt   time.Time // when to renew the idle and write deadlines; zero if others are set
 	afterPost bool      // the last request was a POST
-	unyielded int       // bytes served since the last yield
 }
 
 func (c *conn) serve() {
 	defer func() { _ = c.stream.Close() }()
-	c.returned = make(chan struct{}, 1)
+	c.resume = make(chan struct{}, 1)
 	if c.server.opts.TLS != nil && !c.handshake() {
 		c.lend(c.stream)
 		return
@@ -154,13 +148,13 @@ func (c *conn) awaitBody(size int, start time.Time) bool {
 
 // serveFast calls the handler for the parsed request, which is the first size bytes of the input.
 func (c *conn) serveFast(body []byte, size int) bool {
+	c.server.turns.wait(size, c.resume)
 	r, w := &c.request, &c.response
 	r.setBody(body)
 	c.afterPost = r.Method == http.MethodPost
 	w.begin(&r.Request)
 	c.callHandler()
 	c.in.discard(size)
-	c.unyielded += size
 	return w.finish(time.Now(), c.server.closing.Load())
 }
 
@@ -172,12 +166,6 @@ func (c *conn) callHandler() {
 
 // awaitRequest waits until the next request begins, and reports whether it has.
 func (c *conn) awaitRequest() bool {
-	if c.unyielded >= yieldAfter {
-		if c.unyielded = 0; !c.flush() {
-			return false
-		}
-		runtime.Gosched()
-	}
 	if len(c.in.bytes()) < minRequest {
 		if !c.flush() {
 			return false

@@ -6,6 +6,9 @@
 // connection to a net/http server, and takes it back when that has answered. HTTP/2
 // connections go to net/http for good.
 //
+// Under overload, hot requests wait in a queue, so that the other sockets of the process do not
+// wait behind them.
+//
 // A handler of a hot route may keep the strings of a request, but not the Request, its URL,
 // its Header or its Body. Its response is buffered whole, so it cannot stream, or send a 1xx
 // status or trailers. Its context ends when the client disconnects, not when it returns. No

@@ -34,7 +34,7 @@ func (c *conn) serveSlow(s *scanner) bool {
 func (c *conn) lend(lent net.Conn) {
 	select {
 	case c.server.loans.conns <- lent:
-		<-c.returned
+		<-c.resume
 	case <-c.server.loans.closed:
 	}
 }
@@ -104,7 +104,7 @@ func (c *conn) setLentState(state http.ConnState) {
 	case http.StateIdle:
 		c.slot.Idle(time.Now())
 	case http.StateClosed, http.StateHijacked:
-		c.returned <- struct{}{}
+		c.resume <- struct{}{}
 	case http.StateNew:
 	}
 }

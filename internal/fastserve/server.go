@@ -34,6 +34,7 @@ type Server struct {
 	opts     Options
 	listener net.Listener
 	loans    *loanListener
+	turns    *turns
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	closing  atomic.Bool
@@ -43,10 +44,10 @@ type Server struct {
 	drained chan struct{} // closed when the server is closing and has no connections
 }
 
-// New returns a server for the connections of l.
+// New returns a server for the connections of l. The caller must end it with Shutdown or Close.
 func New(l net.Listener, o Options) *Server {
 	s := &Server{
-		opts: o, listener: l, conns: make(map[*conn]struct{}), drained: make(chan struct{}),
+		opts: o, listener: l, turns: newTurns(), conns: make(map[*conn]struct{}), drained: make(chan struct{}),
 		loans: &loanListener{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))
@@ -145,6 +146,7 @@ func (s *Server) stop(end func(*conn)) {
 		close(s.drained)
 	}
 	_ = s.listener.Close() // Serve may have closed it
+	s.turns.close()
 	for c := range s.conns {
 		end(c)
 	}

@@ -6,11 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"runtime"
-	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/connlimit"
@@ -29,13 +25,28 @@ func constant(w http.ResponseWriter, r *http.Request) {
 	w.Write(allowed)
 }
 
-// connect starts a server on loopback, and returns a function that makes one request to it. The
-// server is "fast", "lent" (nothing is hot) or "net/http".
-func connect(t testing.TB, kind string) (roundTrip func()) {
+func listen(t testing.TB) net.Listener {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func dial(t testing.TB, l net.Listener) net.Conn {
+	c, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// connect starts a server on loopback, and returns a function that makes one request to it. The
+// server is "fast", "lent" (nothing is hot) or "net/http".
+func connect(t testing.TB, kind string) (roundTrip func()) {
+	l := listen(t)
 	log := slog.New(slog.DiscardHandler)
 	standard := httpapi.NewServer(http.HandlerFunc(constant), log)
 	if kind == "net/http" {
@@ -46,12 +57,7 @@ func connect(t testing.TB, kind string) (roundTrip func()) {
 		go s.Serve()
 		t.Cleanup(func() { s.Close() })
 	}
-	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	answer := make([]byte, 1024)
+	c, answer := dial(t, l), make([]byte, 1024)
 	return func() {
 		c.Write(ordinary)
 		if n, err := c.Read(answer); !bytes.HasSuffix(answer[:n], allowed) {
@@ -67,24 +73,6 @@ func TestRepeatedRequestAllocatesNothing(t *testing.T) {
 	if n := testing.AllocsPerRun(200, connect(t, "fast")); n > 0 {
 		t.Errorf("%v allocations for a request", n)
 	}
-}
-
-// With one processor, another goroutine runs only if the connection yields.
-func TestFloodOfRequestsLetsOtherGoroutinesRun(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, func(t *testing.T) {
-		var served, servedBefore atomic.Int64
-		s := start(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-			if served.Add(1) == 1 {
-				go func() { servedBefore.Store(served.Load()) }()
-			}
-		}))
-		long := with("X-A: " + strings.Repeat("a", yieldAfter/10))
-		s.send(strings.Repeat(long, 60))
-		if n := servedBefore.Load(); n > 30 || served.Load() != 60 {
-			t.Errorf("another goroutine waited for %d of %d requests", n, served.Load())
-		}
-	})
 }
 
 func BenchmarkRoundTrip(b *testing.B) {

@@ -1,0 +1,109 @@
+package fastserve
+
+import (
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	// perTurn is how many small requests each processor serves in a turn: 2 or 3 ms of work.
+	perTurn = 128
+	// bytesPerRequest is how much of a batch takes about as long as a small request.
+	bytesPerRequest = 512
+)
+
+// turns keeps clients from starving the rest of the process.
+//
+// The runtime serves ready sockets in order, so a message from a peer would wait behind a request
+// from each busy client. With enough clients, forwarded checks would miss their deadline, and then
+// the node would lose its leases. So requests are served in turns of bounded size. Between two
+// turns, the runtime runs all goroutines whose sockets are ready, and those of clients only join
+// a queue.
+type turns struct {
+	left atomic.Int64 // of this turn, in small requests; negative while any wait
+
+	mu      sync.Mutex
+	queue   []waiter
+	running bool // run is active
+
+	// The pipe marks a place among the ready sockets. Its ends are nil if it could not be opened.
+	reader, writer *os.File
+}
+
+type waiter struct {
+	cost  int64
+	ready chan<- struct{}
+}
+
+func newTurns() *turns {
+	t := new(turns)
+	t.reader, t.writer, _ = os.Pipe()
+	return t
+}
+
+// close releases the pipe. Later turns follow each other without a pause.
+func (t *turns) close() {
+	_ = t.writer.Close()
+	_ = t.reader.Close()
+}
+
+// wait returns when a request of size bytes may be served. ready must be an empty channel of
+// capacity 1.
+func (t *turns) wait(size int, ready chan struct{}) {
+	cost := int64(1 + size/bytesPerRequest)
+	if t.left.Add(-cost) >= 0 {
+		return
+	}
+	t.mu.Lock()
+	t.queue = append(t.queue, waiter{cost, ready})
+	if !t.running {
+		t.running = true
+		go t.run()
+	}
+	t.mu.Unlock()
+	<-ready
+}
+
+// run starts turns until no request waits.
+func (t *turns) run() {
+	t.awaitPoll()
+	for t.next() {
+		t.awaitPoll()
+	}
+}
+
+// next starts a turn, and reports whether requests are left for another.
+func (t *turns) next() bool {
+	left := int64(perTurn * runtime.GOMAXPROCS(0))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ; left > 0 && len(t.queue) > 0; t.queue = t.queue[1:] {
+		left -= t.queue[0].cost
+		t.queue[0].ready <- struct{}{}
+	}
+	if t.running = len(t.queue) > 0; !t.running {
+		t.left.Store(left)
+	}
+	return t.running
+}
+
+// awaitPoll returns when the runtime has noticed all sockets that are ready now. It makes the pipe
+// ready too, and waits to be told. Where pipes cannot be polled, it returns at once.
+func (t *turns) awaitPoll() {
+	raw, err := t.reader.SyscallConn()
+	if err != nil {
+		return
+	}
+	var mark [1]byte
+	written := 0
+	_ = raw.Read(func(uintptr) (done bool) {
+		if written > 0 {
+			return true
+		}
+		written, _ = t.writer.Write(mark[:])
+		return written == 0
+	})
+	_, _ = t.reader.Read(mark[:written])
+}
