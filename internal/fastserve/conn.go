@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"runtime"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -20,10 +19,6 @@ const (
 	maxBody = 256<<10 - 1
 	// maxUnsent is how many bytes of pipelined responses may wait for the next response.
 	maxUnsent = 32 << 10
-	// yieldAfter is how many bytes of requests a connection serves before it lets other
-	// goroutines run. A client that always has a request ready would otherwise hold the
-	// processor for 10 ms at a time, and a few of them would make peers miss their deadlines.
-	yieldAfter = 8 << 10
 	// deadlineSlack is the fraction by which the idle and write timeouts may fall short,
 	// because their deadlines are not renewed for every request.
 	deadlineSlack = 64
@@ -48,16 +43,15 @@ type conn struct {
 	request  request
 	response response
 	ctx      watchContext
-	returned chan struct{} // signals that net/http is done with the connection
+	resume   chan struct{} // signals that net/http is done with the connection, or that its turn has come
 
 	renewAt   time.Time // when to renew the idle and write deadlines; zero if others are set
 	afterPost bool      // the last request was a POST
-	unyielded int       // bytes served since the last yield
 }
 
 func (c *conn) serve() {
 	defer func() { _ = c.stream.Close() }()
-	c.returned = make(chan struct{}, 1)
+	c.resume = make(chan struct{}, 1)
 	if c.server.opts.TLS != nil && !c.handshake() {
 		c.lend(c.stream)
 		return
@@ -103,24 +97,29 @@ func (c *conn) recoverPanic() {
 // serveRequest answers the request that began to arrive at start, and reports whether the
 // connection stays open.
 func (c *conn) serveRequest(start time.Time) bool {
-	r, o := &c.request, &c.server.opts
 	var scanned *scanner
 	head := c.bufferedHead()
 	if head == nil {
 		scanned = c.scanHead(start)
 		head = c.bufferedHead()
 	}
-	if head != nil && r.parse(head) && r.ContentLength <= maxBody {
-		size := len(head) + int(r.ContentLength)
-		if o.Hot(r.URL.Path, len(c.in.bytes()) < size) {
-			c.slot.Active(start)
-			if c.awaitBody(size, start) {
-				return c.serveFast(len(head), size)
-			}
-		}
+	r, headSize := &c.request, len(head)
+	hot := head != nil && r.parse(head) && r.ContentLength <= maxBody
+	chunked, size := r.ContentLength < 0, headSize+int(r.ContentLength)
+	if hot = hot && c.server.opts.Hot(r.URL.Path, chunked || len(c.in.bytes()) < size); hot {
+		c.slot.Active(start)
+	}
+	if hot && !chunked && c.awaitBody(size, start) {
+		return c.serveFast(c.in.bytes()[headSize:size], size)
 	}
 	if scanned == nil {
 		scanned = c.scanHead(start)
+	}
+	if hot && chunked {
+		c.setReadDeadline(start.Add(c.server.opts.HTTP.ReadTimeout))
+		if body, ok := scanned.decodeBody(); ok {
+			return c.serveFast(body, len(scanned.scanned()))
+		}
 	}
 	return c.serveSlow(scanned)
 }
@@ -148,14 +147,14 @@ func (c *conn) awaitBody(size int, start time.Time) bool {
 }
 
 // serveFast calls the handler for the parsed request, which is the first size bytes of the input.
-func (c *conn) serveFast(headSize, size int) bool {
+func (c *conn) serveFast(body []byte, size int) bool {
+	c.server.turns.wait(size, c.resume)
 	r, w := &c.request, &c.response
-	r.setBody(c.in.bytes()[headSize:size])
+	r.setBody(body)
 	c.afterPost = r.Method == http.MethodPost
 	w.begin(&r.Request)
 	c.callHandler()
 	c.in.discard(size)
-	c.unyielded += size
 	return w.finish(time.Now(), c.server.closing.Load())
 }
 
@@ -167,12 +166,6 @@ func (c *conn) callHandler() {
 
 // awaitRequest waits until the next request begins, and reports whether it has.
 func (c *conn) awaitRequest() bool {
-	if c.unyielded >= yieldAfter {
-		if c.unyielded = 0; !c.flush() {
-			return false
-		}
-		runtime.Gosched()
-	}
 	if len(c.in.bytes()) < minRequest {
 		if !c.flush() {
 			return false

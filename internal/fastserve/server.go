@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/connlimit"
+	"github.com/murmurate/murmurate/internal/socket"
 )
 
 // Options configure a Server. All but TLS are required.
@@ -33,6 +34,7 @@ type Server struct {
 	opts     Options
 	listener net.Listener
 	loans    *loanListener
+	turns    *turns
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	closing  atomic.Bool
@@ -42,10 +44,10 @@ type Server struct {
 	drained chan struct{} // closed when the server is closing and has no connections
 }
 
-// New returns a server for the connections of l.
+// New returns a server for the connections of l. The caller must end it with Shutdown or Close.
 func New(l net.Listener, o Options) *Server {
 	s := &Server{
-		opts: o, listener: l, conns: make(map[*conn]struct{}), drained: make(chan struct{}),
+		opts: o, listener: l, turns: newTurns(), conns: make(map[*conn]struct{}), drained: make(chan struct{}),
 		loans: &loanListener{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))
@@ -61,11 +63,11 @@ func (s *Server) Serve() error {
 	go func() { _ = s.opts.HTTP.Serve(s.loans) }() // fails only when it is shut down
 	var pause time.Duration
 	for {
-		socket, err := s.listener.Accept()
+		accepted, err := s.listener.Accept()
 		switch {
 		case err == nil:
 			pause = 0
-			s.start(socket)
+			s.start(accepted)
 		case s.closing.Load():
 			return http.ErrServerClosed
 		case isTemporary(err):
@@ -84,13 +86,16 @@ func isTemporary(err error) bool {
 	return errors.As(err, &t) && t.Temporary()
 }
 
-// start waits until there is room for socket, and serves it in a new goroutine.
-func (s *Server) start(socket net.Conn) {
-	c := &conn{server: s, socket: socket, stream: socket, slot: s.opts.Limiter.Add(socket)}
+// start waits until there is room for a connection, and serves it in a new goroutine.
+func (s *Server) start(accepted net.Conn) {
+	if tcp, ok := accepted.(*net.TCPConn); ok {
+		accepted = socket.New(tcp)
+	}
+	c := &conn{server: s, socket: accepted, stream: accepted, slot: s.opts.Limiter.Add(accepted)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() {
-		_ = socket.Close()
+		_ = accepted.Close()
 		c.slot.Release()
 		return
 	}
@@ -141,6 +146,7 @@ func (s *Server) stop(end func(*conn)) {
 		close(s.drained)
 	}
 	_ = s.listener.Close() // Serve may have closed it
+	s.turns.close()
 	for c := range s.conns {
 		end(c)
 	}
