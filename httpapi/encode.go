@@ -70,21 +70,7 @@ func appendBool(b []byte, label string, v bool) []byte {
 }
 
 func appendInt(b []byte, label string, v int64) []byte {
-	return appendDigits(append(b, label...), v)
-}
-
-// appendDigits is strconv.AppendInt without the buffer in between, which costs more than the
-// digits: a decision has twelve numbers.
-func appendDigits(b []byte, v int64) []byte {
-	switch n := uint64(v); {
-	case n < 10:
-		return append(b, '0'+byte(n))
-	case n < 100:
-		return append(b, '0'+byte(n/10), '0'+byte(n%10))
-	case v > 0:
-		return append(appendDigits(b, v/100), '0'+byte(n/10%10), '0'+byte(n%10))
-	}
-	return strconv.AppendInt(b, v, 10)
+	return strconv.AppendInt(append(b, label...), v, 10)
 }
 
 // appendMillis rounds up, so that who waits that long has waited enough.

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/murmurate/murmurate/policy"
@@ -110,10 +111,10 @@ func (v *headerValues) add(name string, text []byte) []byte {
 
 // addNumbers appends Limit, Remaining and Reset. Reset is left out if time restores nothing.
 func (v *headerValues) addNumbers(text []byte, names *[3]string, quota int64, p pace, reset int64) []byte {
-	text = v.add(names[0], appendDigits(text, clamp(quota)))
-	text = v.add(names[1], appendDigits(text, clamp(p.units)))
+	text = v.add(names[0], strconv.AppendInt(text, clamp(quota), 10))
+	text = v.add(names[1], strconv.AppendInt(text, clamp(p.units), 10))
 	if p.span >= 0 {
-		text = v.add(names[2], appendDigits(text, reset))
+		text = v.add(names[2], strconv.AppendInt(text, reset, 10))
 	}
 	return text
 }
