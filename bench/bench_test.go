@@ -1,45 +1,82 @@
 package main
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
-func TestAimsGoByTheMedianOfEachRoundsRatio(t *testing.T) {
-	f := figures{ours + rate: {90, 35, 850}, floor + rate: {100, 50, 1000}, oursBatch + rate: {123_456}}
-	f.addBenchmarks("goos: linux\nBenchmarkTakeHot/token_bucket \t 400 \t 62.5 ns/op \t 0 B/op\nBenchmarkHarness 400 1.5 ns/op\nPASS\n")
-	want := `| take, hot key, ns | 61 | at most 60 | **no** |
-| one node: rate / trivial handler's | 0.85 (0.7 to 0.9) | at least 0.8 | yes |
-| one node, batches: checks/s | 123,000 | at least 500,000 | **no** |
-`
-	if _, got, _ := strings.Cut(f.aims(), "---|\n"); got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
+// upTo returns n, n-1 and so on down to 1.
+func upTo(n int) (s series) {
+	for i := range n {
+		s = append(s, float64(n-i))
+	}
+	return s
+}
+
+func TestIntervalOfTheMedian(t *testing.T) {
+	// The ranks are those of the sign test at the 5% level.
+	for n, want := range map[int][2]float64{1: {1, 1}, 6: {1, 6}, 8: {1, 8}, 9: {2, 8}, 20: {6, 15}, 45: {16, 30}, 100: {40, 61}} {
+		if low, high := upTo(n).interval(); [2]float64{low, high} != want {
+			t.Errorf("%d values: got %v to %v, want %v", n, low, high, want)
+		}
 	}
 }
 
-func TestNobodyIsMeasuredWhileItFails(t *testing.T) {
-	for answer, counts := range map[string]bool{
-		`{"allowed":true,"source":"owner"}`:     true,
-		`{"allowed":false,"source":"owner"}`:    false,
-		`{"allowed":true,"source":"fail_open"}`: false,
+func TestVerdictGoesByTheWholeInterval(t *testing.T) {
+	const reached, missed, noise = "reached", "**missed**", "within the noise"
+	for _, c := range []struct {
+		aim  aim
+		s    series
+		want string
+	}{
+		{aim{side: atLeast, bound: 6}, upTo(20), reached},
+		{aim{side: atLeast, bound: 7}, upTo(20), noise},
+		{aim{side: atLeast, bound: 15}, upTo(20), noise},
+		{aim{side: atLeast, bound: 16}, upTo(20), missed},
+		{aim{side: atMost, bound: 15}, upTo(20), reached},
+		{aim{side: atMost, bound: 6}, upTo(20), noise},
+		{aim{side: atMost, bound: 5}, upTo(20), missed},
+		{aim{side: atMost, bound: 9}, upTo(5), "unknown"},
+		{aim{side: atMost, total: true}, series{0}, reached},
+		{aim{side: atMost, total: true}, series{1}, missed},
+		{aim{side: atMost, total: true}, nil, "unknown"},
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, answer) }))
-		ask, leave := single.door(&system{http: []string{server.Listener.Addr().String()}}, 1)
-		for range 2 { // over one connection
-			if err := ask(0, []int64{1}); (err == nil) != counts {
-				t.Errorf("%s: %v", answer, err)
-			}
+		if got := c.aim.verdict(c.s); got != c.want {
+			t.Errorf("%+v of %v: got %s, want %s", c.aim, c.s, got, c.want)
 		}
-		leave()
-		server.Close()
 	}
-	const admitted, denied, failed = "\x0a\x02\x10\x05", "\x0a\x02\x08\x01", "\x0a\x03\x2a\x01x"
-	for answer, want := range map[string]int{admitted + admitted: 2, admitted + denied: 1, failed: 0, admitted[:3]: 0} {
-		if got := admissions([]byte(answer)); got != want {
-			t.Errorf("%q has %d admissions, want %d", answer, got, want)
-		}
+}
+
+func TestGroupsThatWereNotMeasuredKeepTheirRecords(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "figures.json")
+	if _, err := update(file, map[string]record{"hot": {"Monday", figures{"a": {1}}}, "redis": {"Monday", figures{"b": {2}}}}); err != nil {
+		t.Fatal(err)
+	}
+	records, err := update(file, map[string]record{"redis": {"Tuesday", figures{"c": {3}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := merge(records).String() + listSetups(records)
+	if want := "a = 1\nc = 3\n- Monday. Groups: `hot`.\n- Tuesday. Groups: `redis`."; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestPageIsCurrentAndComplete(t *testing.T) {
+	records, err := readRecords(dataFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, err := render(records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(pageFile); err != nil || string(got) != want {
+		t.Errorf("%s is out of date (%v): run go run . -groups ''", pageFile, err)
+	}
+	if strings.Contains(want, "not measured") {
+		t.Error("the page lacks figures: run go run .")
 	}
 }

@@ -10,39 +10,38 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// grpcDoor asks gubernator over one connection, which is cheapest for it. The two messages
-// are written and read by their field numbers: its package would bring in Kubernetes and etcd.
-func grpcDoor(s *system, _ int) (asker, func()) {
-	client, err := grpc.NewClient(s.other, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		return func(int, []int64) error { return err }, func() {}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ask := func(_ int, keys []int64) error {
-		var request, answer emptypb.Empty
-		request.ProtoReflect().SetUnknown(rateLimitRequests(keys))
-		if err := client.Invoke(ctx, "/pb.gubernator.V1/GetRateLimits", &request, &answer); err != nil {
-			return err
+// guberGRPC asks gubernator for size checks at a time over one connection, which is cheapest for it.
+// The two messages are written and read by their field numbers: its package would bring in
+// Kubernetes and etcd.
+func guberGRPC(size int) connector {
+	return func(l *lab, s *system) (driver, error) {
+		client, err := grpc.NewClient(s.other, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			return nil, err
 		}
-		if said := answer.ProtoReflect().GetUnknown(); admissions(said) != len(keys) {
-			return fmt.Errorf("not all are admitted: %.400q", said)
-		}
-		return nil
-	}
-	return ask, func() {
-		cancel()
-		_ = client.Close() // all answers are read
+		l.cleanups = append(l.cleanups, func() { _ = client.Close() }) // all answers are read
+		return l.callers(connections, size, func(ctx context.Context) error {
+			var request, answer emptypb.Empty
+			request.ProtoReflect().SetUnknown(rateLimitRequests(size))
+			if err := client.Invoke(ctx, "/pb.gubernator.V1/GetRateLimits", &request, &answer); err != nil {
+				return err
+			}
+			if said := answer.ProtoReflect().GetUnknown(); admissions(said) != size {
+				return fmt.Errorf("not all are admitted: %.400q", said)
+			}
+			return nil
+		}), nil
 	}
 }
 
-// rateLimitRequests is a GetRateLimitsReq.
-func rateLimitRequests(keys []int64) (all []byte) {
+// rateLimitRequests returns a GetRateLimitsReq for n random keys.
+func rateLimitRequests(n int) (all []byte) {
 	text := func(b []byte, field protowire.Number, value []byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), value)
 	}
 	var one []byte
-	for _, key := range keys {
-		one = text(text(one[:0], 1, []byte("default")), 2, appendKey(nil, key))
+	for range n {
+		one = text(text(one[:0], 1, []byte("default")), 2, appendKey(nil, randomKey()))
 		for i, value := range []int64{1, limitCount, limitPeriod.Milliseconds()} { // hits, limit, duration
 			one = protowire.AppendVarint(protowire.AppendTag(one, protowire.Number(3+i), protowire.VarintType), uint64(value))
 		}

@@ -1,179 +1,156 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/load"
 )
 
 const (
 	hotRate, hotBurst = 1000, 100
-	// hotRuns is how many runs at ten times the limit there are in each round.
-	hotRuns = 4
-	// hammerRate is the checks a second of a key that is denied.
-	hammerRate = 20_000
-	// hammerBatch is how many of them come in one request: one by one a processor may not answer
-	// so many.
-	hammerBatch = 4
+	// A denied key gets hammerRate checks a second, in batches of hammerBatch.
+	hammerRate, hammerBatch = 20_000, 4
 )
 
 // The figures of hot keys.
 const (
-	hotOffered  = "hot key, tenfold: offered/s"
-	hotExcess   = "hot key, tenfold: admitted beyond rate x t + burst"
-	hotNoHop    = "hot key, tenfold: % without a hop"
-	hotMessages = "hot key, tenfold: calls between nodes/s"
-	hotMoving   = "hot key, 90 %, moving: % admitted"
-	hammered    = "denied key: offered/s"
-	ownerIdle   = "denied key: owner's % of a processor, idle"
-	ownerBusy   = "denied key: owner's % of a processor, hammered"
+	hotRun      = "Hot key"
+	hotOffered  = "Hot key: offered/s"
+	hotExcess   = "Hot key: admitted beyond the limit"
+	hotNoHop    = "Hot key: % without a hop"
+	hotMessages = "Hot key: calls between nodes/s"
+	hotMoving   = "Moving key: % admitted"
+	hammered    = "Denied key: offered/s"
+	ownerCPU    = "Denied key: owner's CPU / idle"
 )
 
+var hotConfig = fmt.Sprintf(`policies:
+  - {name: hot, limits: [{algorithm: token_bucket, rate: %d/s, burst: %d}]}
+  - {name: once, limits: [{algorithm: token_bucket, rate: 1/24h}]}
+`, hotRate, hotBurst)
+
 func (l *lab) hotKeys() error {
-	s, err := l.murmurate(3)
+	s, err := nodes{count: 3, config: hotConfig}.start(l)
 	if err != nil {
 		return err
 	}
-	denied, err := someKeys(1, func(key int64) (bool, error) { return ownedByFirst(s, "once", key) })
+	for round := range int64(min(l.rounds, 8)) {
+		if err := errors.Join(l.tenfold(s, round), l.hammer(s), l.ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return l.moving(s, -1)
+}
+
+// mayDeny is a jsonAPI whose denials are not errors.
+type mayDeny struct{ jsonAPI }
+
+func (a *mayDeny) readAnswer(in *bufio.Reader) (tally, error) {
+	r, err := readResponse(in)
 	if err != nil {
+		return tally{}, err
+	}
+	count := func(sign string) int { return bytes.Count(r.body, []byte(sign)) }
+	admitted := count(`"denied_by":[]`)
+	if count(`"denied_by":[`) != a.size {
+		return tally{}, fmt.Errorf("not decided: %.400s", r.body)
+	}
+	return tally{admitted: admitted, shares: min(admitted, count(`"source":"share"`))}, nil
+}
+
+// offer sends requests for one key at a fixed rate, spread over addrs. It returns their
+// outcome, and the time that they took.
+func (l *lab) offer(api jsonAPI, policy string, key int64, addrs []string, rate, requests int) (tally, time.Duration, error) {
+	api.before = `{"policy":"` + policy + `","key":"`
+	g, err := l.newGenerator(&mayDeny{api}, addrs, nil, 30)
+	if err != nil {
+		return tally{}, 0, err
+	}
+	g.nextKey = func() int64 { return key }
+	began := time.Now()
+	got, err := g.run(schedule{length: time.Minute, requests: requests, rate: float64(rate)})
+	return got, time.Since(began), err
+}
+
+// tenfold offers a key ten times its limit for a second.
+func (l *lab) tenfold(s *system, key int64) error {
+	const forwards, offered = "murmurate_forward_calls_total", 10 * hotRate
+	before, err1 := s.metric(forwards, "")
+	got, took, err2 := l.offer(*single, "hot", key, s.http, offered, offered)
+	after, err3 := s.metric(forwards, "")
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	for round := range int64(l.rounds) {
-		for i := range int64(hotRuns) {
-			if err := l.tenfold(s, round*hotRuns+i); err != nil {
-				return err
-			}
-		}
-		if err := l.moving(s, -1-round); err != nil {
-			return err
-		}
-		if err := l.hammer(s, denied[0]); err != nil {
-			return err
-		}
-	}
+	l.figures.add(hotOffered, offered/took.Seconds())
+	l.figures.add(hotExcess, float64(got.admitted)-hotRate*took.Seconds()-hotBurst)
+	l.figures.add(hotNoHop, 100*(1-(after-before)/offered))
+	l.figures.add(hotMessages, (after-before)/took.Seconds())
+	l.figures.addTally(hotRun, got)
 	return nil
 }
 
-// crowd is checks of one hot key.
-type crowd struct {
-	key   int64
-	rate  float64
-	lasts time.Duration
-	node  func(n int64) int64 // that gets the n-th
-}
-
-// offer returns what came of a crowd, and how many of it were admitted.
-func (l *lab) offer(s *system, c crowd) (*load.Result, float64) {
-	nodes, leave := connectAll(s.http)
-	defer leave()
-	body := fmt.Appendf(nil, `{"policy":"hot","key":%q}`, appendKey(nil, c.key))
-	var admitted atomic.Int64
-	got := load.Run(l.ctx, load.Options{Callers: connections, Rate: c.rate, Duration: c.lasts}, func(caller int, n int64) error {
-		answer, err := nodes[c.node(n)][caller].post(single.path, body)
-		if bytes.HasPrefix(answer, []byte(`{"allowed":true`)) {
-			admitted.Add(1)
-		} else if err == nil && !bytes.HasPrefix(answer, []byte(`{"allowed":false`)) {
-			err = fmt.Errorf("no decision: %s", answer)
-		}
-		return err
-	})
-	return got, float64(admitted.Load())
-}
-
-func (l *lab) tenfold(s *system, key int64) error {
-	before, err := forwards(s)
-	if err != nil {
-		return err
-	}
-	got, admitted := l.offer(s, crowd{key, 10 * hotRate, l.length, func(n int64) int64 { return n % 3 }})
-	if got.Err != nil {
-		return got.Err
-	}
-	after, err := forwards(s)
-	seconds, offered := got.Took.Seconds(), float64(got.Calls)
-	l.figures.add(hotOffered, offered/seconds)
-	l.figures.add(hotExcess, admitted-hotRate*seconds-hotBurst)
-	l.figures.add(hotNoHop, 100*(1-(after-before)/offered))
-	l.figures.add(hotMessages, (after-before)/seconds)
-	return err
-}
-
-// moving sends one node eight checks in ten, and every two seconds another one.
+// moving offers a key 90% of its limit. One node gets eight checks in ten, and every two
+// seconds another one does.
 func (l *lab) moving(s *system, key int64) error {
-	const rate = hotRate * 9 / 10
-	got, admitted := l.offer(s, crowd{key, rate, 6 * time.Second, func(n int64) int64 { return (n/(2*rate) + max(n%10-7, 0)) % 3 }})
-	l.figures.add(hotMoving, 100*admitted/float64(got.Calls))
-	return got.Err
+	const rate, requests = hotRate * 9 / 10, 2 * hotRate * 9 / 10
+	admitted := 0
+	for first := range s.http {
+		var addrs []string
+		for i := range 10 {
+			addrs = append(addrs, s.http[(first+max(i-7, 0))%len(s.http)])
+		}
+		got, _, err := l.offer(*single, "hot", key, addrs, rate, requests)
+		if err != nil {
+			return err
+		}
+		admitted += got.admitted
+	}
+	l.figures.add(hotMoving, 100*float64(admitted)/float64(requests*len(s.http)))
+	return nil
 }
 
-// hammer asks the other nodes for a key of the first.
-func (l *lab) hammer(s *system, key int64) error {
-	alone, err := idle(s.processes[:1], l.length)
+// hammer sends the other nodes checks of a denied key that the first node owns.
+func (l *lab) hammer(s *system) error {
+	const checks = hammerRate / 2
+	key, err := keyOfFirstNode(s, "once")
 	if err != nil {
 		return err
 	}
-	busy, err := during(s.processes[:1], func() error {
-		got := l.deny(s, key)
-		l.figures.add(hammered, hammerBatch*float64(got.Calls)/got.Took.Seconds())
-		return got.Err
-	})
-	l.figures.add(ownerIdle, 100*alone.cpu.Seconds()/l.length.Seconds())
-	l.figures.add(ownerBusy, 100*busy.cpu.Seconds()/l.length.Seconds())
-	return err
-}
-
-// deny has the second and the third node deny a key, but for its first check.
-func (l *lab) deny(s *system, key int64) *load.Result {
-	nodes, leave := connectAll(s.http[1:])
-	defer leave()
-	once := batch
-	once.before = `{"policy":"once","key":"`
-	body := once.body(nil, slices.Repeat([]int64{key}, hammerBatch))
-	return load.Run(l.ctx, load.Options{Callers: connections, Rate: hammerRate / hammerBatch, Duration: l.length}, func(caller int, n int64) error {
-		answer, err := nodes[n%2][caller].post(once.path, body)
-		if err == nil && bytes.Count(answer, []byte(`{"allowed":false`)) < hammerBatch-1 {
-			err = fmt.Errorf("not denied: %.400s", answer)
-		}
+	small := *batch
+	small.size = hammerBatch
+	var took time.Duration
+	busy, err := during(s.processes[:1], func() (err error) {
+		_, took, err = l.offer(small, "once", key, s.http[1:], hammerRate/hammerBatch, checks/hammerBatch)
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	idle, err := during(s.processes[:1], func() error {
+		time.Sleep(took)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	l.figures.add(hammered, checks/took.Seconds())
+	l.figures.add(ownerCPU, busy.cpu.Seconds()/idle.cpu.Seconds())
+	return nil
 }
 
-// connectAll is connect for each address.
-func connectAll(addrs []string) (nodes [][]conn, leave func()) {
-	var leaves []func()
-	for _, addr := range addrs {
-		conns, leave := connect(addr, connections)
-		nodes, leaves = append(nodes, conns), append(leaves, leave)
-	}
-	return nodes, func() {
-		for _, leave := range leaves {
-			leave()
-		}
-	}
-}
-
-// forwards is how many calls the nodes have sent each other.
-func forwards(s *system) (sum float64, err error) {
-	for _, addr := range s.http {
-		page, err := get(addr, "/metrics")
+func keyOfFirstNode(s *system, policy string) (int64, error) {
+	for key := range int64(1000) {
+		page, err := s.get(s.http[0], fmt.Sprintf("/v1/cluster?policy=%s&key=%s", policy, appendKey(nil, key)))
 		if err != nil {
 			return 0, err
 		}
-		for line := range strings.Lines(string(page)) {
-			if strings.HasPrefix(line, "murmurate_forward_calls_total{") {
-				n, err := strconv.ParseFloat(strings.Fields(line)[1], 64)
-				if err != nil {
-					return 0, err
-				}
-				sum += n
-			}
+		var status struct{ Owner string }
+		if err := json.Unmarshal(page, &status); err != nil || status.Owner == "n0" {
+			return key, err
 		}
 	}
-	return sum, nil
+	return 0, errors.New("the first node owns no key")
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,23 +21,30 @@ import (
 // lab is where everything is built, runs and is measured. All servers share one processor,
 // and the load has another.
 type lab struct {
-	rounds  int
-	length  time.Duration
-	only    regexp.Regexp
-	figures figures
+	rounds   int
+	length   time.Duration
+	only     regexp.Regexp
+	profiles string // a directory; if set, profiles are taken instead of figures
 
-	ctx     context.Context
-	dir     string   // for programs and logs
-	cpus    []string // the servers', and the load's
-	running []*exec.Cmd
+	figures  figures       // of the current group
+	building time.Duration // the time that it has spent on builds
+
+	ctx      context.Context
+	bin      string          // for programs; kept, so that the next run need not link them
+	built    map[string]bool // by package
+	dir      string          // for configurations and logs
+	cpus     []string        // the servers', and the load's
+	systems  map[*contender]*system
+	cleanups []func()
 }
 
 func (l *lab) open(ctx context.Context) (err error) {
-	l.ctx = ctx
-	for tool, remedy := range map[string]string{"taskset": "apt-get install util-linux", "redis-server": "install Redis 8.8 or later"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf("%s is missing: %s", tool, remedy)
-		}
+	l.ctx, l.built, l.systems = ctx, make(map[string]bool), make(map[*contender]*system)
+	if _, err := exec.LookPath("taskset"); err != nil {
+		return fmt.Errorf("install util-linux: %w", err)
+	}
+	if l.bin, err = filepath.Abs(".bin"); err != nil {
+		return err
 	}
 	var allowed unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &allowed); err != nil || allowed.Count() < 2 {
@@ -63,7 +71,7 @@ func (l *lab) close() {
 // output runs a command on both processors.
 func (l *lab) output(command ...string) (string, error) {
 	cmd := l.pinned(strings.Join(l.cpus, ","), command)
-	cmd.Env = append(os.Environ(), "GOBIN="+l.dir)
+	cmd.Env = append(os.Environ(), "GOBIN="+l.bin)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, out)
@@ -78,12 +86,25 @@ func (l *lab) pinned(cpus string, command []string) *exec.Cmd {
 // program builds a package as seen from a directory, once, and returns the program's path.
 func (l *lab) program(dir, pkg string) (string, error) {
 	name, _, _ := strings.Cut(filepath.Base(pkg), "@")
-	path := filepath.Join(l.dir, name)
-	_, err := os.Stat(path)
-	if err != nil {
-		_, err = l.output("go", "-C", dir, "install", pkg)
+	if !l.built[pkg] {
+		began := time.Now()
+		if _, err := l.output("go", "-C", dir, "install", pkg); err != nil {
+			return "", err
+		}
+		l.built[pkg] = true
+		l.building += time.Since(began)
 	}
-	return path, err
+	return filepath.Join(l.bin, name), nil
+}
+
+// writeFile writes a file into a new directory, and returns its path.
+func (l *lab) writeFile(name, text string) (string, error) {
+	dir, err := os.MkdirTemp(l.dir, "")
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, name)
+	return path, os.WriteFile(path, []byte(text), 0o600)
 }
 
 // start starts a server, which runs until stopAll.
@@ -94,19 +115,24 @@ func (l *lab) start(env []string, command ...string) (process, error) {
 	}
 	defer func() { _ = said.Close() }() // the server has its own
 	cmd := l.pinned(l.cpus[0], command)
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = append(os.Environ(), env...), l.dir, said, said
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = append(slices.DeleteFunc(os.Environ(), isSetting), env...), l.dir, said, said
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	l.running = append(l.running, cmd)
+	l.cleanups = append(l.cleanups, func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // Wait reports the kill
 	return process(cmd.Process.Pid), nil
 }
 
+// isSetting reports whether an environment variable would change a default of Murmurate.
+func isSetting(variable string) bool { return strings.HasPrefix(variable, "MURMURATE_") }
+
+// stopAll closes all connections and stops all servers.
 func (l *lab) stopAll() {
-	for _, cmd := range l.running {
-		_, _ = cmd.Process.Kill(), cmd.Wait() // which says that it was killed
+	for _, cleanup := range slices.Backward(l.cleanups) {
+		cleanup()
 	}
-	l.running = nil
+	l.cleanups = nil
+	clear(l.systems)
 }
 
 // await tries until there is no error, for half a minute.

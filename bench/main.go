@@ -1,10 +1,12 @@
-// Bench measures Murmurate beside the floor and its peers, on loopback, and writes
-// docs/benchmarks.md. It needs Linux, two processors, user namespaces, taskset and
-// redis-server 8.8 or later; the rest it builds. From this directory:
+// Bench measures Murmurate beside other servers, on loopback, and writes docs/performance.md
+// from page.md. It needs Linux, two processors, user namespaces, taskset and redis-server 8.8
+// or later. It builds the other programs into .bin. From this directory:
 //
-//	go run .                        # everything, in some ten minutes
-//	go run . -groups protocols      # Redis and Envoy only, in two minutes; other figures stay
-//	go run . -groups hot -rounds 1  # a look; fewer than five rounds write nothing
+//	go run .                          # everything, in about ten minutes
+//	go run . -groups http,redis       # the page keeps the other groups' figures
+//	go run . -groups hot -rounds 2    # fewer than six rounds are printed, not written
+//	go run . -groups ''               # only write the page, after a change to page.md
+//	go run . -groups http -only gateway -profile /tmp/profiles
 package main
 
 import (
@@ -16,43 +18,65 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 )
 
-// leastRounds is of how many runs a median is that is written down.
-const leastRounds = 5
+// group is a set of measurements. Only its own servers run while it is measured.
+type group struct {
+	name    string
+	measure func(*lab) error
+}
 
-// groups are measured one after the other. What is compared is in one group.
-var groups = map[string]func(*lab) error{
-	"table":     (*lab).table,
-	"memory":    (*lab).memory,
-	"checks":    (*lab).checks,
-	"hot":       (*lab).hotKeys,
-	"protocols": (*lab).protocols,
+var groups = []group{
+	{"http", comparing(checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC)},
+	{"batches", comparing(batchVsGuber, clusterBatchVsGuber)},
+	{"tls", comparing(tlsVsPlain)},
+	{"client", comparing(clientVsRequests)},
+	{"redis", comparing(increxVsRedis, pipelineVsRedis)},
+	{"envoy", comparing(envoyVsEmpty)},
+	{"latency", (*lab).latency},
+	{"overload", (*lab).overload},
+	{"hot", (*lab).hotKeys},
+	{"memory", (*lab).memory},
+	{"take", (*lab).take},
+	{"middleware", (*lab).middleware},
 }
 
 func main() {
-	l := &lab{figures: make(figures)}
-	names := flag.String("groups", "table,memory,checks,hot,protocols", "what to measure; the page keeps its other figures")
-	flag.IntVar(&l.rounds, "rounds", leastRounds, "how often each figure is measured")
-	flag.DurationVar(&l.length, "length", 2*time.Second, "of one run")
-	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "a pattern for the names of the runs of the groups checks and protocols to make; nothing is written then")
+	var all []string
+	for _, g := range groups {
+		all = append(all, g.name)
+	}
+	l := new(lab)
+	names := flag.String("groups", strings.Join(all, ","), "what to measure; the page keeps its other figures")
+	flag.IntVar(&l.rounds, "rounds", 45, "how often each ratio is measured")
+	flag.DurationVar(&l.length, "length", 250*time.Millisecond, "the length of one run")
+	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
+	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
 	flag.Parse()
 	if err := l.run(strings.FieldsFunc(*names, func(r rune) bool { return r == ',' })); err != nil {
 		log.Fatal(err)
 	}
 }
 
+// run measures the named groups, and goes on to the next if one fails.
 func (l *lab) run(names []string) error {
+	var chosen []group
 	for _, name := range names {
-		if groups[name] == nil {
-			return fmt.Errorf("-groups: %q is none of table, memory, checks, hot and protocols", name)
+		i := slices.IndexFunc(groups, func(g group) bool { return g.name == name })
+		if i < 0 {
+			return fmt.Errorf("-groups: unknown group %q; -help lists them", name)
 		}
+		chosen = append(chosen, groups[i])
 	}
 	if l.rounds < 1 || l.length <= 0 {
 		return errors.New("-rounds and -length must be more than 0")
+	}
+	if len(chosen) == 0 {
+		return publish(nil)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -60,16 +84,28 @@ func (l *lab) run(names []string) error {
 	if err := l.open(ctx); err != nil {
 		return err
 	}
-	for _, name := range names {
-		log.Println("measuring:", name)
-		if err := errors.Join(groups[name](l), ctx.Err()); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+	var failures []error
+	for _, g := range chosen {
+		if err := l.runGroup(g); err != nil {
+			log.Printf("%s failed: %v", g.name, err)
+			failures = append(failures, fmt.Errorf("group %s failed, and the page keeps its earlier figures: %w", g.name, err))
 		}
-		l.stopAll()
+		if ctx.Err() != nil {
+			break
+		}
 	}
-	fmt.Print(l.figures.aims(), "\n", l.figures.runs(), "\n", l.figures.comparisons(), "\n", l.figures.others())
-	if l.rounds < leastRounds || l.only.String() != "" {
-		return nil
+	return errors.Join(failures...)
+}
+
+func (l *lab) runGroup(g group) error {
+	l.figures, l.building = make(figures), 0
+	began := time.Now()
+	err := errors.Join(g.measure(l), l.ctx.Err())
+	l.stopAll()
+	log.Printf("%s took %v, and %v to build", g.name, (time.Since(began) - l.building).Round(time.Second), l.building.Round(time.Second))
+	fmt.Print(l.figures)
+	if err != nil || l.rounds < minRounds || l.only.String() != "" || l.profiles != "" {
+		return err
 	}
-	return l.publish(names)
+	return publish(map[string]record{g.name: {l.setup(), l.figures}})
 }

@@ -3,56 +3,41 @@ package main
 import (
 	"fmt"
 	"time"
-
-	"github.com/murmurate/murmurate/internal/load"
 )
 
 const (
-	memoryKeys = 1_000_000
-	// rest is how long a system is left alone before its memory is looked at again.
-	rest = 5 * time.Second
-
-	bytesFilled = ": resident bytes per key, just filled"
-	bytesRested = ": resident bytes per key, 5 s later"
+	manyKeys    = 1_000_000
+	bytesPerKey = "Bytes per key"
 )
 
-// memory fills a new node of each system. Those of the peers, which takes long, once.
+// memory fills a new node in each round, and measures how much its resident memory grows.
 func (l *lab) memory() error {
-	fills := []run{{"gubernator", guberHTTP, grpcDoor, batchSize, nil}, {"Redis", redisRate, redisDoor, batchSize, nil}}
-	for range l.rounds {
-		fills = append(fills, run{ours, ours, batch.door, batchSize, nil})
-	}
-	for _, r := range fills {
-		if err := l.fill(r); err != nil {
-			return fmt.Errorf("%s: %w", r.name, err)
+	for range min(l.rounds, minRounds) {
+		s, err := l.system(oneNode)
+		if err != nil {
+			return err
 		}
+		filled, err := during(s.processes, func() error { return l.fill(s, manyKeys) })
+		if err != nil {
+			return err
+		}
+		l.figures.add(bytesPerKey, float64(filled.resident)/manyKeys)
+		l.stopAll()
 	}
 	return nil
 }
 
-func (l *lab) fill(r run) error {
-	defer l.stopAll()
-	s, err := systems[r.system](l)
+// fill checks each of the first n keys once.
+func (l *lab) fill(s *system, n int) error {
+	g, err := l.newGenerator(batch, s.http[:1], s.tls, 8)
 	if err != nil {
 		return err
 	}
-	filled, err := during(s.processes, func() error {
-		o := load.Options{Callers: 8, Duration: patience, Calls: memoryKeys / batchSize}
-		return l.drive(r, s, o, func(n int64) int64 { return n }).Err
-	})
-	if err != nil {
-		return err
+	key := int64(-1)
+	g.nextKey = func() int64 { key++; return key }
+	got, err := g.run(schedule{length: time.Minute, requests: n / batchSize})
+	if err == nil && got.admitted != n {
+		err = fmt.Errorf("only %d of %d keys were filled", got.admitted, n)
 	}
-	rested, err := idle(s.processes, rest)
-	l.figures.add(r.name+bytesFilled, float64(filled.resident)/memoryKeys)
-	l.figures.add(r.name+bytesRested, float64(filled.resident+rested.resident)/memoryKeys)
 	return err
-}
-
-// idle is what processes take while they are left alone.
-func idle(processes []process, d time.Duration) (usage, error) {
-	return during(processes, func() error {
-		time.Sleep(d)
-		return nil
-	})
 }

@@ -8,82 +8,131 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+	"text/template"
 	"time"
 )
 
 const (
-	pageFile = "../docs/benchmarks.md"
-	// dataDir has the plots, and every figure of every round.
+	pageFile = "../docs/performance.md"
+	// dataDir has the plots, and the figures of every round.
 	dataDir  = "../docs/benchmarks/"
 	dataFile = dataDir + "figures.json"
-	// setupsFile says when and on what each group was measured.
-	setupsFile = dataDir + "setups.json"
 )
 
 //go:embed page.md
-var page string
+var pageTemplate string
 
-// publish writes the page, with the figures that it has of groups that were not measured.
-func (l *lab) publish(measured []string) error {
-	setups, setup := make(map[string]string), l.machine()
-	for _, group := range measured {
-		setups[group] = setup
+// record is the latest measurement of a group.
+type record struct {
+	Setup   string  `json:"setup"`
+	Figures figures `json:"figures"`
+}
+
+// publish stores the records of the groups that were measured, and writes the page and its plots.
+func publish(measured map[string]record) error {
+	if err := os.MkdirAll(dataDir, 0o750); err != nil {
+		return err
 	}
-	all, err := update(dataFile, l.figures)
+	records, err := update(dataFile, measured)
 	if err != nil {
 		return err
 	}
-	if setups, err = update(setupsFile, setups); err != nil {
+	page, err := render(records)
+	if err != nil {
 		return err
 	}
-	text := strings.NewReplacer("SETUPS\n", listSetups(setups), "AIMS\n", all.aims(), "RUNS\n", all.runs(),
-		"COMPARISONS\n", all.comparisons(), "OTHERS\n", all.others()).Replace(page)
-	singles := []string{floor, ours, ours3, redisRate, guberGRPC, guber3, guberHTTP}
-	return errors.Join(
-		os.WriteFile(pageFile, []byte(text), 0o600),
-		all.plot("rate.svg", rate, singles),
-		all.plot("cpu.svg", cpu, singles),
-		all.plot("batches.svg", rate, []string{oursBatch, ours3Batch, guberBatch, guber3Batch}),
-	)
+	return errors.Join(os.WriteFile(pageFile, []byte(page), 0o600), merge(records).plots())
 }
 
-// update adds entries to the JSON object in a file, and returns the whole object.
-func update[M ~map[string]V, V any](file string, entries M) (M, error) {
-	all := make(M)
-	data, err := os.ReadFile(file) //nolint:gosec // the page's own files
-	if err == nil {
-		err = json.Unmarshal(data, &all)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+func readRecords(file string) (map[string]record, error) {
+	records := make(map[string]record)
+	data, err := os.ReadFile(file) //nolint:gosec // the page's own file
+	if errors.Is(err, fs.ErrNotExist) {
+		return records, nil
+	} else if err != nil {
 		return nil, err
 	}
-	maps.Copy(all, entries)
-	if data, err = json.MarshalIndent(all, "", " "); err != nil {
+	return records, json.Unmarshal(data, &records)
+}
+
+// update replaces some records in a file, and returns all of them.
+func update(file string, measured map[string]record) (map[string]record, error) {
+	records, err := readRecords(file)
+	if err != nil {
 		return nil, err
 	}
-	return all, errors.Join(os.MkdirAll(filepath.Dir(file), 0o750), os.WriteFile(file, append(data, '\n'), 0o600))
+	maps.Copy(records, measured)
+	data, err := json.Marshal(records)
+	if err != nil {
+		return nil, err
+	}
+	data = regexp.MustCompile(`[]}],`).ReplaceAll(data, []byte("$0\n")) // a line for each figure
+	return records, os.WriteFile(file, append(data, '\n'), 0o600)
+}
+
+func merge(records map[string]record) figures {
+	all := make(figures)
+	for _, r := range records {
+		maps.Copy(all, r.Figures)
+	}
+	return all
+}
+
+// render fills in the page. It fails if the template names a figure that no group has,
+// unless a group has not been measured yet.
+func render(records map[string]record) (string, error) {
+	f := merge(records)
+	lookup := func(format func(series) string) func(string) (string, error) {
+		return func(name string) (string, error) {
+			if len(f[name]) > 0 {
+				return format(f[name]), nil
+			}
+			if len(records) < len(groups) {
+				return f[name].String(), nil
+			}
+			return "", fmt.Errorf("no figure is named %q", name)
+		}
+	}
+	t, err := template.New("page.md").Funcs(template.FuncMap{
+		"figure":     lookup(series.String),
+		"median":     lookup(func(s series) string { return digits(s.median()) }),
+		"min":        lookup(func(s series) string { return digits(slices.Min(s)) }),
+		"max":        lookup(func(s series) string { return digits(slices.Max(s)) }),
+		"shares":     f.shareCell,
+		"results":    f.resultsTable,
+		"throughput": f.throughputTable,
+		"latency":    f.latencyTable,
+		"overload":   f.overloadTable,
+		"middleware": f.middlewareTable,
+		"setups":     func() string { return listSetups(records) },
+	}).Parse(pageTemplate)
+	if err != nil {
+		return "", err
+	}
+	var page strings.Builder
+	err = t.Execute(&page, nil)
+	return page.String(), err
 }
 
 // listSetups has one line for the groups that share a setup.
-func listSetups(setups map[string]string) string {
+func listSetups(records map[string]record) string {
 	sharing := make(map[string][]string)
-	for _, group := range slices.Sorted(maps.Keys(setups)) {
-		sharing[setups[group]] = append(sharing[setups[group]], group)
+	for _, group := range slices.Sorted(maps.Keys(records)) {
+		sharing[records[group].Setup] = append(sharing[records[group].Setup], "`"+group+"`")
 	}
-	var b strings.Builder
+	var lines []string
 	for _, setup := range slices.Sorted(maps.Keys(sharing)) {
-		fmt.Fprintf(&b, "- `-groups %s` on %s.\n", strings.Join(sharing[setup], ","), setup)
+		lines = append(lines, fmt.Sprintf("- %s. Groups: %s.", setup, strings.Join(sharing[setup], ", ")))
 	}
-	return b.String()
+	return strings.Join(lines, "\n")
 }
 
-// machine says on what, and what, was measured.
-func (l *lab) machine() string {
+// setup describes the machine, the programs and the flags.
+func (l *lab) setup() string {
 	find := func(pattern, in string) string {
 		if match := regexp.MustCompile(pattern).FindStringSubmatch(in); match != nil {
 			return match[1]
@@ -92,7 +141,7 @@ func (l *lab) machine() string {
 	}
 	cpus, _ := os.ReadFile("/proc/cpuinfo")
 	redis, _ := l.output("redis-server", "--version")
-	return fmt.Sprintf("%s: %d processors (%s), %s, gubernator %s, Redis %s; runs of %v",
+	return fmt.Sprintf("%s: %d cores (%s), %s, gubernator %s, Redis %s; %d rounds, runs of %v",
 		time.Now().Format(time.DateOnly), runtime.NumCPU(), find(`model name\s*: (.*)`, string(cpus)),
-		runtime.Version(), gubernatorVersion, find(`v=(\S+)`, redis), l.length)
+		runtime.Version(), gubernatorVersion, find(`v=(\S+)`, redis), l.rounds, l.length)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"image/color"
 	"slices"
 	"strings"
@@ -10,27 +11,62 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// plot draws a bar for the median of each run, unless one was not measured.
-func (f figures) plot(file, of string, names []string) error {
+var blue = color.RGBA{R: 0x1f, G: 0x6f, B: 0xb5, A: 0xff}
+
+// plots draws those of the page's plots whose figures were measured.
+func (f figures) plots() error {
+	return errors.Join(
+		f.plotRates("rate.svg", "Checks per second on one core, one in each request",
+			checkRun, gatewayVsEmpty.ours, emptyRun, clusterRun, tlsRun, checkVsGuberGRPC.baseline, checkVsRedisRate.baseline, checkVsGuberHTTP.baseline),
+		f.plotRates("batches.svg", "Checks per second on one core, in batches of 100",
+			batchVsGuber.ours, clusterBatchVsGuber.ours, batchVsGuber.baseline, clusterBatchVsGuber.baseline),
+		f.plotSeconds("overload.svg", overloadRates, "Checks completed per second at twice the peak load"),
+		f.plotSeconds("overload-memory.svg", overloadMemory, "Resident memory of the three nodes, MiB"),
+	)
+}
+
+// plotSeconds draws a figure that has a value for each second.
+func (f figures) plotSeconds(file, figure, title string) error {
+	if len(f[figure]) == 0 {
+		return nil
+	}
+	var points plotter.XYs
+	for i, value := range f[figure] {
+		points = append(points, plotter.XY{X: float64(i + 1), Y: value})
+	}
+	line, err := plotter.NewLine(points)
+	if err != nil {
+		return err
+	}
+	line.Color, line.Width = blue, vg.Points(1.5)
 	p := plot.New()
-	p.Title.Text = strings.TrimPrefix(of, ": ")
+	p.Add(line)
+	p.Title.Text, p.X.Label.Text = title, "Seconds"
+	p.X.Min, p.Y.Min, p.Y.Max = 0, 0, 1.2*p.Y.Max
+	return p.Save(vg.Points(480), vg.Points(160), dataDir+file)
+}
+
+// plotRates draws a bar for the median rate of each run.
+func (f figures) plotRates(file, title string, runs ...run) error {
+	p := plot.New()
+	p.Title.Text = title
 	var labels plotter.XYLabels
-	for _, name := range slices.Backward(names) {
-		if len(f[name+of]) == 0 {
+	for _, r := range slices.Backward(runs) {
+		if len(f[r.name+rate]) == 0 {
 			return nil
 		}
-		value := f[name+of].median()
+		value := f[r.name+rate].median()
 		bar, err := plotter.NewBarChart(plotter.Values{value}, vg.Points(14))
 		if err != nil {
 			return err
 		}
 		bar.Horizontal, bar.XMin, bar.LineStyle.Width, bar.Color = true, float64(labels.Len()), 0, color.Gray{Y: 0xb0}
-		if strings.Contains(name, ours) {
-			bar.Color = color.RGBA{R: 0x1f, G: 0x6f, B: 0xb5, A: 0xff}
+		if strings.HasPrefix(r.name, "Murmurate") {
+			bar.Color = blue
 		}
 		p.Add(bar)
 		labels.XYs = append(labels.XYs, plotter.XY{X: value, Y: bar.XMin})
-		labels.Labels = append(labels.Labels, digits(value)+" ("+name+")")
+		labels.Labels = append(labels.Labels, digits(value)+" ("+r.name+")")
 	}
 	// Behind the bars, and with room to spare: whoever looks may have a wider font.
 	text, err := plotter.NewLabels(labels)
@@ -39,7 +75,7 @@ func (f figures) plot(file, of string, names []string) error {
 	}
 	text.Offset = vg.Point{X: 5, Y: -3}
 	p.Add(text)
-	p.X.Max *= 1.7
+	p.X.Max *= 1.8
 	p.HideAxes()
-	return p.Save(vg.Points(480), vg.Points(float64(30+22*len(names))), dataDir+file)
+	return p.Save(vg.Points(480), vg.Points(float64(30+22*len(runs))), dataDir+file)
 }

@@ -1,40 +1,69 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
-	"io"
+	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 )
 
-func TestOnlyAdmittedIncrexCounts(t *testing.T) {
-	const admitted, denied = "*2\r\n:7\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n"
-	for replies, counts := range map[string]bool{
-		admitted + admitted:        true,
-		denied + admitted:          false,
-		admitted + denied:          false,
-		admitted:                   false,
-		"-ERR unknown command\r\n": false,
+func TestOnlyAdmissionsCount(t *testing.T) {
+	response := func(status, headers, body string) string {
+		return fmt.Sprintf("HTTP/1.1 %s\r\n%sContent-Length: %d\r\n\r\n%s", status, headers, len(body), body)
+	}
+	ok := func(body string) string { return response("200 OK", "", body) }
+	from := func(source string) string { return strings.Replace(admittedByOwner, "owner", source, 1) }
+	const denial = `{"allowed":false,"source":"owner","shadow":false,"denied_by":["default"]}`
+	const incremented, bounded = "*2\r\n:7\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n"
+	pair := *batch
+	pair.size = 2
+	for _, c := range []struct {
+		protocol protocol
+		answer   string
+		want     tally // zero: an error
+	}{
+		{single, ok(admittedByOwner), tally{admitted: 1}},
+		{single, ok(from("share")), tally{admitted: 1, shares: 1}},
+		{single, ok(from("standby")), tally{admitted: 1}},
+		{single, response("503 Service Unavailable", "", ""), tally{refused: 1}},
+		{single, ok(from("fail_open")), tally{}},
+		{single, ok(denial), tally{}},
+		{single, "HTTP/1.1 200 OK\r\n\r\n" + admittedByOwner, tally{}},
+		{&pair, ok(admittedByOwner + from("share")), tally{admitted: 2, shares: 1}},
+		{&pair, ok(admittedByOwner + denial), tally{}},
+		{&mayDeny{pair}, ok(admittedByOwner + denial), tally{admitted: 1}},
+		{&mayDeny{pair}, ok(denial), tally{}},
+		{gateway{}, response("200 OK", "Ratelimit-Remaining: 1\r\n", ""), tally{admitted: 1}},
+		{gateway{}, response("429 Too Many Requests", "Ratelimit-Remaining: 0\r\n", ""), tally{}},
+		{gateway{}, ok(""), tally{}},
+		{increx{2}, incremented + incremented, tally{admitted: 2}},
+		{increx{2}, bounded + incremented, tally{}},
+		{increx{2}, incremented + bounded, tally{}},
+		{increx{2}, incremented, tally{}},
+		{increx{2}, "-ERR unknown command\r\n", tally{}},
 	} {
-		client, server := net.Pipe()
-		go func() {
-			io.WriteString(server, replies[:5])
-			io.WriteString(server, replies[5:])
-			server.Close()
-		}()
-		if err := readAdmissions(client, make([]byte, 100), 2); (err == nil) != counts {
-			t.Errorf("%q: %v", replies, err)
+		got, err := c.protocol.readAnswer(bufio.NewReader(iotest.OneByteReader(strings.NewReader(c.answer))))
+		if (err != nil) != (c.want == tally{}) || err == nil && got != c.want {
+			t.Errorf("%q: got %+v, %v; want %+v", c.answer, got, err, c.want)
 		}
-		client.Close()
+	}
+}
+
+func TestOnlyAdmissionsOfGubernatorCount(t *testing.T) {
+	const admitted, denied, failed = "\x0a\x02\x10\x05", "\x0a\x02\x08\x01", "\x0a\x03\x2a\x01x"
+	for answer, want := range map[string]int{admitted + admitted: 2, admitted + denied: 1, failed: 0, admitted[:3]: 0} {
+		if got := admissions([]byte(answer)); got != want {
+			t.Errorf("%q has %d admissions, want %d", answer, got, want)
+		}
 	}
 }
 
@@ -71,29 +100,5 @@ func TestOnlyAdmittedShouldRateLimitCounts(t *testing.T) {
 		if (err == nil) != (name == "admitted") || err == nil && int64(calls) != service.calls.Load() {
 			t.Errorf("%s: counted %d of %d calls: %v", name, calls, service.calls.Load(), err)
 		}
-	}
-}
-
-func TestGroupsThatWereNotMeasuredKeepTheirSetup(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "setups.json")
-	if err := os.WriteFile(file, []byte(`{"hot":"Monday","protocols":"Monday","table":"Monday"}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	setups, err := update(file, map[string]string{"protocols": "Tuesday"})
-	if want := "- `-groups hot,table` on Monday.\n- `-groups protocols` on Tuesday.\n"; err != nil || listSetups(setups) != want {
-		t.Errorf("got\n%s(%v), want\n%s", listSetups(setups), err, want)
-	}
-}
-
-func TestComparisonsGoByEachRoundsRatio(t *testing.T) {
-	f := figures{
-		redisPlain + rate: {100, 200}, redisPlain + cpu: {4, 2}, redisPlain + busy: {99}, redisPlain + loadBusy: {80},
-		oursPlain + rate: {50, 100}, oursPlain + cpu: {8, 4}, oursPlain + busy: {98}, oursPlain + loadBusy: {40},
-	}
-	want := `| INCREX, Redis | 150 (100 to 200) | 3 (2 to 4) | 99, 80 | | |
-| INCREX, Murmurate | 75 (50 to 100) | 6 (4 to 8) | 98, 40 | 0.5 | 2 |
-`
-	if _, got, _ := strings.Cut(f.comparisons(), "---|\n"); got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

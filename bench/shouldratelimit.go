@@ -3,10 +3,11 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"net"
 	"time"
 
 	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
@@ -30,14 +31,25 @@ var callHeaders = []hpack.HeaderField{
 	{Name: "grpc-timeout", Value: "5S"},
 }
 
+// envoyCalls connects anew for each run.
+func envoyCalls(_ *lab, s *system) (driver, error) {
+	return func(length time.Duration) (tally, error) {
+		calls, err := shouldRateLimit(s.other, time.Now().Add(length))
+		return tally{admitted: calls}, err
+	}, nil
+}
+
 // shouldRateLimit keeps calls in flight on one connection. It writes HTTP/2 frames itself,
 // because grpc-go's client costs more than an empty server and would set the rate.
 func shouldRateLimit(addr string, until time.Time) (calls int, err error) {
-	conn, err := dialUntil(addr, until)
+	conn, err := new(net.Dialer).DialContext(context.Background(), "tcp", addr)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = conn.Close() }() // all answers are read
+	if err := conn.SetDeadline(until.Add(patience)); err != nil {
+		return 0, err
+	}
 	in, out := bufio.NewReaderSize(conn, 1<<16), bufio.NewWriterSize(conn, 1<<16)
 	c := newEnvoyClient(in, out)
 
@@ -96,7 +108,7 @@ func (c *envoyClient) send() (err error) {
 			_ = c.encoder.WriteField(header) // to memory
 		}
 	}
-	c.request.Descriptors[0].Entries[0].Value = string(appendKey(nil, rand.Int64N(uniformKeys))) //nolint:gosec // no secret
+	c.request.Descriptors[0].Entries[0].Value = string(appendKey(nil, randomKey()))
 	if c.message, err = (proto.MarshalOptions{}).MarshalAppend(c.message[:grpcPrefix], &c.request); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 // Trivial is the floor that the HTTP check is measured against: a net/http
 // handler that reads the same body, decides nothing, and sends an answer of
-// the same size with the same headers.
+// the same size with the same headers. Like a node, it answers /gateway
+// without a body.
 package main
 
 import (
@@ -36,6 +37,10 @@ func main() {
 		h := w.Header()
 		for name, value := range headers {
 			h[name] = []string{value}
+		}
+		if r.URL.Path == "/gateway" {
+			delete(h, "Content-Type")
+			return
 		}
 		_, _ = io.WriteString(w, answer)
 	})

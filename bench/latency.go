@@ -1,0 +1,83 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// latencyConnections is enough that an arrival waits for a connection only during a long stall.
+const latencyConnections = 256
+
+// The suffixes of the figures of latency.
+const (
+	arrivals = ": arrivals/s"
+	p50      = ": p50 ms"
+	p99      = ": p99 ms"
+	p999     = ": p99.9 ms"
+	roundP99 = ": p99 ms of a round"
+	halfLoad = ", half load"
+)
+
+var latencyRuns = []run{emptyRun, checkRun, clusterRun, tlsRun}
+
+func (l *lab) latency() error {
+	for _, r := range latencyRuns {
+		if l.only.MatchString(r.name) {
+			if err := l.latencyOf(r); err != nil {
+				return fmt.Errorf("%s: %w", r.name, err)
+			}
+		}
+		l.stopAll()
+	}
+	return nil
+}
+
+// latencyOf measures the peak in each round, and then sends half of it at a fixed rate.
+func (l *lab) latencyOf(r run) error {
+	peak, err := l.prepare(r)
+	if err != nil {
+		return err
+	}
+	g, err := l.newGenerator(single, peak.system.http[:1], peak.system.tls, latencyConnections)
+	if err != nil {
+		return err
+	}
+	if _, err := g.saturate(l.length); err != nil {
+		return err
+	}
+	var all []time.Duration
+	name := r.name + halfLoad
+	for range max(l.rounds/3, min(l.rounds, minRounds)) {
+		got, err := l.measure(peak, l.length)
+		if err != nil {
+			return err
+		}
+		half := got.rate() / 2
+		requests := int(math.Ceil(half * 3 * l.length.Seconds()))
+		times := make([]time.Duration, 0, requests)
+		// Every arrival is sent, however late, or a stall would hide the requests that it delayed.
+		t, err := g.run(schedule{length: math.MaxInt64, requests: requests, rate: half, observe: func(d time.Duration) { times = append(times, d) }})
+		if err != nil {
+			return err
+		}
+		if t.refused > 0 {
+			return fmt.Errorf("%d checks were refused at half the peak", t.refused)
+		}
+		l.figures.add(name+arrivals, half)
+		l.figures.add(name+roundP99, percentile(times, 99))
+		l.figures.addTally(name, t)
+		all = append(all, times...)
+	}
+	l.figures.add(name+p50, percentile(all, 50))
+	l.figures.add(name+p99, percentile(all, 99))
+	l.figures.add(name+p999, percentile(all, 99.9))
+	return nil
+}
+
+// percentile sorts times, and returns the p-th percentile in milliseconds.
+func percentile(times []time.Duration, p float64) float64 {
+	slices.Sort(times)
+	return times[int(math.Ceil(p/100*float64(len(times))))-1].Seconds() * 1000
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+)
+
+// The configurations hold policies only, and what a gateway needs to report addresses.
+var (
+	limitYAML     = fmt.Sprintf("limits: [{algorithm: token_bucket, rate: %d/%.0fh}]", limitCount, limitPeriod.Hours())
+	checkConfig   = "policies: [{name: default, " + limitYAML + "}]\n"
+	gatewayConfig = "http: {trusted_proxies: [127.0.0.1]}\npolicies: [{name: default, key: ['header:X-Api-Key'], " + limitYAML + "}]\n"
+	envoyRules    = fmt.Sprintf("domain: bench\ndescriptors: [{key: user, rate_limit: {unit: month, requests_per_unit: %d}}]\n", limitCount)
+)
+
+// nodes describes a Murmurate cluster. All other settings have their defaults.
+type nodes struct {
+	count    int
+	config   string
+	listener string // the flag of a further listener, whose address becomes system.other
+	tls      bool   // for HTTP and between the nodes
+	env      []string
+}
+
+// start starts the nodes n0, n1 and so on, and waits until their partitions have settled.
+func (n nodes) start(l *lab) (*system, error) {
+	program, err := l.program("..", "./cmd/murmurate")
+	if err != nil {
+		return nil, err
+	}
+	s, command := &system{murmurate: true}, []string{program, "serve"}
+	if n.config != "" {
+		file, err := l.writeFile("murmurate.yaml", n.config)
+		if err != nil {
+			return nil, err
+		}
+		command = append(command, "--config", file)
+	}
+	if n.tls {
+		var cert, key string
+		if cert, key, s.tls, err = l.certificate(); err != nil {
+			return nil, err
+		}
+		// With a secret, the nodes derive certificates and use TLS between them.
+		n.env = append(n.env, "MURMURATE_HTTP_TLS_CERT="+cert, "MURMURATE_HTTP_TLS_KEY="+key, "MURMURATE_CLUSTER_SECRET="+rand.Text()+rand.Text())
+	}
+	for i := range n.count {
+		at, err := l.addresses(1, 4)
+		if err != nil {
+			return nil, err
+		}
+		own := []string{"--name", fmt.Sprint("n", i), "--http", at[0], "--gossip", at[1], "--peer", at[2]}
+		if i == 0 && n.listener != "" {
+			own, s.other = append(own, n.listener, at[3]), at[3]
+		}
+		if err := s.add(l, n.env, append(command, own...)...); err != nil {
+			return nil, err
+		}
+		s.http, command = append(s.http, at[0]), append(command, "--join", at[1])
+		if err := s.awaitPage(l, "/readyz", ""); err != nil {
+			return nil, err
+		}
+	}
+	return s, l.await("handoffs", func() error {
+		pending, err := s.metric("murmurate_handoff_pending_partitions", "")
+		if err == nil && pending > 0 {
+			err = fmt.Errorf("%v partitions are pending", pending)
+		}
+		return err
+	})
+}
+
+func (l *lab) envoyNode() (*system, error) {
+	rules, err := l.writeFile("bench.yaml", envoyRules)
+	if err != nil {
+		return nil, err
+	}
+	return nodes{count: 1, listener: "--grpc", env: []string{"MURMURATE_GRPC_DOMAINS_DIR=" + filepath.Dir(rules)}}.start(l)
+}
+
+// certificate writes a self-signed certificate and its key, and configures a client to trust it.
+func (l *lab) certificate() (certFile, keyFile string, client *tls.Config, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return "", "", nil, err
+	}
+	template := &x509.Certificate{DNSNames: []string{"bench"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
+	certDER, err1 := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	keyDER, err2 := x509.MarshalPKCS8PrivateKey(key)
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
+	certFile, err3 := l.writeFile("cert.pem", string(cert))
+	keyFile, err4 := l.writeFile("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})))
+	client = &tls.Config{ServerName: "bench", RootCAs: x509.NewCertPool()}
+	client.RootCAs.AppendCertsFromPEM(cert)
+	return certFile, keyFile, client, errors.Join(err1, err2, err3, err4)
+}

@@ -1,0 +1,81 @@
+package main
+
+const (
+	connections = 32
+	uniformKeys = 100_000
+	batchSize   = 100
+)
+
+// The contenders. Runs that name the same one share its processes.
+var (
+	emptyServer  = &contender{(*lab).trivial}
+	redisRate    = &contender{(*lab).redisRate}
+	redisServer  = &contender{(*lab).redisServer}
+	emptyService = &contender{(*lab).emptyService}
+	oneGuber     = &contender{func(l *lab) (*system, error) { return l.gubernator(1) }}
+	threeGubers  = &contender{func(l *lab) (*system, error) { return l.gubernator(3) }}
+
+	oneNode     = &contender{nodes{count: 1, config: checkConfig}.start}
+	threeNodes  = &contender{nodes{count: 3, config: checkConfig}.start}
+	threeTLS    = &contender{nodes{count: 3, config: checkConfig, tls: true}.start}
+	gatewayNode = &contender{nodes{count: 1, config: gatewayConfig}.start}
+	redisNode   = &contender{nodes{count: 1, listener: "--redis"}.start}
+	envoyNode   = &contender{(*lab).envoyNode}
+)
+
+// The runs that appear more than once.
+var (
+	emptyRun   = run{"Empty net/http handler", emptyServer, overHTTP(single)}
+	checkRun   = run{"Murmurate, /v1/check", oneNode, overHTTP(single)}
+	clusterRun = run{"Murmurate, three nodes", threeNodes, overHTTP(single)}
+	tlsRun     = run{"Murmurate, three nodes, TLS", threeTLS, overHTTP(single)}
+)
+
+var (
+	checkVsEmpty   = comparison{"`/v1/check` / empty net/http handler", checkRun, emptyRun}
+	gatewayVsEmpty = comparison{
+		"`/gateway` / empty net/http handler",
+		run{"Murmurate, /gateway", gatewayNode, overHTTP(gateway{})},
+		run{"Empty net/http handler, no body", emptyServer, overHTTP(gateway{})},
+	}
+	checkVsRedisRate = comparison{"`/v1/check` / redis_rate behind net/http", checkRun, run{"redis_rate", redisRate, overHTTP(single)}}
+	checkVsGuberHTTP = comparison{"`/v1/check` / gubernator over HTTP", checkRun, run{"gubernator, HTTP", oneGuber, overHTTP(guberJSON)}}
+	checkVsGuberGRPC = comparison{"`/v1/check` / gubernator over gRPC", checkRun, run{"gubernator, gRPC", oneGuber, guberGRPC(1)}}
+	batchVsGuber     = comparison{
+		"One node, batches / gubernator",
+		run{"Murmurate, batches", oneNode, overHTTP(batch)},
+		run{"gubernator, batches", oneGuber, guberGRPC(batchSize)},
+	}
+	clusterBatchVsGuber = comparison{
+		"Three nodes, batches / gubernator",
+		run{"Murmurate, three nodes, batches", threeNodes, overHTTP(batch)},
+		run{"gubernator, three nodes, batches", threeGubers, guberGRPC(batchSize)},
+	}
+	tlsVsPlain       = comparison{"Three nodes, TLS / plain text", tlsRun, clusterRun}
+	clientVsRequests = comparison{
+		"Go client with 256 callers / one request per check",
+		run{"Murmurate, Go client", oneNode, goClient},
+		run{"Murmurate, net/http client", oneNode, httpClient},
+	}
+	increxVsRedis = comparison{
+		"`INCREX` / Redis",
+		run{"Murmurate, INCREX", redisNode, overRESP(1)},
+		run{"Redis, INCREX", redisServer, overRESP(1)},
+	}
+	pipelineVsRedis = comparison{
+		"`INCREX` in pipelines of 32 / Redis",
+		run{"Murmurate, INCREX pipelines", redisNode, overRESP(32)},
+		run{"Redis, INCREX pipelines", redisServer, overRESP(32)},
+	}
+	envoyVsEmpty = comparison{
+		"`ShouldRateLimit` / empty gRPC handler",
+		run{"Murmurate, ShouldRateLimit", envoyNode, envoyCalls},
+		run{"Empty gRPC handler", emptyService, envoyCalls},
+	}
+)
+
+// comparisons is the order of the page's tables.
+var comparisons = []comparison{
+	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
+	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis, envoyVsEmpty,
+}

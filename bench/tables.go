@@ -1,0 +1,97 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// table is a Markdown table.
+type table []string
+
+func newTable(heads ...string) *table {
+	t := new(table)
+	t.row(heads...)
+	*t = append(*t, strings.Repeat("|---", len(heads))+"|")
+	return t
+}
+
+func (t *table) row(cells ...string) { *t = append(*t, "| "+strings.Join(cells, " | ")+" |") }
+
+func (t *table) String() string { return strings.Join(*t, "\n") }
+
+func (f figures) medianCell(name string) string { return digits(f[name].median()) }
+
+// shareCell says how many of a run's checks were decided from a share.
+func (f figures) shareCell(run string) string {
+	n := f[run+shares].sum()
+	if n == 0 {
+		return f.medianCell(run + shares)
+	}
+	return fmt.Sprintf("%s (%s%%)", digits(n), digits(100*n/f[run+checks].sum()))
+}
+
+// resultsTable has the aims, and then the comparisons that have none.
+func (f figures) resultsTable() *table {
+	t := newTable("Figure", "Measured", "Aim", "Result")
+	beside := map[string]string{middlewareByHeader + allocations: httprateByHeader, middlewareByAddress + allocations: httprateByAddress}
+	for _, a := range aims {
+		measured := f[a.figure].String()
+		if other, ok := beside[a.figure]; ok {
+			measured += "; go-chi/httprate: " + f.medianCell(other+allocations)
+		}
+		t.row(a.figure, measured, a.side+" "+digits(a.bound), a.verdict(f[a.figure]))
+	}
+	for _, c := range comparisons {
+		if !slices.ContainsFunc(aims, func(a aim) bool { return a.figure == c.name }) {
+			t.row(c.name, f[c.name].String(), "none", "")
+		}
+	}
+	return t
+}
+
+func (f figures) runsTable(runs []string) *table {
+	t := newTable("Run", "Checks/s", "CPU µs per check", "Server busy, %", "Load busy, %", "From a share")
+	for _, name := range runs {
+		fromShare := ""
+		if strings.HasPrefix(name, "Murmurate") {
+			fromShare = f.shareCell(name)
+		}
+		t.row(name, f[name+rate].String(), f.medianCell(name+cpu), f.medianCell(name+serverBusy), f.medianCell(name+loadBusy), fromShare)
+	}
+	return t
+}
+
+func (f figures) throughputTable() *table {
+	var runs []string
+	for _, c := range comparisons {
+		for _, name := range []string{c.ours.name, c.baseline.name} {
+			if !slices.Contains(runs, name) {
+				runs = append(runs, name)
+			}
+		}
+	}
+	return f.runsTable(runs)
+}
+
+func (f figures) overloadTable() *table {
+	return f.runsTable([]string{peakRun, overloadRun, sustainedRun})
+}
+
+func (f figures) latencyTable() *table {
+	t := newTable("Run", "Requests/s", "p50, ms", "p99, ms", "p99.9, ms", "p99 of the median round, ms", "From a share")
+	for _, r := range latencyRuns {
+		name := r.name + halfLoad
+		t.row(r.name, f.medianCell(name+arrivals), f.medianCell(name+p50), f.medianCell(name+p99), f.medianCell(name+p999),
+			f[name+roundP99].String(), f.shareCell(name))
+	}
+	return t
+}
+
+func (f figures) middlewareTable() *table {
+	t := newTable("One request", "Allocations", "Time, ns")
+	for _, name := range []string{middlewareByHeader, httprateByHeader, middlewareByAddress, httprateByAddress} {
+		t.row(name, f[name+allocations].String(), f[name+nanos].String())
+	}
+	return t
+}
