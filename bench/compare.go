@@ -16,6 +16,9 @@ const (
 	shares     = ": checks from a share"
 )
 
+// perCPU is the suffix of a comparison by checks per second of the servers' CPU time.
+const perCPU = ": per CPU time"
+
 // settle is the pause after a run, in which its server finishes replicating.
 const settle = 30 * time.Millisecond
 
@@ -89,16 +92,16 @@ func comparing(all ...comparison) func(*lab) error {
 		}
 		for round := range l.rounds {
 			for _, c := range chosen {
-				pair, rates := [2]*session{sessions[c.ours.name], sessions[c.baseline.name]}, [2]float64{}
+				pair, got := [2]*session{sessions[c.ours.name], sessions[c.baseline.name]}, [2]sample{}
 				for _, i := range []int{round % 2, 1 - round%2} { // so that neither always goes first
-					got, err := l.measure(pair[i], l.length)
-					if err != nil {
+					var err error
+					if got[i], err = l.measure(pair[i], l.length); err != nil {
 						return err
 					}
-					rates[i] = got.rate()
-					l.figures.addRun(pair[i].name, got)
+					l.figures.addRun(pair[i].name, got[i])
 				}
-				l.figures.add(c.name, rates[0]/rates[1])
+				l.figures.add(c.name, got[0].rate()/got[1].rate())
+				l.figures.add(c.name+perCPU, got[1].microsPerCheck()/got[0].microsPerCheck())
 			}
 		}
 		return nil
@@ -127,6 +130,8 @@ type sample struct {
 
 func (s sample) rate() float64 { return float64(s.admitted) / s.took.Seconds() }
 
+func (s sample) microsPerCheck() float64 { return s.serverCPU.Seconds() * 1e6 / float64(s.admitted) }
+
 func (l *lab) measure(s *session, length time.Duration) (got sample, err error) {
 	if err := l.ctx.Err(); err != nil {
 		return got, err
@@ -154,7 +159,7 @@ func (l *lab) measure(s *session, length time.Duration) (got sample, err error) 
 
 func (f figures) addRun(name string, s sample) {
 	f.add(name+rate, s.rate())
-	f.add(name+cpu, s.serverCPU.Seconds()*1e6/float64(s.admitted))
+	f.add(name+cpu, s.microsPerCheck())
 	f.add(name+serverBusy, 100*s.serverCPU.Seconds()/s.took.Seconds())
 	f.add(name+loadBusy, 100*s.loadCPU.Seconds()/s.took.Seconds())
 	f.addTally(name, s.tally)

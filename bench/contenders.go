@@ -34,6 +34,7 @@ func (l *lab) gubernator(nodes int) (*system, error) {
 		env := []string{
 			"GUBER_HTTP_ADDRESS=" + at[0], "GUBER_GRPC_ADDRESS=" + at[1], "GUBER_INSTANCE_ID=" + at[1],
 			"GUBER_MEMBERLIST_ADDRESS=" + at[2], "GUBER_MEMBERLIST_BIND_ADDRESS=" + at[2], "GUBER_MEMBERLIST_KNOWN_NODES=" + seed,
+			"GUBER_BATCH_TIMEOUT=10s", // by default, a check fails if a peer takes 500 ms
 			"GUBER_CACHE_SIZE=2000000", "GUBER_LOG_LEVEL=error", "OTEL_TRACES_EXPORTER=none", "OTEL_TRACES_SAMPLER=always_off",
 		}
 		if err := s.add(l, env, "unshare", "--map-root-user", "--uts", "sh", "-c", `hostname "$0" && exec "$1"`, fmt.Sprint("g", i), program); err != nil {

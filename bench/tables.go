@@ -33,18 +33,24 @@ func (f figures) shareCell(run string) string {
 
 // resultsTable has the aims, and then the comparisons that have none.
 func (f figures) resultsTable() *table {
-	t := newTable("Figure", "Measured", "Aim", "Result")
+	t := newTable("Figure", "Measured", "Aim", "Result", "Per server CPU time")
+	byCPU := func(name string) string {
+		if len(f[name+perCPU]) == 0 {
+			return ""
+		}
+		return f[name+perCPU].String()
+	}
 	beside := map[string]string{middlewareByHeader + allocations: httprateByHeader, middlewareByAddress + allocations: httprateByAddress}
 	for _, a := range aims {
 		measured := f[a.figure].String()
 		if other, ok := beside[a.figure]; ok {
 			measured += "; go-chi/httprate: " + f.medianCell(other+allocations)
 		}
-		t.row(a.figure, measured, a.side+" "+digits(a.bound), a.verdict(f[a.figure]))
+		t.row(a.figure, measured, a.side+" "+digits(a.bound), a.verdict(f[a.figure]), byCPU(a.figure))
 	}
 	for _, c := range comparisons {
 		if !slices.ContainsFunc(aims, func(a aim) bool { return a.figure == c.name }) {
-			t.row(c.name, f[c.name].String(), "none", "")
+			t.row(c.name, f[c.name].String(), "none", "", byCPU(c.name))
 		}
 	}
 	return t
