@@ -95,7 +95,7 @@ func (f figures) latencyTable() *table {
 }
 
 func (f figures) middlewareTable() *table {
-	t := newTable("One request", "Allocations", "Time, ns")
+	t := newTable("One request", "Allocations", "CPU time, ns")
 	for _, name := range []string{middlewareByHeader, httprateByHeader, middlewareByAddress, httprateByAddress} {
 		t.row(name, f[name+allocations].String(), f[name+nanos].String())
 	}

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -69,9 +71,11 @@ func (l *lab) take() error {
 	return nil
 }
 
-// nanosPer times do, which performs n operations.
+// nanosPer returns the CPU time of this process for each of the n operations that do performs.
 func nanosPer(n int, do func()) float64 {
-	began := time.Now()
+	var before, after unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &before) // this clock always exists
 	do()
-	return float64(time.Since(began)) / float64(n)
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &after)
+	return float64(after.Nano()-before.Nano()) / float64(n)
 }
