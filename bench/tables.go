@@ -31,12 +31,21 @@ func (f figures) shareCell(run string) string {
 	return fmt.Sprintf("%s (%s%%)", digits(n), digits(100*n/f[run+checks].sum()))
 }
 
+// loadBound reports whether the load was nearly as busy as the server in a run of the named comparison.
+func (f figures) loadBound(name string) bool {
+	bound := func(r run) bool { return f[r.name+loadBusy].median() >= 0.9*f[r.name+serverBusy].median() }
+	return slices.ContainsFunc(comparisons, func(c comparison) bool { return c.name == name && (bound(c.ours) || bound(c.baseline)) })
+}
+
 // resultsTable has the aims, and then the comparisons that have none.
 func (f figures) resultsTable() *table {
 	t := newTable("Figure", "Measured", "Aim", "Result", "Per server CPU time")
 	byCPU := func(name string) string {
 		if len(f[name+perCPU]) == 0 {
 			return ""
+		}
+		if f.loadBound(name) {
+			return f[name+perCPU].String() + " †"
 		}
 		return f[name+perCPU].String()
 	}
