@@ -130,6 +130,9 @@ type sample struct {
 
 func (s sample) rate() float64 { return float64(s.admitted) / s.took.Seconds() }
 
+// exactRate leaves out the checks from a share.
+func (s sample) exactRate() float64 { return float64(s.admitted-s.shares) / s.took.Seconds() }
+
 func (s sample) microsPerCheck() float64 { return s.serverCPU.Seconds() * 1e6 / float64(s.admitted) }
 
 func (l *lab) measure(s *session, length time.Duration) (got sample, err error) {

@@ -70,7 +70,7 @@ func (l *lab) overload() error {
 		l.figures.addRun(peakRun, before)
 		l.figures.addRun(overloadRun, got)
 		l.figures.add(overloadRatio, got.rate()/before.rate())
-		l.figures.add(overloadByOwner, float64(got.admitted-got.shares)/got.took.Seconds()/before.rate())
+		l.figures.add(overloadByOwner, got.exactRate()/before.rate())
 	}
 	offered = 2 * l.figures[peakRun+rate].median()
 	if err := l.sustain(flood, g, max(3, l.rounds*2/3)); err != nil {
@@ -84,7 +84,8 @@ func (l *lab) overload() error {
 	return errors.Join(err1, err2)
 }
 
-// findPeak returns the closed loop whose number of connections gives the highest rate, and that rate.
+// findPeak returns the closed loop whose number of connections gives the highest rate, and that
+// rate. Checks from a share do not count: a load that causes them is not sustainable.
 func (l *lab) findPeak(s *system) (*session, float64, error) {
 	counts := []int{32, 128, 512}
 	sessions, rates := make([]*session, len(counts)), make([]series, len(counts))
@@ -101,7 +102,7 @@ func (l *lab) findPeak(s *system) (*session, float64, error) {
 			if err != nil {
 				return nil, 0, fmt.Errorf("%d connections: %w", counts[i], err)
 			}
-			rates[i] = append(rates[i], got.rate())
+			rates[i] = append(rates[i], got.exactRate())
 		}
 	}
 	best := 0
