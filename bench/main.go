@@ -52,7 +52,7 @@ func main() {
 	}
 	l := new(lab)
 	names := flag.String("groups", strings.Join(all, ","), "what to measure; the page keeps its other figures")
-	flag.IntVar(&l.rounds, "rounds", 45, "how often each ratio is measured")
+	flag.IntVar(&l.rounds, "rounds", 40, "how often each ratio is measured")
 	flag.DurationVar(&l.length, "length", 250*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
 	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
