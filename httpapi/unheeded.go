@@ -50,9 +50,9 @@ func (c *ClientAddress) inVain(r *http.Request) (fault string, peer netip.Addr) 
 	case !ok:
 		return "", peer // such requests are counted as those without an address
 	case !c.trusts(peer):
-		return "a gateway names the addresses of its clients, and is not in http.trusted_proxies: they all share the gateway's own", peer
+		return "the gateway is not in http.trusted_proxies, so all its clients share its address", peer
 	case !named:
-		return "a gateway names the addresses of its clients in " + other + ", and http.client_ip_header is another: they all share the gateway's own", peer
+		return "the gateway sends client addresses in " + other + ", which is not http.client_ip_header, so all its clients share its address", peer
 	}
 	return "", peer
 }
