@@ -10,6 +10,9 @@ import (
 // as long as cluster.deadline, or longer.
 const overloadConnections = 3072
 
+// settleTime lets the nodes reconcile after a flood, which would otherwise lower the next peak.
+const settleTime = 500 * time.Millisecond
+
 // The figures of overload.
 const (
 	peakRun         = "Murmurate, peak"
@@ -58,6 +61,7 @@ func (l *lab) overload() error {
 		return l.profile(flood)
 	}
 	for range l.rounds {
+		time.Sleep(settleTime)
 		before, err := l.measure(peak, l.length)
 		if err != nil {
 			return err

@@ -16,7 +16,6 @@ import (
 //	c  the lower half of the value, and below it a bit for State.Expires
 const (
 	counterAlgorithm = SlidingWindow
-	counterTag       = 0x636f756e74657231
 	// counterMark tells a merge, which has no tag, that a slot is a plain counter. It is far
 	// above MaxCount and below maxSpent.
 	counterMark = 0x05a5a5a5 << 32
@@ -76,7 +75,7 @@ func (s *shard) loadCounter(now Instant, id identity) (c counter.State, at int) 
 
 // readCounter fills every result with the answer to a Get.
 func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
-	c, _ := s.loadCounter(now, identify(subject, counterTag))
+	c, _ := s.loadCounter(now, identify(subject, counter.Tag))
 	_, r := new(counter.Op).Apply(c, now.Wall)
 	for i := range results {
 		results[i].setCounter(r)
@@ -85,7 +84,7 @@ func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
 
 // updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
 func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
-	id := identify(call.Subject, counterTag)
+	id := identify(call.Subject, counter.Tag)
 	before, at := s.loadCounter(now, id)
 	after := before
 	for i := range call.Counter {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/connlimit"
@@ -28,6 +29,7 @@ type front struct {
 	running   sync.WaitGroup
 	failed    chan error // delivers the first listener that broke
 	log       *slog.Logger
+	deadline  time.Duration // cluster.deadline
 }
 
 // newFront divides the file descriptors for clients among HTTP and that many services.
@@ -38,7 +40,9 @@ func newFront(log *slog.Logger, services int) *front {
 
 // serve answers on l with h until shutdown, over TLS if config is not nil.
 func (f *front) serve(l *listener, h http.Handler, config *tls.Config) {
-	server := fastserve.New(l, fastserve.Options{HTTP: httpapi.NewServer(h, f.log), TLS: config, Limiter: f.conns, Hot: isHot})
+	server := fastserve.New(l, fastserve.Options{
+		HTTP: httpapi.NewServer(h, f.log), TLS: config, Limiter: f.conns, Deadline: f.deadline, Hot: isHot,
+	})
 	f.run(l, server.Serve, func(ctx context.Context) error {
 		if err := server.Shutdown(ctx); err != nil {
 			return errors.Join(err, server.Close())

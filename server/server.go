@@ -148,6 +148,7 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 		return nil, err
 	}
 	s.front = newFront(s.log, len(s.services))
+	s.front.deadline = s.cfg.Cluster.Deadline
 	if err := s.open(ctx); err != nil {
 		s.abortListeners()
 		s.jwt.Close()

@@ -80,6 +80,9 @@ type Expiry struct {
 	Millis int64
 }
 
+// Tag takes the place of a limit's tag in the identity of a plain counter.
+const Tag = 0x636f756e74657231
+
 // MaxExpiry is the latest expiry, in Unix ms: some 30 million years ahead. Later ones become this.
 const MaxExpiry = 1_000_000_000_000_000_000
 

@@ -12,9 +12,11 @@ import (
 const MaxOps = limiter.MaxCharges
 
 // placeholders are the charges of every call. They give code that looks at any call one
-// result for each operation, and a limit that is not durable. Nothing may change them.
+// result for each operation, a limit that is not durable, and the tag to prefetch.
+// Nothing may change them.
 var placeholders = slices.Repeat([]limiter.Charge{{
 	Limit: &limiter.Limit{Algorithm: limiter.SlidingWindow, Period: time.Second},
+	Tag:   counter.Tag,
 }}, MaxOps)
 
 // Charges returns the charges of a call with n operations.

@@ -149,6 +149,7 @@ func (c *conn) awaitBody(size int, start time.Time) bool {
 // serveFast calls the handler for the parsed request, which is the first size bytes of the input.
 func (c *conn) serveFast(body []byte, size int) bool {
 	c.server.turns.wait(size, c.resume)
+	defer c.server.turns.done(size)
 	r, w := &c.request, &c.response
 	r.setBody(body)
 	c.afterPost = r.Method == http.MethodPost

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/socket"
 )
 
-// Options configure a Server. All but TLS are required.
+// Options configure a Server. All but TLS and Deadline are required.
 type Options struct {
 	// HTTP answers the requests that do not take the fast path. Its Handler, ErrorLog,
 	// MaxHeaderBytes and four timeouts apply to all requests, and must be set. The Server
@@ -24,6 +24,9 @@ type Options struct {
 	TLS *tls.Config
 	// Limiter caps the connections.
 	Limiter *connlimit.Limiter
+	// Deadline is how long a handler may wait for a peer. The shorter it is, the fewer hot
+	// requests are served at once.
+	Deadline time.Duration
 	// Hot reports whether a request for path may take the fast path. bodyPending means
 	// that the fast path would wait for the rest of the body before it calls the handler.
 	Hot func(path string, bodyPending bool) bool
@@ -47,7 +50,7 @@ type Server struct {
 // New returns a server for the connections of l. The caller must end it with Shutdown or Close.
 func New(l net.Listener, o Options) *Server {
 	s := &Server{
-		opts: o, listener: l, turns: newTurns(), conns: make(map[*conn]struct{}), drained: make(chan struct{}),
+		opts: o, listener: l, turns: newTurns(o.Deadline), conns: make(map[*conn]struct{}), drained: make(chan struct{}),
 		loans: &loanListener{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, o.HTTP))

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -12,6 +13,11 @@ const (
 	perTurn = 128
 	// bytesPerRequest is how much of a batch takes about as long as a small request.
 	bytesPerRequest = 512
+	// activeCost is the time that an active request may add to the wait of the others on a busy
+	// processor. It makes 128 requests fit in the default deadline of 50 ms.
+	activeCost = 390 * time.Microsecond
+	// maxDelay bounds the wait for room, so that a silent peer cannot stop the other requests.
+	maxDelay = 50 * time.Millisecond
 )
 
 // turns keeps clients from starving the rest of the process.
@@ -20,9 +26,13 @@ const (
 // from each busy client. With enough clients, forwarded checks would miss their deadline, and then
 // the node would lose its leases. So requests are served in turns of bounded size. Between two
 // turns, the runtime runs all goroutines whose sockets are ready, and those of clients only join
-// a queue.
+// a queue. A turn also waits until enough earlier requests have been answered, so that the excess
+// waits here, where the cluster's deadline has not begun.
 type turns struct {
-	left atomic.Int64 // of this turn, in small requests; negative while any wait
+	left   atomic.Int64 // of this turn, in small requests; negative while any wait
+	active atomic.Int64 // small requests between wait and done
+	// maxActive bounds active, for each processor.
+	maxActive int64
 
 	mu      sync.Mutex
 	queue   []waiter
@@ -37,8 +47,8 @@ type waiter struct {
 	ready chan<- struct{}
 }
 
-func newTurns() *turns {
-	t := new(turns)
+func newTurns(deadline time.Duration) *turns {
+	t := &turns{maxActive: max(int64(deadline/activeCost), perTurn)}
 	t.reader, t.writer, _ = os.Pipe()
 	return t
 }
@@ -50,9 +60,10 @@ func (t *turns) close() {
 }
 
 // wait returns when a request of size bytes may be served. ready must be an empty channel of
-// capacity 1.
+// capacity 1. The caller must call done when it has served the request.
 func (t *turns) wait(size int, ready chan struct{}) {
-	cost := int64(1 + size/bytesPerRequest)
+	cost := costOf(size)
+	defer t.active.Add(cost)
 	if t.left.Add(-cost) >= 0 {
 		return
 	}
@@ -66,17 +77,31 @@ func (t *turns) wait(size int, ready chan struct{}) {
 	<-ready
 }
 
+func (t *turns) done(size int) { t.active.Add(-costOf(size)) }
+
+func costOf(size int) int64 { return int64(1 + size/bytesPerRequest) }
+
 // run starts turns until no request waits.
 func (t *turns) run() {
 	t.awaitPoll()
-	for t.next() {
+	for t.next(t.awaitRoom()) {
 		t.awaitPoll()
 	}
 }
 
-// next starts a turn, and reports whether requests are left for another.
-func (t *turns) next() bool {
-	left := int64(perTurn * runtime.GOMAXPROCS(0))
+// awaitRoom returns the size of the next turn.
+func (t *turns) awaitRoom() int64 {
+	processors := int64(runtime.GOMAXPROCS(0))
+	for began := time.Now(); time.Since(began) < maxDelay; time.Sleep(100 * time.Microsecond) {
+		if room := t.maxActive*processors - t.active.Load(); room >= perTurn*processors/4 {
+			return min(room, perTurn*processors)
+		}
+	}
+	return perTurn * processors
+}
+
+// next starts a turn of the given size, and reports whether requests are left for another.
+func (t *turns) next(left int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for ; left > 0 && len(t.queue) > 0; t.queue = t.queue[1:] {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/connlimit"
@@ -61,5 +63,28 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 	<-received
 	if waited := receivedAt.Load() - sendAt; waited > 4*perTurn {
 		t.Errorf("a message waited for %d requests", waited)
+	}
+}
+
+func TestATurnWaitsForRoom(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for _, c := range []struct {
+		deadline, answerAfter, wantWait time.Duration
+		wantSize                        int64
+	}{
+		{50 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 40},
+		{50 * time.Millisecond, time.Hour, maxDelay, perTurn},
+		{500 * time.Millisecond, time.Hour, 0, perTurn},
+	} {
+		turns := newTurns(c.deadline)
+		turns.close()
+		synctest.Test(t, func(t *testing.T) {
+			turns.active.Store(128)
+			defer time.AfterFunc(c.answerAfter, func() { turns.done(39 * bytesPerRequest) }).Stop()
+			began := time.Now()
+			if size := turns.awaitRoom(); size != c.wantSize || (time.Since(began)-c.wantWait).Abs() > time.Millisecond {
+				t.Errorf("%+v: a turn of %d after %v", c, size, time.Since(began))
+			}
+		})
 	}
 }
