@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/wire"
@@ -58,8 +59,11 @@ func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) 
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
 		return nil, errBodySize
 	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, newProblem(http.StatusBadRequest, "the body did not arrive in time: send it without pauses")
+	}
 	if err != nil {
-		return nil, newProblem(http.StatusBadRequest, "the body ended early: "+err.Error())
+		return nil, newProblem(http.StatusBadRequest, "the body ended early or is malformed: "+err.Error())
 	}
 	body, err := toUTF8(x.request.Bytes())
 	if compressed(r.Header, body) {

@@ -14,7 +14,7 @@ import (
 // A gateway that is not in trusted_proxies makes one client of all its clients.
 func TestUnheededGateways(t *testing.T) {
 	t.Parallel()
-	const untrusted, misnamed = "is not in http.trusted_proxies", "http.client_ip_header is another"
+	const untrusted, misnamed = "is not in http.trusted_proxies", "is not http.client_ip_header"
 	for _, c := range []struct {
 		why, peer, field string
 		header           http.Header
@@ -29,11 +29,11 @@ func TestUnheededGateways(t *testing.T) {
 		{"not trusted, mapped", "[::ffff:192.168.1.1]:80", "", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, untrusted, "192.168.1.1"},
 		{"not trusted, in the other field", "127.0.0.1:80", "", http.Header{"Forwarded": {"for=203.0.113.9"}}, untrusted, "127.0.0.1"},
 		{"not trusted, and public", "203.0.113.1:80", "", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, untrusted, ""},
-		{"the other field", "10.0.0.1:80", "", http.Header{"Forwarded": {"for=203.0.113.9"}}, "in Forwarded, and " + misnamed, "10.0.0.1"},
+		{"the other field", "10.0.0.1:80", "", http.Header{"Forwarded": {"for=203.0.113.9"}}, "in Forwarded, which " + misnamed, "10.0.0.1"},
 		{"a custom header", "10.0.0.1:80", "x-real-ip", http.Header{"X-Real-Ip": {"203.0.113.9"}, "X-Forwarded-For": {"203.0.113.9"}}, "", ""},
 		{"a custom header, not trusted", "127.0.0.1:80", "x-real-ip", http.Header{"X-Real-Ip": {"203.0.113.9"}}, untrusted, "127.0.0.1"},
-		{"a custom header that is absent", "10.0.0.1:80", "x-real-ip", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, and " + misnamed, "10.0.0.1"},
-		{"the other field of the two", "10.0.0.1:80", "forwarded", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, and " + misnamed, "10.0.0.1"},
+		{"a custom header that is absent", "10.0.0.1:80", "x-real-ip", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, which " + misnamed, "10.0.0.1"},
+		{"the other field of the two", "10.0.0.1:80", "forwarded", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, which " + misnamed, "10.0.0.1"},
 	} {
 		client, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}, Header: c.field})
 		if err != nil {

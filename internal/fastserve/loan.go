@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// badRequest is what net/http answers to two different values of Content-Length.
-const badRequest = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request"
+// badRequest refuses a request with two lengths, in the form of the errors of net/http.
+const badRequest = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
+	"400 Bad Request: send Content-Length or Transfer-Encoding, not both"
 
 // serveSlow has net/http answer the scanned request, and reports whether the connection stays open.
 func (c *conn) serveSlow(s *scanner) bool {
