@@ -176,6 +176,7 @@ func TestDurableLimitNeedsADataDir(t *testing.T) {
 // nobody has a share of a durable limit, so local denies as deny does, and a quota
 // that nobody looked at is not called used up.
 func TestDurableLimitThatNobodyCounts(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	rated, kept, forgetful := monthly, monthly, monthly
 	rated.Name, rated.Limits = "rated", []limiter.Limit{limiter.PerSecond(100).WithName("second"), monthly.Limits[0].WithName("month")}

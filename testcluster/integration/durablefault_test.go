@@ -50,6 +50,7 @@ func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmu
 }
 
 func TestRefusedCallsLeaveNoCharge(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		t.Run("failing", func(t *testing.T) { refuseCalls(t, func(<-chan struct{}) syscall.Errno { return syscall.ENOSPC }) })
