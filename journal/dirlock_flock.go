@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// lockDir locks dir until unlockDir. bbolt's own lock is on the data file,
+// lockDir locks dir until unlock. bbolt's own lock is on the data file,
 // so it does not cover the time in which that file is replaced or reopened.
 func lockDir(dir *os.File) error {
 	for end := time.Now().Add(lockPatience); time.Now().Before(end); time.Sleep(lockPatience / 40) {
@@ -21,6 +21,6 @@ func lockDir(dir *os.File) error {
 	return ErrLocked
 }
 
-// unlockDir releases the lock at once. Closing dir is not enough while a child process that
-// is being started has a copy of its descriptor.
-func unlockDir(dir *os.File) { _ = syscall.Flock(int(dir.Fd()), syscall.LOCK_UN) }
+// unlock releases the lock on a file or directory at once. Closing f is not enough while a
+// child process that is being started has a copy of its descriptor.
+func unlock(f *os.File) { _ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }

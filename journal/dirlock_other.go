@@ -7,4 +7,4 @@ import "os"
 // lockDir does nothing on systems without flock; bbolt still locks the data file.
 func lockDir(*os.File) error { return nil }
 
-func unlockDir(*os.File) {}
+func unlock(*os.File) {}

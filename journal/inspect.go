@@ -89,10 +89,17 @@ func lock(path string) (release func() error, damage, err error) {
 	if info.Size() == 0 {
 		return nil, errEmptyFile, nil
 	}
-	db, err := bbolt.Open(path, 0o600, options(true))
+	// bbolt unlocks a writable file before closing it, but not a read-only one.
+	var file *os.File
+	o := options(true)
+	o.OpenFile = func(name string, flag int, perm fs.FileMode) (_ *os.File, err error) {
+		file, err = os.OpenFile(name, flag, perm) //nolint:gosec // the operator named it
+		return file, err
+	}
+	db, err := bbolt.Open(path, 0o600, o)
 	switch {
 	case err == nil:
-		return db.Close, nil, nil
+		return func() error { unlock(file); return db.Close() }, nil, nil
 	case errors.Is(err, berrors.ErrTimeout):
 		return nil, nil, ErrLocked
 	case isSystem(err):

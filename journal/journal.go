@@ -144,7 +144,7 @@ func (j *Journal) release() (err error) {
 		err = j.db.Close()
 	}
 	if j.dir != nil {
-		unlockDir(j.dir)
+		unlock(j.dir)
 	}
 	for _, f := range []*os.File{j.file, j.dir} {
 		if f != nil {
