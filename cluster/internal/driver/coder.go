@@ -2,6 +2,7 @@ package driver
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/codec"
 )
@@ -91,18 +92,26 @@ func (c *coder) text(v *string) {
 
 // record codes fields behind their length, so that later versions can append more.
 func (c *coder) record(code func(*coder)) {
-	var b []byte
-	if !c.reading {
-		b = encode(nil, code)
+	if c.reading {
+		c.require(decode(c.in.Bytes(len(c.in.Rest)), code))
+		return
 	}
-	if c.bytes(&b); c.reading {
-		c.require(decode(b, code))
-	}
+	start := len(c.out)
+	c.out = append(c.out, 0) // enough for the length of most records
+	code(c)
+	var length [binary.MaxVarintLen64]byte
+	n := binary.PutUvarint(length[:], uint64(len(c.out)-start-1))
+	c.out = slices.Replace(c.out, start, start+1, length[:n]...)
 }
+
+// maxPresized bounds the elements that list allocates before it has read them.
+const maxPresized = 1024
 
 func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
 	n := len(*v)
-	upTo(c, &n, len(c.in.Rest))
+	if upTo(c, &n, len(c.in.Rest)); c.reading && !c.in.Bad {
+		*v = slices.Grow(*v, min(n, maxPresized))
+	}
 	for i := 0; i < n && !c.in.Bad; i++ {
 		if c.reading {
 			*v = append(*v, *new(T))

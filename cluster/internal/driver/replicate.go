@@ -3,6 +3,7 @@ package driver
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
@@ -27,30 +28,41 @@ func (d *Driver) closePartition(scope ownership.Scope, p int) {
 	}
 }
 
+// changeBatch collects the changes for one replica.
+type changeBatch struct {
+	changesItem
+	bytes int // of the states
+}
+
+var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
+
 func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
-	batches := make(map[ownership.ID]*changesItem)
-	sizes := make(map[ownership.ID]int)
-	enqueue := func(id ownership.ID) {
+	batches := make(map[ownership.ID]*changeBatch)
+	enqueue := func(id ownership.ID, b *changeBatch) {
 		if s := d.replicaStream(r, scope, id); s != nil {
-			d.enqueue(s, batches[id])
+			d.enqueue(s, &b.changesItem) // which encodes it at once
 		}
 		delete(batches, id)
-		delete(sizes, id)
+		clear(b.Changes)
+		b.Changes, b.bytes = b.Changes[:0], 0
+		changeBatches.Put(b)
 	}
 	changed(func(p int, state []byte) {
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
-			if batches[id] == nil {
-				batches[id] = &changesItem{Scope: scope, Version: w.Version}
+			b := batches[id]
+			if b == nil {
+				b = changeBatches.Get().(*changeBatch)
+				b.Scope, b.Version, batches[id] = scope, w.Version, b
 			}
-			batches[id].Changes = append(batches[id].Changes, change{p, w.Term, state})
-			if sizes[id] += len(state); sizes[id] >= parcelBytes {
-				enqueue(id)
+			b.Changes = append(b.Changes, change{p, w.Term, state})
+			if b.bytes += len(state); b.bytes >= parcelBytes {
+				enqueue(id, b)
 			}
 		}
 	})
-	for id := range batches {
-		enqueue(id)
+	for id, b := range batches {
+		enqueue(id, b)
 	}
 }
 

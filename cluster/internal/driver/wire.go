@@ -2,6 +2,7 @@ package driver
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -179,6 +180,9 @@ type change struct {
 func (*changesItem) kind() itemKind { return kindChanges }
 
 func (w *changesItem) code(c *coder) {
+	if !c.reading {
+		c.out = slices.Grow(c.out, w.usualSize())
+	}
 	upTo(c, &w.Scope, ownership.Provisional)
 	codeVersion(c, &w.Version)
 	list(c, &w.Changes, func(c *coder, ch *change) {
@@ -186,6 +190,16 @@ func (w *changesItem) code(c *coder) {
 		number(c, &ch.Term)
 		c.bytes(&ch.State)
 	})
+}
+
+// usualSize estimates the bytes that code writes.
+func (w *changesItem) usualSize() int {
+	const perItem, perChange = 32, 6
+	size := perItem
+	for i := range w.Changes {
+		size += perChange + len(w.Changes[i].State)
+	}
+	return size
 }
 
 // requestItem asks a replica to confirm that it has what came before, and Mark on its disk.
