@@ -9,8 +9,12 @@ import (
 )
 
 const (
-	// perTurn is how many small requests each processor serves in a turn: 2 or 3 ms of work.
-	perTurn = 128
+	// perTurn is how many small requests each processor serves in a turn: about 1 ms of work.
+	// A forwarded check waits for a turn at its owner, and for another before its answer is read.
+	perTurn = 32
+	// minActive is how many small requests each processor may have active, whatever the deadline.
+	// As many more start after each maxDelay without room.
+	minActive = 128
 	// bytesPerRequest is how much of a batch takes about as long as a small request.
 	bytesPerRequest = 512
 	// activeCost is the time that an active request may add to the wait of the others on a busy
@@ -48,7 +52,7 @@ type waiter struct {
 }
 
 func newTurns(deadline time.Duration) *turns {
-	t := &turns{maxActive: max(int64(deadline/activeCost), perTurn)}
+	t := &turns{maxActive: max(int64(deadline/activeCost), minActive)}
 	t.reader, t.writer, _ = os.Pipe()
 	return t
 }
@@ -97,7 +101,7 @@ func (t *turns) awaitRoom() int64 {
 			return min(room, perTurn*processors)
 		}
 	}
-	return perTurn * processors
+	return minActive * processors
 }
 
 // next starts a turn of the given size, and reports whether requests are left for another.

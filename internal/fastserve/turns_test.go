@@ -70,17 +70,20 @@ func TestATurnWaitsForRoom(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, c := range []struct {
 		deadline, answerAfter, wantWait time.Duration
-		wantSize                        int64
+		answered, wantSize              int64
 	}{
-		{50 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 40},
-		{50 * time.Millisecond, time.Hour, maxDelay, perTurn},
-		{500 * time.Millisecond, time.Hour, 0, perTurn},
+		{50 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 10, 10},
+		{50 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 40, 32},
+		{time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 10, 10},
+		{50 * time.Millisecond, 10 * time.Millisecond, maxDelay, 7, 128},
+		{50 * time.Millisecond, time.Hour, maxDelay, 1, 128},
+		{500 * time.Millisecond, time.Hour, 0, 1, 32},
 	} {
 		turns := newTurns(c.deadline)
 		turns.close()
 		synctest.Test(t, func(t *testing.T) {
 			turns.active.Store(128)
-			defer time.AfterFunc(c.answerAfter, func() { turns.done(39 * bytesPerRequest) }).Stop()
+			defer time.AfterFunc(c.answerAfter, func() { turns.done(int(c.answered-1) * bytesPerRequest) }).Stop()
 			began := time.Now()
 			if size := turns.awaitRoom(); size != c.wantSize || (time.Since(began)-c.wantWait).Abs() > time.Millisecond {
 				t.Errorf("%+v: a turn of %d after %v", c, size, time.Since(began))

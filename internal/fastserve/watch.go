@@ -9,8 +9,9 @@ import (
 )
 
 // watchAfter is how long a handler waits before the server watches for its client to disconnect.
-// Watching takes a goroutine and system calls, which would double the cost of a quick request.
-const watchAfter = 5 * time.Millisecond
+// Watching takes a goroutine and system calls, which would double the cost of a quick request. It is
+// the default cluster deadline, so that checks that are slow from overload do not add to the load.
+const watchAfter = 50 * time.Millisecond
 
 // watchContext is the context of a connection's requests on the fast path. It ends when the
 // client disconnects while a handler is waiting, which shows by the handler's call to Done.
