@@ -18,6 +18,7 @@ func (c *conn) serveSlow(s *scanner) bool {
 	c.renewDeadlines(time.Now())
 	if s.hasTwoLengths() {
 		_, _ = io.WriteString(c.stream, badRequest)
+		c.linger()
 		return false
 	}
 	c.afterPost = s.request != nil && s.request.Method == http.MethodPost
@@ -28,7 +29,11 @@ func (c *conn) serveSlow(s *scanner) bool {
 		c.lend(l)
 	}
 	c.renewAt = time.Time{} // net/http has set its own deadlines
-	return l.answered && s.done()
+	if !s.done() {
+		c.linger()
+		return false
+	}
+	return l.answered
 }
 
 // lend gives lent to net/http as a new connection, and waits until net/http is done with it.
@@ -64,12 +69,7 @@ func (l *loan) Read(p []byte) (int, error) {
 func (*loan) Close() error { return nil }
 
 // CloseWrite is how net/http ends a connection whose client may still be sending.
-func (l *loan) CloseWrite() error {
-	if c, ok := l.Conn.(interface{ CloseWrite() error }); ok {
-		return c.CloseWrite()
-	}
-	return nil
-}
+func (l *loan) CloseWrite() error { return l.owner.closeWrite() }
 
 // secureLoan is a loan of a TLS connection.
 type secureLoan struct{ *loan }
