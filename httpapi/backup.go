@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -37,12 +38,16 @@ type transfer struct {
 	// contentType is sent with the first write.
 	contentType string
 	started     bool
+	// stalled is set if the body has paused for too long.
+	stalled bool
 }
 
 func (t *transfer) Read(b []byte) (int, error) {
 	t.setDeadlines(time.Now().Add(transferIdle)) // the first read may write 100 Continue
 	defer t.setDeadlines(time.Time{})
-	return t.body.Read(b)
+	n, err := t.body.Read(b)
+	t.stalled = t.stalled || errors.Is(err, os.ErrDeadlineExceeded)
+	return n, err
 }
 
 func (t *transfer) Write(b []byte) (int, error) {
@@ -126,6 +131,8 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil && stream.started:
 		send(restoreEvent{Problem: restoreProblem(err)})
+	case err != nil && stream.stalled:
+		writeProblem(w, newProblem(http.StatusBadRequest, "the backup stopped arriving for a minute, and nothing was restored: send it again"))
 	case err != nil:
 		writeProblem(w, restoreProblem(err))
 	case streaming:

@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
@@ -103,5 +105,15 @@ func TestBackupRoutes(t *testing.T) {
 				t.Errorf("the log has %s", &log)
 			}
 		})
+	}
+}
+
+func TestStalledRestoreIsABadRequest(t *testing.T) {
+	t.Parallel()
+	body := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(os.ErrDeadlineExceeded))
+	w := httptest.NewRecorder()
+	New(Options{Node: scriptedBackups{}, OpenAdmin: true}).Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/restore", body))
+	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "send it again") {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
