@@ -43,7 +43,11 @@ type transfer struct {
 }
 
 func (t *transfer) Read(b []byte) (int, error) {
-	t.setDeadlines(time.Now().Add(transferIdle)) // the first read may write 100 Continue
+	control, now := http.NewResponseController(t.w), time.Now()
+	_ = control.SetReadDeadline(now.Add(transferIdle))
+	// The first read may write 100 Continue. In HTTP/2 this deadline resets the stream, so it
+	// must leave time to answer a stalled read.
+	_ = control.SetWriteDeadline(now.Add(2 * transferIdle))
 	defer t.setDeadlines(time.Time{})
 	n, err := t.body.Read(b)
 	t.stalled = t.stalled || errors.Is(err, os.ErrDeadlineExceeded)

@@ -8,13 +8,14 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
+	"net/netip"
 	"strings"
 	"testing"
-	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -110,10 +111,33 @@ func TestBackupRoutes(t *testing.T) {
 
 func TestStalledRestoreIsABadRequest(t *testing.T) {
 	t.Parallel()
-	body := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(os.ErrDeadlineExceeded))
-	w := httptest.NewRecorder()
-	New(Options{Node: scriptedBackups{}, OpenAdmin: true}).Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/restore", body))
-	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "send it again") {
-		t.Errorf("%d %s", w.Code, w.Body)
+	for _, major := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			host, protocols := memnet.New(1).Host(netip.MustParseAddr("10.0.0.1")), new(http.Protocols)
+			protocols.SetHTTP1(major == 1)
+			protocols.SetUnencryptedHTTP2(major == 2)
+			listener, err := host.Listen(80)
+			if err != nil {
+				t.Fatal(err)
+			}
+			server := NewServer(New(Options{Node: scriptedBackups{}, OpenAdmin: true}).Handler(), slog.New(slog.DiscardHandler))
+			server.Protocols = protocols
+			go server.Serve(listener)
+			defer time.Sleep(time.Minute) // net/http lingers
+			defer server.Close()
+			body, w := io.Pipe()
+			defer w.Close()
+			go io.WriteString(w, "half")
+			client := &http.Client{Transport: &http.Transport{Protocols: protocols, DialContext: host.DialContext}}
+			response, err := client.Post("http://10.0.0.1/v1/restore", "application/octet-stream", body)
+			if err != nil {
+				t.Fatalf("HTTP/%d: %v", major, err)
+			}
+			defer response.Body.Close()
+			answer, _ := io.ReadAll(response.Body)
+			if response.ProtoMajor != major || response.StatusCode != http.StatusBadRequest || !strings.Contains(string(answer), "send it again") {
+				t.Errorf("%s %s %s", response.Proto, response.Status, answer)
+			}
+		})
 	}
 }
