@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -16,7 +17,7 @@ import (
 // transferIdle is how long a transfer may make no progress. It may take any time in all.
 const transferIdle = time.Minute
 
-var errTransferIdle = fmt.Errorf("nothing was transferred for %v", transferIdle)
+var errTransferIdle = fmt.Errorf("nothing was transferred for %v: check the node, the network and any pipe, and try again", transferIdle)
 
 // transfer sends a request whose body or answer may be large, and returns the body of an
 // answer of the wanted type. The other errors are those of do.
@@ -26,7 +27,7 @@ func (c *client) transfer(request *http.Request, want string) (io.ReadCloser, er
 	request = request.WithContext(ctx)
 	request.Header.Set("Accept", want)
 	if request.ContentLength != 0 {
-		request.Body = &watchedBody{request.Body, idle, func() {}}
+		request.Body = &watchedBody{request.Body, ctx, idle, func() {}}
 	}
 	end := func() {
 		idle.Stop()
@@ -34,10 +35,13 @@ func (c *client) transfer(request *http.Request, want string) (io.ReadCloser, er
 	}
 	response, err := http.DefaultClient.Do(request) //nolint:bodyclose // the caller closes it
 	if err != nil {
-		end()
+		defer end()
+		if stalled(ctx) {
+			return nil, &unreachableError{fmt.Sprintf("%s: %v", c.server, errTransferIdle)}
+		}
 		return nil, c.unreachable(err)
 	}
-	body := &watchedBody{response.Body, idle, end}
+	body := &watchedBody{response.Body, ctx, idle, end}
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	if response.StatusCode == http.StatusOK && kind == want {
 		return body, nil
@@ -57,16 +61,25 @@ func (c *client) transfer(request *http.Request, want string) (io.ReadCloser, er
 	return nil, c.newProblem(a)
 }
 
+// stalled reports whether a transfer was canceled for lack of progress. The errors of HTTP/2
+// do not tell.
+func stalled(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errTransferIdle) }
+
 // watchedBody restarts a timer at each read.
 type watchedBody struct {
 	io.ReadCloser
+	ctx    context.Context
 	idle   *time.Timer
 	closed func()
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {
 	b.idle.Reset(transferIdle)
-	return b.ReadCloser.Read(p)
+	n, err := b.ReadCloser.Read(p)
+	if errors.Is(err, context.Canceled) && stalled(b.ctx) {
+		err = errTransferIdle
+	}
+	return n, err
 }
 
 func (b *watchedBody) Close() error {
