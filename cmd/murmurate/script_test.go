@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/internal/leak"
+	"github.com/murmurate/murmurate/internal/race"
 )
 
 // TestMain makes the test binary stand in for the program in scripts, where
@@ -51,6 +53,12 @@ func TestScripts(t *testing.T) {
 			env.Values[processesKey{}] = processes{}
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // under the race detector, every command would sleep for a second
 			return nil
+		},
+		Condition: func(name string) (bool, error) {
+			if name != "race" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return race.Enabled, nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": exits, "node": node, "signal": signalNode, "logged": logged, "ended": ended,
