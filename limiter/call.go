@@ -146,6 +146,8 @@ type Call struct {
 	// that it can be settled within [ReceiptLife], or that a Settle is about. The
 	// Hold of what is confirmed has it too. Zero: the charge is final.
 	Receipt ReceiptID
+	// ID makes the call safe to repeat: see [CallID]. Zero: every call is charged.
+	ID CallID
 	// Charged is the cost that the charge to Settle had. Other calls have none.
 	Charged int64
 	// Loan is what a call that is [Call.Lendable] borrows or brings back. In others it

@@ -81,6 +81,9 @@ type Result struct {
 	// Cooling is set on a denial that has begun a cool-down, or falls into one.
 	// Contended is not set then.
 	Cooling bool
+	// Repeated is set on an admission that charged nothing, because an earlier call
+	// with the same [CallID] was admitted.
+	Repeated bool
 	// Source says where the answer came from.
 	Source Source
 	// Lent is the tokens that the call's [Loan] was given. They are not among Remaining.
