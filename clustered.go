@@ -29,6 +29,12 @@ func (n *Node) startClustered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.onClose("peer listener", func(context.Context) error {
+		if n.peers != nil {
+			return nil // the server has closed it
+		}
+		return listener.Close()
+	})
 	if o.Name == "" {
 		o.Name = o.defaultName(listener.Addr())
 	}
@@ -42,7 +48,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		return err
 	}
 	if err := n.checkIdentity(); err != nil {
-		return errors.Join(err, listener.Close())
+		return err
 	}
 	places, err := n.data.LastPlacement(self.Cluster)
 	if err != nil {
@@ -135,7 +141,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, kn
 		Logger:    n.options.Logger,
 	})
 	if err != nil {
-		return errors.Join(err, listener.Close())
+		return err
 	}
 	n.peers = peers
 	closing, served := make(chan struct{}), make(chan error, 1)

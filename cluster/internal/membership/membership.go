@@ -118,7 +118,7 @@ func Start(ctx context.Context, o Options) (*Membership, error) {
 	}
 	if err != nil {
 		cancel()
-		return nil, err
+		return nil, errors.Join(err, transport.Shutdown())
 	}
 	m.remember(o.Placement)
 	m.begin()
@@ -187,7 +187,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 	return m, nil
 }
 
-// startGossip hands transport to memberlist, or shuts it down on an error.
+// startGossip hands transport to memberlist.
 func (m *Membership) startGossip(transport memberlist.Transport) error {
 	config := gossipConfig(&m.o, m.table.self, m.addresses, transport)
 	d := delegate{m}
@@ -195,7 +195,7 @@ func (m *Membership) startGossip(transport memberlist.Transport) error {
 	config.Events = m.table
 	gossip, err := memberlist.Create(config)
 	if err != nil {
-		return fmt.Errorf("start gossip on %s: %w", m.addresses.bind, errors.Join(err, transport.Shutdown()))
+		return fmt.Errorf("start gossip on %s: %w", m.addresses.bind, err)
 	}
 	m.gossip = gossip
 	return nil
