@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -89,20 +88,9 @@ func TestAcceptanceLeaveAfterStall(t *testing.T) {
 	}
 }
 
-// throttle stops n2 for 80 ms of every 100 until the test ends, and returns
-// the other nodes.
+// throttle throttles n2 until the test ends, and returns the other nodes.
 func (c *trial) throttle() []*node {
-	process := c.nodes[1].cmd.Process
-	var running sync.WaitGroup
-	running.Go(func() {
-		for c.t.Context().Err() == nil {
-			_ = process.Signal(syscall.SIGSTOP)
-			time.Sleep(80 * time.Millisecond)
-			_ = process.Signal(syscall.SIGCONT)
-			time.Sleep(20 * time.Millisecond)
-		}
-	})
-	c.t.Cleanup(running.Wait)
+	throttle(c.t, c.nodes[1])
 	return slices.Delete(slices.Clone(c.nodes), 1, 2)
 }
 

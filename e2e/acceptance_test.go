@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -38,8 +39,9 @@ type trial struct {
 }
 
 type trialOptions struct {
-	size  int
-	disks bool
+	size   int
+	disks  bool
+	config string // the configuration file; empty for trialPolicies
 }
 
 // runTrial runs test with the nodes n1 to nN.
@@ -54,7 +56,7 @@ func newTrial(t *testing.T, o trialOptions) *trial {
 	if o.disks {
 		c.disks, policies = make(map[string]string), policies+trialQuota
 	}
-	args := configured(t, policies).args
+	args := configured(t, cmp.Or(o.config, policies)).args
 	c.fleet = &fleet{t: t, each: func(name string) setup {
 		if !o.disks {
 			return setup{args: args}
@@ -139,6 +141,18 @@ func (c *trial) take(n *node, policy, key string, cost int) answer {
 // verdicts counts answers.
 type verdicts struct{ calls, admitted, denied, unavailable int }
 
+func (v *verdicts) count(a answer) {
+	v.calls++
+	switch {
+	case a.Allowed:
+		v.admitted++
+	case a.Status >= 500 || a.Source == "fail_closed":
+		v.unavailable++
+	default:
+		v.denied++
+	}
+}
+
 func (v *verdicts) add(w verdicts) {
 	*v = verdicts{v.calls + w.calls, v.admitted + w.admitted, v.denied + w.denied, v.unavailable + w.unavailable}
 }
@@ -154,15 +168,7 @@ func (c *trial) ask(via []*node, policy string, keys []string, cost int, over ti
 			a := c.take(via[i%len(via)], policy, key, cost)
 			mu.Lock()
 			defer mu.Unlock()
-			v.calls++
-			switch {
-			case a.Allowed:
-				v.admitted++
-			case a.Status >= 500:
-				v.unavailable++
-			default:
-				v.denied++
-			}
+			v.count(a)
 		})
 		if over == 0 {
 			calls.Wait()

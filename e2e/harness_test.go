@@ -26,7 +26,8 @@ import (
 // patience bounds every wait for something that must happen in the end.
 const patience = 30 * time.Second
 
-var program string // the built binary
+// program is the binary under test: built from this tree, unless E2E_PROGRAM names another.
+var program string
 
 func TestMain(m *testing.M) {
 	if seed := os.Getenv(holderJoins); seed != "" { // see TestKilledHolder
@@ -42,6 +43,9 @@ func build(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
+	if program = os.Getenv("E2E_PROGRAM"); program != "" {
+		return m.Run()
+	}
 	program = filepath.Join(dir, "murmurate")
 	out, err := exec.Command("go", "build", "-o", program, "../cmd/murmurate").CombinedOutput()
 	if err != nil {
@@ -316,6 +320,8 @@ type answer struct {
 	Remaining    int64  `json:"remaining"`
 	RetryAfterMS int64  `json:"retry_after_ms"`
 	Source       string `json:"source"`
+	Lease        string `json:"lease"`
+	Receipt      string `json:"receipt"`
 	Elapsed      time.Duration
 }
 
@@ -323,9 +329,12 @@ var errNoDecision = errors.New("no decision")
 
 // check posts one check. Errors are the connection's, or an answer that is
 // no decision.
-func check(addr, body string) (answer, error) {
+func check(addr, body string) (answer, error) { return send(addr, "/v1/check", body) }
+
+// send is check for any route that answers with a decision.
+func send(addr, path, body string) (answer, error) {
 	began := time.Now()
-	req, err := http.NewRequestWithContext(context.Background(), http.MethodPost, "http://"+addr+"/v1/check", strings.NewReader(body))
+	req, err := http.NewRequestWithContext(context.Background(), http.MethodPost, "http://"+addr+path, strings.NewReader(body))
 	if err != nil {
 		return answer{}, err
 	}

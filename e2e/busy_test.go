@@ -1,0 +1,267 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const busyPolicies = `policies:
+  - name: login
+    limits: [{algorithm: sliding_log, rate: 5/min}]
+  - name: slots
+    limits: [{algorithm: concurrency, count: 3, ttl: 5m}]
+  - name: api
+    limits: [{algorithm: fixed_window, rate: 100/min, align: first}]
+  - name: quota
+    limits: [{algorithm: quota, rate: 100/year}]
+  - name: conserve
+    on_cut: conserve
+    limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]
+`
+
+// throttledFor is about how long the callers of a throttled cluster keep calling.
+const throttledFor = 6 * time.Second
+
+// A cluster whose nodes are all alive is exact, however slow they are.
+func TestBusyOneNodeThrottled(t *testing.T)  { throttledIsExact(t, 1) }
+func TestBusyAllNodesThrottled(t *testing.T) { throttledIsExact(t, 3) }
+
+func throttledIsExact(t *testing.T, throttled int) {
+	c, groups := callThrottled(t, "", throttled)
+	for _, g := range groups {
+		t.Run(g.name, func(t *testing.T) {
+			t.Log(g)
+			g.requireExact(t)
+		})
+	}
+	c.requireCharged(groups...)
+}
+
+// With a deadline that throttled nodes miss, calls may be refused or decided from a share.
+// Afterwards each key is charged what its callers saw admitted.
+func TestBusyOneNodeThrottledWithDeadline(t *testing.T)  { throttledIsCorrected(t, 1) }
+func TestBusyAllNodesThrottledWithDeadline(t *testing.T) { throttledIsCorrected(t, 3) }
+
+func throttledIsCorrected(t *testing.T, throttled int) {
+	c, groups := callThrottled(t, "cluster: {deadline: 50ms}\n", throttled)
+	late := 0
+	for _, g := range groups {
+		t.Log(g)
+		late += g.inexact
+		for key, v := range g.byKey {
+			if (g.policy == "quota" || g.policy == "conserve") && v.admitted > g.limit {
+				t.Errorf("%s: %s was admitted %d times, want at most %d", g.name, key, v.admitted, g.limit)
+			}
+		}
+	}
+	if late == 0 {
+		t.Error("no call missed the deadline, so there was nothing to correct")
+	}
+	c.requireCharged(groups...)
+}
+
+// callThrottled starts three nodes and throttles some of them while several groups of
+// callers call all three. The throttling has ended when it returns.
+func callThrottled(t *testing.T, settings string, throttled int) (*trial, []*callers) {
+	busy(t)
+	t.Parallel()
+	c := newTrial(t, trialOptions{size: 3, disks: true, config: settings + busyPolicies})
+	// A full counter hides a wrong charge, so each limit of 100 also has light users.
+	groups := []*callers{
+		c.callers("logins", "login", 5, 20, 3),
+		c.callers("workers", "slots", 3, 1, 100),
+		c.callers("abusers", "api", 100, 1, 250),
+		c.callers("light users", "api", 100, 1, 40),
+		c.callers("quota", "quota", 100, 1, 130),
+		c.callers("light quota", "quota", 100, 1, 40),
+		c.callers("conserve", "conserve", 100, 1, 130),
+		c.callers("light conserve", "conserve", 100, 1, 40),
+	}
+	stop := throttle(t, c.nodes[:throttled]...)
+	defer stop()
+	var running sync.WaitGroup
+	for _, g := range groups {
+		running.Go(func() { g.run(c, throttledFor) })
+	}
+	running.Wait()
+	return c, groups
+}
+
+// callers is a group of users of one policy, and the answers that they got.
+type callers struct {
+	name, policy string
+	limit        int
+	keys         []string
+	callsPerKey  int
+
+	mu      sync.Mutex
+	byKey   map[string]verdicts
+	sources map[string]int
+	inexact int // answers that were not an owner's decision
+	slowest time.Duration
+}
+
+// callers returns a group with keysPerOwner new keys on each node.
+func (c *trial) callers(name, policy string, limit, keysPerOwner, callsPerKey int) *callers {
+	g := &callers{name: name, policy: policy, limit: limit, callsPerKey: callsPerKey}
+	for _, owner := range c.nodes {
+		g.keys = append(g.keys, c.keysOwnedBy(owner, policy, keysPerOwner)...)
+	}
+	return g
+}
+
+// keysOwnedBy returns n new keys of a policy that the node owns.
+func (c *trial) keysOwnedBy(owner *node, policy string, n int) (keys []string) {
+	c.t.Helper()
+	for tries := 0; len(keys) < n; tries++ {
+		if tries > 200*n {
+			c.t.Fatalf("%s owns %d of %d keys", owner.name, len(keys), tries)
+		}
+		key := c.freshKeys(1)[0]
+		if owner.statusOf("?policy="+policy+"&key="+key).Owner == owner.name {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// run spreads each key's calls over random nodes and evenly over the given time. The checks
+// of a key may overlap. A worker releases its slot before it acquires the next, so it
+// makes fewer calls if they are slow.
+func (g *callers) run(c *trial, over time.Duration) {
+	var running sync.WaitGroup
+	began, interval := time.Now(), over/time.Duration(g.callsPerKey)
+	for k, key := range g.keys {
+		running.Go(func() {
+			rng := rand.New(rand.NewPCG(uint64(k), 0))
+			offset := interval * time.Duration(k) / time.Duration(len(g.keys))
+			for i := range g.callsPerKey {
+				time.Sleep(time.Until(began.Add(offset + interval*time.Duration(i))))
+				n := c.nodes[rng.IntN(len(c.nodes))]
+				if g.policy != "slots" {
+					running.Go(func() { g.record(key, c.take(n, g.policy, key, 1)) })
+				} else if time.Since(began) < over {
+					g.record(key, c.work(n, key))
+				}
+			}
+		})
+	}
+	running.Wait()
+}
+
+// work acquires a slot at a node, and releases it there.
+func (c *trial) work(n *node, key string) answer {
+	a, err := send(n.http, "/v1/acquire", fmt.Sprintf(`{"policy":"slots","key":%q}`, key))
+	if err != nil && a.Status != http.StatusServiceUnavailable {
+		c.t.Errorf("acquire at %s: %v", n.name, err)
+	}
+	if a.Allowed {
+		if _, err := send(n.http, "/v1/release", fmt.Sprintf(`{"lease":%q}`, a.Lease)); err != nil {
+			c.t.Errorf("release at %s: %v", n.name, err)
+		}
+	}
+	return a
+}
+
+func (g *callers) record(key string, a answer) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.byKey == nil {
+		g.byKey, g.sources = make(map[string]verdicts), make(map[string]int)
+	}
+	v := g.byKey[key]
+	v.count(a)
+	g.byKey[key] = v
+	g.sources[a.Source]++
+	if !a.exact() {
+		g.inexact++
+	}
+	g.slowest = max(g.slowest, a.Elapsed)
+}
+
+func (g *callers) String() string {
+	var all verdicts
+	var admitted []int
+	for _, v := range g.byKey {
+		all.add(v)
+		admitted = append(admitted, v.admitted)
+	}
+	return fmt.Sprintf("%s: %d calls, %.0f%% denied, %.0f%% unavailable; %d to %d admitted per key; decided by %v; slowest %v",
+		g.name, all.calls, percent(all.denied, all.calls), percent(all.unavailable, all.calls),
+		slices.Min(admitted), slices.Max(admitted), g.sources, g.slowest.Round(time.Millisecond))
+}
+
+// requireExact requires that no call failed, and that each key was admitted up to its limit.
+func (g *callers) requireExact(t *testing.T) {
+	t.Helper()
+	var wrong []string
+	for _, key := range slices.Sorted(maps.Keys(g.byKey)) {
+		v := g.byKey[key]
+		want := min(v.calls, g.limit)
+		if g.policy == "slots" {
+			want = v.calls
+		}
+		if v.admitted != want || v.unavailable > 0 {
+			wrong = append(wrong, fmt.Sprintf("%s: %d admitted and %d unavailable, want %d and 0", key, v.admitted, v.unavailable, want))
+		}
+	}
+	if len(wrong) > 0 {
+		t.Errorf("%s: %d of %d keys are wrong:\n%s", g.name, len(wrong), len(g.byKey), firstLines(wrong))
+	}
+}
+
+// requireCharged requires that the owners come to count what the callers saw admitted, and
+// no slot, and that this is still so a second later.
+func (c *trial) requireCharged(groups ...*callers) {
+	c.t.Helper()
+	wrong := c.mischarged(groups)
+	for end := time.Now().Add(healsWithin); len(wrong) > 0 && time.Now().Before(end); wrong = c.mischarged(groups) {
+		time.Sleep(200 * time.Millisecond)
+	}
+	if len(wrong) == 0 {
+		time.Sleep(time.Second)
+		wrong = c.mischarged(groups)
+	}
+	for _, name := range slices.Sorted(maps.Keys(wrong)) {
+		c.t.Errorf("%s: %d keys have a wrong count:\n%s", name, len(wrong[name]), firstLines(wrong[name]))
+	}
+}
+
+// mischarged describes the keys whose count is wrong, by the name of their group.
+func (c *trial) mischarged(groups []*callers) map[string][]string {
+	wrong := make(map[string][]string)
+	for _, g := range groups {
+		for _, key := range slices.Sorted(maps.Keys(g.byKey)) {
+			admitted := g.byKey[key].admitted
+			want := min(admitted, g.limit)
+			if g.policy == "slots" {
+				want = 0
+			}
+			if got := c.nodes[0].charged(g.policy, key); got != want {
+				wrong[g.name] = append(wrong[g.name], fmt.Sprintf("%s: %d admitted, %d charged, want %d", key, admitted, got, want))
+			}
+		}
+	}
+	return wrong
+}
+
+// charged returns what a key's owner counts for it, up to the limit. It is -1 if the owner
+// did not answer.
+func (n *node) charged(policy, key string) int {
+	n.t.Helper()
+	var d struct{ Limits []struct{ Used *int } }
+	if json.Unmarshal(n.get("/v1/keys/"+policy+"/"+key), &d) != nil || len(d.Limits) == 0 || d.Limits[0].Used == nil {
+		return -1
+	}
+	return *d.Limits[0].Used
+}
+
+func firstLines(lines []string) string { return strings.Join(lines[:min(len(lines), 6)], "\n") }

@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"cmp"
+	"flag"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+var throttleSeed = flag.Uint64("throttle-seed", 0, "seed of the stops of throttled nodes; 0 picks one")
+
+// busy skips a test of a busy machine unless E2E_BUSY is set. These tests starve nodes of
+// CPU by a measured amount, so .ci/run runs them in a step of their own. Their names start
+// with TestBusy. Those that do not burn CPU also call t.Parallel.
+func busy(t *testing.T) {
+	t.Helper()
+	if os.Getenv("E2E_BUSY") == "" {
+		t.Skip("set E2E_BUSY to run")
+	}
+}
+
+// throttle stops each node for 60 to 80 ms of every 100 ms, as a tight CPU limit does,
+// until stop is called or the test ends. Each node has its own phase.
+func throttle(t *testing.T, nodes ...*node) (stop func()) {
+	t.Helper()
+	return throttleWithSeed(t, cmp.Or(*throttleSeed, 1+rand.Uint64N(1e9)), nodes...)
+}
+
+func throttleWithSeed(t *testing.T, seed uint64, nodes ...*node) (stop func()) {
+	t.Helper()
+	const period, least, most = 100 * time.Millisecond, 60 * time.Millisecond, 80 * time.Millisecond
+	stopped := make(chan struct{})
+	longest := make([]time.Duration, len(nodes))
+	var running sync.WaitGroup
+	for i, n := range nodes {
+		rng := rand.New(rand.NewPCG(seed, uint64(i)))
+		upTo := func(d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
+		running.Go(func() {
+			for runs := upTo(period); ; {
+				select {
+				case <-stopped:
+					return
+				case <-time.After(runs):
+				}
+				pause, began := least+upTo(most-least), time.Now()
+				_ = n.cmd.Process.Signal(syscall.SIGSTOP) // fails only if the node has ended
+				time.Sleep(pause)
+				_ = n.cmd.Process.Signal(syscall.SIGCONT)
+				runs, longest[i] = period-pause, max(longest[i], time.Since(began))
+			}
+		})
+	}
+	stop = sync.OnceFunc(func() {
+		close(stopped)
+		running.Wait()
+		// A stop far above 80 ms means that the test itself was short of CPU.
+		t.Logf("throttled with seed %d; the longest stop took %v", seed, slices.Max(longest).Round(time.Millisecond))
+	})
+	t.Cleanup(stop)
+	return stop
+}
