@@ -71,7 +71,7 @@ cluster:
     cert: ""                # PEM files of your own for peer connections, all three; "" derives certificates from secret
     key: ""
     ca: ""
-  deadline: 50ms            # how long a check may wait for another node (1ms to 10s) before on_unreachable applies
+  deadline: 0s              # a hard bound on the wait for another node (1ms to 10s); 0s waits up to 800ms for a live one
   standby: true             # nodes replicate counters and take over from a failed node
   token_leases: true        # borrow tokens of hot buckets, and admit from them without a hop
   denied_cache: true        # cache denials from other nodes for up to a second

@@ -77,7 +77,7 @@ func (f facts) compare(t *testing.T, name string) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimSpace(line); !f[line] {
+			if line = strings.TrimSpace(line); !f[line] && !f[changedFacts[line]] {
 				t.Errorf("%s: no longer true: %s", file, line)
 			}
 		}

@@ -150,7 +150,8 @@ type Cluster struct {
 	// TLS are the operator's own certificates for peer connections. The zero
 	// value uses certificates derived from Secret.
 	TLS PeerTLS `yaml:"tls"`
-	// Deadline bounds a check that has to ask another node.
+	// Deadline is a hard bound on a check's wait for another node or a disk. 0 means
+	// not set: a check waits up to 800 ms for one that is alive.
 	Deadline time.Duration `yaml:"deadline"`
 	// Standby has nodes keep copies of each other's counters.
 	Standby bool `yaml:"standby"`
@@ -216,7 +217,6 @@ func Default() *Config {
 			Join:        []string{},
 			Label:       "murmurate",
 			Role:        "owner",
-			Deadline:    50 * time.Millisecond,
 			Standby:     true,
 			TokenLeases: true,
 			DeniedCache: true,

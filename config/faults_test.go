@@ -140,7 +140,7 @@ func TestBadFiles(t *testing.T) {
 		{"no retry_after", "http: {retry_after: ''}\n", []string{`1: http.retry_after: must be seconds or date, got ""`}},
 		{"bounds", "limiter: {max_keys: 2G}\ncluster:\n  deadline: 1us\n  label: ''\n", []string{
 			"1: limiter.max_keys: must be 1 to 1000000000",
-			"3: cluster.deadline: must be 1ms to 10s, got 1µs",
+			"3: cluster.deadline: must be 1ms to 10s, or 0s for the default, got 1µs",
 			"4: cluster.label: must have 1 to 255 bytes, got 0"}},
 		{"numbers beyond counting", `limiter: {max_keys: 99999999999999999999}
 policies:

@@ -122,7 +122,7 @@ var settingFields = map[string]about{
 	"Cluster.identity_key": {text: "The secret from which key fingerprints derive. Use the same value, of at least 16 bytes, on every node. If empty, secret is used. To keep counters when you change secret, first set this to the output of murmurate config identity-key."},
 	"Cluster.insecure":     {text: "Allows non-loopback gossip and peer addresses without a secret. Use it only on a trusted network."},
 	"Cluster.tls":          {text: "Your own certificates for peer connections. Set all three files, or none to derive certificates from cluster.secret. Switching between the two needs a restart."},
-	"Cluster.deadline":     {text: "How long a check may wait for another node before its policy's on_unreachable applies: 1ms to 10s.", pattern: durationPattern},
+	"Cluster.deadline":     {text: "A hard bound on a check's wait for another node or a disk, after which its policy's on_unreachable applies: 1ms to 10s. 0s means not set: a check waits up to 800ms for a node that is alive, and stops waiting when that node is known to be down.", pattern: durationPattern},
 	"Cluster.token_leases": {text: "Whether this node borrows tokens from busy buckets on other nodes, to admit requests without a network hop. The limit stays exact."},
 	"Cluster.denied_cache": {text: "Whether this node caches denials from other nodes for up to a second. A reset through another node can take that long to apply."},
 	"Cluster.standby":      {text: "Whether nodes replicate counters and take over from a failed node. Use the same value on every node. If false, a crash loses that node's counters."},

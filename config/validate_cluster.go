@@ -23,8 +23,8 @@ func (v *validator) cluster() {
 	if len(c.Label) < 1 || len(c.Label) > maxLabel {
 		v.report("cluster.label", "must have 1 to %d bytes, got %d", maxLabel, len(c.Label))
 	}
-	if c.Deadline < minDeadline || c.Deadline > maxDeadline {
-		v.report("cluster.deadline", "must be %v to %v, got %v", minDeadline, maxDeadline, c.Deadline)
+	if c.Deadline != 0 && (c.Deadline < minDeadline || c.Deadline > maxDeadline) {
+		v.report("cluster.deadline", "must be %v to %v, or 0s for the default, got %v", minDeadline, maxDeadline, c.Deadline)
 	}
 	if c.EvictAfter < minEvictAfter {
 		v.report("cluster.evict_after", "must be at least %v, got %v", minEvictAfter, c.EvictAfter)

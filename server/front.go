@@ -29,7 +29,7 @@ type front struct {
 	running   sync.WaitGroup
 	failed    chan error // delivers the first listener that broke
 	log       *slog.Logger
-	deadline  time.Duration // cluster.deadline
+	deadline  time.Duration // cluster.deadline; 0 if it is not set
 }
 
 // newFront divides the file descriptors for clients among HTTP and that many services.

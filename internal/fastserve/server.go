@@ -25,7 +25,7 @@ type Options struct {
 	// Limiter caps the connections.
 	Limiter *connlimit.Limiter
 	// Deadline is how long a handler may wait for a peer. The shorter it is, the fewer hot
-	// requests are served at once.
+	// requests are served at once. 0 serves as many as 50 ms does, which is the minimum.
 	Deadline time.Duration
 	// Hot reports whether a request for path may take the fast path. bodyPending means
 	// that the fast path would wait for the rest of the body before it calls the handler.

@@ -18,7 +18,7 @@ const (
 	// bytesPerRequest is how much of a batch takes about as long as a small request.
 	bytesPerRequest = 512
 	// activeCost is the time that an active request may add to the wait of the others on a busy
-	// processor. It makes 128 requests fit in the default deadline of 50 ms.
+	// processor. It makes 128 requests fit in 50 ms.
 	activeCost = 390 * time.Microsecond
 	// maxDelay bounds the wait for room, so that a silent peer cannot stop the other requests.
 	maxDelay = 50 * time.Millisecond
