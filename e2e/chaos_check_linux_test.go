@@ -97,6 +97,7 @@ type chaosFault struct {
 	factor               float64
 	killed               int
 	split                bool
+	slow                 bool // all nodes stayed alive and connected
 }
 
 func (f *chaosFault) String() string { return f.kind + " at " + stamp(f.began) }
@@ -129,6 +130,7 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 // check adds the violations of these rules to r, and returns a summary:
 //
 //   - A live node answers every check of an ordinary limit, and admits a key's first.
+//   - No quota check fails because nodes are throttled.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
 //
@@ -179,8 +181,11 @@ func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 		switch {
 		case c.failed() && c.live:
 			failed++
+			faults := r.faultsDuring(c.sent, c.done)
 			if policy == "login" || policy == "available" {
-				r.violate("ordinary check failed", "%v, during %v", c, r.faultsDuring(c.sent, c.done))
+				r.violate("ordinary check failed", "%v, during %v", c, faults)
+			} else if len(faults) == 1 && faults[0].slow && policy != "conserve" {
+				r.violate("quota check failed on slow nodes", "%v, during %v", c, faults)
 			}
 		case c.allowed:
 			admitted++
@@ -195,7 +200,8 @@ func (r *chaosRecord) checkCalls(b *strings.Builder, policy string) {
 	if calls > 0 && admitted == 0 {
 		r.violate("nothing admitted", "%s: none of %d checks", policy, calls)
 	}
-	fmt.Fprintf(b, "%-10s %8d %8d %8d %14d %16s %9v\n", policy, calls, admitted, shared, failed,
+	fmt.Fprintf(b, "%-10s %8d %8d %8d %14s %16s %9v\n", policy, calls, admitted, shared,
+		fmt.Sprintf("%d, %.1f%%", failed, percent(failed, max(calls, 1))),
 		fmt.Sprintf("%d of %d", first-firstDenied, first), slowest.Round(time.Millisecond))
 }
 

@@ -16,6 +16,9 @@ var chaosFaults = map[string]func(*chaos){
 	"kill-many":      func(c *chaos) { c.crash(2+c.rng.IntN(len(c.running)-1), keepDisk) },
 	"hiccup":         func(c *chaos) { c.stall(c.between(50*time.Millisecond, 600*time.Millisecond)) },
 	"stall":          func(c *chaos) { c.stall(c.between(time.Second, 8*time.Second)) },
+	"throttle-one":   func(c *chaos) { c.throttle(1) },
+	"throttle-all":   func(c *chaos) { c.throttle(len(c.running)) },
+	"stop-many":      (*chaos).stopMany,
 	"scale":          (*chaos).scale,
 	"split-two":      func(c *chaos) { c.split(twoWayFactor, 2) },
 	"split-three":    func(c *chaos) { c.split(sharesFactor, 3) },
@@ -79,6 +82,32 @@ func (c *chaos) stall(d time.Duration) {
 	c.mu.Lock()
 	p.stalled, p.resumed = false, time.Now()
 	c.mu.Unlock()
+}
+
+// throttle slows count processes down for a while. All stay alive, so limits stay exact.
+func (c *chaos) throttle(count int) {
+	c.fault.factor, c.fault.slow = exactFactor, true
+	var nodes []*node
+	d := c.between(3*time.Second, 10*time.Second)
+	for _, p := range shuffled(c.rng, c.running)[:count] {
+		c.note("throttle %s for %v", p.id, d)
+		nodes = append(nodes, p.node)
+	}
+	stop := throttleWithSeed(c.t, c.rng.Uint64(), nodes...)
+	time.Sleep(d)
+	stop()
+}
+
+// stopMany sends SIGTERM to at least two processes at once, and leaves at least one.
+// It then starts as many new ones.
+func (c *chaos) stopMany() {
+	c.fault.factor = exactFactor
+	count := 2 + c.rng.IntN(len(c.running)-2)
+	c.terminate(syscall.SIGTERM, shuffled(c.rng, c.running)[:count]...)
+	time.Sleep(c.between(0, 4*time.Second))
+	for range count {
+		c.launch("", "")
+	}
 }
 
 // scale goes to another size, one node at a time.

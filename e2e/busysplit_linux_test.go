@@ -1,0 +1,81 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// newSplitTrial starts three nodes on a bridge. isolate cuts n3 off, and heal ends that.
+func newSplitTrial(t *testing.T, config string) (c *trial, isolate, heal func()) {
+	t.Helper()
+	b := newBridged(t, 3, setup{args: configured(t, config).args})
+	time.Sleep(2 * time.Second) // as in newTrial
+	majority, minority := b.nodes[:2], b.nodes[2:]
+	isolate = func() { b.drop(t, slices.Concat(between(majority, minority), between(minority, majority))...) }
+	heal = func() { b.drop(t); b.agree() }
+	return &trial{fleet: b.fleet}, isolate, heal
+}
+
+// A debt that a node records while it is cut off causes the same wait as one that the
+// owner records.
+func TestBusyDebtOutlivesSplit(t *testing.T) {
+	busy(t)
+	t.Parallel()
+	c, isolate, heal := newSplitTrial(t, "policies: [{name: tokens, limits: [{algorithm: token_bucket, rate: 900/h}]}]\n")
+	owner, cutOff := c.nodes[0], c.nodes[2]
+	keys := c.keysOwnedBy(owner, "tokens", 2)
+	settle := func(n *node, key, source string) {
+		t.Helper()
+		a := n.check(fmt.Sprintf(`{"policy":"tokens","key":%q,"cost":10,"receipt":true}`, key))
+		if !a.Allowed || a.Source != source {
+			t.Fatalf("check at %s: %+v, want it admitted by the %s", n.name, a, source)
+		}
+		if status, got := n.post("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":9000}`, a.Receipt)); status != 200 {
+			t.Fatalf("settlement at %s: %d %v", n.name, status, got)
+		}
+	}
+	wait := func(key string) time.Duration {
+		return time.Duration(owner.check(fmt.Sprintf(`{"policy":"tokens","key":%q,"peek":true}`, key)).RetryAfterMS) * time.Millisecond
+	}
+	began := time.Now()
+	settle(owner, keys[0], "owner")
+	isolate()
+	cutOff.eventually("notice the split", func() bool { return cutOff.active() == 1 })
+	settle(cutOff, keys[1], "share")
+	heal()
+	for end := time.Now().Add(healsWithin); wait(keys[1]) < 8*time.Hour && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	time.Sleep(time.Second) // a second charge would show
+	// The second debt began to drain later than the first.
+	want, got := wait(keys[0]), wait(keys[1])
+	c.require(want > 8*time.Hour && (got-want).Abs() <= time.Since(began), "the wait is %v, and %v without the split", got, want)
+}
+
+// A share admits 20 calls, of which the first was sent into a split and the others were
+// never sent. The owner is charged all of them.
+func TestBusyShareIsCharged(t *testing.T) {
+	busy(t)
+	t.Parallel()
+	c, isolate, heal := newSplitTrial(t, trialPolicies)
+	cutOff := c.nodes[2]
+	g := &callers{name: "share", policy: "daily", limit: trialLimit}
+	key := c.keysOwnedBy(c.nodes[0], g.policy, 1)[0]
+	isolate()
+	first := c.take(cutOff, g.policy, key, 1)
+	if first.Elapsed < 40*time.Millisecond {
+		t.Fatalf("the first call took %v, so it did not wait for the owner", first.Elapsed)
+	}
+	g.record(key, first)
+	cutOff.eventually("notice the split", func() bool { return cutOff.active() == 1 })
+	for range 19 {
+		g.record(key, c.take(cutOff, g.policy, key, 1))
+	}
+	if g.sources["share"] != 20 || g.byKey[key].admitted != 20 {
+		t.Fatalf("%v; want 20 admitted by the share", g)
+	}
+	heal()
+	c.requireCharged(g)
+}

@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// failover is what the callers of one node saw after their keys' owner failed.
+type failover struct {
+	longestWait time.Duration
+	decidedIn   time.Duration // from the failure to the first decision of another node; 0: none came
+}
+
+// TestLongFailover stops or kills one of three owners, and prints how long callers wait and
+// when another node decides its keys. It fails only if none does.
+func TestLongFailover(t *testing.T) {
+	long(t)
+	const rounds = 5
+	results := make(map[string][]failover)
+	for fault, signal := range map[string]syscall.Signal{"hung": syscall.SIGSTOP, "killed": syscall.SIGKILL} {
+		for range rounds {
+			t.Run(fault, func(t *testing.T) {
+				for asker, f := range measureFailover(t, signal) {
+					if f.decidedIn == 0 {
+						t.Errorf("%s: no other node decided", asker)
+						continue
+					}
+					row := fmt.Sprintf("%-7s %s", fault, asker)
+					results[row] = append(results[row], f)
+				}
+			})
+		}
+	}
+	fmt.Printf("median and maximum of %d rounds, in ms\nowner   asker   policy  longest wait  another decides\n", rounds)
+	for _, row := range slices.Sorted(maps.Keys(results)) {
+		var waits, decided []int64
+		for _, f := range results[row] {
+			waits, decided = append(waits, f.longestWait.Milliseconds()), append(decided, f.decidedIn.Milliseconds())
+		}
+		slices.Sort(waits)
+		slices.Sort(decided)
+		fmt.Printf("%s %6d %6d %9d %6d\n", row, waits[len(waits)/2], slices.Max(waits), decided[len(decided)/2], slices.Max(decided))
+	}
+}
+
+// measureFailover signals an owner. Another owner and a client then check its keys every
+// 10 ms. The results are by the asker's role and the policy.
+func measureFailover(t *testing.T, signal syscall.Signal) map[string]failover {
+	const interval, calls = 10 * time.Millisecond, 300
+	c := newTrial(t, trialOptions{size: 3, disks: true, config: busyPolicies})
+	victim, s := c.nodes[2], c.each("client")
+	s.name, s.env = "client", []string{"MURMURATE_CLUSTER_ROLE=client"}
+	s.args = append(s.args, "--join", c.nodes[0].gossip)
+	askers := map[string]*node{"owner": c.nodes[0], "client": start(t, s)}
+	askers["client"].await(askers["client"].ready, "become ready")
+	keys := make(map[string][]string)
+	for _, policy := range []string{"api", "quota"} {
+		keys[policy] = c.keysOwnedBy(victim, policy, 20)
+		for _, n := range askers {
+			n.eventually("reach the owner", func() bool { return c.take(n, policy, keys[policy][0], 1).Source == "owner" })
+		}
+	}
+	time.Sleep(time.Second) // for the client's join to settle
+
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	results := make(map[string]failover)
+	victim.signal(signal)
+	failed := time.Now()
+	for i := range calls {
+		time.Sleep(time.Until(failed.Add(interval * time.Duration(i+1))))
+		for role, n := range askers {
+			for policy, owned := range keys {
+				running.Go(func() {
+					a := c.take(n, policy, owned[i%len(owned)], 1)
+					mu.Lock()
+					defer mu.Unlock()
+					row := fmt.Sprintf("%-7s %-6s", role, policy)
+					f := results[row]
+					f.longestWait = max(f.longestWait, a.Elapsed)
+					if f.decidedIn == 0 && (a.Source == "standby" || a.Source == "owner") {
+						f.decidedIn = time.Since(failed)
+					}
+					results[row] = f
+				})
+			}
+		}
+	}
+	running.Wait()
+	return results
+}
