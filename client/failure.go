@@ -69,7 +69,7 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Un
 	switch {
 	case deny:
 		return policy.Deny
-	case r.OnUnreachable != nil && *r.OnUnreachable != policy.Local:
+	case r.OnUnreachable != nil && (*r.OnUnreachable == policy.Allow || *r.OnUnreachable == policy.Deny):
 		return *r.OnUnreachable
 	case c.options.FailureMode == FailOpen:
 		return policy.Allow
@@ -78,7 +78,8 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Un
 	case r.OnUnreachable == nil && plan != nil:
 		mode = plan.OnUnreachable()
 	}
-	if mode == policy.Deny || mode == policy.Local && plan != nil && plan.Durable() {
+	// A client has no share, and no disk on which to record a durable limit's usage.
+	if mode == policy.Deny || mode != policy.Allow && plan != nil && plan.Durable() {
 		return policy.Deny
 	}
 	return policy.Allow

@@ -41,8 +41,8 @@ type FailureMode uint8
 
 const (
 	// FailByPolicy denies if a policy that applies has on_unreachable: deny, or has the mode
-	// local and a durable limit. It admits other requests, and all of them until the client
-	// has loaded the policies.
+	// local or share and a durable limit. It admits other requests, and all of them until the
+	// client has loaded the policies.
 	FailByPolicy FailureMode = iota
 	// FailOpen admits, with the source limiter.SourceFailOpen.
 	FailOpen

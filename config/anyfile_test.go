@@ -69,7 +69,7 @@ var anyPolicy = map[string][]any{
 	"exempt":         {[]any{map[string]any{"cidr": "10.0.0.0/8"}, map[string]any{"path": "/static/**", "method": []string{"GET"}}}},
 	"cost":           {1, "1", map[string]any{"default": 2}, map[string]any{"by_method": []any{map[string]any{"method": "POST", "cost": 2}}, "attr": "units"}},
 	"shadow":         {true, false},
-	"on_unreachable": {"local", "allow", "deny"},
+	"on_unreachable": {"local", "share", "allow", "deny"},
 	"on_cut":         {"available", "conserve"},
 	"deny_status":    {400, 503, "599"},
 }

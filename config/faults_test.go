@@ -111,7 +111,7 @@ func TestBadFiles(t *testing.T) {
 		{"alias of itself", "http: &a\n  tls: *a\n", []string{"2: the alias *a is inside its own anchor: write the value out"}},
 		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir, zone"}},
 		{"merge beside other settings", "policies:\n- &a {name: a, limits: [{algorithm: sliding_log, rate: 5/s}]}\n- {<<: *a, name: b, on_unreachable: x}\n", []string{
-			`3: policies[1].on_unreachable: must be local, allow or deny, got "x"`}},
+			`3: policies[1].on_unreachable: must be local, share, allow or deny, got "x"`}},
 		{"tag", "limiter: {max_keys: !size \"5\"}\n", []string{"1: this YAML tag is not supported: remove it, or quote a value that begins with !"}},
 
 		// Values
@@ -235,7 +235,7 @@ policies:
 			`2: policies[0].name: must be a letter followed by at most 63 letters, digits, '_', '.' or '-', got "a b"`,
 			"3: policies[0].limits: a policy needs at least one limit",
 			"5: policies[1].cost.default: must be at least 1, got 0",
-			`6: policies[1].on_unreachable: must be local, allow or deny, got "dney" (did you mean "deny"?)`,
+			`6: policies[1].on_unreachable: must be local, share, allow or deny, got "dney" (did you mean "deny"?)`,
 			`9: policies[1].limits[0].algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota, got "token_bukcet" (did you mean "token_bucket"?)`,
 			`11: policies[1].limits[1].name: "x" is already the name of another limit of this policy`,
 			`13: policies[1].limits[1].rate: the period "m" could be a minute or a month: write min or month`,

@@ -28,7 +28,7 @@ type Policy struct {
 	// Cooldown keeps a key denied that was denied once. The file may have the
 	// duration alone.
 	Cooldown policy.Cooldown `yaml:"cooldown,omitempty" short:"for"`
-	// OnUnreachable is local, allow or deny. Empty: local.
+	// OnUnreachable is local, share, allow or deny. Empty: local.
 	OnUnreachable string `yaml:"on_unreachable,omitempty"`
 	// OnCut is available or conserve. Empty: available.
 	OnCut string `yaml:"on_cut,omitempty"`

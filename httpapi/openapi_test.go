@@ -124,7 +124,7 @@ func TestOpenAPIListsWhatThereIs(t *testing.T) {
 		{"source", property("Decision", "source").Enum, sources},
 		{"unit", property("LimitFields", "unit").Enum, units},
 		{"unit of an answer", property("LimitResult", "unit").Enum, append(units, limiter.ConcurrentRequests.String())},
-		{"on_unreachable", property("Policy", "on_unreachable").Enum, []any{policy.Local.String(), policy.Allow.String(), policy.Deny.String()}},
+		{"on_unreachable", property("Policy", "on_unreachable").Enum, []any{policy.Local.String(), policy.Share.String(), policy.Allow.String(), policy.Deny.String()}},
 		{"on_cut", property("Policy", "on_cut").Enum, []any{policy.Available.String(), policy.Conserve.String()}},
 	} {
 		if !slices.Equal(list.got, list.want) {

@@ -64,7 +64,7 @@ func (s *settings) fault() string {
 	}
 	if s.mode != nil {
 		if _, known := policy.ParseUnreachable(s.mode.String()); !known {
-			return "WithFailureMode needs policy.Local, policy.Allow or policy.Deny"
+			return "WithFailureMode needs policy.Local, policy.Share, policy.Allow or policy.Deny"
 		}
 	}
 	if err := s.fields.Validate(); err != nil {

@@ -16,16 +16,20 @@ import (
 type Unreachable uint8
 
 const (
-	// Local spends from the asking node's own share of the limit. Nobody has one
-	// of a durable limit: a policy with such is Deny then.
+	// Local spends from the asking node's share of the limit. For a policy with a
+	// durable limit it means Deny.
 	Local Unreachable = iota
 	// Allow admits without counting.
 	Allow
 	// Deny refuses.
 	Deny
+	// Share is Local, but also for durable limits. The node stores what it admits in its data
+	// directory, and charges the owner later; if it cannot store it, Share means Deny.
+	// A policy cannot have both Share and [Conserve]. If a request combines them, Share means Local.
+	Share
 )
 
-var unreachableNames = []string{Local: "local", Allow: "allow", Deny: "deny"}
+var unreachableNames = []string{Local: "local", Allow: "allow", Deny: "deny", Share: "share"}
 
 // ParseUnreachable returns the mode with the given configuration name.
 func ParseUnreachable(name string) (Unreachable, bool) {
@@ -33,7 +37,7 @@ func ParseUnreachable(name string) (Unreachable, bool) {
 	return Unreachable(max(i, 0)), i >= 0
 }
 
-// String returns the configuration name: "local", "allow" or "deny".
+// String returns the configuration name: "local", "allow", "deny" or "share".
 func (u Unreachable) String() string {
 	if int(u) < len(unreachableNames) {
 		return unreachableNames[u]
@@ -148,6 +152,9 @@ func (p *Policy) baseFaults(fault faultFunc) {
 	}
 	if int(p.OnUnreachable) >= len(unreachableNames) {
 		fault("on_unreachable", "must be one of %s", strings.Join(unreachableNames, ", "))
+	}
+	if p.OnUnreachable == Share && p.OnCut == Conserve {
+		fault("on_unreachable", "share can exceed the limit, which on_cut: conserve forbids; remove one of the two")
 	}
 	if int(p.OnCut) >= len(cutNames) {
 		fault("on_cut", "must be one of %s", strings.Join(cutNames, ", "))

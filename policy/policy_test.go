@@ -88,12 +88,15 @@ func TestPolicyValidate(t *testing.T) {
 			`name: must be a letter followed by at most 63 letters, digits, '_', '.' or '-', got ""`,
 			"limits: a policy needs at least one limit",
 		}},
-		{"everything wrong", Policy{Name: "a b", Cost: Cost{Default: -1}, OnUnreachable: 3, OnCut: 2, Limits: []limiter.Limit{
+		{"share and conserve", Policy{Name: "a", OnUnreachable: Share, OnCut: Conserve, Limits: []limiter.Limit{limiter.PerHour(5)}}, []string{
+			"on_unreachable: share can exceed the limit, which on_cut: conserve forbids; remove one of the two",
+		}},
+		{"everything wrong", Policy{Name: "a b", Cost: Cost{Default: -1}, OnUnreachable: 4, OnCut: 2, Limits: []limiter.Limit{
 			perMinute("x", 1), perMinute("x", -1), perMinute("", 1),
 			{Name: "y", Period: time.Hour},
 		}}, []string{
 			`name: must be a letter followed by at most 63 letters, digits, '_', '.' or '-', got "a b"`,
-			"on_unreachable: must be one of local, allow, deny",
+			"on_unreachable: must be one of local, allow, deny, share",
 			"on_cut: must be one of available, conserve",
 			`limits[1].name: "x" is already the name of another limit of this policy`,
 			"limits[1].count: must be 0 to 1000000000000000",

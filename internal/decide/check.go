@@ -193,7 +193,7 @@ func mode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 	if r.OnUnreachable != nil {
 		m = *r.OnUnreachable
 	}
-	if m == policy.Local && a.Plan.Durable() {
+	if (m == policy.Local || m == policy.Share) && a.Plan.Durable() {
 		return policy.Deny
 	}
 	return m

@@ -35,7 +35,7 @@ func (e *Engine) failureMode(mode policy.Unreachable, cause error, s *scratch) {
 	case policy.Allow:
 		s.fill(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
 		return
-	case policy.Local:
+	case policy.Local, policy.Share:
 		// An owner without room was reached: a share would be spent beside it.
 		// A node that has left has none.
 		none := errors.Is(cause, limiter.ErrFull) || errors.Is(cause, ErrClosed)

@@ -76,7 +76,7 @@ func (call *Call) code(c *coder) (err error) {
 		c.costs(r.Costs)
 	}
 	if optional(c, &r.OnUnreachable) {
-		if number(c, r.OnUnreachable); *r.OnUnreachable > policy.Deny {
+		if number(c, r.OnUnreachable); *r.OnUnreachable > policy.Share {
 			c.in.Fail()
 		}
 	}

@@ -28,15 +28,25 @@ type Outline struct {
 	always []Lookup
 }
 
+// outlinePolicy is a policy in an encoded outline. Older clients would drop one whose failure
+// mode is Share. It is sent as Local, which a client treats in the same way, and a flag.
+type outlinePolicy struct {
+	policy.Policy
+	Share bool `json:",omitempty"`
+}
+
 // EncodeOutline returns the outline of policies, whose secret values must be Redacted.
 func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
-	public := make([]policy.Policy, len(policies))
+	public := make([]outlinePolicy, len(policies))
 	for i := range policies {
 		p := &policies[i]
-		public[i] = policy.Policy{ // field by field, so that a new one is not published by accident
+		public[i].Policy = policy.Policy{ // field by field, so that a new one is not published by accident
 			Name: p.Name, Match: p.Match, Key: p.Key, Limits: withoutZones(p.Limits), Counts: p.Counts,
 			Tiers: policy.Tiers{By: p.Tiers.By}, Exempt: p.Exempt, Cost: p.Cost, OnUnreachable: p.OnUnreachable,
 			OnCut: p.OnCut, Shadow: p.Shadow, Cooldown: p.Cooldown, DenyStatus: p.DenyStatus, Deny: p.Deny,
+		}
+		if p.OnUnreachable == policy.Share {
+			public[i].OnUnreachable, public[i].Share = policy.Local, true
 		}
 		for _, tier := range p.Tiers.Sets {
 			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits)})
@@ -59,9 +69,15 @@ func withoutZones(limits []limiter.Limit) []limiter.Limit {
 // DecodeOutline compiles an encoded outline. It leaves out policies that only a newer version
 // understands: the node still applies them, and asks for what they read.
 func DecodeOutline(version string, data []byte) (*Outline, error) {
-	var policies []policy.Policy
-	if err := json.Unmarshal(data, &policies); err != nil {
+	var public []outlinePolicy
+	if err := json.Unmarshal(data, &public); err != nil {
 		return nil, ErrMalformed
+	}
+	policies := make([]policy.Policy, len(public))
+	for i := range public {
+		if policies[i] = public[i].Policy; public[i].Share {
+			policies[i].OnUnreachable = policy.Share
+		}
 	}
 	o := &Outline{Version: version, always: sharedSecrets(policies)}
 	for i := range policies {

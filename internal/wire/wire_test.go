@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/json"
 	"reflect"
 	"testing"
 	"time"
@@ -90,6 +91,17 @@ func TestWindowsArriveWhole(t *testing.T) {
 		if o, err := DecodeOutline(EncodeOutline(set.Policies())); err != nil || o.Set.Names()[0] != "p" {
 			t.Errorf("%+v is not in the outline: %v", spec, err)
 		}
+	}
+}
+
+func TestOutlineWithShare(t *testing.T) {
+	version, data := EncodeOutline([]policy.Policy{{Name: "p", Limits: []limiter.Limit{limiter.PerMinute(1)}, OnUnreachable: policy.Share}})
+	if o, err := DecodeOutline(version, data); err != nil || o.Set.Policies()[0].OnUnreachable != policy.Share {
+		t.Errorf("got %+v, %v; want the mode share", o, err)
+	}
+	var older []policy.Policy // as a client without that mode reads it
+	if err := json.Unmarshal(data, &older); err != nil || older[0].Name != "p" || older[0].OnUnreachable != policy.Local {
+		t.Errorf("an older client gets %+v, %v; want the mode local", older, err)
 	}
 }
 

@@ -18,7 +18,7 @@ func init() { // here, because the parsers lead back to the table
 	commands = map[string]command{
 		"seed":     {"N", parseSeed, true},
 		"deadline": {"DURATION", parseDeadline, true},
-		"policy":   {"NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [on_unreachable=local|allow|deny] [on_cut=available|conserve]", parsePolicy, true},
+		"policy":   {"NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve]", parsePolicy, true},
 
 		"nodes":    {"N [clients=N] [label=NAME]", parseNodes, true},
 		"start":    {"NODE [role=owner|client] [label=NAME] [join=NODE,...]", parseStart, true},

@@ -54,7 +54,7 @@ func sourceFits(c *call) error {
 		return fmt.Errorf("source %v without an error", source)
 	case !errors.Is(c.err, cluster.ErrUnreachable) && !errors.Is(c.err, limiter.ErrFull):
 		return fmt.Errorf("unknown error: %w", c.err)
-	case source == limiter.SourceShare && mode == policy.Local:
+	case source == limiter.SourceShare && (mode == policy.Local || mode == policy.Share):
 	case source == limiter.SourceFailOpen && mode == policy.Allow:
 	case source == limiter.SourceFailClosed && mode != policy.Allow:
 	default:

@@ -30,7 +30,7 @@ func TestParseNamesTheLineAndWhatWouldBeRight(t *testing.T) {
 		{"load k rate=10 for=1s", `rate must be checks per second such as 100/s, got "10"`},
 		{"policy api token_buckt 1/s", `(did you mean "token_bucket"?)`},
 		{"policy api token_bucket 1/m", `write min or month`},
-		{"policy api token_bucket 1/s on_unreachable=fail", `on_unreachable must be local, allow or deny, got "fail"`},
+		{"policy api token_bucket 1/s on_unreachable=fail", `on_unreachable must be local, share, allow or deny, got "fail"`},
 		{"policy api token_bucket 1/s cooldown=5", `cooldown must be a duration such as 5s or 200ms, got "5"`},
 		{"policy api token_bucket 1/s cooldown=9000h", `cooldown.for: must be from 0s (off) to 8784h0m0s`},
 		{"start n4 role=server", `role must be owner or client, got "server"`},

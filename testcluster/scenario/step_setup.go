@@ -76,7 +76,7 @@ func parsePolicy(w *words) step {
 	}
 	mode := w.option("on_unreachable", policy.Local.String())
 	if p.OnUnreachable, ok = policy.ParseUnreachable(mode); !ok {
-		w.refuse("on_unreachable must be local, allow or deny, got %q", mode)
+		w.refuse("on_unreachable must be local, share, allow or deny, got %q", mode)
 	}
 	if w.fault == nil {
 		l, err := spec.Limit()
