@@ -132,6 +132,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.onClose("leases", n.leases.Close)
 	n.onClose("settlements", n.engine.Close) // while there are still sessions
 	n.startBackups()
+	n.watchForTwoOwners()
 	return nil
 }
 
