@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -119,33 +120,57 @@ func startNodes(c *testcluster.Cluster, dir string, names []string) {
 
 // recordData archives the directories of running nodes, as a crash leaves them.
 func recordData(t *testing.T) {
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir := t.TempDir()
 	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
 	startNodes(c, dir, nodeNames)
-	n := c.Node("n1")
-	for i := range int64(customers) {
-		must(n.AllowN(t.Context(), "plan", fmt.Sprint("customer-", i), i+1))
-	}
-	must(n.SetOverride("plan", "blocked", policy.Override{Blocked: true}, 0))
-	must(n.SetOverride("plan", "unlimited", policy.Override{Unlimited: true}, 48*time.Hour))
-	must(n.SetOverride("plan", "raised", policy.Override{Limits: []limiter.Limit{monthly(500)}}, 0))
-	must(n.AllowN(t.Context(), "plan", "raised", 300))
-	must(n.SetOverride("plan", "unblocked", policy.Override{Blocked: true}, 0))
-	must(n.RemoveOverride("plan", "unblocked"))
+	writeData(t, c.Node("n1"))
 	time.Sleep(5 * time.Second)
 	synctest.Wait()
+	recordDirectory(t, dir, "data.zip")
+}
 
+func recordDirectory(t *testing.T, dir, name string) {
+	t.Helper()
 	var buf bytes.Buffer
 	archive := zip.NewWriter(&buf)
-	must(nil, archive.AddFS(os.DirFS(dir)))
-	must(nil, archive.Close())
-	must(nil, os.WriteFile(filepath.Join(*recordDir, "data.zip"), buf.Bytes(), 0o644))
+	must(t, archive.AddFS(os.DirFS(dir)))
+	must(t, archive.Close())
+	must(t, os.WriteFile(filepath.Join(*recordDir, name), buf.Bytes(), 0o644))
+}
+
+// writeData makes the quotas and overrides that checkData expects.
+func writeData(t *testing.T, n *testcluster.Node) {
+	t.Helper()
+	override := func(key string, o policy.Override, expiresIn time.Duration) {
+		_, err := n.SetOverride("plan", key, o, expiresIn)
+		must(t, err)
+	}
+	for i := range int64(customers) {
+		admit(t, n.Node, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i), Cost: i + 1})
+	}
+	override("blocked", policy.Override{Blocked: true}, 0)
+	override("unlimited", policy.Override{Unlimited: true}, 48*time.Hour)
+	override("raised", policy.Override{Limits: []limiter.Limit{monthly(500)}}, 0)
+	admit(t, n.Node, policy.Request{Policy: "plan", Key: "raised", Cost: 300})
+	override("unblocked", policy.Override{Blocked: true}, 0)
+	_, err := n.RemoveOverride("plan", "unblocked")
+	must(t, err)
+}
+
+func admit(t *testing.T, n *murmurate.Node, r policy.Request) policy.Decision {
+	t.Helper()
+	d, err := n.Check(t.Context(), r)
+	if err != nil || !d.Allowed {
+		t.Fatalf("%s of %s was not admitted: %v", r.Policy, r.Key, err)
+	}
+	return d
+}
+
+func wantRemaining(t *testing.T, n *murmurate.Node, policyName, key string, want int64) {
+	t.Helper()
+	if d, err := n.Peek(t.Context(), policyName, key); err != nil || d.Remaining != want {
+		t.Errorf("%s: %s of %s has %d remaining (%v), want %d", n.Name(), policyName, key, d.Remaining, err, want)
+	}
 }
 
 // checkPlacement checks that a node knows the other members from its disk alone.
@@ -164,18 +189,11 @@ func checkPlacement(t *testing.T, n *testcluster.Node) {
 
 func checkData(t *testing.T, n *testcluster.Node) {
 	t.Helper()
-	wantRemaining := func(r policy.Request, want int64) {
-		t.Helper()
-		r.Peek = true
-		if d, err := n.Check(t.Context(), r); err != nil || d.Remaining != want {
-			t.Errorf("%s: %s has %d remaining (%v), want %d", n.Name(), r.Key, d.Remaining, err, want)
-		}
-	}
 	for i := range int64(customers) {
-		wantRemaining(policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i)}, 100-(i+1))
+		wantRemaining(t, n.Node, "plan", fmt.Sprint("customer-", i), 100-(i+1))
 	}
-	wantRemaining(policy.Request{Policy: "plan", Key: "raised"}, 500-300)
-	wantRemaining(policy.Request{Policy: "plan", Key: "unblocked"}, 100)
+	wantRemaining(t, n.Node, "plan", "raised", 500-300)
+	wantRemaining(t, n.Node, "plan", "unblocked", 100)
 	if d, err := n.Allow(t.Context(), "plan", "blocked"); err != nil || d.Allowed {
 		t.Errorf("%s: blocked key: allowed %t, error %v", n.Name(), d.Allowed, err)
 	}
@@ -183,7 +201,8 @@ func checkData(t *testing.T, n *testcluster.Node) {
 	if err != nil || !o.Override.Unlimited || o.Expires.Round(time.Hour) != 47*time.Hour {
 		t.Errorf("%s: override is %+v (%v), want unlimited for 47 more hours", n.Name(), o, err)
 	}
-	if got := len(n.Overrides()); got != 3 {
+	ofPlan := slices.DeleteFunc(n.Overrides(), func(o murmurate.RuntimeOverride) bool { return o.Policy != "plan" })
+	if got := len(ofPlan); got != 3 {
 		t.Errorf("%s has %d overrides, want 3", n.Name(), got)
 	}
 }

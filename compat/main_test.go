@@ -2,6 +2,7 @@
 package compat
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -46,6 +47,47 @@ func run(t *testing.T, env []string, args ...string) (stdout string, exitCode in
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
+// daemon is a lone node that runs as a process.
+type daemon struct {
+	url, redis string
+	cmd        *exec.Cmd
+}
+
+// serve starts a node with every listener, and returns when it is ready.
+func serve(t *testing.T, config, dataDir string) daemon {
+	t.Helper()
+	args := []string{"serve", "--config", config, "--name", "n1", "--data-dir", dataDir, "--domains-dir", "testdata/domains"}
+	for _, listener := range []string{"--http", "--gossip", "--peer", "--redis", "--grpc"} {
+		args = append(args, listener, "127.0.0.1:0")
+	}
+	d := daemon{cmd: exec.CommandContext(t.Context(), binary, args...)}
+	d.cmd.Env = []string{"MURMURATE_CLUSTER_DEADLINE=10s"} // a slow disk must not change a status
+	d.cmd.Stderr = t.Output()
+	stdout, err := d.cmd.StdoutPipe()
+	must(t, err)
+	must(t, d.cmd.Start())
+	t.Cleanup(func() { d.cmd.Wait() })
+	for lines := bufio.NewScanner(stdout); lines.Scan(); {
+		switch name, rest, _ := strings.Cut(lines.Text(), " "); name {
+		case "http":
+			d.url = strings.TrimSpace(rest)
+		case "redis":
+			d.redis = strings.TrimPrefix(strings.TrimSpace(rest), "redis://")
+		case "ready":
+			return d
+		}
+	}
+	t.Fatal("the node exited before it was ready")
+	return d
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // recordings returns the path of the named recording for every release.
 func recordings(t *testing.T, name string) []string {
 	t.Helper()
@@ -72,14 +114,17 @@ func (f facts) compare(t *testing.T, name string) {
 		return
 	}
 	for _, file := range recordings(t, name) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimSpace(line); !f[line] && !f[changedFacts[line]] {
-				t.Errorf("%s: no longer true: %s", file, line)
-			}
+		f.compareFile(t, file)
+	}
+}
+
+func (f facts) compareFile(t *testing.T, file string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must(t, err)
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); !f[line] && !f[changedFacts[line]] {
+			t.Errorf("%s: no longer true: %s", file, line)
 		}
 	}
 }

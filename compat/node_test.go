@@ -1,17 +1,17 @@
 package compat
 
 import (
-	"bufio"
 	"encoding/json"
 	"io"
 	"net/http"
-	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// requests run in order. RECEIPT and LEASE stand for the last ones returned.
+// requests run in order. RECEIPT, LEASE and BACKUP stand for the last ones returned.
 var requests = []struct{ name, method, path, body string }{
 	{"index", "GET", "/", ""},
 	{"check", "POST", "/v1/check", `{"policy":"search","key":"k"}`},
@@ -42,23 +42,45 @@ var requests = []struct{ name, method, path, body string }{
 	{"gateway denial", "GET", "/gateway?deny_status=403", ""},
 	{"livez", "GET", "/livez", ""},
 	{"readyz", "GET", "/readyz?verbose", ""},
+	// Since 069f779:
+	{"named costs", "POST", "/v1/check", `{"policy":"uploads","key":"n","costs":{"bytes":10},"receipt":true}`},
+	{"settle named costs", "POST", "/v1/settle", `{"receipt":"RECEIPT","costs":{"bytes":8}}`},
+	{"peek by attributes", "POST", "/v1/peek", `{"policy":"search","attributes":{"ip":"203.0.113.9"}}`},
+	{"reset by attributes", "POST", "/v1/reset", `{"policy":"search","attributes":{"ip":"203.0.113.9"}}`},
+	{"reset all", "POST", "/v1/reset", `{"policy":"default","all":true}`},
+	{"set network override", "POST", "/v1/overrides/set", `{"policy":"search","cidr":"198.51.100.0/24","blocked":true}`},
+	{"get network override", "POST", "/v1/overrides/get", `{"policy":"search","cidr":"198.51.100.0/24"}`},
+	{"remove network override", "POST", "/v1/overrides/remove", `{"policy":"search","cidr":"198.51.100.0/24"}`},
+	{"top", "GET", "/v1/top?policy=search&limit=1", ""},
+	{"backup", "GET", "/v1/backup", ""},
+	{"restore", "POST", "/v1/restore", "BACKUP"},
+	{"invalid restore", "POST", "/v1/restore", "no backup"},
+	{"envoy", "POST", "/json", `{"domain":"edge","descriptors":[{"entries":[{"key":"user","value":"k"}]}]}`},
+	{"envoy denial", "POST", "/json", `{"domain":"edge","hitsAddend":5,"descriptors":[{"entries":[{"key":"user","value":"k"}]}]}`},
+	{"envoy health", "GET", "/healthcheck", ""},
+	{"dashboard", "GET", "/ui/", ""},
+	{"profiles", "GET", "/debug/pprof/", ""},
 }
 
-// commands run in order, after requests.
+// commands run in order, after requests. FILE stands for a temporary file.
 var commands = []string{
 	"check c --policy search --cost 2", "check c --policy search --peek", "check c --policy none",
 	"reset c --policy search", "quota k --policy uploads",
 	"override set c --policy search --limit 9/h --expires 7d", "override list", "override rm c --policy search",
 	"members", "ring", "ring --key c", "healthcheck", "config validate testdata/settings.yaml",
+	// Since 069f779:
+	"peek k --policy uploads", "top --policy search", "reset --policy default --all", "backup FILE", "restore FILE",
+	"explain GET http://h/v1/users --ip 203.0.113.9 --config testdata/policies.yaml",
 }
 
 func TestRunningNode(t *testing.T) {
 	t.Parallel()
-	f, url := facts{}, serve(t)
+	f, url := facts{}, serve(t, "testdata/serve.yaml", t.TempDir()).url
 	tokens := map[string]string{}
 	for _, r := range requests {
-		body := strings.NewReplacer("RECEIPT", tokens[".receipt"], "LEASE", tokens[".lease"]).Replace(r.body)
+		body := strings.NewReplacer("RECEIPT", tokens[".receipt"], "LEASE", tokens[".lease"], "BACKUP", tokens["backup"]).Replace(r.body)
 		resp, text := request(t, r.method, url+r.path, body)
+		tokens[r.name] = text
 		f.addf("%s: %s %s returns %d %q", r.name, r.method, r.path, resp.StatusCode, resp.Header.Get("Content-Type"))
 		for header := range resp.Header {
 			if header != "Content-Length" {
@@ -67,8 +89,13 @@ func TestRunningNode(t *testing.T) {
 		}
 		walk("", f.addFields(r.name, text), func(path string, value any) { tokens[path], _ = value.(string) })
 	}
+	file := filepath.Join(t.TempDir(), "file")
 	for _, command := range commands {
-		text, code := run(t, []string{"MURMURATE_SERVER=" + url}, strings.Fields(command+" -o json")...)
+		args := strings.Fields(command + " -o json")
+		if i := slices.Index(args, "FILE"); i >= 0 {
+			args[i] = file
+		}
+		text, code := run(t, []string{"MURMURATE_SERVER=" + url}, args...)
 		f.addf("murmurate %s: exits with %d", command, code)
 		f.addFields("murmurate "+command, text)
 	}
@@ -80,7 +107,21 @@ func TestRunningNode(t *testing.T) {
 	for name, schema := range spec["components"].(map[string]any)["schemas"].(map[string]any) {
 		f.addSchema("openapi: "+name, spec, schema)
 	}
+	f.addRoutes(spec)
 	f.compare(t, "node.txt")
+}
+
+// addRoutes adds the routes of an OpenAPI document and their statuses.
+func (f facts) addRoutes(spec map[string]any) {
+	for path, methods := range spec["paths"].(map[string]any) {
+		for method, value := range methods.(map[string]any) {
+			operation, _ := value.(map[string]any)
+			statuses, _ := operation["responses"].(map[string]any)
+			for status := range statuses {
+				f.addf("openapi: %s %s can return %s", strings.ToUpper(method), path, status)
+			}
+		}
+	}
 }
 
 // addFields adds the fields and their types if text is JSON, and returns its value.
@@ -104,32 +145,6 @@ func (f facts) addMetrics(text string) {
 	for _, series := range metricSeries.FindAllString(text, -1) {
 		f.addf("metric: %s", versionLabel.ReplaceAllString(series, "version"))
 	}
-}
-
-// serve starts a node and returns its URL when it is ready.
-func serve(t *testing.T) (url string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), binary, "serve", "--config", "testdata/serve.yaml", "--name", "n1",
-		"--data-dir", t.TempDir(), "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--peer", "127.0.0.1:0")
-	cmd.Env = []string{"MURMURATE_CLUSTER_DEADLINE=10s"} // a slow disk must not change a status
-	cmd.Stderr = t.Output()
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Wait() })
-	for lines := bufio.NewScanner(stdout); lines.Scan(); {
-		if address, ok := strings.CutPrefix(lines.Text(), "http "); ok {
-			url = strings.TrimSpace(address)
-		} else if strings.HasPrefix(lines.Text(), "ready") {
-			return url
-		}
-	}
-	t.Fatal("the node exited before it was ready")
-	return ""
 }
 
 func request(t *testing.T, method, url, body string) (*http.Response, string) {

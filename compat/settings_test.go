@@ -16,6 +16,18 @@ CLUSTER_LABEL=blue CLUSTER_ROLE=client CLUSTER_INSECURE=true CLUSTER_DEADLINE=2s
 CLUSTER_STANDBY=false CLUSTER_TOKEN_LEASES=false CLUSTER_DENIED_CACHE=false
 LIMITER_MAX_KEYS=5k LOG_LEVEL=warn LOG_FORMAT=json`
 
+// environment2 has the variables that 069f779 added.
+const environment2 = `NODE_ZONE=a HTTP_SHUTDOWN_DELAY=3s HTTP_CORS_ORIGINS=https://app.example.com
+HTTP_AUTH_TOKENS=0123456789abcdef HTTP_CHECK_TOKENS=fedcba9876543210 HTTP_INLINE_LIMITS=false
+HTTP_JWT_SECRET=0123456789abcdef0123456789abcdef HTTP_JWT_ISSUER=i HTTP_JWT_AUDIENCE=a,b HTTP_JWT_LEEWAY=5s HTTP_JWT_COOKIE=c
+CLUSTER_SECRET=0123456789abcdef-1 CLUSTER_SECONDARY_SECRET=0123456789abcdef-2 CLUSTER_IDENTITY_KEY=0123456789abcdef-3
+REDIS_LISTEN=127.0.0.1:6380 REDIS_MAX_LIFE=2h
+GRPC_LISTEN=127.0.0.1:8082 GRPC_MAX_CONNECTION_AGE=1h GRPC_SHADOW_MODE=true GRPC_QUOTA_MODE=true GRPC_ALL_OR_NOTHING=true
+GRPC_CALENDAR_MONTHS=true GRPC_DYNAMIC_METADATA=true GRPC_HEALTH_REQUIRES_RULES=true GRPC_RESPONSE_HEADERS=true
+GRPC_LIMIT_HEADER=L GRPC_REMAINING_HEADER=R GRPC_RESET_HEADER=T
+GRPC_XDS_ADDRESS=127.0.0.1:18001 GRPC_XDS_NODE_ID=n GRPC_XDS_NODE_METADATA=k=v GRPC_XDS_TLS_ENABLED=true GRPC_XDS_TLS_SERVER_NAME=s
+LIMITER_MAX_DEBT=48h TRACING_ENDPOINT=http://127.0.0.1:4318 TRACING_SAMPLE_RATIO=0.5 TOP_ENABLED=true TOP_REVEAL_KEYS=true`
+
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	f := facts{}
@@ -31,15 +43,20 @@ func TestSettings(t *testing.T) {
 	addLoaded("defaults", nil)
 	addLoaded("settings.yaml", nil, "--config", "testdata/settings.yaml")
 	addLoaded("policies.yaml", nil, "--config", "testdata/policies.yaml")
+	addLoaded("policies2.yaml", nil, "--config", "testdata/policies2.yaml")
 
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("a secret from a file\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	env := []string{"MURMURATE_CLUSTER_SECRET_FILE=" + secret}
-	for variable := range strings.FieldsSeq(environment) {
+	addLoaded("environment", append(variables(environment), "MURMURATE_CLUSTER_SECRET_FILE="+secret))
+	addLoaded("environment2", variables(environment2))
+	f.compare(t, "settings.txt")
+}
+
+func variables(list string) (env []string) {
+	for variable := range strings.FieldsSeq(list) {
 		env = append(env, "MURMURATE_"+variable)
 	}
-	addLoaded("environment", env)
-	f.compare(t, "settings.txt")
+	return env
 }

@@ -1,0 +1,142 @@
+package compat
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// redisCommands run in order on one connection. A reply is recorded whole, except that an error
+// has only its code. After "~", the reply varies or may grow, so only its words are recorded.
+const redisCommands = `PING; PING hello; ECHO hello; ROLE; UNWATCH; AUTH password; ~TIME; ~INFO
+CLIENT GETNAME; CLIENT SETNAME app; CLIENT GETNAME; CLIENT SETINFO LIB-NAME lib; CLIENT NO-EVICT on; CLIENT NO-TOUCH on
+~CLIENT ID; ~CLIENT INFO; ~COMMAND COUNT; ~COMMAND LIST; COMMAND INFO incr get
+CONFIG GET appendonly; CONFIG GET databases; CONFIG GET save; CONFIG GET timeout
+GET a; TYPE a; TTL a; PTTL a; INCR a; INCRBY a 10; DECR a; DECRBY a 3; GET a; TYPE a; TTL a; MGET a none; EXISTS a none a
+EXPIRE a 3600 XX; EXPIRE a 3600 NX; EXPIRE a 600 GT; EXPIRE a 600 LT; ~TTL a; PEXPIRE a 3600000; ~PTTL a; PERSIST a; PERSIST a
+EXPIREAT a 9000000000; PEXPIREAT a 9000000000000; GETEX a PERSIST; TTL a; GETEX a EX 3600; ~TTL a; EXPIREAT a 1; GET a
+SET b 1 XX; SET b 1 NX; SET b 2 NX; SET b 3 GET EX 3600; SET b 4 KEEPTTL; ~TTL b; GETSET b 5; TTL b; SETNX b 6; GETDEL b; SETNX b 7
+SET c 1 PX 3600000; SET c 2 EXAT 9000000000; SET c 3 PXAT 9000000000000; SETEX d 3600 4; PSETEX e 3600000 5; MGET c d e
+DEL b c none; UNLINK d e
+INCREX f; INCREX f BYINT 4 UBOUND 6 EX 3600 ENX; INCREX f BYINT 4 UBOUND 6; INCREX f BYINT 4 UBOUND 6 SATURATE
+INCREX f BYINT -9 LBOUND 0; INCREX f PERSIST; TTL f
+CL.THROTTLE g 4 1 3600; CL.THROTTLE h 4 1 3600 5; CL.THROTTLE i 4 1 3600 6; CL.THROTTLE j 4 1 3600 0
+MURMURATE.CHECK search a; MURMURATE.CHECK search b 2; MURMURATE.CHECK search c 3; MURMURATE.CHECK search d 0; MURMURATE.CHECK none a
+MULTI; INCR k; EXPIRE k 3600; GET none; EXEC; MULTI; INCR k; DISCARD; MULTI; INCR; INCR k; EXEC; EXEC; GET k
+SELECT 15; GET k; SELECT 16; SELECT 0; GET k
+SET m 9223372036854775807; INCR m; INCRBY m x; SET m text; EVAL script 0; NONSENSE; FLUSHALL
+RESET; QUIT`
+
+var (
+	// replyWord leaves out the values of fields, which follow ":" or "=".
+	replyWord   = regexp.MustCompile(`[A-Za-z][\w.|-]*(?:[:=][^\s\\]*)?|:-?\d`)
+	digit       = regexp.MustCompile(`\d$`)
+	redisMetric = regexp.MustCompile(`.*murmurate_redis_.*`)
+	lineBreaks  = strings.NewReplacer(`\r`, " ", `\n`, " ", `"txt:`, " ")
+)
+
+func TestRedisCommands(t *testing.T) {
+	t.Parallel()
+	f := facts{}
+	for _, protocol := range []string{"2", "3"} {
+		d := serve(t, "testdata/serve.yaml", t.TempDir())
+		send := dialRedis(t, d)
+		commands := strings.FieldsFunc("~HELLO "+protocol+";"+redisCommands, func(r rune) bool { return r == ';' || r == '\n' })
+		// A repeated command is numbered, so that others can be added between its uses.
+		uses := map[string]int{}
+		for _, command := range commands {
+			command, varies := strings.CutPrefix(strings.TrimSpace(command), "~")
+			uses[command]++
+			name, reply := fmt.Sprintf("RESP%s %s #%d", protocol, command, uses[command]), send(command)
+			if !varies {
+				f.addf("%s: %s", name, reply)
+				continue
+			}
+			f.addf("%s: has type %c", name, reply[0])
+			for _, word := range replyWord.FindAllString(lineBreaks.Replace(reply), -1) {
+				if word[0] != ':' {
+					word = word[:strings.IndexAny(word+"=", ":=")]
+				}
+				f.addf("%s: has %s", name, digit.ReplaceAllString(word, "N"))
+			}
+		}
+		_, metrics := request(t, "GET", d.url+"/metrics", "")
+		f.addMetrics(strings.Join(redisMetric.FindAllString(metrics, -1), "\n"))
+	}
+	f.compare(t, "redis.txt")
+}
+
+// The daemon saved these counters at SIGTERM. It runs on real time, so they last a century.
+func TestSavedRedisCounters(t *testing.T) {
+	t.Parallel()
+	if *recordDir != "" {
+		dir := t.TempDir()
+		d := serve(t, "testdata/serve.yaml", dir)
+		send := dialRedis(t, d)
+		for _, command := range []string{"SET k 42 EX 3153600000", "SELECT 15", "SET k -7 EX 3153600000"} {
+			send(command)
+		}
+		must(t, d.cmd.Process.Signal(syscall.SIGTERM))
+		must(t, d.cmd.Wait())
+		recordDirectory(t, dir, "redis.zip")
+		return
+	}
+	for _, file := range recordings(t, "redis.zip") {
+		send := dialRedis(t, serve(t, "testdata/serve.yaml", unzip(t, file)))
+		for _, c := range [][2]string{{"INCR k", ":43"}, {"PERSIST k", ":1"}, {"SELECT 15", "+OK"}, {"INCR k", ":-6"}} {
+			if got := send(c[0]); got != c[1] {
+				t.Errorf("%s: %s gives %s, want %s", file, c[0], got, c[1])
+			}
+		}
+	}
+}
+
+// dialRedis returns a function that sends a command and returns its reply on one line.
+func dialRedis(t *testing.T, d daemon) (send func(command string) string) {
+	t.Helper()
+	conn, err := net.Dial("tcp", d.redis)
+	must(t, err)
+	t.Cleanup(func() { conn.Close() })
+	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	replies := bufio.NewReader(conn)
+	return func(command string) string {
+		t.Helper()
+		_, err := fmt.Fprintf(conn, "%s\r\n", command)
+		must(t, err)
+		return readReply(t, replies)
+	}
+}
+
+func readReply(t *testing.T, r *bufio.Reader) string {
+	t.Helper()
+	line, err := r.ReadString('\n')
+	must(t, err)
+	line = strings.TrimSpace(line)
+	size, _ := strconv.Atoi(line[1:])
+	switch line[0] {
+	case '-':
+		return strings.Fields(line)[0]
+	case '$', '=':
+		if size >= 0 {
+			text := make([]byte, size+len("\r\n"))
+			_, err := io.ReadFull(r, text)
+			must(t, err)
+			return fmt.Sprintf("%c%q", line[0], text[:size])
+		}
+	case '%':
+		size *= 2
+		fallthrough
+	case '*', '~':
+		for range size {
+			line += " " + readReply(t, r)
+		}
+	}
+	return line
+}
