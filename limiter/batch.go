@@ -62,7 +62,7 @@ func (s *shard) recordOf(now Instant, partition uint, call *Call) (record batchR
 	return record, known != nil && known.covers(&record)
 }
 
-// reconcile decides a numbered Confirm or Occupy. A repeat is admitted without a charge.
+// reconcile decides a numbered Confirm, Occupy or Refund. A repeat is admitted without a charge.
 func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
 	record, repeat := s.recordOf(now, partition, call)
 	if repeat {
@@ -70,9 +70,12 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 		admitAll(results)
 		return nil
 	}
-	if call.Op == Occupy {
+	switch call.Op {
+	case Occupy:
 		err = s.occupy(now, call, results)
-	} else {
+	case Refund:
+		s.refund(now, call, results)
+	default:
 		err = s.confirm(now, call, results)
 	}
 	if err == nil {

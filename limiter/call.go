@@ -70,6 +70,11 @@ const (
 	// Update runs the call's Counter operations. It is for the daemon's Redis and Envoy
 	// listeners, and cannot be used outside this module.
 	Update
+	// Refund undoes a charge that no caller was told of. It takes each Cost out of the
+	// newest units of its counter, and frees the slots of the Lease, if there is one.
+	// The caller must leave out what has drained or left its window since. It answers
+	// as an admission, with the counters as they are then.
+	Refund
 )
 
 // OfHold reports whether calls of op name a hold.
@@ -182,7 +187,7 @@ const (
 	// ForReconcile charges the owner with what was admitted from a share, or is the
 	// Peek that precedes that.
 	//
-	// The Hold of such a Confirm, Occupy or Update names no hold. It numbers the call, so that a
+	// The Hold of such a Confirm, Occupy, Update or Refund names no hold. It numbers the call, so that a
 	// Table charges it only once: Hi identifies a sequence of batches, Lo/64 is the batch's
 	// number, and Lo%64 is the call's place in the batch. The sender must use a higher
 	// number only when it no longer needs the calls of lower ones charged.

@@ -42,13 +42,13 @@ func (c *Call) check(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:
 		return c.checkUpdate(results)
-	case c.Op > Settle:
-		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy or settle, got %d", c.Op)}
+	case c.Op > Refund || c.Op == Update:
+		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle or refund, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:
 		return &CallError{"lease", "acquiring, renewing and releasing need the lease's id, 128 random bits"}
 	case c.Op.OfLease() && c.Op != Release && c.TTL <= 0:
 		return &CallError{"ttl", fmt.Sprintf("must be more than 0, got %v", c.TTL)}
-	case c.Op.OfHold() && c.Hold == HoldID{}:
+	case c.Hold == HoldID{} && (c.Op.OfHold() || c.Op == Refund && c.Purpose == ForReconcile):
 		return &CallError{"hold", "holding, confirming and cancelling need the hold's id, 128 random bits"}
 	case c.Op == Hold && (c.Lapse <= 0 || c.Lapse > MaxLapse):
 		return &CallError{"lapse", fmt.Sprintf("must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)}

@@ -230,6 +230,11 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 		return s.occupy(now, call, results)
 	case Settle:
 		return s.settle(now, call, results)
+	case Refund:
+		if call.Purpose == ForReconcile {
+			return s.reconcile(now, partition, call, results)
+		}
+		s.refund(now, call, results)
 	default:
 		s.peek(now, call, results)
 	}

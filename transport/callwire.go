@@ -67,11 +67,11 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if call.Op == limiter.Update {
 		return appendUpdate(b, call), nil
 	}
-	if call.Op.OfHold() {
+	if call.Op.OfHold() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
 	}
-	if call.Op.OfLease() {
+	if call.Op.OfLease() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Lease.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Lease.Lo)
 		b = binary.AppendUvarint(b, uint64(call.TTL))
@@ -102,6 +102,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // protocolOf is the least version of the protocol in which call can be said, but
 // for what encodeCall leaves out.
 func protocolOf(call *limiter.Call) uint8 {
+	if call.Op == limiter.Refund {
+		return protocolV7
+	}
 	if call.Op == limiter.Update {
 		return protocolV6
 	}
@@ -140,11 +143,11 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	}
 	s.call.Hold, s.call.Lapse, s.call.Counter = limiter.HoldID{}, 0, nil
 	s.call.Receipt, s.call.Charged = limiter.ReceiptID{}, 0
-	if s.call.Op.OfHold() {
+	if s.call.Op.OfHold() || s.call.Op == limiter.Refund {
 		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
 	}
 	s.call.Lease, s.call.TTL = limiter.LeaseID{}, 0
-	if s.call.Op.OfLease() {
+	if s.call.Op.OfLease() || s.call.Op == limiter.Refund {
 		s.call.Lease = limiter.LeaseID{Hi: d.Uint64(), Lo: d.Uint64()}
 		s.call.TTL = time.Duration(min(d.Uvarint(), uint64(limiter.MaxTTL)))
 	}
@@ -158,7 +161,7 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 		s.call.Charged = int64(d.Uvarint())
 	}
 	n := int(d.Uint8())
-	if s.call.Op > limiter.Settle || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
+	if s.call.Op > limiter.Refund || s.call.Op == limiter.Update || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
 		return false
 	}
 	s.call.Charges = s.charges[:n]

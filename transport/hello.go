@@ -18,15 +18,16 @@ import (
 // operation that settles), quotas, durable counters, cool-downs (in a call, and
 // in a result whether it is cooling), and the feed. Version 4 brought parcels,
 // CodeElsewhere, and calls that say Conserve. Version 5 brought a call's Purpose,
-// and version 6 the Update of a plain counter.
+// version 6 the Update of a plain counter, and version 7 the Refund.
 const (
-	minProtocol, maxProtocol = 1, 6
+	minProtocol, maxProtocol = 1, 7
 
 	protocolHolds = 2
 	protocolV3    = 3
 	protocolV4    = 4
 	protocolV5    = 5
 	protocolV6    = 6
+	protocolV7    = 7
 )
 
 // magic opens every hello, so that a stray connection is told apart from a

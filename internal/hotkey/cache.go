@@ -110,7 +110,7 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 	case q.Call.Op == limiter.Reset:
 		c.reset.Store(now)
 		c.forget(q.Call.Subject)
-	case q.Call.Op == limiter.Settle:
+	case q.Call.Op == limiter.Settle, q.Call.Op == limiter.Refund:
 		c.forget(q.Call.Subject)
 	case exact && !q.Own && !c.options.NoDenials && concerns(q.Call):
 		c.remember(q, now)

@@ -229,14 +229,14 @@ func (s *stagedCall) refresh(id limiter.CounterID, a account) account {
 	return a
 }
 
-// lower tells the journal what a reset or a settlement took off the counters.
+// lower tells the journal what a reset, a settlement or a refund took off the counters.
 // Only a reset waits: at worst, a crash leaves a refund charged.
 func (s *stagedCall) lower() base.Kept {
 	var writes []base.Kept
 	o, call := s.owner, s.call
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		refund := call.Op == limiter.Settle && c.Cost < call.Charged
+		refund := call.Op == limiter.Refund || call.Op == limiter.Settle && c.Cost < call.Charged
 		if !c.Limit.Durable || !refund && call.Op != limiter.Reset {
 			continue
 		}

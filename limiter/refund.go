@@ -1,0 +1,46 @@
+package limiter
+
+// refund takes the call's costs back out of their counters, and frees the slots of its lease.
+func (s *shard) refund(now Instant, call *Call, results []Result) {
+	s.peek(now, call, results) // trims the logs
+	for i := range call.Charges {
+		if c := &call.Charges[i]; c.counts() {
+			s.takeBack(now, call.Subject, c)
+		}
+	}
+	s.leave(now, call, results)
+	admitAll(results)
+}
+
+// takeBack removes the newest c.Cost units from a counter, or all if it has fewer.
+func (s *shard) takeBack(now Instant, subject Subject, c *Charge) {
+	i := s.find(subject, c)
+	if i < 0 {
+		return
+	}
+	e, t, units := s.slots.at(i), c.Limit.terms(), min(c.Cost, maxSpent)
+	switch e.algorithm {
+	case TokenBucket, LeakyBucket:
+		e.state = bucketOf(e.state).less(product(uint64(units), t.period), now.Mono, t).state()
+	case SlidingWindow:
+		period := int64(t.period)
+		w := sliding{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, period), period)
+		w = w.less(max(units-w.current, 0), w.start-period, period).less(units, w.start, period)
+		e.state = state{w.start, w.current, w.previous}
+	case SlidingLog:
+		log := loadLog(e.state)
+		for want := max(log.units-units, 0); log.units > want; {
+			var freed int
+			log, freed = s.logs.less(log, log.units-want, s.logs.newestAt(log))
+			s.budget.give(freed)
+		}
+		e.state = log.state()
+	default:
+		if now.Wall < e.state.b {
+			e.state.a -= min(units, e.state.a)
+		}
+	}
+	if s.note(e); e.unused() {
+		s.remove(i)
+	}
+}
