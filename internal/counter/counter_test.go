@@ -75,8 +75,8 @@ func TestOperations(t *testing.T) {
 }
 
 // tell gives the owner's counter what l has pending at d, and reads it.
-func tell(l *Local, owner State, d time.Duration, delivered bool) Result {
-	if op, due := l.Pending(at(d), delivered); due {
+func tell(l *Local, owner State, d time.Duration) Result {
+	if op, due := l.Pending(at(d)); due {
 		owner, _ = op.Apply(owner, at(d))
 	}
 	_, r := new(Op).Apply(owner, at(d))
@@ -117,7 +117,7 @@ func TestReconciling(t *testing.T) {
 		for _, op := range c.local {
 			l.Apply(op, start, false)
 		}
-		if r := tell(&l, c.owner, c.at, false); r.Value != c.value || r.TTL != c.ttl {
+		if r := tell(&l, c.owner, c.at); r.Value != c.value || r.TTL != c.ttl {
 			t.Errorf("%s: got %d for %d ms, want %d for %d ms", name, r.Value, r.TTL, c.value, c.ttl)
 		}
 	}
@@ -126,7 +126,7 @@ func TestReconciling(t *testing.T) {
 func TestACounterCreatedWithoutItsOwnerLivesBriefly(t *testing.T) {
 	var l Local
 	l.Apply(add(1), start, false)
-	op, _ := l.Pending(start, false)
+	op, _ := l.Pending(start)
 	if s, _ := op.Apply(State{}, start); s.End != start/1e6+LocalLife {
 		t.Errorf("it ends after %d ms", s.End-start/1e6)
 	}
@@ -138,10 +138,12 @@ func TestUnsureAdditions(t *testing.T) {
 		t.Errorf("the first caller is told %d", r.Value)
 	}
 	l.Apply(add(10), start, false)
-	for delivered, want := range map[bool]int64{true: 10, false: 11} {
-		if r := tell(&l, State{}, 0, delivered); r.Value != want {
-			t.Errorf("delivered %v: the owner is told %d, want %d", delivered, r.Value, want)
-		}
+	if r := tell(&l, State{}, 0); r.Value != 11 {
+		t.Errorf("without a late answer the owner is told %d, want 11", r.Value)
+	}
+	l.Discount(add(1), Result{Applied: true, Value: 1, TTL: NoExpiry}, start, start)
+	if r := tell(&l, State{}, 0); r.Value != 10 {
+		t.Errorf("after the late answer the owner is told %d, want 10", r.Value)
 	}
 }
 
@@ -154,6 +156,7 @@ func TestRefreshNeverOvercounts(t *testing.T) {
 			l          Local
 			owner      State
 			own, total int64
+			late       []Result
 		)
 		op := Op{Kind: Add, Value: 1, Expiry: Expiry{When: WindowEnd, Millis: 60_000}}
 		for range 50 {
@@ -162,8 +165,10 @@ func TestRefreshNeverOvercounts(t *testing.T) {
 				owner, _ = op.Apply(owner, start)
 				total++
 			case 1: // the owner's answer is late
-				owner, _ = op.Apply(owner, start)
+				var r Result
+				owner, r = op.Apply(owner, start)
 				l.Apply(op, start, true)
+				late = append(late, r)
 				own, total = own+1, total+1
 			case 2:
 				l.Apply(op, start, false)
@@ -178,7 +183,10 @@ func TestRefreshNeverOvercounts(t *testing.T) {
 				t.Fatalf("seed %d: the copy has %d, want %d to %d", seed, got, own, total)
 			}
 		}
-		if got := tell(&l, owner, 0, true).Value; got != total {
+		for _, r := range late {
+			l.Discount(op, r, start, start)
+		}
+		if got := tell(&l, owner, 0).Value; got != total {
 			t.Fatalf("seed %d: the owner has %d of %d", seed, got, total)
 		}
 	}

@@ -45,7 +45,10 @@ func (l *Local) Refresh(replica Result, now int64) {
 		return
 	}
 	s := NewLocal(replica, now).state
-	if op, due := l.Pending(now, true); due {
+	if op, due := l.Pending(now); due {
+		if op.Kind == Merge {
+			op.Value -= l.unsure // the replica may show them already
+		}
 		s, _ = op.Apply(s, now)
 	}
 	if l.state.End == 0 || s.Value > l.state.Value {
@@ -119,6 +122,24 @@ func (l *Local) add(n int64, kind Flags, unsure bool) {
 	}
 }
 
+// Discount records that the owner has applied op, whose caller was answered otherwise. r is
+// the owner's answer, and asked is when op was sent.
+func (l *Local) Discount(op Op, r Result, asked, now int64) {
+	if r.TTL >= 0 {
+		r.TTL = max(r.TTL-(now-asked)/nsPerMs, 0)
+	}
+	if !r.Applied || r.TTL == 0 || r.TTL == Missing || op.Kind != Add && op.Kind != Throttle || l.flags&replaces != 0 {
+		return
+	}
+	n, kind := r.Value-r.Before, Flags(0)
+	if op.Kind == Throttle {
+		n, kind = op.Value, drains
+	}
+	l.Refresh(r, now)
+	l.add(-n, kind, l.unsure != 0)
+	l.dirty = true
+}
+
 // NoteExpiry takes over the expiry of an op that did not find the counter, so that the additions
 // here do not reach the owner without one.
 func (l *Local) NoteExpiry(op *Op, now int64) {
@@ -131,8 +152,8 @@ func (l *Local) NoteExpiry(op *Op, now int64) {
 }
 
 // Pending returns the operation that tells the owner what happened here, or false if there is
-// nothing to tell. delivered says that the owner did apply the unsure operations.
-func (l *Local) Pending(now int64, delivered bool) (Op, bool) {
+// nothing to tell.
+func (l *Local) Pending(now int64) (Op, bool) {
 	var expiry Expiry
 	if l.expiry != 0 {
 		expiry = Expiry{At, l.expiry}
@@ -141,11 +162,7 @@ func (l *Local) Pending(now int64, delivered bool) (Op, bool) {
 	case !l.dirty:
 		return Op{}, false
 	case l.state.exists(now):
-		op := Op{Kind: Merge, Flags: l.flags, Value: l.added, Min: l.initial, Expiry: expiry}
-		if delivered {
-			op.Value -= l.unsure
-		}
-		return op, true
+		return Op{Kind: Merge, Flags: l.flags, Value: l.added, Min: l.initial, Expiry: expiry}, true
 	case l.state.End == 0 && l.flags&replaces != 0:
 		return Op{Kind: Delete}, true
 	}

@@ -85,6 +85,9 @@ func peerError(err error) error {
 		default:
 		}
 	}
+	if errors.Is(err, transport.ErrOldPeer) {
+		return unsupportedError{err}
+	}
 	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) {
 		return notTakenError{err}
 	}
@@ -98,6 +101,14 @@ type notTakenError struct{ error }
 func (e notTakenError) Unwrap() error { return e.error }
 
 func (notTakenError) Is(target error) bool { return target == cluster.ErrNotSent }
+
+// unsupportedError is the error of a call that the peer's version does not know. It matches
+// errors.ErrUnsupported.
+type unsupportedError struct{ error }
+
+func (e unsupportedError) Unwrap() error { return e.error }
+
+func (unsupportedError) Is(target error) bool { return target == errors.ErrUnsupported }
 
 // Post implements cluster.Peer.
 func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {

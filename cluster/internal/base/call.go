@@ -17,6 +17,16 @@ func Signal(ch chan struct{}) {
 // Denied reports whether r is a denial.
 func Denied(r limiter.Result) bool { return !r.Allowed }
 
+// Charged reports whether a call with these results has taken units or slots.
+func Charged(call *limiter.Call, results []limiter.Result) bool {
+	switch call.Op {
+	case limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy:
+		return !results[0].Repeated && !slices.ContainsFunc(results, Denied)
+	default:
+		return false
+	}
+}
+
 // Durable reports whether one of call's limits is durable.
 func Durable(call *limiter.Call) bool {
 	for i := range call.Charges {

@@ -1,6 +1,7 @@
 package fallback
 
 import (
+	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -8,28 +9,26 @@ import (
 
 // Apply charges the pending usage of a key whose counters are in table, so that the next
 // check sees it. Usage of conserved limits is left to [Share.Reconcile]: the owner has
-// reserved room for it, and its replicas must confirm it.
+// reserved room for it, and its replicas must confirm it. So is that of durable limits.
 func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
-	p := s.pending
-	if p.numKeys.Load() == 0 && !p.applying.Load() {
+	l := s.pending
+	if l.numKeys.Load() == 0 || !table.Has(ring.Partition(subject.Point())) {
 		return
 	}
-	if !table.Has(ring.Partition(subject.Point())) {
+	// The lock is held until the usage is charged, so a concurrent check waits for it.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a, pending := l.accounts[subject]
+	if !pending || a.conserve || a.durable() {
 		return
 	}
-	p.applyMu.Lock()
-	defer p.applyMu.Unlock()
-	p.applying.Store(true)
-	defer p.applying.Store(false)
-	if p.applyCounter(now, subject, table) || !p.onlyAvailable(subject) {
-		return
-	}
-	calls, timedOut := p.take(subject)
-	for _, u := range calls {
+	for _, u := range a.calls(subject, now) {
 		u.Hold = randid.New[limiter.HoldID]()
 		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
-			p.restore(&u.Call, timedOut) // the counters have just been handed off
+			l.count(subject, false, 1) // the counters have just been handed off
+			l.unapplied = append(l.unapplied, u)
+			base.Signal(l.wake)
 		}
 	}
-	p.done(calls...)
+	l.replace(subject, &a, new(account))
 }

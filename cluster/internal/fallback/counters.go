@@ -1,10 +1,6 @@
 package fallback
 
 import (
-	"slices"
-	"time"
-
-	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/countercall"
 	"github.com/murmurate/murmurate/limiter"
@@ -12,59 +8,58 @@ import (
 
 // A plain counter has no limit to take a share of. A node that cannot reach its owner counts on
 // from the last value that it knows. While the owner has yet to be told, that copy is a
-// counter.Local among the pending keys. Afterwards it stays in the share's table until it
+// counter.Local in the ledger. Afterwards it stays in the share's table until it
 // expires, so that an owner which is always late does not restart the count at every pass.
 
-// update decides an Update from this node's copy of the counter.
-func (s *Share) update(call *limiter.Call, results []limiter.Result, timedOut timeout) {
+// update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
+func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool) {
 	s.noteUse(limiter.Take)
-	s.change(call.Subject, timedOut, func(local *counter.Local, now int64) {
+	s.change(call.Subject, func(local *counter.Local, now int64) {
 		for i := range call.Counter {
-			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, timedOut != timeout{}), limiter.SourceShare)
+			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, unsure), limiter.SourceShare)
+		}
+	})
+}
+
+// undoUpdate is [Share.Undo] for an Update. Only additions need it: other operations can be
+// applied twice.
+func (s *Share) undoUpdate(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
+	s.change(call.Subject, func(local *counter.Local, now int64) {
+		for i := range call.Counter {
+			local.Discount(call.Counter[i], countercall.Result(&results[i]), asked.Wall, now)
 		}
 	})
 }
 
 // change runs edit on the copy of a counter, which is pending from then on if it has changed.
-func (s *Share) change(subject limiter.Subject, timedOut timeout, edit func(local *counter.Local, now int64)) {
-	p := s.pending
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := s.clock.Now()
-	key, known := p.keys[subject]
-	if !known {
-		key.counter = new(s.loadCopy(now, subject))
-	}
-	edit(key.counter, now.Wall)
-	switch {
-	case !key.counter.Changed():
-		return
-	case known:
-	case len(p.keys) >= maxPending: // the owner never hears of it
-		s.storeCopy(now, subject, key.counter.Get(now.Wall))
-		return
-	default:
-		p.count(subject, false, 1)
-	}
-	if timedOut.at.After(key.timedOut.at) {
-		key.timedOut = timedOut
-	}
-	p.keys[subject] = key
-	p.numKeys.Store(int64(len(p.keys)))
-	base.Signal(p.wake)
+func (s *Share) change(subject limiter.Subject, edit func(local *counter.Local, now int64)) {
+	s.pending.edit(subject, func(a *account, now limiter.Instant) {
+		if a.counter != nil {
+			edit(a.counter, now.Wall)
+			return
+		}
+		local := s.loadCopy(now, subject)
+		switch edit(&local, now.Wall); {
+		case !local.Changed():
+		case s.pending.size >= maxPending: // the owner never hears of it
+			s.storeCopy(now, subject, local.Get(now.Wall))
+		default:
+			a.counter = &local
+		}
+	})
 }
 
 // learnCounter takes in what the owner or a replica has of a counter.
 func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
-	p := s.pending
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	l := s.pending
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	now, theirs := s.clock.Now(), countercall.Result(answer)
-	if local := p.keys[subject].counter; local != nil {
+	if local := l.accounts[subject].counter; local != nil {
 		local.Refresh(theirs, now.Wall)
 		return
 	}
-	if len(p.keys) >= maxPending { // the copy may have additions that nobody else knows
+	if l.size >= maxPending { // the copy may have additions that nobody else knows
 		local := s.loadCopy(now, subject)
 		local.Refresh(theirs, now.Wall)
 		theirs = local.Get(now.Wall)
@@ -98,69 +93,7 @@ func (s *Share) Updated(j *limiter.Job) {
 			continue
 		}
 		if status := s.Status(); status.InUse || status.Pending > 0 {
-			s.change(j.Call.Subject, timeout{}, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
-		}
-	}
-}
-
-// takeCounter removes the pending usage of a plain counter and returns the call that charges it,
-// or nil. delivered is asked whether the owner has applied what it did not answer in time. The
-// call counts as pending until it is passed to done.
-func (s *Share) takeCounter(subject limiter.Subject, delivered func(timeout) bool) *usageCall {
-	p := s.pending
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now, key := s.clock.Now(), p.keys[subject]
-	if key.counter == nil {
-		return nil
-	}
-	s.storeCopy(now, subject, key.counter.Get(now.Wall))
-	op, due := key.counter.Pending(now.Wall, delivered(key.timedOut))
-	if p.forget(subject); !due {
-		return nil
-	}
-	p.count(subject, false, 1)
-	u := &usageCall{Call: countercall.New(subject, []counter.Op{op}), taken: now, lifetimes: []time.Duration{resendFor}}
-	u.Charges = slices.Clone(u.Charges) // trim writes to them
-	return u
-}
-
-// applyCounter charges the pending usage of a plain counter to the table that now has it, and
-// reports whether subject is one.
-func (p *pendingUsage) applyCounter(now limiter.Instant, subject limiter.Subject, table *limiter.Table) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	local := p.keys[subject].counter
-	if local == nil {
-		return false
-	}
-	op, due := local.Pending(now.Wall, false)
-	call := countercall.New(subject, []counter.Op{op})
-	if !due || table.Do(now, &call, make([]limiter.Result, 1)) == nil {
-		p.forget(subject)
-	}
-	return true
-}
-
-// forget drops a plain counter from the pending keys. The caller holds mu.
-func (p *pendingUsage) forget(subject limiter.Subject) {
-	delete(p.keys, subject)
-	p.count(subject, false, -1)
-	p.numKeys.Store(int64(len(p.keys)))
-}
-
-// dropExpiredCounters makes room during a long outage. Until room is short they stay, because
-// the owner may still need their expiry.
-func (p *pendingUsage) dropExpiredCounters() {
-	if p.numKeys.Load() < maxPending {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := p.clock.Now().Wall
-	for subject, key := range p.keys {
-		if key.counter != nil && key.counter.Get(now).TTL == counter.Missing {
-			p.forget(subject)
+			s.change(j.Call.Subject, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
 		}
 	}
 }

@@ -24,15 +24,15 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 		if left != nil {
 			s.learnCounter(call.Subject, &left[0])
 		}
-		s.update(call, results, timeout{})
+		s.update(call, results, false)
 		return nil
 	}
 	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
-	s.record(call, results, timeout{})
+	s.record(call, results)
 	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
-		s.pending.trackSlots(call)
+		s.pending.recordSlots(call)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func TestFirstCallPassesAtAnyCost(t *testing.T) {
 					t.Errorf("second call: retry after %v", r.RetryAfter)
 				}
 			}
-			if pending, _ := f.share.pending.take(call.Subject); len(pending) != 1 || pending[0].Charges[0].Cost != row.cost {
+			if pending := f.share.take(call.Subject); len(pending) != 1 || pending[0].Charges[0].Cost != row.cost {
 				t.Errorf("pending usage is %+v, want %d units", pending, row.cost)
 			}
 			f.expect(t, call, limiter.Reset, 1, true, row.share)
@@ -137,7 +137,7 @@ func TestFirstCallIsHeldAndSettled(t *testing.T) {
 		f.expect(t, &other, limiter.Confirm, 30, true, 0)
 		call.Hold, call.Charged = limiter.HoldID{}, 30
 		f.expect(t, call, limiter.Settle, 4, true, 6)
-		if pending, _ := f.share.pending.take(call.Subject); len(pending) != 1 || pending[0].Charges[0].Cost != 4 {
+		if pending := f.share.take(call.Subject); len(pending) != 1 || pending[0].Charges[0].Cost != 4 {
 			t.Errorf("pending usage is %+v, want 4 units", pending)
 		}
 	})

@@ -22,7 +22,7 @@ const (
 type usageCall struct {
 	limiter.Call
 	sequence sequence
-	// taken is when the usage left the pending table.
+	// taken is when the usage left the ledger.
 	taken limiter.Instant
 	// lifetimes says, for each charge, for how long after taken it may be sent again.
 	lifetimes []time.Duration

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/internal/countercall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -54,9 +53,10 @@ func (s *Share) reconcilePass(ctx context.Context, r Sender) {
 	s.outbox.mu.Lock()
 	defer s.outbox.mu.Unlock()
 	s.resend(ctx, r)
-	s.pending.dropExpiredCounters()
+	s.pending.dropExpired()
+	s.sendUnapplied(ctx, r)
 	s.sendPending(ctx, r)
-	if len(s.outbox.unanswered) > 0 || s.pending.numKeys.Load() > 0 {
+	if s.pending.total.Load() > 0 {
 		base.Signal(s.pending.wake)
 	}
 }
@@ -109,7 +109,7 @@ func (s *Share) sendPending(ctx context.Context, r Sender) {
 }
 
 // sendBatch sends the pending usage of those keys whose owners count by the whole limit,
-// and returns how many keys failed. It drops usage that a slow owner has charged already.
+// and returns how many keys failed.
 func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subject) (failed int) {
 	peeks := s.pending.peeks(subjects)
 	failed = len(peeks)
@@ -124,7 +124,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 			failed++
 			continue
 		}
-		for _, u := range s.takeUnsent(peek.Call, &peek.Results[0]) {
+		for _, u := range s.take(peek.Call.Subject) {
 			// The peek names the sequence, which is known to be unblocked: the key may have
 			// become conserved since.
 			batch.number(u, sequenceOf(peek.Call))
@@ -134,28 +134,13 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	return min(failed+s.send(ctx, r, calls), len(subjects))
 }
 
-// takeUnsent removes the pending usage of a key whose peek has been answered, and returns the
-// calls for what the node that answered has not charged already.
-func (s *Share) takeUnsent(peek *limiter.Call, answer *limiter.Result) []*usageCall {
-	v := s.view()
-	uncharged := answer.Source == limiter.SourceStandby || peek.Op == limiter.Update && !countercall.Result(answer).Existed
-	delivered := func(t timeout) bool { return !uncharged && t.delivered(v) }
-	if peek.Op == limiter.Update {
-		if u := s.takeCounter(peek.Subject, delivered); u != nil {
-			return []*usageCall{u}
-		}
-		return nil
+// sendUnapplied sends the calls that [Share.Apply] has left.
+func (s *Share) sendUnapplied(ctx context.Context, r Sender) {
+	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.newBatch()
+	for _, u := range calls {
+		batch.number(u, sequenceOf(&u.Call))
 	}
-	taken, timedOut := s.pending.take(peek.Subject)
-	if !delivered(timedOut) {
-		return taken
-	}
-	return slices.DeleteFunc(taken, func(u *usageCall) bool {
-		if u.Op != limiter.Occupy {
-			s.pending.done(u)
-		}
-		return u.Op != limiter.Occupy
-	})
+	s.send(ctx, r, calls)
 }
 
 // awaitsMerge reports whether a call's usage must wait until the owner has merged this
@@ -167,7 +152,8 @@ func (s *Share) awaitsMerge(call *limiter.Call) bool {
 }
 
 // send sends numbered calls. It keeps those that fail in the outbox and returns their
-// number. Available usage that a full table refuses is dropped.
+// number. Available usage that a full table refuses is dropped, as is a refund for an
+// owner that is too old to know refunds.
 func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed int) {
 	jobs := make([]limiter.Job, len(calls))
 	for i, u := range calls {
@@ -178,7 +164,7 @@ func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed 
 		if u.Op == limiter.Update && jobs[i].Err == nil {
 			s.learnCounter(u.Subject, &jobs[i].Results[0])
 		}
-		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) {
+		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) || u.Op == limiter.Refund && errors.Is(err, errors.ErrUnsupported) {
 			s.pending.done(u)
 		} else {
 			s.outbox.keep(u)

@@ -31,7 +31,7 @@ type Share struct {
 	clock *base.Clock
 	view  func() *base.View
 
-	pending *pendingUsage
+	pending *ledger
 	outbox  outbox
 	// core is nil until Follow is called.
 	core      atomic.Pointer[Core]
@@ -44,23 +44,20 @@ type Share struct {
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	return &Share{table: table, clock: clock, view: view, pending: newPendingUsage(clock), outbox: outbox{sender: randid.New[limiter.HoldID]().Hi}}
+	return &Share{table: table, clock: clock, view: view, pending: newLedger(clock), outbox: outbox{sender: randid.New[limiter.HoldID]().Hi}}
 }
 
 // Do decides call from the share and fills results. A share starts unused. A denial's
 // RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
+// What the share admits is charged to the owner either way; see [Share.Undo].
 //
 // Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,
 // [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.
 func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
-	var timedOut timeout
-	if unsure {
-		timedOut = timeout{s.view().OwnerID(call.Subject), time.Now()}
-	}
 	f := s.fractionOf(call.Subject)
 	switch {
 	case call.Op == limiter.Update:
-		s.update(call, results, timedOut)
+		s.update(call, results, unsure)
 		return nil
 	case f.N == 0:
 		return base.ErrNoOwner
@@ -70,7 +67,7 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
 		return err
 	}
-	s.record(call, results, timedOut)
+	s.record(call, results)
 	return nil
 }
 
@@ -106,10 +103,10 @@ var ErrConserved = errors.New("a conserved limit cannot be decided without its c
 
 // record marks results as those of a share, and adds what call has charged to the
 // pending usage.
-func (s *Share) record(call *limiter.Call, results []limiter.Result, timedOut timeout) {
+func (s *Share) record(call *limiter.Call, results []limiter.Result) {
 	markShare(results)
 	s.noteUse(call.Op)
-	s.pending.record(call, results, timedOut)
+	s.pending.record(call, results)
 }
 
 func markShare(results []limiter.Result) {
