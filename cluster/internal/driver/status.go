@@ -45,6 +45,14 @@ func (d *Driver) settled() bool {
 // Settle waits until the node is settled. The error is ctx's.
 func (d *Driver) Settle(ctx context.Context) error { return d.await(ctx, d.settled) }
 
+// joinWait is how long after its start a node without a lease counts as joining, not as cut off.
+const joinWait = 5 * time.Second
+
+// joining reports whether the node has had no lease yet, and may still be finding its peers.
+func (d *Driver) joining() bool {
+	return !d.hadLease && !d.leaseLost && d.now() < d.activeSince+joinWait
+}
+
 // Trouble says why some keys are not counted where they belong or by their whole limits,
 // as far as this node has a part in that. It is empty if all is well.
 func (d *Driver) Trouble() string {
@@ -62,6 +70,8 @@ func (d *Driver) Trouble() string {
 	switch me := r.Config(ownership.Primary).Member(d.self.ID); {
 	case me != nil && me.Instance > d.self.Instance:
 		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
+	case d.joining() && len(p.Unreachable) > 0:
+		return "connecting to the other members (" + strings.Join(p.Unreachable, ", ") + ")"
 	case !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0:
 		effect := "this node admits only its share of each limit, and refuses quotas"
 		if r.HasLease(ownership.Provisional, now) {
@@ -114,9 +124,11 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		return
 	}
 	d.log.Debug("members agreed on a new epoch", "epoch", after.Epoch, "lease", after.Lease)
+	self := d.view.Load().Self
+	earlierRun := func(m ownership.Member) bool { return m.Name == self && m.ID != d.self.ID }
 	for _, m := range after.Members {
 		switch old := before.Member(m.ID); {
-		case old != nil && old.Status == m.Status:
+		case old != nil && old.Status == m.Status, earlierRun(m):
 		case m.Instance == 0: // a placeholder for a node that has yet to join
 		case m.Status == ownership.Down && m.ID == d.self.ID:
 			d.log.Warn("the other members have marked this node as down; rejoining")
@@ -131,7 +143,7 @@ func (d *Driver) reportConfig(previous, next *routing) {
 	}
 	for _, m := range before.Members {
 		arrived := m.Instance == 0 && slices.ContainsFunc(after.Members, func(o ownership.Member) bool { return o.Name == m.Name })
-		if m.Status == ownership.Down && after.Member(m.ID) == nil && !arrived {
+		if m.Status == ownership.Down && after.Member(m.ID) == nil && !arrived && !earlierRun(m) {
 			d.log.Warn("member evicted; counters that only it had start from zero", "member", m.Name)
 		}
 	}
