@@ -1,91 +1,260 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
-// currentProtocol is the first commit with today's peer protocol.
-const currentProtocol = "d5df1f0"
+// lastRelease is the release from which a rolling upgrade must lose no count.
+const lastRelease = "069f779"
 
-// TestDeployRollingUpgrade replaces the nodes of currentProtocol one at a time under load,
-// and then puts them back. Every counter must keep its exact value.
+// oldDeadline is for the nodes of earlier releases only. They give up on a slow peer or disk
+// after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
+const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
+
+// TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
+// puts them back. No call may fail, and after each step every counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
-	const limit = 100_000
-	policies := []string{"bucket", "window", "sliding", "log", "quota"}
-	base := configured(t, `policies:
+	r := newRollout(t, buildCommit(t, lastRelease), true)
+	r.roll(program, r.restart)
+	r.roll(r.old, r.restart)
+}
+
+// TestLongRollingUpgrade has the other ways to upgrade from lastRelease; see long/upgrade.
+func TestLongRollingUpgrade(t *testing.T) {
+	long(t)
+	old := buildCommit(t, lastRelease)
+	t.Run("new_names_and_disks", func(t *testing.T) {
+		r := newRollout(t, old, true)
+		r.roll(program, r.surge)
+	})
+	t.Run("default_deadline_on_old_nodes", func(t *testing.T) {
+		r := newRollout(t, old, false)
+		r.roll(program, r.restart)
+	})
+}
+
+const (
+	rolloutLimit    = 100_000
+	rolloutLogLimit = 1000 // also of the slots
+	rolloutPolicies = `policies:
   - {name: bucket, limits: [{algorithm: token_bucket, rate: 1/24h, burst: 100000}]}
   - {name: window, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
   - {name: sliding, limits: [{algorithm: sliding_window, rate: 100000/8760h}]}
   - {name: log, limits: [{algorithm: sliding_log, rate: 1000/24h}]}
+  - {name: conserve, on_cut: conserve, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
   - {name: quota, limits: [{algorithm: quota, rate: 100000/year}]}
+  - {name: settled, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
+  - {name: slots, limits: [{algorithm: concurrency, count: 1000, ttl: 1h}]}
   - {name: reloaded, limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]}
-`)
-	old := buildCommit(t, currentProtocol)
-	binary, dirs := old, map[string]string{"n1": t.TempDir(), "n2": t.TempDir(), "n3": t.TempDir()}
-	f := newFleet(t, 3, func(name string) setup {
-		return setup{program: binary, env: base.env, args: append(slices.Clone(base.args), "--data-dir", dirs[name])}
+`
+)
+
+// rolloutKinds are the policies under load, and "redis" for plain counters.
+var rolloutKinds = []string{"bucket", "window", "sliding", "log", "conserve", "quota", "settled", "slots", "redis"}
+
+// rollout is a cluster of three whose nodes change their binary, and what its callers were told.
+type rollout struct {
+	*fleet
+	old    string // the binary of lastRelease
+	binary string // of the nodes that start from now on
+	// strict gives the old nodes oldDeadline, and then requires that an owner decides every call.
+	strict   bool
+	counters []*rolloutCounter
+	redis    map[*node]*redis.Client
+}
+
+type rolloutCounter struct {
+	kind, key string
+
+	mu sync.Mutex
+	// used is what the callers know to be charged. The counter may differ from it by doubt, the
+	// units of calls that no owner decided.
+	used, doubt int64
+	// token is the receipt or lease that the next call settles or releases.
+	token string
+}
+
+func newRollout(t *testing.T, old string, strict bool) *rollout {
+	r := &rollout{old: old, binary: old, strict: strict, redis: map[*node]*redis.Client{}}
+	base, dirs := configured(t, rolloutPolicies), map[string]string{}
+	r.fleet = newFleet(t, 3, func(name string) setup {
+		if dirs[name] == "" {
+			dirs[name] = t.TempDir()
+		}
+		s := setup{program: r.binary, args: append(slices.Clone(base.args), "--redis", "127.0.0.1:0", "--data-dir", dirs[name])}
+		if r.binary == old && strict {
+			s.env = []string{oldDeadline}
+		}
+		return s
 	})
-	f.nodes[0].put("thief", `{"blocked":true}`)
+	r.nodes[0].put("thief", `{"blocked":true}`)
+	for _, key := range numbered(30) {
+		for _, kind := range rolloutKinds {
+			r.counters = append(r.counters, &rolloutCounter{kind: kind, key: key})
+		}
+	}
+	r.chargeAll()
+	return r
+}
 
-	type counter struct {
-		policy, key string
-		used        atomic.Int64
-	}
-	var counters []*counter
-	for _, key := range numbered(60) {
-		for _, policy := range policies {
-			counters = append(counters, &counter{policy: policy, key: key})
-		}
-	}
-	charge := func(n *node, c *counter) error {
-		a, err := check(n.http, fmt.Sprintf(`{"policy":%q,"key":%q}`, c.policy, c.key))
-		if err == nil && !a.Allowed {
-			err = fmt.Errorf("%s of %s: status %d", c.policy, c.key, a.Status)
-		}
-		if !a.exact() {
-			t.Logf("%s of %s was decided by %s", c.policy, c.key, a.Source)
-		}
-		if a.Allowed {
-			c.used.Add(1)
-		}
-		return err
-	}
-	for _, c := range counters {
-		if err := charge(f.nodes[0], c); err != nil {
-			t.Fatal(err)
-		}
-	}
+// restart replaces a node as a StatefulSet does: the new one has its name and directory.
+func (r *rollout) restart(n *node) {
+	r.end(n)
+	r.begin(n.name)
+}
 
-	for _, binary = range []string{program, old} {
-		for range f.nodes {
-			leaving, staying := f.nodes[0], slices.Clone(f.nodes[1:])
-			stop := sendAtRate(t, 300, func(i int) error { return charge(staying[i%2], counters[i/2%len(counters)]) })
-			f.end(leaving)
-			f.begin(leaving.name)
-			f.agree()
-			stop()
+// surge replaces a node as a Deployment does: the new one starts first, with an empty directory.
+func (r *rollout) surge(n *node) {
+	r.begin("new-" + n.name)
+	r.end(n)
+}
+
+// roll replaces each node by one of binary, while the other two are under load.
+func (r *rollout) roll(binary string, replace func(*node)) {
+	r.binary = binary
+	var next atomic.Int64
+	for range len(r.nodes) {
+		leaving, staying := r.nodes[0], slices.Clone(r.nodes[1:])
+		stop := sendAtRate(r.t, 300, func(int) error {
+			i := int(next.Add(1))
+			return r.charge(staying[i%2], r.counters[i/2%len(r.counters)])
+		})
+		replace(leaving)
+		r.agree()
+		stop()
+		r.chargeAll()
+		r.checkCounts(fmt.Sprintf("after %s was replaced by %s", leaving.name, binary))
+	}
+}
+
+// chargeAll calls every counter once through each node, so every node calls every other.
+func (r *rollout) chargeAll() {
+	for _, n := range r.nodes {
+		if r.redis[n] == nil {
+			r.redis[n] = newRedisClient(r.t, &redis.Options{Addr: n.address("redis"), MaxRetries: -1})
 		}
-		for i, c := range counters {
-			n, want := f.nodes[i%3], limit-c.used.Load()
-			if c.policy == "log" {
-				want = 1000 - c.used.Load()
+		inParallel(len(r.counters), 8, func(i int) {
+			if err := r.charge(n, r.counters[i]); err != nil {
+				r.t.Error(err)
 			}
-			var a answer
-			// What a node admitted while the owner was slow reaches the owner a moment later.
-			n.eventually("find all usage of "+c.policy+" "+c.key, func() bool {
-				return json.Unmarshal(n.get("/v1/keys/"+c.policy+"/"+c.key), &a) == nil && a.Source == "owner" && a.Remaining <= want
-			})
-			if a.Remaining != want {
-				t.Errorf("on %s, %s of %s has %d left, want %d", binary, c.policy, c.key, a.Remaining, want)
+		})
+	}
+	if r.t.Failed() {
+		r.t.FailNow()
+	}
+}
+
+// charge uses a counter through n. It also finishes the receipt or lease of the call before,
+// which often came from a node of the other version.
+func (r *rollout) charge(n *node, c *rolloutCounter) (failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// post makes a call that changes the counter by units, and returns its token.
+	post := func(path, body string, units int64) string {
+		token, err := postToOwner(n, path, body)
+		switch {
+		case err == nil:
+			c.used += units
+		case r.strict:
+			failure = cmp.Or(failure, fmt.Errorf("%s of %s at %s: %w", c.kind, c.key, n.name, err))
+		default:
+			c.doubt += max(units, -units)
+		}
+		return token
+	}
+	subject := fmt.Sprintf(`"policy":%q,"key":%q`, c.kind, c.key)
+	switch c.kind {
+	case "redis":
+		c.used++
+		return r.redis[n].Incr(r.t.Context(), c.key).Err()
+	case "settled":
+		if c.token != "" {
+			post("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":3}`, c.token), 3-1)
+		}
+		c.token = post("/v1/check", `{`+subject+`,"receipt":true}`, 1)
+	case "slots":
+		post("/v1/acquire", `{`+subject+`}`, 1) // held until the test ends
+		if c.token != "" {
+			lease := fmt.Sprintf(`{"lease":%q}`, c.token)
+			post("/v1/renew", lease, 0)
+			post("/v1/release", lease, -1)
+		}
+		c.token = post("/v1/acquire", `{`+subject+`}`, 1)
+	default:
+		post("/v1/check", `{`+subject+`}`, 1)
+	}
+	return failure
+}
+
+// postToOwner returns the receipt or lease of a call, or an error unless an owner has accepted it.
+func postToOwner(n *node, path, body string) (token string, err error) {
+	resp, err := client.Post("http://"+n.http+path, "application/json", strings.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	var reply struct {
+		answer
+		Receipt, Lease, Detail string
+		Released               bool
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&reply); err != nil {
+		return "", err
+	}
+	if resp.StatusCode != http.StatusOK || !reply.exact() && !reply.Released {
+		return "", fmt.Errorf("%s has status %d and source %q %s", path, resp.StatusCode, reply.Source, reply.Detail)
+	}
+	return reply.Receipt + reply.Lease, nil
+}
+
+// count returns what a counter's owner has counted.
+func (r *rollout) count(n *node, c *rolloutCounter) (int64, error) {
+	if c.kind == "redis" {
+		return r.redis[n].Get(r.t.Context(), c.key).Int64()
+	}
+	var a answer
+	if body := n.get("/v1/keys/" + c.kind + "/" + c.key); json.Unmarshal(body, &a) != nil || a.Source != "owner" {
+		return 0, fmt.Errorf("not the owner's answer: %s", body)
+	}
+	if c.kind == "log" || c.kind == "slots" {
+		return rolloutLogLimit - a.Remaining, nil
+	}
+	return rolloutLimit - a.Remaining, nil
+}
+
+// checkCounts compares every counter with what its callers were told. It waits, because
+// borrowed tokens count as used until they are returned.
+func (r *rollout) checkCounts(when string) {
+	deadline := time.Now().Add(patience)
+	for i, c := range r.counters {
+		n := r.nodes[i/len(rolloutKinds)%len(r.nodes)]
+		for ; ; time.Sleep(20 * time.Millisecond) {
+			got, err := r.count(n, c)
+			if err == nil && max(got-c.used, c.used-got) <= c.doubt {
+				break
+			}
+			if time.Now().After(deadline) {
+				r.t.Errorf("%s, %s says that %s of %s is %d (%v), want %d ± %d", when, n.name, c.kind, c.key, got, err, c.used, c.doubt)
+				break
 			}
 		}
-		for _, n := range f.nodes {
-			n.eventually("know the override", func() bool { return n.denies("thief") })
-		}
+	}
+	for _, n := range r.nodes {
+		n.eventually("know the override "+when, func() bool { return n.denies("thief") })
+	}
+	if r.t.Failed() {
+		r.t.FailNow()
 	}
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
-// oldRelease is the last release with the previous peer protocol.
-const oldRelease = "475bc80"
+// firstRelease has another peer protocol, so an upgrade from it needs a full stop.
+const firstRelease = "475bc80"
 
 // buildCommit builds the program at a commit from the repository's history.
 func buildCommit(t *testing.T, commit string) string {
@@ -56,11 +56,11 @@ func buildCommit(t *testing.T, commit string) string {
 	return binary
 }
 
-// TestUpgrade checks what docs/upgrading.md says, with the real binary of the old release.
+// TestUpgrade checks what docs/upgrading.md says about firstRelease, with its real binary.
 // It starts many nodes, so it does not run in parallel with other tests.
 func TestUpgrade(t *testing.T) {
 	fulltest.Only(t)
-	old := buildCommit(t, oldRelease)
+	old := buildCommit(t, firstRelease)
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
 	// All at once would starve the old nodes of CPU.
 	slots := make(chan struct{}, 4)
@@ -246,7 +246,7 @@ var upgradeNames = []string{"n1", "n2", "n3"}
 // their binary changes.
 type upgrade struct {
 	t      *testing.T
-	old    string // the binary of oldRelease
+	old    string // the binary of firstRelease
 	setups map[string]setup
 	nodes  map[string]*node // that run
 	keys   []string         // that have used their quota
@@ -269,7 +269,7 @@ func newUpgrade(t *testing.T, old string, disks bool) *upgrade {
 		if disks {
 			args = append(args, "--data-dir", t.TempDir())
 		}
-		u.setups[name] = setup{name: name, env: base.env, args: args}
+		u.setups[name] = setup{name: name, args: args}
 	}
 	u.startTogether(old)
 	u.nodes["n1"].put("partner", `{"limits":[{"algorithm":"fixed_window","rate":"500/24h"}],"expires_in":"24h"}`)
@@ -338,6 +338,9 @@ func (u *upgrade) start(binary string, names ...string) {
 	for _, name := range names {
 		s := u.setups[name]
 		s.program = binary
+		if binary == u.old {
+			s.env = append(slices.Clone(s.env), oldDeadline)
+		}
 		u.nodes[name] = spawn(u.t, s)
 		if u.used > 0 && !u.unprobed {
 			u.probe(u.nodes[name], upgradeLimit-u.used+1)
