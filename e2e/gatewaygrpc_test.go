@@ -75,7 +75,7 @@ func TestGatewaysDenyGRPCCalls(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
 	const config = "policies: [{name: all, match: {path: /**}, key: [global], limits: [{algorithm: sliding_log, rate: 1/h}]}]"
-	withHTTP2 := strings.NewReplacer("100ms", "20s", "50ms", "20s", "listen 127.0.0.1:8000;", "listen 127.0.0.1:8000 http2;")
+	withHTTP2 := strings.NewReplacer("listen 127.0.0.1:8000;", "listen 127.0.0.1:8000 http2;")
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {
 			t.Parallel()

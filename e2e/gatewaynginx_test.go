@@ -25,8 +25,7 @@ func nginxWith(t *testing.T, limit int, locations string) (addr string) {
 	config := fmt.Sprintf("policies: [{name: all, match: {path: /**}, key: [global], limits: [{algorithm: sliding_log, rate: %d/h}]}]", limit)
 	limiter := start(t, setup{name: g.name, args: []string{"--config", written(t, config)}})
 	limiter.await(limiter.ready, "become ready")
-	change := strings.NewReplacer("100ms", "20s", "50ms", "20s",
-		"    location / {", strings.ReplaceAll(locations, "ROOT", root)+"\n    location / {")
+	change := strings.NewReplacer("    location / {", strings.ReplaceAll(locations, "ROOT", root)+"\n    location / {")
 	return g.start(t, program, application(t, new(atomic.Int64), ""), limiter.http, change)
 }
 

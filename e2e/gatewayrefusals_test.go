@@ -176,7 +176,7 @@ policies: [{name: all, match: {path: /**}, on_unreachable: deny, limits: [{algor
 			program := find(t, g.name)
 			var served atomic.Int64
 			limiter := start(t, setup{name: g.name, args: []string{"--config", written(t, config)}})
-			addr := g.start(t, program, application(t, &served, ""), limiter.http, patient)
+			addr := g.start(t, program, application(t, &served, ""), limiter.http, unchanged)
 			denial := fetch(t, "GET", "http://"+addr, "Origin", pageOrigin)
 			denial.want(t, 503, "Content-Type", "application/problem+json", "Retry-After", "", "Access-Control-Allow-Origin", pageOrigin)
 			if served.Load() != 0 || !strings.Contains(denial.body, `"status":503`) {

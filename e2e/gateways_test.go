@@ -200,8 +200,8 @@ func roundTrip(t *testing.T, req *http.Request) *http.Response {
 	return resp
 }
 
-// patient lets a gateway wait for its limiter as long as a busy machine needs.
-var patient = strings.NewReplacer("100ms", "20s", "50ms", "20s")
+// unchanged leaves a recipe as it is.
+var unchanged = strings.NewReplacer()
 
 // before starts the gateway, if it is installed, before a limiter with a
 // configuration and an application.
@@ -210,7 +210,7 @@ func (g *gateway) before(t *testing.T, config, app string) (addr string, limiter
 	program := find(t, g.name)
 	limiter = start(t, setup{name: g.name, args: []string{"--config", written(t, config)}})
 	limiter.await(limiter.ready, "become ready")
-	return g.start(t, program, app, limiter.http, patient), limiter
+	return g.start(t, program, app, limiter.http, unchanged), limiter
 }
 
 // written is a file that holds a configuration.
@@ -301,13 +301,12 @@ func TestGatewaysWithoutALimiter(t *testing.T) {
 				}
 			}))
 			defer app.Close()
-			addr, limiter := g.before(t, behind, app.Listener.Addr().String()) // once it is back
-			hurried := g.start(t, find(t, g.name), app.Listener.Addr().String(), limiter.http, strings.NewReplacer())
+			addr, limiter := g.before(t, behind, app.Listener.Addr().String())
 			closed := g.start(t, find(t, g.name), app.Listener.Addr().String(), limiter.http, g.closed)
 			want := func(why string, open, shut int) {
 				t.Helper()
 				for range 2 {
-					if got := through(t, hurried, "POST", "/a").StatusCode; got != open {
+					if got := through(t, addr, "POST", "/a").StatusCode; got != open {
 						t.Errorf("open, %s: status %d, want %d", why, got, open)
 					}
 					if got := through(t, closed, "POST", "/a").StatusCode; got != shut {

@@ -232,7 +232,7 @@ func TestGatewaysSendOnlyTheClientAddress(t *testing.T) {
 			limiter.Config.MaxHeaderBytes = 32 << 10 // as the real one, for the probe of start
 			limiter.Start()
 			defer limiter.Close()
-			addr := g.start(t, find(t, g.name), serveMuxApp(t), limiter.Listener.Addr().String(), patient)
+			addr := g.start(t, find(t, g.name), serveMuxApp(t), limiter.Listener.Addr().String(), unchanged)
 			forged := spelling{method: "POST", path: "/login", proto: "HTTP/1.1", host: spelledHost, lines: []string{"X-Forwarded-For: 203.0.113.9"}}
 			if handler, _ := sendSpelling(t, addr, forged, "k"); handler != "login" || received.Load() != spelledClient {
 				t.Errorf("handler %q ran, and the limiter received X-Forwarded-For %q", handler, received.Load())

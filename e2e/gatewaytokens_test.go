@@ -30,7 +30,7 @@ func TestGatewayTokens(t *testing.T) {
 			defer app.Close()
 			without, limiter := g.before(t, config, app.Listener.Addr().String())
 			g.token = token
-			with := g.start(t, find(t, g.name), app.Listener.Addr().String(), limiter.http, patient)
+			with := g.start(t, find(t, g.name), app.Listener.Addr().String(), limiter.http, unchanged)
 			want := func(status int, addr, path string, header ...string) {
 				t.Helper()
 				resp := through(t, addr, "POST", path, append(header, "Authorization", "Bearer client")...)

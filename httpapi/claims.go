@@ -8,12 +8,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-const (
-	// keyPatience is how long a check may wait for the key of its token to be fetched.
-	keyPatience = 100 * time.Millisecond
-	// gatewayKeyPatience leaves most of a gateway's deadline for the counters.
-	gatewayKeyPatience = gatewayBound / 3
-)
+// keyPatience is how long a check may wait for the key of its token to be fetched.
+const keyPatience = 100 * time.Millisecond
 
 // TokenVerifier verifies the tokens of requests, for policies that use jwt:CLAIM.
 // A *jwtclaims.Verifier is one. It must be safe for concurrent use.

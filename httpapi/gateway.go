@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -15,10 +14,6 @@ import (
 const (
 	// gatewayPath is where gateways ask.
 	gatewayPath = "/gateway"
-	// gatewayBound is how long a gateway waits for other nodes, at most. A
-	// client of the gateway's waits with it, and the usual timeouts of
-	// gateways for such a question begin at 20 ms.
-	gatewayBound = 15 * time.Millisecond
 	// gatewayStatus is the field that tells a gateway what the status does
 	// not.
 	gatewayStatus = "X-Ratelimit-Status"
@@ -60,15 +55,20 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	original := newOriginalRequest(r, a.client)
-	original.jwt = a.jwt
-	mapping, err := statusMappingOf(r, original.rawQuery)
+	var mapping statusMapping
+	u, err := parseGatewayURL(r)
+	if err == nil {
+		mapping, err = statusMappingOf(r.Header, u.ownQuery, original.rawQuery)
+	}
 	if err != nil {
 		a.cors.refuse(w.Header(), original.method, r.Header)
 		refuse(w, r, problemOf(err))
 		return
 	}
 	a.unheeded.note(r)
-	ctx := withLazyTimeout(r.Context(), gatewayBound)
+	// Fetching a token's key leaves most of the time for the counters.
+	original.jwt, original.keyPatience = a.jwt, min(u.bound/3, keyPatience)
+	ctx := withLazyTimeout(r.Context(), u.bound)
 	defer ctx.stop()
 	d, err := a.node.Check(ctx, policy.Request{
 		Attributes: original,

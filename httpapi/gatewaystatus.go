@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/murmurate/murmurate/policy"
@@ -26,13 +25,13 @@ type statusMapping struct {
 	for5xx int
 }
 
-// statusMappingOf reads the mapping from a gateway's request. clientQuery is
-// the query of the request that the gateway asks about.
-func statusMappingOf(r *http.Request, clientQuery string) (m statusMapping, err error) {
-	if m.forbidden, err = wantsForbidden(r.URL, clientQuery); err != nil {
+// statusMappingOf reads the mapping from the header and query of a gateway's
+// request. clientQuery is the query of the request that the gateway asks about.
+func statusMappingOf(h http.Header, query, clientQuery string) (m statusMapping, err error) {
+	if m.forbidden, err = wantsForbidden(query, clientQuery); err != nil {
 		return m, err
 	}
-	value := lastOf(r.Header, deny5xxHeader)
+	value := lastOf(h, deny5xxHeader)
 	if value == "" {
 		return m, nil
 	}
@@ -42,16 +41,13 @@ func statusMappingOf(r *http.Request, clientQuery string) (m statusMapping, err 
 	return m, nil
 }
 
-// wantsForbidden reports whether u has deny_status=403. The query belongs to
-// the client in the prefix form, and when it repeats clientQuery.
-func wantsForbidden(u *url.URL, clientQuery string) (bool, error) {
-	const wanted = denyStatus + "=403"
-	switch {
-	case u.RawQuery == "" || u.EscapedPath() != gatewayPath:
-		return false, nil
-	case u.RawQuery == wanted:
+// wantsForbidden reports whether query is deny_status=403. A query that
+// repeats clientQuery belongs to the client.
+func wantsForbidden(query, clientQuery string) (bool, error) {
+	switch query {
+	case denyStatus + "=403":
 		return true, nil
-	case u.RawQuery == clientQuery:
+	case "", clientQuery:
 		return false, nil
 	}
 	return false, &policy.InputError{Field: denyStatus, Detail: "must be 403, once, or left out, and there are no other parameters; " +

@@ -21,10 +21,17 @@ func withLazyTimeout(parent context.Context, timeout time.Duration) *lazyTimeout
 	return &lazyTimeout{parent: parent, deadline: time.Now().Add(timeout)}
 }
 
-func (c *lazyTimeout) Deadline() (time.Time, bool) { return c.start().Deadline() }
-func (c *lazyTimeout) Done() <-chan struct{}       { return c.start().Done() }
-func (c *lazyTimeout) Err() error                  { return c.start().Err() }
-func (c *lazyTimeout) Value(key any) any           { return c.start().Value(key) }
+// Deadline does not start the timer.
+func (c *lazyTimeout) Deadline() (time.Time, bool) {
+	if d, ok := c.parent.Deadline(); ok && d.Before(c.deadline) {
+		return d, true
+	}
+	return c.deadline, true
+}
+
+func (c *lazyTimeout) Done() <-chan struct{} { return c.start().Done() }
+func (c *lazyTimeout) Err() error            { return c.start().Err() }
+func (c *lazyTimeout) Value(key any) any     { return c.start().Value(key) }
 
 func (c *lazyTimeout) start() context.Context {
 	c.mu.Lock()

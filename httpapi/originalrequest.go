@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/httpsyntax"
 	"github.com/murmurate/murmurate/policy"
@@ -24,6 +25,7 @@ type originalRequest struct {
 	ipKey              string
 	gateway            *http.Request // whose header and cookies are those of the client
 	jwt                *tokenSource
+	keyPatience        time.Duration // how long jwt may wait for the token's key
 	token              *requestToken // nil: not verified yet
 	query              url.Values    // nil: not parsed yet
 }
@@ -63,7 +65,7 @@ func (o *originalRequest) Repeats(kind policy.KeyKind, name string) []string {
 
 func (o *originalRequest) Claim(name string) (value string, verified bool, err error) {
 	if o.token == nil {
-		o.token = o.jwt.read(o, gatewayKeyPatience)
+		o.token = o.jwt.read(o, o.keyPatience)
 	}
 	return o.token.claim(name)
 }

@@ -33,7 +33,7 @@ type route struct {
 func (a *API) routes() []route {
 	routes := []route{
 		{anyMethod, gatewayPath, "decide for a gateway about a request of its client: 200, or the denial; ?deny_status=403 for nginx", false, a.gateway, nil},
-		{anyMethod, gatewayPath + "/*", "as /gateway, with the path and query of the client's request in place of *", false, a.gateway, nil},
+		{anyMethod, gatewayPath + "/*", "as /gateway, with the path and query of the client's request in place of *; or /gateway/timeout=1s, which says how long the gateway waits", false, a.gateway, nil},
 		{http.MethodPost, checkPath, `decide and charge, such as {"policy":"default","key":"user:42"}; ?explain=1 says which policies apply to attributes, and why (administration)`, false, a.check, a.explainedCheck},
 		{http.MethodPost, "/v1/check/batch", `decide up to 1,000: {"checks":[...]}`, false, a.checkBatch, nil},
 		{http.MethodPost, "/v1/acquire", `occupy a slot of a concurrency limit: {"policy":"uploads","key":"user:42"}, with "ttl_ms" if it shall lapse earlier`, false, a.acquire, nil},

@@ -55,7 +55,8 @@ local function decide(txn)
     if not headers then
         return txn:reply{ status = 431 }
     end
-    local answer = core.httpclient():get{ url = "http://murmurate/gateway", dst = "abns@murmurate", headers = headers }
+    local url = "http://murmurate/gateway/timeout=1s" -- as "timeout server" in haproxy.cfg
+    local answer = core.httpclient():get{ url = url, dst = "abns@murmurate", headers = headers }
     if first(answer.headers, "cache-control") ~= "no-store" then -- not a decision of Murmurate
         local malformed = answer.status and answer.status >= 400 and answer.status < 500
         if malformed then

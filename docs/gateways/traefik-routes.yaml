@@ -15,14 +15,14 @@ http:
     murmurate:
       entryPoints: [murmurate]
       # A host with a comma gets 404: X-Forwarded-Host would read as a list.
-      rule: Path(`/gateway`) && !HeaderRegexp(`X-Forwarded-Host`, `,`)
+      rule: PathPrefix(`/gateway/`) && !HeaderRegexp(`X-Forwarded-Host`, `,`)
       middlewares: [murmurate-open, murmurate-headers]  # to fail closed, remove murmurate-open
       service: murmurate
 
   middlewares:
     murmurate:
       forwardAuth:
-        address: http://127.0.0.1:8001/gateway
+        address: http://127.0.0.1:8001/gateway/timeout=1s  # as responseHeaderTimeout
         trustForwardHeader: false
         maxResponseBodySize: 1048576
     murmurate-headers:
@@ -62,4 +62,4 @@ http:
 
   serversTransports:
     murmurate:
-      forwardingTimeouts: {dialTimeout: 50ms, responseHeaderTimeout: 100ms}
+      forwardingTimeouts: {dialTimeout: 250ms, responseHeaderTimeout: 1s}
