@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/internal/peering"
 	"github.com/murmurate/murmurate/internal/policydigest"
 	"github.com/murmurate/murmurate/transport"
@@ -173,6 +174,7 @@ func (n *Node) connect(self transport.Identity, known *peering.Placement, tlsCon
 			Feed:        n.overrides,
 			OnDemand:    onDemand,
 			Timeout:     n.custody.Timeout,
+			Patience:    latecall.Patience(n.options.Deadline),
 			TLS:         tlsConfig,
 			DialContext: dial,
 			Logger:      n.options.Logger,

@@ -29,7 +29,8 @@ limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
 policy                           < limiter internal/httpsyntax internal/denial internal/listenerlabel
 internal/httpsyntax              <
-transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources
+internal/latecall                < limiter
+transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources internal/latecall
 cluster/internal/base            < limiter ring
 cluster/internal/clustertest     < limiter ring cluster/internal/base
 cluster/internal/ownership       <
@@ -37,8 +38,8 @@ cluster/internal/sim             < cluster/internal/ownership
 cluster/internal/overrides       < limiter cluster/internal/base internal/codec internal/resources
 cluster/internal/fallback        < limiter internal/counter internal/countercall ring cluster/internal/base internal/randid
 cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
-cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey
-cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid
+cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey internal/latecall
+cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid internal/latecall
 cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
 journal                          < limiter
 internal/certexpiry              <
@@ -77,10 +78,10 @@ internal/policydigest            < policy
 internal/overrideindex           < limiter policy cluster
 internal/topkeys                 < limiter
 internal/listenerlabel           <
-internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys
+internal/decide                  < limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys internal/latecall
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
 internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample internal/apitoken
-.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook
+.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook internal/latecall
 httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel internal/apitoken
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
 observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims

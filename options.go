@@ -23,9 +23,11 @@ import (
 
 // Defaults of Options.
 const (
-	DefaultGossip   = "127.0.0.1:7381"
-	DefaultPeer     = "127.0.0.1:7382"
-	DefaultLabel    = "murmurate"
+	DefaultGossip = "127.0.0.1:7381"
+	DefaultPeer   = "127.0.0.1:7382"
+	DefaultLabel  = "murmurate"
+	// DefaultDeadline bounds a gateway request whose proxy does not say how long it waits.
+	// Other checks wait longer by default; see Options.Deadline.
 	DefaultDeadline = 50 * time.Millisecond
 	// MaxDeadline bounds Options.Deadline.
 	MaxDeadline = 10 * time.Second
@@ -88,7 +90,9 @@ type Options struct {
 	// running at most 1/1000 fast or slow. A node that joins a cluster takes the cluster's
 	// time instead. It is for tests that set or step it. Nil: time.Now.
 	WallClock func() time.Time
-	// Deadline bounds a check that has to ask another node. 0: DefaultDeadline.
+	// Deadline is a hard bound on how long a check waits for another node or a disk. After
+	// that, its policy's failure mode decides. 0: a check waits up to 800 ms for an owner,
+	// standby or disk that is alive, and not for a node that is known to be down.
 	Deadline time.Duration
 	// NoStandby has nodes not keep copies of each other's counters, nor act for each
 	// other: what a node has counted is lost if it crashes. It must be the same on
@@ -186,9 +190,6 @@ func (o Options) withDefaults() (Options, error) {
 	set(&o.Label, DefaultLabel)
 	set((*string)(&o.Role), string(cluster.RoleOwner))
 	set(&o.Version, Version())
-	if o.Deadline == 0 {
-		o.Deadline = DefaultDeadline
-	}
 	if o.WallClock == nil {
 		o.WallClock = time.Now
 	}
@@ -216,7 +217,7 @@ func (o *Options) validate() error {
 	if o.EvictAfter != 0 && o.EvictAfter < time.Second {
 		fault("EvictAfter: must be at least 1s, got %v", o.EvictAfter)
 	}
-	if o.Deadline < time.Millisecond || o.Deadline > MaxDeadline {
+	if o.Deadline != 0 && o.Deadline < time.Millisecond || o.Deadline > MaxDeadline {
 		fault("Deadline: must be 1ms to %v, got %v", MaxDeadline, o.Deadline)
 	}
 	if o.MaxKeys < 0 {

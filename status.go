@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -117,9 +118,13 @@ func (n *Node) Readiness() cluster.Readiness {
 		r = n.members.Readiness()
 	}
 	if slow := n.engine.SlowOwners(); len(slow) > 0 {
+		bound := latecall.Wait.String()
+		if n.options.Deadline > 0 {
+			bound = fmt.Sprintf("cluster.deadline (%v)", n.options.Deadline)
+		}
 		r.Conditions = append(r.Conditions, cluster.Condition{Name: "deadline", Detail: fmt.Sprintf(
-			"checks forwarded to %s take longer than cluster.deadline (%v): raise it, or fix the network or those nodes",
-			strings.Join(slow, ", "), n.options.Deadline)})
+			"checks forwarded to %s take longer than %s: give those nodes more CPU, or fix the network",
+			strings.Join(slow, ", "), bound)})
 	}
 	if n.custody != nil {
 		if skew := n.custody.ClockSkew(); skew != "" {

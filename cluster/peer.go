@@ -11,6 +11,7 @@ import (
 //
 // A Peer may also have a method Refused() bool, like transport.Client's. With it, nodes
 // that have lost their majority tell dead members from silent ones, and recover sooner.
+// With Alive() bool, a call that the peer has not taken is sent again while that is true.
 type Peer interface {
 	// Do asks the peer to decide call and fills results, which has one
 	// element for each charge. It returns by the deadline or when ctx ends.

@@ -34,7 +34,8 @@ type RouterOptions struct {
 	View func() *View
 	// Owner decides the calls for this node's own partitions. Required.
 	Owner *Owner
-	// Deadline bounds a call that leaves the node. Required.
+	// Deadline bounds a call that leaves the node or waits for a disk. 0: the call waits up
+	// to 800 ms for an owner that is alive.
 	Deadline time.Duration
 	// Observe hears of every forward, of several at once. Nil: nobody does.
 	Observe func(Forwarded)
@@ -99,11 +100,10 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 // it is the policy's failure mode. If it admits a hold it is called again to
 // confirm or cancel it. Calls of instead do not overlap.
 //
-// Each subject is charged at most once, and none if a hold is denied. What
-// cannot be told apart from here: whether a last Take or a confirmation that
-// was not answered has been charged. instead is asked for a Take then, and if
-// it denies, the other calls of the denied request may have been charged, as
-// Ask.Taken says of each: what leases have acquired can be released.
+// Each subject is charged at most once, and none if a hold is denied. If a last Take or a
+// confirmation gets no answer, instead is asked for a Take. If that denies, the units that
+// the other calls have charged are refunded in the background, provided that the Owner has
+// a Share. Ask.Taken says which may have slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	r.impl.DoAll(ctx, internalAsks(asks), instead)
 }

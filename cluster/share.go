@@ -33,6 +33,7 @@ func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
 
 // Do decides call from the share and fills results. A share starts unused. A denial's
 // RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
+// What the share admits is charged to the owner either way: a [Router] undoes the other charge.
 //
 // Do returns [ErrNoOwner] if this node does not yet know how many nodes share the limit,
 // [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.

@@ -49,6 +49,10 @@ type ClientOptions struct {
 	// sent whenever there is a connection. Nil: 300 ms, a ping every 50 ms, and a
 	// session that was down stays so for a second.
 	Timeout func() time.Duration
+	// Patience is for the nodes of this module. If it is set, calls are sent until the peer
+	// has been silent for that long, even if the session is down. They return as soon as it is
+	// down, and the error of a call without a reply carries that reply when it arrives.
+	Patience time.Duration
 	// Logger receives sessions made and lost. Nil: none.
 	Logger *slog.Logger
 
@@ -127,7 +131,7 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 	}
 	if accepted, left := s.enqueue(g); accepted > 0 {
 		c.stats.calls.Add(uint64(accepted))
-		if err = g.await(ctx, left); err != nil {
+		if err = s.await(ctx, g, left); err != nil {
 			c.stats.late.Add(uint64(s.leave(g, err)))
 		}
 	}
@@ -146,6 +150,15 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 func (c *Client) Reachable() bool {
 	s := c.session.Load()
 	return s != nil && s.up()
+}
+
+// Alive reports whether a peer is worth waiting for: it has been silent for less than
+// ClientOptions.Patience, and no connection to it has failed.
+func (c *Client) Alive() bool {
+	if s := c.session.Load(); s != nil {
+		return s.awaited()
+	}
+	return c.LastError() == nil && c.stats.sessions.Load() == 0 && c.clock.now() < c.options.Patience
 }
 
 // Answered reports whether the session is up, as Reachable says, and the peer

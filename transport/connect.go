@@ -86,7 +86,7 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 		out:    frameWriter{conn: conn, clock: c.clock},
 		wake:   make(chan struct{}, 1),
 		ending: make(chan struct{}),
-		health: health{onDemand: c.options.OnDemand, silence: c.options.silence, timeout: c.options.Timeout, newest: greeted},
+		health: health{onDemand: c.options.OnDemand, silence: c.options.silence, timeout: c.options.Timeout, patience: c.options.Patience, newest: greeted},
 	}
 	s.health.connected(c.clock.now(), first)
 	return s, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -67,12 +68,12 @@ func (g *group) reset() {
 }
 
 // enqueue accepts the calls of g for sending, or ends them with the reason why not. It returns
-// how many it has accepted, and the time that is left for them.
+// how many it has accepted, and how long to wait for them at first.
 func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	down := s.over || s.leaving || !s.health.up(now)
+	down := s.over || s.leaving || !s.health.up(now) && !s.health.awaited(now)
 	for i := range g.calls {
 		switch p := &g.calls[i]; {
 		case p.progress == done:
@@ -90,7 +91,37 @@ func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
 	if g.open > 0 {
 		s.nudge()
 	}
-	return g.open, g.deadline - now
+	return g.open, s.slice(g, now)
+}
+
+// slice returns how long to wait for g before looking again: until its deadline, or with
+// patience until the session would be down. The caller holds the lock.
+func (s *session) slice(g *group, now time.Duration) time.Duration {
+	left := g.deadline - now
+	if h := &s.health; h.patience > 0 {
+		left = min(left, h.downAfter()-h.age(now))
+	}
+	return left
+}
+
+// await waits until all calls of g are done, or returns why it does not any longer. first is
+// the slice that enqueue has returned.
+func (s *session) await(ctx context.Context, g *group, first time.Duration) error {
+	for left := first; ; {
+		if err := g.await(ctx, left); !errors.Is(err, ErrDeadline) {
+			return err
+		}
+		s.mu.Lock()
+		now := s.client.clock.now()
+		left = s.slice(g, now)
+		s.mu.Unlock()
+		switch {
+		case g.deadline <= now:
+			return ErrDeadline
+		case left <= 0:
+			return latecall.ErrSilent
+		}
+	}
 }
 
 // leave ends the calls of g that are not done with err, and returns how many those are. One that
@@ -100,11 +131,14 @@ func (s *session) leave(g *group, err error) int {
 	defer s.mu.Unlock()
 	unsent := notSent(err)
 	for i := range g.calls {
-		switch p := &g.calls[i]; p.progress {
-		case done:
-		case queued:
+		switch p := &g.calls[i]; {
+		case p.progress == done:
+		case p.progress == queued && !errors.Is(err, latecall.ErrSilent):
 			s.queue.remove(p)
 			p.progress, p.err = abandoned, unsent
+		case s.health.patience > 0:
+			p.late = &latecall.Error{Cause: err, Done: make(chan struct{})}
+			p.err = p.late
 		default:
 			p.progress, p.err = abandoned, err
 		}

@@ -16,6 +16,11 @@ type health struct {
 	silence time.Duration
 	// timeout is ClientOptions.Timeout. It replaces silence unless it is nil.
 	timeout func() time.Duration
+	// patience is ClientOptions.Patience.
+	patience time.Duration
+	// lastSent is when something was last sent. resumed is the end of the last long pause in
+	// that, which means that this process was stopped.
+	lastSent, resumed time.Duration
 	// proof is the instant of the newest proof of life.
 	proof time.Duration
 	// newest is the same without allowance for a new connection, which begins
@@ -54,14 +59,14 @@ func (h *health) pingInterval() time.Duration {
 // abandoned reports whether to drop the connection and dial again.
 func (h *health) abandoned(now time.Duration) bool {
 	if h.timeout != nil {
-		return h.age(now) >= max(giveUpAfter, 2*h.timeout())
+		return h.silentFor(now) >= max(giveUpAfter, 2*h.timeout())
 	}
 	return h.age(now) >= max(giveUpAfter, h.silence)
 }
 
 // connected begins a session. The first of a client counts at once.
 func (h *health) connected(now time.Duration, first bool) {
-	h.proof, h.upFrom = now, now
+	h.proof, h.upFrom, h.lastSent = now, now, now
 	if !first {
 		h.upFrom += h.probation()
 	}
@@ -69,6 +74,10 @@ func (h *health) connected(now time.Duration, first bool) {
 
 // sent notes that something left that the peer will answer.
 func (h *health) sent(now time.Duration) {
+	if h.wasStopped(now) {
+		h.resumed = now
+	}
+	h.lastSent = now
 	if !h.waiting {
 		h.waiting, h.since = true, now
 	}
@@ -95,6 +104,25 @@ func (h *health) age(now time.Duration) time.Duration {
 		return now - max(h.proof, h.since)
 	}
 	return 0
+}
+
+// wasStopped reports whether this process has missed its own pings. Without patience that is
+// not taken into account.
+func (h *health) wasStopped(now time.Duration) bool {
+	return h.patience > 0 && now-h.lastSent >= h.downAfter()
+}
+
+// silentFor is age without the time in which this process was stopped and could not ask.
+func (h *health) silentFor(now time.Duration) time.Duration {
+	if h.wasStopped(now) {
+		return 0
+	}
+	return min(h.age(now), now-h.resumed)
+}
+
+// awaited reports whether calls should wait for the peer.
+func (h *health) awaited(now time.Duration) bool {
+	return h.patience > 0 && (h.up(now) || h.silentFor(now) < h.patience)
 }
 
 // up reports whether the peer is within reach.

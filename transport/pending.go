@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -30,11 +32,18 @@ type pending struct {
 	sentAt     time.Duration
 	results    []limiter.Result // the caller's, so not to be touched once it is abandoned
 	err        error
+	// late receives the outcome in place of results and err, once the caller has left.
+	late *latecall.Error
 }
 
 // finish brings the call to its end with results or err, unless its caller has left. After the
 // last of a group that is the caller's again.
 func (p *pending) finish(results []limiter.Result, err error) {
+	if p.late != nil {
+		p.late.Results, p.late.Refused = slices.Clone(results), NotReceived(err)
+		close(p.late.Done)
+		return
+	}
 	if p.progress == abandoned {
 		return
 	}

@@ -57,6 +57,13 @@ func (s *session) answered(within time.Duration) bool {
 	return !s.over && !s.leaving && s.health.up(now) && now-s.health.newest < within
 }
 
+// awaited reports whether the peer has been silent for less than ClientOptions.Patience.
+func (s *session) awaited() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.over && !s.leaving && s.health.awaited(s.client.clock.now())
+}
+
 // lasts is how long the session has been up without a break, 0 if it is not.
 func (s *session) lasts() time.Duration {
 	s.mu.Lock()

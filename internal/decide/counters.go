@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,15 +10,16 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // MaxAtomic is how many commands on one key [Engine.Count] runs as one step.
 const MaxAtomic = countercall.MaxOps
 
-// Patience is how long [Engine.Count] waits for an owner, unless the cluster's deadline is longer.
-// It outlasts a handoff on a busy machine: the callers of plain counters are used to exact
-// values, and have timeouts of their own.
+// Patience is how long [Engine.Count] waits for an owner if a shorter deadline is set. It outlasts
+// a handoff on a busy machine: the callers of plain counters are used to exact values, and have
+// timeouts of their own.
 const Patience = 500 * time.Millisecond
 
 // Command is an operation on a plain counter, with the place for its answer.
@@ -47,8 +49,9 @@ func (e *Engine) Key(listener, key string) limiter.Subject {
 // Commands on one key run in order. Up to [MaxAtomic] of them run as one step, which no other
 // caller can interleave with. Commands on different keys run in any order.
 //
-// It waits for other nodes until deadline, unless that is zero, and for at most [Patience] in
-// each round. A round holds up to 128 keys, with one step for each.
+// It waits for other nodes until deadline, unless that is zero, and in each round for as
+// long as a check would, but at least half a second.
+// A round holds up to 128 keys, with one step for each.
 func (e *Engine) Count(ctx context.Context, deadline time.Time, commands []Command) {
 	r := rounds.Get().(*round)
 	defer rounds.Put(r)
@@ -116,7 +119,7 @@ func (e *Engine) runRound(ctx context.Context, deadline time.Time, r *round, com
 	}
 	if !e.hasEnded() {
 		// time.Now would read the wall clock too.
-		latest := e.started.Add(time.Since(e.started) + max(e.options.Deadline, Patience))
+		latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), Patience))
 		if deadline.IsZero() || latest.Before(deadline) {
 			deadline = latest
 		}

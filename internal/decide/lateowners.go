@@ -127,7 +127,9 @@ func (e *Engine) noteLate(ctx context.Context, err error) {
 	failure, ok := errors.AsType[*cluster.UnreachableError](err)
 	refused, answered := errors.AsType[*transport.RefusedError](err)
 	late := errors.Is(err, transport.ErrDeadline) || answered && refused.Code == transport.CodeLate
-	if ok && late && ctx.Err() == nil && e.late.late(failure.Member, time.Now()) {
+	end, limited := ctx.Deadline()
+	callersOwn := ctx.Err() != nil || limited && !time.Now().Before(end)
+	if ok && late && !callersOwn && e.late.late(failure.Member, time.Now()) {
 		e.outages.slowOwner(failure.Member)
 	}
 }

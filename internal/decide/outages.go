@@ -37,7 +37,7 @@ func (o *outages) report(owner string, err error) {
 // slowOwner logs that an owner keeps answering after the deadline, or counts it for the
 // next line.
 func (o *outages) slowOwner(owner string) {
-	const message = "forwarded checks take longer than cluster.deadline; raise it, or fix the network or the owner"
+	const message = "forwarded checks take longer than cluster.deadline allows; give the owner more CPU, or fix the network"
 	if skipped, due := o.lines.Due(outage{owner, message}, time.Now()); due {
 		o.log.Warn(message, "owner", owner, "more_since_last_line", skipped)
 	}

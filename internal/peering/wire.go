@@ -131,6 +131,9 @@ func (s session) Lasts() time.Duration { return s.client.Lasts() }
 // Refused is the optional method of a cluster.Peer.
 func (s session) Refused() bool { return s.client.Refused() }
 
+// Alive is the optional method of a cluster.Peer.
+func (s session) Alive() bool { return s.client.Alive() }
+
 // Close implements cluster.Peer.
 func (s session) Close() { s.client.Close() }
 

@@ -68,6 +68,13 @@ func (v *View) Reaches(id string) bool {
 	return peer != nil && peer.Reachable()
 }
 
+// Awaits reports whether a member that has not answered a call is worth waiting for: its
+// session has an Alive method, which says that there is no sign of its death.
+func (v *View) Awaits(id string) bool {
+	peer, canTell := v.Sessions[id].(interface{ Alive() bool })
+	return canTell && peer.Alive()
+}
+
 // Placed reports whether this node goes by a place of its own.
 func (v *View) Placed() bool { return v.Ring.Index(v.Self) >= 0 }
 

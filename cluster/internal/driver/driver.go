@@ -53,6 +53,7 @@ type Driver struct {
 	published  atomic.Pointer[routing] // nil until there is a machine
 	exactUntil atomic.Int64            // Authority.ExactUntil
 	timeout    atomic.Int64            // see Timeout
+	turbulence turbulence
 
 	mu     sync.Mutex
 	closed bool
@@ -124,8 +125,8 @@ func (d *Driver) Remains(partitions []int) {
 	d.update(func() { d.remains = append(d.remains, partitions...) })
 }
 
-// Timeout returns how long a session may be silent before calls stop waiting for it. Unlike
-// the lease it does not grow with the round trip: a call could not use such a session.
+// Timeout returns how long a session may be silent before it is down, and calls look for a
+// member that replaces its peer. Unlike the lease it does not grow with the round trip.
 func (d *Driver) Timeout() time.Duration { return time.Duration(d.timeout.Load()) }
 
 // Follow takes in what the membership knows. A node that knows no other and has no
@@ -272,6 +273,7 @@ func (d *Driver) publish() {
 		d.scopes[ownership.Provisional] = nil
 	}
 	next.owned[ownership.Primary] = d.o.Table
+	d.noteTurbulence(d.published.Load(), next)
 	previous := d.published.Swap(next)
 	d.exactUntil.Store(int64(next.ExactUntil()))
 	if previous == nil {

@@ -71,12 +71,12 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 }
 
 // elsewhere is the answer to a call that this node does not decide.
-func (d *Driver) elsewhere(r *routing, p int, decision ownership.Decision) error {
+func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision ownership.Decision) error {
 	v, e := d.view.Load(), new(base.ElsewhereError)
 	if v != nil {
 		e.Holder = locate(v, r, p, decision)
-		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0) {
-			e.Holder = "" // the cluster is about to form
+		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.worthWaiting(call)) {
+			e.Holder = "" // the cluster is about to form or to settle
 		}
 	}
 	return d.o.Export(e)

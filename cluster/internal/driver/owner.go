@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/cluster/internal/fallback"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
 	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -62,9 +63,15 @@ func NewOwner(o OwnerOptions) *Owner {
 	return owner
 }
 
-// SetDeadline tells the core how long routers wait for a forwarded call.
+// SetDeadline tells the core how long routers wait for a forwarded call. 0 is the default
+// wait, which does not lengthen the lease.
 func (o *Owner) SetDeadline(deadline time.Duration) {
-	if d := o.driver; d != nil && deadline > 0 {
+	d := o.driver
+	if d == nil {
+		return
+	}
+	d.turbulence.wait.Store(int64(latecall.Patience(deadline)))
+	if deadline > 0 {
 		d.update(func() {
 			if d.timing.Deadline = deadline; d.machine != nil {
 				d.post(ownership.Deadline(deadline))
@@ -97,7 +104,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	}
 	switch r, p := d.published.Load(), ring.Partition(call.Subject.Point()); {
 	case r == nil:
-		return nil, d.elsewhere(nil, p, ownership.Decision{})
+		return nil, d.elsewhere(nil, p, call, ownership.Decision{})
 	case call.Purpose == limiter.ForEstimate:
 		return nil, d.estimate(p, call, results)
 	case confirmed:
@@ -105,7 +112,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	default:
 		decision := r.Decide(p, ownership.Available, ownership.Time(now.Mono))
 		if decision.Mode != ownership.Full {
-			return nil, d.elsewhere(r, p, decision)
+			return nil, d.elsewhere(r, p, call, decision)
 		}
 		d.ensureOpen(r.owned[decision.Scope], p)
 		return nil, o.decide(r, &decision, now, call, results)
@@ -143,6 +150,8 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 		return o.driver.undecided() // a merge keeps only the higher count
 	case d.UsesShare && o.share == nil:
 		return o.driver.undecided()
+	case d.UsesShare && o.driver.worthWaiting(call):
+		return o.driver.tryAgain()
 	case d.UsesShare:
 		left := make([]limiter.Result, len(results))
 		if err = table.Look(now, call, left); err == nil {
@@ -169,7 +178,7 @@ func (o *Owner) handedOff() error {
 	if o.driver == nil {
 		return limiter.ErrElsewhere
 	}
-	return o.driver.o.Export(new(base.ElsewhereError))
+	return o.driver.tryAgain()
 }
 
 func markActing(d *ownership.Decision, results []limiter.Result) {
@@ -219,11 +228,12 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 		switch {
 		case decision.Mode == ownership.Full:
 			if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
-				d.flush(decision.Scope)
-				kept = d.request(decision.Scope, p, class, nil).kept()
+				kept = o.confirmCharge(decision.Scope, p, class, call, results)
 			}
 		case decision.Mode == ownership.Redirect || class != ownership.Conserved:
-			err = d.elsewhere(r, p, decision)
+			err = d.elsewhere(r, p, call, decision)
+		case d.worthWaiting(call):
+			err = d.tryAgain()
 		case decision.Mode == ownership.Share && o.share != nil:
 			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
 			err = o.spendEscrow(fraction(decision.Part), d.scopes[ownership.Primary].copyTable(p), call, results)
@@ -231,19 +241,7 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 			err = errNoQuorum
 		}
 	})
-	return required(call, kept), err
-}
-
-// required makes a confirmation optional unless the call is conserved. A slot that a crash
-// may forget is better than none.
-func required(call *limiter.Call, confirmed base.Kept) base.Kept {
-	if confirmed == nil || call.Conserve {
-		return confirmed
-	}
-	return func(within time.Duration) error {
-		_ = confirmed(within)
-		return nil
-	}
+	return kept, err
 }
 
 // confirmRest has the replicas confirm the other limits of a decided durable call, if
@@ -254,13 +252,8 @@ func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept 
 	if d == nil || !mixed || !needsConfirmation(call) || !charged(call, results) {
 		return nil
 	}
-	d.update(func() {
-		d.flush(ownership.Primary)
-		if kept = d.request(ownership.Primary, p, ownership.Durable, nil).kept(); !d.authority().IsVoter() {
-			kept = func(time.Duration) error { return errNoQuorum }
-		}
-	})
-	return required(call, kept)
+	d.update(func() { kept = o.confirmCharge(ownership.Primary, p, ownership.Durable, call, results) })
+	return kept
 }
 
 // needsConfirmation reports whether a crash must not forget call. That is so of conserved

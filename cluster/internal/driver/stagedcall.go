@@ -59,7 +59,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	case decided:
 		return all(s.lower(), o.confirmRest(call, results)), nil
 	}
-	s.call = cloneCall(call)
+	s.call = base.CloneCall(call)
 	turn := make(chan struct{})
 	l.last[call.Subject] = turn
 	var once struct {
@@ -106,6 +106,9 @@ func (s *stagedCall) wait(deadline time.Time, writes []base.Kept, previous, turn
 		s.lower() // only a reset has something to wait for, and it never gets here
 	} else {
 		s.release(false)
+		if d := s.owner.driver; errors.Is(err, errUnconfirmed) && d.disturbed() {
+			err = d.tryAgain() // the standby may have been replaced
+		}
 	}
 	if l.last[s.call.Subject] == turn {
 		delete(l.last, s.call.Subject)
@@ -293,7 +296,9 @@ func (o *Owner) admitDurable(now limiter.Instant, call *limiter.Call) (decision 
 		case decision.Mode == ownership.Full:
 			d.ensureOpen(o.table, p)
 		case decision.Mode == ownership.Redirect || r == nil || !r.IsVoter():
-			return decision, d.elsewhere(r, p, decision)
+			return decision, d.elsewhere(r, p, call, decision)
+		case d.worthWaiting(call):
+			return decision, d.tryAgain()
 		case r.HasLease(ownership.Primary, at):
 			return decision, errGap
 		default:
@@ -308,14 +313,4 @@ func (o *Owner) admitDurable(now limiter.Instant, call *limiter.Call) (decision 
 
 func (o *Owner) ledgerOf(subject limiter.Subject) *ledger {
 	return &o.ledgers[subject.Hi%ledgerStripes]
-}
-
-// cloneCall copies a call whose memory the transport is about to reuse.
-func cloneCall(call *limiter.Call) *limiter.Call {
-	clone := *call
-	clone.Charges = slices.Clone(call.Charges)
-	for i := range clone.Charges {
-		clone.Charges[i].Limit = new(*call.Charges[i].Limit)
-	}
-	return &clone
 }

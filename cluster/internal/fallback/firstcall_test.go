@@ -137,8 +137,8 @@ func TestFirstCallIsHeldAndSettled(t *testing.T) {
 		f.expect(t, &other, limiter.Confirm, 30, true, 0)
 		call.Hold, call.Charged = limiter.HoldID{}, 30
 		f.expect(t, call, limiter.Settle, 4, true, 6)
-		if pending := f.share.take(call.Subject); len(pending) != 1 || pending[0].Charges[0].Cost != 4 {
-			t.Errorf("pending usage is %+v, want 4 units", pending)
+		if pending := f.share.take(call.Subject); len(pending) != 2 || pending[0].Charges[0].Cost != 4 || pending[1].Charges[0].Cost != pending[1].Charged {
+			t.Errorf("pending usage is %+v, want 4 units, and a settlement that changes nothing", pending)
 		}
 	})
 }

@@ -52,6 +52,10 @@ func (a *Authority) HasLease(s Scope, now Time) bool {
 	return v != nil && now < v.leaseEnd
 }
 
+// Reachable returns the peers with which heartbeats pass both ways, in order. The caller must
+// not change the slice.
+func (a *Authority) Reachable() []ID { return a.primary.reachable }
+
 // IsVoter reports whether this process is a voter in one of the scopes.
 func (a *Authority) IsVoter() bool {
 	return a.primary.joined || a.provisional != nil && a.provisional.joined

@@ -24,10 +24,8 @@ func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) {
 func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
 	e := eaches.Get().(*each)
 	defer e.release()
-	e.router, e.ctx, e.view, e.now = r, ctx, r.view(), r.clock.Now().Mono
-	if e.deadline = deadline; deadline.IsZero() {
-		e.deadline = r.clock.TimeAt(e.now).Add(r.deadline)
-	}
+	e.router, e.ctx, e.view, e.now = r, ctx, r.view(), r.clock.Now()
+	e.deadline = r.bound(ctx, deadline, e.now.Mono)
 	for i := range limiter.PrefetchDistance {
 		e.prefetch(jobs, i)
 	}
@@ -59,7 +57,7 @@ type each struct {
 	router   *Router
 	ctx      context.Context
 	view     *base.View
-	now      int64 // Instant.Mono
+	now      limiter.Instant
 	deadline time.Time
 	ways     []way
 	away     sync.WaitGroup
@@ -106,7 +104,7 @@ func (e *each) own(j *limiter.Job) {
 	if j.Err = err; err != nil || kept != nil {
 		e.away.Go(func() {
 			j.Err = r.outlive(e.deadline, kept, err)
-			j.Err = r.follow(e.ctx, e.deadline, e.view.Self, j)
+			j.Err = r.follow(e.ctx, e.deadline, e.now, e.view.Self, j)
 		})
 	}
 }
@@ -120,7 +118,7 @@ func (e *each) queue(j *limiter.Job) {
 		e.away.Go(func() { e.alone(j) })
 		return
 	}
-	q := newQuestion(e.view, e.now, j.Call, j.Results)
+	q := newQuestion(e.view, e.now.Mono, j.Call, j.Results)
 	if j.Err = nil; !e.router.recall(&q, true) {
 		w.jobs, w.questions = append(w.jobs, j), append(w.questions, q)
 	}
@@ -152,19 +150,19 @@ func (e *each) send(w *way) {
 	now := clock.Now().Mono
 	for i, j := range w.jobs {
 		q := &w.questions[i]
-		if j.Err = r.forwarded(e.ctx, w.to, j.Err); j.Err == nil || !base.IsElsewhere(j.Err) && !r.sharable(j.Call) {
+		if j.Err = r.forwarded(e.ctx, w.to, j.Err); j.Err == nil {
 			r.learn(q, now, j.Err)
 			continue
 		}
 		e.away.Go(func() {
-			j.Err = r.follow(e.ctx, e.deadline, w.to, j)
+			j.Err = r.follow(e.ctx, e.deadline, e.now, w.to, j)
 			r.learn(q, clock.Now().Mono, j.Err)
 		})
 	}
 }
 
 func (e *each) forward(w *way) {
-	if r := e.router; r.slow(e.now) && r.sharable(w.jobs[0].Call) {
+	if r := e.router; r.slow(e.now.Mono) && r.sharable(w.jobs[0].Call) {
 		calls := make([]*limiter.Call, len(w.jobs))
 		for i, j := range w.jobs {
 			calls[i] = j.Call

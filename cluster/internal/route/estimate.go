@@ -22,6 +22,8 @@ type Share interface {
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
 	// Learn gives the share that bound for a call that the failure mode is about to decide.
 	Learn(call *limiter.Call, left []limiter.Result)
+	// Undo takes back a charge whose caller was told otherwise. The call was made at asked.
+	Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant)
 	// Updated hears of each Update that DoEach has had decided.
 	Updated(j *limiter.Job)
 }

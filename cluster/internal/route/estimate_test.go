@@ -150,3 +150,5 @@ func TestSlowOwnerIsHedged(t *testing.T) {
 		}
 	})
 }
+
+func (*shareLog) Undo(*limiter.Call, []limiter.Result, limiter.Instant) {}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -51,6 +52,6 @@ func (r *Router) giveBack(lease hotkey.Lease) {
 		_, _ = r.local.Do(call, results)
 	} else if to := r.locator.Decider(v, call); v.Reaches(to) {
 		r.observe(ForwardReturned)
-		_ = v.Sessions[to].Do(context.Background(), time.Now().Add(r.deadline), call, results)
+		_ = v.Sessions[to].Do(context.Background(), time.Now().Add(latecall.Wait), call, results)
 	}
 }

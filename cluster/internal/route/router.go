@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -8,14 +9,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
-)
-
-const (
-	// eagerRedirects is how many redirects are followed without a pause.
-	eagerRedirects = 3
-	// The pause between two attempts doubles, up to the deadline divided by pausesPerDeadline.
-	pausesPerDeadline = 6
 )
 
 // Forwarded is what became of one call that went to another node.
@@ -70,7 +65,7 @@ type Options struct {
 	Clock *base.Clock
 	// Hot is the hot-key cache, shared with Local. Nil: there is none.
 	Hot *hotkey.Cache
-	// Deadline bounds a call that leaves the node. Required.
+	// Deadline bounds a call that leaves the node or waits for a disk. 0: latecall.Wait.
 	Deadline time.Duration
 	// Observe hears of every forward, of several at once. Nil: nobody does.
 	Observe func(Forwarded)
@@ -104,15 +99,15 @@ func New(o Options) *Router {
 	}
 	return &Router{
 		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, clock: o.Clock, hot: o.Hot,
-		deadline: o.Deadline, observe: o.Observe, export: o.Export,
+		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export,
 	}
 }
 
 // Do has call decided and fills results, which has one element for each
-// charge. It returns within the deadline.
+// charge. It returns within the deadline, and by that of ctx.
 //
 // limiter.ErrFull: the owner has no room, nothing was charged. Otherwise an
-// *UnreachableError; the call may have been charged if it was sent.
+// *UnreachableError; if a late reply shows that the call was charged, it is undone.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
 	return r.DoBy(ctx, time.Time{}, call, results)
 }
@@ -122,24 +117,28 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
-		if err := r.own(deadline, call, results); err == nil || !base.IsElsewhere(err) {
+		kept, err := r.local.Do(call, results)
+		if err == nil && kept == nil {
+			return nil
+		}
+		if kept != nil {
+			deadline = r.bound(ctx, deadline, r.clock.Now().Mono)
+		}
+		if err = r.outlive(deadline, kept, err); err == nil || !base.IsElsewhere(err) {
 			return err
 		}
 	}
-	v, clock := r.view(), r.clock
+	v, now := r.view(), r.clock.Now()
 	to := v.Self // which has the counters, or has just handed them over and knows to whom
 	if !own {
 		to = r.locator.Decider(v, call)
 	}
-	q := newQuestion(v, clock.Now().Mono, call, results)
+	q := newQuestion(v, now.Mono, call, results)
 	if q.Own = own; r.recall(&q, own || v.Reaches(to)) {
 		return nil
 	}
-	if deadline.IsZero() {
-		deadline = clock.TimeAt(q.At).Add(r.deadline)
-	}
-	err := r.seek(ctx, deadline, to, call, results, r.slow(q.At))
-	r.learn(&q, clock.Now().Mono, err)
+	err := r.seek(ctx, r.bound(ctx, deadline, now.Mono), now, to, call, results)
+	r.learn(&q, r.clock.Now().Mono, err)
 	return err
 }
 
@@ -155,11 +154,7 @@ func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.R
 // outlive waits for what Local.Do has returned.
 func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
 	if err == nil {
-		within := r.deadline
-		if !deadline.IsZero() {
-			within = time.Until(deadline)
-		}
-		err = kept(within)
+		err = kept(time.Until(deadline))
 	}
 	if errors.Is(err, base.ErrNotKept) {
 		return r.export(&base.UnreachableError{Member: r.view().Self, Err: err})
@@ -167,64 +162,25 @@ func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
 	return err
 }
 
-// seek has call decided by whoever has the counters of its subject, beginning
-// with the member to. As long as nobody has decided nothing was charged, so
-// asking on cannot count twice.
-func (r *Router) seek(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result, hedged bool) error {
-	if hedged {
+// bound returns the deadline of a call that is made at now, of Instant.Mono. deadline is zero
+// unless it replaces the router's.
+func (r *Router) bound(ctx context.Context, deadline time.Time, now int64) time.Time {
+	if deadline.IsZero() {
+		deadline = r.clock.TimeAt(now).Add(r.deadline)
+	}
+	if end, limited := ctx.Deadline(); limited && end.Before(deadline) {
+		return end
+	}
+	return deadline
+}
+
+// seek has call decided by whoever has the counters of its subject, beginning with the member to.
+func (r *Router) seek(ctx context.Context, deadline time.Time, now limiter.Instant, to string, call *limiter.Call, results []limiter.Result) error {
+	if r.slow(now.Mono) {
 		defer r.hedge(ctx, deadline, call)()
 	}
 	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
-	return r.follow(ctx, deadline, to, &j)
-}
-
-// follow is seek for a job of which the member to has been asked.
-func (r *Router) follow(ctx context.Context, deadline time.Time, to string, j *limiter.Job) error {
-	call, err := j.Call, j.Err
-	for asked := 1; err != nil; asked++ {
-		elsewhere, is := errors.AsType[*base.ElsewhereError](err)
-		if !is {
-			break
-		}
-		next := elsewhere.Holder
-		if next == to {
-			return r.spendShare(ctx, deadline, to, j, err)
-		}
-		if next == "" {
-			next = r.locator.Decider(r.view(), call)
-		}
-		if !r.wait(ctx, deadline, call.Subject, to, next, asked) {
-			err = r.export(&base.UnreachableError{Member: to, Err: err})
-			break
-		}
-		to, err = next, r.ask(ctx, deadline, next, call, j.Results)
-	}
-	if err != nil {
-		r.failed(ctx, deadline, call, err)
-	}
-	return err
-}
-
-// wait gives the counters of subject time to come to next, which is to be asked
-// after the member to, and reports whether there is any left. The first times
-// that costs nothing: they go the same way as the call, or are there already.
-func (r *Router) wait(ctx context.Context, deadline time.Time, subject limiter.Subject, to, next string, asked int) bool {
-	switch {
-	case next != to && next == r.view().Self:
-		r.locator.AwaitHandoff(ctx, deadline, subject)
-		if asked <= eagerRedirects {
-			break
-		}
-		fallthrough
-	case next == to || asked > eagerRedirects:
-		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, time.Until(deadline)))
-		defer pause.Stop()
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil && time.Now().Before(deadline)
+	return r.follow(ctx, deadline, now, to, &j)
 }
 
 // ask has call decided by one member, or by nobody if its id is empty.
@@ -236,7 +192,7 @@ func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *l
 		return r.export(&base.UnreachableError{Err: base.ErrNoOwner})
 	case to == v.Self:
 		return r.own(deadline, call, results)
-	case !v.Reaches(to):
+	case !v.Reaches(to) && !v.Awaits(to):
 		r.observe(ForwardUnreachable)
 		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
 	}
@@ -254,6 +210,8 @@ func (r *Router) forwarded(ctx context.Context, to string, err error) error {
 		r.observe(ForwardRedirected)
 	case errors.Is(err, limiter.ErrFull):
 		r.observe(ForwardFull)
+	case errors.Is(err, latecall.ErrSilent): // which is not an outcome yet
+		return r.export(&base.UnreachableError{Member: to, Err: err})
 	case ctx.Err() != nil:
 		r.observe(ForwardCancelled)
 		return r.export(&base.UnreachableError{Member: to, Err: err})

@@ -39,19 +39,16 @@ const (
 // it is the policy's failure mode. If it admits a hold it is called again to
 // confirm or cancel it. Calls of instead do not overlap.
 //
-// Each subject is charged at most once, and none if a hold is denied. What
-// cannot be told apart from here: whether a last Take or a confirmation that
-// was not answered has been charged. instead is asked for a Take then, and if
-// it denies, the other calls of the denied request may have been charged, as
-// Ask.Taken says of each: what leases have acquired can be released.
+// Each subject is charged at most once, and none if a hold is denied. If a last Take or a
+// confirmation gets no answer, instead is asked for a Take. If that denies, the units that
+// the other calls have charged are refunded in the background, provided that the Owner has
+// a Share. Ask.Taken says which may have slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
 		return
 	}
-	t := &together{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, deadline: time.Now().Add(r.deadline), instead: instead}
-	if end, limited := ctx.Deadline(); limited && end.Before(t.deadline) {
-		t.deadline = end
-	}
+	t := &together{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
+	t.deadline = r.bound(ctx, time.Time{}, t.began.Mono)
 	var enforced, shadow []*Ask
 	for i := range asks {
 		a := &asks[i]
@@ -83,6 +80,7 @@ type together struct {
 	ctx      context.Context
 	asks     []Ask
 	op       limiter.Op // that was asked for
+	began    limiter.Instant
 	deadline time.Time
 	instead  func(i int)
 }
@@ -122,6 +120,18 @@ func (t *together) holdAndTake(order []*Ask) {
 		}
 	}
 	t.confirm(order[:last])
+	if slices.ContainsFunc(order, func(a *Ask) bool { return !a.Admitted() }) {
+		t.undo(order)
+	}
+}
+
+// undo takes back the charges of a request that a failed confirmation has denied.
+func (t *together) undo(asks []*Ask) {
+	for _, a := range asks {
+		if t.router.share != nil && a.Results[0].Source <= limiter.SourceShare {
+			t.router.share.Undo(a.Call, a.Results, t.began)
+		}
+	}
 }
 
 // admits asks for a hold or a take, and reports whether it was admitted.

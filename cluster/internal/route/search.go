@@ -1,0 +1,198 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/latecall"
+	"github.com/murmurate/murmurate/internal/randid"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// eagerRedirects is how many redirects are followed without a pause.
+	eagerRedirects = 3
+	// The pause between two attempts doubles, up to the deadline divided by pausesPerDeadline
+	// or maxPause, whichever is less.
+	pausesPerDeadline = 6
+	maxPause          = 10 * time.Millisecond
+)
+
+// search is the rest of a call whose first attempt has failed.
+type search struct {
+	router   *Router
+	ctx      context.Context
+	deadline time.Time
+	job      *limiter.Job
+	began    limiter.Instant
+	// to is the member that was asked last, and decider the one that the Locator named last.
+	to, decider string
+	// late is the attempt that has no reply yet, or nil. lateAt is the member that has it.
+	late   *latecall.Error
+	lateAt string
+}
+
+// follow has j decided, given the error of the attempt at the member to. It follows redirects,
+// and waits for a member that is alive or about to be replaced. The call was made at began.
+func (r *Router) follow(ctx context.Context, deadline time.Time, began limiter.Instant, to string, j *limiter.Job) error {
+	if j.Err == nil {
+		return nil
+	}
+	s := search{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
+	err := s.run(j.Err)
+	if s.late != nil && (err != nil || !s.replaces()) {
+		r.undoLate(s.lateAt, s.late, j.Call, began)
+	}
+	if err != nil {
+		if errors.Is(err, latecall.ErrSilent) {
+			r.observe(ForwardUnreachable)
+		}
+		r.failed(ctx, deadline, j.Call, err)
+	}
+	return err
+}
+
+func (s *search) run(err error) error {
+	r, call := s.router, s.job.Call
+	for asked := 1; err != nil; asked++ {
+		next := s.next(err)
+		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+		switch {
+		case redirected && elsewhere.Holder == s.to:
+			return r.spendShare(s.ctx, s.deadline, s.to, s.job, err)
+		case next == "" && !redirected:
+			return err
+		}
+		if !s.pause(next, asked) {
+			if redirected {
+				err = r.export(&base.UnreachableError{Member: s.to, Err: err})
+			}
+			return err
+		}
+		if s.late != nil && (next == s.lateAt || isClosed(s.late.Done)) {
+			s.to, err = s.lateAt, s.lateAnswer()
+			continue
+		}
+		if call.Op == limiter.Hold && s.late != nil { // the first hold may have been replicated
+			call.Hold = randid.New[limiter.HoldID]()
+		}
+		s.to, err = next, r.ask(s.ctx, s.deadline, next, call, s.job.Results)
+	}
+	return nil
+}
+
+// next returns the member to ask after err, or "" if there is none.
+func (s *search) next(err error) string {
+	r, v := s.router, s.router.view()
+	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+	late, unanswered := errors.AsType[*latecall.Error](err)
+	switch {
+	case redirected && elsewhere.Holder != "":
+		return elsewhere.Holder
+	case unanswered && late != s.late:
+		if s.late != nil {
+			r.undoLate(s.lateAt, s.late, s.job.Call, s.began)
+		}
+		s.late, s.lateAt = late, s.to
+	case !redirected && !unanswered && !errors.Is(err, base.ErrNotSent) && !errors.Is(err, base.ErrNoSession):
+		return "" // the failure is final, or the call may have been charged
+	}
+	previous := s.decider
+	if s.decider = r.locator.Decider(v, s.job.Call); redirected || s.decider != previous || v.Awaits(s.to) {
+		return s.decider
+	}
+	return ""
+}
+
+// pause waits before next is asked, and reports whether there is time left. The first redirects
+// cost nothing: the counters go the same way as the call, or are there already.
+func (s *search) pause(next string, asked int) bool {
+	r := s.router
+	if s.ctx.Err() != nil {
+		return false
+	}
+	if next != s.to && next == r.view().Self {
+		r.locator.AwaitHandoff(s.ctx, s.deadline, s.job.Call.Subject)
+	}
+	if next == s.to || asked > eagerRedirects {
+		var replied chan struct{}
+		if s.late != nil {
+			replied = s.late.Done
+		}
+		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, maxPause, time.Until(s.deadline)))
+		defer pause.Stop()
+		select {
+		case <-pause.C:
+		case <-replied:
+		case <-s.ctx.Done():
+		}
+	}
+	return s.ctx.Err() == nil && time.Now().Before(s.deadline)
+}
+
+// lateAnswer returns the outcome of the unanswered attempt so far.
+func (s *search) lateAnswer() error {
+	var err error = s.late
+	if late := s.late; isClosed(late.Done) {
+		switch s.late = nil; {
+		case late.Results != nil:
+			copy(s.job.Results, late.Results)
+			s.router.observe(ForwardOK)
+			return nil
+		case late.Refused:
+			err = base.ErrNotSent
+		default:
+			err = late.Cause
+		}
+	}
+	return s.router.export(&base.UnreachableError{Member: s.lateAt, Err: err})
+}
+
+// replaces reports whether the decision stands for the unanswered attempt too, so that a charge
+// of that attempt must not be undone. An owner recognizes a repeat of an ID, a lease or a
+// confirmation. A standby that has taken over lacks the last charges of available limits.
+func (s *search) replaces() bool {
+	call, result := s.job.Call, &s.job.Results[0]
+	switch {
+	case !result.Source.Whole() || call.Op == limiter.Hold || call.Op != limiter.Update && !result.Allowed:
+		return false
+	case call.ID != limiter.CallID{} || call.Op != limiter.Take && call.Op != limiter.Update:
+		return true
+	}
+	return result.Source == limiter.SourceStandby && !call.Conserve && !base.Durable(call)
+}
+
+func isClosed(done chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
+
+// undoLate takes back whatever member charges, holds or lends for call, once its reply arrives.
+// The wait ends with the connection at the latest.
+func (r *Router) undoLate(member string, late *latecall.Error, call *limiter.Call, asked limiter.Instant) {
+	if r.share == nil || call.Purpose != limiter.ForCheck {
+		return
+	}
+	call = base.CloneCall(call)
+	go func() {
+		if <-late.Done; late.Results == nil {
+			return
+		}
+		r.share.Undo(call, late.Results, asked)
+		switch lent := int64(late.Results[0].Lent); {
+		case call.Op == limiter.Hold:
+			call.Op, call.Lapse = limiter.Cancel, 0
+		case lent > 0:
+			call.Charges[0].Cost, call.Loan = 0, limiter.Loan{Back: call.Loan.ID, Unused: lent}
+		default:
+			return
+		}
+		_ = r.ask(context.Background(), time.Now().Add(latecall.Wait), member, call, late.Results) // or it lapses
+	}()
+}

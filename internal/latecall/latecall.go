@@ -1,0 +1,38 @@
+package latecall
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Wait is how long a call waits for a live owner, standby or disk if no deadline is set. It
+// leaves a throttled node time to answer before its clients give up after a second.
+const Wait = 800 * time.Millisecond
+
+// Patience returns how long a silent peer counts as alive, given the deadline or 0 if none is set.
+func Patience(deadline time.Duration) time.Duration { return min(cmp.Or(deadline, Wait), Wait) }
+
+// ErrSilent is the Cause if the peer has fallen silent before the deadline. The caller can
+// wait for the reply, or ask the member that replaces the peer.
+var ErrSilent = errors.New("the peer has stopped answering")
+
+// Error is the error of a call that has no reply yet, and may still get one.
+type Error struct {
+	// Cause is why the wait ended.
+	Cause error
+	// Done is closed once the reply has arrived or the connection has ended. The fields
+	// below are valid from then on.
+	Done chan struct{}
+	// Results is the peer's decision, or nil if there is none.
+	Results []limiter.Result
+	// Refused is set if the peer has certainly not charged the call.
+	Refused bool
+}
+
+func (e *Error) Error() string { return e.Cause.Error() }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Cause }
