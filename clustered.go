@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/durableshare"
 	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/internal/peering"
 	"github.com/murmurate/murmurate/internal/policydigest"
@@ -233,3 +235,33 @@ func (n *Node) awaitReconciled(ctx context.Context) {
 		n.custody.Repay(ctx)
 	}
 }
+
+// startDurableShare opens the node's share of durable limits, which needs a data directory.
+func (n *Node) startDurableShare() (err error) {
+	store := n.data.Share()
+	if n.options.Alone || store == nil {
+		return nil
+	}
+	quiet := cluster.NewRouter(cluster.RouterOptions{View: n.view, Owner: n.owner, Deadline: n.options.Deadline})
+	n.durableShare, err = durableshare.Open(durableshare.Options{Store: store, Clock: n.clock, View: n.view, Owner: n.owner, Router: quiet, Rest: n.share})
+	if err != nil {
+		return fmt.Errorf("data directory %s: %w", n.options.DataDir, err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { n.durableShare.Reconcile(ctx) })
+	n.onClose("share of durable limits", func(closing context.Context) error {
+		cancel()
+		running.Wait()
+		closing, stop := context.WithTimeout(closing, lastFlushWithin)
+		defer stop()
+		if n.durableShare.Flush(closing); n.durableShare.Pending() > 0 {
+			n.options.Logger.Warn("leaving with pending usage of durable limits; it is charged when a node next starts with this data directory")
+		}
+		return nil
+	})
+	return nil
+}
+
+// lastFlushWithin bounds how long a leaving node charges the pending usage of durable limits.
+const lastFlushWithin = time.Second

@@ -200,7 +200,7 @@ policies:
     cooldown:                         # keep denying a key for this long; or cooldown: 30m; default: not at all
       for: 30m
       extend: true                    # each attempt restarts the cooldown; default: false
-    on_unreachable: deny              # allow: pass uncounted; default: local, this node's share of the limit
+    on_unreachable: deny              # default: local, this node's share of the limit; share: of durable limits too; allow: pass uncounted
     on_cut: conserve                  # keep the total within the limit during a partition; default: available
 
   # Ten uploads at once for each user: POST /v1/acquire, /v1/renew, /v1/release.

@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/internal/datadir"
 	"github.com/murmurate/murmurate/internal/decide"
 	"github.com/murmurate/murmurate/internal/demohook"
+	"github.com/murmurate/murmurate/internal/durableshare"
 	"github.com/murmurate/murmurate/internal/lease"
 	"github.com/murmurate/murmurate/internal/overrideindex"
 	"github.com/murmurate/murmurate/internal/peercall"
@@ -43,6 +44,8 @@ type Node struct {
 	share   *cluster.Share
 	peers   *transport.Server   // nil when Alone
 	members *cluster.Membership // nil when Alone
+	// durableShare is nil when Alone or without a data directory.
+	durableShare *durableshare.Share
 	// certificates are the operator's own; nil without.
 	certificates *transport.Certificates
 
@@ -121,11 +124,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.startReconciling()
+	if err := n.startDurableShare(); err != nil {
+		return err
+	}
 	o := &n.options // whose Name is known by now
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: n.stopped,
-		Observer: o.Observer, Logger: o.Logger,
+		DurableShare: n.durableShare, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: ErrClosed}

@@ -16,6 +16,8 @@ const (
 	Placement Bucket = "placement"
 	// Identity records which identity key made the stored fingerprints.
 	Identity Bucket = "identity"
+	// Share is what the node has admitted from its share of durable limits.
+	Share Bucket = "share"
 )
 
 // sums is the bucket with a sum for each other one.

@@ -37,4 +37,5 @@ policies:
         - name: monthly
           limits:
             - {name: quota, algorithm: quota, rate: 200k/month}
+    on_unreachable: share  # keep serving if the cluster loses its majority
     deny_status: 429

@@ -30,6 +30,7 @@ policies:
     key: [header:Ocp-Apim-Subscription-Key | ip]
     limits:
       - {algorithm: quota, rate: 10k/h}
+    on_unreachable: share  # keep serving if the cluster loses its majority
 
   - name: azure-quota-by-key-bandwidth
     key: [header:Ocp-Apim-Subscription-Key | ip]
@@ -37,3 +38,4 @@ policies:
       named: [{name: bytes, default: 0}]
     limits:
       - {algorithm: quota, rate: 40M/h, unit: bytes}
+    on_unreachable: share

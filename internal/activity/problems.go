@@ -27,7 +27,7 @@ var explanations = []struct {
 }{
 	{
 		faultNoMajority, severityCritical, "NODES cannot reach a majority of the owners.",
-		"Limits are approximate there, and quota checks can be refused with 503. Start the missing nodes or repair the network.",
+		"Limits are approximate there, and quota checks can be refused with 503 unless their policy has on_unreachable: share. Start the missing nodes or repair the network.",
 	},
 	{
 		faultDisk, severityCritical, "The data directory is failing on NODES.",

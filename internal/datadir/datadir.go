@@ -115,6 +115,14 @@ func (d *Dir) DiskStatus() (failedWrites uint64, failing bool) {
 // Overrides returns the store of run-time overrides, nil if nothing is kept.
 func (d *Dir) Overrides() *journal.Records { return d.overrides }
 
+// Share returns the store of the node's share of durable limits, nil if nothing is kept.
+func (d *Dir) Share() *journal.Records {
+	if d.journal == nil {
+		return nil
+	}
+	return d.journal.Bucket(journal.Share)
+}
+
 // Counters returns the durable counters, nil if nothing is kept.
 func (d *Dir) Counters() *journal.Counters { return d.counters }
 

@@ -59,11 +59,10 @@ func (b *batch) decide(ctx context.Context, e *Engine, rs []policy.Request, outc
 	if !e.hasEnded() {
 		e.options.Router.DoEach(ctx, b.jobs)
 	}
+	b.fallBack(ctx, e)
 	for k, i := range b.single {
 		s, o := &b.scratches[i], &outcomes[i]
-		if o.Err = b.jobs[k].Err; o.Err != nil {
-			e.undecided(ctx, mode(&s.applied[0], &rs[i]), o.Err, s)
-		}
+		o.Err = b.jobs[k].Err
 		if need := len(s.results); cap(o.Decision.Limits) < need {
 			o.Decision.Limits, limits = limits[:0:need], limits[need:]
 		}

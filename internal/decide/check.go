@@ -147,7 +147,7 @@ func (e *Engine) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
 	a := &s.applied[0]
 	a.Plan.DecideInto(d, a.Cost, s.results)
 	showCost(d, a.LimitCosts())
-	d.OnUnreachable = mode(a, r)
+	d.OnUnreachable = inForce(mode(a, r), s)
 	e.noteTimely(s)
 	e.finish(s.what, d, s)
 	e.announce(r, s, d)
@@ -186,14 +186,17 @@ func (s *scratch) prepare(what asking, r *policy.Request, subject limiter.Subjec
 	s.results = append(s.results[:0], make([]limiter.Result, len(s.call.Charges))...)
 }
 
-// mode is the failure mode in force. Of a durable limit nobody has a share: what
-// its counter holds is on the owner's disk, and nowhere else.
+// mode returns the failure mode of r. Only Share spends a share of a durable limit, and
+// not of a conserved one.
 func mode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 	m := a.Plan.OnUnreachable()
 	if r.OnUnreachable != nil {
 		m = *r.OnUnreachable
 	}
-	if (m == policy.Local || m == policy.Share) && a.Plan.Durable() {
+	if m == policy.Share && conserves(a, r) {
+		m = policy.Local
+	}
+	if m == policy.Local && a.Plan.Durable() {
 		return policy.Deny
 	}
 	return m

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/durableshare"
 	"github.com/murmurate/murmurate/internal/overrideindex"
 	"github.com/murmurate/murmurate/internal/receipt"
 	"github.com/murmurate/murmurate/internal/token"
@@ -34,7 +35,7 @@ type DetailObserver interface {
 	SettlementCancelled()
 }
 
-// Options configures an Engine. Every field but MaxDebt and Observer is required.
+// Options configures an Engine. Every field but DurableShare, MaxDebt and Observer is required.
 type Options struct {
 	// Name is the node's ID.
 	Name string
@@ -53,6 +54,8 @@ type Options struct {
 	// Router has calls decided by their owners, and Share decides when it cannot.
 	Router *cluster.Router
 	Share  *cluster.Share
+	// DurableShare is the Share of durable limits. It is nil if the node has none.
+	DurableShare *durableshare.Share
 	// Deadline is the Router's.
 	Deadline time.Duration
 	// MaxDebt is that of the counter tables.

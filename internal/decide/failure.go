@@ -16,20 +16,24 @@ const FailClosedRetry = time.Second
 
 // undecided decides a call that its owner did not, for the reason err.
 func (e *Engine) undecided(ctx context.Context, mode policy.Unreachable, err error, s *scratch) {
+	durable := mode == policy.Share && hasDurable(&s.call)
 	if s.cancelled = cancelled(ctx); s.cancelled { // which says nothing of the owner
 		mode = policy.Deny
 	} else if !s.call.Op.OfHold() || s.call.Op == limiter.Hold {
 		e.outages.report(e.options.View().OwnerID(s.call.Subject), err)
 		e.noteLate(ctx, err)
 	}
-	e.failureMode(mode, err, s)
+	if durable {
+		e.shareDurable(ctx, err, s)
+	} else {
+		e.failureMode(mode, err, s)
+	}
 }
 
 // cancelled reports whether the caller has gone away, as opposed to running out of time.
 func cancelled(ctx context.Context) bool { return errors.Is(ctx.Err(), context.Canceled) }
 
 // failureMode fills the results of a call that its owner did not decide.
-// This is the one place where a policy's failure mode takes effect.
 func (e *Engine) failureMode(mode policy.Unreachable, cause error, s *scratch) {
 	switch mode {
 	case policy.Allow:

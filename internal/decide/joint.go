@@ -68,7 +68,7 @@ func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []p
 	for k, i := range j.Counted {
 		d := applied[i].Plan.Decide(applied[i].Cost, parts[k].results)
 		showCost(&d, applied[i].LimitCosts())
-		d.OnUnreachable = modes[k]
+		d.OnUnreachable = inForce(modes[k], parts[k])
 		j.decisions[i] = d
 		if err == nil {
 			err = asks[k].Err

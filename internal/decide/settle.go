@@ -80,7 +80,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 			asks = append(asks, cluster.Ask{Call: &parts[i].call, Results: parts[i].results})
 			asked = append(asked, i)
 		} else {
-			parts[i].err = e.settleHere(r, &parts[i])
+			parts[i].err = e.settleHere(ctx, r, &parts[i])
 		}
 	}
 	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
@@ -118,9 +118,12 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 	}
 }
 
-// settleHere settles what no owner has charged: from this node's shares, or
-// not at all.
-func (e *Engine) settleHere(r *receipt.Receipt, s *settlement) error {
+// settleHere settles what no owner has charged. Any node can settle a share's charge of a
+// durable limit, but only the node that made it that of another limit.
+func (e *Engine) settleHere(ctx context.Context, r *receipt.Receipt, s *settlement) error {
+	if s.part.Place == receipt.Share && hasDurable(&s.call) {
+		return e.options.DurableShare.Settle(ctx, e.options.Router, &s.call, s.results, r.Node == e.options.Name)
+	}
 	if s.part.Place == receipt.Share && r.Node == e.options.Name {
 		return e.options.Share.Do(&s.call, s.results, false)
 	}

@@ -131,6 +131,38 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
+// estimateDurable answers a peek of durable limits by the highest count that this node has:
+// in its copy, in a stray, or reserved by the owner.
+func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p, t, now := ring.Partition(call.Subject.Point()), d.scopes[ownership.Primary], d.o.Clock.Now()
+	if d.published.Load() == nil {
+		return d.elsewhere(nil, p, call, ownership.Decision{})
+	}
+	d.catchUp(p)
+	h := &t.partitions[p]
+	if h.in == nowhere && !h.hasStray {
+		return d.undecided()
+	}
+	if err := t.copyTable(p).Look(now, call, results); err != nil {
+		return err
+	}
+	for i := range call.Charges {
+		c, r := &call.Charges[i], &results[i]
+		known := [2]limiter.Window{h.marks[c.ID(call.Subject)]}
+		if h.hasStray {
+			known[1] = t.strays.Window(c.ID(call.Subject))
+		}
+		for _, w := range known {
+			if left := max(c.Limit.Count-w.Used, 0); w.End > now.Wall && left < r.Remaining {
+				r.Remaining, r.ResetAfter = left, time.Duration(w.End-now.Wall)
+			}
+		}
+	}
+	return nil
+}
+
 // ensureOpen opens a partition that the node has come to own ahead of its turn.
 func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 	if !owned.Has(p) {

@@ -90,6 +90,9 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 // durable limit is charged only then, so kept can also return the errors of Do.
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
 	if base.Durable(call) {
+		if call.Purpose == limiter.ForEstimate && o.driver != nil {
+			return nil, o.driver.estimateDurable(call, results)
+		}
 		return o.doDurable(call, results)
 	}
 	now, d := o.clock.Now(), o.driver
