@@ -23,7 +23,7 @@ const (
 	sweepInterval = time.Minute
 )
 
-// entryID identifies an entry by its receipt or hold, or else by a random ID.
+// entryID identifies an entry by its receipt, call ID or hold, or else by a random ID.
 type entryID struct {
 	subject limiter.Subject
 	id      limiter.ReceiptID
@@ -36,11 +36,12 @@ type entry struct {
 	// number is set before the Confirm is first sent, and cleared when it is answered.
 	// The costs must not change meanwhile.
 	number limiter.HoldID
-	// receipt is set if id is a receipt's. Such an entry is never merged.
+	// receipt is set if id is a receipt's.
 	receipt            bool
 	settled, confirmed bool
-	// held is set while the call may still be undone. It is not stored.
-	held bool
+	// held is set while the call may still be undone, and separate if the entry must not be
+	// merged afterwards. Neither is stored.
+	held, separate bool
 }
 
 // charge is an entry's usage of one limit.

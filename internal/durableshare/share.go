@@ -26,7 +26,10 @@ const (
 	diskTimeout = 800 * time.Millisecond
 )
 
-var errFull = errors.New("the share of durable limits is full")
+var (
+	errFull      = errors.New("the share of durable limits is full")
+	errOtherCost = errors.New("the call's ID is pending with another cost")
+)
 
 // Options configures a Share. Every field is required.
 type Options struct {
@@ -75,6 +78,7 @@ func (s *Share) Do(ctx context.Context, call *limiter.Call, results []limiter.Re
 	durable, rest := split(call)
 	defer join(call, results, durable, rest)
 	id := idOf(&durable.call)
+	rest.call.ID = limiter.CallID{} // the owner must not record it for only some of the limits
 	switch call.Op {
 	case limiter.Confirm, limiter.Occupy, limiter.Cancel:
 		s.finish(id, call.Op != limiter.Cancel)
@@ -89,8 +93,13 @@ func (s *Share) Do(ctx context.Context, call *limiter.Call, results []limiter.Re
 		return err
 	}
 	charged, err := s.decide(id, durable, left, call.Op != limiter.Peek && rest.admitted())
-	if err == nil && charged {
+	repeated := durable.results[0].Repeated
+	if err == nil && (charged || repeated) {
 		err = s.sync(ctx)
+	}
+	if repeated && call.Op == limiter.Take {
+		rest.admit()
+		return err
 	}
 	if err == nil && durable.admitted() {
 		err = s.doRest(rest, call.Op)
@@ -135,11 +144,19 @@ func (s *Share) bestCopy(ctx context.Context, p *part) []limiter.Result {
 }
 
 // decide fills p's results. If charge is set and all limits admit the call, it charges the
-// share and adds a held entry.
+// share and adds a held entry. A repeat of a pending call is admitted without a charge.
 func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) (charged bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	charges := s.evaluate(p, left)
+	if e := s.pending[id]; e != nil && p.call.Op != limiter.Peek {
+		if !slices.EqualFunc(e.charges, charges, sameCost) {
+			return false, errOtherCost
+		}
+		p.admit()
+		p.results[0].Repeated = true
+		return false, nil
+	}
 	if !charge || !p.admitted() {
 		return false, nil
 	}
@@ -152,6 +169,7 @@ func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) 
 		}
 	}
 	e := &entry{id: id, receipt: p.call.Receipt != limiter.ReceiptID{}, held: true, charges: charges}
+	e.separate = e.receipt || p.call.ID != limiter.CallID{}
 	for i := range charges {
 		s.spend(id.subject, &charges[i], charges[i].cost)
 		p.results[i].Remaining = max(p.results[i].Remaining-charges[i].cost, 0)
@@ -165,11 +183,10 @@ func (s *Share) describe(p *part, left []limiter.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.evaluate(p, left)
-	for i := range p.results {
-		r := &p.results[i]
-		r.Allowed, r.Cooling, r.RetryAfter = true, false, 0
-	}
+	p.admit()
 }
+
+func sameCost(a, b charge) bool { return a.cost == b.cost }
 
 // evaluate fills p's results without charging, and returns what the call would charge.
 // The caller holds mu.
@@ -233,7 +250,7 @@ func (s *Share) finish(id entryID, keep bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, open := s.pending[id], s.open[id.subject]
-	if e == nil {
+	if e == nil || !e.held {
 		return
 	}
 	e.held = false
@@ -244,7 +261,7 @@ func (s *Share) finish(id entryID, keep bool) {
 		}
 		s.remove(e)
 		s.startWrite()
-	case e.receipt:
+	case e.separate:
 	case open != nil && open.add(e):
 		s.save(open)
 		s.remove(e)
@@ -299,6 +316,8 @@ func idOf(call *limiter.Call) entryID {
 	switch {
 	case call.Receipt != limiter.ReceiptID{}:
 		return entryID{call.Subject, call.Receipt}
+	case call.ID != limiter.CallID{}:
+		return entryID{call.Subject, limiter.ReceiptID(call.ID)}
 	case call.Op.OfHold():
 		return entryID{call.Subject, limiter.ReceiptID(call.Hold)}
 	}
@@ -343,6 +362,13 @@ func join(call *limiter.Call, results []limiter.Result, durable, rest *part) {
 
 func (p *part) admitted() bool {
 	return !slices.ContainsFunc(p.results, func(r limiter.Result) bool { return !r.Allowed })
+}
+
+func (p *part) admit() {
+	for i := range p.results {
+		r := &p.results[i]
+		r.Allowed, r.Cooling, r.RetryAfter = true, false, 0
+	}
 }
 
 // estimate returns a peek that any copy may answer.

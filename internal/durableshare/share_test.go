@@ -23,7 +23,7 @@ func (s *failingStore) Put(records map[string][]byte) error {
 	return s.Records.Put(records)
 }
 
-func TestACallThatTheDiskFailsIsNotCharged(t *testing.T) {
+func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 	j, err := journal.Open(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestACallThatTheDiskFailsIsNotCharged(t *testing.T) {
 		t.Fatal(err)
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
-	o := Options{Store: store, Clock: cluster.NewClockFrom(nil), View: func() *cluster.View { return alone }}
+	o := Options{Store: store, Clock: cluster.NewClockFrom(time.Now), View: func() *cluster.View { return alone }}
 	o.Owner = cluster.NewOwner(cluster.OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: o.Clock})
 	o.Router = cluster.NewRouter(cluster.RouterOptions{View: o.View, Owner: o.Owner})
 	limit := limiter.Limit{Algorithm: limiter.Quota, Count: 20, Period: time.Hour, Align: limiter.AlignFirst, Durable: true}
@@ -57,6 +57,12 @@ func TestACallThatTheDiskFailsIsNotCharged(t *testing.T) {
 		}
 		if s, err = Open(o); err != nil || s.Pending() != i+1 {
 			t.Fatalf("reopened with %d pending entries, %v; want %d", s.Pending(), err, i+1)
+		}
+	}
+	call.ID = limiter.CallID{Hi: 1}
+	for i := range 3 { // the share has room for only one
+		if err := s.Do(t.Context(), call, results); err != nil || !results[0].Allowed || results[0].Repeated != (i > 0) || s.Pending() != 3 {
+			t.Fatalf("call %d with one ID: %+v, %v, %d pending entries", i+1, results[0], err, s.Pending())
 		}
 	}
 }
