@@ -79,9 +79,9 @@ type rolloutCounter struct {
 	kind, key string
 
 	mu sync.Mutex
-	// used is what the callers know to be charged. The counter may differ from it by doubt, the
-	// units of calls that no owner decided.
-	used, doubt int64
+	// used is what the callers know to be charged. Calls that no owner decided can leave the
+	// counter below or above it, by at most these units.
+	used, below, above int64
 	// token is the receipt or lease that the next call settles or releases.
 	token string
 }
@@ -169,8 +169,12 @@ func (r *rollout) charge(n *node, c *rolloutCounter) (failure error) {
 			c.used += units
 		case r.strict:
 			failure = cmp.Or(failure, fmt.Errorf("%s of %s at %s: %w", c.kind, c.key, n.name, err))
+		case units < 0:
+			c.below -= units
+		case n.cmd.Path == r.old: // which charges a late call again if its owner leaves
+			c.above += 2 * units
 		default:
-			c.doubt += max(units, -units)
+			c.above += units
 		}
 		return token
 	}
@@ -242,11 +246,12 @@ func (r *rollout) checkCounts(when string) {
 		n := r.nodes[i/len(rolloutKinds)%len(r.nodes)]
 		for ; ; time.Sleep(20 * time.Millisecond) {
 			got, err := r.count(n, c)
-			if err == nil && max(got-c.used, c.used-got) <= c.doubt {
+			if err == nil && c.used-c.below <= got && got <= c.used+c.above {
 				break
 			}
 			if time.Now().After(deadline) {
-				r.t.Errorf("%s, %s says that %s of %s is %d (%v), want %d ± %d", when, n.name, c.kind, c.key, got, err, c.used, c.doubt)
+				r.t.Errorf("%s, %s says that %s of %s is %d (%v), want %d to %d",
+					when, n.name, c.kind, c.key, got, err, c.used-c.below, c.used+c.above)
 				break
 			}
 		}
