@@ -61,7 +61,10 @@ func serve(t *testing.T, config, dataDir string) daemon {
 		args = append(args, listener, "127.0.0.1:0")
 	}
 	d := daemon{cmd: exec.CommandContext(t.Context(), binary, args...)}
-	d.cmd.Env = []string{"MURMURATE_CLUSTER_DEADLINE=10s"} // a slow disk must not change a status
+	d.cmd.Env = []string{}
+	if *recordDir != "" { // 069f779 answers 503 if its disk takes 50 ms
+		d.cmd.Env = []string{"MURMURATE_CLUSTER_DEADLINE=10s"}
+	}
 	d.cmd.Stderr = t.Output()
 	stdout, err := d.cmd.StdoutPipe()
 	must(t, err)
