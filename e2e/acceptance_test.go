@@ -11,8 +11,7 @@ import (
 )
 
 // The TestAcceptance tests repeat on real processes those tests of
-// testcluster/acceptance that involve signals, disks or CPU. Unlike most tests
-// here, they use the default deadline of 50 ms.
+// testcluster/acceptance that involve signals, disks or CPU.
 
 const (
 	trialLimit    = 100

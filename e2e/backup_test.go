@@ -38,11 +38,11 @@ type storingCluster struct {
 	nodes  []*node
 }
 
-func newStoringCluster(t *testing.T, size int, env ...string) *storingCluster {
+func newStoringCluster(t *testing.T, size int) *storingCluster {
 	c, config, seed := &storingCluster{t: t}, configured(t, planned), freeAddr(t)
 	for i, gossip := 0, seed; i < size; i, gossip = i+1, freeAddr(t) {
 		c.setups = append(c.setups, setup{
-			name: fmt.Sprint("n", i+1), env: env,
+			name: fmt.Sprint("n", i+1),
 			args: slices.Concat(config.args, []string{"--data-dir", t.TempDir(), "--gossip", gossip, "--join", seed}),
 		})
 	}
@@ -77,7 +77,7 @@ func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	const keys = 200
 	file := filepath.Join(t.TempDir(), "quotas.backup")
-	source := newStoringCluster(t, 3, roomy)
+	source := newStoringCluster(t, 3)
 	for i := range keys {
 		body := fmt.Sprintf(`{"policy":"plan","key":"k%d","cost":%d}`, i, i+1)
 		eventually(t, "a quota to be decided", func() bool { _, err := check(source.nodes[i%3].http, body); return err == nil })
@@ -100,7 +100,7 @@ func TestBackupAndRestore(t *testing.T) {
 	source.kill()
 
 	for _, size := range []int{1, 5} {
-		target := newStoringCluster(t, size, roomy)
+		target := newStoringCluster(t, size)
 		var since spent
 		stop := since.spend(target.nodes, "new")
 		var report murmurate.RestoreReport

@@ -61,7 +61,7 @@ func peakMemory(nodes []*node) (peaks []string) {
 func TestLongBackup(t *testing.T) {
 	long(t)
 	keys, file := numbered(given(t, "E2E_COUNTERS")), filepath.Join(t.TempDir(), "quotas.backup")
-	c := newStoringCluster(t, 3) // with the default deadline
+	c := newStoringCluster(t, 3)
 	eventually(t, "a quota to be decided", func() bool {
 		_, err := check(c.nodes[0].http, fmt.Sprintf(`{"policy":"plan","key":%q,"cost":777}`, keys[0]))
 		return err == nil
@@ -115,10 +115,10 @@ func TestLongBackupBesideAnOlderNode(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	file := filepath.Join(dir, "quotas.backup")
-	n := start(t, setup{name: "n1", env: []string{roomy}})
+	n := start(t, setup{name: "n1"})
 	n.await(n.ready, "become ready")
 	administer(n, new(any), "backup", file)
-	older := start(t, setup{name: "n2", env: []string{roomy}, args: []string{"--join", n.gossip}, program: filepath.Join(dir, "older")})
+	older := start(t, setup{name: "n2", args: []string{"--join", n.gossip}, program: filepath.Join(dir, "older")})
 	older.await(older.ready, "become ready")
 	n.eventually("see both", func() bool { return n.active() == 2 })
 	for _, command := range []string{"backup", "restore"} {

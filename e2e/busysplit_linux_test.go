@@ -10,7 +10,7 @@ import (
 // newSplitTrial starts three nodes on a bridge. isolate cuts n3 off, and heal ends that.
 func newSplitTrial(t *testing.T, config string) (c *trial, isolate, heal func()) {
 	t.Helper()
-	b := newBridged(t, 3, setup{args: configured(t, config).args})
+	b := newBridged(t, 3, configured(t, config))
 	time.Sleep(2 * time.Second) // as in newTrial
 	majority, minority := b.nodes[:2], b.nodes[2:]
 	isolate = func() { b.drop(t, slices.Concat(between(majority, minority), between(minority, majority))...) }

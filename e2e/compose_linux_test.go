@@ -56,7 +56,7 @@ func TestDeployCompose(t *testing.T) {
 		host := hosts[len(containers)]
 		host.ip = service.Networks["default"].IP
 		run(t, "", "ip", "-n", host.namespace, "address", "add", host.ip+"/24", "dev", "eth0")
-		flags := []string{"--cap-drop", "ALL", "--env", patientDeadline}
+		flags := []string{"--cap-drop", "ALL"}
 		for name, value := range service.Environment {
 			flags = append(flags, "--env", name+"="+value)
 		}

@@ -123,7 +123,7 @@ func corsMiddleware(t *testing.T, origins ...string) func(http.Handler) http.Han
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set, Deadline: murmurate.MaxDeadline})
+	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -121,10 +121,10 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 	return outcomes
 }
 
-// cutsFor has the network fall apart in every way. within is the deadline and
-// some time for the way there and back.
-func cutsFor(t *testing.T, lasts, within time.Duration, s setup) {
-	b := newBridged(t, 5, s)
+// cutsFor has the network fall apart in every way. within is the wait for an owner
+// and some time for the way there and back.
+func cutsFor(t *testing.T, lasts, within time.Duration) {
+	b := newBridged(t, 5, configured(t, cutConfig))
 	for _, c := range cuts {
 		t.Run(c.name, func(t *testing.T) {
 			for _, o := range b.suffer(t, c, lasts) {
@@ -227,10 +227,10 @@ var cutConfig = fmt.Sprintf(`policies:
 func TestCuts(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
-	cutsFor(t, 2*time.Second, 1200*time.Millisecond, configured(t, cutConfig))
+	cutsFor(t, 2*time.Second, time.Second)
 }
 
 func TestLongCuts(t *testing.T) {
 	long(t)
-	cutsFor(t, 30*time.Second, 250*time.Millisecond, setup{args: configured(t, cutConfig).args})
+	cutsFor(t, 30*time.Second, time.Second)
 }

@@ -94,7 +94,7 @@ func (o *overlayRoot) unitValues(setting string) (values []string) {
 
 // asService returns a command line of the unit, with the unit's user and environment.
 func (o *overlayRoot) asService(line string) *exec.Cmd {
-	return o.as(o.unitValues("User")[0], slices.Concat(o.unitValues("Environment"), []string{patientDeadline}, strings.Fields(line))...)
+	return o.as(o.unitValues("User")[0], slices.Concat(o.unitValues("Environment"), strings.Fields(line))...)
 }
 
 func (o *overlayRoot) serve() *node {

@@ -19,7 +19,7 @@ func TestQuotaSurvivesABadDisk(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
 	dir, config := t.TempDir(), filepath.Join(t.TempDir(), "config.yaml")
-	text := "node: {data_dir: " + dir + "}\ncluster: {deadline: 5s}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"
+	text := "node: {data_dir: " + dir + "}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

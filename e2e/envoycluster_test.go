@@ -36,7 +36,7 @@ descriptors:
 	if err := os.WriteFile(filepath.Join(dir, "edge.yaml"), []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f := newFleet(t, 3, alike(setup{args: []string{"--grpc", "127.0.0.1:0"}, env: []string{roomy, "MURMURATE_GRPC_DOMAINS_DIR=" + dir}}))
+	f := newFleet(t, 3, alike(setup{args: []string{"--grpc", "127.0.0.1:0"}, env: []string{"MURMURATE_GRPC_DOMAINS_DIR=" + dir}}))
 	ask := func(client rls.RateLimitServiceClient, user string) (admitted bool, remaining int) {
 		got, err := client.ShouldRateLimit(t.Context(), &rls.RateLimitRequest{Domain: "edge", Descriptors: []*common.RateLimitDescriptor{
 			{Entries: []*common.RateLimitDescriptor_Entry{{Key: "user", Value: user}}},

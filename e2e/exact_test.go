@@ -13,9 +13,6 @@ import (
 	"github.com/murmurate/murmurate/internal/fulltest"
 )
 
-// roomy keeps a busy machine from turning slowness into shares.
-const roomy = "MURMURATE_CLUSTER_DEADLINE=1s"
-
 // inParallel calls do(0..n-1) with at most width under way.
 func inParallel(n, width int, do func(i int)) {
 	var next atomic.Int64
@@ -41,7 +38,7 @@ func TestReplayedTrafficIsExact(t *testing.T) {
 }
 
 func replayExactly(t *testing.T, log []string) {
-	nodes := cluster(t, 3, setup{env: []string{roomy}})
+	nodes := cluster(t, 3, setup{})
 	if len(log) != 10_000 {
 		t.Fatalf("the access log has %d requests, not 10,000", len(log))
 	}
@@ -105,7 +102,7 @@ func TestBuiltInPolicy(t *testing.T) {
 
 func TestParallelChecksOverThreeNodes(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 3, setup{env: []string{roomy}})
+	nodes := cluster(t, 3, setup{})
 	for round := range 5 {
 		body := fmt.Sprintf(`{"key":"crowd-%d","limit":{"algorithm":"fixed_window","rate":"40/1h","align":"first"}}`, round)
 		var admitted atomic.Int64
@@ -126,7 +123,7 @@ func TestParallelChecksOverThreeNodes(t *testing.T) {
 func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
-	nodes := cluster(t, 3, setup{env: []string{roomy}})
+	nodes := cluster(t, 3, setup{})
 	for i := range 30 {
 		a := nodes[i%3].check(`{"key":"one-by-one","limit":{"algorithm":"token_bucket","rate":"30/24h"}}`)
 		if !a.Allowed || a.Remaining != int64(29-i) {
@@ -140,7 +137,7 @@ func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
 func TestSmallLimitsOverManyNodes(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
-	nodes := cluster(t, 7, setup{env: []string{roomy}})
+	nodes := cluster(t, 7, setup{})
 	t.Run("1 per minute over 7", func(t *testing.T) {
 		admitted := 0
 		for i := range 21 {

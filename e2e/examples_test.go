@@ -68,8 +68,7 @@ func instance(t *testing.T, binary string, args ...string) (address, gossip stri
 }
 
 // Three instances of a service with the middleware admit together what the
-// limit says, and say so in the headers. Counts are exact only while checks meet
-// their deadline, and other tests share the processors.
+// limit says, and say so in the headers.
 func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
@@ -77,7 +76,7 @@ func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
 	var addresses []string
 	join := ""
 	for i := range 3 {
-		args := []string{"-name", fmt.Sprint("i", i+1), "-rate", "100/day", "-deadline", "1s", "-gossip", "127.0.0.1:0", "-peer", "127.0.0.1:0"}
+		args := []string{"-name", fmt.Sprint("i", i+1), "-rate", "100/day", "-gossip", "127.0.0.1:0", "-peer", "127.0.0.1:0"}
 		if join != "" {
 			args = append(args, "-join", join)
 		}

@@ -224,7 +224,7 @@ func TestNoiseOnThePorts(t *testing.T) {
 // for as long as it takes connections.
 func TestTermination(t *testing.T) {
 	t.Parallel()
-	nodes := cluster(t, 3, setup{env: []string{roomy}})
+	nodes := cluster(t, 3, setup{})
 	leaving := nodes[2]
 	var loads sync.WaitGroup
 	ended := make(chan struct{})

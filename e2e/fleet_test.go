@@ -107,7 +107,7 @@ func configured(t *testing.T, text string) setup {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return setup{args: []string{"--config", file}, env: []string{roomy}}
+	return setup{args: []string{"--config", file}}
 }
 
 // alike starts every node with s.

@@ -192,7 +192,7 @@ func TestQuotasOutliveRestarts(t *testing.T) {
 		if dirs[name] == "" {
 			dirs[name] = t.TempDir()
 		}
-		return setup{env: s.env, args: append(slices.Clone(s.args), "--data-dir", dirs[name])}
+		return setup{args: append(slices.Clone(s.args), "--data-dir", dirs[name])}
 	})
 	used, reset := numbered(40)[:20], numbered(40)[20:]
 	for i, key := range append(slices.Clone(used), reset...) {

@@ -46,7 +46,6 @@ func TestLongMillion(t *testing.T) {
 	const batch = 1000
 	counters, perSecond := given(t, "E2E_COUNTERS")/batch*batch, given(t, "E2E_FILL")
 	s := configured(t, thrice)
-	s.env = nil // the deadline that users have
 	f := newFleet(t, 1, alike(s))
 	first := f.nodes[0]
 	keys := numbered(counters)
@@ -115,7 +114,6 @@ func TestLongCrashes(t *testing.T) {
 		times = 12
 	)
 	s := configured(t, thrice)
-	s.env = nil
 	f := newFleet(t, 3, alike(s))
 	load := &traffic{perSecond: 2000, keys: numbered(20_000), body: thriceBody}
 	load.start(t, f.nodes...)
@@ -165,7 +163,6 @@ func TestLongStop(t *testing.T) {
 	long(t)
 	const limit = 1000 // more than is asked for
 	s := configured(t, fmt.Sprintf("policies: [{name: stop, limits: [{algorithm: fixed_window, rate: %d/24h, align: first}]}]\n", limit))
-	s.env = nil
 	f := newFleet(t, 3, alike(s))
 	stopped, others := f.nodes[2], f.nodes[:2]
 	load := &traffic{perSecond: 500, keys: numbered(200), body: `{"policy":"stop","key":%q}`}

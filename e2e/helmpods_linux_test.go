@@ -67,8 +67,7 @@ func spendOnPods(t *testing.T, pods []*kubePod, prefix string, calls, want int) 
 func TestDeployHelmDeployment(t *testing.T) {
 	deployment(t)
 	helm := newHelm(t)
-	// The deadline allows for a busy machine.
-	const values = "config: {cluster: {deadline: 2s}, policies: [{name: api, limits: [{algorithm: fixed_window, rate: %d/24h, align: first}]}]}"
+	const values = "config: {policies: [{name: api, limits: [{algorithm: fixed_window, rate: %d/24h, align: first}]}]}"
 	k := newKubelet(t, helm.render(fmt.Sprintf(values, 10)), podsIPv4, 7)
 
 	// The pods give up on DNS and serve alone, and merge once it answers.
@@ -131,7 +130,7 @@ func TestDeployHelmStatefulSet(t *testing.T) {
 	k := newKubelet(t, newHelm(t).render(`
 persistence: {enabled: true}
 shutdownDelaySeconds: 1
-config: {cluster: {deadline: 2s}, policies: [{name: api, limits: [{algorithm: quota, rate: 10/8760h, align: first}]}]}`), podsIPv6, 9)
+config: {policies: [{name: api, limits: [{algorithm: quota, rate: 10/8760h, align: first}]}]}`), podsIPv6, 9)
 	names := []string{"murmurate-0", "murmurate-1", "murmurate-2"}
 	pods := k.startPods(names...)
 	k.awaitCluster(pods)

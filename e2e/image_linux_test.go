@@ -87,7 +87,7 @@ func TestDeployImage(t *testing.T) {
 	}
 	host := newPackagedHosts(t, 1)[0]
 	host.ip = address("n1") // a published port does not lead to loopback
-	c := newTestContainer(t, host.command, "--env", patientDeadline)
+	c := newTestContainer(t, host.command)
 	wantVersion(t, c.command(append(image.Entrypoint, "version")...), version)
 	if bundle := fileText(t, c.root(t)+"/etc/ssl/certs/ca-certificates.crt"); !x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) {
 		t.Error("the image has no CA certificates")

@@ -37,7 +37,7 @@ func holdSlot(seed string) int {
 	}
 	n, err := murmurate.Start(ctx, murmurate.Options{
 		Name: "holder", Role: "client", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0",
-		Join: []string{seed}, Policies: set, Deadline: 5 * time.Second,
+		Join: []string{seed}, Policies: set,
 	})
 	if err != nil {
 		fmt.Println(err)
@@ -70,7 +70,7 @@ func (n *node) post(path, body string) (status int, answer map[string]any) {
 func oneSlot(t *testing.T) []*node {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "murmurate.yaml")
-	const text = "cluster: {deadline: 5s}\npolicies: [{name: uploads, limits: [{algorithm: concurrency, count: 1, ttl: 3s}]}]\n"
+	const text = "policies: [{name: uploads, limits: [{algorithm: concurrency, count: 1, ttl: 3s}]}]\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

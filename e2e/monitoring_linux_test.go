@@ -20,7 +20,6 @@ import (
 )
 
 const monitoredConfig = `
-cluster: {deadline: 1s}
 policies:
   - {name: api, limits: [{name: day, algorithm: sliding_window, rate: 10/day}]}
   - {name: plan, limits: [{name: year, algorithm: quota, rate: 500/year}]}

@@ -27,7 +27,7 @@ func policyFile(name string, n int) string {
 func TestPoliciesDirUnderLoad(t *testing.T) {
 	fulltest.Only(t)
 	volume := mount(t, map[string]string{"reloaded.yaml": policyFile("reloaded", 100), "twin.yml": policyFile("twin", 100)})
-	nodes := cluster(t, 2, setup{env: []string{roomy, "MURMURATE_POLICIES_DIR=" + volume.dir}})
+	nodes := cluster(t, 2, setup{env: []string{"MURMURATE_POLICIES_DIR=" + volume.dir}})
 	l := load(t, nodes)
 	began := time.Now()
 	l.inForce(t, nodes, 100)

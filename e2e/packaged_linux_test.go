@@ -183,6 +183,3 @@ func wantPlanAdmits(t *testing.T, want int, hosts ...*packagedHost) {
 		}
 	}
 }
-
-// patientDeadline keeps a slow disk or a busy machine from failing quota checks.
-const patientDeadline = "MURMURATE_CLUSTER_DEADLINE=10s"

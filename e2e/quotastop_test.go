@@ -22,7 +22,7 @@ func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
 		if dirs[name] == "" {
 			dirs[name] = t.TempDir()
 		}
-		return setup{env: s.env, args: append(slices.Clone(s.args), "--data-dir", dirs[name])}
+		return setup{args: append(slices.Clone(s.args), "--data-dir", dirs[name])}
 	})
 	keys := numbered(30)
 	for _, key := range keys {

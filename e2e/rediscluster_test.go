@@ -29,7 +29,7 @@ func redisFleet(t *testing.T) *fleet {
 	t.Helper()
 	return newFleet(t, 3, alike(setup{
 		args: []string{"--redis", "127.0.0.1:0"},
-		env:  []string{roomy, fmt.Sprint("MURMURATE_LIMITER_MAX_KEYS=", redisMaxKeys)},
+		env:  []string{fmt.Sprint("MURMURATE_LIMITER_MAX_KEYS=", redisMaxKeys)},
 	}))
 }
 

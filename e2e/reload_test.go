@@ -106,7 +106,7 @@ func limit(n *node, key string) (limit, remaining int64) {
 func TestReloadUnderLoad(t *testing.T) {
 	fulltest.Only(t)
 	m := mount(t, config(allowing(100)))
-	nodes := cluster(t, 2, setup{env: []string{roomy}, args: []string{"--config", m.file("murmurate.yaml")}})
+	nodes := cluster(t, 2, setup{args: []string{"--config", m.file("murmurate.yaml")}})
 	for range 50 {
 		nodes[0].check(`{"policy":"reloaded","key":"half"}`)
 	}

@@ -83,7 +83,7 @@ func TestStoredQuotasOpenUnderALowerMemoryLimit(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := setup{name: "n1", env: []string{"MURMURATE_CLUSTER_DEADLINE=10s"}, args: []string{"--config", file, "--data-dir", t.TempDir()}}
+	s := setup{name: "n1", args: []string{"--config", file, "--data-dir", t.TempDir()}}
 	n := start(t, s)
 	if admitted := n.checkKeys(9); admitted != 9000 {
 		t.Fatalf("admitted %d of 9,000 first calls", admitted)

@@ -94,7 +94,6 @@ func TestLongSystemd(t *testing.T) {
 	}
 	config := fileText(t, b.path(debConfig)) + `  - {name: once, limits: [{algorithm: sliding_log, rate: 1/h}]}
 `
-	config = strings.Replace(config, "policies:", "cluster: {deadline: 10s}\npolicies:", 1)
 	putText(t, b.path(debConfig), config)
 	b.run("systemctl", "enable", "--now", "murmurate")
 	b.awaitReady()

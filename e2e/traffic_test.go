@@ -325,12 +325,12 @@ func (c *tally) exact(t *testing.T, limit int) {
 	}
 }
 
-// inTime checks that no answer took longer than the deadline that users have, the way
+// inTime checks that no answer took longer than the default wait for an owner, the way
 // there and back, and what the machine stood still.
 func (c *tally) inTime(t *testing.T) {
 	t.Helper()
-	const deadline, way = 50 * time.Millisecond, 25 * time.Millisecond
-	if c.slowest > deadline+way+c.stood {
+	const wait, way = 800 * time.Millisecond, 25 * time.Millisecond
+	if c.slowest > wait+way+c.stood {
 		t.Errorf("an answer took %v", c.slowest)
 	}
 }
