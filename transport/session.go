@@ -96,6 +96,11 @@ func (s *session) end(cause error) {
 	s.once.Do(func() {
 		s.cause = cause
 		close(s.ending)
+		if tcp, ok := s.conn.(interface{ SetLinger(int) error }); ok && errors.Is(cause, errSilent) {
+			// Otherwise the system would deliver the calls once the network heals, and their
+			// replies could not be read any more.
+			_ = tcp.SetLinger(0)
+		}
 		_ = s.conn.Close() // nothing can be done about a connection that is given up
 	})
 }
