@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -69,6 +70,7 @@ func TestTwoOwnersWarnOnlyOfStrictDurableLimits(t *testing.T) {
 }
 
 func TestThreeOwnersThatStartOrRollDoNotWarn(t *testing.T) {
+	fulltest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var w twoOwnerWarnings
