@@ -51,13 +51,14 @@ var batches = sync.Pool{New: func() any { return new(batch) }}
 // decide decides at most batchPart requests.
 func (b *batch) decide(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
 	rs = b.requests[:copy(b.requests[:], rs)]
-	limits := make([]policy.LimitResult, b.sort(ctx, e, rs, outcomes))
+	deadline := b.resolve(ctx, e, rs, outcomes)
+	limits := make([]policy.LimitResult, b.sort(e, deadline, rs, outcomes))
 	var joint sync.WaitGroup
 	if len(b.joint) > 0 {
 		joint.Go(func() { b.decideJoint(ctx, e, outcomes) })
 	}
 	if !e.hasEnded() {
-		e.options.Router.DoEach(ctx, b.jobs)
+		e.options.Router.DoEachBy(ctx, deadline, b.jobs)
 	}
 	b.fallBack(ctx, e)
 	for k, i := range b.single {
@@ -75,14 +76,30 @@ func (b *batch) decide(ctx context.Context, e *Engine, rs []policy.Request, outc
 	clear(rs)
 }
 
-// sort answers what needs no counter and lists the rest. It returns for how many limits
-// of the jobs the outcomes have no room.
-func (b *batch) sort(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) (limits int) {
-	b.single, b.joint, b.jobs = b.single[:0], b.joint[:0], b.jobs[:0]
+// resolve finds the policies and keys of the requests. It returns the deadline as
+// [formerKeys.use] does.
+func (b *batch) resolve(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) time.Time {
+	var former formerKeys
 	for i := range rs {
 		r, s, o := &rs[i], &b.scratches[i], &outcomes[i]
 		op := opOf(r)
-		switch o.Err = e.resolve(ctx, asking{op: op, named: byFingerprint(op, r)}, r, s); {
+		if o.Err = e.resolve(asking{op: op, named: byFingerprint(op, r)}, r, s); o.Err == nil && r.Attributes != nil {
+			former.add(e, s.applied)
+		}
+	}
+	return former.use(ctx, e)
+}
+
+// sort answers what needs no counter and lists the rest. It returns for how many limits
+// of the jobs the outcomes have no room.
+func (b *batch) sort(e *Engine, deadline time.Time, rs []policy.Request, outcomes []policy.Outcome) (limits int) {
+	b.single, b.joint, b.jobs = b.single[:0], b.joint[:0], b.jobs[:0]
+	for i := range rs {
+		r, s, o := &rs[i], &b.scratches[i], &outcomes[i]
+		if s.what.deadline = deadline; o.Err == nil {
+			s.what.draft, o.Err = e.draft(r, s.applied)
+		}
+		switch {
 		case o.Err != nil:
 			o.Decision = policy.Decision{}
 		case len(s.applied) != 1:

@@ -63,6 +63,8 @@ type asking struct {
 	timed bool
 	// draft is the receipt that the request asks for. Nil: none.
 	draft *draft
+	// deadline is set if the request has spent some of its time already. Zero: the router's.
+	deadline time.Time
 }
 
 // charges reports whether what is admitted is charged at once.
@@ -87,7 +89,13 @@ func (e *Engine) do(ctx context.Context, what asking, r *policy.Request) (d poli
 		}
 		s.unsampled = weight == 0
 	}
-	if err := e.resolve(ctx, what, r, s); err != nil {
+	if err := e.resolve(what, r, s); err != nil {
+		return d, err
+	}
+	if r.Attributes != nil {
+		s.what.deadline = e.useFormerKeys(ctx, s.applied)
+	}
+	if s.what.draft, err = e.draft(r, s.applied); err != nil {
 		return d, err
 	}
 	if len(s.applied) != 1 {
@@ -105,22 +113,15 @@ func (e *Engine) do(ctx context.Context, what asking, r *policy.Request) (d poli
 	return d, err
 }
 
-// resolve finds the policies that apply to r, and the receipt that it asks for. The error
-// is a policy.ErrInput.
-func (e *Engine) resolve(ctx context.Context, what asking, r *policy.Request, s *scratch) (err error) {
+// resolve finds the policies that apply to r. The error is a policy.ErrInput.
+func (e *Engine) resolve(what asking, r *policy.Request, s *scratch) (err error) {
 	if what.named {
 		if err := e.spell(r); err != nil {
 			return err
 		}
 	}
-	if s.applied, err = e.policies().Apply(s.applied[:0], r, e.options.Overrides.MatchOptions(what.named)); err != nil {
-		return err
-	}
-	if r.Attributes != nil {
-		e.UseFormerKeys(ctx, s.applied)
-	}
 	s.what = what
-	s.what.draft, err = e.draft(r, s.applied)
+	s.applied, err = e.policies().Apply(s.applied[:0], r, e.options.Overrides.MatchOptions(what.named))
 	return err
 }
 
@@ -166,7 +167,7 @@ func (e *Engine) announce(r *policy.Request, s *scratch, d *policy.Decision) {
 // release gives s back, without the keys that it held.
 func (s *scratch) release() {
 	clear(s.applied)
-	s.unsampled = false
+	s.unsampled, s.what.deadline = false, time.Time{}
 	scratches.Put(s)
 }
 
@@ -215,5 +216,10 @@ func (e *Engine) ask(ctx context.Context, s *scratch) error {
 	if e.hasEnded() {
 		return ErrClosed
 	}
-	return e.options.Router.Do(ctx, &s.call, s.results)
+	if s.what.deadline.IsZero() {
+		return e.options.Router.Do(ctx, &s.call, s.results)
+	}
+	jobs := []limiter.Job{{Call: &s.call, Results: s.results}}
+	e.options.Router.DoEachBy(ctx, s.what.deadline, jobs)
+	return jobs[0].Err
 }

@@ -2,37 +2,57 @@ package decide
 
 import (
 	"context"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// UseFormerKeys keeps a request on the former spelling of its key while a quota is stored
+// formerKeys keeps requests on the former spelling of their keys while a quota is stored
 // under that, so that an upgrade gives nobody a fresh quota. Once the quota's period has
-// ended, the request joins the counter of its equivalents.
-func (e *Engine) UseFormerKeys(ctx context.Context, applied []policy.Applied) {
+// ended, a request joins the counter of its equivalents. The zero value is empty.
+type formerKeys struct {
+	applied []*policy.Applied
+	peeks   []limiter.Job // of applied
+}
+
+// add lists the policies that may have a quota under a former key.
+func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 	for i := range applied {
-		a := &applied[i]
-		if a.FormerKey != "" && a.Plan.Durable() && !a.Blocked && !a.Unlimited && e.hasFormerQuota(ctx, *a) {
-			a.Key = a.FormerKey
+		if a := &applied[i]; a.FormerKey != "" && a.Plan.Durable() && !a.Blocked && !a.Unlimited {
+			former, r, s := *a, new(policy.Request), new(scratch)
+			former.Key = a.FormerKey
+			s.prepare(asking{op: limiter.Peek}, r, e.counterSubject(r, &former, false), &former)
+			f.applied, f.peeks = append(f.applied, a), append(f.peeks, limiter.Job{Call: &s.call, Results: s.results})
 		}
 	}
 }
 
-// hasFormerQuota reports false if the owner cannot say. Charging the former key then could
-// open a second quota for the client.
-func (e *Engine) hasFormerQuota(ctx context.Context, a policy.Applied) bool {
-	a.Key = a.FormerKey
-	var s scratch
-	r := new(policy.Request)
-	s.prepare(asking{op: limiter.Peek}, r, e.counterSubject(r, &a, false), &a)
-	if e.ask(ctx, &s) != nil {
-		return false
+// use peeks at all former keys at once, and puts those that have a quota in place of the
+// keys. It returns the deadline that the peeks have started, which the checks must keep
+// too, or zero if there was no peek.
+//
+// A key stays if the owner of its former key does not answer. Charging the former key
+// then could open a second quota for the client.
+func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
+	if len(f.peeks) == 0 || e.hasEnded() {
+		return time.Time{}
 	}
-	for i, c := range s.call.Charges {
-		if c.Limit.Durable && s.results[i].ResetAfter > 0 {
-			return true
+	deadline = time.Now().Add(e.options.Deadline)
+	e.options.Router.DoEachBy(ctx, deadline, f.peeks)
+	for i, peek := range f.peeks {
+		for k, c := range peek.Call.Charges {
+			if peek.Err == nil && c.Limit.Durable && peek.Results[k].ResetAfter > 0 {
+				f.applied[i].Key = f.applied[i].FormerKey
+			}
 		}
 	}
-	return false
+	return deadline
+}
+
+// useFormerKeys is [formerKeys.use] for the policies of one request.
+func (e *Engine) useFormerKeys(ctx context.Context, applied []policy.Applied) (deadline time.Time) {
+	var f formerKeys
+	f.add(e, applied)
+	return f.use(ctx, e)
 }

@@ -61,7 +61,13 @@ func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []p
 	for k, i := range j.Counted {
 		modes[k] = mode(&applied[i], r)
 	}
-	e.DoAll(ctx, asks, func(k int) { e.undecided(ctx, modes[k], asks[k].Err, parts[k]) })
+	bounded := ctx
+	if !j.what.deadline.IsZero() {
+		var cancel context.CancelFunc
+		bounded, cancel = context.WithDeadline(ctx, j.what.deadline)
+		defer cancel()
+	}
+	e.DoAll(bounded, asks, func(k int) { e.undecided(ctx, modes[k], asks[k].Err, parts[k]) })
 	e.noteTimely(parts...)
 
 	var err error
@@ -118,10 +124,11 @@ func (e *Engine) together(r *policy.Request, applied []policy.Applied, j *Joint)
 // PrepareAcquire prepares the calls that take slots for r in the applied policies. With
 // slotsOnly, the other limits are not charged yet. waiting is as for CheckWaiting. The
 // error is a policy.ErrInput.
-func (e *Engine) PrepareAcquire(r *policy.Request, applied []policy.Applied, waiting, slotsOnly bool) (*Joint, error) {
+func (e *Engine) PrepareAcquire(ctx context.Context, r *policy.Request, applied []policy.Applied, waiting, slotsOnly bool) (*Joint, error) {
+	deadline := e.useFormerKeys(ctx, applied)
 	draft, err := e.draft(r, applied)
 	if err != nil {
 		return nil, err
 	}
-	return e.prepareJoint(asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft}, r, applied), nil
+	return e.prepareJoint(asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft, deadline: deadline}, r, applied), nil
 }

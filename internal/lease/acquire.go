@@ -45,12 +45,11 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (
 	if err != nil {
 		return nil, policy.Decision{}, err
 	}
-	k.engine.UseFormerKeys(ctx, applied)
 	ttl, err := leaseTTL(&own, applied)
 	if err != nil {
 		return nil, policy.Decision{}, err
 	}
-	j, err := k.engine.PrepareAcquire(&own, applied, patient, r.Peek && r.Receipt)
+	j, err := k.engine.PrepareAcquire(ctx, &own, applied, patient, r.Peek && r.Receipt)
 	if err != nil {
 		return nil, policy.Decision{}, err
 	}
