@@ -37,7 +37,7 @@ cluster/internal/ownership       <
 cluster/internal/sim             < cluster/internal/ownership
 cluster/internal/overrides       < limiter cluster/internal/base internal/codec internal/resources
 cluster/internal/fallback        < limiter internal/counter internal/countercall ring cluster/internal/base internal/randid
-cluster/internal/membership      < ring cluster/internal/base internal/codec internal/resources
+cluster/internal/membership      < ring cluster/internal/base internal/codec internal/randid internal/resources
 cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey internal/latecall
 cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid internal/latecall
 cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
@@ -102,7 +102,7 @@ internal/demohook                <
 internal/dashboard               <
 internal/accesslog/accesslogtest < internal/accesslog
 internal/wait                    < limiter policy internal/decide internal/lease
-testcluster                      < . cluster limiter policy internal/memnet
+testcluster                      < . cluster limiter policy internal/memnet internal/randid
 testcluster/integration          <
 testcluster/scenario             < . testcluster cluster limiter policy
 config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey internal/jwtauth internal/weborigin

@@ -19,8 +19,9 @@ type Options struct {
 	// Policies are those of every node that has none of its own. None: the
 	// built-in policy.
 	Policies []policy.Policy
-	// Seed is where the network's random choices come from: jitter, loss,
-	// duplication.
+	// Seed determines the members' IDs and the network's random choices: jitter,
+	// loss and duplication. 0: the environment variable TESTCLUSTER_SEED, if it is
+	// set. A test that fails logs its seed.
 	Seed uint64
 	// Deadline bounds a check that has to ask another node. 0: 50 ms.
 	Deadline time.Duration
@@ -58,14 +59,18 @@ type Cluster struct {
 	disks    map[string]chan struct{}
 	cutZones map[string]bool
 	named    map[string]bool // every name that has been used
+	created  time.Time
+	starts   int // of nodes, so far
 }
 
 // New returns a cluster without nodes, for a synctest bubble that the caller
 // has made, or for real time. It is closed with the test; in a bubble, time
 // then runs on for some minutes, until the nodes' last goroutines have ended.
 func New(t testing.TB, o Options) *Cluster {
+	t.Helper()
+	o.Seed = chooseSeed(t, o.Seed)
 	c := &Cluster{
-		t: t, options: o, network: memnet.New(o.Seed),
+		t: t, options: o, created: time.Now(), network: memnet.New(o.Seed),
 		nodes: make(map[string]*Node), addresses: make(map[string]netip.Addr),
 		disks: make(map[string]chan struct{}), cutZones: make(map[string]bool),
 		named: make(map[string]bool),

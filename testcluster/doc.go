@@ -25,9 +25,9 @@
 // Code that only takes a decision needs no cluster: [Allowing], [Denying] and
 // [Scripted] answer as they are told and record what they were asked.
 //
-// The order in which goroutines run is not repeatable, and neither are the
-// choices of the gossip library: the same seed gives the same faults for the
-// same traffic, and not the same traffic.
+// On virtual time, the same [Options.Seed] gives the same member IDs, and the same
+// faults for the same traffic. The order in which goroutines run and the timing of
+// gossip are not repeatable, so replay a failure with -count.
 //
 // Virtual time is not free: a cluster goes on gossiping and answering
 // heartbeats, so that an hour of three nodes costs some seconds of a processor,

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/memnet"
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -110,7 +111,7 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	ahead := new(atomic.Int64)
 	ahead.Store(int64(o.ClockOffset))
 	options.WallClock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	node, err := murmurate.Start(c.t.Context(), options)
+	node, err := murmurate.Start(randid.WithMember(c.t.Context(), c.nextMemberID(name)), options)
 	if err != nil {
 		host.Crash()
 		return nil, fault(name, err)

@@ -21,7 +21,7 @@
 //
 //	policy NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [cooldown=DURATION] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve]
 //	deadline 50ms                of a check; 50ms if it is not said
-//	seed 1                       of the network's random choices
+//	seed 1                       of the members' IDs and the network's random choices
 //
 // Then nodes: n1, n2, ... of which 1, 2, ... are short, and clients c1, c2, ...
 //
@@ -123,8 +123,8 @@
 //	go test ./testcluster/scenario -run TestRandom -seeds=200 -seed=1
 //	go test ./testcluster/scenario -run TestFiles -file=/tmp/random-7.txt
 //
-// A seed stands for one scenario, not for one course of it: goroutines and
-// the gossip library make choices of their own.
+// A seed fixes the scenario, the members' IDs and the network's choices. The order of
+// goroutines and the timing of gossip still vary, so replay a failure with -count.
 //
 // Each file of testdata/mutations takes one rule of the product away, and
 // names a test that must then fail:

@@ -16,6 +16,8 @@ type Core interface {
 type Settings struct {
 	// Shared is the hash of what all members have in common.
 	Shared uint64
+	// MemberID is the ID to take if the disk has none. 0: a random one.
+	MemberID uint64
 	// EvictAfter is cluster.evict_after.
 	EvictAfter time.Duration
 	// Address is where peers reach this node.

@@ -74,7 +74,7 @@ type pendingSave struct {
 
 // load returns the stored state with this run's instance, or a new member's. Each cluster
 // hash has its own, so a run with another label or identity key disturbs none.
-func (d *Driver) load(shared uint64) *storedState {
+func (d *Driver) load(shared, newID uint64) *storedState {
 	s := new(storedState)
 	d.dirty, d.stateKey = make(chan struct{}, 1), fmt.Sprintf("member-%016x", shared)
 	if d.store, _ = d.o.Journal.(stateStore); d.store != nil {
@@ -84,6 +84,7 @@ func (d *Driver) load(shared uint64) *storedState {
 			d.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
 		}
 	}
+	s.ID = cmp.Or(s.ID, ownership.ID(newID))
 	for s.ID == 0 {
 		s.ID = ownership.ID(rand.Uint64()) //nolint:gosec // an ID is no secret
 	}

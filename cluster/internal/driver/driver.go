@@ -147,18 +147,18 @@ func (d *Driver) Follow(v *base.View) {
 
 // start makes the machine from the first view.
 func (d *Driver) start(v *base.View) {
-	var shared uint64
+	var shared, newID uint64
 	self := ownership.Identity{Name: v.Self, Zone: d.o.Zone}
 	if s := v.Settings; s != nil {
 		shared, d.timing = s.Shared, ownership.NewTiming(d.timing.Deadline, s.EvictAfter)
-		self.Address = s.Address
+		self.Address, newID = s.Address, s.MemberID
 		s.Attach(d)
 	}
 	if v.Role == base.RoleClient {
 		d.running.Go(d.pollTime)
 		return
 	}
-	stored := d.load(shared)
+	stored := d.load(shared, newID)
 	d.self, self.Process = stored.Process, stored.Process
 	o := ownership.Options{
 		Self:       self,

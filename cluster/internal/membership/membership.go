@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/randid"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -114,6 +115,7 @@ func Start(ctx context.Context, o Options) (*Membership, error) {
 	}
 	m, err := newMembership(&o, a, cancel)
 	if err == nil {
+		m.settings.MemberID = randid.Member(ctx)
 		err = m.startGossip(transport)
 	}
 	if err != nil {
