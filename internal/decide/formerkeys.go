@@ -1,9 +1,11 @@
 package decide
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -38,7 +40,7 @@ func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
 	if len(f.peeks) == 0 || e.hasEnded() {
 		return time.Time{}
 	}
-	deadline = time.Now().Add(e.options.Deadline)
+	deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
 	e.options.Router.DoEachBy(ctx, deadline, f.peeks)
 	for i, peek := range f.peeks {
 		for k, c := range peek.Call.Charges {
