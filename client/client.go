@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -19,7 +20,7 @@ var (
 	// ErrUnavailable means that no node gave an answer. The error also wraps the cause.
 	ErrUnavailable = errors.New("murmurate: no node answered")
 	// ErrUncertain comes with ErrUnavailable if the call may have been executed all the same.
-	// Repeating such a check could charge it twice.
+	// Repeating such a check could charge it twice, unless it has an ID.
 	ErrUncertain = wire.ErrUncertain
 	// ErrClosed means that the client is closed.
 	ErrClosed = remote.ErrClosed
@@ -34,6 +35,7 @@ type Client struct {
 	token    atomic.Pointer[string]
 	pool     *remote.Pool
 	batcher  remote.Batcher
+	retrier  remote.Batcher // for calls with an ID, whose batches may be sent again
 	waits    waiter.Scheduler
 	outlines outlines
 	watching sync.Once
@@ -63,7 +65,8 @@ func New(o Options) (*Client, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
 	})
-	c.batcher = remote.Batcher{Send: c.sendBatch, Max: wire.MaxCalls}
+	c.batcher = remote.Batcher{Send: c.sendOnce, Max: wire.MaxCalls}
+	c.retrier = remote.Batcher{Send: c.sendWithRetries, Max: wire.MaxCalls}
 	c.waits = waiter.Scheduler{Checker: patient{c}, Leases: patient{c}, Closing: c.life.Done(), Closed: ErrClosed, Final: ErrUncertain}
 	return c, nil
 }
@@ -77,10 +80,7 @@ func (c *Client) Close(ctx context.Context) error {
 	c.mu.Unlock()
 	defer c.pool.Close()
 	err := remote.Wait(ctx, &c.background)
-	if later := c.batcher.Close(ctx); err == nil {
-		err = later
-	}
-	return err
+	return cmp.Or(err, c.batcher.Close(ctx), c.retrier.Close(ctx))
 }
 
 // spawn runs f in a goroutine that Close waits for. It reports false if the client is closed.

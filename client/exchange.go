@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"time"
@@ -18,7 +19,10 @@ const (
 	maxRepeats = 2
 )
 
-var errRounds = errors.New("the nodes keep asking for more of the request")
+var (
+	errRounds = errors.New("the nodes keep asking for more of the request")
+	errNoIDs  = errors.New("the next node is too old to recognize a repeated call")
+)
 
 // exchange is one call, from its first sending to its reply.
 type exchange struct {
@@ -28,6 +32,18 @@ type exchange struct {
 	reply   wire.Reply
 	// err is why there is no reply. Errors that a node replied with are in reply.
 	err error
+	// named is set if the caller chose the call's ID, and so can ask for the same lease again.
+	named bool
+	// resent is set once an attempt without a reply may have been executed.
+	resent bool
+}
+
+// batcherOf returns the batcher that sends x.
+func (c *Client) batcherOf(x *exchange) *remote.Batcher {
+	if x.call.Request.ID != "" {
+		return &c.retrier
+	}
+	return &c.batcher
 }
 
 // do executes a call that is not a check. The error is the exchange's or the reply's.
@@ -56,7 +72,13 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 			switch {
 			case x.err != nil:
 				if inTime && round < maxRepeats && x.call.Idempotent() && errors.Is(x.err, ErrUncertain) {
-					again = append(again, x)
+					x.resent, again = true, append(again, x)
+				}
+			case x.call.Request.ID != "" && x.reply.Unsupported():
+				if x.resent {
+					x.err = &unavailableError{errNoIDs, true}
+				} else { // an older node has refused the ID, and charged nothing
+					x.call.Request.ID, x.named, again = "", false, append(again, x)
 				}
 			case len(x.reply.Missing) == 0:
 			case round == maxRounds || x.call.Snapshot == nil:
@@ -75,11 +97,12 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 // submit queues the calls that can be sent, and returns them.
 func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 	sendable, messages := xs[:0], make([]*remote.Pending, 0, len(xs))
+	var retried []*remote.Pending
 	now := time.Now()
 	for _, x := range xs {
 		x.pending, x.reply, x.err = &remote.Pending{Message: x.call.Encode()}, wire.Reply{}, nil
 		x.sent = now
-		if x.call.Op == wire.Acquire || x.call.Op == wire.Admit {
+		if (x.call.Op == wire.Acquire || x.call.Op == wire.Admit) && !x.named {
 			x.pending.Orphan = c.releaseOrphan
 		}
 		switch {
@@ -87,11 +110,16 @@ func (c *Client) submit(ctx context.Context, xs []*exchange) []*exchange {
 			x.err = wire.ErrTooLarge
 		case ctx.Err() != nil:
 			x.err = interrupted(ctx, false)
+		case x.call.Request.ID != "":
+			sendable, retried = append(sendable, x), append(retried, x.pending)
 		default:
 			sendable, messages = append(sendable, x), append(messages, x.pending)
 		}
 	}
 	c.batcher.Submit(messages...)
+	if len(retried) > 0 {
+		c.retrier.Submit(retried...)
+	}
 	return sendable
 }
 
@@ -100,12 +128,15 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 	select {
 	case <-x.pending.Done:
 	case <-ctx.Done():
-		if sent, done := c.batcher.Abandon(x.pending); !done {
-			x.err = interrupted(ctx, sent)
+		if sent, done := c.batcherOf(x).Abandon(x.pending); !done {
+			x.err = interrupted(ctx, sent || x.resent)
 			return
 		}
 	}
 	if x.err = x.pending.Err; x.err != nil {
+		if x.resent && !errors.Is(x.err, ErrUncertain) && x.call.Request.ID != "" {
+			x.err = &unavailableError{x.err, true}
+		}
 		return
 	}
 	if err := x.reply.Decode(x.pending.Reply); err != nil {
@@ -130,12 +161,24 @@ func (c *Client) record(x *exchange) {
 	}
 }
 
-// sendBatch is the Send function of the batcher.
-func (c *Client) sendBatch(calls [][]byte) ([][]byte, error) {
+func (c *Client) sendOnce(calls [][]byte) ([][]byte, error) { return c.sendBatch(calls, false) }
+
+func (c *Client) sendWithRetries(calls [][]byte) ([][]byte, error) { return c.sendBatch(calls, true) }
+
+// sendBatch returns a reply for each call. withIDs says that every call has an ID, so that the
+// batch may go to another node after it may have been executed.
+func (c *Client) sendBatch(calls [][]byte, withIDs bool) ([][]byte, error) {
 	var answer wire.Answer
 	r := &remote.Request{Method: http.MethodPost, Target: "/v1/check/batch", Header: c.header(wire.MediaType), Body: wire.EncodeBatch(calls)}
 	c.expectAnswer(r, len(calls), &answer)
-	_, err := c.pool.Do(context.Background(), r)
+	r.Idempotent = withIDs
+	response, err := c.pool.Do(context.Background(), r)
+	if err == nil && response.Resent {
+		var first wire.Reply
+		if first.Decode(answer.Replies[0]) == nil && first.Unsupported() {
+			return nil, &unavailableError{errNoIDs, true}
+		}
+	}
 	if failure, ok := errors.AsType[*remote.Error](err); ok && len(calls) == 1 && !failure.Uncertain &&
 		failure.Response != nil && failure.Response.Status == http.StatusRequestEntityTooLarge {
 		return nil, wire.ErrTooLarge // a large request must not reach the failure mode, which may admit it
@@ -172,7 +215,10 @@ func unexpected(r *remote.Response) error {
 
 // newCheck prepares the exchange of a check or acquisition. If r is invalid, that has an error.
 func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
-	x := exchange{call: wire.Call{Op: op, Request: *r}}
+	x := exchange{call: wire.Call{Op: op, Request: *r}, named: r.ID != ""}
+	if !x.named && c.needsID(op, r) {
+		x.call.Request.ID = rand.Text()
+	}
 	if x.err = r.Validate(); x.err == nil && r.Limit != nil {
 		_, x.err = new(policy.Set).Apply(nil, r, policy.MatchOptions{})
 	}
@@ -181,4 +227,15 @@ func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
 		c.record(&x)
 	}
 	return x
+}
+
+// needsID reports whether the client makes up an ID for r, in order to retry it.
+func (c *Client) needsID(op wire.Op, r *policy.Request) bool {
+	switch {
+	case op == wire.Check && r.Peek:
+		return false
+	case op == wire.Acquire || c.options.RetryChecks:
+		return true
+	}
+	return op == wire.Admit && c.takesSlots(r)
 }

@@ -20,7 +20,7 @@ import (
 // holds no slot and has no token.
 func (c *Client) Acquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error) {
 	op := wire.Acquire
-	if applied, _ := c.applied(&r); slices.ContainsFunc(applied, func(a policy.Applied) bool { return a.Plan.Concurrency() }) {
+	if c.takesSlots(&r) {
 		op = wire.Admit // a caller that went by Policies is not at fault if the node disagrees
 	}
 	l, d, err := c.acquire(ctx, op, &r)
@@ -28,6 +28,15 @@ func (c *Client) Acquire(ctx context.Context, r policy.Request) (policy.Lease, p
 		l = c.hold("", 0, time.Time{})
 	}
 	return l, d, err
+}
+
+// takesSlots reports whether a concurrency limit applies to r, as far as the client knows.
+func (c *Client) takesSlots(r *policy.Request) bool {
+	if o := c.outlines.current.Load(); r.Limit == nil && (o == nil || !o.Set.Concurrency()) {
+		return false
+	}
+	applied, _ := c.applied(r)
+	return slices.ContainsFunc(applied, func(a policy.Applied) bool { return a.Plan.Concurrency() })
 }
 
 // Admit is Acquire if a concurrency limit applies to r, and otherwise Check. The lease is nil

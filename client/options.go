@@ -30,6 +30,10 @@ type Options struct {
 	Timeout time.Duration
 	// FailureMode decides checks that no node answers.
 	FailureMode FailureMode
+	// RetryChecks gives each check without a Request.ID a random one, so that the client can
+	// repeat it at another node if the first is slow or its connection breaks. Such checks
+	// always go to the key's owner, which remembers their IDs. Acquisitions always get an ID.
+	RetryChecks bool
 	// Logger is told when an address fails or recovers, and when a settlement is lost. Keys are
 	// never logged. Nil: slog.Default().
 	Logger *slog.Logger

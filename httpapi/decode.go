@@ -13,7 +13,7 @@ import (
 const maxBatch = 1000
 
 var (
-	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs"}
+	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "id"}
 	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit"}
 	batchNames  = []string{"checks"}
 	settleNames = []string{"receipt", "cost", "costs"}
@@ -116,6 +116,10 @@ func (r *reader) check(names []string) (checkRequest, error) {
 			c.TTL, err = r.ttl(name)
 		case "receipt":
 			c.Receipt, err = r.boolean(name)
+		case "id":
+			if c.ID, err = r.text(name); err == nil && c.ID == "" {
+				err = fault(name, "must not be empty: leave it out, or give a value that is unique to this call")
+			}
 		}
 		return err
 	})

@@ -46,6 +46,9 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 		separator = ","
 	}
 	b = append(b, ']')
+	if d.Repeated {
+		b = append(b, `,"repeated":true`...)
+	}
 	if d.Receipt != "" {
 		b = appendString(b, `,"receipt":`, d.Receipt)
 	}

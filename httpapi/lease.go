@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	acquireNames = []string{"policy", "key", "attributes", "limit", "cost", "costs", "receipt", "ttl_ms"}
+	acquireNames = []string{"policy", "key", "attributes", "limit", "cost", "costs", "receipt", "ttl_ms", "id"}
 	renewNames   = []string{"lease", "ttl_ms"}
 	releaseNames = []string{"lease"}
 )
@@ -32,7 +32,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 	case grant.Token == "":
 		a.writeDecision(w, x, &grant.Decision, statusOf(&grant.Decision), nil)
-	case r.Context().Err() != nil: // the client has gone, and will not release it
+	case r.Context().Err() != nil && c.ID == "": // the client has gone, and can neither release it nor ask for it again
 		_, _ = a.node.Release(context.WithoutCancel(r.Context()), grant.Token) // the token is sound
 	default:
 		a.writeDecision(w, x, &grant.Decision, http.StatusOK, leaseFields(&grant))

@@ -12,11 +12,14 @@ type budget struct {
 	_    [112]byte // written at each insertion: keep the readers of others off its cache lines
 }
 
-// budgets are those of one table: of its keys, and of its open holds.
+// budgets are those of one table: of its keys, its open holds and its IDs.
 type budgets struct {
 	budget
 	holds budget
-	cells int // of a sketch in one shard
+	ids   budget
+	// shardIDs is one shard's equal part of ids.
+	shardIDs int
+	cells    int // of a sketch in one shard
 	// shardCells bounds the cells of all sketches in one shard. 0 is no bound.
 	shardCells int64
 	maxDebt    time.Duration // see TableOptions

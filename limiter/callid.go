@@ -1,4 +1,228 @@
 package limiter
 
-// CallID identifies a call and its repeats on one subject. The zero value is no ID.
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// CallID identifies a call and its repeats on one subject. The caller makes it with a keyed
+// hash or at random. The zero value is no ID.
+//
+// A table remembers the ID of an admitted Take, Acquire, Confirm or Occupy for ten minutes,
+// also across [Table.Deposit] and [Table.Update]. A later Peek, Hold or one of those calls with
+// that ID is admitted whatever the limits say, charges nothing, and has [Result.Repeated] set.
+// An Acquire that is repeated renews the slots that its lease still has, and takes no others.
+//
+// A Take, Hold or Acquire is denied with Repeated set if its costs differ from those of the
+// first call, or if it asks for a lease or a receipt and the first call did not.
+//
+// A Refund with an ID also makes the table forget it. If the ID has been repeated, the charge
+// belongs to the repeat, and the Refund changes nothing.
+//
+// IDs do not count towards MaxKeys. A table has room for an eighth as many, but at least 16,384
+// and at most 1,048,576. Beyond that it forgets the oldest, and denies no call.
 type CallID struct{ Hi, Lo uint64 }
+
+// First returns the receipt of the call that r repeats, or id if r is no repeat. The receipts
+// of calls with one CallID may differ only in Lo, by less than 2^31.
+func (id ReceiptID) First(r *Result) ReceiptID {
+	if r.Repeated && id != (ReceiptID{}) {
+		id.Lo += uint64(r.ReceiptOffset)
+	}
+	return id
+}
+
+// doOnce is run for a call with an ID.
+func (s *shard) doOnce(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
+	known := s.findID(now, call)
+	switch call.Op {
+	case Peek:
+		if known != nil && known.matches(call) {
+			s.answerRepeat(now, known, call, results)
+			return nil
+		}
+	case Take, Hold, Acquire, Confirm, Occupy:
+		if known != nil {
+			s.repeat(now, partition, known, call, results)
+			return nil
+		}
+		if call.Op != Hold {
+			return s.doFirst(now, partition, until, call, results, last)
+		}
+	default:
+	}
+	return s.run(now, partition, until, call, results, last)
+}
+
+// doFirst decides a call whose ID is not known, and records the ID if the call is charged.
+func (s *shard) doFirst(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
+	record := newIDRecord(now, call)
+	if call.Op == Acquire && s.hasSlots(now, call) > 0 { // the lease has outlived the record
+		s.repeat(now, partition, s.putID(record), call, results)
+		return nil
+	}
+	confirms := call.Op.OfHold()
+	if confirms && s.isConfirmed(now, partition, call) {
+		return s.run(now, partition, until, call, results, last)
+	}
+	if confirms { // its answer has no Delay
+		s.peek(now, call, results)
+		record.noteDelay(results)
+	}
+	if err := s.run(now, partition, until, call, results, last); err != nil {
+		return err
+	}
+	if confirms || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
+		record.noteDelay(results)
+		s.putID(record)
+	}
+	return nil
+}
+
+// isConfirmed reports whether a Confirm or Occupy has arrived before, or its hold was cancelled.
+func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
+	if call.Purpose == ForReconcile {
+		_, again := s.recordOf(now, partition, call)
+		return again
+	}
+	return s.book != nil && s.book.hasEnded(call.Hold)
+}
+
+// repeat decides a call whose ID is known.
+func (s *shard) repeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
+	switch confirms := call.Op == Confirm || call.Op == Occupy; {
+	case !confirms && !known.matches(call):
+		s.peek(now, call, results)
+		for i := range results {
+			r := &results[i]
+			r.admit(0)
+			r.Allowed, r.Repeated, r.RetryAfter = false, true, Never
+		}
+		return
+	case confirms && s.isConfirmed(now, partition, call): // the same message again is no new caller
+		s.answerRepeat(now, known, call, results)
+		return
+	case confirms && call.Purpose == ForReconcile:
+		batch, _ := s.recordOf(now, partition, call)
+		s.mergeBatch(partition, batch)
+	case confirms:
+		s.cancel(now, call, results)
+	}
+	if call.Op.occupies() {
+		s.renewHeld(now, call)
+	}
+	if known.flags&idRepeated == 0 {
+		known.flags |= idRepeated
+		s.changes.id(known.key)
+	}
+	s.answerRepeat(now, known, call, results)
+}
+
+// renewHeld restarts the TTL of the slots that the call's lease has. It takes no others: a
+// delayed first attempt can arrive after the lease was released, and nobody would free them.
+func (s *shard) renewHeld(now Instant, call *Call) {
+	for i := range call.Charges {
+		if c := &call.Charges[i]; c.occupies() {
+			holders := s.holdersOf(now, call.Subject, c)
+			if at := holderOf(holders, call.Lease); at >= 0 {
+				s.seat(now, call, c, slices.Delete(holders, at, at+1))
+			}
+		}
+	}
+}
+
+// answerRepeat admits call with the counters as they are, and the rest of the first call's delay.
+func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results []Result) {
+	s.peek(now, call, results)
+	age := time.Duration(idMemory - (known.expires - now.Mono))
+	for i := range results {
+		r := &results[i]
+		r.admit(0)
+		r.Repeated = true
+		if call.Charges[i].Limit.Algorithm == LeakyBucket {
+			r.Delay = max(time.Duration(known.delay)*time.Millisecond-age, 0)
+		}
+		if known.flags&idReceipt != 0 && call.Receipt != (ReceiptID{}) {
+			r.ReceiptOffset = int32(known.receipt - uint32(call.Receipt.Lo))
+		}
+	}
+}
+
+// revokeID forgets the ID of a Refund, and reports whether its charge may be undone.
+func (s *shard) revokeID(now Instant, call *Call) bool {
+	known := s.findID(now, call)
+	if known == nil {
+		return true
+	}
+	if known.flags&idRepeated != 0 {
+		return false
+	}
+	known.expires = now.Mono
+	s.changes.id(known.key)
+	return true
+}
+
+// holdsAgainst returns the open holds that call must leave room for. Those of other attempts
+// with its ID are left out, because only one attempt is charged.
+func (s *shard) holdsAgainst(call *Call, now Instant) []hold {
+	open := s.holdsOn(call.Subject, now)
+	if len(open) == 0 || call.ID == (CallID{}) {
+		return open
+	}
+	return slices.DeleteFunc(slices.Clone(open), func(h hold) bool { return h.call == call.ID && h.id != call.Hold })
+}
+
+func newIDRecord(now Instant, call *Call) idRecord {
+	r := idRecord{key: call.idKey(), expires: now.Mono + idMemory, costs: call.costDigest(), receipt: uint32(call.Receipt.Lo)}
+	if call.Receipt != (ReceiptID{}) {
+		r.flags |= idReceipt
+	}
+	if call.Op.occupies() {
+		r.flags |= idLease
+	}
+	return r
+}
+
+func (r *idRecord) noteDelay(results []Result) {
+	for i := range results {
+		ms := (min(results[i].Delay, math.MaxUint32*time.Millisecond) + time.Millisecond - 1) / time.Millisecond
+		r.delay = max(r.delay, uint32(ms))
+	}
+}
+
+// matches reports whether call asks for what the first call was given.
+func (r *idRecord) matches(call *Call) bool {
+	asked := newIDRecord(Instant{}, call)
+	return asked.costs == r.costs && asked.flags&^r.flags == 0
+}
+
+func (c *Call) idKey() identity {
+	return identity{lo: c.Subject.Lo, hi: scramble(scramble(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
+}
+
+// costDigest is a hash of the call's costs. If all limits have one cost it depends on that
+// alone, so that a limit which is added between two attempts makes no difference.
+func (c *Call) costDigest() uint32 {
+	var first, all uint64
+	seen, uniform := false, true
+	for i := range c.Charges {
+		if charge := &c.Charges[i]; charge.Limit.Algorithm != Concurrency {
+			all = scramble(all ^ uint64(charge.Cost))
+			if !seen {
+				first, seen = all, true
+			}
+			uniform = uniform && scramble(uint64(charge.Cost)) == first
+		}
+	}
+	if uniform {
+		all = first
+	}
+	return uint32(all >> 32)
+}
+
+// scramble is a bijection that spreads every bit over the whole word.
+func scramble(x uint64) uint64 {
+	x = pointOf(x + 1)
+	return pointOf(x ^ x>>32)
+}

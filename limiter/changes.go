@@ -23,6 +23,7 @@ type changes struct {
 	ended    []endedHold
 	settled  []settledCharge
 	batches  map[batchKey]struct{}
+	ids      []identity
 }
 
 // keptChanges are those for which a shard keeps room.
@@ -87,6 +88,13 @@ func (c *changes) batch(key batchKey) {
 	}
 }
 
+func (c *changes) id(key identity) {
+	if c != nil {
+		c.ids = append(c.ids, key)
+		c.tell()
+	}
+}
+
 func put[K comparable](set *map[K]struct{}, key K) {
 	if *set == nil {
 		*set = make(map[K]struct{})
@@ -126,6 +134,7 @@ func (s *shard) forgetChanges(mine func(lo uint64) bool) {
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return mine(on.Lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return mine(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return mine(s.lo) })
+	c.ids = slices.DeleteFunc(c.ids, func(key identity) bool { return mine(key.lo) })
 	maps.DeleteFunc(c.batches, func(key batchKey, _ struct{}) bool {
 		b := s.findBatch(key)
 		return b == nil || mine(b.lo)
@@ -174,6 +183,15 @@ func (s *shard) packChanges(now Instant, parcelOf func(lo uint64) *parcel) {
 			p.batches = append(p.batches, *b)
 		}
 	}
+	for _, key := range c.ids {
+		r := s.ids.find(key)
+		if r == nil { // the copy must forget it too
+			r = &idRecord{key: key, expires: now.Mono}
+		}
+		p := parcelOf(key.lo)
+		p.ids = append(p.ids, *r)
+	}
+	c.ids = nil
 	if len(c.counters) <= len(c.few) || cap(c.counters) > keptChanges {
 		c.counters = c.few[:]
 	}

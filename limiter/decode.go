@@ -102,7 +102,11 @@ func decode(now Instant, encoded []byte, mine func(lo uint64) bool) (*parcel, er
 				lo: r.lo(), sequence: r.word(), number: r.word(), charged: r.word(), expires: r.rest(batchMemory), conserve: r.byte() != 0,
 			})
 		case recordGone:
-			p.gone = append(p.gone, r.counter(Algorithm(r.byte())))
+			if id := r.counter(Algorithm(r.byte())); id.algorithm == Concurrency {
+				p.ids = append(p.ids, r.id(id.identity))
+			} else {
+				p.gone = append(p.gone, id)
+			}
 		case recordChanges:
 			p.changes = true
 		default:

@@ -37,6 +37,7 @@ func (s *shard) discard(mine func(lo uint64) bool) {
 			s.receipts = nil
 		}
 	}
+	s.discardIDs(mine)
 	s.dropBatches(func(b batchRecord) bool { return mine(b.lo) })
 }
 

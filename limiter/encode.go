@@ -91,6 +91,9 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 			w.byte(0)
 		}
 	}
+	for i := range p.ids {
+		w.id(&p.ids[i])
+	}
 	return w.buf
 }
 

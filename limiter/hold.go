@@ -27,8 +27,9 @@ const (
 // hold is the units that one open hold reserves.
 type hold struct {
 	id       HoldID
-	lapses   int64 // Instant.Mono from which it counts no more
-	reserved int   // counters, log blocks and places of receipts that charging it may take
+	call     CallID // of the call that holds; it is not part of a state
+	lapses   int64  // Instant.Mono from which it counts no more
+	reserved int    // counters, log blocks and places of receipts that charging it may take
 	units    []heldUnits
 	lender   refill // of a loan, which has one element in units
 }

@@ -30,9 +30,9 @@ type Loan struct {
 }
 
 // Lendable reports whether c can have a Loan: it is a Take of one token bucket, without a
-// cool-down or a receipt.
+// cool-down, a receipt or an ID.
 func (c *Call) Lendable() bool {
-	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} &&
+	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} && c.ID == CallID{} &&
 		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0
 }
 

@@ -33,6 +33,7 @@ func (s *shard) merge(now Instant, partition uint, p *parcel) {
 	for _, b := range p.batches {
 		s.mergeBatch(partition, b)
 	}
+	s.mergeIDs(now, p)
 }
 
 // mergeSlot makes the counter that of e, a slot of p, unless the one that is there

@@ -18,6 +18,7 @@ type parcel struct {
 	ended   []endedHold
 	settled []settledCharge
 	batches []batchRecord
+	ids     []idRecord
 }
 
 // parcels are empty ones: a standby reads one for nearly every call that it hears of.
@@ -73,6 +74,7 @@ func (s *shard) pack(now Instant, mine func(lo uint64) bool) *parcel {
 		s.packReceipts(now, mine, p)
 	}
 	s.packBatches(now, mine, p)
+	p.ids = s.liveIDs(now, mine)
 	return p
 }
 

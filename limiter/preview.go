@@ -54,11 +54,11 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 
 // TakeWithin is [Table.Do] for a take whose durable counters are stored ahead of
 // need. marks has what is stored for each charge. If the call would take a durable
-// counter past its mark or into another window, or cannot be decided, TakeWithin
+// counter past its mark or into another window, has an ID or cannot be decided, TakeWithin
 // charges nothing and reports false. Otherwise it leaves the new counts in marks.
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
 	usual := len(results) == 1 && call.usual()
-	if !usual && (call.Op != Take || call.Loan.any() || call.check(len(results)) != nil) {
+	if !usual && (call.Op != Take || call.Loan.any() || call.ID != (CallID{}) || call.check(len(results)) != nil) {
 		return false
 	}
 	partition := t.partitions.of(call.Subject.Lo)
@@ -135,6 +135,9 @@ func (s *shard) preview(now Instant, call *Call, results []Result) (all []Reserv
 
 // wouldCharge reports whether call would charge or hold its costs.
 func (s *shard) wouldCharge(now Instant, call *Call, results []Result) bool {
+	if call.Op != Settle && s.findID(now, call) != nil {
+		return false
+	}
 	switch call.Op {
 	case Take, Acquire:
 		s.expireFirst(now, call)

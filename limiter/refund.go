@@ -2,6 +2,11 @@ package limiter
 
 // refund takes the call's costs back out of their counters, and frees the slots of its lease.
 func (s *shard) refund(now Instant, call *Call, results []Result) {
+	if !s.revokeID(now, call) {
+		s.peek(now, call, results)
+		admitAll(results)
+		return
+	}
 	s.peek(now, call, results) // trims the logs
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.counts() {

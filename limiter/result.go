@@ -82,12 +82,16 @@ type Result struct {
 	// Contended is not set then.
 	Cooling bool
 	// Repeated is set on an admission that charged nothing, because an earlier call
-	// with the same [CallID] was admitted.
+	// with the same [CallID] was admitted. On a denial it means that the earlier call
+	// was a different one.
 	Repeated bool
 	// Source says where the answer came from.
 	Source Source
 	// Lent is the tokens that the call's [Loan] was given. They are not among Remaining.
 	Lent int32
+	// ReceiptOffset leads from the receipt of a repeat to that of the first call: see
+	// [ReceiptID.First].
+	ReceiptOffset int32
 	// Limit is the limit's Count.
 	Limit int64
 	// Remaining is how many cost-1 calls would pass now, never negative. It

@@ -30,13 +30,14 @@ type shardFields struct {
 	location *location    // of slots
 
 	batches map[uint][]batchRecord // by partition
+	ids     *idBook                // nil while there are none
 }
 
 // peek answers every charge as the counters are, and reports whether all
 // admit.
 func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	admitted := true
-	open := s.holdsOn(call.Subject, now)
+	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c)}
@@ -77,7 +78,7 @@ func (s *shard) charge(now Instant, call *Call, results []Result) error {
 	if err := s.makeRoom(now, call, -call.opens()); err != nil {
 		return err
 	}
-	open := s.holdsOn(call.Subject, now)
+	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.counts() {
 			q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}

@@ -96,7 +96,7 @@ func (s *shard) describe(now Instant, call *Call, results []Result) {
 
 // holdOf is the hold that call asks for.
 func holdOf(now Instant, call *Call) hold {
-	h := hold{id: call.Hold, lapses: now.Mono + int64(call.Lapse), units: make([]heldUnits, 0, len(call.Charges)), reserved: call.opens()}
+	h := hold{id: call.Hold, call: call.ID, lapses: now.Mono + int64(call.Lapse), units: make([]heldUnits, 0, len(call.Charges)), reserved: call.opens()}
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if c.Cost == 0 {

@@ -38,7 +38,10 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 		if !c.occupies() {
 			continue
 		}
-		if s.askSlots(now, call, c, r); held || r.Allowed {
+		if s.askSlots(now, call, c, r); holderOf(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
+			s.budget.give(1) // an earlier attempt took the slot
+			r.admit(0)
+		} else if held || r.Allowed {
 			s.occupyOne(now, call, c, r)
 		} else {
 			s.budget.give(1)

@@ -6,7 +6,7 @@ func (s *shard) takeRoughly(now Instant, call *Call, results []Result) error {
 	if _, others := s.needs(call); others+call.opens() > 0 || !s.sketchesAll(call) || !s.openSketches(now, call) {
 		return ErrFull
 	}
-	open := s.holdsOn(call.Subject, now)
+	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
 		if !c.counts() {

@@ -92,6 +92,7 @@ func (s *shard) sweep(m *mark, now Instant, from, n int) (dropped, next int, don
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
 	s.sweepSketches(s.clock)
+	s.sweepIDs(s.clock)
 	s.dropBatches(func(b batchRecord) bool { return b.expires <= s.clock.Mono })
 	if s.slots.sparse() {
 		dropped += s.rebuild(s.clock, 0)

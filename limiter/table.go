@@ -81,6 +81,8 @@ func NewTable(o TableOptions) *Table {
 	}
 	t.budget.most = int64(most)
 	t.budget.holds.most = maxHolds
+	t.budget.ids.most = int64(min(max(most/keysPerID, minIDs), maxIDs))
+	t.budget.shardIDs = max(int(t.budget.ids.most)/len(t.shards), 1)
 	t.budget.cells = cellsFor(most, len(t.shards))
 	if o.MaxSketchBytes > 0 {
 		t.budget.shardCells = max(o.MaxSketchBytes/cellBytes/int64(len(t.shards)), 1)
@@ -184,6 +186,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 		return ErrElsewhere
 	}
 	now = t.advance(s, now)
+	if call.ID != (CallID{}) {
+		clear(results) // of an earlier attempt, which may have been a repeat
+	}
 	if call.Op == Update {
 		return s.update(now, partition, call, results)
 	}
@@ -191,6 +196,14 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 		s.lapseLoans(call.Subject, now)
 		s.rerateLoans(call)
 	}
+	if call.ID != (CallID{}) {
+		return s.doOnce(now, partition, until, call, results, last)
+	}
+	return s.run(now, partition, until, call, results, last)
+}
+
+// run decides call by its operation. The other arguments are those of do.
+func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
 	if now.Wall >= until && len(s.preview(now, call, results)) > 0 {
 		return ErrNotReserved
 	}

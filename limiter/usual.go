@@ -1,9 +1,9 @@
 package limiter
 
 // usual reports whether c is what nearly every call is: a well-formed Take of one plain
-// limit, without a receipt or a loan.
+// limit, without a receipt, a loan or an ID.
 func (c *Call) usual() bool {
-	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.any() {
+	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.any() || c.ID != (CallID{}) {
 		return false
 	}
 	only := &c.Charges[0]

@@ -14,6 +14,9 @@ import (
 // MaxKeyBytes bounds a key.
 const MaxKeyBytes = 1024
 
+// MaxIDBytes bounds the ID of a request.
+const MaxIDBytes = 128
+
 // InlineName is the namespace of an inline limit that brings no name.
 const InlineName = "inline"
 
@@ -65,6 +68,12 @@ type Request struct {
 	// limiter.ReceiptLife. With Peek nothing is charged before that. Concurrency
 	// limits have no part in it.
 	Receipt bool
+	// ID, if not empty, makes the request safe to repeat. For ten minutes, a request with
+	// the same ID, policies and key as an admitted one is admitted again at any node, with
+	// the same lease or receipt, and charges nothing; Decision.Repeated is then set. A
+	// repeat with another cost is an ErrInput. A denial is not remembered. An ID has at most
+	// MaxIDBytes bytes of UTF-8. Repeats are free, so never let the limited party choose it.
+	ID string
 	// OnUnreachable, when not nil, is the failure mode in place of the
 	// policy's.
 	OnUnreachable *Unreachable
@@ -130,6 +139,17 @@ func CheckKey(key string) error {
 		return &InputError{Field: "key", Detail: fmt.Sprintf("must be at most %d bytes, got %d", MaxKeyBytes, len(key))}
 	case !utf8.ValidString(key):
 		return &InputError{Field: "key", Detail: "must be valid UTF-8"}
+	}
+	return nil
+}
+
+// checkID returns an InputError unless id can be that of a request.
+func checkID(id string) error {
+	switch {
+	case len(id) > MaxIDBytes:
+		return &InputError{Field: "id", Detail: fmt.Sprintf("must be at most %d bytes, got %d: use a UUID or a hash", MaxIDBytes, len(id))}
+	case !utf8.ValidString(id):
+		return &InputError{Field: "id", Detail: "must be valid UTF-8"}
 	}
 	return nil
 }

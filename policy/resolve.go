@@ -16,6 +16,11 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 	if err := o.check(); err != nil {
 		return buf, err
 	}
+	if r.ID != "" {
+		if err := checkID(r.ID); err != nil {
+			return buf, err
+		}
+	}
 	switch {
 	case r.Tier != "" && (r.Policy == "" || r.Limit != nil || r.Attributes != nil):
 		return buf, &InputError{Field: "tier", Detail: "is for a policy that is named, and not beside attributes, which say the tier themselves"}
@@ -51,6 +56,9 @@ func (r *rules) named(buf []Applied, attributes Attributes, o *MatchOptions) ([]
 // Validate returns an InputError if r is wrong whatever the policies say of
 // it. [Set.Apply] does so too.
 func (r *Request) Validate() error {
+	if err := checkID(r.ID); err != nil {
+		return err
+	}
 	o := MatchOptions{Key: r.Key, DefaultKey: r.DefaultKey, Cost: r.Cost, Costs: r.costs()}
 	return o.check()
 }

@@ -23,6 +23,9 @@ const flagReceipt = 0x40
 // together must not exceed.
 const flagConserve = 0x20
 
+// flagID is set in the purpose of a call that ends with its ID.
+const flagID = 0x80
+
 // encodeCall appends call to buf for a peer that speaks the given version of the
 // protocol. What an older one does not know, and can decide without, is left out.
 func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
@@ -39,7 +42,11 @@ func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
 	if speaks >= protocolV4 && call.Conserve {
 		b[0] |= flagConserve
 	}
-	if speaks >= protocolV5 && call.Purpose != limiter.ForCheck {
+	if speaks >= protocolV7 && call.ID != (limiter.CallID{}) {
+		b = append(b, byte(call.Purpose)|flagID)
+		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
+		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
+	} else if speaks >= protocolV5 && call.Purpose != limiter.ForCheck {
 		b = append(b, byte(call.Purpose))
 	}
 	return append(buf, b...), nil // where it is, if there was room
@@ -185,12 +192,16 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 
 // decodePurpose reads the end of a call.
 func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
-	if call.Purpose = limiter.ForCheck; len(d.Rest) > 0 {
-		if call.Purpose = limiter.Purpose(d.Uint8()); call.Purpose == limiter.ForCheck || call.Purpose > limiter.ForReconcile {
+	if call.Purpose, call.ID = limiter.ForCheck, (limiter.CallID{}); len(d.Rest) == 0 {
+		return d.Done()
+	}
+	purpose := d.Uint8()
+	if call.Purpose = limiter.Purpose(purpose &^ flagID); purpose&flagID != 0 {
+		if call.ID = (limiter.CallID{Hi: d.Uint64(), Lo: d.Uint64()}); call.ID == (limiter.CallID{}) {
 			return false
 		}
 	}
-	return d.Done()
+	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()
 }
 
 // appendEntry writes one call into a frameCalls. left is at least a microsecond.

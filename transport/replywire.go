@@ -70,11 +70,17 @@ const (
 	flagContended = 2 // a denial that only open holds cause
 	flagCooling   = 3 // a denial that begins a cool-down or falls into one
 	flagLent      = 4 // an admission with a loan, whose tokens (uvarint) follow the source
+	flagRepeated  = 5 // the admission of a repeat, whose receipt offset (varint) follows the source
+	flagReusedID  = 6 // the denial of a call whose ID belongs to a different call
 )
 
 func appendResult(b []byte, r *limiter.Result) []byte {
 	var flags byte
 	switch {
+	case r.Repeated && r.Allowed:
+		flags = flagRepeated
+	case r.Repeated:
+		flags = flagReusedID
 	case r.Allowed && r.Lent > 0:
 		flags = flagLent
 	case r.Allowed:
@@ -87,6 +93,9 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 	b = append(b, flags, byte(r.Source))
 	if flags == flagLent {
 		b = binary.AppendUvarint(b, uint64(r.Lent))
+	}
+	if flags == flagRepeated {
+		b = binary.AppendVarint(b, int64(r.ReceiptOffset))
 	}
 	b = binary.AppendUvarint(b, uint64(r.Limit))
 	b = binary.AppendUvarint(b, uint64(r.Remaining))
@@ -102,6 +111,9 @@ func decodeResult(d *codec.Reader, r *limiter.Result) {
 	r.Source, r.Lent = limiter.Source(d.Uint8()), 0
 	if flags == flagLent {
 		r.Allowed, r.Lent = true, int32(min(d.Uvarint(), math.MaxInt32))
+	}
+	if r.Repeated, r.ReceiptOffset = flags == flagRepeated || flags == flagReusedID, 0; flags == flagRepeated {
+		r.Allowed, r.ReceiptOffset = true, int32(d.Varint())
 	}
 	r.Limit = int64(d.Uvarint())
 	r.Remaining = int64(d.Uvarint())

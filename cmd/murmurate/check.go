@@ -22,6 +22,7 @@ type question struct {
 	Cost   *int64    `json:"cost,omitempty"` // nil: the policy's default
 	Costs  costsFlag `json:"costs,omitempty"`
 	Peek   bool      `json:"peek,omitempty"`
+	ID     string    `json:"id,omitempty"`
 }
 
 func newCheck(sh *shell) *cobra.Command {
@@ -82,6 +83,7 @@ to use the same counter.`,
 	cmd.Flags().StringVar(&q.Policy, "policy", policy.DefaultName, "`NAME` of the policy that applies")
 	cmd.Flags().Int64Var(&cost, "cost", 1, "charge `N` units instead of the policy's cost")
 	cmd.Flags().Var(&q.Costs, "costs", "charge named costs, `NAME=N,...`; a limit takes the one with its name or unit")
+	cmd.Flags().StringVar(&q.ID, "id", "", "count the request once, however often it is repeated with this `ID` in ten minutes")
 	cmd.Flags().BoolVar(&q.Peek, "peek", false, "check without counting the request")
 	return cmd
 }

@@ -67,7 +67,9 @@ func (b *batch) decide(ctx context.Context, e *Engine, rs []policy.Request, outc
 		if need := len(s.results); cap(o.Decision.Limits) < need {
 			o.Decision.Limits, limits = limits[:0:need], limits[need:]
 		}
-		e.conclude(&rs[i], s, &o.Decision)
+		if e.conclude(&rs[i], s, &o.Decision); rs[i].ID != "" {
+			o.Err = checkReuse(&o.Decision, o.Err)
+		}
 	}
 	joint.Wait()
 	for i := range rs { // no key stays behind
@@ -98,6 +100,9 @@ func (b *batch) sort(e *Engine, deadline time.Time, rs []policy.Request, outcome
 		r, s, o := &rs[i], &b.scratches[i], &outcomes[i]
 		if s.what.deadline = deadline; o.Err == nil {
 			s.what.draft, o.Err = e.draft(r, s.applied)
+		}
+		if o.Err == nil && r.ID != "" {
+			e.identify(&s.what, r, s.applied)
 		}
 		switch {
 		case o.Err != nil:

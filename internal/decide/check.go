@@ -65,6 +65,8 @@ type asking struct {
 	draft *draft
 	// deadline is set if the request has spent some of its time already. Zero: the router's.
 	deadline time.Time
+	// id is derived from the request's ID. Zero: it has none.
+	id limiter.CallID
 }
 
 // charges reports whether what is admitted is charged at once.
@@ -98,13 +100,18 @@ func (e *Engine) do(ctx context.Context, what asking, r *policy.Request) (d poli
 	if s.what.draft, err = e.draft(r, s.applied); err != nil {
 		return d, err
 	}
+	if r.ID != "" {
+		e.identify(&s.what, r, s.applied)
+	}
 	if len(s.applied) != 1 {
 		d, err = e.every(ctx, s.what, r, s.applied)
 	} else if e.begin(r, s, &d) {
 		if err = e.ask(ctx, s); err != nil {
 			e.undecided(ctx, mode(&s.applied[0], r), err, s)
 		}
-		e.conclude(r, s, &d)
+		if e.conclude(r, s, &d); r.ID != "" {
+			err = checkReuse(&d, err)
+		}
 	}
 	if what.timed && (err == nil || e.decidedDespite(ctx, err)) && weight > 0 {
 		s.sampler.timed(began)
@@ -174,10 +181,10 @@ func (s *scratch) release() {
 // prepare makes s the call that a, which applies to r, stands for.
 func (s *scratch) prepare(what asking, r *policy.Request, subject limiter.Subject, a *policy.Applied) {
 	s.call.Op, s.call.Patient, s.call.Receipt = what.op, what.patient, limiter.ReceiptID{}
-	if what.draft != nil && what.charges() {
+	if what.draft != nil && (what.charges() || what.id != limiter.CallID{}) {
 		s.call.Receipt = what.draft.ID
 	}
-	s.call.Subject, s.call.Conserve, s.cancelled = subject, conserves(a, r), false
+	s.call.Subject, s.call.Conserve, s.call.ID, s.cancelled = subject, conserves(a, r), what.id, false
 	s.call.Charges = a.Charges(s.call.Charges[:0])
 	for i := range s.call.Charges {
 		if c := &s.call.Charges[i]; what.free && c.Limit.Algorithm != limiter.Concurrency {

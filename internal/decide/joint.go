@@ -85,6 +85,9 @@ func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []p
 	if e.recorders != nil {
 		e.recordJoint(r, applied, j, &d)
 	}
+	if r.ID != "" {
+		err = checkReuse(&d, err)
+	}
 	return d, err
 }
 
@@ -130,5 +133,9 @@ func (e *Engine) PrepareAcquire(ctx context.Context, r *policy.Request, applied 
 	if err != nil {
 		return nil, err
 	}
-	return e.prepareJoint(asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft, deadline: deadline}, r, applied), nil
+	what := asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft, deadline: deadline}
+	if r.ID != "" {
+		e.identify(&what, r, applied)
+	}
+	return e.prepareJoint(what, r, applied), nil
 }

@@ -40,6 +40,26 @@ func (e *Engine) draft(r *policy.Request, applied []policy.Applied) (*draft, err
 	return d, nil
 }
 
+// identify derives the receipt's ID from that of its call and from its expiry. The owner
+// remembers the expiry, so a repeat gets the same receipt, and a later use of the ID a new one.
+func (d *draft) identify(id limiter.CallID) {
+	d.ID = limiter.ReceiptID{Hi: id.Hi, Lo: uint64(d.Expires.UnixMilli())}
+}
+
+// adoptFirst makes d, of a call with an ID, the receipt that the first attempt was given.
+func (d *draft) adoptFirst(parts []*scratch) {
+	for _, s := range parts {
+		if r := &s.results[0]; r.Repeated && r.Allowed {
+			d.ID = s.call.Receipt.First(r)
+			d.Expires = time.UnixMilli(int64(d.ID.Lo))
+			break
+		}
+	}
+	if !slices.ContainsFunc(d.Parts, func(p receipt.Part) bool { return p.Place == receipt.Share }) {
+		d.Node = "" // only a share is settled by a particular node
+	}
+}
+
 // clusterTime is the time by which receipts expire.
 func (e *Engine) clusterTime() time.Time { return time.Unix(0, e.options.Clock.Now().Wall) }
 
@@ -65,6 +85,9 @@ func (e *Engine) finish(what asking, decision *policy.Decision, parts ...*scratc
 				p.Costs[j].Charged = 0
 			}
 		}
+	}
+	if what.id != (limiter.CallID{}) {
+		d.adoptFirst(parts)
 	}
 	d.Parts = slices.DeleteFunc(d.Parts, func(p receipt.Part) bool { return len(p.Limits) == 0 })
 	decision.Receipt, _ = e.receipts.Sign(&d.Receipt) // the draft did fit

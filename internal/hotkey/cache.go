@@ -121,8 +121,10 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 // concerns reports whether call may be answered without its owner. A look is not, so that
 // there is a way to see a counter as it is; nor is who waits for its turn, and asks when
 // that has come; nor an estimate, as those before it may be given back at any moment.
+// Only the owner knows whether a call with an ID is a repeat.
 func concerns(call *limiter.Call) bool {
-	return (call.Op == limiter.Take || call.Op == limiter.Hold) && !call.Patient && call.Receipt == limiter.ReceiptID{}
+	return (call.Op == limiter.Take || call.Op == limiter.Hold) && !call.Patient && call.Receipt == limiter.ReceiptID{} &&
+		call.ID == limiter.CallID{}
 }
 
 // forget has the next call of subject go to its owner rather than be denied here.

@@ -54,6 +54,9 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (
 		return nil, policy.Decision{}, err
 	}
 	h := &holding{id: randid.New[limiter.LeaseID](), ttl: ttl, renewed: time.Now()}
+	if id, ok := j.LeaseID(); ok {
+		h.id = id
+	}
 	for _, ask := range j.Asks {
 		ask.Call.Lease, ask.Call.TTL = h.id, ttl
 	}
@@ -68,8 +71,10 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (
 
 // divide gives h the slots that it has by j, and back what nobody asked for:
 // what was taken for a request that was denied after all, and what an owner may
-// have given that did not say so.
+// have given that did not say so. A request with an ID gives nothing back, because
+// a retry may hold the same lease by now. Only a limiter.Refund can tell.
 func (k *Keeper) divide(h *holding, applied []policy.Applied, j *decide.Joint, allowed bool) {
+	_, shared := j.LeaseID()
 	back := &holding{id: h.id, ttl: h.ttl, renewed: h.renewed}
 	for i := range j.Asks {
 		ask := &j.Asks[i]
@@ -79,7 +84,7 @@ func (k *Keeper) divide(h *holding, applied []policy.Applied, j *decide.Joint, a
 		}
 		admitted := ask.Admitted()
 		if ask.Err != nil {
-			if !decide.NotCharged(ask.Err) {
+			if !decide.NotCharged(ask.Err) && !shared {
 				back.parts = append(back.parts, p)
 			}
 			if ask.Results[0].Source != limiter.SourceShare {
@@ -90,6 +95,7 @@ func (k *Keeper) divide(h *holding, applied []policy.Applied, j *decide.Joint, a
 		switch {
 		case admitted && allowed:
 			h.parts = append(h.parts, p)
+		case shared:
 		case admitted || ask.Err == nil:
 			back.parts = append(back.parts, p)
 		}

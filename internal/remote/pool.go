@@ -111,6 +111,7 @@ func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
 		result := e.send(ctx, r, patience)
 		p.finish(ctx, e, &result)
 		if result.err == nil {
+			result.response.Resent = failure.Uncertain
 			return result.response, nil
 		}
 		failure.Err, failure.Uncertain = result.err, failure.Uncertain || result.uncertain

@@ -43,6 +43,8 @@ type Response struct {
 	Body   []byte
 	// Server is the base URL of the server that sent it, without a password.
 	Server string
+	// Resent is set if an earlier attempt may have been executed.
+	Resent bool
 }
 
 // attempt is the result of sending a request to one endpoint.
@@ -91,7 +93,7 @@ func (e *endpoint) send(ctx context.Context, r *Request, patience time.Duration)
 	if err != nil {
 		return attempt{err: err, uncertain: true}
 	}
-	a := attempt{response: &Response{response.StatusCode, response.Header, body, e.server.url.Redacted()}, closing: response.Close}
+	a := attempt{response: &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: e.server.url.Redacted()}, closing: response.Close}
 	unread, err := r.Accept(a.response)
 	a.err, a.uncertain = err, err != nil && !unread
 	return a

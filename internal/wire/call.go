@@ -27,6 +27,10 @@ const (
 	Release
 )
 
+// withID is set in the Op of a call that ends with its request's ID. A node that knows no IDs
+// would ignore the field, and then a repeat would be charged again. It refuses the unknown Op.
+const withID Op = 0x20
+
 // Call is one operation in a batch.
 type Call struct {
 	Op Op
@@ -38,7 +42,7 @@ type Call struct {
 
 // Idempotent reports whether executing the call twice has the effect of executing it once.
 func (call *Call) Idempotent() bool {
-	return call.Op >= Settle || call.Op == Check && call.Request.Peek
+	return call.Op >= Settle || call.Request.ID != "" || call.Op == Check && call.Request.Peek
 }
 
 // Encode returns the encoded call. An inline limit must be valid.
@@ -67,7 +71,13 @@ func (call *Call) Decode(data []byte) error {
 
 func (call *Call) code(c *coder) (err error) {
 	r := &call.Request
-	number(c, &call.Op)
+	op := call.Op
+	if r.ID != "" {
+		op |= withID
+	}
+	if number(c, &op); c.reading {
+		call.Op = op &^ withID
+	}
 	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
 	c.flags(&r.Peek, &r.Receipt)
 	c.int(&r.Cost)
@@ -88,6 +98,9 @@ func (call *Call) code(c *coder) (err error) {
 	}
 	if optional(c, &call.Snapshot) {
 		call.Snapshot.code(c)
+	}
+	if op&withID != 0 {
+		c.texts(&r.ID)
 	}
 	return err
 }

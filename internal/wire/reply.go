@@ -19,6 +19,12 @@ type Reply struct {
 	policy.Grant
 }
 
+// Unsupported reports whether the node could not read the call, and so did not execute it.
+func (r *Reply) Unsupported() bool {
+	input, ok := errors.AsType[*policy.InputError](r.Err)
+	return ok && input.Field == "call"
+}
+
 // Append appends the encoded reply to b.
 func (r *Reply) Append(b []byte) []byte {
 	c := coder{out: b}
@@ -92,7 +98,7 @@ func (c *coder) decision(d *policy.Decision) {
 }
 
 func (c *coder) result(r *limiter.Result) {
-	c.flags(&r.Allowed, &r.Contended, &r.Cooling)
+	c.flags(&r.Allowed, &r.Contended, &r.Cooling, &r.Repeated)
 	number(c, &r.Source)
 	c.int(&r.Limit)
 	c.int(&r.Remaining)

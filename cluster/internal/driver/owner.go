@@ -248,11 +248,12 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 }
 
 // confirmRest has the replicas confirm the other limits of a decided durable call, if
-// that is conserved or takes slots. Its marks cover only the durable ones.
+// that is conserved or takes slots. Its marks cover only the durable ones. It does the same
+// for a call with an ID, which must survive a failover whenever its count does.
 func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
 	d, p := o.driver, ring.Partition(call.Subject.Point())
 	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !c.Limit.Durable })
-	if d == nil || !mixed || !needsConfirmation(call) || !charged(call, results) {
+	if d == nil || !charged(call, results) || call.ID == (limiter.CallID{}) && (!mixed || !needsConfirmation(call)) {
 		return nil
 	}
 	d.update(func() { kept = o.confirmCharge(ownership.Primary, p, ownership.Durable, call, results) })

@@ -62,6 +62,9 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 	if err := doFraction(table, now, &peek, results, f); err != nil {
 		return err
 	}
+	if results[0].Repeated { // it needs no room
+		return doFraction(table, now, call, results, f)
+	}
 	reduced, admits := reduceCall(call, f)
 	room, fits := make([]int64, len(results)), true
 	for i := range results {

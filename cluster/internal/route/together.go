@@ -119,6 +119,10 @@ func (t *together) holdAndTake(order []*Ask) {
 			return
 		}
 	}
+	first := order[last].Call.Receipt.First(&order[last].Results[0]) // so that all attempts with one ID charge under one receipt
+	for _, a := range order[:last] {
+		a.Call.Receipt = first
+	}
 	t.confirm(order[:last])
 	if slices.ContainsFunc(order, func(a *Ask) bool { return !a.Admitted() }) {
 		t.undo(order)

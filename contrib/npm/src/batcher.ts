@@ -1,5 +1,5 @@
 import { RefusedError } from './errors.js';
-import { isDecision, isObject, isProblem, type Transport } from './transport.js';
+import { isDecision, isObject, isProblem, withoutId, type Transport } from './transport.js';
 import type { Decision, Problem } from './types.js';
 
 /** A node decides this many checks within one `cluster.deadline`. */
@@ -18,10 +18,13 @@ type Result = Decision | { error: Problem };
 /** Sends the checks of one turn of the event loop in one request. It adds no timer. */
 export class Batcher {
   readonly #transport: Transport;
+  readonly #withIds: boolean;
   #pending: Pending[] = [];
   #bytes = 0;
 
-  constructor(transport: Transport) {
+  /** `withIds` says that every check has an id, so that a batch is safe to repeat. */
+  constructor(transport: Transport, withIds: boolean) {
+    this.#withIds = withIds;
     this.#transport = transport;
   }
 
@@ -49,10 +52,12 @@ export class Batcher {
       Array.isArray(body.results) &&
       body.results.length === batch.length &&
       body.results.every(isItem);
+    const bodyOf = (checks: string[]): string => `{"checks":[${checks.join()}]}`;
     try {
       const { results } = await this.#transport.post(
-        { path: '/v1/check/batch', idempotent: false, isResult },
-        `{"checks":[${batch.map(({ json }) => json).join()}]}`,
+        { path: '/v1/check/batch', idempotent: this.#withIds, isResult },
+        bodyOf(batch.map(({ json }) => json)),
+        this.#withIds ? () => bodyOf(batch.map(({ json }) => withoutId(json))) : undefined,
       );
       results.forEach((result, i) => {
         if (isDecision(result)) batch[i]?.resolve(result);

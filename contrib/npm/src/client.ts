@@ -1,9 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { inspect } from 'node:util';
 import { Batcher } from './batcher.js';
 import { Endpoint } from './endpoint.js';
 import { MurmurateError, UnavailableError } from './errors.js';
 import { keepAlive } from './lease.js';
-import { encode, isDecision, isObject, Transport, type Route } from './transport.js';
+import { encode, isDecision, isObject, Transport, withoutId, type Route } from './transport.js';
 import type { Acquisition, Check, Decision, Peek, PolicyReset, Reset, Settlement } from './types.js';
 
 /** What a check or an acquisition returns when no node answers. */
@@ -18,17 +19,19 @@ export interface ClientOptions {
   timeoutMs?: number | undefined;
   /** Default: `allow`. */
   failureMode?: FailureMode | undefined;
+  /** Gives each check without an `id` a random one, so that it can be repeated at another node. Default: false. */
+  retryChecks?: boolean | undefined;
   /** Called with each error that the failure mode turns into a decision. */
   onError?: ((error: UnavailableError) => void) | undefined;
   /** For https addresses: the authority to trust, and the client's certificate and key, as PEM text. */
   tls?: { ca?: string; cert?: string; key?: string; servername?: string } | undefined;
 }
 
-const OPTION_NAMES = ['addresses', 'token', 'timeoutMs', 'failureMode', 'onError', 'tls'];
+const OPTION_NAMES = ['addresses', 'token', 'timeoutMs', 'failureMode', 'retryChecks', 'onError', 'tls'];
 const FAILURE_MODES = ['allow', 'deny', 'throw'];
 const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 
-const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: false, isResult: isDecision };
+const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
 const SETTLE: Route<Decision> = { path: '/v1/settle', idempotent: true, isResult: isDecision };
 const PEEK: Route<Decision> = { path: '/v1/peek', idempotent: true, isResult: isDecision };
@@ -47,11 +50,13 @@ const RESET: Route<Decision | PolicyReset> = {
  * A client of a Murmurate cluster. Create one for the process and share it.
  *
  * A denial is a result, not an error. A call that a node refuses rejects with a RefusedError,
- * whatever the failure mode. A check that may have been charged is never sent again.
+ * whatever the failure mode. A check that may have been charged is sent again only if it has an id.
  */
 export class Client {
   private readonly transport: Transport;
   private readonly batcher: Batcher;
+  private readonly retrier: Batcher;
+  private readonly retryChecks: boolean;
   private readonly failureMode: FailureMode;
   private readonly onError: ClientOptions['onError'];
   private readonly inFlight = new Set<Promise<unknown>>();
@@ -77,7 +82,9 @@ export class Client {
     };
     const endpoints = list.map((address) => new Endpoint(address.trim(), headers, options.tls));
     this.transport = new Transport(endpoints, timeoutMs);
-    this.batcher = new Batcher(this.transport);
+    this.batcher = new Batcher(this.transport, false);
+    this.retrier = new Batcher(this.transport, true);
+    this.retryChecks = options.retryChecks ?? false;
     this.failureMode = failureMode;
     this.onError = options.onError;
   }
@@ -86,7 +93,10 @@ export class Client {
   check(check: Check): Promise<Decision> {
     return this.decide(
       check,
-      this.track(() => this.batcher.check(encode(check))),
+      this.track(() => {
+        const json = encode(this.retryChecks ? withId(check) : check);
+        return (this.retryChecks || typeof check.id === 'string' ? this.retrier : this.batcher).check(json);
+      }),
     );
   }
 
@@ -114,7 +124,13 @@ export class Client {
 
   /** Takes a slot of a concurrency limit. The decision has a `lease` if a slot was taken. */
   acquire(acquisition: Acquisition): Promise<Decision> {
-    return this.decide(acquisition, this.post(ACQUIRE, acquisition));
+    return this.decide(
+      acquisition,
+      this.track(() => {
+        const json = encode(withId(acquisition));
+        return this.transport.post(ACQUIRE, json, () => withoutId(json));
+      }),
+    );
   }
 
   /** Extends a lease. Rejects with status 410 if the lease has ended. */
@@ -199,4 +215,9 @@ export class Client {
       };
     }
   }
+}
+
+/** Gives a call a random id unless it has one. What is not an object is left for `encode` to refuse. */
+function withId(call: unknown): unknown {
+  return isObject(call) ? { ...call, id: call.id ?? randomUUID() } : call;
 }

@@ -22,7 +22,11 @@ export class Transport {
     this.#turn = Math.floor(Math.random() * endpoints.length);
   }
 
-  async post<T>(route: Route<T>, body: string): Promise<T> {
+  /**
+   * Sends a call. `withoutIds` is the same body without its ids, for a node that is too old to
+   * know them. It is used only while no attempt may have taken effect, and is not repeated.
+   */
+  async post<T>(route: Route<T>, body: string, withoutIds?: () => string): Promise<T> {
     const deadline = performance.now() + this.#timeoutMs;
     const endpoints = this.#inOrder();
     const failures: string[] = [];
@@ -32,13 +36,20 @@ export class Transport {
       if (leftMs <= 0) break;
       // An address that drops packets must leave time for the next one.
       const connectMs = tried === endpoints.length - 1 ? leftMs : leftMs / 2;
+      let idempotent = route.idempotent;
       try {
-        const reply = await endpoint.send({
+        let reply = await endpoint.send({
           path: route.path,
           body,
           connectMs,
-          totalMs: route.idempotent ? connectMs : leftMs,
+          totalMs: idempotent ? connectMs : leftMs,
         });
+        if (withoutIds && refusesIds(reply)) {
+          if (maybeApplied) throw new UnavailableError(`${endpoint.origin}: too old to recognize a repeated call`, true);
+          idempotent = false;
+          const totalMs = deadline - performance.now();
+          reply = await endpoint.send({ path: route.path, body: withoutIds(), connectMs: totalMs, totalMs });
+        }
         const result = interpret(route, reply, endpoint.origin);
         endpoint.markHealthy();
         return result;
@@ -47,7 +58,7 @@ export class Transport {
         endpoint.markFailed();
         failures.push(error.message);
         maybeApplied ||= error.maybeApplied;
-        if (maybeApplied && !route.idempotent) break;
+        if (maybeApplied && !idempotent) break;
       }
     }
     throw new UnavailableError(`no answer from Murmurate: ${failures.join('; ')}`, maybeApplied);
@@ -75,6 +86,9 @@ function rotate<T>(items: T[], by: number): T[] {
 /** Ends the detail of a node that failed to start. Any other 503, such as a proxy's, proves nothing. */
 const NOT_CHARGED = 'nothing was charged';
 
+/** Part of a node's detail for a field that it does not know. */
+const UNKNOWN_FIELD = 'unknown field';
+
 /** Goes by the body, not the status, because a policy can deny with any status. */
 function interpret<T>(route: Route<T>, { status, text }: Reply, origin: string): T {
   const body = parse(text);
@@ -82,6 +96,19 @@ function interpret<T>(route: Route<T>, { status, text }: Reply, origin: string):
   if (!isProblem(body)) throw new UnavailableError(`${origin}: unexpected response with status ${status}`, true);
   if (status < 500) throw new RefusedError(body);
   throw new UnavailableError(`${origin}: ${body.detail}`, !body.detail.endsWith(NOT_CHARGED));
+}
+
+/** Whether a node has refused a call, or every check of a batch, because it does not know the field `id`. */
+function refusesIds({ text }: Reply): boolean {
+  if (!text.includes(UNKNOWN_FIELD)) return false;
+  const body = parse(text);
+  const problems: unknown[] =
+    isObject(body) && Array.isArray(body.results)
+      ? body.results.map((item: unknown) => (isObject(item) ? item.error : undefined))
+      : [body];
+  const isAboutId = (problem: unknown): boolean =>
+    isProblem(problem) && /^(checks\[\d+\]\.)?id$/.test(problem.field ?? '') && problem.detail.includes(UNKNOWN_FIELD);
+  return problems.every(isProblem) && problems.some(isAboutId);
 }
 
 function parse(text: string): unknown {
@@ -112,4 +139,9 @@ export function encode(body: unknown): string {
       throw new TypeError(`${name}: expected a finite number, got ${value}`);
     return value;
   });
+}
+
+/** Removes the id from an encoded check or acquisition. */
+export function withoutId(json: string): string {
+  return JSON.stringify({ ...(JSON.parse(json) as object), id: undefined });
 }

@@ -1,0 +1,191 @@
+package limiter
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// idMemory is how long an ID is remembered, in ns.
+	idMemory = int64(10 * time.Minute)
+	// A table's budget is one ID for every keysPerID of MaxKeys, within these bounds. An ID
+	// takes about 100 bytes.
+	keysPerID, minIDs, maxIDs = 8, 1 << 14, 1 << 20
+	// maxShardIDs bounds one shard, so that a flood on one key cannot make the state of its
+	// partition too large to send.
+	maxShardIDs = 1 << 15
+)
+
+// The flags of an idRecord.
+const (
+	idRepeated = 1 << iota
+	idReceipt
+	idLease
+)
+
+// idRecord is what a table remembers of an admitted call with an ID.
+type idRecord struct {
+	key     identity // the subject's Lo, and a hash of its Hi and the ID
+	expires int64    // Instant.Mono
+	costs   uint32   // see costDigest
+	receipt uint32   // the low bits of the receipt's Lo
+	delay   uint32   // of the admission, in ms
+	flags   uint8
+}
+
+// idBook holds the IDs of one shard.
+type idBook struct {
+	// records are in order of arrival. A key can occur again after it has expired.
+	records []idRecord
+	// index has the position of each key's latest record. That of records[0] is first.
+	index map[identity]uint32
+	first uint32
+	peak  int // of len(records), since index was made
+}
+
+// find returns the latest record of key, which may have expired, or nil.
+func (b *idBook) find(key identity) *idRecord {
+	if b == nil {
+		return nil
+	}
+	if at, ok := b.index[key]; ok {
+		return &b.records[at-b.first]
+	}
+	return nil
+}
+
+// findID returns the record of the call's ID, or nil. It is valid until the next putID.
+func (s *shard) findID(now Instant, call *Call) *idRecord {
+	if call.ID == (CallID{}) {
+		return nil
+	}
+	if r := s.ids.find(call.idKey()); r != nil && r.expires > now.Mono {
+		return r
+	}
+	return nil
+}
+
+// putID appends a record. While the table is over its budget, a shard with more than an equal
+// part of it forgets its oldest IDs. So a flood on one key leaves other shards alone, and the
+// table never holds more than twice its budget.
+func (s *shard) putID(r idRecord) *idRecord {
+	if s.ids == nil {
+		s.ids = &idBook{index: make(map[identity]uint32)}
+	}
+	b, budget := s.ids, &s.budget.ids
+	for range 2 { // one more than is added, to return to the budget
+		if n := len(b.records); n >= maxShardIDs || n >= s.budget.shardIDs && budget.used.Load() >= budget.most {
+			s.dropOldestID()
+		}
+	}
+	b.index[r.key] = b.first + uint32(len(b.records))
+	b.records = append(b.records, r)
+	b.peak = max(b.peak, len(b.records))
+	budget.add(1)
+	s.changes.id(r.key)
+	return &b.records[len(b.records)-1]
+}
+
+func (s *shard) dropOldestID() {
+	b := s.ids
+	if key := b.records[0].key; b.index[key] == b.first {
+		delete(b.index, key)
+	}
+	b.records, b.first = b.records[1:], b.first+1
+	s.budget.ids.give(1)
+}
+
+// sweepIDs drops the expired IDs, and frees the memory of a book that is mostly empty.
+func (s *shard) sweepIDs(now Instant) {
+	b := s.ids
+	if b == nil {
+		return
+	}
+	for len(b.records) > 0 && b.records[0].expires <= now.Mono {
+		s.dropOldestID()
+	}
+	if len(b.records) <= b.peak/4 {
+		s.keepIDs(s.liveIDs(now, func(uint64) bool { return true }))
+	}
+}
+
+// liveIDs copies the unexpired records that mine selects by their subject's Lo.
+func (s *shard) liveIDs(now Instant, mine func(lo uint64) bool) (live []idRecord) {
+	for i := 0; s.ids != nil && i < len(s.ids.records); i++ {
+		if r := &s.ids.records[i]; r.expires > now.Mono && mine(r.key.lo) {
+			live = append(live, *r)
+		}
+	}
+	return live
+}
+
+// keepIDs replaces the shard's book with one of records, whose keys must differ.
+func (s *shard) keepIDs(records []idRecord) {
+	s.budget.ids.add(len(records) - len(s.ids.records))
+	if s.ids = nil; len(records) == 0 {
+		return
+	}
+	slices.SortStableFunc(records, func(a, b idRecord) int { return cmp.Compare(a.expires, b.expires) })
+	s.ids = &idBook{records: records, index: make(map[identity]uint32, len(records)), peak: len(records)}
+	for i := range records {
+		s.ids.index[records[i].key] = uint32(i)
+	}
+}
+
+// discardIDs removes the records that mine selects.
+func (s *shard) discardIDs(mine func(lo uint64) bool) {
+	if s.ids != nil && slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return mine(r.key.lo) }) {
+		s.keepIDs(s.liveIDs(s.clock, func(lo uint64) bool { return !mine(lo) }))
+	}
+}
+
+// mergeIDs adds the records of p. Changes replace what is there. Otherwise the record that is
+// there stays, and counts as repeated if either does.
+func (s *shard) mergeIDs(now Instant, p *parcel) {
+	for _, r := range p.ids {
+		switch known := s.ids.find(r.key); {
+		case known == nil || known.expires <= now.Mono:
+			if r.expires > now.Mono {
+				s.putID(r)
+			}
+			continue
+		case p.changes:
+			*known = r
+		default:
+			known.flags |= r.flags & idRepeated
+		}
+		s.changes.id(r.key)
+	}
+	if !p.changes && len(p.ids) > 0 && s.ids != nil { // restore the order of age
+		s.keepIDs(s.liveIDs(now, func(uint64) bool { return true }))
+	}
+}
+
+// A state of version 1 cannot have new kinds of records, because released nodes would reject
+// all of it. So an ID is written as three recordGone of a Concurrency counter, each with one
+// word. No such counter ever has a slot, so those nodes remove nothing.
+
+func (w *writer) id(r *idRecord) {
+	rest := uint64(max(r.expires-w.now, 0)+int64(time.Millisecond)-1) / uint64(time.Millisecond)
+	for _, word := range [...]uint64{r.key.hi, uint64(r.costs)<<32 | uint64(r.receipt), uint64(r.delay)<<32 | rest<<8 | uint64(r.flags)} {
+		w.byte(recordGone)
+		w.counter(counterID{identity{lo: r.key.lo, hi: word}, Concurrency})
+	}
+}
+
+// id reads the rest of the record that begins with key.
+func (r *reader) id(key identity) idRecord {
+	var words [2]uint64
+	for i := range words {
+		if r.byte() != recordGone || Algorithm(r.byte()) != Concurrency || r.word() != key.lo {
+			r.fail()
+		}
+		words[i] = r.word()
+	}
+	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idMemory)
+	return idRecord{
+		key: key, expires: r.now + rest, costs: uint32(words[0] >> 32), receipt: uint32(words[0]),
+		delay: uint32(words[1] >> 32), flags: uint8(words[1]),
+	}
+}
