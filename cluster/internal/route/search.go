@@ -45,6 +45,9 @@ func (r *Router) follow(ctx context.Context, deadline time.Time, began limiter.I
 	if s.late != nil && (err != nil || !s.replaces()) {
 		r.undoLate(s.lateAt, s.late, j.Call, began)
 	}
+	if s.late != nil && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
+		err = r.export(&base.UnreachableError{Member: s.lateAt, Err: s.late})
+	}
 	if err != nil {
 		if errors.Is(err, latecall.ErrSilent) {
 			r.observe(ForwardUnreachable)
