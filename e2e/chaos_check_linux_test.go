@@ -26,11 +26,16 @@ const (
   - name: durable
     deny_status: 429
     limits: [{algorithm: quota, rate: 20/24h, align: first}]
+  - name: shared
+    on_unreachable: share
+    deny_status: 429
+    limits: [{algorithm: quota, rate: 20/24h, align: first}]
 `
 )
 
 // chaosLimited are the policies whose keys are asked for beyond their limit.
-var chaosLimited = []string{"available", "conserve", "durable"}
+// The last two are the same quota, without and with on_unreachable: share.
+var chaosLimited = []string{"available", "conserve", "durable", "shared"}
 
 // How many times an available limit may be admitted; see cluster/DESIGN.md.
 const (
@@ -133,6 +138,7 @@ func (r *chaosRecord) faultsDuring(from, to time.Time) []*chaosFault {
 //   - No quota check fails because nodes are throttled.
 //   - An available limit stays within availableBounds.
 //   - Conserved and durable limits are never exceeded.
+//   - A shared quota is exceeded only by what shares admit, and within availableBounds.
 //
 // Keys that fall under a documented exception are counted apart.
 func (r *chaosRecord) check() string {
@@ -253,8 +259,11 @@ func (r *chaosRecord) checkKey(calls []chaosCall) (count int, exception string) 
 			return len(admitted), exception
 		}
 		bound, counterBound := chaosLimit, chaosLimit
-		if last.policy == "available" {
+		switch {
+		case last.policy == "available":
 			bound, counterBound = availableBounds(sofar, faults)
+		case last.policy == "shared" && slices.ContainsFunc(sofar, chaosCall.fromShare):
+			bound, _ = availableBounds(sofar, faults)
 		}
 		byCounter := len(slices.DeleteFunc(slices.Clone(sofar), chaosCall.fromShare))
 		if len(sofar) > bound || byCounter > counterBound {
@@ -272,7 +281,7 @@ func (r *chaosRecord) checkKey(calls []chaosCall) (count int, exception string) 
 func exceptionFor(admitted []chaosCall, faults []*chaosFault) string {
 	policy := admitted[0].policy
 	for _, f := range faults {
-		if policy != "durable" && f.killed > 1 {
+		if policy != "durable" && policy != "shared" && f.killed > 1 {
 			return "every copy may be lost"
 		}
 		unreconciled := func(c chaosCall) bool { return c.fromShare() && c.overlaps(f.began.Add(-reconcileWithin), f.began) }
@@ -350,6 +359,9 @@ func TestChaosCheck(t *testing.T) {
 		"conserve without copies": {spent("conserve", admit("conserve", "owner", 30, 1)), killTwo, ""},
 		"escrow lost":             {slices.Concat(admit("conserve", "share", 9, 1), admit("conserve", "owner", 30, chaosLimit)), kill, ""},
 		"durable after a crash":   {spent("durable", admit("durable", "owner", 30, 1)), killTwo, "durable limit exceeded"},
+		"shared quota in a split": {spent("shared", admit("shared", "share", 15, 11)), split, ""},
+		"shares beyond the bound": {spent("shared", admit("shared", "share", 15, 12)), split, "shared limit exceeded"},
+		"shared quota lost":       {spent("shared", admit("shared", "owner", 30, 1)), killTwo, "shared limit exceeded"},
 		"first call denied":       {spent("available", []chaosCall{{policy: "available", first: true, live: true}}), killTwo, "first call denied"},
 		"failure on a live node":  {spent("available", []chaosCall{{policy: "available", key: "x", live: true, err: errors.New("EOF")}}), kill, "ordinary check failed"},
 		"failure on a dying node": {spent("available", []chaosCall{{policy: "available", first: true, err: errors.New("EOF")}}), kill, ""},

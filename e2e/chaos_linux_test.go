@@ -31,8 +31,6 @@ const (
 	// chaosMaxSplit stays below the 30 s after which both halves of an even
 	// split admit the whole limit, and far below cluster.evict_after.
 	chaosMaxSplit = 20 * time.Second
-	// chaosDeadline is the default of cluster.deadline.
-	chaosDeadline = 50 * time.Millisecond
 )
 
 // chaosProcess is one run of the program.
@@ -259,16 +257,10 @@ func (c *chaos) checkFreshKeys() {
 	for _, policy := range chaosLimited {
 		var counts []int
 		for range 30 {
-			key, admitted, late := "", 0, true
-			// A late answer may come from a share, on a busy machine. Try another key.
-			for attempt := 0; late && attempt < 3; attempt++ {
-				key, admitted, late = c.freshKey(), 0, false
-				for i := range 2 * chaosLimit {
-					call := c.call(c.running[i%len(c.running)], chaosCall{policy: policy, key: key})
-					late = late || call.done.Sub(call.sent) >= chaosDeadline
-					if call.allowed {
-						admitted++
-					}
+			key, admitted := c.freshKey(), 0
+			for i := range 2 * chaosLimit {
+				if c.call(c.running[i%len(c.running)], chaosCall{policy: policy, key: key}).allowed {
+					admitted++
 				}
 			}
 			counts = append(counts, admitted)

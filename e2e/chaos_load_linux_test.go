@@ -50,6 +50,7 @@ func (c *chaos) startLoad(rng *rand.Rand) (stop func()) {
 		{policy: "available", life: chaosWindow - patience},
 		{policy: "conserve", life: chaosWindow - patience},
 		{policy: "durable", life: 23 * time.Hour},
+		{policy: "shared", life: 23 * time.Hour},
 	}
 	stopped := make(chan struct{})
 	var calls sync.WaitGroup
