@@ -87,7 +87,7 @@ func isUnescaped(path string) bool {
 	for _, c := range []byte(path) {
 		switch {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		case c == '/', c == '-', c == '.', c == '_', c == '~':
+		case c == '/', c == '-', c == '.', c == '_', c == '~', c == '=':
 		default:
 			return false
 		}
