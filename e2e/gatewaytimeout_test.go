@@ -64,3 +64,27 @@ func TestGatewaysChooseTheTimeout(t *testing.T) {
 		})
 	}
 }
+
+// The recipes can be installed before the nodes of the last release are upgraded.
+func TestGatewaysBeforeAnOlderNode(t *testing.T) {
+	fulltest.Only(t)
+	t.Parallel()
+	old := buildCommit(t, lastRelease)
+	for _, g := range gateways {
+		t.Run(g.name, func(t *testing.T) {
+			program := find(t, g.name)
+			limiter := start(t, setup{name: g.name, program: old, args: []string{"--config", written(t, behind)}})
+			limiter.await(limiter.ready, "become ready")
+			addr := g.start(t, program, application(t, new(atomic.Int64), ""), limiter.http, unchanged)
+			for i, want := range []int{200, 200, 200, 429} {
+				resp := through(t, addr, "GET", "/a?b=c")
+				if retry := resp.Header.Get("Retry-After"); resp.StatusCode != want || (retry != "") != (want == 429) {
+					t.Errorf("request %d: status %d, Retry-After %q, want %d", i+1, resp.StatusCode, retry, want)
+				}
+			}
+			if got := through(t, addr, "GET", "/free").StatusCode; got != http.StatusOK {
+				t.Errorf("an exempt path: status %d", got)
+			}
+		})
+	}
+}
