@@ -45,7 +45,6 @@ func ExampleStart_threeNodes() {
 	for i := range 3 {
 		node, err := murmurate.Start(ctx, murmurate.Options{
 			Name: fmt.Sprint("instance-", i+1), Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", Join: join,
-			Deadline: time.Second, // the default, 50 ms, is for machines that are not busy with tests
 		})
 		if err != nil {
 			panic(err)

@@ -26,8 +26,8 @@ const (
 	DefaultGossip = "127.0.0.1:7381"
 	DefaultPeer   = "127.0.0.1:7382"
 	DefaultLabel  = "murmurate"
-	// DefaultDeadline bounds a gateway request whose proxy does not say how long it waits.
-	// Other checks wait longer by default; see Options.Deadline.
+	// DefaultDeadline is not applied unless Options.Deadline is set to it. It suits callers
+	// that prefer a quick answer to an exact one.
 	DefaultDeadline = 50 * time.Millisecond
 	// MaxDeadline bounds Options.Deadline.
 	MaxDeadline = 10 * time.Second

@@ -24,7 +24,7 @@ func alone(t testing.TB, policies ...policy.Policy) *murmurate.Node {
 		t.Fatal(err)
 	}
 	// A deadline that a busy machine keeps: after it a share would admit more.
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set, Deadline: murmurate.MaxDeadline})
+	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -191,7 +191,7 @@ func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
 }
 
 // errSlow is the error of a wait that has taken too long.
-var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk or raise cluster.deadline")
+var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk, or remove cluster.deadline if it is set")
 
 // wait waits until b is on disk.
 func (b *batch) wait(within time.Duration) error {

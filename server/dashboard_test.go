@@ -27,7 +27,7 @@ func TestDashboardShowsThreeServers(t *testing.T) {
 	var servers []*Server
 	for i := range 3 {
 		o := testOptions(t, perHour(100))
-		o.Settings["node.name"], o.Settings["node.zone"], o.Settings["cluster.deadline"] = fmt.Sprint("n", i), fmt.Sprint("z", i), "1s"
+		o.Settings["node.name"], o.Settings["node.zone"] = fmt.Sprint("n", i), fmt.Sprint("z", i)
 		if i > 0 {
 			o.Settings["cluster.join"] = []string{servers[0].Node().GossipAddr().String()}
 		}

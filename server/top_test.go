@@ -60,7 +60,7 @@ type topServer struct {
 func startTop(t *testing.T, name, text string, join ...topServer) topServer {
 	t.Helper()
 	o := testOptions(t, text)
-	o.Settings["node.name"], o.Settings["cluster.deadline"] = name, "5s"
+	o.Settings["node.name"] = name
 	for _, seed := range join {
 		o.Settings["cluster.join"] = seed.node.GossipAddr().String()
 	}

@@ -165,7 +165,6 @@ groups:
           description: '{{ $labels.instance }} decides {{ $value | humanizePercentage }} of its checks without the owner of the key.'
           runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuraterunningonshare
 
-      # 25 ms is half of the default cluster.deadline.
       - alert: MurmurateSlowDecisions
         expr: |
           histogram_quantile(0.99, rate(murmurate_decision_duration_seconds_bucket[2m])) > 0.025

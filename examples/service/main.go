@@ -41,7 +41,7 @@ func main() {
 	flag.StringVar(&f.peer, "peer", murmurate.DefaultPeer, "address for checks of other instances")
 	flag.StringVar(&f.join, "join", "", "gossip addresses of other instances, separated by commas")
 	flag.StringVar(&f.rate, "rate", "100/min", "requests per period that each API key may make")
-	flag.DurationVar(&f.deadline, "deadline", murmurate.DefaultDeadline, "how long to wait for another instance before deciding approximately")
+	flag.DurationVar(&f.deadline, "deadline", 0, "a hard bound on the wait for another instance; by default, a check waits up to 800ms for one that is alive")
 	flag.Parse()
 
 	if err := run(f); err != nil {

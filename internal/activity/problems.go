@@ -52,7 +52,7 @@ var explanations = []struct {
 	},
 	{
 		faultSlowOwners, severityWarning, "Owners answer NODES too slowly.",
-		"Checks that miss the deadline are decided by on_unreachable, so limits are approximate. Give the slow nodes more CPU, or raise cluster.deadline.",
+		"Checks that miss the deadline are decided by on_unreachable, so limits are approximate. Give the slow nodes more CPU, check the network, and remove cluster.deadline if it is set.",
 	},
 	{
 		faultAlmostFull, severityWarning, "The counter table is over 90% full on NODES.",

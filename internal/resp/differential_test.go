@@ -56,7 +56,7 @@ func startRedis(t *testing.T) string {
 
 // startCluster returns the addresses of three nodes that agree on their members.
 func startCluster(t *testing.T) (addresses []string) {
-	c := testcluster.New(t, testcluster.Options{Deadline: murmurate.MaxDeadline})
+	c := testcluster.New(t, testcluster.Options{})
 	for _, name := range []string{"a", "b", "c"} {
 		l := listen(t)
 		serve(t, c.Start(name, testcluster.NodeOptions{}).Node, l, Options{})

@@ -90,7 +90,7 @@ metrics:
 shutdownDelaySeconds: 5
 
 # A node sizes its table from the memory limit (docs/resources.md). There is no
-# CPU limit, because a throttled node misses cluster.deadline.
+# CPU limit, because a throttled node delays the checks of its keys.
 resources:
   requests:
     cpu: 250m

@@ -42,7 +42,7 @@ export async function startProcess(t, command, args) {
 export async function startCluster(t, size, config = {}) {
   const file = join(mkdtempSync('config-'), 'murmurate.yaml');
   const policies = [{ name: 'api', limits: [{ algorithm: 'sliding_log', rate: '100/h' }] }];
-  writeFileSync(file, JSON.stringify({ cluster: { deadline: '5s' }, policies, ...config }));
+  writeFileSync(file, JSON.stringify({ policies, ...config }));
   const nodes = [];
   for (let i = 0; i < size; i++) {
     const ports = ['--http', '--gossip', '--peer'].flatMap((flag) => [flag, '127.0.0.1:0']);
