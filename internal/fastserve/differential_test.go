@@ -45,6 +45,7 @@ var conversations = []struct{ name, sent, paths string }{
 	{"large body", post("/v1/check?empty", strings.Repeat(" ", maxBody+1)), "SF"},
 	{"large unread body", post("/v1/check?unread", strings.Repeat(" ", maxBody+1)), "S"},
 	{"gateway", "GET /gateway/a?b=c HTTP/1.1\r\nHost: h:80\r\nx-forwarded-for: 192.0.2.1\r\nCookie: a=b;c\r\n\r\n", "FF"},
+	{"gateway with a timeout", line("GET /gateway/timeout=1s?deny_status=403 HTTP/1.1"), "FF"},
 	{"gateway with a body", post("/gateway", "text"), "FF"},
 	{"cold route", line("GET /livez HTTP/1.1") + post("/v1/peek", check), "SSF"},
 	{"pipeline", strings.Repeat(post("/v1/check", check)+line("GET /livez HTTP/1.1")+get, 3), "FSFFSFFSFF"},
