@@ -83,7 +83,7 @@ internal/decide                  < internal/durableshare limiter internal/counte
 internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
 internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample internal/apitoken
 .                                < limiter ring policy transport cluster internal/datadir internal/decide internal/durableshare internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook internal/latecall
-httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel internal/apitoken
+httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel internal/apitoken internal/latecall
 httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
 observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
 internal/waiter                  < limiter policy

@@ -70,6 +70,9 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	original.jwt, original.keyPatience = a.jwt, min(u.bound/3, keyPatience)
 	ctx := withLazyTimeout(r.Context(), u.bound)
 	defer ctx.stop()
+	if u.bound == gatewayBound {
+		ctx.ownExtra = gatewayOwnBound - gatewayBound
+	}
 	d, err := a.node.Check(ctx, policy.Request{
 		Attributes: original,
 		DefaultKey: policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: original.ipKey}),

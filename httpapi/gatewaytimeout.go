@@ -13,6 +13,8 @@ const (
 	// gatewayBound is how long a check waits for other nodes if its gateway names no timeout.
 	// The default timeouts of gateways begin at 20 ms.
 	gatewayBound = 15 * time.Millisecond
+	// gatewayOwnBound is how long it then waits for the disk and the standby, if this node owns the key.
+	gatewayOwnBound = 50 * time.Millisecond
 	// timeoutPath is followed by the gateway's timeout, as in /gateway/timeout=1s.
 	timeoutPath = gatewayPath + "/timeout="
 

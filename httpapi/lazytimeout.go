@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/latecall"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A
@@ -11,6 +13,8 @@ import (
 type lazyTimeout struct {
 	parent   context.Context
 	deadline time.Time
+	// ownExtra is how much longer the node may wait for its own disk or standby.
+	ownExtra time.Duration
 
 	mu      sync.Mutex
 	started context.Context // nil until it is used
@@ -31,7 +35,13 @@ func (c *lazyTimeout) Deadline() (time.Time, bool) {
 
 func (c *lazyTimeout) Done() <-chan struct{} { return c.start().Done() }
 func (c *lazyTimeout) Err() error            { return c.start().Err() }
-func (c *lazyTimeout) Value(key any) any     { return c.start().Value(key) }
+
+func (c *lazyTimeout) Value(key any) any {
+	if key == (latecall.OwnDeadline{}) && c.ownExtra > 0 {
+		return c.deadline.Add(c.ownExtra)
+	}
+	return c.start().Value(key)
+}
 
 func (c *lazyTimeout) start() context.Context {
 	c.mu.Lock()

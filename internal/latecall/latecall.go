@@ -15,6 +15,10 @@ const Wait = 800 * time.Millisecond
 // Patience returns how long a silent peer counts as alive, given the deadline or 0 if none is set.
 func Patience(deadline time.Duration) time.Duration { return min(cmp.Or(deadline, Wait), Wait) }
 
+// OwnDeadline is a context key. Its value, a time.Time, replaces the context's deadline while a
+// node waits for its own disk or standby, for a key that it owns.
+type OwnDeadline struct{}
+
 // ErrSilent is the Cause if the peer has fallen silent before the deadline. The caller can
 // wait for the reply, or ask the member that replaces the peer.
 var ErrSilent = errors.New("the peer has stopped answering")

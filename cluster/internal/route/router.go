@@ -122,7 +122,7 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 			return nil
 		}
 		if kept != nil {
-			deadline = r.bound(ctx, deadline, r.clock.Now().Mono)
+			deadline = r.ownBound(ctx, deadline)
 		}
 		if err = r.outlive(deadline, kept, err); err == nil || !base.IsElsewhere(err) {
 			return err
@@ -169,6 +169,19 @@ func (r *Router) bound(ctx context.Context, deadline time.Time, now int64) time.
 		deadline = r.clock.TimeAt(now).Add(r.deadline)
 	}
 	if end, limited := ctx.Deadline(); limited && end.Before(deadline) {
+		return end
+	}
+	return deadline
+}
+
+// ownBound is bound for a call that waits for this node's disk or standby.
+func (r *Router) ownBound(ctx context.Context, deadline time.Time) time.Time {
+	now := r.clock.Now().Mono
+	end, replaced := ctx.Value(latecall.OwnDeadline{}).(time.Time)
+	if !replaced {
+		return r.bound(ctx, deadline, now)
+	}
+	if deadline = r.bound(context.Background(), deadline, now); end.Before(deadline) {
 		return end
 	}
 	return deadline

@@ -88,3 +88,34 @@ func TestWaitForASilentOwner(t *testing.T) {
 		})
 	}
 }
+
+// slowDisk decides every call here, once a write of 30 ms has ended.
+type slowDisk struct{ Local }
+
+func (slowDisk) Do(*limiter.Call, []limiter.Result) (base.Kept, error) {
+	return func(within time.Duration) error {
+		if time.Sleep(min(within, 30*time.Millisecond)); within < 30*time.Millisecond {
+			return base.ErrNotKept
+		}
+		return nil
+	}, nil
+}
+
+func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil, "a")
+		f.router.local = slowDisk{f.owner}
+		call, results := clustertest.Take(limiter.Subject{}, clustertest.PerHour(5))
+		for _, replaced := range []bool{false, true} {
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond)
+			if replaced {
+				ctx = context.WithValue(ctx, latecall.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
+			}
+			if err := f.router.Do(ctx, call, results); (err == nil) != replaced {
+				t.Errorf("with a later deadline for the disk: %t; got %v", replaced, err)
+			}
+			cancel()
+		}
+	})
+}
