@@ -101,6 +101,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 	known.Set(n.members)
 	n.startCalls(n.connect(self, known, tlsConfig, &sessions, true))
 	n.onClose("membership", n.members.Leave)
+	n.teardown = append(n.teardown, release{name: "vote", end: n.custody.Resign, resigns: true})
 	n.onClose("counters", n.Drain)
 	if o.Role == cluster.RoleClient {
 		n.onClose("questions for news", peering.Poll(n.view, n.news))

@@ -23,6 +23,7 @@ node:
   name: ""                  # unique in the cluster; keep it at a restart and no keys move; "" is HOSTNAME-GOSSIPPORT
   data_dir: ""              # where this node stores quotas and run-time overrides; "" stores nothing
   zone: ""                  # failure domain; a key's owner and standby are in different zones where possible
+  shutdown_timeout: 10s     # the most that a shutdown takes after http.shutdown_delay, including the handoff
 
 http:
   listen: 127.0.0.1:7380    # address of the HTTP API; ":7380" listens on all interfaces

@@ -73,6 +73,8 @@ type Node struct {
 type release struct {
 	name string
 	end  func(context.Context) error
+	// resigns marks the step that gives up the node's vote, for which earlier steps leave time.
+	resigns bool
 }
 
 // Start makes a node and joins the cluster. It returns when the node knows
@@ -100,7 +102,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		// The start may have consumed saved counters. They are saved again even if ctx has ended.
 		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
 		defer cancel()
-		_ = n.close(ctx, saving) // what had begun; the error that matters is err
+		_ = n.close(ctx, saving, reserves{}) // what had begun; the error that matters is err
 		return nil, err
 	}
 	return n, nil
@@ -220,34 +222,65 @@ func (n *Node) startCalls(connect cluster.Connect) {
 // what the first one did. Whoever still checks is told ErrClosed, so a server
 // ends before its node: Drain, then the server's Shutdown, then Close.
 //
+// If the handoff has not finished after two thirds of the time until ctx's deadline, the
+// node gives up its vote all the same, so that the others keep their majority, and Close
+// returns an error. Without Options.DataDir it reserves at most 5 s for that.
+//
 // With Options.DataDir, Close saves the counters that no other node has taken, and the
-// next Start restores them. It reserves the last third of the time until ctx's deadline
-// for that. If time runs out or the disk fails, Close returns an error, and counters that
-// are not durable may be lost. So do not pass a context that a signal has already cancelled.
-func (n *Node) Close(ctx context.Context) error {
-	leaving := ctx
-	if deadline, ok := ctx.Deadline(); ok && n.options.DataDir != "" {
+// next Start restores them. It reserves the last third of the time for that, of which
+// giving up the vote may take half. If time runs out or the disk fails, Close returns an
+// error, and counters that are not durable may be lost. So do not pass a context that a
+// signal has already cancelled.
+func (n *Node) Close(ctx context.Context) error { return n.close(ctx, ctx, n.reservesFor(ctx)) }
+
+// resignWithin is the most time that Close reserves for giving up the vote. Nodes of earlier
+// releases take up to two leases to agree, and a large cluster has a lease of 2.4 s.
+const resignWithin = 5 * time.Second
+
+// reserves says how long before the deadline the steps of closing must end: those before
+// the vote is given up, that step, and those after it.
+type reserves struct{ handoff, vote, rest time.Duration }
+
+func (n *Node) reservesFor(ctx context.Context) reserves {
+	deadline, _ := ctx.Deadline()
+	third := max(time.Until(deadline), 0) / 3
+	switch {
+	case n.options.DataDir != "":
+		return reserves{handoff: third, vote: third / 2, rest: third}
+	case n.members != nil:
+		return reserves{handoff: min(third, resignWithin)}
+	}
+	return reserves{}
+}
+
+// endBefore runs the release with a context that ends reserve before ctx's deadline.
+func (r release) endBefore(ctx context.Context, reserve time.Duration) error {
+	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		leaving, cancel = context.WithDeadline(ctx, deadline.Add(-max(time.Until(deadline), 0)/3))
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-reserve))
 		defer cancel()
 	}
-	return n.close(leaving, ctx)
+	return r.end(ctx)
 }
 
 // resaveWithin bounds how long a failed start spends saving counters.
 const resaveWithin = 30 * time.Second
 
 // close ends the node's parts within leaving, and then its data directory within saving.
-func (n *Node) close(leaving, saving context.Context) error {
+func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 	if !n.closes.CompareAndSwap(false, true) {
 		<-n.ended // not a lock: a test's virtual time goes on meanwhile
 		return n.closed
 	}
 	defer close(n.ended)
 	close(n.closing)
-	for i := len(n.teardown) - 1; i >= 0; i-- {
-		r := n.teardown[i]
-		if err := r.end(leaving); err != nil && n.closed == nil {
+	next := reserved.handoff
+	for _, r := range slices.Backward(n.teardown) {
+		reserve := next
+		if r.resigns {
+			reserve, next = reserved.vote, reserved.rest
+		}
+		if err := r.endBefore(leaving, reserve); err != nil && n.closed == nil {
 			n.closed = fmt.Errorf("closing the %s: %w", r.name, err)
 		}
 	}
@@ -268,12 +301,12 @@ func (n *Node) crash() {
 		_ = n.peers.Close(ended) // these fail for lack of time, as intended
 		n.members.Close()
 	}
-	_ = n.close(ended, ended)
+	_ = n.close(ended, ended, reserves{})
 }
 
 // onClose registers the release of something that has just begun.
 func (n *Node) onClose(name string, end func(context.Context) error) {
-	n.teardown = append(n.teardown, release{name, end})
+	n.teardown = append(n.teardown, release{name: name, end: end})
 }
 
 // Name is the node's stable id.

@@ -1,6 +1,7 @@
 package murmurate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -203,6 +204,7 @@ func (n *Node) Evict(id string, force bool) error {
 // Drain takes the node out of the ring: it is no longer ready, brings the
 // counters of its keys to the others, and goes on answering checks by asking
 // them. It returns when the members within reach have them, or when ctx ends.
+// The handoff then continues until Close.
 //
 // A node that has spent shares while others were out of reach first has that charged,
 // for which it waits 4 s at most.
@@ -211,8 +213,6 @@ func (n *Node) Drain(ctx context.Context) error {
 		return nil
 	}
 	n.awaitReconciled(ctx)
-	if err := n.members.Drain(ctx); err != nil {
-		return err
-	}
-	return n.custody.Drain(ctx)
+	announced := n.members.Drain(ctx)
+	return cmp.Or(n.custody.Drain(ctx), announced) // which starts the handoff even if ctx has ended
 }

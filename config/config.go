@@ -42,7 +42,13 @@ type Node struct {
 	// Zone is the node's failure domain. A key's owner and standby are placed
 	// in different zones where possible.
 	Zone string `yaml:"zone"`
+	// ShutdownTimeout is the most time that a shutdown takes after HTTP.ShutdownDelay.
+	// Zero: DefaultShutdownTimeout.
+	ShutdownTimeout time.Duration `yaml:"shutdown_timeout"`
 }
+
+// DefaultShutdownTimeout is the default of Node.ShutdownTimeout.
+const DefaultShutdownTimeout = 10 * time.Second
 
 // HTTP configures the HTTP API.
 type HTTP struct {
@@ -197,6 +203,7 @@ const defaultGossipPort = 7381
 // loopback, with the built-in policy.
 func Default() *Config {
 	return &Config{
+		Node: Node{ShutdownTimeout: DefaultShutdownTimeout},
 		HTTP: HTTP{
 			Listen:         "127.0.0.1:7380",
 			Headers:        []string{"ietf", "legacy"},

@@ -66,6 +66,7 @@ func TestBadFiles(t *testing.T) {
 			"4: policies[1].limits[0].rate: is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day"}},
 		{"nothing in a list", "http: {headers: [~]}\ncluster: {join: [a,, ]}\n", []string{"2: invalid YAML: did not find expected node content"}},
 		{"null in a list", "http: {headers: [~]}\n", []string{"1: http.headers[0]: is empty: remove it, or give it a value"}},
+		{"short shutdown", "node: {shutdown_timeout: 1s}\n", []string{"1: node.shutdown_timeout: must be 5s to 1h0m0s, got 1s"}},
 		{"fraction", "limiter: {max_keys: 1.5}\n", []string{`1: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1.5"`}},
 		{"exponent", "limiter: {max_keys: 1e-6}\n", []string{`1: limiter.max_keys: must be a whole number such as 250, 10k, 5M or 1G, got "1e-6"`}},
 		{"octal", "limiter: {max_keys: 0100}\n", []string{`1: limiter.max_keys: must not begin with 0, got "0100"`}},
@@ -109,7 +110,7 @@ func TestBadFiles(t *testing.T) {
 		{"two documents", "log: {level: info}\n---\nlog: {level: warn}\n", []string{"2: a second YAML document begins here: merge the two, or give each policy its own file in policies_dir"}},
 		{"alias", "http: {listen: &a ':80'}\ncluster:\n  role: *a\n", []string{`3: cluster.role: must be owner or client, got ":80"`}},
 		{"alias of itself", "http: &a\n  tls: *a\n", []string{"2: the alias *a is inside its own anchor: write the value out"}},
-		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir, zone"}},
+		{"merge", "log: &a {level: info}\nnode:\n  <<: *a\n", []string{"1: node.level: unknown setting; the settings here are name, data_dir, zone, shutdown_timeout"}},
 		{"merge beside other settings", "policies:\n- &a {name: a, limits: [{algorithm: sliding_log, rate: 5/s}]}\n- {<<: *a, name: b, on_unreachable: x}\n", []string{
 			`3: policies[1].on_unreachable: must be local, share, allow or deny, got "x"`}},
 		{"tag", "limiter: {max_keys: !size \"5\"}\n", []string{"1: this YAML tag is not supported: remove it, or quote a value that begins with !"}},

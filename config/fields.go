@@ -75,8 +75,9 @@ var settingFields = map[string]about{
 	"Config.policies_dir": {text: "A directory with one additional policy per file (.yaml, .yml, .json or .toml). A relative path starts from the directory of the configuration file."},
 	"Config.policies":     {text: "The rate limit policies. If there are none, a built-in policy named default allows 100/min for each key with a sliding_window."},
 
-	"Node.data_dir": {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at a graceful shutdown. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
-	"Node.zone":     {text: "The node's failure domain, such as an availability zone or a rack, in at most 128 bytes of printable text. A key's owner and standby are placed in different zones where possible."},
+	"Node.data_dir":         {text: "The directory for durable counters, cluster membership, run-time overrides and the counters saved at a graceful shutdown. It is created if needed and must not be shared with another node. If empty, nothing is stored."},
+	"Node.zone":             {text: "The node's failure domain, such as an availability zone or a rack, in at most 128 bytes of printable text. A key's owner and standby are placed in different zones where possible."},
+	"Node.shutdown_timeout": {text: "The most time that a shutdown takes after http.shutdown_delay: 5s to 1h. The handoff of counters uses as much of it as it needs. Keep the sum of both below the time after which the supervisor kills the node.", pattern: durationPattern},
 	"Node.name": {text: "The node's name, unique in the cluster. It may change at a restart; if it stays the same, no keys move. If empty, it is HOSTNAME-GOSSIPPORT.",
 		pattern: `^([A-Za-z0-9][A-Za-z0-9._-]*)?$`},
 
@@ -87,7 +88,7 @@ var settingFields = map[string]about{
 	"HTTP.retry_after":      {text: "The form of Retry-After on a denial: seconds, or an HTTP date.", choices: retryAfterForms},
 	"HTTP.trusted_proxies":  {text: "Addresses and CIDRs of the reverse proxies that are trusted to report the client's address.", pattern: `^[0-9A-Fa-f.:]+(/[0-9]{1,3})?$`},
 	"HTTP.client_ip_header": {text: "The header in which trusted proxies report the client's address. It can have any name, and the proxies must write it on every request. Other headers are ignored.", choices: clientIPHeaders, pattern: httpNamePattern},
-	"HTTP.shutdown_delay":   {text: "How long the node keeps serving after SIGTERM while /readyz answers 503; at most 10m. Set it longer than a load balancer needs to notice. The rest of the shutdown takes up to 10s more.", pattern: durationPattern},
+	"HTTP.shutdown_delay":   {text: "How long the node keeps serving after SIGTERM while /readyz answers 503; at most 10m. Set it longer than a load balancer needs to notice. The rest of the shutdown takes up to node.shutdown_timeout more.", pattern: durationPattern},
 	"HTTP.cors_origins":     {text: "Origins, such as https://app.example.com, whose scripts may read the denials and rate limit headers that a gateway passes on. * allows every origin, without credentials."},
 	"HTTP.ipv4_prefix":      {text: "The number of leading bits of a client's IPv4 address to use as its key.", min: 1, max: 32},
 	"HTTP.ipv6_prefix":      {text: "The number of leading bits of a client's IPv6 address to use as its key.", min: 1, max: 128},

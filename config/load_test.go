@@ -91,7 +91,7 @@ func TestEverySetting(t *testing.T) {
 	burst, count, proCount, cost, anchor := int64(40), int64(3000), int64(5000), int64(2), int64(5)
 	status := 403
 	want := &Config{
-		Node: Node{Name: "n1"},
+		Node: Node{Name: "n1", ShutdownTimeout: 40 * time.Second},
 		HTTP: HTTP{
 			Listen:         ":8080",
 			AdminListen:    "127.0.0.1:8081",

@@ -83,7 +83,13 @@ func (v *validator) node() {
 	if zone := v.Node.Zone; len(zone) > maxZone || !utf8.ValidString(zone) || strings.ContainsFunc(zone, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		v.report("node.zone", "must be at most %d bytes of printable text, got %q", maxZone, printable(zone))
 	}
+	if d := v.Node.ShutdownTimeout; d != 0 && (d < minShutdownTimeout || d > maxShutdownTimeout) {
+		v.report("node.shutdown_timeout", "must be %v to %v, got %v", minShutdownTimeout, maxShutdownTimeout, d)
+	}
 }
+
+// A shorter shutdown could not both finish the checks in flight and give up the node's vote.
+const minShutdownTimeout, maxShutdownTimeout = 5 * time.Second, time.Hour
 
 // maxNodeName keeps a node's gossip metadata within memberlist's 512 bytes.
 const maxNodeName = 128

@@ -82,6 +82,7 @@ func TestDeployHelmRefusesBadValues(t *testing.T) {
 		"config: {policies: [{name: a, limits: [{algorithm: bucket, rate: 1/s}]}]}": "/config/policies/0/limits/0/algorithm",
 		"config: {cluster: {secret: a secret in the values}}":                       "remove config.cluster.secret: it would be readable",
 		"config: {node: {data_dir: /data}}":                                         "set persistence.enabled=true instead",
+		"config: {node: {shutdown_timeout: 1m}}":                                    "set shutdownTimeoutSeconds instead",
 		"config: {http: {shutdown_delay: 1m}}":                                      "set shutdownDelaySeconds instead",
 		"service: {type: LoadBalancer}":                                             "set secret.requireCheckToken=true",
 		"secret: {acceptSecondary: true}":                                           "needs secret.existingSecret",

@@ -1,20 +1,24 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/murmurate/murmurate/config"
 )
 
-// The time that each step of the shutdown may take: ten seconds in all.
+// The most time that each step before closing the node may take. They shrink in proportion if
+// node.shutdown_timeout is below its default. The handoff continues during all of them.
 const (
 	leaveWithin  = 2 * time.Second
 	lingerWithin = 2 * time.Second
 	stopWithin   = time.Second
+	// finishWithin outlasts a check that waits for a slow owner, even when it is halved.
 	finishWithin = 2 * time.Second
-	closeWithin  = 3 * time.Second
 )
 
 // A draining node listens until no request has come for silentParts ticks in a row. Counting
@@ -28,13 +32,16 @@ const (
 // counters to the other nodes. The node still decides checks afterwards. A program with
 // its own HTTP server calls Drain, shuts that server down, and then calls Close.
 //
+// Drain waits for the handoff for at most two seconds, and returns an error if it is not
+// finished by then. It continues, and Close waits for the rest.
+//
 // Later calls wait for the first and return its result.
 func (s *Server) Drain() error { return s.drain() }
 
 // Close drains the node if that has not been done, finishes the requests in flight on
-// its listeners, saves its counters and leaves the cluster. It takes at most ten seconds
-// more than http.shutdown_delay. A step that fails or takes too long is logged and
-// returned, and the remaining steps still run.
+// its listeners, saves its counters and leaves the cluster. Together with Drain it takes at
+// most node.shutdown_timeout more than http.shutdown_delay. A step that fails or takes too
+// long is logged and returned, and the remaining steps still run.
 //
 // Later calls wait for the first and return its result.
 func (s *Server) Close() error { return s.close() }
@@ -52,18 +59,37 @@ func (s *Server) runDrain() error {
 	for _, v := range s.services {
 		v.Drain()
 	}
-	return s.step("hand off counters", leaveWithin, s.node.Drain)
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), s.scaled(leaveWithin))
+	defer cancel()
+	err := s.node.Drain(ctx)
+	s.drainTook = time.Since(began)
+	if err != nil {
+		return fmt.Errorf("hand off counters: %w", err)
+	}
+	return nil
 }
 
 func (s *Server) runClose() error {
-	errs := []error{s.Drain()}
+	_ = s.Drain() // closing the node waits for the same handoff, and reports its result
+	deadline := time.Now().Add(s.shutdownTimeout() - s.drainTook)
+	var errs []error
 	if len(s.front.listeners) > 0 {
 		errs = append(errs,
-			s.step("wait for requests to stop", lingerWithin, s.linger),
-			s.step("close the listener", stopWithin, s.front.stop),
-			s.step("finish requests in flight", finishWithin, s.front.shutdown))
+			s.step("wait for requests to stop", s.scaled(lingerWithin), s.linger),
+			s.step("close the listener", s.scaled(stopWithin), s.front.stop),
+			s.step("finish requests in flight", s.scaled(finishWithin), s.front.shutdown))
 	}
-	return errors.Join(append(errs, s.step("close the node", closeWithin, s.closeNode))...)
+	return errors.Join(append(errs, s.step("close the node", time.Until(deadline), s.closeNode))...)
+}
+
+func (s *Server) shutdownTimeout() time.Duration {
+	return cmp.Or(s.cfg.Node.ShutdownTimeout, config.DefaultShutdownTimeout)
+}
+
+// scaled shortens the time for a step to fit node.shutdown_timeout.
+func (s *Server) scaled(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * min(s.shutdownTimeout().Seconds()/config.DefaultShutdownTimeout.Seconds(), 1))
 }
 
 func (s *Server) step(name string, within time.Duration, run func(context.Context) error) error {

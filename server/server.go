@@ -98,6 +98,8 @@ type Server struct {
 	arrived  chan struct{} // signals that a request came while draining
 	drain    func() error
 	close    func() error
+	// drainTook is how much of node.shutdown_timeout Drain has used.
+	drainTook time.Duration
 }
 
 // Start loads the configuration, starts the node and serves the HTTP API on

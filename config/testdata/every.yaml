@@ -1,4 +1,4 @@
-node: {name: n1}
+node: {name: n1, shutdown_timeout: 40s}
 http:
   listen: :8080
   admin_listen: "127.0.0.1:8081"

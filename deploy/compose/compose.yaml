@@ -9,12 +9,13 @@ x-environment: &environment
   MURMURATE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
   MURMURATE_HTTP_CHECK_TOKENS_FILE: /run/secrets/check-token
   MURMURATE_HTTP_AUTH_TOKENS_FILE: /run/secrets/admin-token
+  MURMURATE_NODE_SHUTDOWN_TIMEOUT: 30s
   MURMURATE_TOKEN_FILE: /run/secrets/admin-token # for `docker compose exec node1 /murmurate ...`
 
 x-node: &node
   image: ${IMAGE:-ghcr.io/murmurate/murmurate:latest}
   restart: unless-stopped
-  stop_grace_period: 45s # a node needs http.shutdown_delay plus at most 10 s
+  stop_grace_period: 65s # above http.shutdown_delay plus node.shutdown_timeout
   mem_limit: 512m # also sets the default of limiter.max_keys
   read_only: true
   cap_drop: [ALL]

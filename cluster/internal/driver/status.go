@@ -130,6 +130,8 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		switch old := before.Member(m.ID); {
 		case old != nil && old.Status == m.Status, earlierRun(m):
 		case m.Instance == 0: // a placeholder for a node that has yet to join
+		case m.Status == ownership.Down && m.ID == d.self.ID && next.Departure() != ownership.Staying:
+			d.log.Warn("the other members have marked this node as down while it leaves")
 		case m.Status == ownership.Down && m.ID == d.self.ID:
 			d.log.Warn("the other members have marked this node as down; rejoining")
 		case m.Status == ownership.Down:

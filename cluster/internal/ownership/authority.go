@@ -1,6 +1,9 @@
 package ownership
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Authority says how this node handles each partition. It is immutable and safe
 // for concurrent use, and its lease expires without a step of the machine.
@@ -24,6 +27,8 @@ type view struct {
 	reachable []ID
 	// recovering is set while the owners of this epoch are about to become known.
 	recovering bool
+	// cutOffAt is since when the node has reached no quorum, or Never.
+	cutOffAt Time
 	// returning is set while a voter that was down has yet to hand in its strays.
 	returning bool
 	// share is this node's part of the members that may be alive, and votersShare that
@@ -55,6 +60,9 @@ func (a *Authority) HasLease(s Scope, now Time) bool {
 // Reachable returns the peers with which heartbeats pass both ways, in order. The caller must
 // not change the slice.
 func (a *Authority) Reachable() []ID { return a.primary.reachable }
+
+// CutOffAt returns since when the node has reached no quorum of the group that it leaves, or Never.
+func (a *Authority) CutOffAt() Time { return cmp.Or(a.provisional, &a.primary).cutOffAt }
 
 // IsVoter reports whether this process is a voter in one of the scopes.
 func (a *Authority) IsVoter() bool {
@@ -92,6 +100,9 @@ func (g *group) view() view {
 		reachable:  make([]ID, 0, len(g.peers)),
 		recovering: g.hasQuorum && (!g.placed || g.joined() && !g.recovered && c.count(g.reachesVoter) == c.voters()),
 	}
+	if v.cutOffAt = Never; !g.hasQuorum {
+		v.cutOffAt = g.quorumChanged
+	}
 	for _, p := range g.peers {
 		if p.reachable {
 			v.reachable = append(v.reachable, p.ID)
@@ -119,43 +130,4 @@ func (a *Authority) Config(s Scope) *Config {
 		return v.config
 	}
 	return nil
-}
-
-// Departure is the progress of an orderly leave.
-type Departure uint8
-
-const (
-	// Staying means that the node was not told to leave.
-	Staying Departure = iota
-	// Draining means that it still has counters or a vote.
-	Draining
-	// LastNode means that no other node can take its counters.
-	LastNode
-	// Departed means that its counters are elsewhere and the cluster works without it.
-	Departed
-)
-
-// Departure reports whether the node may stop.
-func (a *Authority) Departure() Departure { return a.departure }
-
-func (g *group) departure() Departure {
-	c := g.config
-	switch me := c.Member(g.self.ID); {
-	case !g.leaving:
-		return Staying
-	case me != nil && me.Status != Left:
-		if c.voters() == 1 && me.votes() {
-			return LastNode
-		}
-	case g.drained() && (c.Epoch == 0 || g.announced()):
-		return Departed
-	}
-	return Draining
-}
-
-// announced reports whether the voters have this node's configuration. Until a quorum does,
-// they may need its vote. Until all that it reaches do, they may send it calls.
-func (g *group) announced() bool {
-	return g.config.quorum(func(m *Member) bool { return g.current(m) != nil }) &&
-		g.config.count(func(m *Member) bool { return g.reachesVoter(m) && g.current(m) == nil }) == 0
 }

@@ -19,7 +19,7 @@ func (m *Machine) found(l Chain, known []Identity) *Config {
 	add(m.self, Active)
 	var successors []Identity
 	for _, p := range m.primary.peers {
-		if h := p.beat.Health; p.reachable && !h.is(Drained) {
+		if h := p.beat.Health; p.reachable && !h.is(Drained) && !h.resigned() {
 			add(h.identity(p.Process), Active)
 			successors = append(successors, h.Successors...)
 		}

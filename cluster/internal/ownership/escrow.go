@@ -71,6 +71,8 @@ func (g *group) restartEscrow(old *Config) {
 func (g *group) advanceEscrow() {
 	switch e := &g.escrow; {
 	case g.scope != Primary:
+	case g.resigned && e.state == escrowClosed:
+		e.limit = 0
 	case !g.hasLease():
 		e.state = escrowOpen
 	case e.state == escrowOpen:
@@ -128,7 +130,7 @@ func divideEscrow(next *Config, o opinions) {
 	free := Whole
 	for i := range next.Members {
 		m := &next.Members[i]
-		if h := o.of(m.ID); h != nil && !m.reserved() && o.config.voter(m.Process) != nil {
+		if h := o.of(m.ID); h != nil && (!m.reserved() || h.resigned()) && o.config.voter(m.Process) != nil {
 			m.Escrow = min(m.Escrow, h.Escrow)
 		}
 		free -= m.Escrow

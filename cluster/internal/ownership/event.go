@@ -50,6 +50,13 @@ type Deadline time.Duration
 // Leave starts an orderly departure. [Authority.Departure] reports its progress.
 type Leave struct{}
 
+// Resign ends a departure that has run out of time. The node gives up its lease and its vote,
+// and becomes a down member, so that counters it still has are known to be missing.
+type Resign struct {
+	// Spent says that the node has spent escrow that is not reconciled.
+	Spent bool
+}
+
 // Evict is an operator's request to give up on an unreachable member. Without a
 // quorum it needs Force, which starts a new chain.
 type Evict struct {
@@ -67,6 +74,7 @@ func (Reconciled) event()   {}
 func (StreamBroken) event() {}
 func (Deadline) event()     {}
 func (Leave) event()        {}
+func (Resign) event()       {}
 func (Evict) event()        {}
 
 // Output is what the driver must do after a step. It applies Ops, publishes the

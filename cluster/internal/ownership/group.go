@@ -159,6 +159,9 @@ func (g *group) updateHealth() {
 		Name: g.self.Name, Zone: g.self.Zone, Address: g.self.Address,
 		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
 	}
+	if g.resigned {
+		h.Lease = 0
+	}
 	if !g.joined() {
 		h.Successors = g.remaining
 	} else if g.scope == Primary {
@@ -170,14 +173,15 @@ func (g *group) updateHealth() {
 			h.Flags |= f
 		}
 	}
+	connected, drained := g.applies()
 	set(HasLease, g.hasLease())
-	set(Withdrawn, g.abstains() || g.withdraws())
+	set(Withdrawn, g.resigned || g.abstains() || g.withdraws())
 	set(Abstains, g.abstains())
 	set(WantsLeave, g.leaving)
-	set(Drained, g.leaving && g.drained())
+	set(Drained, drained)
 	set(CaughtUp, g.caughtUp())
 	set(WantsEpoch, g.wantsEpoch)
-	set(Connected, !g.joined() && g.config.count(g.reachesVoter) == g.config.voters())
+	set(Connected, connected)
 	if !g.health.equal(&h) {
 		g.health, g.upToDate = new(h), false
 		g.beatSoon()

@@ -60,7 +60,7 @@ func (g *group) grant(p *peer) bool {
 
 // renewLease extends the lease to the latest time that a quorum has granted.
 func (g *group) renewLease() {
-	if !g.joined() {
+	if !g.joined() || g.resigned {
 		return
 	}
 	if !g.granting() {

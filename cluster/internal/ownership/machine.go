@@ -43,10 +43,10 @@ type Machine struct {
 	// abandoned is State.Abandoned.
 	abandoned []Version
 	// remaining are the members that were left when this node departed in its last run.
-	remaining         []Identity
-	escrow            escrow
-	members           Peers
-	leaving, departed bool
+	remaining                   []Identity
+	escrow                      escrow
+	members                     Peers
+	leaving, resigned, departed bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
 	written, saved uint64
@@ -113,6 +113,8 @@ func (m *Machine) handle(e Event) {
 		m.timing.Deadline = time.Duration(e)
 	case Leave:
 		m.leaving = true
+	case Resign:
+		m.resign(e)
 	case Evict:
 		m.out.Err = m.evict(e)
 	}

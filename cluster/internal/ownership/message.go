@@ -68,7 +68,7 @@ type Health struct {
 	Flags      Flags
 	// Escrow is the most that this node spends in this epoch.
 	Escrow Fraction
-	// Lease is the lease duration that it needs.
+	// Lease is the lease duration that it needs. It is 0 once the node has resigned.
 	Lease time.Duration
 }
 
@@ -90,6 +90,8 @@ const (
 )
 
 func (h *Health) is(f Flags) bool { return h != nil && h.Flags&f != 0 }
+
+func (h *Health) resigned() bool { return h.is(Withdrawn) && h.Lease == 0 }
 
 func (h *Health) equal(o *Health) bool {
 	return h == o || h != nil && o != nil && h.Flags == o.Flags && h.Escrow == o.Escrow && h.Lease == o.Lease &&

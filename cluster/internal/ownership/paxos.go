@@ -15,6 +15,8 @@ type agreement struct {
 	reply   Body
 	replyTo Process
 
+	// applied says that this node has asked to be admitted in this epoch.
+	applied bool
 	// upToDate caches that the voters' heartbeats call for no change.
 	upToDate bool
 
@@ -150,7 +152,7 @@ func (g *group) mayReply() bool {
 	_, accepts := g.reply.(Accepted)
 	return !accepts || g.config.count(func(m *Member) bool {
 		next := g.vote.Value.Member(m.ID)
-		removed := m.votes() && (next == nil || next.Status == Down)
+		removed := m.votes() && (next == nil || next.Status == Down) && !g.hasResigned(m)
 		return removed && !g.passed(g.endOfGrant(m.ID))
 	}) == 0
 }

@@ -60,7 +60,7 @@ func (g *group) reviewVoter(next *Config, m *Member, o opinions) {
 		return next.count(func(other *Member) bool { return other != m && match(other) }) > 0
 	}
 	switch {
-	case g.silenced(m.ID, o) && another((*Member).votes):
+	case (g.silenced(m.ID, o) || g.dismissed(m, o)) && another((*Member).votes):
 		m.Status, m.Removed = Down, cmp.Or(m.Removed, next.Epoch)
 	case process.Instance > m.Instance && (g.scope == Provisional || g.reachesVoter(m)):
 		m.Process, m.Zone, m.Address, m.Status = process, latest.Zone, latest.Address, Active

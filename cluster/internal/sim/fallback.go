@@ -38,6 +38,18 @@ func (n *node) spend(partition, key int, units int64) {
 	n.reconcileAfter(reconcileEvery)
 }
 
+// spentEscrow reports whether the node has conserved usage to reconcile.
+func (n *node) spentEscrow() bool {
+	for partition := range n.pending {
+		for key, units := range n.pending[partition] {
+			if units > 0 && classOf(key) == ownership.Conserved {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (n *node) reconcileAfter(d time.Duration) {
 	if !n.reconciling {
 		n.reconciling = true

@@ -105,6 +105,16 @@ func (h *Host) Leave(grace time.Duration) {
 	w.after(grace, n, func() { h.Kill(true) })
 }
 
+// LeaveWithin is Leave for a process that resigns if its handoff takes longer than handoff.
+func (h *Host) LeaveWithin(handoff, grace time.Duration) {
+	w, n := h.w, h.node
+	h.Leave(grace)
+	w.after(handoff, n, func() {
+		w.trace("%s resigns", h.Name)
+		n.step(ownership.Resign{Spent: n.spentEscrow()}, nil)
+	})
+}
+
 // Stall stops the process for d. Its clock runs on.
 func (h *Host) Stall(d time.Duration) {
 	n := h.node

@@ -119,7 +119,7 @@ func (n *node) step(e ownership.Event, p *packet) {
 	}
 	n.setTimer(out.Wake)
 	w.checkStep(n)
-	if d := n.authority.Departure(); d == ownership.Departed || d == ownership.LastNode {
+	if d := n.authority.Departure(); d != ownership.Staying && d != ownership.Draining {
 		if out.Save != nil { // an orderly stop finishes its write
 			n.state = *out.Save
 		}

@@ -24,7 +24,8 @@ var quickTiming = ownership.Timing{
 
 // Random plays the run of a seed: a cluster of 2 to 6 nodes under load, three
 // seconds of faults and membership changes, and the recovery from them. One seed
-// in eight has only joins and orderly leaves, and must be exact.
+// in eight has only joins and orderly leaves, and must be exact. One in four also has
+// leaves that run out of time.
 func Random(seed uint64, trace io.Writer) *World {
 	r := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // runs must be repeatable
 	ms := func(choices ...int) time.Duration { return time.Duration(pick(r, choices)) * time.Millisecond }
@@ -41,6 +42,9 @@ func Random(seed uint64, trace io.Writer) *World {
 	w.Load(faultsFor+time.Second, 10*time.Millisecond)
 	// Each run leaves out some kinds of fault, so that the others are dense.
 	faults := slices.DeleteFunc(w.faults(), func(func(*Host)) bool { return !o.Exact && r.IntN(2) == 0 })
+	if seed%4 == 3 { // chosen by the seed alone, so that the other seeds keep their runs
+		faults = append(faults, w.leaveInHaste)
+	}
 	pause := ms(150, 400, 1000)
 	for end := w.now + faultsFor; w.now < end && w.err == nil && len(faults) > 0; w.Run(w.upTo(pause)) {
 		if running := w.Running(); len(running) > 0 {
@@ -115,6 +119,16 @@ func (w *World) faults() []func(*Host) {
 				_ = h.Evict(pick(w.rand, w.hosts).Name, w.rand.IntN(4) == 0) // most are refused
 			}
 		},
+	}
+}
+
+// leaveInHaste has h and some others leave at once, with little time for their handoffs.
+func (w *World) leaveInHaste(h *Host) {
+	handoff := pick(w.rand, []time.Duration{0, 20 * time.Millisecond, 300 * time.Millisecond})
+	for _, other := range w.Running() {
+		if other == h || w.rand.IntN(3) == 0 {
+			other.LeaveWithin(w.upTo(handoff), 2*time.Second)
+		}
 	}
 }
 

@@ -86,8 +86,10 @@ metrics:
     tlsConfig: {}          # with tls: how to verify the pods
 
 # How long a terminating pod keeps serving while load balancers stop using it.
-# The termination grace period is 15 seconds longer.
 shutdownDelaySeconds: 5
+# How long it may then take to hand off its counters and stop. The termination
+# grace period is the sum of both, plus 5 seconds.
+shutdownTimeoutSeconds: 20
 
 # A node sizes its table from the memory limit (docs/resources.md). There is no
 # CPU limit, because a throttled node delays the checks of its keys.

@@ -11,6 +11,11 @@ secondary-secret: MURMURATE_CLUSTER_SECONDARY_SECRET_FILE
 {{- end }}
 {{- end -}}
 
+{{/* In seconds. `helm upgrade --reuse-values` from an older chart has no such value. */}}
+{{- define "murmurate.shutdownTimeout" -}}
+{{- int (.Values.shutdownTimeoutSeconds | default 20) -}}
+{{- end -}}
+
 {{- define "murmurate.container" -}}
 {{- $image := .Values.image -}}
 name: murmurate
@@ -34,6 +39,8 @@ env:
   - name: MURMURATE_CLUSTER_ADVERTISE
     valueFrom:
       fieldRef: {fieldPath: status.podIP}
+  # Not in the ConfigMap, which pods of an older version also read during an upgrade.
+  - {name: MURMURATE_NODE_SHUTDOWN_TIMEOUT, value: "{{ include "murmurate.shutdownTimeout" . }}s"}
   # All three listen on both IPv4 and IPv6.
   - {name: MURMURATE_HTTP_LISTEN, value: ":7380"}
   - {name: MURMURATE_CLUSTER_GOSSIP, value: "0.0.0.0:7381"}

@@ -18,8 +18,7 @@ spec:
   automountServiceAccountToken: false
   # Service links would add MURMURATE_ variables that are not settings.
   enableServiceLinks: false
-  # After its delay, a node needs at most 10 seconds to stop.
-  terminationGracePeriodSeconds: {{ add (int .Values.shutdownDelaySeconds) 15 }}
+  terminationGracePeriodSeconds: {{ add (int .Values.shutdownDelaySeconds) (include "murmurate.shutdownTimeout" .) 5 }}
   {{- range $name, $value := pick .Values "imagePullSecrets" "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" }}
   {{- if $value }}
   {{- dict $name $value | toYaml | nindent 2 }}

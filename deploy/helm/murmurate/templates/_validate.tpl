@@ -7,6 +7,7 @@
 {{- $reserved := dict
   "node.name" $fixed
   "node.data_dir" "set persistence.enabled=true instead"
+  "node.shutdown_timeout" "set shutdownTimeoutSeconds instead"
   "http.listen" $fixed
   "http.admin_listen" $fixed
   "http.shutdown_delay" "set shutdownDelaySeconds instead"

@@ -11,7 +11,7 @@ spec:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   # A Deployment does not wait for terminating pods. This gives each the time
   # to hand off its counters before the next one is stopped.
-  minReadySeconds: {{ add (int .Values.shutdownDelaySeconds) 10 }}
+  minReadySeconds: {{ add (int .Values.shutdownDelaySeconds) (include "murmurate.shutdownTimeout" .) }}
   selector:
     matchLabels:
       {{- include "murmurate.selectorLabels" . | nindent 6 }}

@@ -1,0 +1,85 @@
+package testcluster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// incomplete counts the warnings about an incomplete handoff.
+type incomplete struct {
+	sync.Mutex
+	n int
+}
+
+func (w *incomplete) Write(line []byte) (int, error) {
+	w.Lock()
+	defer w.Unlock()
+	if strings.Contains(string(line), "the handoff is incomplete") {
+		w.n++
+	}
+	return len(line), nil
+}
+
+// Three of five nodes close at once, with too little time for a handoff. The others keep
+// their majority, and count no quota from zero.
+func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
+	o, warnings := withDisks(), new(incomplete)
+	o.Logger = slog.New(slog.NewTextHandler(warnings, nil))
+	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {
+		for i := range 5 {
+			c.Start(fmt.Sprint("n", i+1), testcluster.NodeOptions{})
+		}
+		c.Await(10*time.Second, "a healthy cluster", func() bool { return whole(c)() && healthy(c) })
+		leaving, stays := c.Nodes()[:3], c.Node("n5")
+		const keys = 40
+		for key := range keys {
+			ask(t, stays, fmt.Sprint(key))
+		}
+		c.Delay(time.Millisecond, 0)
+		var closing sync.WaitGroup
+		for _, n := range leaving {
+			closing.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 240*time.Millisecond)
+				defer cancel()
+				if err := n.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("closing %s: %v, want it to run out of time", n.Name(), err)
+				}
+			})
+		}
+		closing.Wait()
+		for _, n := range leaving {
+			c.Stop(n.Name())
+		}
+		time.Sleep(2 * time.Second)
+		if !stays.Status().Majority || warnings.n != len(leaving) {
+			t.Fatalf("majority %t and %d warnings, want true and %d", stays.Status().Majority, warnings.n, len(leaving))
+		}
+		known := func() (n int) {
+			for key := range keys {
+				d, err := stays.Peek(t.Context(), "api", fmt.Sprint(key))
+				if err != nil {
+					continue
+				}
+				if n++; d.Remaining != 9 {
+					t.Errorf("key %d has %d left, want 9", key, d.Remaining)
+				}
+			}
+			return n
+		}
+		if known() == 0 {
+			t.Error("no quota is served")
+		}
+		for _, n := range leaving {
+			c.Restart(n.Name())
+		}
+		c.Await(10*time.Second, "every count", func() bool { return healthy(c) && known() == keys })
+	})
+}
