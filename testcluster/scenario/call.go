@@ -14,7 +14,9 @@ type call struct {
 	op      limiter.Op
 	request policy.Request
 	policy  *policy.Policy
-	via     *member
+	// joint lists all policies of a check by several, of which policy is the first.
+	joint []*policy.Policy
+	via   *member
 	// begun and ended are instants of the virtual clock. The owner, if it
 	// decided, did so at some instant from begun to ended.
 	begun, ended time.Time
@@ -43,6 +45,13 @@ func (c *call) counted() counted {
 	return counted{c.via.options.Label, c.policy.Name, c.request.Key}
 }
 
+func (c *call) policies() []*policy.Policy {
+	if c.joint != nil {
+		return c.joint
+	}
+	return []*policy.Policy{c.policy}
+}
+
 // cost is the units that the call asks for.
 func (c *call) cost() int64 { return max(c.request.Cost, 1) }
 
@@ -58,14 +67,18 @@ func (c *call) skewFor(l *limiter.Limit) time.Duration {
 
 // ask makes one call through m and waits for its answer.
 func (r *run) ask(m *member, op limiter.Op, p *policy.Policy, request policy.Request) *call {
-	c := &call{op: op, request: request, policy: p, via: m}
-	c.request.Policy = p.Name
+	request.Policy = p.Name
+	return r.do(&call{op: op, request: request, policy: p, via: m})
+}
+
+// do makes the call c, and fills in its answer.
+func (r *run) do(c *call) *call {
 	node, restless, began := r.begin(c)
-	switch op {
+	switch c.op {
 	case limiter.Reset:
-		c.decision, c.err = node.Reset(context.Background(), p.Name, request.Key)
+		c.decision, c.err = node.Reset(context.Background(), c.policy.Name, c.request.Key)
 	default:
-		c.request.Peek = op == limiter.Peek
+		c.request.Peek = c.op == limiter.Peek
 		c.decision, c.err = node.Check(context.Background(), c.request)
 	}
 	r.end(c, restless, began)
@@ -78,8 +91,8 @@ func (r *run) begin(c *call) (node *testcluster.Node, restless int, began moment
 	defer r.mu.Unlock()
 	c.begun = time.Now()
 	c.via.busy.Add(1)
-	c.via.calls++
-	for _, i := range r.invariants {
+	c.via.calls += 1 + 3*len(c.joint) // each policy may be held twice, and confirmed or cancelled
+	for _, i := range r.invariantsOf(c) {
 		i.begun(c)
 	}
 	return c.via.node, c.via.restless, r.health.moment
@@ -97,7 +110,7 @@ func (r *run) end(c *call, restless int, began moment) {
 	if began.stretch == r.health.stretch {
 		c.stretch = began.stretch
 	}
-	for _, i := range r.invariants {
+	for _, i := range r.invariantsOf(c) {
 		r.fail(i.decided(c))
 	}
 }

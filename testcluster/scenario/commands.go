@@ -18,7 +18,7 @@ func init() { // here, because the parsers lead back to the table
 	commands = map[string]command{
 		"seed":     {"N", parseSeed, true},
 		"deadline": {"DURATION", parseDeadline, true},
-		"policy":   {"NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve]", parsePolicy, true},
+		"policy":   {"NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve] [durable]", parsePolicy, true},
 
 		"nodes":    {"N [clients=N] [label=NAME]", parseNodes, true},
 		"start":    {"NODE [role=owner|client] [label=NAME] [join=NODE,...]", parseStart, true},
@@ -44,10 +44,10 @@ func init() { // here, because the parsers lead back to the table
 		"reset": {"KEY [policy=NAME] [via=NODES]", parseReset, false},
 		"same":  {"KEY [policy=NAME]", parseSame, false},
 		"batch": {"KEY keys=N [bytes=N] [policy=NAME] [via=NODES]", parseBatch, false},
-		"load":  {"KEY rate=N/s for=DURATION [keys=N] [policy=NAME] [cost=N] [via=NODES]", parseLoad, true},
+		"load":  {"KEY rate=N/s for=DURATION [keys=N] [policy=NAME,...] [cost=N] [via=NODES]", parseLoad, true},
 
 		"advance":   {"DURATION", parseAdvance, true},
-		"await":     {"agree [within=DURATION], health, owner KEY NODE [via=NODE] [within=DURATION], or load [of=KEY]", parseAwait, false},
+		"await":     {"agree [within=DURATION], health, balance, owner KEY NODE [via=NODE] [within=DURATION], or load [of=KEY]", parseAwait, false},
 		"owner":     {"KEY [policy=NAME] [via=NODE]", parseOwner, false},
 		"members":   {"[via=NODE]", parseMembers, false},
 		"readiness": {"[via=NODE]", parseReadiness, false},

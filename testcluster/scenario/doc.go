@@ -17,10 +17,10 @@
 // # Commands
 //
 // First come policies, and what else sets up the cluster. A policy that is
-// declared several times has several limits.
+// declared several times has several limits. A durable limit gives all nodes disks.
 //
-//	policy NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [cooldown=DURATION] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve]
-//	deadline 50ms                of a check; 50ms if it is not said
+//	policy NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [cooldown=DURATION] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve] [durable]
+//	deadline 50ms                of a check; if it is not said, checks wait up to 800ms
 //	seed 1                       of the members' IDs and the network's random choices
 //
 // Then nodes: n1, n2, ... of which 1, 2, ... are short, and clients c1, c2, ...
@@ -61,7 +61,8 @@
 //	batch KEY keys=N [bytes=N]   N keys in one CheckAll, filled up to N bytes
 //	load KEY rate=100/s for=5s [keys=N]
 //	                             beside the commands that follow; over the keys
-//	                             KEY0 to KEYN-1 if keys is said
+//	                             KEY0 to KEYN-1 if keys is said; with policy=A,B
+//	                             by several policies at once, on keys of its own
 //	await load                   until every load has ended; what they came to
 //	await load of=KEY            the same for the last one of that key
 //
@@ -71,6 +72,8 @@
 //	await agree [within=10s]     all agree on the owners, and all that run are
 //	                             ready and reach each other
 //	await health                 and all is well again, so that I1 holds
+//	await balance                until no usage is pending; then compares charged
+//	                             with admitted, and says for how many counters
 //	await owner KEY NODE [via=NODE] [within=10s]
 //	key NAME owner=NODE          NAME stands for the first of NAME0, NAME1, ...
 //	                             that NODE owns
@@ -103,6 +106,9 @@
 //   - I4 The members agree on one owner of each key; a check is charged at
 //     most once, sent on at most once, and not charged if it is denied
 //     (invariant_owner.go, invariant_charge.go).
+//   - I4 At "await balance", a limit of a day with align=first is charged exactly what
+//     was admitted, if throttling was the only fault since the key's first call
+//     (invariant_balance.go).
 //   - I10 Every check returns within the deadline with a decision that says
 //     what it is worth (invariant_answer.go).
 //   - I13 All members agree within 10 s of any change that is over
@@ -122,6 +128,9 @@
 //
 //	go test ./testcluster/scenario -run TestRandom -seeds=200 -seed=1
 //	go test ./testcluster/scenario -run TestFiles -file=/tmp/random-7.txt
+//
+// [RandomThrottled] writes scenarios in which nodes are only throttled, with and
+// without a deadline. The first command plays those too.
 //
 // A seed fixes the scenario, the members' IDs and the network's choices. The order of
 // goroutines and the timing of gossip still vary, so replay a failure with -count.

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -37,6 +38,9 @@ type health struct {
 	cut, lossy, late bool
 	slow             map[string]bool
 	throttled        map[*testcluster.Node]bool // by process, since it ends with the process
+	// intact numbers the time since the cluster was last healthy, if nothing but throttling
+	// has been done to it since. Otherwise it is 0.
+	intact int
 	// stepped is when a wall clock was first stepped; zero if none was.
 	stepped time.Time
 	// well is when the last healthy spell ended.
@@ -72,6 +76,7 @@ type moment struct {
 // disturbed notes that something was done that can part the members, or
 // heals them. boots says that a node starts or leaves. The caller holds mu.
 func (h *health) disturbed(boots bool) {
+	h.intact = 0
 	if boots {
 		h.stable = false
 	}
@@ -160,6 +165,7 @@ func (h *health) look(now time.Time) error {
 	if now.Sub(h.mended) >= bringsIn {
 		h.healthy = true
 		h.spell++
+		h.intact = cmp.Or(h.intact, h.spell)
 		if h.planned = false; !h.sound {
 			h.sound = true
 			h.sounds++

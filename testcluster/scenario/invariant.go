@@ -19,10 +19,19 @@ func (r *run) newInvariants() []invariant {
 		newExact(r),
 		newShares(r),
 		&charged{run: r},
+		&r.balance,
 		&oneOwner{run: r},
 		&oneAuthority{run: r},
 		&forwardedOnce{run: r},
 	}
+}
+
+// invariantsOf returns those that follow c. Most know only of calls by one policy.
+func (r *run) invariantsOf(c *call) []invariant {
+	if c.joint != nil {
+		return []invariant{&answers{run: r}, &r.balance}
+	}
+	return r.invariants
 }
 
 // unconcerned is for invariants to embed that do not look everywhere.

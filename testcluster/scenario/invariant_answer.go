@@ -1,13 +1,18 @@
 package scenario
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
+
+// longestWait bounds a check if no deadline is set.
+const longestWait = 800 * time.Millisecond
 
 // answers is I10: every check returns within the deadline, with a decision
 // that says what it is worth.
@@ -20,8 +25,12 @@ func (i *answers) decided(c *call) error {
 	if c.void || errors.Is(c.err, policy.ErrInput) {
 		return nil
 	}
-	if took := c.ended.Sub(c.begun); took > i.run.cluster.Deadline {
-		return fmt.Errorf("I10: a check of %q through %s took %v, longer than the deadline of %v", c.request.Key, c.via.name, took, i.run.cluster.Deadline)
+	deadline := cmp.Or(i.run.cluster.Deadline, longestWait)
+	if took := c.ended.Sub(c.begun); took > deadline {
+		return fmt.Errorf("I10: a check of %q through %s took %v, longer than the deadline of %v", c.request.Key, c.via.name, took, deadline)
+	}
+	if c.joint != nil {
+		return nil
 	}
 	err := sourceFits(c)
 	for j := range c.decision.Limits {

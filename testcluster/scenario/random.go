@@ -16,12 +16,7 @@ const randomTime = 60 * time.Second
 // network fails and heals. The invariants judge that; only its drills expect
 // something of their own.
 func Random(seed uint64) string {
-	g := &generator{
-		random: rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // to be repeated, not to be secret
-		left:   randomTime,
-	}
-	g.say("# random scenario %d", seed)
-	g.say("seed %d", seed)
+	g := newGenerator(seed)
 	g.policies()
 	g.beginning()
 	g.drill()
@@ -31,8 +26,20 @@ func Random(seed uint64) string {
 	g.mend()
 	g.say("await agree within=10s")
 	g.say("await load")
-	return strings.Join(g.lines, "\n") + "\n"
+	return g.text()
 }
+
+func newGenerator(seed uint64) *generator {
+	g := &generator{
+		random: rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // to be repeated, not to be secret
+		left:   randomTime,
+	}
+	g.say("# random scenario %d", seed)
+	g.say("seed %d", seed)
+	return g
+}
+
+func (g *generator) text() string { return strings.Join(g.lines, "\n") + "\n" }
 
 // generator writes a scenario, and keeps account of what it has done, so that
 // every step makes sense.
@@ -43,7 +50,8 @@ type generator struct {
 	names  []string // of the policies
 	// The nodes by what was done to them. Clients only come, and are killed.
 	running, paused, killed []string
-	owners, clients         int // started so far
+	throttled               []string // of those that run
+	owners, clients         int      // started so far
 	// What was done to the network.
 	cut, late, lossy, twice bool
 	slow                    string
@@ -104,8 +112,8 @@ func (g *generator) policies() {
 	g.say("policy login fixed_window 3/1s align=first cooldown=%v", drillCooldown)
 }
 
-// beginning starts the nodes and the loads.
-func (g *generator) beginning() {
+// nodes starts the cluster.
+func (g *generator) nodes() {
 	g.owners = g.between(3, 5)
 	if g.chance(25) {
 		g.clients = g.between(1, 3)
@@ -117,6 +125,11 @@ func (g *generator) beginning() {
 	for i := range g.clients {
 		g.running = append(g.running, fmt.Sprint("c", i+1))
 	}
+}
+
+// beginning starts the nodes and the loads.
+func (g *generator) beginning() {
+	g.nodes()
 	for i, name := range g.names {
 		g.say("load u%d policy=%s rate=%d/s for=%v keys=%d via=all", i, name, g.between(3, 20), randomTime, g.between(1, 4))
 	}

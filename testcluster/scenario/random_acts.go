@@ -13,7 +13,7 @@ func (g *generator) act() {
 		g.cutSome, g.cutSome, g.heal, g.heal,
 		g.pause, g.resume, g.kill, g.restart, g.restart,
 		g.start, g.stop,
-		g.delay, g.lose, g.duplicate, g.slowDown,
+		g.delay, g.lose, g.duplicate, g.slowDown, g.toggleThrottle,
 		g.stepClock,
 		g.calm, g.drill,
 	}
@@ -103,6 +103,7 @@ func (g *generator) spare(owner bool) (string, bool) {
 	}
 	name := g.one(choice)
 	g.running = without(g.running, name)
+	g.unthrottle(func(other string) bool { return other == name })
 	if name == g.slow {
 		g.slowDown() // no longer
 	}
@@ -179,7 +180,7 @@ func (g *generator) stop() bool {
 	name, ok := g.spare(true)
 	if ok {
 		g.say("stop %s", name)
-		g.unheard = g.unheard || g.cut || g.lossy || g.slow != "" || len(g.paused) > 0
+		g.unheard = g.unheard || g.cut || g.lossy || g.slow != "" || len(g.paused)+len(g.throttled) > 0
 	}
 	return ok
 }
@@ -232,6 +233,7 @@ func (g *generator) stepClock() bool {
 // mend undoes everything.
 func (g *generator) mend() {
 	g.heal()
+	g.unthrottle(everyone)
 	if g.late {
 		g.delay()
 	}

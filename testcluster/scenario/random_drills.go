@@ -52,7 +52,7 @@ func (g *generator) drill() bool {
 	g.random.Shuffle(len(d.placed), func(i, j int) { d.placed[i], d.placed[j] = d.placed[j], d.placed[i] })
 	drills := []func(){
 		d.crashes, d.firstMoment, d.comeback, d.standstill, d.minority, d.conserved, d.steps, d.changeSides,
-		d.unanswered, d.longCut, d.join, d.cooldown,
+		d.unanswered, d.longCut, d.join, d.cooldown, d.busy,
 	}
 	drills[g.random.IntN(len(drills))]()
 	return true
@@ -220,6 +220,9 @@ func (d *drill) join() {
 	d.start()
 	d.say("await load of=%s -> errors=0 admitted=%d", d.key, drillKeys*min(d.daily/cost, times))
 }
+
+// busy is I1 and I4 on throttled nodes.
+func (d *drill) busy() { d.throttledLoads([]string{"daily", "strict"}, false) }
 
 // cooldown: it lasts for as long as it is to, whoever goes on trying.
 func (d *drill) cooldown() {

@@ -17,7 +17,12 @@ var (
 
 // TestRandom plays random scenarios. One that breaks an invariant is written
 // to a file, in the language of the others.
-func TestRandom(t *testing.T) {
+func TestRandom(t *testing.T) { search(t, scenario.Random) }
+
+func TestRandomThrottled(t *testing.T) { search(t, scenario.RandomThrottled) }
+
+func search(t *testing.T, generate func(seed uint64) string) {
+	t.Helper()
 	fulltest.Only(t)
 	t.Parallel()
 	virtual(t)
@@ -26,7 +31,7 @@ func TestRandom(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			name := fmt.Sprintf("random-%d.txt", seed)
-			s, err := scenario.Parse(name, scenario.Random(seed))
+			s, err := scenario.Parse(name, generate(seed))
 			if err != nil {
 				t.Fatal(err)
 			}

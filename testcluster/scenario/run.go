@@ -31,11 +31,12 @@ func (s *Scenario) Run(t *testing.T, o RunOptions) {
 			t:        t,
 			o:        o,
 			scenario: s,
-			cluster:  testcluster.Options{Deadline: defaultDeadline, EvictAfter: defaultEvictAfter},
+			cluster:  testcluster.Options{EvictAfter: defaultEvictAfter},
 			keys:     make(map[string]string),
 			members:  make(map[string]*member),
 		}
 		r.health.run = r
+		r.balance = balance{run: r, accounts: make(map[counted]*account)}
 		r.invariants = r.newInvariants()
 		r.play()
 	})
@@ -65,6 +66,7 @@ type run struct {
 	names      []string // of members, in the order of their first start
 	health     health
 	invariants []invariant
+	balance    balance // one of them
 	breach     error
 }
 

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // load makes checks at a steady rate beside the steps that follow. A check
@@ -34,7 +32,7 @@ func parseLoad(w *words) step {
 }
 
 func (l *load) run(r *run) (answer, error) {
-	p, err := r.policy(l.policy)
+	take, err := r.taker(l.policy)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +60,7 @@ func (l *load) run(r *run) (answer, error) {
 			}
 			m := nodes[i%len(nodes)]
 			calls.Go(func() {
-				c := r.ask(m, limiter.Take, p, one)
+				c := take(m, one)
 				tally.add(c)
 				own.tally.add(c)
 			})

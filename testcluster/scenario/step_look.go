@@ -30,12 +30,14 @@ func parseAwait(w *words) step {
 		return awaitLoads{}
 	case "health":
 		return awaitHealth{}
+	case "balance":
+		return awaitBalance{}
 	case "agree":
 		return &awaitAgree{w.within()}
 	case "owner":
 		return &awaitOwner{ownerOf: parseOwnerOf(w), owner: w.node("the owner"), within: w.within()}
 	default:
-		w.refuse("cannot wait for %q: agree, health, owner or load", what)
+		w.refuse("cannot wait for %q: agree, health, balance, owner or load", what)
 		return nil
 	}
 }

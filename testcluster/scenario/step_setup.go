@@ -9,9 +9,6 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// defaultDeadline is the deadline of a check unless the scenario sets another.
-const defaultDeadline = 50 * time.Millisecond
-
 type setSeed struct{ seed uint64 }
 
 func parseSeed(w *words) step {
@@ -52,7 +49,9 @@ const defaultEvictAfter = 24 * time.Hour
 type addPolicy struct{ policy policy.Policy }
 
 func parsePolicy(w *words) step {
+	durable := w.flag("durable")
 	p := policy.Policy{Name: w.argument("the name")}
+	p.Match = selectedBy(p.Name)
 	spec := policy.LimitSpec{
 		Algorithm: w.argument("the algorithm"),
 		Rate:      w.argument("the rate"),
@@ -83,6 +82,7 @@ func parsePolicy(w *words) step {
 		if err != nil {
 			w.refuse("%w", err)
 		}
+		l.Durable = durable
 		p.Limits = append(p.Limits, l)
 	}
 	if w.fault == nil {
@@ -96,6 +96,7 @@ func parsePolicy(w *words) step {
 func (*addPolicy) setsUp() {}
 
 func (s *addPolicy) run(r *run) (answer, error) {
+	r.cluster.Disks = r.cluster.Disks || s.policy.Limits[0].Durable
 	for i := range r.policies {
 		p := &r.policies[i]
 		if p.Name != s.policy.Name {

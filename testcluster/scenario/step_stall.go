@@ -26,6 +26,9 @@ func (r *run) stall(m *member, d time.Duration) {
 	set(running)
 }
 
+// longestThrottle is the longest stall of a throttled node that must break no connection.
+const longestThrottle = 80 * time.Millisecond
+
 func parseThrottle(w *words) step {
 	name, stopped := w.node("the node"), w.duration("how long", w.argument("how long"))
 	period := w.duration("every", w.option("every", "0s"))
@@ -43,5 +46,9 @@ func (r *run) throttle(m *member, stopped, period time.Duration) {
 		r.health.throttled = make(map[*testcluster.Node]bool)
 	}
 	r.health.throttled[m.node] = stopped > 0
+	intact := r.health.intact
 	r.health.disturbed(false)
+	if stopped <= longestThrottle {
+		r.health.intact = intact
+	}
 }
