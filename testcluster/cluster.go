@@ -23,7 +23,8 @@ type Options struct {
 	// loss and duplication. 0: the environment variable TESTCLUSTER_SEED, if it is
 	// set. A test that fails logs its seed.
 	Seed uint64
-	// Deadline bounds a check that has to ask another node. 0: 50 ms.
+	// Deadline bounds a check that has to ask another node. 0: the default of
+	// murmurate.Options.Deadline.
 	Deadline time.Duration
 	// EvictAfter is how long a node may be out of reach of most others before
 	// they take its place. 0: 5 minutes.

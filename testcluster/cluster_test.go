@@ -202,7 +202,7 @@ func TestNodesThatCannotStart(t *testing.T) {
 func TestClusterOnRealTime(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{limited(40)}, Deadline: 5 * time.Second})
+	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{limited(40)}})
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Start(name, testcluster.NodeOptions{})
 	}

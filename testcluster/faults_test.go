@@ -50,7 +50,9 @@ func TestCutsHeal(t *testing.T) {
 				testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{limited(1000)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
 					digest := c.Node("n1").Digest()
 					tc.cut(c)
+					givenUp := time.Now().Add(800 * time.Millisecond) // until then, calls wait for a silent owner
 					c.Await(time.Second, "the sessions to be down", func() bool { return missing(c, tc.lost) })
+					time.Sleep(time.Until(givenUp))
 					for asker := range tc.lost {
 						for _, owner := range []string{"n1", "n2", "n3"} {
 							d := ask(t, c.Node(asker), keyOf(t, c.Node(asker), owner))
@@ -111,7 +113,7 @@ func reachesNot(c *testcluster.Cluster, asker, owner string) bool {
 // What is lost holds up a connection for 200 ms. When that meets both of an owner's at one time
 // it is cut off for a moment, and says so.
 func TestCountsAreExactOverABadNetwork(t *testing.T) {
-	o := testcluster.Options{Policies: []policy.Policy{limited(40)}, Seed: 7, Deadline: 10 * time.Second}
+	o := testcluster.Options{Policies: []policy.Policy{limited(40)}, Seed: 7}
 	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, 4*time.Millisecond)
 		c.Loss(0.02)
@@ -141,7 +143,9 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 
 func TestSlowNodeIsLate(t *testing.T) {
 	fulltest.Only(t)
-	running(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+	virtual(t)
+	o := testcluster.Options{Policies: []policy.Policy{limited(1000)}, Deadline: 50 * time.Millisecond}
+	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {
 		key := keyOf(t, c.Node("n1"), "n2")
 		for _, tc := range []struct {
 			slow time.Duration
@@ -161,5 +165,5 @@ func TestSlowNodeIsLate(t *testing.T) {
 				t.Errorf("slow by %v: %v after %v, want %v after %v", tc.slow, d.Source, took, tc.want, tc.took)
 			}
 		}
-	}, limited(1000))
+	})
 }

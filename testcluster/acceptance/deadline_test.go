@@ -15,7 +15,7 @@ import (
 func TestDeadlineConditionComesAndGoes(t *testing.T) {
 	fulltest.Only(t)
 	var log logBuffer
-	run(t, 3, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
+	run(t, 3, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		detail := func() string {
 			r := c.Node("n1").Readiness()
 			c.require(r.Ready, "n1 is ready: %t", r.Ready)
@@ -32,7 +32,7 @@ func TestDeadlineConditionComesAndGoes(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 
-		const want = "checks forwarded to n2 take longer than cluster.deadline (50ms): raise it, or fix the network or those nodes"
+		const want = "checks forwarded to n2 take longer than cluster.deadline (50ms): give those nodes more CPU, or fix the network"
 		c.Slow("n2", 40*time.Millisecond)
 		load()
 		c.require(detail() == want, "with n2 slow the condition reads %q, want %q", detail(), want)

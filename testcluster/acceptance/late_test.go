@@ -105,7 +105,7 @@ func TestCallerGivesUp(t *testing.T) {
 // decides their calls from the owner's counts.
 func TestHungOwner(t *testing.T) {
 	t.Parallel()
-	const used, longestWait = 60, 600 * time.Millisecond
+	const used, longestWait = 60, 400 * time.Millisecond
 	for fault, hang := range map[string]func(*trial){
 		"stalled":     func(c *trial) { c.Stall("n2", 10*time.Second) },
 		"powered off": func(c *trial) { c.PowerOff("n2") },

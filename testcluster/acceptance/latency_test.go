@@ -33,7 +33,7 @@ func TestFailoverOnSlowNetwork(t *testing.T) {
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{10 * time.Millisecond, 80 * time.Millisecond, 150 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {
-			run(t, 3, testcluster.Options{Deadline: time.Second}, func(c *trial) {
+			run(t, 3, testcluster.Options{}, func(c *trial) {
 				const used, interval = 60, 100 * time.Millisecond
 				keys := c.spendOn(daily, c.keysOf(daily, 200, "n3"), used)
 				c.Delay(roundTrip/2, 0)
@@ -70,7 +70,7 @@ func TestRoundTripOverDeadline(t *testing.T) {
 	slow(t)
 	const setting = "cluster.deadline"
 	var log logBuffer
-	run(t, 10, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
+	run(t, 10, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Delay(40*time.Millisecond, 0)
 		c.requireFirstCalls(c.logins(10*time.Second), "at a round trip of 80 ms")
 		c.require(log.contains(setting), "the log names %s: %t", setting, log.contains(setting))

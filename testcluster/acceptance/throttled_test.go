@@ -158,7 +158,8 @@ func TestThrottledPastTheDeadlineHoldsNoSlot(t *testing.T) {
 		held := make(map[string]int)
 		for i, key := range c.keys(61) {
 			held[key] = 0
-			if g, _ := c.Nodes()[i%3].Grant(c.t.Context(), policy.Request{Policy: workers.Name, Key: key}); g.Decision.Allowed {
+			r := policy.Request{Policy: workers.Name, Key: key, OnUnreachable: new(policy.Deny)}
+			if g, _ := c.Nodes()[i%3].Grant(c.t.Context(), r); g.Decision.Allowed {
 				held[key] = 1
 			}
 			time.Sleep(7 * time.Millisecond)

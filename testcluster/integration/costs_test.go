@@ -58,7 +58,7 @@ func TestNamedCostsAgainstAModel(t *testing.T) {
 		{Name: "three", Limits: []limiter.Limit{yearly("e", limiter.FixedWindow, 300, limiter.Bytes)}},
 	}
 	names, capacities := []string{"a", "b", "c", "d", "e"}, []int64{40, 300, 300, 300, 300}
-	testcluster.RunWith(t, 3, testcluster.Options{Policies: all, Disks: true, Deadline: patient}, func(t *testing.T, c *testcluster.Cluster) {
+	testcluster.RunWith(t, 3, testcluster.Options{Policies: all, Disks: true}, func(t *testing.T, c *testcluster.Cluster) {
 		random := rand.New(rand.NewPCG(18, 1))
 		node := func() *murmurate.Node { return c.Nodes()[random.IntN(3)].Node }
 		// draw returns costs for some limits, and what each limit then costs.

@@ -25,12 +25,9 @@ var monthly = policy.Policy{Name: "plan", Limits: []limiter.Limit{{
 	Align: limiter.AlignCalendar, Calendar: limiter.Month, Durable: true,
 }}}
 
-// patient is a deadline for machines that are busy with other things.
-const patient = murmurate.MaxDeadline
-
 // runs of a node that keeps the counters of plan begin where the last ended.
 func runs(t *testing.T, plan policy.Policy) (run func(steps func(n *murmurate.Node))) {
-	o := murmurate.Options{Alone: true, DataDir: t.TempDir(), Policies: policies(t, plan), Deadline: patient}
+	o := murmurate.Options{Alone: true, DataDir: t.TempDir(), Policies: policies(t, plan)}
 	return func(steps func(n *murmurate.Node)) {
 		node, err := murmurate.Start(t.Context(), o)
 		if err != nil {
@@ -186,7 +183,7 @@ func TestDurableLimitThatNobodyCounts(t *testing.T) {
 	owner := start(t, murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 	client := start(t, murmurate.Options{
 		Name: "client", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", Role: cluster.RoleClient,
-		Join: []string{owner.GossipAddr().String()}, Policies: policies(t, monthly, rated, kept, forgetful), Deadline: patient,
+		Join: []string{owner.GossipAddr().String()}, Policies: policies(t, monthly, rated, kept, forgetful),
 	})
 	eventually(t, "the client to reach the owner", func() bool { return client.Readiness().Ready })
 	local := policy.Local

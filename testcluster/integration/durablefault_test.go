@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
@@ -41,7 +40,7 @@ func diskRules(count int64) []policy.Policy {
 
 // ownerAndClient starts a node on dir, and one that forwards every call to it.
 func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmurate.Node) {
-	o := murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", DataDir: dir, Policies: policies(t, diskRules(count)...), Deadline: 2 * time.Second}
+	o := murmurate.Options{Name: "owner", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", DataDir: dir, Policies: policies(t, diskRules(count)...)}
 	owner = start(t, o)
 	o.Name, o.DataDir, o.Role, o.Join = "client", "", cluster.RoleClient, []string{owner.GossipAddr().String()}
 	client = start(t, o)

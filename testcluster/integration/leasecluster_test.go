@@ -282,7 +282,10 @@ func TestLeasesOfTheFailureModes(t *testing.T) {
 func TestLostAnswerLeavesNoSlot(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
-	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+	p := atOnce("api", 1)
+	p.OnUnreachable = policy.Deny
+	o := testcluster.Options{Policies: []policy.Policy{p}, Deadline: 50 * time.Millisecond}
+	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {
 		n, owner := c.Node("n2"), c.Node("n1")
 		key := keyOf(t, n.Node, "api", "n1")
 		c.Slow("n1", 100*time.Millisecond) // longer than a check may take, and no reason to call the session down
@@ -296,7 +299,7 @@ func TestLostAnswerLeavesNoSlot(t *testing.T) {
 		if got := free(t, owner.Node, "api", key); got != 1 {
 			t.Errorf("%d free", got)
 		}
-	}, func() policy.Policy { p := atOnce("api", 1); p.OnUnreachable = policy.Deny; return p }())
+	})
 }
 
 // A request that one of its policies denies occupies no slot of another, also

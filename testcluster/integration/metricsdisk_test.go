@@ -5,7 +5,6 @@ package integration
 import (
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/diskfault"
@@ -14,7 +13,7 @@ import (
 func TestMetricsOfAFailingDisk(t *testing.T) {
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
-		node, m := startObserved(t, murmurate.Options{DataDir: t.TempDir(), Deadline: 10 * time.Second, Policies: policies(t, diskRules(10)...)})
+		node, m := startObserved(t, murmurate.Options{DataDir: t.TempDir(), Policies: policies(t, diskRules(10)...)})
 		scrape(t, m).want(t, samples{"disk_failing": 0, "disk_errors_total": 0})
 
 		diskfault.Set(func(diskfault.Op) syscall.Errno { return syscall.ENOSPC })
@@ -35,7 +34,7 @@ func TestMetricsOfAFailingDisk(t *testing.T) {
 
 func TestMetricsOfAnotherIdentityKey(t *testing.T) {
 	t.Parallel()
-	o := murmurate.Options{DataDir: t.TempDir(), Deadline: 10 * time.Second, Policies: policies(t, diskRules(10)...)}
+	o := murmurate.Options{DataDir: t.TempDir(), Policies: policies(t, diskRules(10)...)}
 	node, _ := startObserved(t, o)
 	if _, err := node.Allow(t.Context(), "plan", "k"); err != nil {
 		t.Fatal(err)

@@ -17,8 +17,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// nodes starts a cluster on free loopback ports. Its deadline is long, so
-// that a busy machine does not turn slowness into shares. Without a set the
+// nodes starts a cluster on free loopback ports. Without a set the
 // policy "default" is 100 from the first call on, whatever the time of day.
 func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Options)) []*murmurate.Node {
 	t.Helper()
@@ -32,7 +31,7 @@ func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Op
 	for i := range size {
 		o := murmurate.Options{
 			Name: fmt.Sprintf("n%d", i+1), Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0",
-			Join: seed, Policies: set, Deadline: 5 * time.Second,
+			Join: seed, Policies: set,
 		}
 		for _, f := range change {
 			f(&o)
@@ -192,7 +191,7 @@ func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 	}
 	joining := start(t, murmurate.Options{
 		Name: "n3", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0",
-		Join: []string{running[0].GossipAddr().String()}, Deadline: 5 * time.Second, Policies: running[0].Policies(),
+		Join: []string{running[0].GossipAddr().String()}, Policies: running[0].Policies(),
 	})
 	admitted := make(map[string]int)
 	for ready := false; !ready; {

@@ -289,7 +289,7 @@ func TestOverridesOverLoopback(t *testing.T) {
 		for i, name := range names {
 			o := murmurate.Options{
 				Name: name, Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", Secret: "a secret of the test that is long enough",
-				Policies: set, Deadline: 5 * time.Second, DataDir: dirs[name],
+				Policies: set, DataDir: dirs[name],
 			}
 			if i > 0 {
 				o.Join = []string{nodes[0].GossipAddr().String()}

@@ -36,7 +36,7 @@ func TestMembershipChangesOnRealTime(t *testing.T) {
 		{Name: "conserved", Limits: []limiter.Limit{window}, OnCut: policy.Conserve},
 		{Name: "durable", Limits: []limiter.Limit{onDisk}},
 	}
-	c := testcluster.New(t, testcluster.Options{Policies: all, Disks: true, Deadline: 2 * time.Second})
+	c := testcluster.New(t, testcluster.Options{Policies: all, Disks: true})
 	for range 3 {
 		c.Start(c.FreshName(), testcluster.NodeOptions{})
 	}

@@ -14,6 +14,8 @@ import (
 // longestWait bounds a check if no deadline is set.
 const longestWait = 800 * time.Millisecond
 
+func (r *run) deadline() time.Duration { return cmp.Or(r.cluster.Deadline, longestWait) }
+
 // answers is I10: every check returns within the deadline, with a decision
 // that says what it is worth.
 type answers struct {
@@ -25,7 +27,7 @@ func (i *answers) decided(c *call) error {
 	if c.void || errors.Is(c.err, policy.ErrInput) {
 		return nil
 	}
-	deadline := cmp.Or(i.run.cluster.Deadline, longestWait)
+	deadline := i.run.deadline()
 	if took := c.ended.Sub(c.begun); took > deadline {
 		return fmt.Errorf("I10: a check of %q through %s took %v, longer than the deadline of %v", c.request.Key, c.via.name, took, deadline)
 	}

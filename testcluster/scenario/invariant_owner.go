@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/murmurate/murmurate/cluster"
 )
@@ -69,8 +70,10 @@ type forwardedOnce struct {
 }
 
 // maxAsked is how often one call may be redirected. The router asks once, follows three
-// redirects at once, and then pauses for 8 ms and for sixths of the default deadline.
-const maxAsked = 1 + 3 + 1 + 6
+// redirects at once, and then pauses for 8 ms and for sixths of the deadline, 10 ms at most.
+func (i *forwardedOnce) maxAsked() int {
+	return 1 + 3 + 1 + max(6, int(i.run.deadline()/(10*time.Millisecond)))
+}
 
 func (i *forwardedOnce) looked() error {
 	for _, name := range i.run.names {
@@ -84,7 +87,7 @@ func (i *forwardedOnce) looked() error {
 		if ends > m.calls {
 			return fmt.Errorf("I4: %s was asked %d times, and sent calls to others that came to %d ends", name, m.calls, ends)
 		}
-		if redirected := m.heard.total(cluster.ForwardRedirected); redirected > maxAsked*m.calls {
+		if redirected := m.heard.total(cluster.ForwardRedirected); redirected > i.maxAsked()*m.calls {
 			return fmt.Errorf("I4: %s was asked %d times, and was redirected %d times", name, m.calls, redirected)
 		}
 	}

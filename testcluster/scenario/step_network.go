@@ -64,7 +64,7 @@ func (s *setDelay) run(r *run) (answer, error) {
 	return nil, r.disturb(func() {
 		r.nodes.Delay(s.base, s.jitter)
 		// A call goes there and back, perhaps by way of a redirect.
-		r.health.late = 8*(s.base+s.jitter) > r.cluster.Deadline
+		r.health.late = 8*(s.base+s.jitter) > r.deadline()
 	})
 }
 
