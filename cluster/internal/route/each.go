@@ -150,7 +150,7 @@ func (e *each) send(w *way) {
 	now := clock.Now().Mono
 	for i, j := range w.jobs {
 		q := &w.questions[i]
-		if j.Err = r.forwarded(e.ctx, w.to, j.Err); j.Err == nil {
+		if j.Err = r.forwarded(w.to, j.Err); j.Err == nil {
 			r.learn(q, now, j.Err)
 			continue
 		}

@@ -201,21 +201,19 @@ func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *l
 	v := r.view()
 	switch {
 	case to == "":
-		r.observe(ForwardUnreachable)
 		return r.export(&base.UnreachableError{Err: base.ErrNoOwner})
 	case to == v.Self:
 		return r.own(deadline, call, results)
 	case !v.Reaches(to) && !v.Awaits(to):
-		r.observe(ForwardUnreachable)
 		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
-	return r.forwarded(ctx, to, err)
+	return r.forwarded(to, err)
 }
 
 // forwarded tells what became of a call to a member, and returns the router's error for
 // the session's.
-func (r *Router) forwarded(ctx context.Context, to string, err error) error {
+func (r *Router) forwarded(to string, err error) error {
 	switch {
 	case err == nil:
 		r.observe(ForwardOK)
@@ -223,13 +221,7 @@ func (r *Router) forwarded(ctx context.Context, to string, err error) error {
 		r.observe(ForwardRedirected)
 	case errors.Is(err, limiter.ErrFull):
 		r.observe(ForwardFull)
-	case errors.Is(err, latecall.ErrSilent): // which is not an outcome yet
-		return r.export(&base.UnreachableError{Member: to, Err: err})
-	case ctx.Err() != nil:
-		r.observe(ForwardCancelled)
-		return r.export(&base.UnreachableError{Member: to, Err: err})
-	default:
-		r.observe(ForwardUnreachable)
+	default: // follow reports this if no later attempt succeeds
 		return r.export(&base.UnreachableError{Member: to, Err: err})
 	}
 	return err

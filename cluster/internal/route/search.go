@@ -49,12 +49,22 @@ func (r *Router) follow(ctx context.Context, deadline time.Time, began limiter.I
 		err = r.export(&base.UnreachableError{Member: s.lateAt, Err: s.late})
 	}
 	if err != nil {
-		if errors.Is(err, latecall.ErrSilent) {
-			r.observe(ForwardUnreachable)
-		}
+		s.observeFailure(err)
 		r.failed(ctx, deadline, j.Call, err)
 	}
 	return err
+}
+
+// observeFailure reports a forward that got no answer, once for all its attempts.
+func (s *search) observeFailure(err error) {
+	_, redirected := errors.AsType[*base.ElsewhereError](err)
+	switch {
+	case redirected, errors.Is(err, limiter.ErrFull), s.to == s.router.view().Self: // answered, or not forwarded
+	case s.ctx.Err() != nil:
+		s.router.observe(ForwardCancelled)
+	default:
+		s.router.observe(ForwardUnreachable)
+	}
 }
 
 func (s *search) run(err error) error {
@@ -196,6 +206,8 @@ func (r *Router) undoLate(member string, late *latecall.Error, call *limiter.Cal
 		default:
 			return
 		}
-		_ = r.ask(context.Background(), time.Now().Add(latecall.Wait), member, call, late.Results) // or it lapses
+		if peer := r.view().Sessions[member]; peer != nil {
+			_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, late.Results) // or it lapses
+		}
 	}()
 }
