@@ -26,7 +26,7 @@ var (
 func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 	t.Helper()
 	t.Parallel()
-	for name, stops := range map[string][]time.Duration{"one": {0, 80, 0}, "all": {60, 80, 70}} {
+	for name, stops := range map[string][]int{"one": {0, 80, 0}, "all": {60, 80, 70}} {
 		t.Run(name, func(t *testing.T) {
 			if name == "one" {
 				fulltest.Only(t)
@@ -34,7 +34,7 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 			o := testcluster.Options{Policies: []policy.Policy{login, workers, perMinute, conserved, plan}, Disks: true, Deadline: deadline}
 			run(t, 3, o, func(c *trial) {
 				for i, ms := range stops {
-					c.Throttle(fmt.Sprint("n", i+1), ms*time.Millisecond, 100*time.Millisecond)
+					c.Throttle(fmt.Sprint("n", i+1), time.Duration(ms)*time.Millisecond, 100*time.Millisecond)
 					time.Sleep(37 * time.Millisecond)
 				}
 				test(c)

@@ -64,7 +64,7 @@ func (i *balance) begun(c *call) {
 	}
 }
 
-func (i *balance) decided(c *call) error { //nolint:unparam // as invariant has it
+func (i *balance) decided(c *call) error {
 	for _, a := range i.of(c) {
 		a.open--
 		switch {
