@@ -232,7 +232,7 @@ func (g *gate) answer(w http.ResponseWriter, v *visit, next http.Handler, d *pol
 	switch {
 	case !d.Allowed:
 		g.deny(w, r, d, limits)
-	case !d.Source.Whole() && d.Source != limiter.SourceNone && r.Context().Err() != nil:
+	case !d.Source.Whole() && d.Source != limiter.SourceNone && hasEnded(r.Context()):
 		// To leave, or to bring too little time, must not open the limiter.
 		g.unserved(d)
 		g.refuse(w, r, newProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
