@@ -135,7 +135,9 @@ func TestMetricsOfASplit(t *testing.T) {
 }
 
 func TestMetricsOfASlowPeer(t *testing.T) {
-	runMonitored(t, 2, withPolicies(apiOf(90)), func(t *testing.T, c *monitored) {
+	o := withPolicies(apiOf(90))
+	o.Deadline = 50 * time.Millisecond
+	runMonitored(t, 2, o, func(t *testing.T, c *monitored) {
 		n1, own, foreign := c.Node("n1"), c.keyAt("n1", "api"), c.keyAt("n2", "api")
 		c.Slow("n2", 40*time.Millisecond)
 		if _, err := n1.Allow(t.Context(), "api", own); err != nil {
