@@ -210,12 +210,9 @@ func (n *Node) standby() *cluster.StandbyOptions {
 	return &cluster.StandbyOptions{Copies: n.tables.Replicas}
 }
 
-// startReconciling charges pending usage to the owners in the background.
+// startReconciling sends pending usage and refunds to the owners in the background.
 func (n *Node) startReconciling() {
-	if n.options.Alone {
-		return
-	}
-	quiet := cluster.NewRouter(cluster.RouterOptions{View: n.members.View, Owner: n.owner, Deadline: n.options.Deadline})
+	quiet := cluster.NewRouter(cluster.RouterOptions{View: n.view, Owner: n.owner, Deadline: n.options.Deadline})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -232,7 +229,7 @@ func (n *Node) startReconciling() {
 
 // awaitReconciled waits, the first time, until no usage is pending.
 func (n *Node) awaitReconciled(ctx context.Context) {
-	if n.reconciled.CompareAndSwap(false, true) {
+	if n.custody != nil && n.reconciled.CompareAndSwap(false, true) {
 		n.custody.Repay(ctx)
 	}
 }

@@ -26,7 +26,8 @@ type Lease = policy.Lease
 // The lease is nil exactly if the request was not admitted. The errors are
 // Check's, and a policy.ErrInput if no policy that applies has a concurrency
 // limit. If an owner is out of reach the failure mode decides: local gives a
-// slot of this node's share, allow a lease that occupies nothing.
+// slot of this node's share, allow a lease that occupies nothing. If ctx is
+// cancelled, a request with an ID is denied, and what owners charged is undone.
 //
 // With r.Receipt the other limits are charged an estimate, and with r.Peek beside
 // it nothing yet: each must then have one unit. Slots are released, and not

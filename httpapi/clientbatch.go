@@ -109,7 +109,7 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 		}
 	default:
 		reply.Grant, reply.Err = a.node.Grant(ctx, call.Request)
-		if reply.Token != "" && ctx.Err() != nil && call.Request.ID == "" { // the client has gone, and can neither release it nor ask for it again
+		if reply.Token != "" && ctx.Err() != nil && call.Request.ID == "" { // the client has gone; with an ID, Grant undoes the call itself
 			_, _ = a.node.Release(context.WithoutCancel(ctx), reply.Token)
 		}
 	}

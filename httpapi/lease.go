@@ -32,7 +32,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 	case grant.Token == "":
 		a.writeDecision(w, x, &grant.Decision, statusOf(&grant.Decision), nil)
-	case r.Context().Err() != nil && c.ID == "": // the client has gone, and can neither release it nor ask for it again
+	case r.Context().Err() != nil && c.ID == "": // the client has gone; with an ID, Grant undoes the call itself
 		_, _ = a.node.Release(context.WithoutCancel(r.Context()), grant.Token) // the token is sound
 	default:
 		a.writeDecision(w, x, &grant.Decision, http.StatusOK, leaseFields(&grant))

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 
@@ -46,6 +47,20 @@ func (e *Engine) identify(what *asking, r *policy.Request, applied []policy.Appl
 // LeaseID returns the lease that the request's ID stands for. ok is false if it has no ID.
 func (j *Joint) LeaseID() (id limiter.LeaseID, ok bool) {
 	return limiter.LeaseID(j.what.id), j.what.id != limiter.CallID{}
+}
+
+// Abandon reports whether j has an ID and its caller has gone. If so, it undoes what the owners
+// have admitted. To release the lease instead could take the slots from a retry.
+func (e *Engine) Abandon(ctx context.Context, j *Joint) bool {
+	if j.what.id == (limiter.CallID{}) || !cancelled(ctx) {
+		return false
+	}
+	for i := range j.Asks {
+		if a := &j.Asks[i]; a.Err == nil && a.Results[0].Source != limiter.SourceShare {
+			e.options.Share.Undo(a.Call, a.Results, j.began)
+		}
+	}
+	return true
 }
 
 // checkReuse empties d and returns an input error if d denies because its ID belongs to a

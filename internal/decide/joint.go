@@ -22,7 +22,8 @@ type Joint struct {
 	decisions []policy.Decision // in the order of the policies
 	Counted   []int             // policies that there are asks about
 	Asks      []cluster.Ask
-	parts     []*scratch // of the asks
+	parts     []*scratch      // of the asks
+	began     limiter.Instant // set for an acquisition with an ID
 }
 
 // partOf returns the call of the i-th policy, or nil if that policy counts nothing.
@@ -134,8 +135,11 @@ func (e *Engine) PrepareAcquire(ctx context.Context, r *policy.Request, applied 
 		return nil, err
 	}
 	what := asking{op: limiter.Acquire, patient: waiting, free: slotsOnly, draft: draft, deadline: deadline}
-	if r.ID != "" {
-		e.identify(&what, r, applied)
+	if r.ID == "" {
+		return e.prepareJoint(what, r, applied), nil
 	}
-	return e.prepareJoint(what, r, applied), nil
+	e.identify(&what, r, applied)
+	j := e.prepareJoint(what, r, applied)
+	j.began = e.options.Clock.Now()
+	return j, nil
 }

@@ -61,6 +61,10 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (
 		ask.Call.Lease, ask.Call.TTL = h.id, ttl
 	}
 	d, err := k.engine.DecideJoint(ctx, &own, applied, j)
+	if d.Allowed && k.engine.Abandon(ctx, j) {
+		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: decide.FailClosedRetry}
+		d, err = policy.Decision{Policy: d.Policy, Result: denial}, ctx.Err()
+	}
 	k.engine.ObserveCheck(ctx, began, err)
 	k.divide(h, applied, j, d.Allowed)
 	if !d.Allowed {
