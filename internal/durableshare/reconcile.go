@@ -36,8 +36,8 @@ type entry struct {
 	// number is set before the Confirm is first sent, and cleared when it is answered.
 	// The costs must not change meanwhile.
 	number limiter.HoldID
-	// receipt is set if id is a receipt's.
-	receipt            bool
+	// receipt is set if id is a receipt's, and named if it is a call ID to send to the owner.
+	receipt, named     bool
 	settled, confirmed bool
 	// held is set while the call may still be undone, and separate if the entry must not be
 	// merged afterwards. Neither is stored.
@@ -76,6 +76,9 @@ func (e *entry) call(until int64) *limiter.Call {
 	call := &limiter.Call{Op: limiter.Confirm, Purpose: limiter.ForReconcile, Subject: e.id.subject}
 	if e.receipt {
 		call.Receipt = e.id.id
+	}
+	if e.named {
+		call.ID = limiter.CallID(e.id.id)
 	}
 	if e.confirmed {
 		call.Op = limiter.Settle

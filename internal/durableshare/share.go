@@ -26,10 +26,7 @@ const (
 	diskTimeout = 800 * time.Millisecond
 )
 
-var (
-	errFull      = errors.New("the share of durable limits is full")
-	errOtherCost = errors.New("the call's ID is pending with another cost")
-)
+var errFull = errors.New("the share of durable limits is full")
 
 // Options configures a Share. Every field is required.
 type Options struct {
@@ -98,7 +95,7 @@ func (s *Share) Do(ctx context.Context, call *limiter.Call, results []limiter.Re
 		err = s.sync(ctx)
 	}
 	if repeated && call.Op == limiter.Take {
-		rest.admit()
+		rest.repeat(true)
 		return err
 	}
 	if err == nil && durable.admitted() {
@@ -144,17 +141,14 @@ func (s *Share) bestCopy(ctx context.Context, p *part) []limiter.Result {
 }
 
 // decide fills p's results. If charge is set and all limits admit the call, it charges the
-// share and adds a held entry. A repeat of a pending call is admitted without a charge.
+// share and adds a held entry. A repeat of a pending call is admitted without a charge,
+// or denied if it has another cost.
 func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) (charged bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	charges := s.evaluate(p, left)
 	if e := s.pending[id]; e != nil && p.call.Op != limiter.Peek {
-		if !slices.EqualFunc(e.charges, charges, sameCost) {
-			return false, errOtherCost
-		}
-		p.admit()
-		p.results[0].Repeated = true
+		p.repeat(slices.EqualFunc(e.charges, charges, sameCost))
 		return false, nil
 	}
 	if !charge || !p.admitted() {
@@ -168,7 +162,7 @@ func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) 
 			return false, err // it can be neither stored nor sent
 		}
 	}
-	e := &entry{id: id, receipt: p.call.Receipt != limiter.ReceiptID{}, held: true, charges: charges}
+	e := &entry{id: id, receipt: p.call.Receipt != limiter.ReceiptID{}, named: p.named, held: true, charges: charges}
 	e.separate = e.receipt || p.call.ID != limiter.CallID{}
 	for i := range charges {
 		s.spend(id.subject, &charges[i], charges[i].cost)
@@ -328,6 +322,8 @@ func idOf(call *limiter.Call) entryID {
 type part struct {
 	call    limiter.Call
 	results []limiter.Result
+	// named is set if the owner can recognize a repeat of the whole call by this part's Confirm.
+	named bool
 }
 
 // split separates the durable limits of call from the rest. The durable part gets a receipt
@@ -345,6 +341,9 @@ func split(call *limiter.Call) (durable, rest *part) {
 		}
 		p.call.Charges, p.results = append(p.call.Charges, c), append(p.results, limiter.Result{})
 	}
+	oneCost := !slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost != call.Charges[0].Cost })
+	durable.named = call.ID != limiter.CallID{} && call.Receipt == limiter.ReceiptID{} && call.Lease == limiter.LeaseID{} &&
+		(oneCost || len(rest.results) == 0)
 	return durable, rest
 }
 
@@ -368,6 +367,17 @@ func (p *part) admit() {
 	for i := range p.results {
 		r := &p.results[i]
 		r.Allowed, r.Cooling, r.RetryAfter = true, false, 0
+	}
+}
+
+// repeat answers a call whose ID is pending, as a table does; see [limiter.CallID].
+func (p *part) repeat(matches bool) {
+	p.admit()
+	for i := range p.results {
+		r := &p.results[i]
+		if r.Repeated = true; !matches {
+			r.Allowed, r.RetryAfter = false, limiter.Never
+		}
 	}
 }
 

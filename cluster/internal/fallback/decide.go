@@ -30,7 +30,7 @@ func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, 
 	if err := s.decide(call, results, f, left); err != nil {
 		return err
 	}
-	s.record(call, results)
+	s.record(call, results, true)
 	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
 		s.pending.recordSlots(call)
 	}

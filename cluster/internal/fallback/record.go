@@ -8,28 +8,35 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// record adds what call has charged to the share.
-func (l *ledger) record(call *limiter.Call, results []limiter.Result) {
+// record adds what call has charged to the share. withSlots says that the owner is to take
+// over the call's slots; see recordSlots.
+func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
 	switch {
 	case call.Op == limiter.Reset:
 		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
 	case call.Op == limiter.Settle || base.Charged(call, results):
-		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.charge(a, call, now) })
+		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.charge(a, call, now, withSlots) })
 	}
 }
 
 // charge adds the units of an admitted call or a settlement to a. The caller holds mu.
-func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant) {
+func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
 	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
 	if call.Op == limiter.Settle {
 		e.op, e.charged = limiter.Settle, call.Charged
+	}
+	if acquiresWithID(call) {
+		e.op, e.lease, e.ttl = limiter.Occupy, call.Lease, call.TTL
 	}
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		b := l.amountOf(c, c.Cost-e.charged, now.Wall)
 		switch {
 		case c.Limit.Algorithm == limiter.Concurrency:
-			continue
+			if !withSlots || e.op != limiter.Occupy {
+				continue
+			}
+			b.ends = now.Wall + int64(call.TTL)
 		case b.units > 0:
 			b.ends = now.Wall + int64(lifeOf(c.Limit, b.units, now, a.backlog(&b)))
 		case e.op == limiter.Settle:
@@ -52,17 +59,28 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant) {
 	}
 }
 
+// acquiresWithID reports whether call's slots and units must reach the owner in one entry,
+// so that the owner skips both if it knows the ID from a retry.
+func acquiresWithID(call *limiter.Call) bool {
+	return call.ID != limiter.CallID{} && (call.Op == limiter.Acquire || call.Op == limiter.Occupy)
+}
+
 // recordSlots records how an admitted call changes the slots that the owner has yet to hear of.
 // Their holders will renew them with the owner.
 func (l *ledger) recordSlots(call *limiter.Call) {
-	if !call.Op.OfLease() {
+	if !call.Op.OfLease() || acquiresWithID(call) {
 		return
 	}
 	l.edit(call.Subject, func(a *account, now limiter.Instant) {
 		pending := a.size() > 0
-		a.entries = slices.DeleteFunc(a.entries, func(e entry) bool {
-			return e.op == limiter.Occupy && (e.lease == call.Lease || e.amounts[0].ends <= now.Wall)
-		})
+		for i := range a.entries {
+			if e := &a.entries[i]; e.op == limiter.Occupy {
+				e.amounts = slices.DeleteFunc(e.amounts, func(b amount) bool {
+					return b.limit.Algorithm == limiter.Concurrency && (e.lease == call.Lease || b.ends <= now.Wall)
+				})
+			}
+		}
+		a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return len(e.amounts) == 0 })
 		if call.Op == limiter.Release || call.Op == limiter.Renew && !pending {
 			return
 		}

@@ -67,7 +67,7 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
 		return err
 	}
-	s.record(call, results)
+	s.record(call, results, false)
 	return nil
 }
 
@@ -103,10 +103,10 @@ var ErrConserved = errors.New("a conserved limit cannot be decided without its c
 
 // record marks results as those of a share, and adds what call has charged to the
 // pending usage.
-func (s *Share) record(call *limiter.Call, results []limiter.Result) {
+func (s *Share) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
 	markShare(results)
 	s.noteUse(call.Op)
-	s.pending.record(call, results)
+	s.pending.record(call, results, withSlots)
 }
 
 func markShare(results []limiter.Result) {
