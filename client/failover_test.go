@@ -18,6 +18,7 @@ import (
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/internal/fulltest"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func TestCheckThatMayBeChargedIsNotRepeated(t *testing.T) {
@@ -74,6 +75,35 @@ func TestCheckThatMayBeChargedIsNotRepeated(t *testing.T) {
 				t.Errorf("two checks were charged %d times", n)
 			}
 		})
+	}
+}
+
+func TestCallWithIDIsRepeatedAndChargedOnce(t *testing.T) {
+	t.Parallel()
+	node, api := startNode(t, policy.Policy{Name: "api", Limits: hourly(100)}, policy.Policy{Name: "jobs", Limits: slots(1, time.Hour)})
+	losingFirstReply := func(o client.Options) *client.Client {
+		var lost atomic.Bool
+		proxy := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == batchPath && lost.CompareAndSwap(false, true) {
+				api.ServeHTTP(httptest.NewRecorder(), r)
+				panic(http.ErrAbortHandler)
+			}
+			api.ServeHTTP(w, r)
+		})
+		return connect(t, o, serve(t, proxy), serve(t, proxy))
+	}
+	for key, id := range map[string]string{"own ID": "order-1", "RetryChecks": ""} {
+		d, err := losingFirstReply(client.Options{RetryChecks: id == ""}).Check(t.Context(), policy.Request{Policy: "api", Key: key, ID: id})
+		if n := used(t, node, "api", key); err != nil || !d.Allowed || !d.Repeated || n != 1 {
+			t.Errorf("%s: charged %d times: %+v, %v", key, n, d, err)
+		}
+	}
+	lease, d, err := losingFirstReply(client.Options{}).Acquire(t.Context(), policy.Request{Policy: "jobs", Key: "k"})
+	if err != nil || lease == nil || !d.Repeated {
+		t.Fatalf("Acquire: %+v, %v", d, err)
+	}
+	if err := lease.Release(t.Context()); err != nil || used(t, node, "jobs", "k") != 0 {
+		t.Errorf("the slot is not free after Release: %v", err)
 	}
 }
 

@@ -153,6 +153,31 @@ test('client', async (t) => {
     assert.equal(await used('reused'), 2);
   });
 
+  /** Returns a client whose first call takes effect but gets no reply. */
+  const losingFirstReply = async (t, options) => {
+    let replies = 0;
+    const dropFirst = (response, _, text) => (replies++ === 0 ? response.destroy() : response.end(text));
+    return connect(t, await times(2, () => proxy(t, node, dropFirst)), options);
+  };
+
+  for (const [key, options, id] of [
+    ['its own id', {}, 'order-1'],
+    ['retryChecks', { retryChecks: true }, undefined],
+  ]) {
+    await t.test(`repeats a check with ${key}, which counts once`, async (t) => {
+      const { allowed, repeated } = await (await losingFirstReply(t, options)).check({ policy, key, id });
+      assert.deepEqual([allowed, repeated, await used(key)], [true, true, 1]);
+    });
+  }
+
+  await t.test('repeats an acquisition, and gets the only slot', async (t) => {
+    const job = { policy: 'jobs', key: 'retried' };
+    const { lease, repeated } = await (await losingFirstReply(t)).acquire(job);
+    assert.equal(repeated, true);
+    assert.equal(await client.release(lease), true);
+    assert.equal((await client.acquire(job)).allowed, true);
+  });
+
   await t.test('repeats a settlement, which counts once', async (t) => {
     const { receipt } = await client.check({ policy, key: 'twice', receipt: true });
     let replies = 0;
