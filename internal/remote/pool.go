@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -92,36 +93,75 @@ func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
 	deadline := time.Now().Add(p.options.Timeout)
 	ctx, cancel := context.WithDeadlineCause(ctx, deadline, errTimeout)
 	defer cancel()
-	var failure Error
-	var tried []*endpoint
 	for {
-		e, spares := p.pick(tried)
-		if e == nil && len(tried) == 0 {
-			if failure.Err = p.awaitRecovery(ctx); failure.Err == nil {
-				continue
+		response, failure := p.try(ctx, deadline, r, nil)
+		if response != nil {
+			return response, nil
+		}
+		if failure.Err == nil { // every endpoint is hung
+			failure.Err = p.awaitRecovery(ctx)
+		}
+		if failure.Err != nil {
+			return nil, new(failure)
+		}
+	}
+}
+
+// try sends r to the best endpoint that was not tried, and then to others as far as that is safe.
+// It returns neither a response nor a cause if there is no such endpoint.
+func (p *Pool) try(ctx context.Context, deadline time.Time, r *Request, tried []*endpoint) (*Response, Error) {
+	e, spares := p.pick(tried)
+	if e == nil {
+		return nil, Error{}
+	}
+	var patience time.Duration
+	if spares > 0 { // leave time for two more attempts at most
+		patience = time.Until(deadline) / time.Duration(1+min(spares, 2))
+	}
+	var (
+		result   attempt
+		response *Response
+		later    Error
+		hedged   bool
+	)
+	if r.Idempotent && patience > 0 {
+		// The endpoint may only be waiting for a slow owner, so its attempt goes on beside the next.
+		both, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		done := make(chan struct{})
+		timer := time.AfterFunc(patience, func() {
+			defer close(done)
+			if response, later = p.try(both, deadline, r, append(slices.Clip(tried), e)); response != nil {
+				cancel(errTimeout)
 			}
-		}
-		if e == nil {
-			return nil, &failure
-		}
-		var patience time.Duration
-		if spares > 0 { // leave time for two more attempts at most
-			patience = time.Until(deadline) / time.Duration(1+min(spares, 2))
-		}
-		result := e.send(ctx, r, patience)
+		})
+		result = e.send(both, r, 0)
 		p.finish(ctx, e, &result)
-		if result.err == nil {
-			result.response.Resent = failure.Uncertain
-			return result.response, nil
+		if hedged = !timer.Stop(); hedged {
+			if result.err == nil {
+				cancel(nil)
+			}
+			<-done
 		}
-		failure.Err, failure.Uncertain = result.err, failure.Uncertain || result.uncertain
-		if result.response != nil {
-			failure.Response = result.response
-		}
-		if failure.Uncertain && !r.Idempotent || ctx.Err() != nil {
-			return nil, &failure
-		}
-		tried = append(tried, e)
+	} else {
+		result = e.send(ctx, r, patience)
+		p.finish(ctx, e, &result)
+	}
+	if result.err == nil {
+		result.response.Resent = hedged
+		return result.response, Error{}
+	}
+	if !hedged && (r.Idempotent || !result.uncertain) && ctx.Err() == nil {
+		response, later = p.try(ctx, deadline, r, append(slices.Clip(tried), e))
+	}
+	if response != nil {
+		response.Resent = response.Resent || result.uncertain
+		return response, Error{}
+	}
+	return nil, Error{
+		Uncertain: result.uncertain || later.Uncertain,
+		Response:  cmp.Or(later.Response, result.response),
+		Err:       cmp.Or(later.Err, result.err),
 	}
 }
 

@@ -55,8 +55,7 @@ type attempt struct {
 	closing   bool // the response had Connection: close
 }
 
-// send makes one attempt. patience, if not 0, bounds the time to connect, and the whole attempt
-// if r is idempotent.
+// send makes one attempt. patience, if not 0, bounds the time to connect.
 //
 // net/http sends a POST or DELETE again only if no byte of it was written, which is safe.
 func (e *endpoint) send(ctx context.Context, r *Request, patience time.Duration) attempt {
@@ -66,7 +65,7 @@ func (e *endpoint) send(ctx context.Context, r *Request, patience time.Duration)
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer time.AfterFunc(patience, func() {
-			if r.Idempotent || progress.conn.Load() == nil {
+			if progress.conn.Load() == nil {
 				cancel(errTimeout)
 			}
 		}).Stop()

@@ -30,38 +30,49 @@ export class Transport {
     const deadline = performance.now() + this.#timeoutMs;
     const endpoints = this.#inOrder();
     const failures: string[] = [];
-    let maybeApplied = false;
-    for (const [tried, endpoint] of endpoints.entries()) {
-      const leftMs = tried === 0 ? this.#timeoutMs : deadline - performance.now();
-      if (leftMs <= 0) break;
-      // An address that drops packets must leave time for the next one.
-      const connectMs = tried === endpoints.length - 1 ? leftMs : leftMs / 2;
-      let idempotent = route.idempotent;
+    /** The attempts that have been sent, or may have been, and have not certainly failed. */
+    let open = 0;
+    let idempotent = route.idempotent;
+
+    const attempt = async (endpoint: Endpoint, connectMs: number, totalMs: number): Promise<{ result: T } | undefined> => {
+      open++;
       try {
-        let reply = await endpoint.send({
-          path: route.path,
-          body,
-          connectMs,
-          totalMs: idempotent ? connectMs : leftMs,
-        });
+        let reply = await endpoint.send({ path: route.path, body, connectMs, totalMs });
         if (withoutIds && refusesIds(reply)) {
-          if (maybeApplied) throw new UnavailableError(`${endpoint.origin}: too old to recognize a repeated call`, true);
+          if (open > 1) throw new UnavailableError(`${endpoint.origin}: too old to recognize a repeated call`, true);
           idempotent = false;
-          const totalMs = deadline - performance.now();
-          reply = await endpoint.send({ path: route.path, body: withoutIds(), connectMs: totalMs, totalMs });
+          const leftMs = deadline - performance.now();
+          reply = await endpoint.send({ path: route.path, body: withoutIds(), connectMs: leftMs, totalMs: leftMs });
         }
         const result = interpret(route, reply, endpoint.origin);
         endpoint.markHealthy();
-        return result;
+        return { result };
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
         endpoint.markFailed();
         failures.push(error.message);
-        maybeApplied ||= error.maybeApplied;
-        if (maybeApplied && !idempotent) break;
+        if (!error.maybeApplied) open--;
+        return undefined;
       }
-    }
-    throw new UnavailableError(`no answer from Murmurate: ${failures.join('; ')}`, maybeApplied);
+    };
+
+    const tryFrom = async (index: number): Promise<{ result: T } | undefined> => {
+      const endpoint = endpoints[index];
+      const leftMs = index === 0 ? this.#timeoutMs : deadline - performance.now();
+      if (!endpoint || leftMs <= 0 || (open > 0 && !idempotent)) return undefined;
+      if (index === endpoints.length - 1) return attempt(endpoint, leftMs, leftMs);
+      // An address that drops packets must leave time for the next one.
+      const first = attempt(endpoint, leftMs / 2, leftMs);
+      if (!idempotent || (await settlesWithin(first, leftMs / 2))) return (await first) ?? tryFrom(index + 1);
+      // The node may only be waiting for a slow owner, so its attempt goes on beside the next.
+      endpoint.markFailed();
+      const rest = tryFrom(index + 1);
+      return Promise.race([first.then((answer) => answer ?? rest), rest.then((answer) => answer ?? first)]);
+    };
+
+    const answer = await tryFrom(0);
+    if (answer) return answer.result;
+    throw new UnavailableError(`no answer from Murmurate: ${failures.join('; ')}`, open > 0);
   }
 
   close(): void {
@@ -76,6 +87,17 @@ export class Transport {
     const turn = this.#turn++;
     return [...rotate(healthy, turn), ...rotate(failed, turn)];
   }
+}
+
+function settlesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms, false);
+    const settled = (): void => {
+      clearTimeout(timer);
+      resolve(true);
+    };
+    promise.then(settled, settled);
+  });
 }
 
 function rotate<T>(items: T[], by: number): T[] {
