@@ -132,6 +132,7 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 			admits[j] = m.free(i) > 0
 		}
 	case limiter.Peek, limiter.Settle, limiter.Update: // which slots have no part in
+	case limiter.Refund: // which the model does not generate
 	case limiter.Reset:
 		m.seats = slices.DeleteFunc(m.seats, func(s seat) bool { return slices.Contains(on, s.limit) })
 		for j, i := range on {
