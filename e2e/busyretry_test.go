@@ -24,6 +24,11 @@ const retryPolicies = `policies:
 func TestBusyRetriesWithID(t *testing.T) {
 	busy(t)
 	t.Parallel()
+	t.Run("during the pause", func(t *testing.T) { retryAtAnotherNode(t, false) })
+	t.Run("after the pause", func(t *testing.T) { retryAtAnotherNode(t, true) })
+}
+
+func retryAtAnotherNode(t *testing.T, afterPause bool) {
 	c := newTrial(t, trialOptions{size: 3, disks: true, config: retryPolicies})
 	paused, other := c.nodes[0], c.nodes[1]
 	type caller struct{ policy, key, path, body, lease string }
@@ -46,6 +51,15 @@ func TestBusyRetriesWithID(t *testing.T) {
 				_ = resp.Body.Close()
 				t.Errorf("the paused node answered %s", resp.Status)
 			}
+		})
+	}
+	running.Wait()
+	if afterPause {
+		paused.signal(syscall.SIGCONT)
+		time.Sleep(time.Second)
+	}
+	for _, u := range all {
+		running.Go(func() {
 			a, err := send(other.http, u.path, u.body)
 			if u.lease = a.Lease; !a.Allowed {
 				t.Errorf("the retry of %s was not admitted: %+v, %v", u.body, a, err)
