@@ -227,8 +227,8 @@ func (n *Node) startCalls(connect cluster.Connect) {
 // returns an error. Without Options.DataDir it reserves at most 5 s for that.
 //
 // With Options.DataDir, Close saves the counters that no other node has taken, and the
-// next Start restores them. It reserves the last third of the time for that, of which
-// giving up the vote may take half. If time runs out or the disk fails, Close returns an
+// next Start restores them. It reserves the last third of the time for that, but giving up
+// the vote comes first. If time runs out or the disk fails, Close returns an
 // error, and counters that are not durable may be lost. So do not pass a context that a
 // signal has already cancelled.
 func (n *Node) Close(ctx context.Context) error { return n.close(ctx, ctx, n.reservesFor(ctx)) }
@@ -246,7 +246,7 @@ func (n *Node) reservesFor(ctx context.Context) reserves {
 	third := max(time.Until(deadline), 0) / 3
 	switch {
 	case n.options.DataDir != "":
-		return reserves{handoff: third, vote: third / 2, rest: third}
+		return reserves{handoff: third, vote: third / 10, rest: third}
 	case n.members != nil:
 		return reserves{handoff: min(third, resignWithin)}
 	}

@@ -213,6 +213,8 @@ func (n *Node) Drain(ctx context.Context) error {
 		return nil
 	}
 	n.awaitReconciled(ctx)
-	announced := n.members.Drain(ctx)
-	return cmp.Or(n.custody.Drain(ctx), announced) // which starts the handoff even if ctx has ended
+	// Telling the members can take a second, which the handoff should not lose.
+	announced := make(chan error, 1)
+	go func() { announced <- n.members.Drain(ctx) }()
+	return cmp.Or(n.custody.Drain(ctx), <-announced)
 }

@@ -47,7 +47,7 @@ func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
 		var closing sync.WaitGroup
 		for _, n := range leaving {
 			closing.Go(func() {
-				ctx, cancel := context.WithTimeout(t.Context(), 240*time.Millisecond)
+				ctx, cancel := context.WithTimeout(t.Context(), 75*time.Millisecond)
 				defer cancel()
 				if err := n.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("closing %s: %v, want it to run out of time", n.Name(), err)

@@ -89,19 +89,24 @@ func (d *Driver) cutOff() bool { return d.now()-reconnectWait >= d.authority().C
 // Resign gives up this node's vote if Drain has not, so that the others keep their majority
 // when it exits. They treat it as down. Resign returns once they have agreed on that.
 func (d *Driver) Resign(ctx context.Context) error {
-	var giveUpAt ownership.Time
+	began, patience := d.now(), reconnectWait
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/4) // a node that is cut off has counters to save
+	}
 	d.update(func() {
 		if d.needed() {
 			d.reportUnfinished()
 			d.post(ownership.Resign{Spent: d.spentEscrow()})
-			giveUpAt = d.now() + stallWait
 		}
 	})
 	err := d.awaitOutcome(ctx, func() (bool, error) {
-		if !d.needed() || d.cutOff() { // a majority elsewhere removes this node by itself
+		switch {
+		case !d.needed():
 			return true, nil
+		case d.cutOff(), d.authority().CutOffAt() <= began && d.now() >= began+patience:
+			return true, nil // a majority elsewhere removes this node by itself
 		}
-		return d.now() >= giveUpAt, errStillVoter
+		return d.now() >= began+stallWait, errStillVoter
 	})
 	if err != nil {
 		d.log.Warn("exiting before the other members have removed this node's vote; if they have lost their majority, restart this node or evict it with --force")

@@ -1,9 +1,6 @@
 package ownership
 
-import (
-	"math/bits"
-	"slices"
-)
+import "math/bits"
 
 // Fraction is a part of a limit, from 0 to Whole.
 type Fraction uint32
@@ -50,8 +47,15 @@ func (g *group) settled() bool {
 // caughtUp reports whether a returning member has nothing left that owners lack.
 func (g *group) caughtUp() bool {
 	m := g.config.voter(g.self.Process)
-	return m != nil && m.reserved() && g.settled() &&
-		!slices.ContainsFunc(g.partitions, func(p partition) bool { return p.stray != nil })
+	if m == nil || !m.reserved() || !g.settled() {
+		return false
+	}
+	for i := range g.partitions { // by index, because this runs at every step and a partition is large
+		if g.partitions[i].stray != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func (g *group) restartEscrow(old *Config) {
