@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
@@ -29,9 +30,14 @@ type search struct {
 	began    limiter.Instant
 	// to is the member that was asked last, and decider the one that the Locator named last.
 	to, decider string
-	// late is the attempt that has no reply yet, or nil. lateAt is the member that has it.
-	late   *latecall.Error
-	lateAt string
+	// late are the attempts that have no reply yet, oldest first. A member has at most one.
+	late []attempt
+}
+
+// attempt is a call that a member has not answered.
+type attempt struct {
+	member string
+	*latecall.Error
 }
 
 // follow has j decided, given the error of the attempt at the member to. It follows redirects,
@@ -42,11 +48,13 @@ func (r *Router) follow(ctx context.Context, deadline time.Time, began limiter.I
 	}
 	s := search{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
 	err := s.run(j.Err)
-	if s.late != nil && (err != nil || !s.replaces()) {
-		r.undoLate(s.lateAt, s.late, j.Call, began)
+	for _, a := range s.late {
+		if err != nil || !s.replaces() {
+			r.undoLate(a, j.Call, began)
+		}
 	}
-	if s.late != nil && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
-		err = r.export(&base.UnreachableError{Member: s.lateAt, Err: s.late})
+	if len(s.late) > 0 && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
+		err = r.export(&base.UnreachableError{Member: s.late[0].member, Err: s.late[0].Error})
 	}
 	if err != nil {
 		s.observeFailure(err)
@@ -84,11 +92,16 @@ func (s *search) run(err error) error {
 			}
 			return err
 		}
-		if s.late != nil && (next == s.lateAt || isClosed(s.late.Done)) {
-			s.to, err = s.lateAt, s.lateAnswer()
+		i := slices.IndexFunc(s.late, func(a attempt) bool { return isClosed(a.Done) })
+		if i < 0 {
+			i = s.lateAt(next)
+		}
+		if i >= 0 {
+			s.to = s.late[i].member
+			err = s.lateAnswer(i)
 			continue
 		}
-		if call.Op == limiter.Hold && s.late != nil { // the first hold may have been replicated
+		if call.Op == limiter.Hold && len(s.late) > 0 { // the first hold may have been replicated
 			call.Hold = randid.New[limiter.HoldID]()
 		}
 		s.to, err = next, r.ask(s.ctx, s.deadline, next, call, s.job.Results)
@@ -104,11 +117,8 @@ func (s *search) next(err error) string {
 	switch {
 	case redirected && elsewhere.Holder != "":
 		return elsewhere.Holder
-	case unanswered && late != s.late:
-		if s.late != nil {
-			r.undoLate(s.lateAt, s.late, s.job.Call, s.began)
-		}
-		s.late, s.lateAt = late, s.to
+	case unanswered && s.lateAt(s.to) < 0:
+		s.late = append(s.late, attempt{s.to, late})
 	case !redirected && !unanswered && !errors.Is(err, base.ErrNotSent) && !errors.Is(err, base.ErrNoSession):
 		return "" // the failure is final, or the call may have been charged
 	}
@@ -131,8 +141,8 @@ func (s *search) pause(next string, asked int) bool {
 	}
 	if next == s.to || asked > eagerRedirects {
 		var replied chan struct{}
-		if s.late != nil {
-			replied = s.late.Done
+		if len(s.late) > 0 {
+			replied = s.late[0].Done
 		}
 		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, maxPause, time.Until(s.deadline)))
 		defer pause.Stop()
@@ -145,11 +155,17 @@ func (s *search) pause(next string, asked int) bool {
 	return s.ctx.Err() == nil && time.Now().Before(s.deadline)
 }
 
-// lateAnswer returns the outcome of the unanswered attempt so far.
-func (s *search) lateAnswer() error {
-	var err error = s.late
-	if late := s.late; isClosed(late.Done) {
-		switch s.late = nil; {
+// lateAt returns the index of a member's unanswered attempt, or -1.
+func (s *search) lateAt(member string) int {
+	return slices.IndexFunc(s.late, func(a attempt) bool { return a.member == member })
+}
+
+// lateAnswer returns the outcome of an unanswered attempt so far, and forgets one that has ended.
+func (s *search) lateAnswer(i int) error {
+	late := s.late[i]
+	var err error = late.Error
+	if isClosed(late.Done) {
+		switch s.late = slices.Delete(s.late, i, i+1); {
 		case late.Results != nil:
 			copy(s.job.Results, late.Results)
 			s.router.observe(ForwardOK)
@@ -160,7 +176,7 @@ func (s *search) lateAnswer() error {
 			err = late.Cause
 		}
 	}
-	return s.router.export(&base.UnreachableError{Member: s.lateAt, Err: err})
+	return s.router.export(&base.UnreachableError{Member: late.member, Err: err})
 }
 
 // replaces reports whether the decision stands for the unanswered attempt too, so that a charge
@@ -186,9 +202,9 @@ func isClosed(done chan struct{}) bool {
 	}
 }
 
-// undoLate takes back whatever member charges, holds or lends for call, once its reply arrives.
+// undoLate takes back whatever an attempt at call charges, holds or borrows, once its reply arrives.
 // The wait ends with the connection at the latest.
-func (r *Router) undoLate(member string, late *latecall.Error, call *limiter.Call, asked limiter.Instant) {
+func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instant) {
 	if r.share == nil || call.Purpose != limiter.ForCheck {
 		return
 	}
@@ -206,7 +222,7 @@ func (r *Router) undoLate(member string, late *latecall.Error, call *limiter.Cal
 		default:
 			return
 		}
-		if peer := r.view().Sessions[member]; peer != nil {
+		if peer := r.view().Sessions[late.member]; peer != nil {
 			_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, late.Results) // or it lapses
 		}
 	}()
