@@ -38,6 +38,9 @@ func anyFile(r *rapid.T) []byte {
 	var policies []any
 	for i := range rapid.IntRange(0, 3).Draw(r, "policies") {
 		p := some(r, "policy", anyPolicy)
+		if p["on_unreachable"] == "share" && p["on_cut"] == "conserve" { // which contradict each other
+			delete(p, "on_cut")
+		}
 		p["name"] = fmt.Sprintf("policy-%d.a_b", i)
 		p["limits"] = []any{anyLimit(r, "one"), anyLimit(r, "other"), anySlots(r)}
 		if rapid.Bool().Draw(r, "tiers") {
