@@ -166,29 +166,36 @@ func TestCountersAreOnDiskBeforeTheAnswer(t *testing.T) {
 	}
 }
 
-// Many at once: nothing that was acknowledged is missing, and the disk is
-// waited for far less often than there are calls.
+// Calls that arrive while the disk is busy share the next write, and nothing that was
+// acknowledged is missing.
 func TestCountersShareTheWaitForTheDisk(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
 	const workers, calls, count = 32, 50, 1000
 	var used [4]atomic.Int64
-	var work sync.WaitGroup
-	for w := range workers {
-		work.Go(func() {
-			for range calls {
+	for range calls {
+		var asked, work sync.WaitGroup
+		asked.Add(workers)
+		j.mu.Lock() // as during a slow transaction
+		for w := range workers {
+			work.Go(func() {
 				n := uint64(w % len(used))
 				u := used[n].Add(1)
-				mustKeep(t, c.Keep(idOf(n), limiter.Window{Used: u, End: far}, count))
+				kept := c.Keep(idOf(n), limiter.Window{Used: u, End: far}, count)
+				asked.Done()
+				mustKeep(t, kept)
 				if disk := onDisk(t, j, idOf(n)); disk.mark < u {
 					t.Errorf("%d was acknowledged and %d is on disk", u, disk.mark)
 				}
-			}
-		})
+			})
+		}
+		asked.Wait()
+		j.mu.Unlock()
+		work.Wait()
 	}
-	work.Wait()
 	stats := c.Stats()
-	if all := int64(workers * calls); stats.Syncs == 0 || stats.Syncs > all/4 || stats.Failures != 0 {
+	// One write may have begun before the other calls arrived.
+	if all := int64(workers * calls); stats.Syncs == 0 || stats.Syncs > 2*calls || stats.Failures != 0 {
 		t.Errorf("%+v for %d calls", stats, all)
 	}
 	closeCounters(t, j, c)
