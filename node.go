@@ -222,13 +222,13 @@ func (n *Node) startCalls(connect cluster.Connect) {
 // what the first one did. Whoever still checks is told ErrClosed, so a server
 // ends before its node: Drain, then the server's Shutdown, then Close.
 //
-// If the handoff has not finished after two thirds of the time until ctx's deadline, the
-// node gives up its vote all the same, so that the others keep their majority, and Close
-// returns an error. Without Options.DataDir it reserves at most 5 s for that.
+// If the handoff does not finish in time, the node gives up its vote all the same, so that
+// the others keep their majority, and Close returns an error. It reserves a third of the
+// time until ctx's deadline for that, and at most 5 s.
 //
 // With Options.DataDir, Close saves the counters that no other node has taken, and the
-// next Start restores them. It reserves the last third of the time for that, but giving up
-// the vote comes first. If time runs out or the disk fails, Close returns an
+// next Start restores them. It reserves the last sixth of the time for that, and has more
+// unless its peers are slow. If time runs out or the disk fails, Close returns an
 // error, and counters that are not durable may be lost. So do not pass a context that a
 // signal has already cancelled.
 func (n *Node) Close(ctx context.Context) error { return n.close(ctx, ctx, n.reservesFor(ctx)) }
@@ -246,7 +246,7 @@ func (n *Node) reservesFor(ctx context.Context) reserves {
 	third := max(time.Until(deadline), 0) / 3
 	switch {
 	case n.options.DataDir != "":
-		return reserves{handoff: third, vote: third / 10, rest: third}
+		return reserves{handoff: third/2 + min(third, resignWithin), vote: third / 2, rest: third / 2}
 	case n.members != nil:
 		return reserves{handoff: min(third, resignWithin)}
 	}

@@ -71,12 +71,17 @@ func (m *Membership) retire(to base.State) bool {
 func (m *Membership) tell(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leaveStep)
 	defer cancel()
+	deadline, _ := ctx.Deadline()
+	patience := time.Until(deadline)
+	if patience <= 0 { // Close would wait for the announcement
+		return
+	}
 	told := make(chan struct{})
 	started := m.start(func() {
 		defer close(told)
 		var telling sync.WaitGroup
 		telling.Go(func() { m.spread(ctx) })
-		telling.Go(func() { m.announce(leaveStep) })
+		telling.Go(func() { m.announce(patience) })
 		telling.Wait()
 	})
 	if !started {
