@@ -136,7 +136,7 @@ func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, kn
 	peers, err := transport.Listen(transport.ServerOptions{
 		Listener:  listener,
 		Self:      self,
-		Handler:   peering.Handler{Owner: n.owner},
+		Handler:   peering.Handler{Owner: n.owner, Table: n.tables.Owned},
 		Prefetch:  n.owner.Prefetch,
 		Parcels:   n.calls.Intercept(n.custody),
 		Placement: known,

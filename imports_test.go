@@ -73,7 +73,7 @@ internal/tracing                 < limiter policy
 internal/tracing/tracingtest     <
 internal/datadir                 < limiter ring cluster journal internal/codec
 internal/tables                  < limiter ring cluster internal/resources
-internal/peering                 < limiter transport cluster
+internal/peering                 < limiter ring transport cluster internal/latecall
 internal/policydigest            < policy
 internal/overrideindex           < limiter policy cluster
 internal/topkeys                 < limiter

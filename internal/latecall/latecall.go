@@ -3,6 +3,7 @@ package latecall
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -40,3 +41,13 @@ func (e *Error) Error() string { return e.Cause.Error() }
 
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
+
+// Clone copies a call whose memory is about to be reused.
+func Clone(call *limiter.Call) *limiter.Call {
+	clone := *call
+	clone.Charges, clone.Counter = slices.Clone(call.Charges), slices.Clone(call.Counter)
+	for i := range clone.Charges {
+		clone.Charges[i].Limit = new(*call.Charges[i].Limit)
+	}
+	return &clone
+}

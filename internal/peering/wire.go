@@ -4,52 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
-
-// replyShare is the part of a forwarded call's time, a fifth, that the owner does
-// not spend waiting for its disk. A charge made at the very end of that time
-// would be answered after the asking node has refused the request.
-const replyShare = 5
-
-// Handler answers forwarded calls.
-type Handler struct{ Owner *cluster.Owner }
-
-// Handle implements transport.Handler.
-func (h Handler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
-	kept, err := h.Owner.Do(call, results)
-	verdict := verdictOf(err)
-	if kept != nil {
-		durable := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
-		verdict.Later = func(within time.Duration) transport.Verdict {
-			if durable {
-				within -= within / replyShare
-			}
-			return verdictOf(kept(within))
-		}
-	}
-	return verdict
-}
-
-func verdictOf(err error) transport.Verdict {
-	elsewhere, is := errors.AsType[*cluster.ElsewhereError](err)
-	switch {
-	case err == nil:
-		return transport.Verdict{Code: transport.CodeOK}
-	case is:
-		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}
-	case errors.Is(err, limiter.ErrFull):
-		return transport.Verdict{Code: transport.CodeFull}
-	case errors.Is(err, cluster.ErrNotKept):
-		return transport.Verdict{Code: transport.CodeNotKept}
-	}
-	return transport.Verdict{Code: transport.CodeInvalid}
-}
 
 // session makes a transport.Client a cluster.Peer.
 type session struct{ client *transport.Client }

@@ -41,13 +41,3 @@ func Durable(call *limiter.Call) bool {
 func HasSlots(call *limiter.Call) bool {
 	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
 }
-
-// CloneCall copies a call whose memory is about to be reused.
-func CloneCall(call *limiter.Call) *limiter.Call {
-	clone := *call
-	clone.Charges, clone.Counter = slices.Clone(call.Charges), slices.Clone(call.Counter)
-	for i := range clone.Charges {
-		clone.Charges[i].Limit = new(*call.Charges[i].Limit)
-	}
-	return &clone
-}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -59,7 +60,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	case decided:
 		return all(s.lower(), o.confirmRest(call, results)), nil
 	}
-	s.call = base.CloneCall(call)
+	s.call = latecall.Clone(call)
 	turn := make(chan struct{})
 	l.last[call.Subject] = turn
 	var once struct {

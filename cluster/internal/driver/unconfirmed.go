@@ -5,6 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/internal/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -30,7 +31,7 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 		}
 	}
 	write, _, _ := d.authority().Header(scope, p, class)
-	charge, at := base.CloneCall(call), o.clock.Now()
+	charge, at := latecall.Clone(call), o.clock.Now()
 	return func(within time.Duration) error {
 		err := confirmed(within)
 		if err == nil {

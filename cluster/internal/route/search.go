@@ -208,7 +208,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 	if r.share == nil || call.Purpose != limiter.ForCheck {
 		return
 	}
-	call = base.CloneCall(call)
+	call = latecall.Clone(call)
 	go func() {
 		if <-late.Done; late.Results == nil {
 			return
