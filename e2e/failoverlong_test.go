@@ -20,7 +20,7 @@ type failover struct {
 // when another node decides its keys. It fails only if none does.
 func TestLongFailover(t *testing.T) {
 	long(t)
-	const rounds = 5
+	const rounds = 15 // the phase of the heartbeats moves a round by up to 50 ms
 	results := make(map[string][]failover)
 	for fault, signal := range map[string]syscall.Signal{"hung": syscall.SIGSTOP, "killed": syscall.SIGKILL} {
 		for range rounds {

@@ -251,11 +251,12 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 // that is conserved or takes slots. Its marks cover only the durable ones. It does the same
 // for a call with an ID, which must survive a failover whenever its count does.
 func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
-	d, p := o.driver, ring.Partition(call.Subject.Point())
-	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !c.Limit.Durable })
-	if d == nil || !charged(call, results) || call.ID == (limiter.CallID{}) && (!mixed || !needsConfirmation(call)) {
+	d, volatile := o.driver, func(c limiter.Charge) bool { return !c.Limit.Durable }
+	needed := call.ID != limiter.CallID{} || needsConfirmation(call) && slices.ContainsFunc(call.Charges, volatile)
+	if d == nil || !needed || !charged(call, results) {
 		return nil
 	}
+	p := ring.Partition(call.Subject.Point())
 	d.update(func() { kept = o.confirmCharge(ownership.Primary, p, ownership.Durable, call, results) })
 	return kept
 }

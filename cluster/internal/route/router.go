@@ -192,8 +192,10 @@ func (r *Router) seek(ctx context.Context, deadline time.Time, now limiter.Insta
 	if r.slow(now.Mono) {
 		defer r.hedge(ctx, deadline, call)()
 	}
-	j := limiter.Job{Call: call, Results: results, Err: r.ask(ctx, deadline, to, call, results)}
-	return r.follow(ctx, deadline, now, to, &j)
+	if err := r.ask(ctx, deadline, to, call, results); err != nil {
+		return r.follow(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err})
+	}
+	return nil
 }
 
 // ask has call decided by one member, or by nobody if its id is empty.
