@@ -26,7 +26,7 @@ const (
 // Handler answers forwarded calls.
 type Handler struct {
 	Owner *cluster.Owner
-	// Table is the Owner's.
+	// Table holds the Owner's counters.
 	Table *limiter.Table
 }
 
@@ -52,8 +52,8 @@ func (h Handler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 		h.Table.Has(ring.Partition(call.Subject.Point()))
 }
 
-// hold repeats a check that awaits the lease. Leases lapse when round trips are long, which is
-// when the sender has no time for a second one.
+// hold retries a check until the ownership lease is renewed. Leases lapse when round trips are
+// long, and then the sender has no time to send the check again.
 func (h Handler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
 	began, verdict := time.Now(), transport.Verdict{Code: transport.CodeElsewhere}
 	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, maxHold) {
