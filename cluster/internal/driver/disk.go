@@ -58,6 +58,7 @@ type disk struct {
 	state    ownership.State // the machine's latest
 	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
+	copies   []ownership.Copy // the saver's buffer
 	// dropping counts, by partition, the removals of a header that are not on disk yet.
 	dropping [ring.Partitions]int32
 }
@@ -122,7 +123,7 @@ func (d *Driver) acknowledge(ack *ownership.Message) {
 		d.unsaved.acks = append(d.unsaved.acks, ack)
 		d.saveSoon()
 	} else if s := d.streamTo(ack.To); s != nil {
-		d.enqueueMessage(s, ack, nil)
+		s.deferred = append(s.deferred, ack)
 	}
 }
 
@@ -152,7 +153,7 @@ func (d *Driver) saver() {
 
 func (d *Driver) save() (err error) {
 	d.mu.Lock()
-	pending, stored := d.unsaved, storedState{Process: d.self, Disk: ownership.Disk{State: d.state}}
+	pending, stored := d.unsaved, storedState{Process: d.self, Disk: ownership.Disk{State: d.state, Copies: d.copies[:0]}}
 	d.unsaved = pendingSave{}
 	for p := range d.scopes[ownership.Primary].partitions {
 		h := &d.scopes[ownership.Primary].partitions[p]
@@ -163,6 +164,7 @@ func (d *Driver) save() (err error) {
 			stored.Strays = append(stored.Strays, *h.stray)
 		}
 	}
+	d.copies = stored.Copies
 	d.mu.Unlock()
 
 	deadline := time.Now().Add(diskTimeout)
@@ -198,7 +200,7 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 		if err != nil && len(d.o.Journal.In(p)) > 0 {
 			d.unsaved.acks = append(d.unsaved.acks, ack)
 		} else if s := d.streamTo(ack.To); s != nil {
-			d.enqueueMessage(s, ack, nil)
+			s.deferred = append(s.deferred, ack)
 		}
 	}
 	if err == nil {

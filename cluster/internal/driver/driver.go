@@ -74,6 +74,8 @@ type Driver struct {
 	reconcile uint64
 	// escrowHeld is when the last hold on the escrow lapses.
 	escrowHeld ownership.Time
+	// congested is what the machine was last told.
+	congested ownership.Congested
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
@@ -200,7 +202,9 @@ func (d *Driver) update(change func()) bool {
 	for _, s := range d.streams {
 		d.breakIfFull(s)
 	}
-	d.run()
+	for d.run(); d.noteCongestion(); {
+		d.run()
+	}
 	d.syncClock()
 	d.bootstrap()
 	for d.authority(); len(d.events) > 0; d.authority() { // publishing can queue events

@@ -34,6 +34,8 @@ type mesh struct {
 	cut atomic.Bool
 	// tap sees each item as it leaves a node.
 	tap atomic.Pointer[func(from *meshNode, it item)]
+	// handling returns how long a node takes to handle a parcel with that many items.
+	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
 }
 
 type meshNode struct {
@@ -108,14 +110,18 @@ type meshPeer struct {
 }
 
 func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
-	if tap := p.mesh.tap.Load(); tap != nil {
-		items, _ := decodePrefix(parcel, new(header).code)
-		for it := range decodeItems(items) {
+	items, _ := decodePrefix(parcel, new(header).code)
+	count, tap := 0, p.mesh.tap.Load()
+	for it := range decodeItems(items) {
+		if count++; tap != nil {
 			(*tap)(p.from, it)
 		}
 	}
 	if time.Sleep(oneWay); p.mesh.cut.Load() {
 		return nil, errLost
+	}
+	if handling := p.mesh.handling.Load(); handling != nil {
+		time.Sleep((*handling)(p.to, count))
 	}
 	return p.to.Receive(p.name, parcel), nil
 }

@@ -163,6 +163,9 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
+		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
+	}
 	send := func() {
 		if s := d.streamTo(from); s != nil {
 			d.enqueue(s, &confirmItem{it.Number, reply})

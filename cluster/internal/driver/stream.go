@@ -29,9 +29,7 @@ type stream struct {
 	// paused is set after a failure, until the next heartbeat.
 	paused bool
 
-	// snapshots are the messages with a whole copy or stray. They wait until the stream has room.
-	// Their counters are read only then.
-	snapshots []*ownership.Message
+	handoff
 	// waiting are the calls that wait for this replica, by request number.
 	waiting map[uint64]*confirmation
 	// By scope: the latest configuration that the stream has carried, and the one in
@@ -79,7 +77,7 @@ func (s *stream) abandon() {
 		c.answer(false)
 	}
 	clear(s.waiting)
-	s.queue, s.bytes, s.snapshots = nil, 0, nil
+	s.queue, s.bytes, s.handoff = nil, 0, handoff{}
 }
 
 // enqueue appends an item to a stream.
@@ -101,14 +99,12 @@ func (d *Driver) dispatchOrdered(m *ownership.Message) {
 		return
 	}
 	switch m.Body.(type) {
-	case ownership.Snapshot, ownership.Merge:
-		s.snapshots = append(s.snapshots, m)
+	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
+		s.deferred = append(s.deferred, m)
 	case ownership.Ack:
 		d.acknowledge(m)
 	case ownership.Transfer:
-		d.handedOff++
-		d.handoffs.sent++
-		d.enqueueMessage(s, m, d.attachment(m))
+		d.enqueueTransfer(s, m)
 	default:
 		d.enqueueMessage(s, m, nil)
 	}
@@ -122,25 +118,6 @@ func (d *Driver) enqueueMessage(s *stream, m *ownership.Message, attached *paylo
 		s.carried[m.Scope] = m.Version
 	}
 	d.enqueue(s, it)
-}
-
-// enqueueSnapshot reads a partition's counters and queues them, unless their epoch is over.
-func (d *Driver) enqueueSnapshot(s *stream, m *ownership.Message) {
-	if c := d.authority().Config(m.Scope); c != nil && c.Version == m.Version {
-		d.enqueueMessage(s, m, d.attachment(m))
-	}
-}
-
-// expedite queues a partition's snapshot at once, if one is waiting.
-func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
-	s.snapshots = slices.DeleteFunc(s.snapshots, func(m *ownership.Message) bool {
-		p, _ := carriesCounters(m.Body)
-		due := m.Scope == scope && p == partition
-		if due {
-			d.enqueueSnapshot(s, m)
-		}
-		return due
-	})
 }
 
 // breakIfFull gives up on a peer that cannot keep up. The next epoch starts afresh.
@@ -164,11 +141,7 @@ func (d *Driver) pump(s *stream, l *link) {
 	if s.paused {
 		return
 	}
-	for len(s.snapshots) > 0 && s.bytes < windowBytes/2 {
-		m := s.snapshots[0]
-		s.snapshots = s.snapshots[1:]
-		d.enqueueSnapshot(s, m)
-	}
+	d.enqueueBatch(s)
 	size := 0
 	for _, p := range s.queue[:min(len(s.queue), window)] {
 		if size >= windowBytes {
@@ -179,17 +152,20 @@ func (d *Driver) pump(s *stream, l *link) {
 		}
 		p.state = inFlight
 		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, p.items, parcelTimeout, func(accepted bool) {
-			s.settle(p, accepted)
+			s.settle(p, accepted, d.now())
 		})
 	}
 }
 
-func (s *stream) settle(p *parcel, accepted bool) {
+func (s *stream) settle(p *parcel, accepted bool, now ownership.Time) {
 	if !accepted {
 		p.state, s.paused = failed, true
 		return
 	}
 	p.state = acknowledged
+	if took := now - p.queued; s.roundTrip == 0 || took < s.roundTrip {
+		s.roundTrip = max(took, 1)
+	}
 	for len(s.queue) > 0 && s.queue[0].state == acknowledged {
 		s.bytes -= len(s.queue[0].items)
 		s.queue[0], s.queue = nil, s.queue[1:]

@@ -44,6 +44,9 @@ type Reconciled struct{ Serial uint64 }
 // sends it nothing more of the current epochs, and the machine asks for new ones.
 type StreamBroken struct{ Peer ID }
 
+// Congested lists the peers that have yet to handle a [Transfer]. They are sent no further ones.
+type Congested []ID
+
 // Deadline replaces Timing.Deadline.
 type Deadline time.Duration
 
@@ -72,6 +75,7 @@ func (Placed) event()       {}
 func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
+func (Congested) event()    {}
 func (Deadline) event()     {}
 func (Leave) event()        {}
 func (Resign) event()       {}

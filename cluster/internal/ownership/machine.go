@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -46,6 +47,7 @@ type Machine struct {
 	remaining                   []Identity
 	escrow                      escrow
 	members                     Peers
+	congested                   Congested
 	leaving, resigned, departed bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
@@ -96,6 +98,11 @@ func (m *Machine) handle(e Event) {
 		m.eachGroup(func(g *group) { g.meet(e.Live) })
 	case StreamBroken:
 		m.eachGroup(func(g *group) { g.restartStream(e.Peer) })
+	case Congested:
+		relieved := slices.ContainsFunc(m.congested, func(id ID) bool { return !slices.Contains(e, id) })
+		if m.congested = e; relieved {
+			m.eachGroup((*group).replicateAll)
+		}
 	case Bootstrap:
 		m.bootstrap(e)
 	case Placed:

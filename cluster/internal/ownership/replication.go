@@ -143,6 +143,9 @@ func (g *group) transfer(i int) {
 	if target := g.peer(p.target); target == nil || !target.serving || g.transfers == g.transferBatch() {
 		return
 	}
+	if slices.Contains(g.congested, p.target) {
+		return
+	}
 	g.transfers++
 	g.lastTransfer = g.now
 	t := Transfer{Partition: i}
