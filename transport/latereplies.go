@@ -2,6 +2,7 @@ package transport
 
 import (
 	"encoding/binary"
+	"runtime"
 	"sync"
 	"time"
 
@@ -38,7 +39,12 @@ func (c *conn) answerLater(slot uint64, left time.Duration, later Later, results
 		l.mu.Lock()
 		l.due--
 		l.known = append(l.known, reply)
+		first := len(l.known) == 1
 		l.mu.Unlock()
+		if !first {
+			return // the first writes them all
+		}
+		runtime.Gosched() // one write to a disk ends the waits of many calls
 		if err := c.writeLate(); err != nil {
 			_ = c.raw.Close() // which ends the reader
 		}

@@ -25,19 +25,17 @@ type handoff struct {
 	deferred []*ownership.Message
 	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
 	lastBatch, lastTransfer *parcel
-	// roundTrip is the shortest time in which the peer has acknowledged a parcel, or 0.
-	roundTrip time.Duration
 }
 
 // pending reports whether p, which may be nil, has yet to be acknowledged.
 func (p *parcel) pending() bool { return p != nil && p.state != acknowledged }
 
 // enqueueBatch queues the next batch, if it is due.
-func (d *Driver) enqueueBatch(s *stream) {
+func (d *Driver) enqueueBatch(s *stream, l *link) {
 	if s.lastBatch.pending() {
 		return
 	}
-	room := batchMessages * int(1+s.roundTrip/batchRoundTrip)
+	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
 	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
 		m := s.deferred[0]
 		s.deferred = s.deferred[1:]

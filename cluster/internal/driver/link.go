@@ -40,6 +40,8 @@ type link struct {
 	address string
 	// process has answered last. It is zero until one has.
 	process ownership.Process
+	// roundTrip is the shortest time in which the peer has answered, or 0.
+	roundTrip time.Duration
 	// capabilities are those that both ends have.
 	capabilities uint64
 	inCluster    bool // whether the process knows a configuration
@@ -180,7 +182,8 @@ func (d *Driver) send() {
 		switch {
 		case !active:
 		case len(l.unsent) > 0:
-			d.transmit(l, header{}, l.unsent, lease, func(bool) {})
+			items := l.unsent
+			d.transmit(l, header{}, func() []byte { return items }, lease, func(bool) {})
 		case l.process.ID == 0 && !l.greeting:
 			if now == 0 {
 				now = d.now()
@@ -190,7 +193,7 @@ func (d *Driver) send() {
 				d.transmit(l, header{}, nil, parcelTimeout, func(bool) { l.greeting = false })
 			}
 		}
-		l.unsent = l.unsent[:0]
+		l.unsent = nil
 	}
 	for id, s := range d.streams {
 		if l := d.byID[id]; active && l != nil && l.process == s.to {
@@ -202,13 +205,16 @@ func (d *Driver) send() {
 // parcelTimeout bounds the wait for an answer. A broken connection fails a parcel sooner.
 const parcelTimeout = 10 * time.Second
 
-// exchange posts a parcel in the background. done runs under the lock, with the answer or nil.
-func (d *Driver) exchange(peer base.Peer, h header, items []byte, within time.Duration, done func(*answer)) {
+// exchange posts a parcel in the background. items, unless nil, runs there without the lock.
+// done runs under the lock, with the answer or nil.
+func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
 	h.From = d.self
-	parcel := append(encode(nil, h.code), items...)
 	deadline := time.Now().Add(within)
 	d.running.Go(func() {
-		a := new(answer)
+		parcel, a := encode(nil, h.code), new(answer)
+		if items != nil {
+			parcel = append(parcel, items()...)
+		}
 		if reply, err := peer.Post(d.ctx, deadline, parcel); err != nil || !decode(reply, a.code) {
 			a = nil
 		}
@@ -217,10 +223,13 @@ func (d *Driver) exchange(peer base.Peer, h header, items []byte, within time.Du
 }
 
 // transmit is exchange on a link. done is told whether the peer has accepted the parcel.
-func (d *Driver) transmit(l *link, h header, items []byte, within time.Duration, done func(accepted bool)) {
+func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
 	sent := d.now()
 	d.exchange(l.peer, h, items, within, func(a *answer) {
 		if a != nil {
+			if took := max(d.now()-sent, 1); l.roundTrip == 0 || took < l.roundTrip {
+				l.roundTrip = took
+			}
 			d.answered(l, a)
 			d.noteTime(l, sent, &a.Time)
 		} else if d.noteRefusal(l); len(d.dead) != len(d.told.Dead) {

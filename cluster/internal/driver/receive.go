@@ -49,10 +49,11 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 		d.tellPeers()
 		d.probeSoon()
 	}
+	var waiting []storing
 	for it, ok := range decodeItems(items) {
 		if !ok {
 			d.log.Error("ignoring a malformed message of a peer", "member", d.authority().name(from.ID))
-			return
+			break
 		}
 		switch it := it.(type) {
 		case *messageItem:
@@ -62,9 +63,12 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 		case *changesItem:
 			d.receiveChanges(from, it)
 		case *requestItem:
-			d.receiveRequest(from, it)
+			d.receiveRequest(from, it, &waiting)
 		case *confirmItem:
 			d.receiveConfirm(from, it)
 		}
+	}
+	if waiting != nil {
+		d.running.Go(func() { d.confirmStored(from, waiting) })
 	}
 }

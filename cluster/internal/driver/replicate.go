@@ -160,30 +160,42 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 	d.enqueue(s, request)
 }
 
-func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) {
+// storing is a reply that waits for this node's disk.
+type storing struct {
+	confirmItem
+	stored base.Kept
+}
+
+// receiveRequest answers a request, or adds it to waiting.
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem, waiting *[]storing) {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
 	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
 		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
 	}
-	send := func() {
-		if s := d.streamTo(from); s != nil {
-			d.enqueue(s, &confirmItem{it.Number, reply})
-		}
-	}
-	var stored base.Kept
+	r := storing{confirmItem: confirmItem{it.Number, reply}}
 	if apply && it.Mark != nil && it.Scope == ownership.Primary {
-		stored = d.storeMark(it.Partition, it.Mark)
+		r.stored = d.storeMark(it.Partition, it.Mark)
 	}
-	if stored == nil {
-		send()
-		return
+	if r.stored != nil {
+		*waiting = append(*waiting, r)
+	} else if s := d.streamTo(from); s != nil {
+		d.enqueue(s, new(r.confirmItem))
 	}
-	d.running.Go(func() {
-		if stored(diskTimeout) != nil {
-			reply = ownership.Refuse
+}
+
+// confirmStored sends replies together, once their writes have ended.
+func (d *Driver) confirmStored(to ownership.Process, replies []storing) {
+	deadline := time.Now().Add(diskTimeout)
+	for i := range replies {
+		if r := &replies[i]; r.stored(time.Until(deadline)) != nil {
+			r.Reply = ownership.Refuse
 		}
-		d.update(send)
+	}
+	d.update(func() {
+		for i, s := 0, d.streamTo(to); s != nil && i < len(replies); i++ {
+			d.enqueue(s, &replies[i].confirmItem)
+		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"runtime"
 	"slices"
 
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
@@ -41,13 +42,14 @@ type parcel struct {
 	number uint64
 	items  []byte
 	state  parcelState
+	sealed bool           // whether it has left once, so that nothing can be added
 	queued ownership.Time // when its first item was added
 }
 
 type parcelState uint8
 
 const (
-	filling parcelState = iota
+	unsent parcelState = iota
 	inFlight
 	failed
 	acknowledged
@@ -82,7 +84,7 @@ func (s *stream) abandon() {
 
 // enqueue appends an item to a stream.
 func (d *Driver) enqueue(s *stream, it item) {
-	if n := len(s.queue); n == 0 || s.queue[n-1].state != filling || len(s.queue[n-1].items) >= parcelBytes {
+	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= parcelBytes {
 		s.queue = append(s.queue, &parcel{number: s.next, queued: d.now()})
 		s.next++
 	}
@@ -141,7 +143,7 @@ func (d *Driver) pump(s *stream, l *link) {
 	if s.paused {
 		return
 	}
-	d.enqueueBatch(s)
+	d.enqueueBatch(s, l)
 	size := 0
 	for _, p := range s.queue[:min(len(s.queue), window)] {
 		if size >= windowBytes {
@@ -151,21 +153,28 @@ func (d *Driver) pump(s *stream, l *link) {
 			continue
 		}
 		p.state = inFlight
-		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, p.items, parcelTimeout, func(accepted bool) {
-			s.settle(p, accepted, d.now())
+		d.transmit(l, header{To: s.to, Number: p.number, Oldest: s.queue[0].number}, func() []byte { return d.seal(p) }, parcelTimeout, func(accepted bool) {
+			s.settle(p, accepted)
 		})
 	}
 }
 
-func (s *stream) settle(p *parcel, accepted bool, now ownership.Time) {
+// seal returns the items of a parcel that is about to leave. The calls that are ready to run may
+// add theirs first, so under load many share a parcel, and without load none waits.
+func (d *Driver) seal(p *parcel) []byte {
+	runtime.Gosched()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p.sealed = true
+	return p.items
+}
+
+func (s *stream) settle(p *parcel, accepted bool) {
 	if !accepted {
 		p.state, s.paused = failed, true
 		return
 	}
 	p.state = acknowledged
-	if took := now - p.queued; s.roundTrip == 0 || took < s.roundTrip {
-		s.roundTrip = max(took, 1)
-	}
 	for len(s.queue) > 0 && s.queue[0].state == acknowledged {
 		s.bytes -= len(s.queue[0].items)
 		s.queue[0], s.queue = nil, s.queue[1:]
