@@ -1,0 +1,145 @@
+package limiter
+
+// A call record is what a table remembers of a call's ID or receipt, in the form of a counter and
+// its window. So whatever stores and replicates durable counters can keep it too. It has the
+// Subject.Lo of its call, and so the same partition. No table has a slot for one.
+//
+// These values take the place of the algorithm. They are stored, and must not change.
+const (
+	// recordOfID is an idRecord.
+	recordOfID Algorithm = 0x40 + iota
+	// recordOfCharge is an open charge. It has its counter's Tag, and the cost in Used.
+	recordOfCharge
+	// recordOfSettlement has 1 in Used.
+	recordOfSettlement
+)
+
+// IsCallRecord reports whether id comes from [Table.CallRecords], and names no counter.
+func (id CounterID) IsCallRecord() bool {
+	return id.Algorithm >= recordOfID && id.Algorithm <= recordOfSettlement
+}
+
+// IsChargeOf reports whether id is the call record of an open charge of a counter. A reset
+// of the counter makes it void.
+func (id CounterID) IsChargeOf(counter CounterID) bool {
+	return id.Algorithm == recordOfCharge && id.Subject.Lo == counter.Subject.Lo && id.Tag == counter.Tag
+}
+
+func (c *Call) idRecordID() CounterID {
+	return CounterID{Subject: Subject{Hi: c.idKey().hi, Lo: c.Subject.Lo}, Algorithm: recordOfID}
+}
+
+func (c *Call) receiptRecordID(kind Algorithm, tag uint64) CounterID {
+	hi := scramble(scramble(c.Receipt.Hi^c.Subject.Hi) ^ c.Receipt.Lo)
+	return CounterID{Subject: Subject{Hi: hi, Lo: c.Subject.Lo}, Tag: tag, Algorithm: kind}
+}
+
+// An ID needs 66 bits. So the lowest byte of its record's End, which is in ns, has its flags and
+// the top bits of its costs. Used has a leading 1, the other bits of the costs, and the receipt.
+const costBitsInUsed = 28
+
+func (r *idRecord) window(now Instant) Window {
+	lowCosts, highCosts := int64(r.costs%(1<<costBitsInUsed)), int64(r.costs>>costBitsInUsed)
+	return Window{
+		Used: (1<<costBitsInUsed|lowCosts)<<32 | int64(r.receipt),
+		End:  (now.Wall+r.expires-now.Mono)&^0xff | highCosts<<4 | int64(r.flags&^idRepeated),
+	}
+}
+
+func idRecordOf(now Instant, key identity, w Window) idRecord {
+	return idRecord{
+		key: key, expires: now.Mono + min(w.End-now.Wall, idMemory), receipt: uint32(w.Used), flags: uint8(w.End) & 0xf,
+		costs: uint32(uint8(w.End)>>4)<<costBitsInUsed | uint32(w.Used>>32)%(1<<costBitsInUsed),
+	}
+}
+
+// CallRecords returns what a crash must not forget of a decided call with a durable limit: its ID,
+// and what is open or settled of its receipt. The caller stores each record until its End, and
+// deletes one whose Used is 0. While the table's room for IDs is full, new IDs get no record.
+func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
+	s := t.shardOf(call.Subject)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !t.partitions.isOpen(t.partitions.of(call.Subject.Lo)) {
+		return nil
+	}
+	now = t.advance(s, now.clamp())
+	add := func(id CounterID, used, end int64) {
+		records = append(records, WindowCount{ID: id, Window: Window{Used: used, End: end}})
+	}
+	switch known := s.findID(now, call); {
+	case known == nil && call.Op == Refund && call.ID != (CallID{}):
+		add(call.idRecordID(), 0, 0)
+	case known != nil && len(s.ids.records) < maxShardIDs && s.budget.ids.used.Load() < s.budget.ids.most:
+		records = append(records, WindowCount{ID: call.idRecordID(), Window: known.window(now)})
+	}
+	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
+		return records
+	}
+	settled := call.Op == Settle && s.receipts.isSettled(call.Receipt.about(call.Subject))
+	if settled {
+		add(call.receiptRecordID(recordOfSettlement, 0), 1, now.Wall+settledMemory)
+	}
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		if !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
+			continue
+		}
+		counter, id := c.counterOf(call.Subject), call.receiptRecordID(recordOfCharge, c.Tag)
+		if at := s.receipts.indexOf(counter, call.Receipt); at >= 0 {
+			o := &s.receipts.open[counter][at]
+			add(id, min(o.cost, maxSpent), min(now.Wall+o.until-now.Mono, o.then.b))
+		} else if settled {
+			add(id, 0, 0)
+		}
+	}
+	return records
+}
+
+// Recall puts the call records that call needs back into a table that may have lost them. stored
+// returns a record, or the zero Window. Call it right before the call is decided.
+func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
+	var id, settlement Window
+	var charges [MaxCharges]Window
+	if call.ID != (CallID{}) {
+		id = stored(call.idRecordID())
+	}
+	if call.Op == Settle {
+		settlement = stored(call.receiptRecordID(recordOfSettlement, 0))
+		for i := range min(len(call.Charges), MaxCharges) {
+			charges[i] = stored(call.receiptRecordID(recordOfCharge, call.Charges[i].Tag))
+		}
+	}
+
+	s := t.shardOf(call.Subject)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !t.partitions.isOpen(t.partitions.of(call.Subject.Lo)) {
+		return
+	}
+	now = t.advance(s, now.clamp())
+	rest := func(w Window) int64 {
+		if w.Used <= 0 {
+			return 0
+		}
+		return w.End - now.Wall
+	}
+	if rest(id) > 0 && s.ids.find(call.idKey()) == nil { // one that has expired there was refunded
+		s.putID(idRecordOf(now, call.idKey(), id))
+	}
+	if rest(settlement) > 0 {
+		ends := now.Mono + min(rest(settlement), settledMemory)
+		s.mergeReceipts(&parcel{settled: []settledCharge{{call.Receipt.about(call.Subject), call.Subject.Lo, ends}}})
+		return
+	}
+	for i, w := range charges {
+		if rest(w) <= 0 {
+			continue
+		}
+		c := &call.Charges[i]
+		if at := s.find(call.Subject, c); at >= 0 {
+			open := openCharge{id: call.Receipt, until: now.Mono + openFor(ReceiptLife), cost: w.Used, then: s.slots.at(at).state}
+			s.mergeReceipts(&parcel{charges: []counterCharges{{c.counterOf(call.Subject), []openCharge{open}}}})
+		}
+	}
+}
