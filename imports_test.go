@@ -41,7 +41,10 @@ cluster/internal/membership      < ring cluster/internal/base internal/codec int
 cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey internal/latecall
 cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid internal/latecall
 cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
-journal                          < limiter
+journal/internal/wal             <
+journal/internal/boltfile        <
+journal/internal/bolttest        <
+journal                          < limiter journal/internal/wal journal/internal/boltfile
 internal/certexpiry              <
 internal/apitoken                <
 internal/codec                   <
@@ -132,7 +135,9 @@ cluster/internal/ownership < github.com/cespare/xxhash/v2
 cluster/internal/sim < github.com/cespare/xxhash/v2
 cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
 internal/replay < github.com/cespare/xxhash/v2
-journal       < go.etcd.io/bbolt
+journal       < golang.org/x/sys
+journal/internal/wal < github.com/cespare/xxhash/v2
+journal/internal/bolttest < go.etcd.io/bbolt
 .             < github.com/cespare/xxhash/v2
 internal/diskfault < golang.org/x/sys
 internal/accesslog < golang.org/x/text
@@ -271,7 +276,7 @@ func cleanRel(rel string) string {
 }
 
 // An application that embeds a node links memberlist and its dependencies, the ring, the
-// hashes, bbolt and the header encoder. This test fails when that grows.
+// hashes and the header encoder. This test fails when that grows.
 func TestEmbeddingLinksFewModules(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".", "./httpapi").Output()
@@ -281,7 +286,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 	linked := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
 	allowed := strings.Fields(module + `
 		github.com/buraksezer/consistent github.com/cespare/xxhash/v2 github.com/dchest/siphash
-		github.com/dunglas/httpsfv go.etcd.io/bbolt golang.org/x/sys
+		github.com/dunglas/httpsfv golang.org/x/sys
 
 		github.com/hashicorp/memberlist github.com/google/btree github.com/hashicorp/errwrap
 		github.com/hashicorp/go-immutable-radix github.com/hashicorp/go-metrics

@@ -131,6 +131,12 @@ func recordData(t *testing.T) {
 
 func recordDirectory(t *testing.T, dir, name string) {
 	t.Helper()
+	links, _ := filepath.Glob(filepath.Join(dir, "*", "murmurate.db"))
+	for _, link := range links {
+		if _, err := os.Readlink(link); err == nil { // which an archive cannot have
+			must(t, os.Remove(link))
+		}
+	}
 	var buf bytes.Buffer
 	archive := zip.NewWriter(&buf)
 	must(t, archive.AddFS(os.DirFS(dir)))

@@ -166,7 +166,7 @@ func TestDeployDeb(t *testing.T) {
 	o.stop(n)
 
 	o.run("dpkg", "--no-triggers", "--remove", "murmurate")
-	for name, want := range map[string]bool{"/usr/bin/murmurate": false, debWanted: false, debConfig: true, debData + "/murmurate.db": true} {
+	for name, want := range map[string]bool{"/usr/bin/murmurate": false, debWanted: false, debConfig: true, debData + "/murmurate.wal": true} {
 		if o.has(name) != want {
 			t.Errorf("after removal, %s exists: %v", name, !want)
 		}

@@ -50,23 +50,23 @@ func TestQuotaSurvivesABadDisk(t *testing.T) {
 	want(http.StatusOK, 3)
 	kill()
 
-	path := filepath.Join(dir, "murmurate.db")
+	path := filepath.Join(dir, "murmurate.wal", "00000001.base")
 	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	clear(file[:8192])
+	clear(file)
 	if err := os.WriteFile(path, file, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for range 5 {
-		out, err := exec.Command("sh", "-c", `ulimit -f 8; exec "$@"`, "sh", program, "serve", "--config", config,
+		out, err := exec.Command("sh", "-c", `ulimit -f 0; exec "$@"`, "sh", program, "serve", "--config", config,
 			"--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0").CombinedOutput()
-		if err == nil || !strings.Contains(string(out), "the file is unchanged") {
+		if err == nil || !strings.Contains(string(out), "no further record is lost") {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	if files, _ := os.ReadDir(dir); len(files) != 1 {
+	if files, _ := filepath.Glob(filepath.Join(dir, "*", "*.tmp")); len(files) > 0 {
 		t.Errorf("the failed starts left %v", files)
 	}
 

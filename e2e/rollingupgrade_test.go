@@ -23,12 +23,18 @@ const lastRelease = "069f779"
 const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
 
 // TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
-// puts them back. No call may fail, and after each step every counter must have its exact value.
+// goes back to that release on empty directories, since it refuses the migrated ones. No call may
+// fail, and after each step every counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
 	r := newRollout(t, buildCommit(t, lastRelease), true)
 	r.roll(program, r.restart)
-	r.roll(r.old, r.restart)
+	r.roll(r.old, func(n *node) {
+		r.surge(n)
+		s := r.each(n.name)
+		s.name = n.name
+		requireRefusedDirectory(t, s)
+	})
 }
 
 // TestLongRollingUpgrade has the other ways to upgrade from lastRelease; see long/upgrade.

@@ -92,9 +92,8 @@ func TestUpgrade(t *testing.T) {
 			u.checkRestart()
 		})
 	}
-	run("downgrade_after_kill", true, func(u *upgrade) { testDowngrade(u, u.kill) })
+	run("downgrade", true, testDowngrade)
 	if os.Getenv("E2E_LONG") != "" { // see long/upgrade
-		run("downgrade_after_stop", true, func(u *upgrade) { testDowngrade(u, u.stopTogether) })
 		run("late_directory", true, testLateDirectory)
 		run("new_names", true, testNewNames)
 		run("rolling_onto_empty_directory", true, testRollingOntoEmptyDirectory)
@@ -203,21 +202,34 @@ func testRollingWithoutDirectories(u *upgrade) {
 	}
 }
 
-// The old release opens the directories that the new one has written, and the reverse.
-func testDowngrade(u *upgrade, stop func()) {
+// The old release refuses the directories that the new one has migrated, and leaves them intact.
+func testDowngrade(u *upgrade) {
 	u.kill()
 	u.startTogether(program)
 	u.checkData("after the upgrade")
 	u.charge(1)
-	stop()
-	u.unprobed = true // the old release can admit too much while its nodes start
-	u.startTogether(u.old)
-	u.checkData("after the downgrade")
-	u.charge(1)
-	stop()
-	u.unprobed = false
+	u.kill()
+	for _, name := range upgradeNames {
+		s := u.setups[name]
+		s.program = u.old
+		requireRefusedDirectory(u.t, s)
+	}
 	u.startTogether(program)
-	u.checkData("after the second upgrade")
+	u.checkData("after the refused downgrade")
+}
+
+// requireRefusedDirectory starts an earlier release on a migrated directory.
+func requireRefusedDirectory(t *testing.T, s setup) {
+	t.Helper()
+	n := spawn(t, s)
+	select {
+	case <-n.done:
+	case <-n.listening:
+		t.Fatalf("an earlier release has started on a migrated directory: %s", n.said())
+	}
+	if n.end() == 0 || !strings.Contains(n.said(), "murmurate.db") {
+		t.Errorf("an earlier release must fail and name murmurate.db, but said: %s", n.said())
+	}
 }
 
 // What each side logs about the other.

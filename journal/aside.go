@@ -4,11 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -16,8 +12,6 @@ const (
 	// asideMark is between a file's name and when it was set aside.
 	asideMark = ".damaged-"
 	asideTime = "20060102T150405"
-	// keptAsides is how many damaged files stay, the newest.
-	keptAsides = 3
 )
 
 // setAside gives the file at path a second name.
@@ -56,46 +50,4 @@ func linkOrCopy(from, to string) error {
 		return errors.Join(err, os.Remove(to))
 	}
 	return nil
-}
-
-// holdsData reports whether a counter or an override can be recovered from a file.
-func holdsData(path string) bool {
-	whole, _ := read(path) // it is known to be damaged
-	return len(whole[string(counterBucket)])+len(whole[string(Overrides)]) > 0
-}
-
-// removeAsides removes the oldest of the files that were set aside from path. It
-// never removes newest, nor a file with data unless a newer one also has some.
-func removeAsides(path, newest string, log *slog.Logger) {
-	entries, err := os.ReadDir(filepath.Dir(path))
-	if err != nil {
-		log.Warn("cannot list older damaged data files to remove them", "error", err)
-		return
-	}
-	var older []string // by age, as they are by name but for those of one second
-	for _, e := range entries {
-		if other := filepath.Join(filepath.Dir(path), e.Name()); other != newest && isAside(path, other) {
-			older = append(older, other)
-		}
-	}
-	slices.Sort(older)
-	for i, old := range older[:max(0, len(older)-(keptAsides-1))] {
-		if !holdsData(newest) && !slices.ContainsFunc(older[i+1:], holdsData) && holdsData(old) {
-			continue
-		}
-		if err := os.Remove(old); err != nil {
-			log.Warn("an older damaged data file cannot be removed", "file", old, "error", err)
-			continue
-		}
-		log.Info("an older damaged data file was removed", "file", old, "kept", keptAsides)
-	}
-}
-
-// isAside reports whether name is one that setAside gives, and not an operator's
-// own copy.
-func isAside(path, name string) bool {
-	when, ok := strings.CutPrefix(name, path+asideMark)
-	when, _, _ = strings.Cut(when, "-")
-	_, err := time.Parse(asideTime, when)
-	return ok && err == nil
 }

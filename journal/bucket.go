@@ -1,10 +1,6 @@
 package journal
 
-import (
-	"fmt"
-
-	"go.etcd.io/bbolt"
-)
+import "bytes"
 
 // Bucket names the records of one purpose.
 type Bucket string
@@ -20,9 +16,6 @@ const (
 	Share Bucket = "share"
 )
 
-// sums is the bucket with a sum for each other one.
-const sums = "sums"
-
 // Records are those of one bucket.
 type Records struct {
 	journal *Journal
@@ -32,24 +25,15 @@ type Records struct {
 // Bucket returns the records of one purpose.
 func (j *Journal) Bucket(name Bucket) *Records { return &Records{j, name} }
 
-// All returns all records by their keys.
+// All reads all records from the disk, and returns them by their keys.
 func (r *Records) All() (map[string][]byte, error) {
-	r.journal.mu.Lock()
-	defer r.journal.mu.Unlock()
 	all := make(map[string][]byte)
-	err := r.journal.db.View(func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte(r.name))
-		if b == nil {
-			return nil
+	err := r.journal.log.Replay(string(r.name), func(key, value []byte) {
+		if value == nil {
+			delete(all, string(key))
+		} else {
+			all[string(key)] = bytes.Clone(value)
 		}
-		return b.ForEach(func(key, sealed []byte) error {
-			value, ok := unseal(string(r.name), key, sealed)
-			if !ok {
-				return fmt.Errorf("a record of %s has been damaged since the file was opened", r.name)
-			}
-			all[string(key)] = append([]byte{}, value...)
-			return nil
-		})
 	})
 	return all, err
 }
@@ -57,7 +41,7 @@ func (r *Records) All() (map[string][]byte, error) {
 // Put has made records durable when it returns nil: all of them, or none. A
 // nil value takes the record of that key away. Keys are not empty.
 func (r *Records) Put(records map[string][]byte) error {
-	return r.journal.commit(changes{r.name: records})
+	return r.journal.commit(changes{r.name: records}.records)
 }
 
 // PutSoon is like Put, but does not wait. The records are written no later than

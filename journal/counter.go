@@ -2,7 +2,9 @@ package journal
 
 import (
 	"encoding/binary"
+	"iter"
 
+	"github.com/murmurate/murmurate/journal/internal/wal"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -23,38 +25,55 @@ type counter struct {
 
 // counterKey names the record of a counter.
 func counterKey(id limiter.CounterID) string {
-	key := make([]byte, 0, counterKeyBytes)
-	key = binary.BigEndian.AppendUint64(key, id.Subject.Hi)
-	key = binary.BigEndian.AppendUint64(key, id.Subject.Lo)
-	key = binary.BigEndian.AppendUint64(key, id.Tag)
-	return string(append(key, byte(id.Algorithm)))
+	return string(appendCounterKey(make([]byte, 0, counterKeyBytes), id))
 }
 
-// value is nil, which takes the record away, if nothing was counted.
-func (r *counter) value() []byte {
+func appendCounterKey(b []byte, id limiter.CounterID) []byte {
+	b = binary.BigEndian.AppendUint64(b, id.Subject.Hi)
+	b = binary.BigEndian.AppendUint64(b, id.Subject.Lo)
+	b = binary.BigEndian.AppendUint64(b, id.Tag)
+	return append(b, byte(id.Algorithm))
+}
+
+// value is nil, which deletes the record, if nothing was counted.
+func (r *counter) value() []byte { return r.valueIn(make([]byte, counterValueBytes)) }
+
+// valueIn is value in the memory of b.
+func (r *counter) valueIn(b []byte) []byte {
 	if r.mark == 0 {
 		return nil
 	}
-	value := append(make([]byte, 0, counterValueBytes), counterVersion)
-	value = binary.LittleEndian.AppendUint64(value, uint64(r.end))
-	return binary.LittleEndian.AppendUint64(value, uint64(r.mark))
+	b = binary.LittleEndian.AppendUint64(append(b[:0], counterVersion), uint64(r.end))
+	return binary.LittleEndian.AppendUint64(b, uint64(r.mark))
 }
 
-// decodeCounter reads a record. ok is false if it is none, such as one of a
-// later version.
-func decodeCounter(key string, value []byte) (r counter, ok bool) {
-	if len(key) != counterKeyBytes || len(value) != counterValueBytes || value[0] != counterVersion {
-		return counter{}, false
+// counterRecords yields the records of counters. Each is valid until the next.
+func counterRecords(counters []counter) iter.Seq[wal.Record] {
+	return func(yield func(wal.Record) bool) {
+		bucket, key, value := []byte(counterBucket), make([]byte, 0, counterKeyBytes), make([]byte, counterValueBytes)
+		for i := range counters {
+			r := &counters[i]
+			if !yield(wal.Record{Bucket: bucket, Key: appendCounterKey(key, r.id), Value: r.valueIn(value)}) {
+				return
+			}
+		}
 	}
-	k := []byte(key)
-	r = counter{
-		id: limiter.CounterID{
-			Subject:   limiter.Subject{Hi: binary.BigEndian.Uint64(k), Lo: binary.BigEndian.Uint64(k[8:])},
-			Tag:       binary.BigEndian.Uint64(k[16:]),
-			Algorithm: limiter.Algorithm(k[24]),
-		},
-		end:  int64(binary.LittleEndian.Uint64(value[1:])),
-		mark: int64(binary.LittleEndian.Uint64(value[9:])),
+}
+
+// decodeCounter reads a record. ok is false if it is none, such as a deletion or one of a
+// later version. The ID is set whenever the key is valid.
+func decodeCounter(key, value []byte) (r counter, ok bool) {
+	if len(key) != counterKeyBytes {
+		return r, false
 	}
+	r.id = limiter.CounterID{
+		Subject:   limiter.Subject{Hi: binary.BigEndian.Uint64(key), Lo: binary.BigEndian.Uint64(key[8:])},
+		Tag:       binary.BigEndian.Uint64(key[16:]),
+		Algorithm: limiter.Algorithm(key[24]),
+	}
+	if len(value) != counterValueBytes || value[0] != counterVersion {
+		return r, false
+	}
+	r.end, r.mark = int64(binary.LittleEndian.Uint64(value[1:])), int64(binary.LittleEndian.Uint64(value[9:]))
 	return r, r.mark > 0
 }

@@ -30,6 +30,7 @@ type Counters struct {
 	marks   marks
 	refunds map[limiter.CounterID]refund // that the disk is not told of yet
 	next    *batch                       // gathers what is to be written next
+	writing *batch                       // the latest that was begun
 	stats   Stats
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
 	future  map[limiter.CounterID][]counter // see historyFields.Future
@@ -49,46 +50,28 @@ type Counters struct {
 
 // Stats are what a [Counters] has done since it was opened.
 type Stats struct {
-	// Syncs are the transactions, each of which waits for the disk once.
+	// Syncs are the commits, each of which waits for the disk once.
 	Syncs int64
 	// Records are the counters written in them.
 	Records int64
-	// Failures are the transactions that failed.
+	// Failures are the commits that failed.
 	Failures int64
 }
 
-// mark is one counter.
-type mark struct {
-	end     int64 // of its window
-	counted int64 // in that window, as far as was said
-	durable int64 // on disk for that window
-	// What is on its way to the disk, and what will be after that.
-	writing, pending target
-	// stale is set while the record on disk may hold more than durable, or
-	// another window.
-	stale bool
-	// inherited is set if another process opened the window.
-	inherited bool
-	// restored is set if the window came back from the history.
-	restored bool
-}
-
-// target is what a counter will be on disk, once its batch is.
-type target struct {
-	mark  int64
-	batch *batch // nil: there is none
-}
-
-// batch is what one transaction writes.
+// batch is what one commit writes.
 type batch struct {
-	counters map[limiter.CounterID]*mark
-	done     chan struct{} // closed when it is on disk, or has failed
-	err      error         // why it has, once done
+	counters []limiter.CounterID // which may list one twice
+	done     chan struct{}       // closed when it is on disk, or has failed
+	err      error               // why it has, once done
 	journal  *Journal
+	// kept is the method wait, allocated once for all callers.
+	kept func(within time.Duration) error
 }
 
 func newBatch(j *Journal) *batch {
-	return &batch{journal: j, counters: make(map[limiter.CounterID]*mark), done: make(chan struct{})}
+	b := &batch{journal: j, done: make(chan struct{})}
+	b.kept = b.wait
+	return b
 }
 
 // chunkOf is how much of a limit is reserved ahead: 0.1 %, at least 1.
@@ -108,12 +91,12 @@ func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (ke
 	switch {
 	case w.Used <= m.durable:
 		return nil
-	case m.writing.batch != nil && w.Used <= m.writing.mark:
-		return m.writing.batch.wait
-	case w.Used > m.pending.mark:
+	case w.Used <= m.writing.count():
+		return c.writing.kept
+	case w.Used > m.pending.count():
 		c.aim(id, m, markOver(w.Used, count))
 	}
-	return m.pending.batch.wait
+	return c.next.kept
 }
 
 // count notes a counter's usage, and asks for the next chunk if the disk covers
@@ -121,7 +104,7 @@ func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (ke
 func (c *Counters) count(id limiter.CounterID, m *mark, used, limit int64) {
 	m.counted = max(m.counted, used)
 	ahead := markOver(used, limit)
-	if used <= m.durable && used > m.durable-chunkOf(limit)/2 && m.writing.mark < ahead && m.pending.mark < ahead {
+	if used <= m.durable && used > m.durable-chunkOf(limit)/2 && m.writing.count() < ahead && m.pending.count() < ahead {
 		c.aim(id, m, ahead)
 	}
 }
@@ -139,17 +122,17 @@ func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count
 	m = c.markOf(id, w)
 	m.counted = w.Used
 	to := markOver(w.Used, count)
-	if !m.stale && w.Used <= m.durable && max(m.durable, m.writing.mark, m.pending.mark) <= to {
+	if !m.stale && w.Used <= m.durable && m.highest() <= to {
 		return nil
 	}
 	c.lower(id, m, to)
-	return m.pending.batch.wait
+	return c.next.kept
 }
 
 // lower has the next batch write to, which is less.
 func (c *Counters) lower(id limiter.CounterID, m *mark, to int64) {
 	m.durable = min(m.durable, to) // what needs more must not rely on what is on disk until this is written
-	m.writing, m.stale = target{}, true
+	m.writing, m.stale = noTarget, true
 	c.aim(id, m, to)
 }
 
@@ -166,8 +149,7 @@ func markOver(used, count int64) int64 {
 func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 	m := c.marks.of(id)
 	if m == nil {
-		m = &mark{end: w.End, inherited: w.End <= c.now()} // handed over by a node with another clock
-		c.marks.add(id, m)
+		m = c.marks.add(id, mark{end: w.End, inherited: w.End <= c.now()}) // handed over by a node with another clock
 	}
 	if m.end != w.End && w.Used > 0 {
 		if m.inherited && m.end <= c.now() {
@@ -182,8 +164,10 @@ func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 
 // aim has the next batch write to.
 func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
-	m.pending = target{to, c.next}
-	c.next.counters[id] = m
+	if m.pending == noTarget {
+		c.next.counters = append(c.next.counters, id)
+	}
+	m.pending = targetOf(to)
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -261,10 +245,6 @@ func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(
 // load reads the counters. It succeeds on a disk that cannot be written.
 func (c *Counters) load(now int64) error {
 	j := c.records.journal
-	all, err := c.records.All()
-	if err != nil {
-		return err
-	}
 	history, err := j.Bucket(historyBucket).All()
 	if err != nil {
 		return err
@@ -273,15 +253,22 @@ func (c *Counters) load(now int64) error {
 		c.uptime = binary.BigEndian.Uint64(hours)
 	}
 	edits, ended, unknown := make(changes), make(map[limiter.CounterID]counter), 0
-	for key, value := range all {
-		switch r, ok := decodeCounter(key, value); {
-		case !ok:
-			unknown++
-		case r.end > now:
+	if err := j.log.Replay(string(counterBucket), func(key, value []byte) {
+		r, ok := decodeCounter(key, value)
+		if delete(ended, r.id); ok && r.end > now {
 			c.inherit(r)
-		default:
-			ended[r.id] = r
+			return
 		}
+		if c.marks.of(r.id) != nil {
+			c.marks.drop(r.id)
+		}
+		if ok {
+			ended[r.id] = r
+		} else if value != nil {
+			unknown++
+		}
+	}); err != nil {
+		return err
 	}
 	if unknown > 0 {
 		c.log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", unknown)
@@ -293,9 +280,13 @@ func (c *Counters) load(now int64) error {
 	return nil
 }
 
-// inherit adds the mark of a stored counter.
+// inherit sets the mark of a stored counter.
 func (c *Counters) inherit(r counter) {
-	c.marks.add(r.id, &mark{end: r.end, counted: r.mark, durable: r.mark, inherited: true})
+	m := c.marks.of(r.id)
+	if m == nil {
+		m = c.marks.add(r.id, mark{})
+	}
+	*m = mark{end: r.end, counted: r.mark, durable: r.mark, inherited: true}
 }
 
 // Each calls f with every counter that is kept, as it is on disk, until f

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.etcd.io/bbolt"
 	"pgregory.net/rapid"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -54,7 +53,7 @@ func onDisk(t interface{ Fatal(...any) }, j *Journal, id limiter.CounterID) coun
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, _ := decodeCounter(counterKey(id), all[counterKey(id)])
+	r, _ := decodeCounter([]byte(counterKey(id)), all[counterKey(id)])
 	return r
 }
 
@@ -95,11 +94,10 @@ func TestCountersAreOnDiskBeforeTheAnswer(t *testing.T) {
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
-		db, err := bbolt.Open(filepath.Join(dir, fmt.Sprint(runs)), 0o600, &bbolt.Options{NoSync: true}) // what is committed is what counts here
+		j, err := Open(filepath.Join(dir, fmt.Sprint(runs)), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		j := &Journal{db: db}
 		defer j.Close()
 		c, err := j.Counters(slog.New(slog.DiscardHandler), 0, onePart)
 		if err != nil {

@@ -53,10 +53,7 @@ func TestKilledProcess(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = child.Wait() // it was killed
-		if _, err := read(dir + "/" + fileName); err != nil {
-			t.Errorf("after %d: %v", acknowledged, err)
-		}
-		j := opened(t, dir)
+		j := openedIntact(t, dir)
 		records := all(t, j.Bucket(Overrides))
 		newest, err := strconv.Atoi(string(records["newest"]))
 		if err != nil || newest < acknowledged || newest > acknowledged+1 && len(records) < acknowledged+2 {

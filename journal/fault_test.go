@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -18,27 +19,29 @@ import (
 
 	"github.com/murmurate/murmurate/internal/diskfault"
 	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/journal/internal/bolttest"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Every write, sync, truncation, link and rename fails in turn: once, three
-// calls in a row, and for good. Before every call, each file that a kill or a
-// power loss could leave must hold all that was acknowledged.
+// Every write, sync, truncation, link and rename fails in turn: once, three calls in a row,
+// and for good. Before every call, each directory that a kill or a power loss could leave must
+// hold all that was acknowledged. That includes a migration and a compaction.
 func TestFailureAtEverySystemCall(t *testing.T) {
 	fulltest.Only(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
-		for _, start := range []string{"new", "intact", "damaged"} {
-			clean := runWithFaults(t, start, 0, 0)
-			t.Logf("%s file: %d calls: %v", start, clean.calls, clean.kinds)
-			if clean.kinds["write"] == 0 || clean.kinds["sync"] == 0 || start == "damaged" && clean.kinds["rename"] == 0 {
+		checked := make(map[string]bool)
+		for _, start := range []string{"nothing", "log", "damaged log", "old file", "damaged old file", "old file without links"} {
+			clean := runWithFaults(t, start, 0, 0, checked)
+			if clean.kinds["write"] == 0 || clean.kinds["sync"] == 0 || clean.kinds["rename"] == 0 {
 				t.Fatal("system calls were not intercepted")
 			}
 			for first := range clean.calls {
 				for _, length := range []int{1, 3, math.MaxInt32} {
-					runWithFaults(t, start, first, length)
+					runWithFaults(t, start, first, length, checked)
 				}
 			}
+			t.Logf("%s: %d calls %v; %d crashes checked so far", start, clean.calls, clean.kinds, len(checked))
 		}
 	})
 }
@@ -46,53 +49,74 @@ func TestFailureAtEverySystemCall(t *testing.T) {
 // faultRun is one life of a journal in which calls [first, first+length) fail.
 type faultRun struct {
 	t             *testing.T
-	name          string
-	dir, scratch  string
+	name, start   string
+	dir           string
 	first, length int
-	damaged       []byte // the file at the start, if it was
 
 	mu      sync.Mutex
 	calls   int
+	pages   int // whole pages that were written in a row
 	kinds   map[string]int
 	power   *powerModel
-	checked map[string]bool   // images, since the last acknowledgement
-	records map[string][]byte // acknowledged
-	used    int64             // acknowledged
+	crashes []crash
+	acknowledged
 }
 
-func runWithFaults(t *testing.T, start string, first, length int) *faultRun {
-	dir, err := filepath.EvalSymlinks(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+type acknowledged struct {
+	records map[string][]byte
+	used    int64
+}
+
+// crash is what a crash leaves, and what must be in it.
+type crash struct {
+	image
+	before int // the number of the next call
+	acknowledged
+}
+
+func runWithFaults(t *testing.T, start string, first, length int, checked map[string]bool) *faultRun {
 	r := &faultRun{
-		t: t, name: fmt.Sprintf("%s file, %d failures from call %d", start, length, first),
-		dir: dir, scratch: filepath.Join(t.TempDir(), "image"), first: first, length: length,
-		kinds: make(map[string]int), checked: make(map[string]bool), records: make(map[string][]byte),
+		t: t, name: fmt.Sprintf("%s, %d failures from call %d", start, length, first), start: start,
+		dir: t.TempDir(), first: first, length: length,
+		kinds: make(map[string]int), acknowledged: acknowledged{records: make(map[string][]byte)},
 	}
-	if start != "new" {
-		r.work("old", 1)
-	}
-	if start == "damaged" {
-		r.damaged = damageHeads(t, dir)
-	}
-	r.power = newPowerModel(dir)
+	r.prepare()
+	r.power = newPowerModel(r.dir)
 	defer r.power.close()
 	diskfault.Set(r.intercept)
 	r.work("new", 2)
 	diskfault.Set(nil)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.checkImages()
-
-	j, c := openCounters(t, dir)
-	defer closeCounters(t, j, c)
-	got, used := all(t, j.Bucket(Overrides)), onDisk(t, j, idOf(1)).mark
-	r.checkHolds("a restart", got, used)
-	if recovered := first+length < r.calls; recovered && (!equal(got, r.records) || used != r.used) {
-		t.Errorf("%s: refused writes are in the file: %d records and %d used, want %d and %d", r.name, len(got), used, len(r.records), r.used)
+	r.noteCrashes()
+	for _, c := range r.crashes {
+		if id := fmt.Sprint(c.digest(), len(c.records), c.used); !checked[id] {
+			checked[id] = true
+			r.checkCrash(c)
+		}
+	}
+	got := r.open(r.dir, "a restart", r.acknowledged)
+	if recovered := first+length < r.calls; recovered && (!equal(got.records, r.records) || got.used != r.used) {
+		t.Errorf("%s: refused writes are on disk: %d records and %d used, want %d and %d", r.name, len(got.records), got.used, len(r.records), r.used)
 	}
 	return r
+}
+
+// prepare fills the directory as r.start says.
+func (r *faultRun) prepare() {
+	path := filepath.Join(r.dir, oldName)
+	switch {
+	case strings.Contains(r.start, "log"):
+		r.work("old", 1)
+	case strings.Contains(r.start, "old file"):
+		r.records["old"], r.used = []byte{1}, 1
+		bolttest.Put(r.t, path, string(Overrides), r.records)
+		bolttest.Put(r.t, path, string(counterBucket), map[string][]byte{counterKey(idOf(1)): (&counter{end: far, mark: 1}).value()})
+	}
+	switch r.start {
+	case "damaged log":
+		flip(r.t, filepath.Join(r.dir, logName, "00000002.base"), 0) // the record with the format
+	case "damaged old file":
+		flip(r.t, path, 16, 4096+16) // both meta pages
+	}
 }
 
 // work uses the journal as a node does, and notes what is acknowledged.
@@ -108,7 +132,8 @@ func (r *faultRun) work(prefix string, rounds int) {
 	}
 	defer c.Close()
 	for round := range rounds {
-		records := map[string][]byte{fmt.Sprint(prefix, round): bytes.Repeat([]byte{1}, 1+round*8*pageBytes)} // grows the file
+		value := bytes.Repeat([]byte{1}, 1+round*33_000) // the second round extends the segment
+		records := map[string][]byte{fmt.Sprint(prefix, round): value, fmt.Sprint(prefix, round, twin): value}
 		if j.Bucket(Overrides).Put(records) == nil {
 			r.acknowledge(func() { maps.Copy(r.records, records) })
 		}
@@ -117,77 +142,89 @@ func (r *faultRun) work(prefix string, rounds int) {
 		} else if kept := c.Lower(idOf(1), func() limiter.Window { return limiter.Window{Used: r.used, End: far} }, 10); kept != nil {
 			kept(time.Minute)
 		}
+		if round == 0 {
+			j.log.Compact(nil)
+		}
 	}
 }
+
+// twin ends the key of a record that is written together with another.
+const twin = "-twin"
 
 func (r *faultRun) acknowledge(note func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	note()
-	clear(r.checked)
 }
 
 func (r *faultRun) intercept(op diskfault.Op) syscall.Errno {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if op.Kind == "symlink" && r.start == "old file without links" {
+		return syscall.EPERM
+	}
+	page := op.Kind == "write" && op.Len == 4096
+	if r.pages++; !page {
+		r.pages = 0
+	} else if r.pages > 2 { // further pages of zeros add no case
+		r.power.apply(op, false)
+		return 0
+	}
 	if r.calls >= r.first { // the run without failures has checked the earlier ones
-		r.checkImages()
+		r.noteCrashes()
 	}
 	fails := r.calls >= r.first && r.calls < r.first+r.length
 	r.calls++
 	r.kinds[op.Kind]++
 	r.power.apply(op, fails)
 	if fails {
+		r.pages = 0
 		return syscall.EIO
 	}
 	return 0
 }
 
-func (r *faultRun) checkImages() {
+func (r *faultRun) noteCrashes() {
 	for _, image := range r.power.images() {
-		if r.checked[string(image)] {
-			continue
-		}
-		r.checked[string(image)] = true
-		os.Remove(r.scratch)
-		if err := os.WriteFile(r.scratch, image, 0o600); err != nil {
-			r.t.Error(err)
-		}
-		crash := fmt.Sprint("a crash before call ", r.calls)
-		whole, damage := read(r.scratch)
-		if damage != nil && image != nil && !bytes.Equal(image, r.damaged) {
-			r.t.Errorf("%s: %s damages the file: %v", r.name, crash, damage)
-		}
-		key := counterKey(idOf(1))
-		stored, _ := decodeCounter(key, whole[string(counterBucket)][key])
-		r.checkHolds(crash, whole[string(Overrides)], stored.mark)
+		r.crashes = append(r.crashes, crash{image, r.calls, acknowledged{maps.Clone(r.records), r.used}})
 	}
 }
 
-func (r *faultRun) checkHolds(event string, records map[string][]byte, used int64) {
-	for key, value := range r.records {
-		if !bytes.Equal(records[key], value) {
+func (r *faultRun) checkCrash(c crash) {
+	dir, event := r.t.TempDir(), fmt.Sprint("a crash before call ", c.before)
+	defer os.RemoveAll(dir)
+	c.create(r.t, dir)
+	if there, err := exists(filepath.Join(dir, oldName)); !there && err == nil && c.used > 0 {
+		// Release 069f779 refuses to create its file while it cannot remove the draft.
+		if draft, _ := os.ReadDir(filepath.Join(dir, oldName+draftSuffix)); len(draft) == 0 || r.start != "old file without links" {
+			r.t.Errorf("%s: after %s, an earlier release would start without counts", r.name, event)
+		}
+	}
+	r.open(dir, event, c.acknowledged)
+}
+
+// open returns what a directory has, and checks that it includes want.
+func (r *faultRun) open(dir, event string, want acknowledged) acknowledged {
+	j, log := openLogging(r.t, dir)
+	defer closed(r.t, j)
+	if strings.Contains(log, "damaged") && !strings.Contains(r.start, "damaged") {
+		r.t.Errorf("%s: %s causes damage: %s", r.name, event, log)
+	}
+	got := acknowledged{all(r.t, j.Bucket(Overrides)), onDisk(r.t, j, idOf(1)).mark}
+	for key, value := range want.records {
+		if !bytes.Equal(got.records[key], value) {
 			r.t.Errorf("%s: %s loses record %s", r.name, event, key)
 		}
 	}
-	if used < r.used {
-		r.t.Errorf("%s: %s loses counts: %d of %d are left", r.name, event, used, r.used)
+	for _, key := range []string{"new0", "new1"} {
+		if !bytes.Equal(got.records[key], got.records[key+twin]) {
+			r.t.Errorf("%s: %s leaves half of the commit of %s", r.name, event, key)
+		}
 	}
-}
-
-// damageHeads breaks both meta pages of the data file and returns its content.
-func damageHeads(t *testing.T, dir string) []byte {
-	path := filepath.Join(dir, fileName)
-	file, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
+	if got.used < want.used {
+		r.t.Errorf("%s: %s loses counts: %d of %d are left", r.name, event, got.used, want.used)
 	}
-	file[headerBytes] ^= 1
-	file[pageBytes+headerBytes] ^= 1
-	if err := os.WriteFile(path, file, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return got
 }
 
 // A reset or a refund whose write failed reaches the disk once it recovers.

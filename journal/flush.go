@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"runtime"
 	"time"
 )
 
@@ -11,6 +12,8 @@ const (
 	// sweepCounters is how many they are. A range over a map begins anywhere,
 	// so after a while all have been looked at.
 	sweepCounters = 4096
+	// sweepRounds is how often that is repeated while many of them have ended.
+	sweepRounds = 8
 )
 
 // flush writes batches, one at a time: what is asked for while one is written
@@ -25,6 +28,7 @@ func (c *Counters) flush() {
 	for {
 		select {
 		case <-c.wake:
+			runtime.Gosched() // so that the calls that are ready to run share this write
 			c.writeNext()
 		case <-sweep.C:
 			c.watch()
@@ -51,8 +55,8 @@ func (c *Counters) returnChunks() {
 	defer c.mu.Unlock()
 	for id, m := range c.marks.all() {
 		will := m.durable
-		if m.pending.batch != nil {
-			will = m.pending.mark
+		if m.pending != noTarget {
+			will = m.pending.count()
 		}
 		if will != m.counted || m.stale {
 			c.lower(id, m, m.counted)
@@ -66,7 +70,7 @@ func (c *Counters) writeNext() {
 	if len(records) == 0 {
 		return
 	}
-	b.err = c.records.Put(records)
+	b.err = c.records.journal.commit(counterRecords(records))
 	c.settle(b, len(records))
 	close(b.done)
 	if b.err != nil {
@@ -75,19 +79,17 @@ func (c *Counters) writeNext() {
 }
 
 // take begins to write what is gathered.
-func (c *Counters) take() (*batch, map[string][]byte) {
+func (c *Counters) take() (*batch, []counter) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.next
-	c.next = newBatch(b.journal)
-	records := make(map[string][]byte, len(b.counters))
-	for id, m := range b.counters {
-		if m.pending.batch != b {
-			continue // a new window has begun, and asked for more in another batch
+	c.writing, c.next = b, newBatch(b.journal)
+	records := make([]counter, 0, len(b.counters))
+	for _, id := range b.counters {
+		if m := c.marks.of(id); m != nil && m.pending != noTarget { // otherwise a new window has begun
+			m.writing, m.pending = m.pending, noTarget
+			records = append(records, counter{id, m.end, m.writing.count()})
 		}
-		m.writing, m.pending = m.pending, target{}
-		r := counter{id: id, end: m.end, mark: m.writing.mark}
-		records[counterKey(id)] = r.value()
 	}
 	return b, records
 }
@@ -101,17 +103,18 @@ func (c *Counters) settle(b *batch, records int) {
 	if b.err != nil {
 		c.stats.Failures++
 	}
-	for id, m := range b.counters {
-		if m.writing.batch != b {
+	for _, id := range b.counters {
+		m := c.marks.of(id)
+		if m == nil || m.writing == noTarget {
 			continue // it was reset meanwhile, or a new window has begun
 		}
 		if b.err == nil {
-			m.durable, m.stale = m.writing.mark, false
+			m.durable, m.stale = m.writing.count(), false
 		}
-		m.writing = target{}
+		m.writing = noTarget
 		if m.stale {
 			c.retries[id] = struct{}{}
-		} else if m.durable == 0 && m.pending.batch == nil {
+		} else if m.durable == 0 && m.pending == noTarget {
 			c.marks.drop(id)
 		}
 	}
@@ -123,7 +126,7 @@ func (c *Counters) retry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id := range c.retries {
-		if m := c.marks.of(id); m != nil && m.stale && m.pending.batch == nil {
+		if m := c.marks.of(id); m != nil && m.stale && m.pending == noTarget {
 			c.lower(id, m, m.counted)
 		}
 	}
@@ -133,13 +136,18 @@ func (c *Counters) retry() {
 // sweep drops some of the counters whose window has ended at now, and writes the
 // journal's backlog.
 func (c *Counters) sweep(now int64) {
-	c.forget(now)
-	_ = c.records.journal.commit(nil) // the next sweep tries again, and watch logs it
+	for range sweepRounds {
+		many := c.forget(now)
+		if c.records.journal.commit(nil) != nil || !many { // the next sweep tries again, and watch logs it
+			return
+		}
+		c.writeNext()
+	}
 }
 
 // forget drops some of the marks whose window has ended, and queues the deletion
-// of their records.
-func (c *Counters) forget(now int64) {
+// of their records. many says that it was a quarter of those that it has looked at.
+func (c *Counters) forget(now int64) (many bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	edits, looked := make(changes), 0
@@ -147,11 +155,12 @@ func (c *Counters) forget(now int64) {
 		if looked++; looked > sweepCounters {
 			break
 		}
-		if m.end <= now && m.writing.batch == nil && m.pending.batch == nil {
-			c.marks.drop(id)
+		if m.end <= now && m.writing == noTarget && m.pending == noTarget {
 			c.retireEnded(edits, id, m)
+			c.marks.drop(id)
 			edits.add(changes{counterBucket: {counterKey(id): nil}})
 		}
 	}
 	c.records.journal.backlog.add(edits)
+	return len(edits[counterBucket]) >= sweepCounters/4
 }

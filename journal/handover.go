@@ -6,11 +6,7 @@ import "github.com/murmurate/murmurate/limiter"
 func (c *Counters) In(partition int) []limiter.CounterID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ids := make([]limiter.CounterID, 0, len(c.marks.parts[partition]))
-	for id := range c.marks.parts[partition] {
-		ids = append(ids, id)
-	}
-	return ids
+	return c.marks.in(partition)
 }
 
 // Forget takes counters off the disk by and by, which another node keeps now.
@@ -27,6 +23,16 @@ func (c *Counters) Forget(ids []limiter.CounterID) {
 			c.lower(id, m, 0)
 		}
 	}
+}
+
+// Counted returns what the journal was last told of a counter, or the zero Window.
+func (c *Counters) Counted(id limiter.CounterID) limiter.Window {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.marks.of(id); m != nil && m.counted > 0 {
+		return limiter.Window{Used: m.counted, End: m.end}
+	}
+	return limiter.Window{}
 }
 
 // Has reports whether a counter is kept.

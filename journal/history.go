@@ -57,7 +57,7 @@ func decodeRetired(key string, value []byte) (r retired, ok bool) {
 	if len(key) != counterKeyBytes+8 || len(value) < counterValueBytes {
 		return r, false
 	}
-	r.counter, ok = decodeCounter(key[:counterKeyBytes], value[:counterValueBytes])
+	r.counter, ok = decodeCounter([]byte(key[:counterKeyBytes]), value[:counterValueBytes])
 	_, err := binary.Decode(value[counterValueBytes:], binary.LittleEndian, &r.historyFields)
 	return r, ok && err == nil
 }
@@ -72,6 +72,9 @@ func (r *retired) absorb(other counter) {
 
 // retire adds the history record of r to the changes in to.
 func (c *Counters) retire(to changes, r counter, f historyFields) {
+	if r.id.IsCallRecord() {
+		return // it has no period
+	}
 	f.Uptime = c.uptime
 	value, _ := binary.Append(r.value(), binary.LittleEndian, f) // f has a fixed size
 	to.add(changes{historyBucket: {r.historyKey(): value}})

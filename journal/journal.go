@@ -7,49 +7,39 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"runtime"
+	"strings"
 	"sync"
-	"syscall"
-	"time"
 
-	"go.etcd.io/bbolt"
-	berrors "go.etcd.io/bbolt/errors"
+	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
 const (
-	// fileName is that of the file in a data directory.
-	fileName = "murmurate.db"
-	// lockPatience is how long to wait for a process that is about to end.
-	lockPatience = 2 * time.Second
+	// logName is the directory of the log.
+	logName = "murmurate.wal"
+	// memberPrefix begins the keys of the member records in Placement.
+	memberPrefix = "member-"
 )
 
-// ErrLocked means that another process has the data directory.
-var ErrLocked = errors.New("another process uses it: give every node a data directory of its own")
-
-// Journal is the file of one node. It is safe for concurrent use.
+// Journal is the stored state of one node. It is safe for concurrent use.
 type Journal struct {
-	path    string
-	dir     *os.File    // holds the directory lock
-	file    *os.File    // the data file, for rollBack
-	opened  fs.FileInfo // of the file
+	path    string   // of the log
+	lock    *os.File // holds the lock of the data directory
+	log     *wal.Log
 	trouble trouble
 	backlog backlog
 
-	mu     sync.Mutex // held during a transaction
-	db     *bbolt.DB
-	failed *failedCommit // not rolled back yet
+	mu     sync.Mutex // held during a commit
 	closed bool
 }
 
-// Open opens the file in dir, both of which are made if they do not exist,
-// for their owner only. What is damaged is set aside and told to log, which
-// may be nil. The error is for a directory that cannot be used, such as
-// ErrLocked, and names it.
+// Open opens the journal in dir. It creates both if necessary, for their owner only, and
+// migrates the file of an earlier release. It reports damage to log, which may be nil. The
+// error is for a directory that cannot be used, such as ErrLocked, and names it.
 func Open(dir string, log *slog.Logger) (*Journal, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	j := &Journal{path: filepath.Join(dir, fileName)}
+	j := &Journal{path: filepath.Join(dir, logName)}
 	if err := j.open(dir, log); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, errors.Join(err, j.release()))
 	}
@@ -60,74 +50,33 @@ func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if j.dir, err = os.Open(dir); err != nil { //nolint:gosec // the operator named it
+	if j.lock, err = openLocked(filepath.Join(dir, lockName), os.O_CREATE); err != nil {
 		return err
 	}
-	if err := lockDir(j.dir); err != nil {
+	if err := prepare(dir, log); err != nil {
 		return err
 	}
-	if err := prepare(j.path, log); err != nil {
+	var damage error
+	if j.log, damage, err = wal.Open(j.path, log); err != nil || damage == nil {
 		return err
 	}
-	if j.db, err = bbolt.Open(j.path, 0o600, options(false)); err != nil {
-		return lockError(err)
+	log.Error("the stored data is damaged; the intact records are used. Peers supply the others; on a lone node, restore a backup", "dir", j.path, "damage", damage)
+	if err := j.repair(); err != nil {
+		return fmt.Errorf("%s is damaged (%w) and cannot be repaired: %w; no further record is lost, so free space or repair the disk and start again", j.path, damage, err)
 	}
-	if j.file, err = os.OpenFile(j.path, os.O_RDWR, 0); err != nil {
-		return err
-	}
-	if j.opened, err = j.file.Stat(); err != nil {
-		return err
-	}
-	// The previous process may have been killed between a write and its sync.
-	return errors.Join(j.file.Sync(), syncDir(dir))
+	return nil
 }
 
-// options are those of the file. Its list of free pages is not kept but made
-// anew by Open, so nothing depends on it.
-func options(readOnly bool) *bbolt.Options {
-	return &bbolt.Options{
-		Timeout: lockPatience, PageSize: pageBytes, ReadOnly: readOnly,
-		NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, NoStatistics: true,
-	}
+// repair rewrites a damaged log without the member records, which promise complete copies and
+// may have an outdated vote. The node then joins as a new member, and its counts are merged
+// with its peers' instead of replacing them.
+func (j *Journal) repair() error {
+	return j.log.Compact(func(r wal.Record) bool {
+		return Bucket(r.Bucket) == Placement && strings.HasPrefix(string(r.Key), memberPrefix)
+	})
 }
 
-func lockError(err error) error {
-	if errors.Is(err, berrors.ErrTimeout) {
-		return ErrLocked
-	}
-	return err
-}
-
-// syncDir makes a new file's name as durable as its content. Windows has no
-// such call, nor need of one.
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	d, err := os.Open(dir) //nolint:gosec // the operator named it
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
-// syncParents makes the names of dir and its parents durable, since any of them
-// may be new. It stops at one that this process cannot have written to.
-func syncParents(dir string) error {
-	dir, err := filepath.Abs(dir)
-	for err == nil && dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-		err = syncDir(dir)
-	}
-	for _, foreign := range []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS} {
-		if errors.Is(err, foreign) {
-			return nil
-		}
-	}
-	return err
-}
-
-// Close releases the file. It waits for a Put in progress.
+// Close writes what PutSoon was given, and releases the directory. It waits for a Put in progress.
 func (j *Journal) Close() error {
 	_ = j.commit(nil) // nothing that is still unwritten was acknowledged
 	return j.release()
@@ -140,16 +89,11 @@ func (j *Journal) release() (err error) {
 		return nil
 	}
 	j.closed = true
-	if j.db != nil {
-		err = j.db.Close()
+	if j.log != nil {
+		err = j.log.Close()
 	}
-	if j.dir != nil {
-		unlock(j.dir)
-	}
-	for _, f := range []*os.File{j.file, j.dir} {
-		if f != nil {
-			err = errors.Join(err, f.Close())
-		}
+	if j.lock != nil {
+		err = errors.Join(err, closeLocked(j.lock))
 	}
 	return err
 }

@@ -33,6 +33,28 @@ func opened(t *testing.T, dir string) *Journal {
 	return j
 }
 
+// openLogging opens a journal, and returns what that has logged.
+func openLogging(t *testing.T, dir string) (*Journal, string) {
+	t.Helper()
+	var log bytes.Buffer
+	j, err := Open(dir, slog.New(slog.NewTextHandler(&log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { closed(t, j) })
+	return j, log.String()
+}
+
+// openedIntact is opened for a journal that must have no damage.
+func openedIntact(t *testing.T, dir string) *Journal {
+	t.Helper()
+	j, log := openLogging(t, dir)
+	if log != "" {
+		t.Errorf("Open has logged %s", log)
+	}
+	return j
+}
+
 func closed(t *testing.T, j *Journal) {
 	t.Helper()
 	if err := j.Close(); err != nil {
@@ -81,7 +103,7 @@ func TestRecordsOutliveTheJournal(t *testing.T) {
 	if got := all(t, j.Bucket(Overrides)); !equal(got, want) {
 		t.Errorf("afterwards %q", got)
 	}
-	for path, want := range map[string]os.FileMode{dir: 0o700, filepath.Join(dir, fileName): 0o600} {
+	for path, want := range map[string]os.FileMode{dir: 0o700, filepath.Join(dir, logName): 0o700, filepath.Join(dir, logName, "00000001.log"): 0o600} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: %v, %v", path, info.Mode(), err)
 		}
@@ -104,14 +126,38 @@ func TestPutsAtOneTime(t *testing.T) {
 	}
 	writing.Wait()
 	closed(t, j)
-	var log bytes.Buffer
-	j, err := Open(dir, slog.New(slog.NewTextHandler(&log, nil)))
+	if n := len(all(t, openedIntact(t, dir).Bucket(Overrides))); n != 81 {
+		t.Errorf("%d records", n)
+	}
+}
+
+// Damage is reported once. The member record goes, because it promises complete counts.
+func TestDamagedLog(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	j := opened(t, dir)
+	put(t, j.Bucket(Placement), map[string][]byte{"state": {1}, memberPrefix + "1": {2}})
+	put(t, j.Bucket(Overrides), map[string][]byte{"a": []byte("damaged"), "b": []byte("intact")})
+	closed(t, j)
+	path := filepath.Join(dir, logName, "00000001.log")
+	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer closed(t, j)
-	if n := len(all(t, j.Bucket(Overrides))); n != 81 || log.Len() > 0 {
-		t.Errorf("%d records, %s", n, &log)
+	if err := os.WriteFile(path, bytes.Replace(file, []byte("damaged"), []byte("dAmaged"), 1), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	j, log := openLogging(t, dir)
+	if !strings.Contains(log, "level=ERROR") || !strings.Contains(log, "00000001.log has unreadable records") {
+		t.Errorf("the log says %s", log)
+	}
+	closed(t, j)
+	j = openedIntact(t, dir)
+	if got := all(t, j.Bucket(Overrides)); !equal(got, map[string][]byte{"b": []byte("intact")}) {
+		t.Errorf("overrides: %q", got)
+	}
+	if got := all(t, j.Bucket(Placement)); !equal(got, map[string][]byte{"state": {1}}) {
+		t.Errorf("placement: %q", got)
 	}
 }
 

@@ -2,51 +2,119 @@ package journal
 
 import (
 	"iter"
+	"maps"
+	"slices"
 
 	"github.com/murmurate/murmurate/limiter"
 )
+
+// mark is what the journal knows of one counter. It has no pointers, so that the garbage
+// collector need not scan millions of them.
+type mark struct {
+	end     int64 // of its window
+	counted int64 // in that window, as far as the journal was told
+	durable int64 // on disk for that window
+	// writing is in the batch that is being written, and pending in the next.
+	writing, pending target
+	// stale is set while the record on disk may hold more than durable, or
+	// another window.
+	stale bool
+	// inherited is set if another process opened the window.
+	inherited bool
+	// restored is set if the window came back from the history.
+	restored bool
+}
+
+// target is what a counter will be on disk once a batch is written, plus 1.
+type target int64
+
+// noTarget is that of a counter that is not in the batch.
+const noTarget target = 0
+
+func targetOf(count int64) target { return target(count + 1) }
+
+// count is -1 for noTarget.
+func (t target) count() int64 { return int64(t) - 1 }
+
+// highest returns the most that is on disk or on its way there.
+func (m *mark) highest() int64 { return max(m.durable, m.writing.count(), m.pending.count()) }
 
 // marks are those of all counters, by partition: the counters of a partition go
 // together when it gets another owner.
 type marks struct {
 	partition func(limiter.Subject) int
-	parts     map[int]map[limiter.CounterID]*mark // none is empty
+	parts     map[int]*partitionMarks // none is empty
 	count     int
 }
 
+type partitionMarks struct {
+	index map[limiter.CounterID]uint32 // into slots
+	slots []mark
+	free  []uint32 // slots that are not in use
+}
+
 func newMarks(partition func(limiter.Subject) int) marks {
-	return marks{partition: partition, parts: make(map[int]map[limiter.CounterID]*mark)}
+	return marks{partition: partition, parts: make(map[int]*partitionMarks)}
 }
 
-// of is the counter's mark, or nil.
-func (m *marks) of(id limiter.CounterID) *mark { return m.parts[m.partition(id.Subject)][id] }
-
-// add is for a counter that has none.
-func (m *marks) add(id limiter.CounterID, one *mark) {
-	p := m.partition(id.Subject)
-	if m.parts[p] == nil {
-		m.parts[p] = make(map[limiter.CounterID]*mark)
+// of returns a counter's mark, or nil. The pointer is valid until the next add.
+func (m *marks) of(id limiter.CounterID) *mark {
+	if part := m.parts[m.partition(id.Subject)]; part != nil {
+		if at, ok := part.index[id]; ok {
+			return &part.slots[at]
+		}
 	}
-	m.parts[p][id] = one
-	m.count++
+	return nil
 }
 
-// drop is for a counter that has one.
+// add gives a mark to a counter that has none.
+func (m *marks) add(id limiter.CounterID, one mark) *mark {
+	p := m.partition(id.Subject)
+	part := m.parts[p]
+	if part == nil {
+		part = &partitionMarks{index: make(map[limiter.CounterID]uint32)}
+		m.parts[p] = part
+	}
+	at := uint32(len(part.slots))
+	if n := len(part.free); n > 0 {
+		at, part.free = part.free[n-1], part.free[:n-1]
+	} else {
+		if n := len(part.slots); n == cap(part.slots) { // append would double it
+			part.slots = append(make([]mark, 0, n+n/4+1), part.slots...)
+		}
+		part.slots = part.slots[:at+1]
+	}
+	part.index[id], part.slots[at] = at, one
+	m.count++
+	return &part.slots[at]
+}
+
+// drop removes the mark of a counter that has one.
 func (m *marks) drop(id limiter.CounterID) {
 	p := m.partition(id.Subject)
-	if delete(m.parts[p], id); len(m.parts[p]) == 0 {
+	part := m.parts[p]
+	part.free = append(part.free, part.index[id])
+	if delete(part.index, id); len(part.index) == 0 {
 		delete(m.parts, p)
 	}
 	m.count--
 }
 
-// all ranges over the marks in no order, from anywhere. Those that it is at may
-// be dropped.
+// in returns the counters of a partition.
+func (m *marks) in(partition int) []limiter.CounterID {
+	part := m.parts[partition]
+	if part == nil {
+		return []limiter.CounterID{}
+	}
+	return slices.AppendSeq(make([]limiter.CounterID, 0, len(part.index)), maps.Keys(part.index))
+}
+
+// all ranges over the marks in random order. The caller may drop the current one.
 func (m *marks) all() iter.Seq2[limiter.CounterID, *mark] {
 	return func(yield func(limiter.CounterID, *mark) bool) {
 		for _, part := range m.parts {
-			for id, one := range part {
-				if !yield(id, one) {
+			for id, at := range part.index {
+				if !yield(id, &part.slots[at]) {
 					return
 				}
 			}

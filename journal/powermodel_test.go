@@ -4,100 +4,196 @@ package journal
 
 import (
 	"bytes"
+	"fmt"
+	"hash/fnv"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
+	"testing"
 
 	"github.com/murmurate/murmurate/internal/diskfault"
 )
 
-// powerModel tracks what a power loss would leave of a data file. A write counts
+// powerModel tracks what a power loss would leave of a directory tree. A write counts
 // once its file is synced, and a name once its directory is. As on Linux, the
 // writes before a failed sync stay readable but are never retried.
 type powerModel struct {
-	dir   string
-	files map[uint64]*modelFile // by inode
-	named *modelFile            // what the data file's name durably refers to
+	dir    string
+	root   *inode
+	inodes map[uint64]*inode
 }
 
-type modelFile struct {
-	file     *os.File // open, so that its inode is not reused
+type inode struct {
+	file *os.File // open, so that its number is not reused
+	// names are the synced entries of a directory, and nil for a file.
+	names    map[string]*inode
 	synced   []byte
 	unsynced []diskfault.Op
 }
 
+// theLink stands for the only symbolic link, and has its target as content.
+var theLink = &inode{synced: []byte(guardTarget)}
+
 func newPowerModel(dir string) *powerModel {
-	m := &powerModel{dir: dir, files: make(map[uint64]*modelFile)}
-	m.named = m.current()
+	m := &powerModel{inodes: make(map[uint64]*inode)}
+	m.root = m.lookUp(dir)
+	m.dir, _ = os.Readlink(m.root.path())
+	var sync func(*inode)
+	sync = func(n *inode) {
+		if n == theLink {
+			return
+		}
+		if n.names == nil {
+			n.synced = n.cached()
+			return
+		}
+		n.names = m.entries(n)
+		for _, child := range n.names {
+			sync(child)
+		}
+	}
+	sync(m.root)
 	return m
 }
 
 func (m *powerModel) close() {
-	for _, f := range m.files {
-		f.file.Close()
+	for _, n := range m.inodes {
+		n.file.Close()
 	}
 }
 
-func (m *powerModel) current() *modelFile { return m.lookUp(filepath.Join(m.dir, fileName)) }
+func (m *powerModel) lookUp(path string) *inode {
+	info, _ := os.Stat(path)
+	number := info.Sys().(*syscall.Stat_t).Ino
+	if m.inodes[number] == nil {
+		n := new(inode)
+		if n.file, _ = os.Open(path); info.IsDir() {
+			n.names = make(map[string]*inode)
+		}
+		m.inodes[number] = n
+	}
+	return m.inodes[number]
+}
 
-func (m *powerModel) lookUp(path string) *modelFile {
-	info, err := os.Stat(path)
-	if err != nil || info.IsDir() {
-		return nil
+func (n *inode) path() string { return fmt.Sprint("/proc/self/fd/", n.file.Fd()) }
+
+// entries returns a directory as a process sees it.
+func (m *powerModel) entries(dir *inode) map[string]*inode {
+	names := make(map[string]*inode)
+	list, _ := os.ReadDir(dir.path())
+	for _, e := range list {
+		if names[e.Name()] = theLink; e.Type() != os.ModeSymlink {
+			names[e.Name()] = m.lookUp(filepath.Join(dir.path(), e.Name()))
+		}
 	}
-	inode := info.Sys().(*syscall.Stat_t).Ino
-	if m.files[inode] == nil {
-		f := new(modelFile)
-		f.file, _ = os.Open(path)
-		f.synced = f.cached()
-		m.files[inode] = f
-	}
-	return m.files[inode]
+	return names
 }
 
 func (m *powerModel) apply(op diskfault.Op, fails bool) {
-	switch f := m.lookUp(op.File); {
+	if target, _ := os.Readlink(op.File); !strings.HasPrefix(target, m.dir) { // a rename, or a parent
+		return
+	}
+	switch n := m.lookUp(op.File); {
 	case op.Kind == "write" && !fails:
-		f.unsynced = append(f.unsynced, op)
+		n.unsynced = append(n.unsynced, op)
 	case op.Kind != "sync":
-	case f == nil:
-		if dir, _ := os.Readlink(op.File); dir == m.dir && !fails {
-			m.named = m.current()
-		}
 	case fails:
-		f.unsynced = nil
+		n.unsynced = nil
+	case n.names != nil:
+		n.names = m.entries(n)
 	default:
-		f.synced, f.unsynced = f.flushed(), nil
+		n.synced, n.unsynced = n.flushed(func(int64) bool { return true }), nil
 	}
 }
 
-// images returns the data files that a crash could leave now; nil is no file.
-func (m *powerModel) images() (all [][]byte) {
-	for _, f := range []*modelFile{m.named, m.current()} {
-		if f == nil {
-			all = append(all, nil)
-		} else {
-			all = append(all, f.cached(), f.synced, f.flushed())
+// cached is a file as a process sees it.
+func (n *inode) cached() []byte {
+	b, _ := os.ReadFile(n.path())
+	return b
+}
+
+// flushed is a file on disk if the unsynced writes to some of its sectors get there.
+func (n *inode) flushed(written func(sector int64) bool) []byte {
+	cached := n.cached()
+	b := make([]byte, len(cached))
+	copy(b, n.synced)
+	for _, w := range n.unsynced {
+		for at, end := w.Offset, min(w.Offset+w.Len, int64(len(b))); at < end; at = (at/512 + 1) * 512 {
+			if written(at / 512) {
+				copy(b[at:], cached[at:min(end, (at/512+1)*512)])
+			}
+		}
+	}
+	return b
+}
+
+// image is the content of files by their paths. A directory has nil.
+type image map[string][]byte
+
+// images returns what a kill or a power loss could leave now.
+func (m *powerModel) images() (all []image) {
+	synced := func(dir *inode) map[string]*inode { return dir.names }
+	removalsOnly := func(dir *inode) map[string]*inode {
+		names, now := maps.Clone(dir.names), m.entries(dir)
+		maps.DeleteFunc(names, func(name string, n *inode) bool { // a rename replaces a name in one step
+			return now[name] == nil && !slices.Contains(slices.Collect(maps.Values(now)), n)
+		})
+		return names
+	}
+	listings := []func(*inode) map[string]*inode{m.entries, synced, removalsOnly}
+	for _, content := range []func(*inode) []byte{
+		(*inode).cached,
+		func(n *inode) []byte { return n.synced },
+		func(n *inode) []byte { return n.flushed(func(sector int64) bool { return sector%2 == 0 }) },
+		func(n *inode) []byte { return n.flushed(func(sector int64) bool { return sector > 0 }) },
+	} {
+		contents := map[*inode][]byte{theLink: theLink.synced}
+		for _, outer := range listings {
+			for _, inner := range listings {
+				files := make(image)
+				add := func(path string, n *inode) {
+					if n.names == nil && contents[n] == nil {
+						contents[n] = append([]byte{}, content(n)...)
+					}
+					files[path] = contents[n]
+				}
+				for name, n := range outer(m.root) {
+					if add(name, n); n.names != nil {
+						for child, n := range inner(n) {
+							add(filepath.Join(name, child), n)
+						}
+					}
+				}
+				if !slices.ContainsFunc(all, func(other image) bool { return maps.EqualFunc(other, files, bytes.Equal) }) {
+					all = append(all, files)
+				}
+			}
 		}
 	}
 	return all
 }
 
-// cached is the file as a process sees it.
-func (f *modelFile) cached() []byte {
-	var b bytes.Buffer
-	f.file.Seek(0, 0)
-	b.ReadFrom(f.file)
-	return b.Bytes()
+func (files image) digest() uint64 {
+	h := fnv.New64a()
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		fmt.Fprintln(h, path, len(files[path]))
+		h.Write(files[path])
+	}
+	return h.Sum64()
 }
 
-// flushed is the file on disk if the unsynced writes get there.
-func (f *modelFile) flushed() []byte {
-	cached := f.cached()
-	b := make([]byte, len(cached))
-	copy(b, f.synced)
-	for _, w := range f.unsynced {
-		copy(b[w.Offset:], cached[w.Offset:w.Offset+w.Len])
+func (files image) create(t *testing.T, dir string) {
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		switch content := files[path]; {
+		case content == nil:
+			must(t, os.Mkdir(filepath.Join(dir, path), 0o700))
+		case string(content) == guardTarget:
+			must(t, os.Symlink(guardTarget, filepath.Join(dir, path)))
+		default:
+			must(t, os.WriteFile(filepath.Join(dir, path), content, 0o600))
+		}
 	}
-	return b
 }

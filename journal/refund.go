@@ -37,7 +37,7 @@ func (c *Counters) lowerRefunds() {
 		if w.Used > 0 { // otherwise another node may have it by now
 			m.counted = w.Used
 		}
-		if to := markOver(m.counted, r.count); max(m.durable, m.writing.mark, m.pending.mark) > to {
+		if to := markOver(m.counted, r.count); m.highest() > to {
 			c.lower(id, m, to)
 		}
 	}

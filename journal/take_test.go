@@ -15,7 +15,6 @@ import (
 func TestTakeWithinStaysOnDisk(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
-	j.db.NoSync = true
 	defer closeCounters(t, j, c)
 	var subject limiter.Subject
 	covered := 0
@@ -52,10 +51,7 @@ func TestTakeWithinStaysOnDisk(t *testing.T) {
 			if w.Used > 0 && (disk.end != w.End || disk.mark < w.Used || disk.mark >= w.Used+chunkOf(quota.Count)) {
 				t.Fatalf("the table has %+v and the disk %+v", w, disk)
 			}
-			c.mu.Lock()
-			counted := c.marks.of(id).counted
-			c.mu.Unlock()
-			if counted != w.Used {
+			if counted := c.Counted(id).Used; counted != w.Used {
 				t.Fatalf("Close would store %d of %d", counted, w.Used)
 			}
 		}

@@ -3,8 +3,6 @@ package journal
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"sync"
 	"time"
 )
@@ -52,15 +50,9 @@ func (j *Journal) timedOut() {
 	j.trouble.slowUntil = time.Now().Add(slowFor)
 }
 
-// look sees whether the file is where it was opened.
+// look checks that the log is where it was opened.
 func (j *Journal) look() {
-	now, err := os.Stat(j.path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		err = fmt.Errorf("%s was removed while the node was running, so new counts will be lost when it stops; restore the directory and restart the node", j.path)
-	case err == nil && !os.SameFile(now, j.opened):
-		err = fmt.Errorf("%s was replaced while the node was running; restart the node to use the new file", j.path)
-	}
+	err := j.log.Check()
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
 	j.trouble.lost = err

@@ -39,7 +39,7 @@ func TestFileThatIsTakenAway(t *testing.T) {
 	for what, take := range map[string]func(dir string) error{
 		"removed": os.RemoveAll,
 		"replaced": func(dir string) error {
-			file := filepath.Join(dir, fileName)
+			file := filepath.Join(dir, logName)
 			if err := os.Rename(file, file+".old"); err != nil {
 				return err
 			}
@@ -97,7 +97,7 @@ func TestWritesThatFailAreTrouble(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		empty := map[string][]byte{"": {1}} // which bbolt refuses
+		empty := map[string][]byte{"": {1}} // which the log refuses
 		for range 3 {
 			if err := j.Bucket(Overrides).Put(empty); err == nil || j.Trouble() == nil {
 				t.Errorf("%v, trouble %v", err, j.Trouble())

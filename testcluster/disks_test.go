@@ -69,7 +69,8 @@ func TestKilledNodeWritesNothing(t *testing.T) {
 		c.Start("n2", testcluster.NodeOptions{})
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		file := filepath.Join(n.DataDir(), "murmurate.db")
+		files, _ := filepath.Glob(filepath.Join(n.DataDir(), "murmurate.wal", "*.log"))
+		file := files[len(files)-1]
 		before, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

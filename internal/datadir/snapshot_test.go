@@ -290,7 +290,7 @@ func TestDurableCountsComeOnlyFromTheJournal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir, _ := saved(t)
-		must(t, os.Remove(filepath.Join(dir, "murmurate.db")))
+		must(t, os.RemoveAll(filepath.Join(dir, "murmurate.wal")))
 		r := beginDefault(t, dir)
 		r.wantLeft(1, bucket, 20)
 		r.wantLeft(1, durable, 60)

@@ -18,7 +18,7 @@ import (
 
 // Op is a system call that is about to run.
 type Op struct {
-	// Kind is "write" (pwrite), "sync", "truncate", "rename" or "link".
+	// Kind is "write" (pwrite), "sync", "truncate", "rename", "link" or "symlink".
 	Kind string
 	// File is a path that opens the file or directory. It is not set for a rename
 	// or a link.
@@ -32,7 +32,7 @@ type Hook func(op Op) syscall.Errno
 
 var kinds = map[uint32]string{
 	unix.SYS_PWRITE64: "write", unix.SYS_FSYNC: "sync", unix.SYS_FDATASYNC: "sync", unix.SYS_FTRUNCATE: "truncate",
-	unix.SYS_RENAMEAT: "rename", unix.SYS_RENAMEAT2: "rename", unix.SYS_LINKAT: "link",
+	unix.SYS_RENAMEAT: "rename", unix.SYS_RENAMEAT2: "rename", unix.SYS_LINKAT: "link", unix.SYS_SYMLINKAT: "symlink",
 }
 
 var hook atomic.Pointer[Hook]
@@ -117,7 +117,7 @@ func serve(listener uintptr) {
 
 func respond(listener uintptr, r request) {
 	op := Op{Kind: kinds[r.number], Len: int64(r.args[2]), Offset: int64(r.args[3])}
-	if op.Kind != "rename" && op.Kind != "link" {
+	if op.Kind != "rename" && op.Kind != "link" && op.Kind != "symlink" {
 		op.File = fmt.Sprint("/proc/self/fd/", r.args[0])
 	}
 	answer := response{id: r.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}

@@ -35,7 +35,7 @@ func (*failingNetwork) ListenGossip(string) (cluster.GossipTransport, error) {
 // damage changes text wherever it occurs in the files of dir, in place.
 func damage(t *testing.T, dir, text string) {
 	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(dir, "*.db"))
+	files, _ := filepath.Glob(filepath.Join(dir, "murmurate.wal", "*"))
 	for _, name := range files {
 		data, err := os.ReadFile(name)
 		if err != nil {

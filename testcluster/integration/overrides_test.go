@@ -349,17 +349,18 @@ func TestOverridesOnDisk(t *testing.T) {
 	if err := n.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(dir, "murmurate.db")
+	file := filepath.Join(dir, "murmurate.wal", "00000001.log")
 	content, err := os.ReadFile(file)
 	if err != nil || strings.Contains(string(content), "secret-key") {
 		t.Errorf("the file holds keys, or cannot be read: %v", err)
 	}
-	if err := os.Truncate(file, 10_000); err != nil {
+	content[20] ^= 1
+	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var log lockedBuilder
 	n = start(t, murmurate.Options{Alone: true, DataDir: dir, Logger: logTo(&log)})
-	if !strings.Contains(log.String(), "the data file is damaged") {
+	if !strings.Contains(log.String(), "the stored data is damaged") {
 		t.Errorf("the log says %s", log.String())
 	}
 	if _, err := n.SetOverride("default", "k", blocked, 0); err != nil {

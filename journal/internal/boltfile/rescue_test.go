@@ -1,13 +1,14 @@
-package journal
+package boltfile
 
 import (
 	"bytes"
-	"os"
+	"encoding/binary"
+	"fmt"
 	"path/filepath"
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
 // A flipped bit in the head of any page takes no more than one counter, whether
@@ -16,35 +17,31 @@ import (
 func TestCountersOfADamagedFile(t *testing.T) {
 	t.Parallel()
 	for _, keys := range fulltest.Pick([]uint64{8}, []uint64{8, 200}) {
-		dir := t.TempDir()
-		j, c := openCounters(t, dir)
-		for used := range int64(3) {
+		path := filepath.Join(t.TempDir(), "file")
+		key := func(n uint64) string { return fmt.Sprintf("%025d", n) }
+		value := func(used uint64) []byte {
+			return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64([]byte{1}, 1<<62), used)
+		}
+		var transactions []map[string][]byte
+		for _, used := range []uint64{254, 255, 256} { // the last is the lowest as a string of bytes
 			for n := range keys {
-				mustKeep(t, c.Keep(idOf(n), limiter.Window{Used: used + 1, End: far}, 1))
+				transactions = append(transactions, map[string][]byte{key(n): value(used)})
 			}
 		}
-		closeCounters(t, j, c)
-		path := filepath.Join(dir, fileName)
-		file, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		bolttest.Put(t, path, "counters", transactions...)
+		file := content(t, path)
 		rescued := 0
 		for start := 0; start < len(file); start += pageBytes {
 			for bit := 0; bit < 8*(headerBytes+elementBytes); bit += 9 { // another one of each byte
 				damaged := bytes.Clone(file)
 				damaged[start+bit/8] ^= 1 << (bit % 8)
-				if err := os.WriteFile(path, damaged, 0o600); err != nil {
-					t.Fatal(err)
-				}
-				whole, err := read(path)
+				whole, err := read(t, path, damaged)
 				if err != nil {
 					rescued++
 				}
 				lost := 0
 				for n := range keys {
-					key := counterKey(idOf(n))
-					if r, _ := decodeCounter(key, whole[string(counterBucket)][key]); r.mark != 3 {
+					if !bytes.Equal(whole["counters"][key(n)], value(256)) {
 						lost++
 					}
 				}

@@ -1,14 +1,16 @@
-package journal
+package boltfile
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"io"
 	"maps"
 )
 
 // buckets are those that a record can be of to which no tree leads.
-var buckets = []Bucket{Overrides, Placement, Identity, counterBucket, historyBucket}
+var buckets = []string{"overrides", "placement", "identity", "counters", "history", "share"}
 
 // rescue adds to whole what the pages hold of those buckets of which records are
 // missing, whether a tree leads there or not. Where one did, its word stands.
@@ -20,8 +22,8 @@ var buckets = []Bucket{Overrides, Placement, Identity, counterBucket, historyBuc
 func (w *walker) rescue(whole map[string]map[string][]byte) {
 	found := make(map[string]map[string][]byte)
 	for _, bucket := range buckets {
-		if !w.complete[string(bucket)] {
-			found[string(bucket)] = make(map[string][]byte)
+		if !w.complete[bucket] {
+			found[bucket] = make(map[string][]byte)
 		}
 	}
 	for id := uint64(2); len(found) > 0; id++ {
@@ -64,22 +66,23 @@ func gather(found map[string]map[string][]byte, e *element) {
 			continue
 		}
 		key := string(e.key)
-		if known, there := records[key]; !there || later(Bucket(bucket), key, value, known) {
+		if known, there := records[key]; !there || later(bucket, value, known) {
 			records[key] = bytes.Clone(value)
 		}
 		return
 	}
 }
 
-// later reports whether a is a newer word on a record than b. Of a counter that is
-// the later window, and in one window the higher mark, so that a quota is rather
-// charged twice than not at all. Values of overrides begin with the time, the high
-// byte first. Of placements nobody can tell, and any will do.
-func later(bucket Bucket, key string, a, b []byte) bool {
-	if bucket != counterBucket {
+// later reports whether a is a newer value of a record than b. For a counter that is the later
+// window, and in one window the higher count, so that recovery errs towards denial. Values of
+// overrides begin with their time, big-endian. For placements any will do.
+func later(bucket string, a, b []byte) bool {
+	const endAt, countAt, counterBytes = 1, 9, 17
+	if bucket != "counters" || len(a) != counterBytes || len(b) != counterBytes {
 		return bytes.Compare(a, b) > 0
 	}
-	x, _ := decodeCounter(key, a)
-	y, _ := decodeCounter(key, b)
-	return x.end > y.end || x.end == y.end && x.mark > y.mark
+	compare := func(at int) int {
+		return cmp.Compare(int64(binary.LittleEndian.Uint64(a[at:])), int64(binary.LittleEndian.Uint64(b[at:])))
+	}
+	return cmp.Or(compare(endAt), compare(countAt)) > 0
 }

@@ -1,9 +1,8 @@
-package journal
+package boltfile
 
 import (
 	"bytes"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -11,59 +10,61 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
 // sample is a file of some pages with branches, free pages and two buckets, and
 // what is in it.
 func sample(t *testing.T) (file []byte, records map[string][]byte) {
 	t.Helper()
-	dir := t.TempDir()
-	j, err := Open(dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := j.Bucket(Overrides)
+	path := filepath.Join(t.TempDir(), "file")
 	records = make(map[string][]byte)
 	for i := range 300 {
 		key := fmt.Sprintf("key-%03d", i)
 		records[key] = sampleValue(key)
 	}
-	put(t, r, records)
+	bolttest.Put(t, path, "overrides", records)
 	for i := range 50 {
 		key := fmt.Sprintf("key-%03d", 3*i)
 		delete(records, key)
-		put(t, r, map[string][]byte{key: nil})
+		bolttest.Put(t, path, "overrides", map[string][]byte{key: nil})
 	}
-	put(t, j.Bucket("small"), map[string][]byte{"a": []byte("1")})
-	closed(t, j)
-	file, err = os.ReadFile(filepath.Join(dir, fileName))
+	bolttest.Put(t, path, "small", map[string][]byte{"a": []byte("1")})
+	return content(t, path), records
+}
+
+func content(t *testing.T, path string) []byte {
+	t.Helper()
+	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return file, records
+	return file
+}
+
+// read is Read for a file with the given content, which it creates at path.
+func read(t *testing.T, path string, file []byte) (map[string]map[string][]byte, error) {
+	t.Helper()
+	f, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.Write(file); err != nil {
+		t.Fatal(err)
+	}
+	return Read(f)
 }
 
 // sampleValue is the one value that a record of a sample ever had.
 func sampleValue(key string) []byte { return bytes.Repeat([]byte(key), 9) }
 
-// openDamaged opens a directory with the given file. Whatever that holds, the
-// journal must be usable, hold no record that was not written, and say so if
-// any is missing.
-func openDamaged(t *testing.T, what string, file []byte, written map[string][]byte) (log string, kept int) {
+// readDamaged reads a file. Whatever it holds, Read must return no record that was not
+// written, and report damage if any is missing.
+func readDamaged(t *testing.T, what string, file []byte, written map[string][]byte) (log string, kept int) {
 	t.Helper()
-	dir := t.TempDir()
-	path := filepath.Join(dir, fileName)
-	if err := os.WriteFile(path, file, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var out bytes.Buffer
-	j, err := Open(dir, slog.New(slog.NewTextHandler(&out, nil)))
-	if err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
-	r := j.Bucket(Overrides)
-	got := all(t, r)
-	for key, value := range got {
+	got, damage := read(t, filepath.Join(t.TempDir(), "file"), file)
+	for key, value := range got["overrides"] {
 		switch {
 		case bytes.Equal(written[key], value):
 			kept++
@@ -71,34 +72,19 @@ func openDamaged(t *testing.T, what string, file []byte, written map[string][]by
 			t.Errorf("%s: a record %q that was not written", what, key)
 		}
 	}
-	asides, err := filepath.Glob(path + ".damaged-*")
-	if err != nil {
-		t.Fatal(err)
+	if damage != nil {
+		return damage.Error(), kept
 	}
-	reported := strings.Contains(out.String(), "the data file is damaged")
-	if kept < len(written) && !reported {
+	if kept < len(written) {
 		t.Errorf("%s: %d of %d records are lost without a word", what, len(written)-kept, len(written))
 	}
-	if reported != (len(asides) == 1) {
-		t.Errorf("%s: reported %v, set aside %q", what, reported, asides)
-	}
-	if reported {
-		if aside, err := os.ReadFile(asides[0]); err != nil || !bytes.Equal(aside, file) {
-			t.Errorf("%s: what was set aside is not what was there: %v", what, err)
-		}
-	}
-	put(t, r, map[string][]byte{"one": []byte("more")})
-	closed(t, j)
-	if _, err := read(path); err != nil {
-		t.Errorf("%s: the file is still damaged: %v", what, err)
-	}
-	return out.String(), kept
+	return "", kept
 }
 
 func TestWholeFile(t *testing.T) {
 	t.Parallel()
 	file, records := sample(t)
-	if log, kept := openDamaged(t, "whole", file, records); log != "" || kept != len(records) {
+	if log, kept := readDamaged(t, "whole", file, records); log != "" || kept != len(records) {
 		t.Errorf("%d of %d records, %s", kept, len(records), log)
 	}
 }
@@ -112,7 +98,7 @@ func TestTruncatedFiles(t *testing.T) {
 	}
 	step := 97 // every length takes long, and lengths of one page differ little
 	for n := 0; n < len(file); n += step {
-		log, _ := openDamaged(t, fmt.Sprint("cut to ", n), file[:n], records)
+		log, _ := readDamaged(t, fmt.Sprint("cut to ", n), file[:n], records)
 		if inUse := int(head.pages) * pageBytes; (log == "") != (n >= inUse) {
 			t.Errorf("cut to %d, %d in use: reported %s", n, inUse, log)
 		}
@@ -131,7 +117,7 @@ func TestFlippedBits(t *testing.T) {
 	flip := func(bit int) {
 		damaged := bytes.Clone(file)
 		damaged[bit/8] ^= 1 << (bit % 8)
-		log, kept := openDamaged(t, fmt.Sprint("bit ", bit), damaged, records)
+		log, kept := readDamaged(t, fmt.Sprint("bit ", bit), damaged, records)
 		if log != "" {
 			reported++
 		}
@@ -178,7 +164,7 @@ func TestOtherFiles(t *testing.T) {
 		if bytes.Equal(damaged, file) {
 			t.Errorf("%s: the file is unchanged", name)
 		}
-		if log, _ := openDamaged(t, name, damaged, records); log == "" {
+		if log, _ := readDamaged(t, name, damaged, records); log == "" {
 			t.Errorf("%s: nothing is reported", name)
 		}
 	}
@@ -188,21 +174,10 @@ func TestOtherFiles(t *testing.T) {
 // and not that of all together.
 func TestStaleRecordsAreNoticed(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	j, err := Open(dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, j.Bucket(Overrides), map[string][]byte{"a": []byte("old!"), "b": {2}})
-	before := seal(string(Overrides), "a", []byte("old!"))
-	put(t, j.Bucket(Overrides), map[string][]byte{"a": []byte("new!")})
-	closed(t, j)
-	file, err := os.ReadFile(filepath.Join(dir, fileName))
-	if err != nil {
-		t.Fatal(err)
-	}
-	stale := bytes.ReplaceAll(file, seal(string(Overrides), "a", []byte("new!")), before)
-	log, _ := openDamaged(t, "stale", stale, map[string][]byte{"a": []byte("old!"), "b": {2}})
+	path := filepath.Join(t.TempDir(), "file")
+	bolttest.Put(t, path, "overrides", map[string][]byte{"a": []byte("old!"), "b": {2}}, map[string][]byte{"a": []byte("new!")})
+	stale := bytes.ReplaceAll(content(t, path), bolttest.Seal("overrides", "a", []byte("new!")), bolttest.Seal("overrides", "a", []byte("old!")))
+	log, _ := readDamaged(t, "stale", stale, map[string][]byte{"a": []byte("old!"), "b": {2}})
 	if !strings.Contains(log, "records of overrides are missing") {
 		t.Errorf("reported: %s", log)
 	}

@@ -1,4 +1,4 @@
-package journal
+package boltfile
 
 import (
 	"crypto/sha256"
@@ -16,12 +16,6 @@ func checksum(bucket string, key, value []byte) uint64 {
 	b = append(binary.AppendUvarint(b, uint64(len(key))), key...)
 	sum := sha256.Sum256(append(b, value...))
 	return binary.BigEndian.Uint64(sum[:])
-}
-
-// seal puts its checksum before the value of a record.
-func seal(bucket, key string, value []byte) []byte {
-	b := binary.BigEndian.AppendUint64(nil, checksum(bucket, []byte(key), value))
-	return append(b, value...)
 }
 
 // unseal returns the value that was sealed, unless it is another.

@@ -1,4 +1,4 @@
-package journal
+package boltfile
 
 import (
 	"bytes"
@@ -9,16 +9,15 @@ import (
 	"slices"
 )
 
-// read walks the file at path without bbolt. It returns the records that are
-// whole, by bucket, those included to which nothing leads any more if some are
-// missing, and an error if there is anything in the file that bbolt
-// could stumble over, or a record is missing.
-func read(path string) (map[string]map[string][]byte, error) {
-	f, err := os.Open(path) //nolint:gosec // the operator named the directory
-	if err != nil {
-		return nil, err
+// sums is the bucket with a checksum for each other one.
+const sums = "sums"
+
+// Read returns the intact records of a file by bucket, and its damage if there is any. Of a
+// damaged file it also returns the records to which no page leads any more.
+func Read(f *os.File) (records map[string]map[string][]byte, damage error) {
+	if info, err := f.Stat(); err == nil && info.Size() == 0 {
+		return nil, errors.New("the file is empty")
 	}
-	defer func() { _ = f.Close() }() // it was only read
 	w := walker{
 		file: f, seen: make(map[uint64]bool), complete: make(map[string]bool),
 		found: make(map[string]map[string][]byte),

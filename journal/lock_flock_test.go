@@ -20,7 +20,7 @@ func TestCloseUnlocksDespiteACopyOfTheDescriptor(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		copied, err := syscall.Dup(int(j.dir.Fd()))
+		copied, err := syscall.Dup(int(j.lock.Fd()))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,209 @@
+package wal
+
+import (
+	"errors"
+	"hash/maphash"
+	"os"
+	"slices"
+	"time"
+)
+
+const (
+	// minDirtyBytes is the least that the segments hold before they are compacted.
+	minDirtyBytes = 1 << 20
+	// A base is synced every syncBytes, so that a commit never waits behind more.
+	syncBytes = 1 << 20
+	// A compaction leaves the processor to others for pause after every pauseEvery records.
+	pause      = 200 * time.Microsecond
+	pauseEvery = 2048
+)
+
+// compaction is the state of a Log's compactions. Its lock guards it.
+type compaction struct {
+	running bool
+	// failedAt is the size of the segments when the last compaction failed, or 0.
+	failedAt int64
+}
+
+// sizes returns the bytes of the base and of the segments.
+func (l *Log) sizes() (base, dirty int64) {
+	for _, f := range l.files {
+		if f.ext == extBase {
+			base += f.size
+		} else {
+			dirty += f.size
+		}
+	}
+	return base, dirty
+}
+
+func (l *Log) compactIfDue() {
+	base, dirty := l.sizes()
+	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, minDirtyBytes) {
+		return
+	}
+	l.running = true
+	l.compactors.Go(func() {
+		err := l.compact(nil)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.running, l.failedAt = false, 0; err != nil && l.ctx.Err() == nil {
+			_, l.failedAt = l.sizes()
+			l.logger.Warn("cannot compact the data directory, so it grows; free some space or repair the disk", "dir", l.dir.Name(), "error", err)
+		}
+		l.compactIfDue()
+	})
+}
+
+// Compact rewrites the log with only its live records, now, and without those that drop
+// selects, unless it is nil. It must not run beside Append, which compacts in the background.
+func (l *Log) Compact(drop func(Record) bool) error {
+	l.compactors.Wait()
+	return l.compact(drop)
+}
+
+func (l *Log) compact(drop func(Record) bool) error {
+	sealed, err := l.rotate()
+	if err != nil {
+		return err
+	}
+	base, err := writeBase(l.dir, sealed[len(sealed)-1].number+1, func(add func(Record) error) error {
+		return l.merge(sealed, func(r Record) error {
+			if drop != nil && drop(r) {
+				return nil
+			}
+			return add(r)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.files, l.damaged = slices.Replace(l.files, 0, len(sealed), base), false
+	l.mu.Unlock()
+
+	l.reading.Lock()
+	defer l.reading.Unlock()
+	all, err := listFiles(l.dir)
+	for _, f := range all {
+		if f.number < base.number {
+			err = errors.Join(err, l.dir.Remove(f.name()))
+		}
+	}
+	return err
+}
+
+// rotate begins a new segment, and returns the files before it.
+func (l *Log) rotate() (sealed []file, err error) {
+	l.mu.Lock()
+	next := file{number: l.last().number + 1, ext: extSegment}
+	l.mu.Unlock()
+	if err := createSegment(l.dir, next.number); err != nil {
+		return nil, err
+	}
+	f, err := l.dir.OpenFile(next.name(), os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	l.mu.Lock()
+	if l.appended || !l.damaged { // otherwise the next Open must find the damage again if this compaction fails
+		err = l.rollBack()
+	}
+	if err == nil {
+		sealed = slices.Clone(l.files)
+		l.files, l.active, f = append(l.files, next), f, l.active
+		l.allocated, l.torn = minExtension, false
+	}
+	l.mu.Unlock()
+	return sealed, errors.Join(err, f.Close())
+}
+
+// merge calls add with the live records of files. It keeps about 40 bytes for each key of
+// the segments, and nothing for those of the base.
+func (l *Log) merge(files []file, add func(Record) error) error {
+	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+	read := 0
+	scan := func(f file, visit func(id [2]uint64, e *entry) error) error {
+		_, err := f.scanIn(l.dir, func(e *entry) error {
+			if read++; read%pauseEvery == 0 {
+				if err := l.ctx.Err(); err != nil {
+					return err
+				}
+				time.Sleep(pause)
+			}
+			if len(e.Bucket) == 0 || !e.intact() {
+				return nil
+			}
+			id := [2]uint64{maphash.Bytes(seeds[0], e.identifier), maphash.Bytes(seeds[1], e.identifier)}
+			return visit(id, e)
+		})
+		return err
+	}
+
+	changes := make(map[[2]uint64]uint32) // how many records of a key the segments have
+	for _, f := range files {
+		if f.ext == extBase {
+			continue
+		}
+		if err := scan(f, func(id [2]uint64, _ *entry) error { changes[id]++; return nil }); err != nil {
+			return err
+		}
+	}
+	for _, f := range files {
+		if err := scan(f, func(id [2]uint64, e *entry) error {
+			later := changes[id]
+			if f.ext == extSegment && later > 0 {
+				later--
+				changes[id] = later
+			}
+			if later > 0 || e.Value == nil {
+				return nil
+			}
+			return add(e.Record)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeBase writes the records that fill adds as a base. Its name appears only once it is complete.
+func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) error) (base file, err error) {
+	base, draft := file{number: number, ext: extBase}, file{number: number, ext: extDraft}.name()
+	f, err := dir.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return base, err
+	}
+	e := encoder{start: position{file: number}}
+	flush := func() error {
+		if _, err := f.WriteAt(e.buf, base.size); err != nil {
+			return err
+		}
+		base.size += int64(len(e.buf))
+		e.buf, e.start.offset = e.buf[:0], base.size
+		return syncData(f)
+	}
+	e.add(Record{Key: []byte(formatKey), Value: []byte(format)})
+	err = fill(func(r Record) error {
+		if len(e.buf) >= syncBytes {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+		e.add(r)
+		return nil
+	})
+	if err == nil {
+		e.finish()
+		err = flush()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = dir.Rename(draft, base.name())
+	}
+	if err != nil {
+		_ = dir.Remove(draft) // or the next compaction does
+		return base, err
+	}
+	return base, SyncDir(dir.Open, ".")
+}

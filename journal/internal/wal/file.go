@@ -1,0 +1,122 @@
+package wal
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The extensions of a log's files.
+const (
+	extBase    = ".base"
+	extSegment = ".log"
+	extDraft   = ".tmp"
+)
+
+// file is a base or a segment.
+type file struct {
+	number uint64
+	ext    string
+	// size is where its records end.
+	size int64
+}
+
+func (f file) name() string { return fmt.Sprintf("%08d%s", f.number, f.ext) }
+
+// listFiles returns the files of a log by number, each base before its segment.
+func listFiles(dir *os.Root) (files []file, err error) {
+	entries, err := fs.ReadDir(dir.FS(), ".")
+	for _, e := range entries {
+		digits, ext, _ := strings.Cut(e.Name(), ".")
+		f := file{ext: "." + ext}
+		f.number, _ = strconv.ParseUint(digits, 10, 64)
+		if f.name() != e.Name() || !slices.Contains([]string{extBase, extSegment, extDraft}, f.ext) {
+			continue
+		}
+		info, err := e.Info()
+		if err != nil {
+			return nil, err
+		}
+		f.size = info.Size()
+		files = append(files, f)
+	}
+	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.ext, b.ext)) })
+	return files, err
+}
+
+// SyncDir makes the names in a directory durable. open is os.Open or that of an os.Root.
+func SyncDir(open func(name string) (*os.File, error), name string) error {
+	if runtime.GOOS == "windows" { // which has no such call
+		return nil
+	}
+	d, err := open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+const readBytes = 64 << 10
+
+// scan calls visit with each record of r whose header is intact, until visit returns an error.
+// The entry is valid only during the call. scan returns how many other bytes are not zero.
+func (f file) scan(r io.ReaderAt, visit func(*entry) error) (unreadable int64, err error) {
+	in := bufio.NewReaderSize(io.NewSectionReader(r, 0, f.size), int(min(f.size, readBytes)))
+	var e entry
+	for offset := int64(0); offset < f.size; {
+		header, err := in.Peek(int(min(headerBytes, f.size-offset)))
+		if err != nil {
+			return unreadable, err
+		}
+		length := bodyBytes(position{f.number, offset}, header)
+		if length == 0 || offset+headerBytes+length > f.size {
+			if offset++; header[0] != 0 {
+				unreadable++
+			}
+			_, _ = in.Discard(1) // it is buffered
+			continue
+		}
+		e.offset, e.size, e.sum = offset, le.Uint32(header[4:]), le.Uint32(header[8:])
+		_, _ = in.Discard(headerBytes)
+		e.body = slices.Grow(e.body[:0], int(length))[:length]
+		if _, err := io.ReadFull(in, e.body); err != nil {
+			return unreadable, err
+		}
+		e.parse()
+		if err := visit(&e); err != nil {
+			return unreadable, err
+		}
+		offset = e.end()
+	}
+	return unreadable, nil
+}
+
+// bodyBytes returns the size of the record that begins at a position, or 0 if none does.
+func bodyBytes(at position, header []byte) int64 {
+	if len(header) < headerBytes {
+		return 0
+	}
+	length := le.Uint32(header[4:]) & sizeMask
+	if length == 0 || le.Uint32(header) != headerSum(at, header) {
+		return 0
+	}
+	return int64(length)
+}
+
+// scanIn is scan for the file in dir.
+func (f file) scanIn(dir *os.Root, visit func(*entry) error) (unreadable int64, err error) {
+	r, err := dir.Open(f.name())
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = r.Close() }() // it was only read
+	return f.scan(r, visit)
+}

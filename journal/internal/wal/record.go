@@ -1,0 +1,127 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// Record is a change of one key.
+type Record struct {
+	Bucket, Key []byte
+	// Value is nil for a deletion.
+	Value []byte
+}
+
+const headerBytes = 12
+
+// The bits of a header's size word.
+const (
+	flagFirst  = 1 << 31
+	flagLast   = 1 << 30
+	flagDelete = 1 << 29
+	sizeMask   = flagDelete - 1
+)
+
+var le = binary.LittleEndian
+
+func (r *Record) check() error {
+	switch {
+	case len(r.Bucket) == 0 || len(r.Key) == 0:
+		return errors.New("a record needs a bucket and a key")
+	case len(r.Bucket)+len(r.Key)+len(r.Value) > sizeMask-2*binary.MaxVarintLen32:
+		return fmt.Errorf("a record of %s is larger than 512 MiB", r.Bucket)
+	}
+	return nil
+}
+
+// position is where a record begins.
+type position struct {
+	file   uint64
+	offset int64
+}
+
+func headerSum(at position, header []byte) uint32 {
+	var b [24]byte
+	le.PutUint64(b[:], at.file)
+	le.PutUint64(b[8:], uint64(at.offset))
+	copy(b[16:], header[4:headerBytes])
+	return uint32(xxhash.Sum64(b[:]))
+}
+
+// encoder builds the bytes of one commit.
+type encoder struct {
+	buf []byte
+	// start is where buf begins.
+	start position
+	// newest is the index in buf of the record that was added last.
+	newest int
+	begun  bool
+}
+
+// add appends a record to the commit.
+func (e *encoder) add(r Record) {
+	at := len(e.buf)
+	b := append(e.buf, make([]byte, headerBytes)...)
+	b = append(binary.AppendUvarint(b, uint64(len(r.Bucket))), r.Bucket...)
+	b = append(binary.AppendUvarint(b, uint64(len(r.Key))), r.Key...)
+	b = append(b, r.Value...)
+	body := b[at+headerBytes:]
+	size := uint32(len(body))
+	if r.Value == nil {
+		size |= flagDelete
+	}
+	if !e.begun {
+		size |= flagFirst
+	}
+	le.PutUint32(b[at+8:], uint32(xxhash.Sum64(body)))
+	e.buf, e.newest, e.begun = b, at, true
+	e.setSize(size)
+}
+
+// finish marks the newest record as the last of the commit.
+func (e *encoder) finish() { e.setSize(le.Uint32(e.buf[e.newest+4:]) | flagLast) }
+
+func (e *encoder) setSize(size uint32) {
+	header := e.buf[e.newest:]
+	le.PutUint32(header[4:], size)
+	le.PutUint32(header, headerSum(position{e.start.file, e.start.offset + int64(e.newest)}, header))
+}
+
+// entry is a record as it was read. Its header is intact, and its body is not checked yet.
+type entry struct {
+	offset     int64
+	size, sum  uint32
+	body       []byte
+	Record            // parts of body
+	identifier []byte // the part of body that has the bucket and the key
+}
+
+func (e *entry) end() int64 { return e.offset + headerBytes + int64(len(e.body)) }
+
+func (e *entry) intact() bool { return e.identifier != nil && uint32(xxhash.Sum64(e.body)) == e.sum }
+
+// parse splits the body. It leaves identifier nil if that is malformed.
+func (e *entry) parse() {
+	e.Record, e.identifier = Record{}, nil
+	bucket, rest := cutField(e.body)
+	key, value := cutField(rest)
+	if value == nil {
+		return
+	}
+	e.Record, e.identifier = Record{bucket, key, value}, e.body[:len(e.body)-len(value)]
+	if e.size&flagDelete != 0 {
+		e.Value = nil
+	}
+}
+
+// cutField returns the field that b begins with, and the rest. Both are nil if there is none.
+func cutField(b []byte) (field, rest []byte) {
+	length, n := binary.Uvarint(b)
+	if n <= 0 || length > uint64(len(b)-n) {
+		return nil, nil
+	}
+	return b[n:][:length], b[n:][length:]
+}

@@ -1,0 +1,114 @@
+package wal
+
+import (
+	"bytes"
+	"errors"
+	"os"
+)
+
+// A segment gets zeros ahead of need. Syncing bytes that were overwritten changes no metadata
+// of the file system, which makes it faster. And since no commit is written before the zeros after
+// it are on disk, a segment that does not end with zeros was cut off by something other than a crash.
+const (
+	// tailBytes is the least number of zeros at the end of a segment.
+	tailBytes = 256
+	// A segment is extended by twice the last commit, within these bounds.
+	minExtension, maxExtension = 32 << 10, 1 << 20
+)
+
+var zeroPage [4096]byte
+
+// writeZeros fills f from an offset to the end of the page that has the byte before to, and returns
+// how far it got. It writes page by page: Linux caches a larger write in one piece, and counts all of
+// it as written at every sync.
+func writeZeros(f *os.File, from, to int64) (end int64, err error) {
+	for end = from; end < to && err == nil; {
+		var n int
+		n, err = f.WriteAt(zeroPage[end%int64(len(zeroPage)):], end)
+		end += int64(n)
+	}
+	return end, err
+}
+
+// createSegment makes a segment of minExtension zeros. Its name appears only once they are on disk.
+func createSegment(dir *os.Root, number uint64) error {
+	draft := file{number: number, ext: extDraft}.name()
+	f, err := dir.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = writeZeros(f, 0, minExtension); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = dir.Rename(draft, file{number: number, ext: extSegment}.name())
+	}
+	if err != nil {
+		_ = dir.Remove(draft) // or the next compaction does
+		return err
+	}
+	return SyncDir(dir.Open, ".")
+}
+
+// endsWithZeros reports whether a segment, whose size is still that of its file, has its tail.
+func (f file) endsWithZeros(dir *os.Root) (bool, error) {
+	if f.size < tailBytes {
+		return false, nil
+	}
+	r, err := dir.Open(f.name())
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = r.Close() }() // it was only read
+	var tail [tailBytes]byte
+	_, err = r.ReadAt(tail[:], f.size-tailBytes)
+	return bytes.Equal(tail[:], zeroPage[:tailBytes]), err
+}
+
+// commit writes and syncs the records of e after the last commit.
+func (l *Log) commit(e *encoder) (err error) {
+	e.finish()
+	end, ahead := e.start.offset+int64(len(e.buf)), min(max(2*int64(len(e.buf)), minExtension), maxExtension)
+	if cap(e.buf) <= maxIdleBuffer {
+		l.buf = e.buf
+	}
+	// Only a commit that is larger than the last ones needs two syncs. The second tail is room for Close.
+	if l.allocated < end+2*tailBytes {
+		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead); err != nil {
+			return err
+		}
+		if err := syncData(l.active); err != nil {
+			return err
+		}
+	}
+	if _, err := l.active.WriteAt(e.buf, e.start.offset); err != nil {
+		return err
+	}
+	if l.allocated < end+ahead*3/4 {
+		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+minExtension); err != nil {
+			return err
+		}
+	}
+	if err := syncData(l.active); err != nil {
+		return err
+	}
+	l.last().size = end
+	return nil
+}
+
+// rollBack overwrites what follows the last complete commit. A failed commit can be readable
+// although it never reaches the disk, and its remains would look like damage.
+func (l *Log) rollBack() error {
+	if !l.torn {
+		return nil
+	}
+	end, err := writeZeros(l.active, l.last().size, l.allocated)
+	if l.allocated = max(l.allocated, end); err != nil && end < l.allocated {
+		return err
+	}
+	if err := l.active.Sync(); err != nil {
+		return err
+	}
+	l.torn = false
+	return nil
+}

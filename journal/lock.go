@@ -1,0 +1,40 @@
+package journal
+
+import (
+	"errors"
+	"os"
+	"time"
+)
+
+const (
+	// lockName is the file whose lock gives a process the data directory.
+	lockName = "murmurate.lock"
+	// lockPatience is how long to wait for a process that is about to end.
+	lockPatience = 2 * time.Second
+)
+
+// ErrLocked means that another process has the data directory.
+var ErrLocked = errors.New("another process uses it: give every node a data directory of its own")
+
+// openLocked opens a file with the given extra flags, and locks it until closeLocked.
+func openLocked(path string, flags int) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flags, 0o600) //nolint:gosec // the operator named the directory
+	if err != nil {
+		return nil, err
+	}
+	for end := time.Now().Add(lockPatience); ; time.Sleep(lockPatience / 40) {
+		if err = tryLock(f); err == nil {
+			return f, nil
+		}
+		if !errors.Is(err, ErrLocked) || !time.Now().Before(end) {
+			return nil, errors.Join(err, f.Close())
+		}
+	}
+}
+
+// closeLocked releases the lock at once. Closing f is not enough while a child process that is
+// being started has a copy of its descriptor.
+func closeLocked(f *os.File) error {
+	unlock(f)
+	return f.Close()
+}

@@ -1,0 +1,123 @@
+package journal
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/murmurate/murmurate/journal/internal/bolttest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// flip changes one bit at each offset of a file, and returns the new content.
+func flip(t *testing.T, path string, offsets ...int) []byte {
+	t.Helper()
+	file, err := os.ReadFile(path)
+	must(t, err)
+	for _, at := range offsets {
+		file[at] ^= 1
+	}
+	must(t, os.WriteFile(path, file, 0o600))
+	return file
+}
+
+func TestMigrationKeepsEveryBucket(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	want := map[Bucket]map[string][]byte{
+		Overrides: {"a": []byte("1"), "empty": {}},
+		"custom":  {"a": bytes.Repeat([]byte("large"), 100_000)},
+	}
+	for name, records := range want {
+		bolttest.Put(t, filepath.Join(dir, oldName), string(name), records)
+	}
+	j, log := openLogging(t, dir)
+	if !strings.Contains(log, "migrated") || strings.Contains(log, "ERROR") {
+		t.Errorf("the log says %s", log)
+	}
+	closed(t, j)
+	j = openedIntact(t, dir)
+	for name, records := range want {
+		if got := all(t, j.Bucket(name)); !equal(got, records) {
+			t.Errorf("%s has %d records, or other ones", name, len(got))
+		}
+	}
+	if left, _ := os.ReadDir(dir); len(left) != 3 {
+		t.Errorf("the directory has %v, want the log, the lock and the link", left)
+	}
+}
+
+// The link is lost when some tools copy a directory, and an earlier release may then make a new file.
+func TestALogIsNeverReplacedByAFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	old := filepath.Join(dir, oldName)
+	j, _ := openLogging(t, dir)
+	closed(t, j)
+	must(t, os.Remove(old))
+	j, _ = openLogging(t, dir)
+	closed(t, j)
+	if _, err := exists(old); err == nil {
+		t.Error("the link was not restored")
+	}
+	must(t, os.Remove(old))
+	bolttest.Put(t, old, string(Overrides), map[string][]byte{"a": {1}})
+	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "move the one with outdated counts") {
+		t.Errorf("Open: %v", err)
+	}
+}
+
+func TestFileOfARunningReleaseIsNotMigrated(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	db, err := bbolt.Open(filepath.Join(dir, oldName), 0o600, nil)
+	must(t, err)
+	defer db.Close()
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := Open(dir, nil); !errors.Is(err, ErrLocked) {
+			t.Errorf("Open: %v", err)
+		}
+	})
+}
+
+func TestDamagedFileIsMigratedAndKept(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path, records := filepath.Join(dir, oldName), map[string][]byte{"a": {1}}
+	bolttest.Put(t, path, string(Overrides), records)
+	damaged := flip(t, path, 16, 4096+16)
+	j, log := openLogging(t, dir)
+	if got := all(t, j.Bucket(Overrides)); !equal(got, records) || !strings.Contains(log, "the data file is damaged") {
+		t.Errorf("records %q; the log says %s", got, log)
+	}
+	asides, _ := filepath.Glob(path + ".damaged-*")
+	if len(asides) != 1 {
+		t.Fatalf("set aside: %q", asides)
+	}
+	if kept, err := os.ReadFile(asides[0]); err != nil || !bytes.Equal(kept, damaged) {
+		t.Errorf("what was set aside is not what was there: %v", err)
+	}
+}
+
+func TestLogSaysWhenNothingWasRecovered(t *testing.T) {
+	t.Parallel()
+	for content, want := range map[string]string{"": "the file is empty", strings.Repeat("x", 1<<16): "invalid file header"} {
+		dir := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(dir, oldName), []byte(content), 0o600))
+		if _, log := openLogging(t, dir); !strings.Contains(log, "nothing was recovered") || !strings.Contains(log, `damage="`+want+`"`) {
+			t.Errorf("want %q, got %s", want, log)
+		}
+	}
+}
