@@ -31,14 +31,17 @@ type Journal interface {
 // errNoJournal is the ErrNotKept of an owner that never keeps anything.
 var errNoJournal = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
 
-// waitAll waits until all writes are on disk. Its error is an ErrNotKept.
+// waitAll waits until all writes are on disk. Its error is an ErrNotKept or a redirect.
 func waitAll(writes []base.Kept, deadline time.Time) error {
 	for _, kept := range writes {
-		if err := kept(time.Until(deadline)); errors.Is(err, base.ErrNotKept) {
-			return err
-		} else if err != nil {
-			return fmt.Errorf("%w: %w", base.ErrNotKept, err)
+		err := kept(time.Until(deadline))
+		if err == nil {
+			continue
 		}
+		if _, redirect := errors.AsType[*base.ElsewhereError](err); redirect || errors.Is(err, base.ErrNotKept) {
+			return err
+		}
+		return fmt.Errorf("%w: %w", base.ErrNotKept, err)
 	}
 	return nil
 }

@@ -107,7 +107,8 @@ func TestOwnerHasDurableCountersKept(t *testing.T) {
 		{limiter.Settle, 5, 8, 1},
 		{limiter.Settle, 5, 8, 1}, // again
 		{limiter.Take, 1, 9, 1},
-		{limiter.Settle, 0, 8, 1}, // which nobody waits for
+		{limiter.Settle, 0, 8, 2},
+		{limiter.Refund, 1, 7, 2}, // which nobody waits for
 	} {
 		results := make([]limiter.Result, 2)
 		if err := router.Do(context.Background(), durableCall(step.op, step.cost), results); err != nil {

@@ -104,7 +104,7 @@ func all(writes ...base.Kept) base.Kept {
 func (d *Driver) storeMark(p int, m *markChange) base.Kept {
 	d.catchUp(p)
 	h := &d.scopes[ownership.Primary].partitions[p]
-	if old := h.marks[m.ID]; m.Lower || old.End != m.End || old.Used < m.Used {
+	if old := h.marks[m.ID]; !m.ID.IsCallRecord() && (m.Lower || old.End != m.End || old.Used < m.Used) {
 		h.setMark(m.mark)
 	}
 	switch j := d.o.Journal; {
@@ -144,7 +144,9 @@ func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []ma
 	}
 	for _, id := range d.o.Journal.In(p) {
 		m := mark{id, table.Window(id)}
-		if reserved {
+		if id.IsCallRecord() {
+			m.Window = storedRecord(d.o.Journal, id)
+		} else if reserved {
 			m.Window = d.reservedOf(table, id)
 			if r := d.scopes[ownership.Primary].partitions[p].reserves[id]; r.End >= m.End && r.Used > m.Used {
 				m.Window = r.Window
@@ -180,6 +182,12 @@ func (d *Driver) adopt(op ownership.Op, counters *payload) {
 	t, p := d.scopes[ownership.Primary], op.Partition
 	table := t.copyTable(p)
 	for _, m := range counters.Durable {
+		if m.ID.IsCallRecord() {
+			if d.o.Journal != nil && m.End >= storedRecord(d.o.Journal, m.ID).End {
+				d.awaitWrite(p, d.o.Journal.Keep(m.ID, m.Window, 0))
+			}
+			continue
+		}
 		if journal, ok := d.o.Journal.(history); ok {
 			journal.Rewind(m.ID, table)
 		}
@@ -198,6 +206,8 @@ func (d *Driver) adopt(op ownership.Op, counters *payload) {
 func (d *Driver) markOf(p int, id limiter.CounterID) limiter.Window {
 	t := d.scopes[ownership.Primary]
 	switch h := &t.partitions[p]; {
+	case id.IsCallRecord() && h.copy.Role != ownership.None:
+		return storedRecord(d.o.Journal, id)
 	case h.marks[id].Used > 0:
 		return h.marks[id]
 	case h.in == inOwned:

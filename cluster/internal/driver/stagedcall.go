@@ -21,7 +21,7 @@ import (
 // A hold keeps its reservation until it ends. Confirming it then needs no write,
 // so the disk cannot fail a request after another policy has charged it.
 //
-// Except for wait, its methods need ledger.mu.
+// Except for wait and confirmRest, its methods need ledger.mu.
 type stagedCall struct {
 	owner   *Owner
 	ledger  *ledger
@@ -48,7 +48,10 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	l.lock()
 	defer l.mu.Unlock()
 	if o.takeCovered(l, call, results) {
-		return o.confirmRest(call, results), nil
+		if call.Receipt == (limiter.ReceiptID{}) {
+			return o.confirmRest(call, results), nil
+		}
+		return all(o.storeRecords(call), o.confirmRest(call, results)), nil
 	}
 	s := &stagedCall{owner: o, ledger: l, call: call, results: results}
 	s.endHold()
@@ -58,7 +61,7 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	case err != nil:
 		return nil, err
 	case decided:
-		return all(s.lower(), o.confirmRest(call, results)), nil
+		return all(o.storeRecords(call), s.lower(), s.confirmRest()), nil
 	}
 	s.call = latecall.Clone(call)
 	turn := make(chan struct{})
@@ -70,21 +73,41 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	return func(within time.Duration) error {
 		once.Do(func() {
 			deadline := time.Now().Add(within)
-			if once.err = s.wait(deadline, writes, previous, turn); once.err != nil {
+			var stored base.Kept
+			if stored, once.err = s.wait(deadline, writes, previous, turn); once.err != nil {
 				return
 			}
-			if confirmed := o.confirmRest(s.call, results); confirmed != nil {
-				once.err = confirmed(time.Until(deadline))
+			if rest := all(stored, s.confirmRest()); rest != nil {
+				once.err = rest(time.Until(deadline))
 			}
 		})
 		return once.err
 	}, nil
 }
 
+// confirmRest is Owner.confirmRest. If that undoes the call, the record of its ID is deleted too.
+func (s *stagedCall) confirmRest() base.Kept {
+	confirmed := s.owner.confirmRest(s.call, s.results)
+	if confirmed == nil || s.call.ID == (limiter.CallID{}) {
+		return confirmed
+	}
+	undone := &limiter.Call{Op: limiter.Refund, Subject: s.call.Subject, ID: s.call.ID}
+	return func(within time.Duration) error {
+		err := confirmed(within)
+		if err != nil {
+			s.ledger.lock()
+			defer s.ledger.mu.Unlock()
+			s.owner.storeRecords(undone)
+		}
+		return err
+	}
+}
+
 // wait decides the call once its writes are on disk, and closes turn. Calls that
-// wait are decided in order of arrival as far as their deadlines allow.
-func (s *stagedCall) wait(deadline time.Time, writes []base.Kept, previous, turn chan struct{}) error {
-	err := waitAll(writes, deadline)
+// wait are decided in order of arrival as far as their deadlines allow. stored waits
+// for the call's records.
+func (s *stagedCall) wait(deadline time.Time, writes []base.Kept, previous, turn chan struct{}) (stored base.Kept, err error) {
+	err = waitAll(writes, deadline)
 	if err == nil && previous != nil {
 		timer := time.NewTimer(time.Until(deadline))
 		select {
@@ -104,7 +127,7 @@ func (s *stagedCall) wait(deadline time.Time, writes []base.Kept, previous, turn
 		}
 	}
 	if err == nil {
-		s.lower() // only a reset has something to wait for, and it never gets here
+		stored = all(s.owner.storeRecords(s.call), s.lower())
 	} else {
 		s.release(false)
 		if d := s.owner.driver; errors.Is(err, errUnconfirmed) && d.disturbed() {
@@ -115,7 +138,7 @@ func (s *stagedCall) wait(deadline time.Time, writes []base.Kept, previous, turn
 		delete(l.last, s.call.Subject)
 	}
 	close(turn)
-	return err
+	return stored, err
 }
 
 // step decides the call if the disk has what it would charge. Otherwise it
@@ -132,6 +155,7 @@ func (s *stagedCall) step(queued bool) (writes []base.Kept, decided bool, err er
 				s.term = decision.Write.Term
 			}
 			o.resume(now, s.call)
+			o.recall(now, s.call)
 			err = o.table.DoReserved(now, s.until(), s.call, s.results)
 			markActing(&decision, s.results)
 		}
@@ -234,32 +258,31 @@ func (s *stagedCall) refresh(id limiter.CounterID, a account) account {
 }
 
 // lower tells the journal what a reset, a settlement or a refund took off the counters.
-// Only a reset waits: at worst, a crash leaves a refund charged.
+// Only a reset fails with the write: at worst, a crash leaves a refund charged.
 func (s *stagedCall) lower() base.Kept {
 	var writes []base.Kept
 	o, call := s.owner, s.call
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		refund := call.Op == limiter.Refund || call.Op == limiter.Settle && c.Cost < call.Charged
-		if !c.Limit.Durable || !refund && call.Op != limiter.Reset {
+		lowers := call.Op == limiter.Reset || call.Op == limiter.Refund || call.Op == limiter.Settle && c.Cost < call.Charged
+		if !c.Limit.Durable || !lowers {
 			continue
 		}
 		id := c.ID(call.Subject)
 		s.refresh(id, s.ledger.accounts[id])
 		read := s.ledger.reader(o.table, id)
-		if write := o.lowerUntagged(id, read); write != nil && !refund {
-			writes = append(writes, write)
-		}
-		if refund {
+		untagged := o.lowerUntagged(id, read)
+		switch call.Op {
+		case limiter.Reset:
+			o.voidCharges(id)
+			writes = append(writes, untagged, o.lower(id, read, c.Limit.Count))
+		case limiter.Settle:
+			writes = append(writes, bestEffort(o.lower(id, read, c.Limit.Count)))
+		default:
 			o.lowerSoon(id, read, c.Limit.Count)
-		} else if write := o.lower(id, read, c.Limit.Count); write != nil {
-			writes = append(writes, write)
 		}
 	}
-	if len(writes) == 0 {
-		return nil
-	}
-	return func(within time.Duration) error { return waitAll(writes, time.Now().Add(within)) }
+	return all(writes...)
 }
 
 // openHold keeps the reservations until the hold ends or lapses.

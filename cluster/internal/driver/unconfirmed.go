@@ -25,10 +25,7 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 	case confirmed == nil, call.Conserve && call.Purpose == limiter.ForReconcile: // which is sent again
 		return confirmed
 	case !call.Conserve:
-		return func(within time.Duration) error {
-			_ = confirmed(within)
-			return nil
-		}
+		return bestEffort(confirmed)
 	}
 	write, _, _ := d.authority().Header(scope, p, class)
 	charge, at := latecall.Clone(call), o.clock.Now()

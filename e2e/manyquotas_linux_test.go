@@ -1,0 +1,328 @@
+package e2e
+
+import (
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/fulltest"
+)
+
+const (
+	manyQuotasLimit  = 1000
+	manyQuotasConfig = "policies: [{name: plan, limits: [{algorithm: quota, rate: 1000/year}]}]\n"
+	// The chart gives a node chartMiB of memory and a GOMEMLIMIT of chartGoMiB, which is for
+	// chartQuotas in a cluster of three. More quotas get more of both in proportion.
+	chartMiB, chartGoMiB, chartQuotas = 256, 230, 300_000
+)
+
+// TestManyQuotas is TestLongQuotas at a size that suits a busy machine, without bounds on time.
+func TestManyQuotas(t *testing.T) {
+	fulltest.Only(t)
+	c := newQuotaCluster(t, 3, 20_000)
+	c.restartInOrder()
+	c.killOne()
+	c.killAll()
+	c.stopTwo()
+}
+
+func TestLongQuotas(t *testing.T) {
+	long(t)
+	c := newQuotaCluster(t, 3, given(t, "E2E_COUNTERS"))
+	// The steps are subtests so that -run can choose among them.
+	t.Run("restart", func(*testing.T) { c.restartInOrder() })
+	t.Run("kill_one", func(*testing.T) {
+		last := c.killOne()
+		c.require(last <= 2*time.Second, "the last check failed %v after the kill, want at most 2s", last)
+	})
+	t.Run("kill_all", func(*testing.T) {
+		took, most := c.killAll(), 10*time.Second*time.Duration(max(len(c.used)/1e6, 1))
+		c.require(took <= most, "all checks succeed %v after the start, want at most %v", took, most)
+	})
+	t.Run("stop_two", func(*testing.T) { c.stopTwo() })
+}
+
+func TestLongDirectorySize(t *testing.T) {
+	long(t)
+	const keys, rounds = 100_000, 100
+	c := newQuotaCluster(t, 1, keys)
+	size := func() (total int64) {
+		_ = filepath.WalkDir(c.disks["n1"], func(_ string, e fs.DirEntry, err error) error {
+			if err != nil { // a compaction has removed it
+				return nil
+			}
+			if info, err := e.Info(); err == nil && !e.IsDir() {
+				total += info.Size()
+			}
+			return nil
+		})
+		return total
+	}
+	const fresh = keys * 64 // the bytes of one record for each counter
+	var most atomic.Int64
+	stop := every(10*time.Millisecond, func() { most.Store(max(most.Load(), size())) })
+	for range rounds - 1 {
+		c.checkAll(0)
+	}
+	stop()
+	c.require(most.Load() <= 3*fresh, "the directory had at most %.2f times the size of its counts, and has %.2f; want at most 3",
+		float64(most.Load())/fresh, float64(size())/fresh)
+}
+
+// every calls f at intervals until stop is called.
+func every(interval time.Duration, f func()) (stop func()) {
+	done := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				f()
+			case <-done:
+				return
+			}
+		}
+	})
+	return func() { close(done); running.Wait() }
+}
+
+// quotaCluster has default settings and many quotas, and knows what each has used.
+type quotaCluster struct {
+	*trial
+	scale int // of the chart's memory
+	used  []atomic.Int32
+}
+
+func newQuotaCluster(t *testing.T, size, quotas int) *quotaCluster {
+	c := &quotaCluster{trial: newTrial(t, trialOptions{disks: true, config: manyQuotasConfig}), used: make([]atomic.Int32, quotas)}
+	c.scale = max((quotas+chartQuotas-1)/chartQuotas, 1)
+	gossip, each := make(map[string]string), c.each
+	c.each = func(name string) setup {
+		if gossip[name] == "" {
+			gossip[name] = freeAddr(t)
+		}
+		s := each(name)
+		s.args = append(s.args, "--gossip", gossip[name])
+		s.env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", c.scale*chartGoMiB)}
+		if c.scale > 1 {
+			s.env = append(s.env, fmt.Sprintf("MURMURATE_NODE_SHUTDOWN_TIMEOUT=%ds", 10*c.scale))
+		}
+		return s
+	}
+	for range size {
+		c.begin(c.freshName())
+	}
+	c.settle()
+	began := time.Now()
+	c.checkAll(0)
+	t.Logf("%d quotas were filled in %v", quotas, time.Since(began).Round(time.Millisecond))
+	return c
+}
+
+// wait is eventually with time in proportion to the number of quotas.
+func (c *quotaCluster) wait(what string, holds func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(patience * time.Duration(c.scale)); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.t.Fatalf("waited too long for %s", what)
+		}
+	}
+}
+
+var pendingPartitions = regexp.MustCompile(`(?m)^murmurate_handoff_pending_partitions\S* [1-9]`)
+
+// settle waits until every partition is where it belongs.
+func (c *quotaCluster) settle() {
+	c.t.Helper()
+	c.wait("the cluster to settle", func() bool {
+		return agreed(c.nodes) && !slices.ContainsFunc(c.nodes, func(n *node) bool {
+			return pendingPartitions.Match(n.get("/metrics"))
+		})
+	})
+	time.Sleep(time.Second)
+}
+
+// checkAll charges every quota once, in batches. Each must have had all that was admitted, and
+// all together at most inDoubt more.
+func (c *quotaCluster) checkAll(inDoubt int) {
+	c.t.Helper()
+	const perBatch = 500
+	var next, failed, lost, excess atomic.Int64
+	var workers sync.WaitGroup
+	for worker := range 3 {
+		workers.Go(func() {
+			for {
+				from := int(next.Add(perBatch)) - perBatch
+				if from >= len(c.used) {
+					return
+				}
+				checks := make([]string, min(perBatch, len(c.used)-from))
+				for i := range checks {
+					checks[i] = quotaCheck(from + i)
+				}
+				var reply struct{ Results []answer }
+				c.nodes[worker%len(c.nodes)].postJSON("/v1/check/batch", `{"checks":[`+strings.Join(checks, ",")+`]}`, &reply)
+				for i, a := range reply.Results {
+					if !a.Allowed {
+						failed.Add(1)
+						continue
+					}
+					has := manyQuotasLimit - a.Remaining
+					want := int64(c.used[from+i].Swap(int32(has))) + 1
+					lost.Add(max(want-has, 0))
+					excess.Add(max(has-want, 0))
+				}
+			}
+		})
+	}
+	workers.Wait()
+	if failed.Load()+lost.Load() > 0 || excess.Load() > int64(inDoubt) {
+		c.t.Errorf("NOT MET: %d checks in batches failed; %d counts were lost, and %d are too many (%d in doubt)", failed.Load(), lost.Load(), excess.Load(), inDoubt)
+	}
+}
+
+func quotaCheck(key int) string { return fmt.Sprintf(`{"policy":"plan","key":"customer-%d"}`, key) }
+
+// quotaTraffic is what the callers of a quotaCluster saw.
+type quotaTraffic struct {
+	checks, failed int
+	slowest        time.Duration
+	lastFailure    time.Time // when that check began
+}
+
+func (q quotaTraffic) String() string {
+	return fmt.Sprintf("%d of %d checks failed, and the slowest took %v", q.failed, q.checks, q.slowest.Round(time.Millisecond))
+}
+
+// during checks random quotas through some nodes, 500 a second, while change runs.
+func (c *quotaCluster) during(via []*node, change func()) (q quotaTraffic) {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	via = slices.Clone(via)
+	stop := every(2*time.Millisecond, func() {
+		calls.Go(func() {
+			key, began := rand.IntN(len(c.used)), time.Now()
+			a, _ := check(via[key%len(via)].http, quotaCheck(key))
+			mu.Lock()
+			defer mu.Unlock()
+			q.checks, q.slowest = q.checks+1, max(q.slowest, time.Since(began))
+			if a.Allowed {
+				c.used[key].Add(1)
+			} else if q.failed++; began.After(q.lastFailure) {
+				q.lastFailure = began
+			}
+		})
+	})
+	defer calls.Wait()
+	defer stop()
+	change()
+	return q
+}
+
+// stop sends SIGTERM to nodes at once, and waits until they have ended.
+func (c *quotaCluster) stop(nodes ...*node) {
+	c.t.Helper()
+	nodes, began := slices.Clone(nodes), time.Now()
+	for _, n := range nodes {
+		n.signal(syscall.SIGTERM)
+	}
+	for _, n := range nodes {
+		<-n.done // bounded by its shutdown timeout
+		c.nodes = without(c.nodes, n)
+		c.require(!strings.Contains(n.said(), "level=ERROR") && n.end() == 0, "%s stopped in %v, want without errors", n.name, time.Since(began).Round(time.Millisecond))
+	}
+}
+
+func (c *quotaCluster) requireMemory() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
+		_, peak, _ := strings.Cut(string(status), "VmHWM:")
+		var kB int
+		_, err := fmt.Sscan(peak, &kB)
+		c.require(err == nil && kB>>10 < c.scale*chartMiB, "%s had at most %d MiB, want under %d", n.name, kB>>10, c.scale*chartMiB)
+	}
+}
+
+func (c *quotaCluster) restartInOrder() {
+	q := c.during(c.nodes[:2], func() {
+		n := c.nodes[2]
+		c.stop(n)
+		began := time.Now()
+		c.launch(n.name)
+		c.settle()
+		c.t.Logf("%s was back with its partitions in %v", n.name, (time.Since(began) - time.Second).Round(time.Millisecond))
+	})
+	c.require(q.failed == 0, "in an orderly restart, %v; want no failure", q)
+	c.checkAll(q.failed)
+	c.requireMemory()
+}
+
+// killOne returns how long after the kill the last check that failed began.
+func (c *quotaCluster) killOne() (lastFailure time.Duration) {
+	var killed time.Time
+	q := c.during(c.nodes[:2], func() {
+		n := c.nodes[2]
+		killed = time.Now()
+		c.kill(n)
+		time.Sleep(3 * time.Second * time.Duration(c.scale)) // the survivors make new replicas
+		c.launch(n.name)
+		c.settle()
+	})
+	c.t.Logf("after a kill and a return, %v", q)
+	c.checkAll(q.failed + inFlightAtAKill)
+	c.requireMemory()
+	return max(q.lastFailure.Sub(killed), 0).Round(time.Millisecond)
+}
+
+// inFlightAtAKill bounds the checks that an owner may have reserved when it is killed, and that
+// its successor decides again.
+const inFlightAtAKill = 500
+
+// restartKilled kills nodes, and starts them together. It returns when it has begun that.
+func (c *quotaCluster) restartKilled(nodes []*node) (began time.Time) {
+	c.kill(nodes...)
+	began = time.Now()
+	for _, n := range nodes {
+		s := c.each(n.name)
+		s.name, s.args = n.name, append(s.args, "--join", nodes[0].gossip)
+		c.nodes = append(c.nodes, spawn(c.t, s))
+	}
+	for _, n := range c.nodes {
+		n.await(n.listening, "listen")
+	}
+	return began
+}
+
+// killAll returns how long after the nodes' start the last check that failed began.
+func (c *quotaCluster) killAll() time.Duration {
+	began := c.restartKilled(slices.Clone(c.nodes))
+	listening := time.Since(began)
+	q := c.during(c.nodes, c.settle)
+	c.t.Logf("after a kill of all, the nodes listened in %v; then %v", listening.Round(time.Millisecond), q)
+	c.checkAll(q.failed)
+	c.requireMemory()
+	return max(q.lastFailure.Sub(began), listening).Round(time.Millisecond)
+}
+
+func (c *quotaCluster) stopTwo() {
+	q := c.during(c.nodes[:1], func() {
+		c.stop(c.nodes[1:]...)
+		time.Sleep(time.Second)
+	})
+	c.require(q.failed == 0, "while two nodes stopped, %v; want no failure", q)
+	c.checkAll(q.failed)
+	c.requireMemory()
+}
