@@ -158,7 +158,7 @@ func (n *Node) startCounters() (err error) {
 		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
 	}
 	if stored := n.data.Counters(); stored != nil {
-		sizes.Stored = stored.Len()
+		sizes.DataDir, sizes.Stored = true, stored.Len()
 	}
 	n.tables = tables.New(sizes)
 	restored, err := n.data.Restore(n.tables.Owned)

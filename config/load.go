@@ -6,6 +6,8 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
+
+	"github.com/murmurate/murmurate/internal/resources"
 )
 
 // Source is where a configuration comes from. The zero value gives the
@@ -34,6 +36,8 @@ func Load(s Source) (*Config, error) {
 	return NewWatch(s).Load()
 }
 
+const maxKeysPath = "limiter.max_keys"
+
 // load goes on from the configuration file. What it reads besides, it reads
 // through f.
 func load(d *document, s Source, f *files) (*Config, error) {
@@ -55,6 +59,9 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	c, err := merge(d.config, set)
 	if err != nil { // the values are of the right types already: only a gap in the schema leads here
 		return nil, &Faults{List: append(faults, Fault{File: d.file, Detail: err.Error()})}
+	}
+	if c.Node.DataDir != "" && !d.written(maxKeysPath) && !slices.ContainsFunc(set, func(a assignment) bool { return a.path == maxKeysPath }) {
+		c.Limiter.MaxKeys = resources.MemoryLimit().DefaultMaxKeys(true)
 	}
 	var problems, warnings []problem
 	if !d.broken {

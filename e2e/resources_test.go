@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -32,6 +33,22 @@ func (n *node) postJSON(path, body string, result any) {
 func (n *node) awaitLog(text string) {
 	n.t.Helper()
 	n.eventually("log "+text, func() bool { return strings.Contains(n.said(), text) })
+}
+
+// Under a memory limit, a data directory lowers the default of max_keys, and never a value that is set.
+func TestDefaultMaxKeysAllowsForQuotas(t *testing.T) {
+	t.Parallel()
+	for want, env := range map[string][]string{
+		"573440": nil,
+		"367001": {"MURMURATE_NODE_DATA_DIR=" + t.TempDir()},
+		"500000": {"MURMURATE_NODE_DATA_DIR=" + t.TempDir(), "MURMURATE_LIMITER_MAX_KEYS=500000"},
+	} {
+		cmd := exec.Command(program, "config", "print")
+		cmd.Env = append(env, "GOMEMLIMIT=230MiB")
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "max_keys: "+want) {
+			t.Errorf("with %v: want max_keys: %s, got %v: %s", env, want, err, out)
+		}
+	}
 }
 
 // checkKeys checks the keys 0 to 1,000 x batches - 1 once each, and returns how many were admitted.

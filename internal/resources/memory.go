@@ -13,6 +13,10 @@ const (
 	// keys, replicas and fallback shares. Log blocks and receipts are larger
 	// than counters, but the three tables are rarely full together.
 	bytesPerKey = 256
+	// bytesPerDurableKey covers three durable counters of 200 bytes, in the table and the
+	// journal. A node has one as the owner and one as a standby, and 1.5 times as many
+	// when one of three nodes is down.
+	bytesPerDurableKey = 600
 	// minTableBytes keeps a node usable under a limit that is too low.
 	minTableBytes = 3 << 20
 )
@@ -24,11 +28,19 @@ type Memory int64
 // Without a limit it returns math.MaxInt64.
 func MemoryLimit() Memory { return Memory(debug.SetMemoryLimit(-1)) }
 
-// Keys returns the largest limiter.max_keys that fits.
-func (m Memory) Keys() int64 { return (m.tableBytes() - m.SketchBytes()) / bytesPerKey }
+// Keys returns the largest limiter.max_keys that fits. durable says whether the node has a data
+// directory, so that any key may be a durable counter.
+func (m Memory) Keys(durable bool) int64 {
+	if durable { // which no sketch counts
+		return m.tableBytes() / bytesPerDurableKey
+	}
+	return (m.tableBytes() - m.SketchBytes()) / bytesPerKey
+}
 
 // DefaultMaxKeys returns the default for limiter.max_keys.
-func (m Memory) DefaultMaxKeys() int { return int(min(m.Keys(), limiter.DefaultMaxKeys)) }
+func (m Memory) DefaultMaxKeys(durable bool) int {
+	return int(min(m.Keys(durable), limiter.DefaultMaxKeys))
+}
 
 // SketchBytes returns the memory for the sketches that count new keys while a table is full.
 func (m Memory) SketchBytes() int64 { return m.tableBytes() / 3 }

@@ -15,7 +15,19 @@ func TestDefaultMaxKeys(t *testing.T) {
 		4 << 30:       limiter.DefaultMaxKeys,
 		math.MaxInt64: limiter.DefaultMaxKeys,
 	} {
-		if got := limit.DefaultMaxKeys(); got != want {
+		if got := limit.DefaultMaxKeys(false); got != want {
+			t.Errorf("limit of %d bytes: got %d keys, want %d", limit, got, want)
+		}
+	}
+}
+
+func TestDefaultMaxKeysWithADataDirectory(t *testing.T) {
+	for limit, want := range map[Memory]int{
+		0:             5242,
+		230 << 20:     367_001, // 210 MiB at 600 bytes each
+		math.MaxInt64: limiter.DefaultMaxKeys,
+	} {
+		if got := limit.DefaultMaxKeys(true); got != want {
 			t.Errorf("limit of %d bytes: got %d keys, want %d", limit, got, want)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 type Options struct {
 	// MaxKeys bounds each table. 0: as many as fit the memory limit.
 	MaxKeys int
+	// DataDir says whether the node has a data directory.
+	DataDir bool
 	// Stored is the number of durable counters that will be restored.
 	Stored int
 	// MaxDebt is limiter.TableOptions.MaxDebt.
@@ -59,7 +61,7 @@ func New(o Options) *Tables {
 
 // maxKeys returns the size of each table, and logs how it relates to the memory limit.
 func (o *Options) maxKeys(memory resources.Memory) int {
-	keys, derived := o.MaxKeys, memory.DefaultMaxKeys()
+	keys, derived := o.MaxKeys, memory.DefaultMaxKeys(o.DataDir)
 	if keys == 0 || keys == derived { // config.Load has already filled in the default
 		keys = derived
 		if o.Stored > keys {
@@ -68,8 +70,8 @@ func (o *Options) maxKeys(memory resources.Memory) int {
 	}
 	log := o.Logger.With("max_keys", keys, "memory_limit_bytes", int64(memory))
 	switch {
-	case int64(keys) > memory.Keys():
-		log.Warn("a full counter table may exceed the memory limit: raise the limit or lower limiter.max_keys", "keys_that_fit", memory.Keys())
+	case int64(keys) > memory.Keys(o.DataDir):
+		log.Warn("a full counter table may exceed the memory limit: raise the limit or lower limiter.max_keys", "keys_that_fit", memory.Keys(o.DataDir))
 	case keys == derived && derived < limiter.DefaultMaxKeys:
 		log.Info("limiter.max_keys is derived from the memory limit")
 	}
