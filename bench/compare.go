@@ -12,6 +12,8 @@ const (
 	cpu        = ": CPU µs per check"
 	serverBusy = ": server % busy"
 	loadBusy   = ": load % busy"
+	written    = ": bytes written per check"
+	refusals   = ": checks refused"
 	checks     = ": checks"
 	shares     = ": checks from a share"
 )
@@ -126,6 +128,7 @@ func (l *lab) prepare(r run) (*session, error) {
 type sample struct {
 	tally
 	took, serverCPU, loadCPU time.Duration
+	written                  int64
 }
 
 func (s sample) rate() float64 { return float64(s.admitted) / s.took.Seconds() }
@@ -134,6 +137,8 @@ func (s sample) rate() float64 { return float64(s.admitted) / s.took.Seconds() }
 func (s sample) exactRate() float64 { return float64(s.admitted-s.shares) / s.took.Seconds() }
 
 func (s sample) microsPerCheck() float64 { return s.serverCPU.Seconds() * 1e6 / float64(s.admitted) }
+
+func (s sample) bytesPerCheck() float64 { return float64(s.written) / float64(s.admitted) }
 
 func (l *lab) measure(s *session, length time.Duration) (got sample, err error) {
 	if err := l.ctx.Err(); err != nil {
@@ -150,7 +155,7 @@ func (l *lab) measure(s *session, length time.Duration) (got sample, err error) 
 		got.loadCPU = own.cpu
 		return err
 	})
-	got.serverCPU = server.cpu
+	got.serverCPU, got.written = server.cpu, server.written
 	if err != nil {
 		return got, fmt.Errorf("%s: %w", s.name, err)
 	}
@@ -165,11 +170,15 @@ func (f figures) addRun(name string, s sample) {
 	f.add(name+cpu, s.microsPerCheck())
 	f.add(name+serverBusy, 100*s.serverCPU.Seconds()/s.took.Seconds())
 	f.add(name+loadBusy, 100*s.loadCPU.Seconds()/s.took.Seconds())
+	if s.written > 0 {
+		f.add(name+written, s.bytesPerCheck())
+	}
 	f.addTally(name, s.tally)
 }
 
 // addTally adds to the totals of a run.
 func (f figures) addTally(name string, t tally) {
 	f[name+checks] = series{f[name+checks].sum() + float64(t.admitted)}
+	f[name+refusals] = series{f[name+refusals].sum() + float64(t.refused)}
 	f[name+shares] = series{f[name+shares].sum() + float64(t.shares)}
 }

@@ -50,7 +50,9 @@ func (l *lab) gubernator(nodes int) (*system, error) {
 func (l *lab) trivial() (*system, error) { return l.front(new(system), "./trivial") }
 
 // redisServer starts a server that keeps nothing on disk.
-func (l *lab) redisServer() (*system, error) {
+func (l *lab) redisServer() (*system, error) { return l.redisWith() }
+
+func (l *lab) redisWith(options ...string) (*system, error) {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		return nil, fmt.Errorf("install Redis 8.8 or later: %w", err)
 	}
@@ -60,7 +62,7 @@ func (l *lab) redisServer() (*system, error) {
 	}
 	s := &system{other: at[0]}
 	host, port, _ := net.SplitHostPort(at[0])
-	if err := s.add(l, nil, "redis-server", "--bind", host, "--port", port, "--save", ""); err != nil {
+	if err := s.add(l, nil, append([]string{"redis-server", "--bind", host, "--port", port, "--save", ""}, options...)...); err != nil {
 		return nil, err
 	}
 	return s, s.awaitPort(l)

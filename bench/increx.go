@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// overRESP connects a generator that keeps depth commands in flight on each connection.
-func overRESP(depth int) connector {
+// overRESP connects a generator to a system's Redis listener.
+func overRESP(p protocol) connector {
 	return func(l *lab, s *system) (driver, error) {
-		g, err := l.newGenerator(increx{depth}, []string{s.other}, nil, connections)
+		g, err := l.newGenerator(p, []string{s.other}, nil, connections)
 		return g.saturate, err
 	}
 }

@@ -37,6 +37,7 @@ var groups = []group{
 	{"client", comparing(clientVsRequests)},
 	{"redis", comparing(increxVsRedis, pipelineVsRedis)},
 	{"envoy", comparing(envoyVsEmpty)},
+	{"quotas", (*lab).quotas},
 	{"latency", (*lab).latency},
 	{"overload", (*lab).overload},
 	{"hot", (*lab).hotKeys},

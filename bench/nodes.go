@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 )
@@ -27,6 +28,7 @@ type nodes struct {
 	config   string
 	listener string // the flag of a further listener, whose address becomes system.other
 	tls      bool   // for HTTP and between the nodes
+	disks    bool   // each node has a data directory
 	env      []string
 }
 
@@ -58,6 +60,13 @@ func (n nodes) start(l *lab) (*system, error) {
 			return nil, err
 		}
 		own := []string{"--name", fmt.Sprint("n", i), "--http", at[0], "--gossip", at[1], "--peer", at[2]}
+		if n.disks {
+			dir, err := os.MkdirTemp(l.dir, "")
+			if err != nil {
+				return nil, err
+			}
+			own = append(own, "--data-dir", dir)
+		}
 		if i == 0 && n.listener != "" {
 			own, s.other = append(own, n.listener, at[3]), at[3]
 		}

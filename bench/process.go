@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,6 +16,7 @@ type process int32
 type usage struct {
 	cpu      time.Duration // user and system, of all threads
 	resident int64         // bytes
+	written  int64         // bytes, in whole pages, that are sent to disks
 }
 
 func usageOf(processes ...process) (u usage, err error) {
@@ -31,6 +33,16 @@ func usageOf(processes ...process) (u usage, err error) {
 		if _, err := fmt.Sscan(string(statm), &size, &pages); err != nil {
 			return u, err
 		}
+		io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p))
+		if err != nil {
+			return u, err
+		}
+		var written int64
+		_, rest, _ := strings.Cut(string(io), "\nwrite_bytes:")
+		if _, err := fmt.Sscan(rest, &written); err != nil {
+			return u, err
+		}
+		u.written += written
 		u.cpu += time.Duration(cpu.Nano())
 		u.resident += pages * int64(os.Getpagesize())
 	}
@@ -47,5 +59,5 @@ func during(processes []process, do func() error) (usage, error) {
 		return usage{}, err
 	}
 	after, err := usageOf(processes...)
-	return usage{after.cpu - before.cpu, after.resident - before.resident}, err
+	return usage{after.cpu - before.cpu, after.resident - before.resident, after.written - before.written}, err
 }

@@ -59,13 +59,13 @@ var (
 	}
 	increxVsRedis = comparison{
 		"`INCREX` / Redis",
-		run{"Murmurate, INCREX", redisNode, overRESP(1)},
-		run{"Redis, INCREX", redisServer, overRESP(1)},
+		run{"Murmurate, INCREX", redisNode, overRESP(increx{1})},
+		run{"Redis, INCREX", redisServer, overRESP(increx{1})},
 	}
 	pipelineVsRedis = comparison{
 		"`INCREX` in pipelines of 32 / Redis",
-		run{"Murmurate, INCREX pipelines", redisNode, overRESP(32)},
-		run{"Redis, INCREX pipelines", redisServer, overRESP(32)},
+		run{"Murmurate, INCREX pipelines", redisNode, overRESP(increx{32})},
+		run{"Redis, INCREX pipelines", redisServer, overRESP(increx{32})},
 	}
 	envoyVsEmpty = comparison{
 		"`ShouldRateLimit` / empty gRPC handler",
@@ -78,4 +78,5 @@ var (
 var comparisons = []comparison{
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
 	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis, envoyVsEmpty,
+	quotaVsRedis, quotaVsOrdinary,
 }

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"time"
+)
+
+// quotaConfig has a limit so small that no unit is reserved ahead: every check waits for the disk.
+const quotaConfig = "policies: [{name: default, limits: [{algorithm: quota, rate: 1000/day}]}]\n"
+
+var (
+	quotaNode    = &contender{nodes{count: 1, config: quotaConfig, disks: true}.start}
+	threeQuotas  = &contender{nodes{count: 3, config: quotaConfig, disks: true}.start}
+	syncingRedis = &contender{func(l *lab) (*system, error) {
+		return l.redisWith("--appendonly", "yes", "--appendfsync", "always")
+	}}
+
+	clusterQuotaRun = run{"Murmurate, three nodes, quotas", threeQuotas, overHTTP(single)}
+	quotaVsRedis    = comparison{
+		"Quota / Redis `INCR` with `appendfsync always`",
+		run{"Murmurate, quotas", quotaNode, overHTTP(single)},
+		run{"Redis, INCR with appendfsync always", syncingRedis, overRESP(incr{})},
+	}
+	quotaVsOrdinary = comparison{"Three nodes, quota / ordinary limit", clusterQuotaRun, run{"Murmurate, three nodes, ordinary limit", threeNodes, overHTTP(single)}}
+)
+
+// The figures of quotas on three nodes under a light load.
+const (
+	lightRate    = 200
+	lightWritten = "Three nodes, 200 quota checks a second: bytes written per check"
+	lightCPU     = "Three nodes, 200 quota checks a second: CPU µs per check"
+)
+
+func (l *lab) quotas() error {
+	for _, c := range []comparison{quotaVsRedis, quotaVsOrdinary} {
+		if err := comparing(c)(l); err != nil {
+			return err
+		}
+		l.stopAll()
+	}
+	if !l.only.MatchString(lightCPU) {
+		return nil
+	}
+	warm, err := l.prepare(clusterQuotaRun)
+	if err != nil {
+		return err
+	}
+	g, err := l.newGenerator(single, warm.system.http[:1], nil, connections)
+	if err != nil {
+		return err
+	}
+	light := &session{lightCPU, warm.system, func(length time.Duration) (tally, error) {
+		return g.run(schedule{length: length, rate: lightRate})
+	}}
+	for range max(l.rounds/4, min(l.rounds, minRounds)) {
+		got, err := l.measure(light, 8*l.length)
+		if err != nil {
+			return err
+		}
+		l.figures.add(lightWritten, got.bytesPerCheck())
+		l.figures.add(lightCPU, got.microsPerCheck())
+	}
+	return nil
+}
+
+// incr is the protocol of one INCR command at a time.
+type incr struct{}
+
+func (incr) appendRequest(b []byte, next func() int64) []byte {
+	b = append(b, "*2\r\n$4\r\nINCR\r\n$11\r\n"...)
+	return append(appendKey(b, uniformKeys+next()), "\r\n"...) // always six digits
+}
+
+func (incr) readAnswer(in *bufio.Reader) (tally, error) {
+	line, err := in.ReadSlice('\n')
+	if err == nil && line[0] != ':' {
+		err = fmt.Errorf("INCR has answered %.200q", line)
+	}
+	return tally{admitted: 1}, err
+}
