@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -57,15 +56,12 @@ func TestLongDirectorySize(t *testing.T) {
 	const keys, rounds = 100_000, 100
 	c := newQuotaCluster(t, 1, keys)
 	size := func() (total int64) {
-		_ = filepath.WalkDir(c.disks["n1"], func(_ string, e fs.DirEntry, err error) error {
-			if err != nil { // a compaction has removed it
-				return nil
-			}
-			if info, err := e.Info(); err == nil && !e.IsDir() {
+		files, _ := filepath.Glob(filepath.Join(c.disks["n1"], "*", "*"))
+		for _, file := range files {
+			if info, err := os.Stat(file); err == nil { // a compaction may have removed it
 				total += info.Size()
 			}
-			return nil
-		})
+		}
 		return total
 	}
 	const fresh = keys * 64 // the bytes of one record for each counter

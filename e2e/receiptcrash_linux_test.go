@@ -32,7 +32,9 @@ func crashWithReceipts(t *testing.T, size int) {
 	take := func(key, more string) map[string]any {
 		return post("/v1/check", fmt.Sprintf(`{"policy":"plan","key":%q,"cost":100%s}`, key, more))
 	}
-	settle := func(receipt any, cost int) { post("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":%d}`, receipt, cost)) }
+	settle := func(receipt any, cost int) {
+		post("/v1/settle", fmt.Sprintf(`{"receipt":%q,"cost":%d}`, receipt, cost))
+	}
 
 	// Each case returns what to do after the crash, and says what must then be charged.
 	cases := map[string]struct {

@@ -44,7 +44,7 @@ func TestDefaultMaxKeysAllowsForQuotas(t *testing.T) {
 		"500000": {"MURMURATE_NODE_DATA_DIR=" + t.TempDir(), "MURMURATE_LIMITER_MAX_KEYS=500000"},
 	} {
 		cmd := exec.Command(program, "config", "print")
-		cmd.Env = append(env, "GOMEMLIMIT=230MiB")
+		cmd.Env = append([]string{"GOMEMLIMIT=230MiB"}, env...)
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "max_keys: "+want) {
 			t.Errorf("with %v: want max_keys: %s, got %v: %s", env, want, err, out)
 		}

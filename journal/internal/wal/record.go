@@ -63,8 +63,8 @@ type encoder struct {
 
 // add appends a record to the commit.
 func (e *encoder) add(r Record) {
-	at := len(e.buf)
-	b := append(e.buf, make([]byte, headerBytes)...)
+	at, b := len(e.buf), e.buf
+	b = append(b, make([]byte, headerBytes)...)
 	b = append(binary.AppendUvarint(b, uint64(len(r.Bucket))), r.Bucket...)
 	b = append(binary.AppendUvarint(b, uint64(len(r.Key))), r.Key...)
 	b = append(b, r.Value...)
