@@ -24,6 +24,9 @@ func takeSnapshot(dir string) (snapshot, error) {
 		s := make(snapshot)
 		err := eachFile(dir, func(path string) (err error) {
 			s[path], err = os.ReadFile(path) //nolint:gosec // the test's own directory
+			if errors.Is(err, fs.ErrNotExist) { // a compaction has removed it, so the next reading differs
+				return nil
+			}
 			return err
 		})
 		if err != nil || last != nil && maps.EqualFunc(s, last, bytes.Equal) {
