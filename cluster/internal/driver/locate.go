@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -55,6 +56,8 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 		if d.Mode == ownership.Redirect {
 			return ""
 		}
+		// The ring's choice is down. Its stand-in may only be slow, and is worth waiting for.
+		home = cmp.Or(r.name(r.Acting(p)), home)
 	case !v.Reaches(home) || home == v.Self:
 		// A node that is no voter knows only the ring. Any owner can redirect it further.
 		others := slices.DeleteFunc(slices.Clone(v.Ring.Members()), func(id string) bool { return !v.Reaches(id) })

@@ -182,6 +182,14 @@ func (a *Authority) Standby(partition int) ID {
 	return cmp.Or(a.provisional, &a.primary).routes.at(partition).standby
 }
 
+// Acting returns the member that stands in for a partition's down member, or 0.
+func (a *Authority) Acting(partition int) ID {
+	if r := a.primary.routes.at(partition); r.acting && a.provisional == nil && !a.unreplicated {
+		return r.target
+	}
+	return 0
+}
+
 // Write is the header of changed counters on the replication stream.
 type Write struct {
 	From      Process

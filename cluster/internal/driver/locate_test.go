@@ -1,0 +1,26 @@
+package driver
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A member stays on the ring while it is down. When the leases of the others lapse, as on a busy
+// host, a call must go on waiting for them. Sent to that member, it would fail at once.
+func TestCallsAreNeverSentToAMemberThatIsDown(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) {
+		m.nodes["c"].Close()
+		time.Sleep(2 * time.Second)
+		m.cut.Store(true)
+		time.Sleep(400 * time.Millisecond)
+		b, call := m.nodes["b"], durableCall(limiter.Take, 1) // a holds the tie-break, and keeps its lease
+		for call.Subject.Lo = range 100 {
+			if to := b.owner.Decider(b.view.Load(), call); to == "c" {
+				t.Fatalf("subject %d goes to the member that is down", call.Subject.Lo)
+			}
+		}
+	})
+}
