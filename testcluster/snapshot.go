@@ -23,7 +23,7 @@ func takeSnapshot(dir string) (snapshot, error) {
 	for range 1000 {
 		s := make(snapshot)
 		err := eachFile(dir, func(path string) (err error) {
-			s[path], err = os.ReadFile(path) //nolint:gosec // the test's own directory
+			s[path], err = os.ReadFile(path)    //nolint:gosec // the test's own directory
 			if errors.Is(err, fs.ErrNotExist) { // a compaction has removed it, so the next reading differs
 				return nil
 			}
