@@ -19,8 +19,7 @@ type Journal interface {
 	// Lower makes less of the counter, after a reset or an unused reservation: what
 	// is on disk becomes what read returns. No Keep comes in between.
 	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept Kept)
-	// LowerSoon does so by and by, for one that something was given back of.
-	// Nobody waits for it.
+	// LowerSoon is Lower without a wait, and may write later. An Owner does not call it.
 	LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64)
 	// In lists the counters of a partition that are on disk.
 	In(partition int) []limiter.CounterID

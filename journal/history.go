@@ -170,6 +170,10 @@ func (c *Counters) Reopen() {
 	c.records.journal.backlog.add(edits)
 }
 
+// WentBack reports whether the clock was ahead in an earlier run. If not, [Counters.Resume] and
+// [Counters.Rewind] do nothing.
+func (c *Counters) WentBack() bool { return c.wentBack }
+
 // Resume offers open the windows of a counter that were used while the clock was
 // further ahead and that end after now, in Unix ns. The first one that open
 // accepts becomes the counter's window. open must not call the Counters.

@@ -5,6 +5,9 @@ import "github.com/murmurate/murmurate/limiter"
 // TakeWithin is [limiter.Table.TakeWithin] with marks reduced to what is on disk,
 // followed by Keep. Nothing can lower a mark in between. A mark without an End
 // applies to any window.
+//
+// Deprecated: It holds a lock of all counters while the table decides. Call
+// [limiter.Table.Preview], [Counters.Keep] and [limiter.Table.DoReserved].
 func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, marks []limiter.Window) bool {
 	if c.wentBack || len(call.Charges) > limiter.MaxCharges {
 		return false // the caller must see to Rewind and Resume
@@ -33,4 +36,6 @@ func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *l
 
 // Is reports whether journal is c itself. A type that embeds c may have its own
 // Keep, which TakeWithin would bypass.
+//
+// Deprecated: Only callers of TakeWithin need it.
 func (c *Counters) Is(journal any) bool { return journal == c }

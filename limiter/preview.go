@@ -21,7 +21,12 @@ type Reservation struct {
 // caller can store it before [Table.DoReserved] charges it. It returns nothing
 // for a call that is denied or invalid. It charges nothing and overwrites results.
 func (t *Table) Preview(now Instant, call *Call, results []Result) []Reservation {
-	if call.check(len(results)) != nil {
+	return t.preview(make([]Reservation, 0, 2), now, call, results) // once inlined, this allocates nothing
+}
+
+func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []Result) []Reservation {
+	usual := len(results) == 1 && call.usual()
+	if !usual && call.check(len(results)) != nil {
 		return nil
 	}
 	s := t.shardOf(call.Subject)
@@ -33,18 +38,25 @@ func (t *Table) Preview(now Instant, call *Call, results []Result) []Reservation
 	now = t.advance(s, now.clamp())
 	if s.book != nil {
 		s.lapseLoans(call.Subject, now)
+	} else if usual {
+		if w, ok := s.windowWithRoom(now, call); ok {
+			return append(needs, Reservation{Units: call.Charges[0].Cost, Window: w})
+		}
 	}
-	return s.preview(now, call, results)
+	return s.preview(needs, now, call, results)
 }
 
 // DoReserved is [Table.Do] for a call whose reservations are valid before until,
 // a time of Instant.Wall. From then on, a call that would add to a durable
 // counter fails with [ErrNotReserved]. No sketch counts the call.
 func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Result) error {
+	now = now.clamp()
+	if len(results) == 1 && call.usual() && t.takeUsual(now, until, call, &results[0]) {
+		return nil
+	}
 	if err := call.check(len(results)); err != nil {
 		return err
 	}
-	now = now.clamp()
 	err := t.do(now, until, call, results, false)
 	if errors.Is(err, ErrFull) && t.reclaim(now) {
 		err = t.do(now, until, call, results, false)
@@ -108,7 +120,8 @@ func (s *shard) fitsMarks(now Instant, call *Call, marks []Window) bool {
 	return true
 }
 
-func (s *shard) preview(now Instant, call *Call, results []Result) (all []Reservation) {
+// preview appends the reservations that call needs to the empty slice all. It returns nil for none.
+func (s *shard) preview(all []Reservation, now Instant, call *Call, results []Result) []Reservation {
 	if !s.wouldCharge(now, call, results) {
 		return nil
 	}
@@ -129,6 +142,9 @@ func (s *shard) preview(now Instant, call *Call, results []Result) (all []Reserv
 			r.Window = Window{End: c.Limit.windowEnd(now.Wall)}
 		}
 		all = append(all, r)
+	}
+	if len(all) == 0 {
+		return nil
 	}
 	return all
 }

@@ -162,7 +162,7 @@ func shardsFor(keys, partitions int) int {
 // sketch needs a counter too.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
-	if len(results) == 1 && call.usual() && t.takeUsual(now, call, &results[0]) {
+	if len(results) == 1 && call.usual() && t.takeUsual(now, math.MaxInt64, call, &results[0]) {
 		return nil
 	}
 	if err := call.check(len(results)); err != nil {
@@ -204,7 +204,7 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 
 // run decides call by its operation. The other arguments are those of do.
 func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
-	if now.Wall >= until && len(s.preview(now, call, results)) > 0 {
+	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
 		return ErrNotReserved
 	}
 	switch call.Op {

@@ -11,8 +11,9 @@ func (c *Call) usual() bool {
 }
 
 // takeUsual is the short way of [Table.Do] for a usual call. If it reports false it has
-// charged nothing: the partition is closed, the table full, or there are holds to consider.
-func (t *Table) takeUsual(now Instant, call *Call, r *Result) (decided bool) {
+// charged nothing: the partition is closed, the table full, there are holds to consider, or
+// until, which is that of DoReserved, has come.
+func (t *Table) takeUsual(now Instant, until int64, call *Call, r *Result) (decided bool) {
 	c, partition := &call.Charges[0], t.partitions.of(call.Subject.Lo)
 	id, i := identify(call.Subject, c.Tag), t.index(partition)
 	if l := &t.locations[i]; l.groups.Load() > 1 { // or the table is so small that it is at hand
@@ -21,8 +22,22 @@ func (t *Table) takeUsual(now Instant, call *Call, r *Result) (decided bool) {
 	s := &t.shards[i]
 	s.mu.Lock()
 	if s.book == nil && t.partitions.isOpen(partition) {
-		decided = s.takeOne(t.advance(s, now), call, r) == nil
+		now = t.advance(s, now)
+		decided = now.Wall < until && s.takeOne(now, call, r) == nil
 	}
 	s.mu.Unlock()
 	return decided
+}
+
+// windowWithRoom is the short way of [Table.Preview] for a usual call. It returns the call's
+// counter if that is durable, in an open window, and would be charged.
+func (s *shard) windowWithRoom(now Instant, call *Call) (w Window, ok bool) {
+	c := &call.Charges[0]
+	at := s.find(call.Subject, c)
+	if at < 0 || !c.Limit.Durable || !c.Limit.Algorithm.Windowed() {
+		return w, false
+	}
+	e := s.slots.at(at)
+	w = Window{Used: e.state.a, End: e.state.b}
+	return w, w.Used > 0 && now.Wall < w.End && c.Cost > 0 && c.Cost <= min(c.Limit.Count, MaxCount)-w.Used
 }

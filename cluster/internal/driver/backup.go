@@ -112,7 +112,7 @@ func (o *Owner) Quotas(p int) ([]limiter.WindowCount, error) {
 	return counts, o.unchanged(p, term)
 }
 
-// raiseChunk is how many counters RaiseQuotas handles without releasing the driver's lock.
+// raiseChunk is how many counters RaiseQuotas sends to the replicas at a time.
 const raiseChunk = 256
 
 // RaiseQuotas applies [limiter.Table.Raise] to counts, and waits until the replicas have
@@ -136,7 +136,7 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 			}
 			raised, writes = append(raised, changed), append(writes, write)
 		}
-		if d := o.driver; d != nil && !d.update(func() { writes = d.replicateRaised(writes, chunk, store) }) {
+		if d := o.driver; d != nil && !d.update(func() { writes = d.replicateRaised(writes, chunk) }) {
 			return raised, errClosed
 		}
 	}
@@ -153,54 +153,41 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 	return raised, nil
 }
 
-// raise raises one counter in the table. On a node without a driver it also stores it.
+// raise raises one counter in the table, and with store on the disks. It does that also if the
+// counter has not changed, because an earlier attempt may have reached only the table.
 func (o *Owner) raise(c limiter.WindowCount, store bool) (raised bool, write base.Kept, err error) {
-	l := o.ledgerOf(c.ID.Subject)
-	l.lock()
-	defer l.mu.Unlock()
-	switch raised, err = o.table.Raise(o.clock.Now(), c.ID, c.Window); {
+	m, now := o.lockMarks(ring.Partition(c.ID.Subject.Point())), o.clock.Now()
+	defer m.ledger.mu.Unlock()
+	switch raised, err = o.table.Raise(now, c.ID, c.Window); {
 	case errors.Is(err, limiter.ErrElsewhere):
 		return false, nil, errMoving
 	case err != nil:
 		return false, nil, fmt.Errorf("restoring a quota: %w", err)
 	}
-	if a, waiting := l.accounts[c.ID]; waiting && raised { // calls have reserved on top of the old count
-		a.charged = o.table.Window(c.ID)
-		l.set(c.ID, a)
-	}
-	if w := l.reader(o.table, c.ID)(); o.driver == nil && store && w.Used > 0 {
-		write = o.journal.Keep(c.ID, w, 0)
+	if w := m.ledger.markOf(o.table, c.ID, now); store && w.Used > 0 {
+		write = all(m.raise(nil, c.ID, w, 0)...)
 	}
 	return raised, write, nil
 }
 
-// replicateRaised sends counters to their replicas, with store also to the journals, and
-// appends what to wait for. It includes those that have not changed, because an earlier
-// attempt may have reached only the table.
-func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCount, store bool) []base.Kept {
+// replicateRaised sends counters to their replicas, and appends what to wait for.
+func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCount) []base.Kept {
 	d.flush(ownership.Primary)
+	asked := -1
 	for _, c := range counts {
-		p := ring.Partition(c.ID.Subject.Point())
-		if d.authority().Role(ownership.Primary, p) != ownership.Owner {
-			continue
+		if p := ring.Partition(c.ID.Subject.Point()); p != asked {
+			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
 		}
-		d.catchUp(p)
-		var change *markChange
-		if w := d.reservedOf(d.o.Table, c.ID); store && w.Used > 0 {
-			change = &markChange{mark: mark{c.ID, w}}
-			writes = append(writes, d.o.Journal.Keep(c.ID, w, 0))
-		}
-		writes = append(writes, d.request(ownership.Primary, p, ownership.Durable, change).kept())
 	}
 	return writes
 }
 
 // lowerUntagged follows a reset or a refund of a counter that was restored without its tag.
 // The journal has that one under another ID, which would bring the count back at a restart.
-func (o *Owner) lowerUntagged(id limiter.CounterID, read func() limiter.Window) base.Kept {
-	journal, ok := o.journal.(interface{ Has(limiter.CounterID) bool })
+func (m markWriter) lowerUntagged(id limiter.CounterID, w limiter.Window) base.Kept {
+	journal, ok := m.owner.journal.(interface{ Has(limiter.CounterID) bool })
 	if !ok || !journal.Has(id.Untagged()) {
 		return nil
 	}
-	return o.lower(id.Untagged(), read, 0)
+	return m.lower(id.Untagged(), w, 0)
 }

@@ -4,9 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/ownership"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // The IDs and receipts of durable limits are stored as call records; see limiter.Table.CallRecords.
@@ -41,8 +39,9 @@ func (o *Owner) recall(now limiter.Instant, call *limiter.Call) {
 	}
 }
 
-// storeRecords writes the records of a decided call. It needs the subject's ledger.mu.
-func (o *Owner) storeRecords(call *limiter.Call) base.Kept {
+// storeRecords writes the records of a decided call.
+func (m markWriter) storeRecords(call *limiter.Call) base.Kept {
+	o := m.owner
 	if !o.keepsRecordsOf(call) {
 		return nil
 	}
@@ -50,33 +49,23 @@ func (o *Owner) storeRecords(call *limiter.Call) base.Kept {
 	now := o.clock.Now()
 	for _, r := range o.table.CallRecords(now, call) {
 		switch old := storedRecord(o.journal, r.ID); {
-		case old.Used == 0 && r.Used == 0:
-			continue
-		case old.Used == r.Used && old.End > now.Wall:
-			r.Window = old // a repeat waits for the first call's write
+		case r.Used == 0 && old.Used == 0:
+		case r.Used == 0:
+			writes = append(writes, m.lower(r.ID, r.Window, 0))
+		case r.Used == old.Used && old.End > now.Wall:
+			writes = m.raise(writes, r.ID, old, 0) // a repeat waits for the first call's write
+		default:
+			writes = m.raise(writes, r.ID, r.Window, 0)
 		}
-		writes = append(writes, o.storeRecord(mark{r.ID, r.Window}))
 	}
 	return bestEffort(all(writes...))
 }
 
-func (o *Owner) storeRecord(m mark) base.Kept {
-	write := func() base.Kept {
-		if m.Used == 0 {
-			return o.journal.Lower(m.ID, m.window, 0)
-		}
-		return o.journal.Keep(m.ID, m.Window, 0)
-	}
-	return o.changeMark(m.ID, write, func(d *Driver, p int, _ *holding) *confirmation {
-		return d.request(ownership.Primary, p, ownership.Durable, &markChange{m, m.Used == 0})
-	})
-}
-
 // voidCharges deletes the records of a counter's open charges, so that none is refunded after a reset.
-func (o *Owner) voidCharges(counter limiter.CounterID) {
-	for _, id := range o.journal.In(ring.Partition(counter.Subject.Point())) {
+func (m markWriter) voidCharges(counter limiter.CounterID) {
+	for _, id := range m.owner.journal.In(m.partition) {
 		if id.IsChargeOf(counter) {
-			o.storeRecord(mark{ID: id}) // the reset waits for a later write
+			m.lower(id, limiter.Window{}, 0) // the reset waits for a later write
 		}
 	}
 }

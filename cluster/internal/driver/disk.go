@@ -179,7 +179,7 @@ func (d *Driver) save() (err error) {
 		defer d.mu.Unlock()
 		for _, p := range pending.dropped {
 			d.dropping[p]--
-			d.trim(p)
+			d.ledgers.with(p, func() { d.trim(p) })
 		}
 	}
 	return err
@@ -212,8 +212,10 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	}
 	d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
 	for p := range pending.counters { // the journal does not repeat a failed write
-		for _, id := range d.o.Journal.In(p) {
-			d.awaitWrite(p, d.o.Journal.Keep(id, d.markOf(p, id), 0))
-		}
+		d.ledgers.with(p, func() {
+			for _, id := range d.o.Journal.In(p) {
+				d.awaitWrite(p, d.o.Journal.Keep(id, d.markOf(p, id), 0))
+			}
+		})
 	}
 }

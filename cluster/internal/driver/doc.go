@@ -7,9 +7,8 @@
 // authority says whether to decide, redirect or refuse (owner.go). Within 20 ms the
 // change goes to the partition's replicas (replicate.go) on a sequenced stream
 // (stream.go). Conserved calls wait for the replicas to confirm it. Durable calls first
-// reserve their units on the disks of the owner and the replicas (stagedcall.go, marks.go),
-// unless those already cover them (covered.go).
+// reserve their units on the disks of the owner and the replicas (durablecall.go, reserve.go).
 //
-// One mutex serializes the machine and everything that it changes. Nothing waits for
-// the network or the disk while holding it.
+// One mutex serializes the machine and everything that it changes. Durable calls take only the
+// lock of their partition's ledger. Nothing waits for the network or the disk while holding either.
 package driver

@@ -54,6 +54,9 @@ type Driver struct {
 	exactUntil atomic.Int64            // Authority.ExactUntil
 	timeout    atomic.Int64            // see Timeout
 	turbulence turbulence
+	// Durable checks change these, which have their own locks.
+	ledgers ledgers
+	outbox  outbox
 
 	mu     sync.Mutex
 	closed bool
@@ -113,7 +116,7 @@ func New(o Options) *Driver {
 	d := &Driver{
 		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),
 		timing: ownership.NewTiming(defaultDeadline, defaultEvictAfter), peers: newPeers(),
-		probes: probes{byID: make(map[ownership.ID]base.Peer)},
+		probes: probes{byID: make(map[ownership.ID]base.Peer)}, outbox: outbox{due: make(chan struct{}, 1)},
 	}
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
@@ -178,6 +181,7 @@ func (d *Driver) start(v *base.View) {
 	d.timer = time.AfterFunc(time.Hour, func() { d.update(func() { d.post(ownership.Tick{}) }) })
 	d.post(ownership.Tick{})
 	d.running.Go(d.background)
+	d.running.Go(d.markSender)
 	if d.o.Journal != nil {
 		d.running.Go(d.saver)
 	}
@@ -193,6 +197,7 @@ func (d *Driver) update(change func()) bool {
 	if d.closed {
 		return false
 	}
+	d.sendMarks()
 	change()
 	if d.machine == nil {
 		return true

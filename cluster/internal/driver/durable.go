@@ -19,9 +19,6 @@ type Journal interface {
 	// Lower makes less of the counter, after a reset or an unused reservation: what
 	// is on disk becomes what read returns. No Keep comes in between.
 	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept base.Kept)
-	// LowerSoon does so by and by, for one that something was given back of.
-	// Nobody waits for it.
-	LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64)
 	// In lists the counters of a partition that are on disk.
 	In(partition int) []limiter.CounterID
 	// Forget takes counters off the disk by and by, which another node keeps now.
@@ -30,6 +27,25 @@ type Journal interface {
 
 // errNoJournal is the ErrNotKept of an owner that never keeps anything.
 var errNoJournal = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
+
+// appendWrites appends the waits that are not nil.
+func appendWrites(writes []base.Kept, more ...base.Kept) []base.Kept {
+	for _, write := range more {
+		if write != nil {
+			writes = append(writes, write)
+		}
+	}
+	return writes
+}
+
+// all returns a function that waits for those that are not nil, or nil if all are.
+func all(writes ...base.Kept) base.Kept {
+	pending := appendWrites(nil, writes...)
+	if len(pending) == 0 {
+		return nil
+	}
+	return func(within time.Duration) error { return waitAll(pending, time.Now().Add(within)) }
+}
 
 // waitAll waits until all writes are on disk. Its error is an ErrNotKept or a redirect.
 func waitAll(writes []base.Kept, deadline time.Time) error {
@@ -49,6 +65,7 @@ func waitAll(writes []base.Kept, deadline time.Time) error {
 // history is a Journal that remembers windows from before the clock went back.
 // See journal.Counters for its methods.
 type history interface {
+	WentBack() bool
 	Rewind(id limiter.CounterID, table *limiter.Table)
 	Resume(id limiter.CounterID, now int64, open func(limiter.Window) bool)
 }
@@ -56,9 +73,9 @@ type history interface {
 // resume puts the remembered windows of call's counters back into the table once
 // the clock has reached them again.
 func (o *Owner) resume(now limiter.Instant, call *limiter.Call) {
-	journal, ok := o.journal.(history)
-	for i := range call.Charges {
-		if c := &call.Charges[i]; ok && c.Limit.Durable {
+	journal := o.history
+	for i := 0; journal != nil && i < len(call.Charges); i++ {
+		if c := &call.Charges[i]; c.Limit.Durable {
 			id := c.ID(call.Subject)
 			journal.Rewind(id, o.table)
 			journal.Resume(id, now.Wall, func(w limiter.Window) bool {

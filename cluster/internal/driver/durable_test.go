@@ -17,7 +17,6 @@ import (
 type notebook struct {
 	kept    map[limiter.CounterID]limiter.Window
 	lowered int
-	soon    int
 	fails   error // of whoever waits; nobody waits without
 }
 
@@ -32,11 +31,6 @@ func (n *notebook) Lower(id limiter.CounterID, read func() limiter.Window, _ int
 	return n.wait()
 }
 
-func (n *notebook) LowerSoon(id limiter.CounterID, read func() limiter.Window, _ int64) {
-	n.soon++
-	n.kept[id] = read()
-}
-
 func (n *notebook) In(int) []limiter.CounterID { return nil }
 
 func (n *notebook) Forget([]limiter.CounterID) {}
@@ -48,8 +42,8 @@ func (n *notebook) wait() base.Kept {
 	return func(time.Duration) error { return n.fails }
 }
 
-// durableCall charges a durable limit of 10 beside one that is not.
-func durableCall(op limiter.Op, cost int64) *limiter.Call {
+// quotaCall charges a durable limit of 10 beside one that is not.
+func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 	quota := &limiter.Limit{Name: "q", Algorithm: limiter.Quota, Count: 10, Period: time.Hour, Durable: true}
 	rate := &limiter.Limit{Name: "r", Algorithm: limiter.TokenBucket, Count: 100, Period: time.Hour}
 	call := &limiter.Call{Op: op, Subject: limiter.Subject{Lo: 1}, Charges: []limiter.Charge{
@@ -86,7 +80,7 @@ func TestOwnerHasDurableCountersKept(t *testing.T) {
 	t.Parallel()
 	book := &notebook{kept: make(map[limiter.CounterID]limiter.Window)}
 	router := routerOf(t, book)
-	id := durableCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})
+	id := quotaCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})
 	for i, step := range []struct {
 		op      limiter.Op
 		cost    int64
@@ -108,18 +102,15 @@ func TestOwnerHasDurableCountersKept(t *testing.T) {
 		{limiter.Settle, 5, 8, 1}, // again
 		{limiter.Take, 1, 9, 1},
 		{limiter.Settle, 0, 8, 2},
-		{limiter.Refund, 1, 7, 2}, // which nobody waits for
+		{limiter.Refund, 1, 7, 3}, // which nobody waits for
 	} {
 		results := make([]limiter.Result, 2)
-		if err := router.Do(context.Background(), durableCall(step.op, step.cost), results); err != nil {
+		if err := router.Do(context.Background(), quotaCall(step.op, step.cost), results); err != nil {
 			t.Fatal(err)
 		}
 		if book.kept[id].Used != step.used || book.lowered != step.lowered || len(book.kept) > 1 {
 			t.Errorf("step %d: kept %+v, lowered %d times; want %+v", i, book.kept, book.lowered, step)
 		}
-	}
-	if book.soon != 1 {
-		t.Errorf("%d times something was to be lowered soon", book.soon)
 	}
 }
 
@@ -130,12 +121,12 @@ func TestOwnerThatCannotKeep(t *testing.T) {
 	for _, journal := range []Journal{nil, &notebook{kept: make(map[limiter.CounterID]limiter.Window), fails: full}} {
 		router := routerOf(t, journal)
 		results := make([]limiter.Result, 2)
-		err := router.Do(context.Background(), durableCall(limiter.Take, 1), results)
+		err := router.Do(context.Background(), quotaCall(limiter.Take, 1), results)
 		if !errors.Is(err, base.ErrUnreachable) || !errors.Is(err, base.ErrNotKept) || journal != nil && !errors.Is(err, full) {
 			t.Errorf("%v", err)
 		}
 		look := make([]limiter.Result, 2)
-		err = router.Do(context.Background(), durableCall(limiter.Peek, 1), look)
+		err = router.Do(context.Background(), quotaCall(limiter.Peek, 1), look)
 		if (err == nil) != (journal != nil) {
 			t.Errorf("a look: %v", err)
 		}

@@ -4,29 +4,55 @@ import (
 	"sync"
 
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
-// ledgerStripes is the number of ledgers over which an Owner spreads subjects.
+// ledgerStripes is the number of ledgers over which a node spreads its partitions.
 const ledgerStripes = 64
 
-// ledger tracks the units that calls have reserved in the journal and not yet
-// charged. The journal is always told the sum of charged and reserved units, so
-// a reservation that has reached the disk stays there until it is released.
+// ledger is the state of the durable calls of some partitions.
 type ledger struct {
-	// mu serializes the durable calls of the ledger's subjects. It is never held
-	// while waiting for the disk.
+	// mu serializes those calls, and whatever else changes or copies the durable counters of the
+	// partitions. It is taken after the driver's lock, and is not held while waiting for a disk.
 	mu sync.Mutex
+	// accounts are the counters of which calls have reserved units and not yet charged them.
+	accounts map[limiter.CounterID]account
 	// holds are the calls whose hold is open. They keep their reservations.
-	holds map[holdKey]*stagedCall
-	// last is, for each subject, the turn of the latest call that waits.
-	last map[limiter.Subject]chan struct{}
-	// marks is scratch space of takeCovered.
-	marks []limiter.Window
+	holds map[holdKey]*durableCall
+	// last is, for each subject, the latest call that waits.
+	last map[limiter.Subject]*durableCall
+	// advances are, for each partition, the marks that its replicas were sent ahead of need.
+	advances [ring.Partitions/ledgerStripes + 1]map[limiter.CounterID]advance
+	// scratch has the reservations of the call that holds mu, unless that has waited before.
+	scratch []reservation
+}
 
-	// Writers of accounts hold both locks. The journal reads with accountsMu
-	// alone, because its own lock is taken after mu.
-	accountsMu sync.Mutex
-	accounts   map[limiter.CounterID]account
+type ledgers [ledgerStripes]ledger
+
+func (ls *ledgers) of(p int) *ledger { return &ls[uint(p)%ledgerStripes] }
+
+// lock returns the ledger of a partition, locked and ready for calls.
+func (ls *ledgers) lock(p int) *ledger {
+	l := ls.of(p)
+	l.mu.Lock()
+	if l.accounts == nil {
+		l.accounts = make(map[limiter.CounterID]account)
+		l.holds = make(map[holdKey]*durableCall)
+		l.last = make(map[limiter.Subject]*durableCall)
+	}
+	return l
+}
+
+// with runs do under the lock of a partition's ledger.
+func (ls *ledgers) with(p int, do func()) {
+	l := ls.of(p)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	do()
+}
+
+func (l *ledger) advancesOf(p int) *map[limiter.CounterID]advance {
+	return &l.advances[uint(p)/ledgerStripes]
 }
 
 type holdKey struct {
@@ -36,32 +62,12 @@ type holdKey struct {
 
 // account is a counter that has reservations.
 type account struct {
-	// charged is the table's counter as last seen. It outlasts a handoff, during
-	// which this node's disk must keep the count.
-	charged  limiter.Window
 	reserved int64
-}
-
-// total is what the journal must hold.
-func (a account) total() limiter.Window {
-	return limiter.Window{Used: a.charged.Used + a.reserved, End: a.charged.End}
-}
-
-// lock locks mu and makes the zero value usable.
-func (l *ledger) lock() {
-	l.mu.Lock()
-	if l.accounts == nil {
-		l.holds = make(map[holdKey]*stagedCall)
-		l.last = make(map[limiter.Subject]chan struct{})
-		l.accountsMu.Lock()
-		l.accounts = make(map[limiter.CounterID]account)
-		l.accountsMu.Unlock()
-	}
+	// mark is what the disks were last told to hold: the count and the reserved units.
+	mark limiter.Window
 }
 
 func (l *ledger) set(id limiter.CounterID, a account) {
-	l.accountsMu.Lock()
-	defer l.accountsMu.Unlock()
 	if a.reserved == 0 {
 		delete(l.accounts, id)
 	} else {
@@ -69,14 +75,17 @@ func (l *ledger) set(id limiter.CounterID, a account) {
 	}
 }
 
-// reader returns a function that tells the journal what it must hold of a counter.
-func (l *ledger) reader(table *limiter.Table, id limiter.CounterID) func() limiter.Window {
-	return func() limiter.Window {
-		l.accountsMu.Lock()
-		defer l.accountsMu.Unlock()
-		if a, ok := l.accounts[id]; ok {
-			return a.total()
-		}
-		return table.Window(id)
+// over returns the mark that covers the reserved units on top of a counter. If that is unused
+// or belongs to an earlier period, they stay in the window in which they were reserved.
+func (a account) over(counter limiter.Window, now limiter.Instant) limiter.Window {
+	if a.mark.Used > 0 && (counter.Used == 0 || counter.End < a.mark.End && counter.End <= now.Wall) {
+		counter = limiter.Window{End: a.mark.End}
 	}
+	counter.Used += a.reserved
+	return counter
+}
+
+// markOf returns what the disks must hold of a counter of table.
+func (l *ledger) markOf(table *limiter.Table, id limiter.CounterID, now limiter.Instant) limiter.Window {
+	return l.accounts[id].over(table.Window(id), now)
 }

@@ -16,7 +16,7 @@ func TestCallsAreNeverSentToAMemberThatIsDown(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		m.cut.Store(true)
 		time.Sleep(400 * time.Millisecond)
-		b, call := m.nodes["b"], durableCall(limiter.Take, 1) // a holds the tie-break, and keeps its lease
+		b, call := m.nodes["b"], quotaCall(limiter.Take, 1) // a holds the tie-break, and keeps its lease
 		for call.Subject.Lo = range 100 {
 			if to := b.owner.Decider(b.view.Load(), call); to == "c" {
 				t.Fatalf("subject %d goes to the member that is down", call.Subject.Lo)

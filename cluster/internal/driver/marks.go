@@ -2,103 +2,14 @@ package driver
 
 import (
 	"maps"
-	"slices"
-	"time"
 
 	"github.com/murmurate/murmurate/cluster/internal/base"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
-
-// A durable call reserves its units before it is decided. The reservation is a mark in the
-// journals of the owner and of every replica, so the loss of one disk costs no count.
-
-// reserve is a mark that an owner has sent ahead of need. Calls below it send none.
-type reserve struct {
-	limiter.Window
-	*confirmation
-}
-
-const (
-	// A reserve is a limit's count divided by reserveDivisor, as in the journal.
-	reserveDivisor = 1000
-	// maxReserves bounds the reserves of one partition.
-	maxReserves = 256
-)
-
-// keep raises a counter's mark. It returns nil if there is nothing to wait for.
-func (o *Owner) keep(id limiter.CounterID, w limiter.Window, count int64) base.Kept {
-	return o.changeMark(id, func() base.Kept { return o.journal.Keep(id, w, count) }, func(d *Driver, p int, h *holding) *confirmation {
-		if r, ok := h.reserves[id]; ok && r.End == w.End && r.Used >= w.Used && !r.failed {
-			return r.confirmation
-		}
-		ahead := limiter.Window{Used: w.Used + max(count/reserveDivisor-1, 0), End: w.End}
-		c := d.request(ownership.Primary, p, ownership.Durable, &markChange{mark: mark{id, ahead}})
-		if c != nil && ahead != w {
-			if h.reserves == nil || len(h.reserves) == maxReserves {
-				h.reserves = make(map[limiter.CounterID]reserve)
-			}
-			h.reserves[id] = reserve{ahead, c}
-		}
-		return c
-	})
-}
-
-// lower sets a counter's mark to what read returns.
-func (o *Owner) lower(id limiter.CounterID, read func() limiter.Window, count int64) base.Kept {
-	return o.changeMark(id, func() base.Kept { return o.journal.Lower(id, read, count) }, lowerReplicas(id, read))
-}
-
-// lowerSoon is lower for a refund, which is not worth a write of its own.
-func (o *Owner) lowerSoon(id limiter.CounterID, read func() limiter.Window, count int64) {
-	o.changeMark(id, func() base.Kept {
-		if o.driver == nil || o.driver.lone() {
-			o.journal.LowerSoon(id, read, count)
-			return nil
-		}
-		return o.journal.Lower(id, read, count) // read would be wrong after a handoff
-	}, lowerReplicas(id, read))
-}
-
-func lowerReplicas(id limiter.CounterID, read func() limiter.Window) func(*Driver, int, *holding) *confirmation {
-	return func(d *Driver, p int, h *holding) *confirmation {
-		delete(h.reserves, id)
-		d.flush(ownership.Primary) // their copies must have the reset or refund too
-		return d.request(ownership.Primary, p, ownership.Durable, &markChange{mark{id, read()}, true})
-	}
-}
 
 // lone reports whether the node is the only member.
 func (d *Driver) lone() bool { return d.authority().Config(ownership.Primary).Lone() }
-
-// changeMark writes to the journal and tells the replicas. It does neither if the node is
-// no longer the owner: the call then finds that out when it is decided.
-func (o *Owner) changeMark(id limiter.CounterID, write func() base.Kept, tell func(*Driver, int, *holding) *confirmation) base.Kept {
-	d, p := o.driver, ring.Partition(id.Subject.Point())
-	if d == nil {
-		return write()
-	}
-	var stored, confirmed base.Kept
-	open := d.update(func() {
-		if d.machine != nil && d.authority().Role(ownership.Primary, p) == ownership.Owner {
-			d.catchUp(p)
-			stored, confirmed = write(), tell(d, p, &d.scopes[ownership.Primary].partitions[p]).kept()
-		}
-	})
-	if !open {
-		return func(time.Duration) error { return errClosed }
-	}
-	return all(stored, confirmed)
-}
-
-// all returns a function that waits for those that are not nil, or nil if all are.
-func all(writes ...base.Kept) base.Kept {
-	if writes = slices.DeleteFunc(writes, func(k base.Kept) bool { return k == nil }); len(writes) == 0 {
-		return nil
-	}
-	return func(within time.Duration) error { return waitAll(writes, time.Now().Add(within)) }
-}
 
 // storeMark applies an owner's change of a mark at a replica.
 func (d *Driver) storeMark(p int, m *markChange) base.Kept {
@@ -137,19 +48,20 @@ func (t *tables) pruneMarks(now limiter.Instant, p int) {
 }
 
 // marksOf lists the durable counters of a partition as table has them, and if asked with
-// the reservations of this node as their owner.
+// the reservations of this node as their owner. It needs the ledger's lock.
 func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []mark) {
 	if d.o.Journal == nil {
 		return nil
 	}
+	l, now := d.ledgers.of(p), d.o.Clock.Now()
 	for _, id := range d.o.Journal.In(p) {
 		m := mark{id, table.Window(id)}
 		if id.IsCallRecord() {
 			m.Window = storedRecord(d.o.Journal, id)
 		} else if reserved {
-			m.Window = d.reservedOf(table, id)
-			if r := d.scopes[ownership.Primary].partitions[p].reserves[id]; r.End >= m.End && r.Used > m.Used {
-				m.Window = r.Window
+			m.Window = l.accounts[id].over(m.Window, now)
+			if a := (*l.advancesOf(p))[id]; a.End >= m.End && a.Used > m.Used {
+				m.Window = a.Window
 			}
 		}
 		if m.Used > 0 {
@@ -157,14 +69,6 @@ func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []ma
 		}
 	}
 	return marks
-}
-
-// reservedOf returns a counter of table with the units that waiting calls have reserved.
-func (d *Driver) reservedOf(table *limiter.Table, id limiter.CounterID) limiter.Window {
-	if d.owner == nil {
-		return table.Window(id)
-	}
-	return d.owner.ledgerOf(id.Subject).reader(table, id)()
 }
 
 // persist brings the journal up to date with an operation on the primary tables.
@@ -202,7 +106,7 @@ func (d *Driver) adopt(op ownership.Op, counters *payload) {
 	}
 }
 
-// markOf returns what the journal must have of a counter for the node's copy.
+// markOf returns what the journal must have of a counter for the node's copy. It needs the ledger's lock.
 func (d *Driver) markOf(p int, id limiter.CounterID) limiter.Window {
 	t := d.scopes[ownership.Primary]
 	switch h := &t.partitions[p]; {
@@ -211,14 +115,14 @@ func (d *Driver) markOf(p int, id limiter.CounterID) limiter.Window {
 	case h.marks[id].Used > 0:
 		return h.marks[id]
 	case h.in == inOwned:
-		return d.reservedOf(t.owned, id)
+		return d.ledgers.of(p).markOf(t.owned, id, d.o.Clock.Now())
 	default:
 		return t.copyTable(p).Window(id)
 	}
 }
 
 // trim lowers the journal's marks of a partition to those of its copy, unless a stray or
-// the stored headers may need them.
+// the stored headers may need them. It needs the ledger's lock.
 func (d *Driver) trim(p int) {
 	h, j := &d.scopes[ownership.Primary].partitions[p], d.o.Journal
 	if j == nil || h.stray != nil || h.hasStray || d.dropping[p] > 0 {

@@ -224,10 +224,6 @@ func (d *memoryDisk) Lower(id limiter.CounterID, read func() limiter.Window, _ i
 	return nil
 }
 
-func (d *memoryDisk) LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64) {
-	d.Lower(id, read, count)
-}
-
 func (d *memoryDisk) In(partition int) (ids []limiter.CounterID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

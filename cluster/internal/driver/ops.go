@@ -33,10 +33,12 @@ func (d *Driver) catchUp(p int) {
 		return
 	}
 	d.backlog.work[p] = nil
-	now := d.o.Clock.Now()
-	for _, do := range work {
-		do(now)
-	}
+	d.ledgers.with(p, func() {
+		now := d.o.Clock.Now()
+		for _, do := range work {
+			do(now)
+		}
+	})
 	for _, t := range d.scopes {
 		if t != nil && t.partitions[p].copy.Role == ownership.Owner {
 			t.owned.Open(p)
@@ -82,9 +84,6 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
 		d.handoffs.received++
-	}
-	if op.Copy.Role != h.copy.Role {
-		h.reserves = nil
 	}
 	h.copy = op.Copy
 	switch op.Kind {
@@ -192,10 +191,12 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 	if _, stray := m.Body.(ownership.Merge); stray {
 		table, reserved = t.spare(&t.strays), false
 	}
-	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p)}
-	if m.Scope == ownership.Primary {
-		counters.Durable = d.marksOf(p, table, reserved)
-	}
+	counters := &payload{Partition: p}
+	d.ledgers.with(p, func() {
+		if counters.State = table.State(d.o.Clock.Now(), p); m.Scope == ownership.Primary {
+			counters.Durable = d.marksOf(p, table, reserved)
+		}
+	})
 	return counters
 }
 

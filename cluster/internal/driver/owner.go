@@ -39,22 +39,25 @@ type Owner struct {
 	clock   *base.Clock
 	driver  *Driver
 	journal Journal
-	ahead   aheadJournal // journal, if it is one
+	history history // journal, if it has windows from before the clock went back
 	share   *fallback.Share
 	hot     *hotkey.Cache // nil: there are no hot keys
-	ledgers *[ledgerStripes]ledger
+	ledgers *ledgers      // the driver's, if there is one
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
 	owner := &Owner{
 		table: o.Table, clock: o.Clock, driver: o.Driver, journal: o.Journal, share: o.Share,
-		hot: o.Hot, ledgers: new([ledgerStripes]ledger),
+		hot: o.Hot,
 	}
-	if ahead, ok := o.Journal.(aheadJournal); ok && ahead.Is(o.Journal) {
-		owner.ahead = ahead
+	if h, ok := o.Journal.(history); ok && h.WentBack() {
+		owner.history = h
 	}
-	if d := o.Driver; d != nil {
+	if d := o.Driver; d == nil {
+		owner.ledgers = new(ledgers)
+	} else {
+		owner.ledgers = &d.ledgers
 		d.update(func() { d.owner = owner })
 		if o.Share != nil {
 			o.Share.Follow(d)

@@ -23,9 +23,16 @@ func (d *Driver) flush(scope ownership.Scope) {
 // closePartition stops the table from deciding a partition, and queues its last changes for
 // the replicas. It goes by the published authority, in which the node is still the owner.
 func (d *Driver) closePartition(scope ownership.Scope, p int) {
-	if t := d.scopes[scope]; t.owned.Has(p) {
-		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
+	t := d.scopes[scope]
+	if !t.owned.Has(p) {
+		return
 	}
+	d.ledgers.with(p, func() {
+		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
+		if scope == ownership.Primary {
+			*d.ledgers.of(p).advancesOf(p) = nil
+		}
+	})
 }
 
 // changeBatch collects the changes for one replica.
@@ -96,57 +103,88 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 // confirmation collects the replies of a partition's replicas to one request.
 type confirmation struct {
 	request requestItem
+	mark    markChange // for request.Mark
+	// missing counts the replies that are still needed.
 	missing int
-	failed  bool
-	done    chan error // has room for the outcome
 	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
 	giveUp ownership.Time
+
+	// Callers read these without the driver's lock. err is set before done is closed.
+	done chan struct{}
+	err  error
+}
+
+func newConfirmation(w ownership.Write) *confirmation {
+	return &confirmation{request: requestItem{Write: w}, done: make(chan struct{})}
 }
 
 func (c *confirmation) answer(ok bool) {
 	switch c.missing--; {
 	case c.missing < 0:
 	case !ok:
-		c.missing, c.failed = 0, true
-		c.done <- errUnconfirmed
+		c.finish(errUnconfirmed)
 	case c.missing == 0:
-		c.done <- nil
+		c.finish(nil)
 	}
 }
 
+func (c *confirmation) finish(err error) {
+	c.missing, c.err = 0, err
+	close(c.done)
+}
+
+func (c *confirmation) ended() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// failed reports whether c, which may be nil, has ended without success.
+func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != nil }
+
 // kept returns c's wait, or nil if c is nil or has succeeded.
 func (c *confirmation) kept() base.Kept {
-	if c == nil || c.missing <= 0 && !c.failed {
+	if c == nil || c.ended() && c.err == nil {
 		return nil
 	}
 	return c.wait
 }
 
 func (c *confirmation) wait(within time.Duration) error {
+	if c.ended() {
+		return c.err
+	}
 	timer := time.NewTimer(within)
 	defer timer.Stop()
 	select {
-	case err := <-c.done:
-		c.done <- err
-		return err
+	case <-c.done:
+		return c.err
 	case <-timer.C:
 		return errUnconfirmed
 	}
 }
 
-// request sends a partition's replicas a mark, unless that is nil, and has them confirm it
-// and all that is queued. It returns nil if there are none, or the node is not the owner.
-func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, mark *markChange) *confirmation {
+// request has a partition's replicas confirm all that is queued. It returns nil if there are
+// none, or the node is not the owner.
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *confirmation {
 	w, replicas, _ := d.authority().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
+	c := newConfirmation(w)
+	d.askAll(replicas, c)
+	return c
+}
+
+func (d *Driver) askAll(replicas []ownership.ID, c *confirmation) {
 	d.requests++
-	c := &confirmation{request: requestItem{d.requests, w, mark}, missing: len(replicas), done: make(chan error, 1)}
+	c.request.Number, c.missing = d.requests, len(replicas)
 	for _, id := range replicas {
 		d.ask(id, c, &c.request)
 	}
-	return c
 }
 
 func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {

@@ -29,8 +29,6 @@ type holding struct {
 	hasStray bool
 	// marks are a replica's durable reservations that its copy does not show yet.
 	marks map[limiter.CounterID]limiter.Window
-	// reserves are the marks that an owner has sent its replicas ahead of need.
-	reserves map[limiter.CounterID]reserve
 }
 
 // location says which table has a copy.

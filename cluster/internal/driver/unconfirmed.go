@@ -17,7 +17,7 @@ import (
 func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
 	d.flush(scope)
-	confirmed := d.request(scope, p, class, nil).kept()
+	confirmed := d.request(scope, p, class).kept()
 	if !d.authority().IsVoter() && class == ownership.Durable {
 		confirmed = func(time.Duration) error { return errNoQuorum }
 	}

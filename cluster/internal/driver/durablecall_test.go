@@ -23,7 +23,7 @@ func slowOwner(t *testing.T) (begin func(limiter.Op, int64) (finish func() bool)
 	o := NewOwner(OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: base.NewClock(), Journal: j})
 	begin = func(op limiter.Op, cost int64) func() bool {
 		results := make([]limiter.Result, 2)
-		kept, err := o.Do(durableCall(op, cost), results)
+		kept, err := o.Do(quotaCall(op, cost), results)
 		return func() bool {
 			if kept != nil {
 				err = kept(time.Minute)
@@ -37,7 +37,7 @@ func slowOwner(t *testing.T) (begin func(limiter.Op, int64) (finish func() bool)
 	return begin, func() limiter.Window {
 		begin(limiter.Peek, 1) // orders this read with the owner's timers
 		defer func() { begin(limiter.Peek, 1)() }()
-		return j.kept[durableCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})]
+		return j.kept[quotaCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})]
 	}
 }
 
