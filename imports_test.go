@@ -30,7 +30,9 @@ ring                             <
 policy                           < limiter internal/httpsyntax internal/denial internal/listenerlabel
 internal/httpsyntax              <
 internal/latecall                < limiter
-transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources internal/latecall
+internal/race                    <
+internal/socket                  < internal/race
+transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources internal/latecall internal/socket
 cluster/internal/base            < limiter ring
 cluster/internal/clustertest     < limiter ring cluster/internal/base
 cluster/internal/ownership       <
@@ -59,11 +61,9 @@ internal/jwtauth                 <
 internal/leak                    <
 internal/load                    <
 internal/memnet                  <
-internal/race                    <
 internal/fulltest                <
 internal/randid                  <
 internal/resources               < limiter
-internal/socket                  < internal/race
 internal/connlimit               < internal/socket
 internal/fastserve               < internal/connlimit internal/socket
 internal/testcert                <

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/socket"
 )
 
 // run connects, keeps the session, and connects again, until ctx ends.
@@ -64,6 +66,7 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+	raw = socket.Wrap(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	greeted := c.clock.now()
 	conn, in, peer, err := c.introduce(ctx, raw)

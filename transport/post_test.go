@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -358,7 +359,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 		box, m := new(postbox), newMemory()
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.logger()})
 		peer := introduced(t, m)
-		p := part{note: 1e6, bytes: []byte("p")}
+		p := part{note: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
 		for range maxParcels + 2 { // the first one's answer is under way
 			peer.send(p.append(nil, frameParcel))
 			synctest.Wait()
@@ -367,6 +368,21 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 			t.Errorf("%+v after %d parcels", s.Stats(), box.n())
 		}
 		mustLog(t, &out, "more than 64 parcels")
+	})
+}
+
+// Short answers need no queue: a peer that does not read them is not read from.
+func TestUnreadShortAnswerStopsReading(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		box, m := new(postbox), newMemory()
+		startServer(t, ServerOptions{Listener: m, Parcels: box})
+		peer := introduced(t, m)
+		frame := (&part{note: 1e6, bytes: []byte("p")}).append(nil, frameParcel)
+		peer.send(frame)
+		_ = peer.conn.SetWriteDeadline(time.Now().Add(time.Second))
+		if _, err := peer.conn.Write(frame); !errors.Is(err, os.ErrDeadlineExceeded) || box.n() != 1 {
+			t.Errorf("%d parcels were taken in; the second: %v", box.n(), err)
+		}
 	})
 }
 

@@ -23,13 +23,21 @@ func (c *conn) takePart(body []byte, arrived time.Duration) error {
 	left := time.Duration(min(next.note, uint64(maxLeft/time.Microsecond))) * time.Microsecond
 	answer := c.receive(whole, left-(c.server.clock.now()-arrived))
 	c.parcel = reuse(whole)
-	// The answer goes its own way, behind the placement that explains it.
-	c.handOver()
+	// The answer follows the placement that explains it.
+	digest := c.handOver()
+	if len(answer.bytes) <= maxInlineAnswer && c.answers.idle() {
+		only := part{digest: digest, note: uint64(answer.code), bytes: answer.bytes}
+		c.buf = only.append(c.buf, frameAnswer)
+		return nil
+	}
 	if err := c.flush(); err != nil {
 		return err
 	}
 	return c.answerParcel(answer)
 }
+
+// maxInlineAnswer bounds an answer that is written with the replies to calls.
+const maxInlineAnswer = 1 << 10
 
 // answer is that to one parcel.
 type answer struct {
@@ -49,13 +57,20 @@ func (c *conn) receive(whole []byte, left time.Duration) answer {
 	return answer{bytes: handler.Receive(c.peer, whole)}
 }
 
-// answers are those to a connection's parcels that are not written yet, in their
+// answers are the long ones to a connection's parcels that are not written yet, in their
 // order. A goroutine writes them part by part, while there are any, so that
 // replies to calls go between the parts.
 type answers struct {
 	mu      sync.Mutex
 	due     []answer
 	writing bool
+}
+
+// idle reports whether all have been written.
+func (q *answers) idle() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return !q.writing
 }
 
 // answerParcel has a written.

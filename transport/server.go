@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/internal/socket"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -102,7 +103,7 @@ func (s *Server) Serve() error {
 		raw, err := s.listener.Accept()
 		switch {
 		case err == nil:
-			s.admit(raw)
+			s.admit(socket.Wrap(raw))
 		case s.isClosing() || errors.Is(err, net.ErrClosed):
 			return nil
 		default: // out of file descriptors, most likely: it passes

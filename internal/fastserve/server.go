@@ -91,9 +91,7 @@ func isTemporary(err error) bool {
 
 // start waits until there is room for a connection, and serves it in a new goroutine.
 func (s *Server) start(accepted net.Conn) {
-	if tcp, ok := accepted.(*net.TCPConn); ok {
-		accepted = socket.New(tcp)
-	}
+	accepted = socket.Wrap(accepted)
 	c := &conn{server: s, socket: accepted, stream: accepted, slot: s.opts.Limiter.Add(accepted)}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,3 +20,11 @@ type Conn interface {
 	net.Conn
 	CloseWrite() error
 }
+
+// Wrap is [New] for a TCP connection, and returns any other as it is.
+func Wrap(c net.Conn) net.Conn {
+	if tcp, ok := c.(*net.TCPConn); ok {
+		return New(tcp)
+	}
+	return c
+}
