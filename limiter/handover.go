@@ -11,14 +11,14 @@ package limiter
 // agree; only windows go by Instant.Wall, which names them. The state takes some
 // 40 bytes for a counter.
 func (t *Table) Withdraw(now Instant, partition int) (state []byte) {
-	return t.state(now, partition, func(s *shard, mine func(lo uint64) bool) {
+	return t.state(now, partition, nil, func(s *shard, mine func(lo uint64) bool) {
 		t.partitions.set(uint(partition), false)
 		s.discard(mine)
 	})
 }
 
-// state packs a partition, and has then do what comes with that in the same step.
-func (t *Table) state(now Instant, partition int, then func(s *shard, mine func(lo uint64) bool)) []byte {
+// state packs a partition without the given counters, and calls then under the same lock.
+func (t *Table) state(now Instant, partition int, without []CounterID, then func(s *shard, mine func(lo uint64) bool)) []byte {
 	if !t.partitions.exists(partition) {
 		return nil
 	}
@@ -30,6 +30,7 @@ func (t *Table) state(now Instant, partition int, then func(s *shard, mine func(
 	p := s.pack(now, mine)
 	then(s, mine)
 	s.mu.Unlock()
+	p.drop(without)
 	return p.encode(now)
 }
 

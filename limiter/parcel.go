@@ -3,6 +3,7 @@ package limiter
 import (
 	"slices"
 	"sync"
+	"time"
 )
 
 // parcel is counters and all that is beside them, on the way from a shard or to
@@ -28,6 +29,26 @@ var parcels = sync.Pool{New: func() any { return new(parcel) }}
 func (p *parcel) recycle() {
 	*p = parcel{slots: p.slots[:0]}
 	parcels.Put(p)
+}
+
+// drop takes windowed counters out of p. What is beside them stays.
+func (p *parcel) drop(counters []CounterID) {
+	if len(counters) == 0 {
+		return
+	}
+	dropped := make(map[counterID]bool, len(counters))
+	for _, id := range counters {
+		dropped[counterID{identify(id.Subject, id.Tag), id.Algorithm}] = id.Algorithm.Windowed()
+	}
+	p.slots = slices.DeleteFunc(p.slots, func(e slot) bool { return dropped[e.counter()] })
+}
+
+// add puts a windowed counter into p.
+func (p *parcel) add(now Instant, c WindowCount) {
+	p.slots = append(p.slots, slot{
+		id: identify(c.ID.Subject, c.ID.Tag), algorithm: c.ID.Algorithm,
+		state: state{a: min(c.Used, maxSpent), b: c.End}, expires: expiry(now.Mono, time.Duration(c.End-now.Wall)),
+	})
 }
 
 type subjectHolds struct {

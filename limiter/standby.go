@@ -9,12 +9,18 @@ import (
 // of it that [Table.Changed] has not told yet are forgotten, as they are in the
 // copy.
 func (t *Table) Copy(now Instant, partition int) (state []byte) {
-	return t.state(now, partition, (*shard).forgetChanges)
+	return t.state(now, partition, nil, (*shard).forgetChanges)
 }
 
 // State is Copy, except that [Table.Changed] still tells the changes that it includes.
 func (t *Table) State(now Instant, partition int) (state []byte) {
-	return t.state(now, partition, func(*shard, func(uint64) bool) {})
+	return t.StateWithout(now, partition, nil)
+}
+
+// StateWithout is State without some windowed counters, for a receiver that knows them
+// and calls [Table.UpdateWith].
+func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (state []byte) {
+	return t.state(now, partition, counters, func(*shard, func(uint64) bool) {})
 }
 
 // Changed tells the changes of a table with Track since it was last asked: for
@@ -154,11 +160,22 @@ func (t *Table) tellChanges(now Instant, s *shard, closing int, room *changesRoo
 // partition is open. [ErrState]: the bytes are no state of this partition. With
 // either, nothing changed.
 func (t *Table) Update(now Instant, partition int, state []byte) error {
+	return t.UpdateWith(now, partition, state, nil)
+}
+
+// UpdateWith is Update for a state of [Table.StateWithout] and the counters that it lacks.
+// It ignores those that are not windowed, have ended or belong to another partition.
+func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []WindowCount) error {
 	p, now, err := t.decode(now, partition, state)
 	if err != nil {
 		return err
 	}
 	defer p.recycle()
+	for _, c := range counters {
+		if c.ID.Algorithm.Windowed() && c.Used > 0 && c.End > now.Wall && t.partitions.of(c.ID.Subject.Lo) == uint(partition) {
+			p.add(now, c)
+		}
+	}
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -162,3 +162,31 @@ func TestCloseChangedWithoutTracking(t *testing.T) {
 		t.Errorf("open: %t, the next partition: %t, %d counters", table.Has(p), table.Has((p+1)%pieces), table.Len())
 	}
 }
+
+// A copy that is given the omitted counters answers as one of the whole state, even if it is full.
+func TestUpdateWithOmittedCounters(t *testing.T) {
+	t.Parallel()
+	now, p := limiter.At(epoch), partitionOf(somebody)
+	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
+	owner := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
+	var ids []limiter.CounterID
+	var known []limiter.WindowCount
+	for i := range 6 {
+		call := callOf(limiter.Take, limiter.Subject{Hi: uint64(i), Lo: somebody.Lo}, l, int64(i+1))
+		do(t, owner, epoch, call)
+		id := call.Charges[0].ID(call.Subject)
+		ids, known = append(ids, id), append(known, limiter.WindowCount{ID: id, Window: owner.Window(id)})
+	}
+	state := owner.StateWithout(now, p, ids[:4])
+	for given, want := range map[int]int{0: 2, 4: 6} {
+		replica := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true, MaxKeys: 1})
+		if err := replica.UpdateWith(now, p, state, known[:given]); err != nil || replica.Len() != want {
+			t.Fatalf("with %d counters: %v, %d counters, want %d", given, err, replica.Len(), want)
+		}
+		for _, c := range known[6-want:] {
+			if got := replica.Window(c.ID); got != c.Window {
+				t.Errorf("with %d counters: %+v, want %+v", given, got, c.Window)
+			}
+		}
+	}
+}

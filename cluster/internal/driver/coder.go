@@ -43,6 +43,9 @@ func (c *coder) require(ok bool) {
 	}
 }
 
+// appended reports whether to code the next fields, which an earlier version does not write.
+func (c *coder) appended() bool { return !c.reading || len(c.in.Rest) > 0 }
+
 type integer interface {
 	~int | ~int64 | ~uint8 | ~uint32 | ~uint64
 }

@@ -25,6 +25,7 @@ type handoff struct {
 	deferred []*ownership.Message
 	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
 	lastBatch, lastTransfer *parcel
+	inventory               peerInventory
 }
 
 // pending reports whether p, which may be nil, has yet to be acknowledged.
@@ -36,23 +37,24 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 		return
 	}
 	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
-	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
+	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes && !d.awaitsInventory(s, l, room) {
 		m := s.deferred[0]
 		s.deferred = s.deferred[1:]
-		if d.enqueueDeferred(s, m) {
+		if d.enqueueDeferred(s, m, &s.inventory) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
 	}
 }
 
-// enqueueDeferred queues a message with its counters. It reports false if their epoch is over.
-func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message) bool {
+// enqueueDeferred queues a message with its counters, less those in the inventory. It reports
+// false if their epoch is over.
+func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message, inventory *peerInventory) bool {
 	c := d.authority().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
 		return false
 	}
-	d.enqueueMessage(s, m, d.attachment(m))
+	d.enqueueMessage(s, m, d.attachment(m, inventory))
 	return true
 }
 
@@ -65,7 +67,7 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 		}
 		due := needed && m.Scope == scope && p == partition
 		if due {
-			d.enqueueDeferred(s, m)
+			d.enqueueDeferred(s, m, new(peerInventory))
 		}
 		return due
 	})
@@ -75,7 +77,7 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
 	d.handedOff++
 	d.handoffs.sent++
-	d.enqueueMessage(s, m, d.attachment(m))
+	d.enqueueMessage(s, m, d.attachment(m, new(peerInventory)))
 	s.lastTransfer = s.queue[len(s.queue)-1]
 }
 

@@ -36,6 +36,8 @@ type mesh struct {
 	tap atomic.Pointer[func(from *meshNode, it item)]
 	// handling returns how long a node takes to handle a parcel with that many items.
 	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
+	// inventoryFault runs before and after a node handles a request for an inventory.
+	inventoryFault atomic.Pointer[func(from, to *meshNode, answered bool) (lost bool)]
 }
 
 type meshNode struct {
@@ -110,7 +112,8 @@ type meshPeer struct {
 }
 
 func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
-	items, _ := decodePrefix(parcel, new(header).code)
+	var h header
+	items, _ := decodePrefix(parcel, h.code)
 	count, tap := 0, p.mesh.tap.Load()
 	for it := range decodeItems(items) {
 		if count++; tap != nil {
@@ -123,7 +126,17 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, 
 	if handling := p.mesh.handling.Load(); handling != nil {
 		time.Sleep((*handling)(p.to, count))
 	}
-	return p.to.Receive(p.name, parcel), nil
+	fault := p.mesh.inventoryFault.Load()
+	lost := func(answered bool) bool {
+		return h.Inventory != nil && fault != nil && (*fault)(p.from, p.to, answered)
+	}
+	if lost(false) {
+		return nil, errLost
+	}
+	if answer := p.to.Receive(p.name, parcel); !lost(true) {
+		return answer, nil
+	}
+	return nil, errLost
 }
 
 // watch has see called for each message of the machine as it leaves a node.
@@ -175,6 +188,29 @@ func (n *meshNode) mustTake(t *testing.T, c counter, units int64) {
 	}
 }
 
+// fill has n admit one unit of each of so many new counters in the partition of c.
+func (n *meshNode) fill(t *testing.T, c counter, count int) (counters []counter) {
+	t.Helper()
+	for range count {
+		c.subject.Hi++
+		n.mustTake(t, c, 1)
+		counters = append(counters, c)
+	}
+	return counters
+}
+
+// wantUsed checks the count of counters that n owns, in its table and on its disk.
+func (n *meshNode) wantUsed(t *testing.T, counters []counter, units int64) {
+	t.Helper()
+	for i, c := range counters {
+		call, _ := c.call(0)
+		id := call.Charges[0].ID(c.subject)
+		if table, disk := n.o.Table.Window(id).Used, n.disk.mark(id).Used; table != units || disk != units || !n.owner.Has(c.subject) {
+			t.Fatalf("counter %d: %d units in the table and %d on disk, want %d", i, table, disk, units)
+		}
+	}
+}
+
 // wantLeft checks that n admits exactly so many more units.
 func (n *meshNode) wantLeft(t *testing.T, c counter, units int64) {
 	t.Helper()
@@ -199,6 +235,8 @@ func (d *memoryDisk) mark(id limiter.CounterID) limiter.Window {
 	defer d.mu.Unlock()
 	return d.marks[id]
 }
+
+func (d *memoryDisk) Counted(id limiter.CounterID) limiter.Window { return d.mark(id) }
 
 func (d *memoryDisk) Keep(id limiter.CounterID, w limiter.Window, _ int64) base.Kept {
 	if old := d.mark(id); old.End == w.End && old.Used >= w.Used {

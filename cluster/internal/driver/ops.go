@@ -138,7 +138,8 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		}
 	case ownership.OpInstall:
 		h.marks = nil
-		return t.store(now, p, inReplicas, counters.State)
+		t.move(now, p, inReplicas)
+		return t.replicas.UpdateWith(now, p, counters.State, counters.omitted)
 	case ownership.OpMerge:
 		if counters != nil {
 			return t.merge(now, p, counters.State)
@@ -179,8 +180,9 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 	return nil
 }
 
-// attachment returns the counters for a message that carries some, or nil.
-func (d *Driver) attachment(m *ownership.Message) *payload {
+// attachment returns the counters for a message that carries some, or nil. A snapshot lacks
+// those that are in the receiver's inventory.
+func (d *Driver) attachment(m *ownership.Message, inventory *peerInventory) *payload {
 	p, carries := carriesCounters(m.Body)
 	t := d.tables(m.Scope)
 	if _, transfer := m.Body.(ownership.Transfer); !carries || transfer && t.tracking {
@@ -193,9 +195,14 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 	}
 	counters := &payload{Partition: p}
 	d.ledgers.with(p, func() {
-		if counters.State = table.State(d.o.Clock.Now(), p); m.Scope == ownership.Primary {
+		var omitted []limiter.CounterID
+		if m.Scope == ownership.Primary {
 			counters.Durable = d.marksOf(p, table, reserved)
 		}
+		if _, is := snapshotOf(m); is {
+			omitted = inventory.omit(counters, table)
+		}
+		counters.State = table.StateWithout(d.o.Clock.Now(), p, omitted)
 	})
 	return counters
 }

@@ -20,11 +20,11 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 		case h.Evict != nil:
 			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))
 		case h.From.ID == 0 || h.From.ID == d.self.ID || d.isClone(from, h.From):
-		case h.Number == 0:
+		case h.Number == 0 && h.Inventory == nil:
 			a.Accepted = true
-			d.deliver(h.From, items)
+			d.deliver(h.From, new(inbox), items)
 		case h.To == d.self:
-			a.Accepted = d.receiveOrdered(&h, items)
+			d.receiveForStream(&h, items, &a)
 		}
 		if l := d.links[from]; l != nil && l.process.ID == 0 && !l.clone {
 			l.greetAt = 0 // it has become active
@@ -33,17 +33,24 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 	return encode(nil, a.code)
 }
 
-func (d *Driver) receiveOrdered(h *header, items []byte) bool {
+// receiveForStream takes in a parcel of the sender's stream, or a request for an inventory.
+func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 	in := d.inboxes[h.From.ID]
 	if in == nil || in.from.Instance < h.From.Instance {
 		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
 		d.inboxes[h.From.ID] = in
 	}
-	return in.from == h.From && in.accept(h, items, func(items []byte) { d.deliver(h.From, items) })
+	switch {
+	case in.from != h.From:
+	case h.Inventory != nil:
+		a.Inventory = in.inventory.list(d.o.Journal, h.Inventory)
+	default:
+		a.Accepted = in.accept(h, items, func(items []byte) { d.deliver(h.From, in, items) })
+	}
 }
 
 // deliver handles the items of one parcel in order.
-func (d *Driver) deliver(from ownership.Process, items []byte) {
+func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
 		delete(d.dead, from.ID)
 		d.tellPeers()
@@ -51,6 +58,9 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 	}
 	var waiting []storing
 	for it, ok := range decodeItems(items) {
+		if piece, is := it.(*pieceItem); is && ok {
+			it, ok = in.join(piece)
+		}
 		if !ok {
 			d.log.Error("ignoring a malformed message of a peer", "member", d.authority().name(from.ID))
 			break
@@ -58,8 +68,7 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 		switch it := it.(type) {
 		case *messageItem:
 			it.From = from
-			d.events = append(d.events, input{&it.Message, it.Attached})
-			d.run()
+			d.receiveMessage(in, it)
 		case *changesItem:
 			d.receiveChanges(from, it)
 		case *requestItem:
@@ -71,4 +80,13 @@ func (d *Driver) deliver(from ownership.Process, items []byte) {
 	if waiting != nil {
 		d.running.Go(func() { d.confirmStored(from, waiting) })
 	}
+}
+
+func (d *Driver) receiveMessage(in *inbox, it *messageItem) {
+	if c := it.Attached; c != nil && c.Listed != nil && !in.inventory.complete(c) {
+		d.post(ownership.StreamBroken{Peer: it.From.ID}) // the next epoch brings a new snapshot
+	} else {
+		d.events = append(d.events, input{&it.Message, it.Attached})
+	}
+	d.run()
 }

@@ -14,7 +14,8 @@ const (
 	// size. A heartbeat or a handoff can wait behind that much.
 	window      = 32
 	windowBytes = 256 << 10
-	// maxQueuedBytes is how much may wait for one peer before its stream counts as broken.
+	// maxQueuedBytes is how much may wait for one peer, apart from the largest item, before
+	// its stream counts as broken.
 	maxQueuedBytes = 64 << 20
 )
 
@@ -26,7 +27,9 @@ type stream struct {
 	// can still grow.
 	queue []*parcel
 	bytes int
-	next  uint64 // the number of the next parcel
+	// largest is the size of the largest item that was cut since the queue was last empty.
+	largest int
+	next    uint64 // the number of the next parcel
 	// paused is set after a failure, until the next heartbeat.
 	paused bool
 
@@ -79,19 +82,29 @@ func (s *stream) abandon() {
 		c.answer(false)
 	}
 	clear(s.waiting)
-	s.queue, s.bytes, s.handoff = nil, 0, handoff{}
+	s.queue, s.bytes, s.largest, s.handoff = nil, 0, 0, handoff{}
 }
 
-// enqueue appends an item to a stream.
+// enqueue appends an item to a stream. One that is larger than the window goes in pieces.
 func (d *Driver) enqueue(s *stream, it item) {
 	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= parcelBytes {
 		s.queue = append(s.queue, &parcel{number: s.next, queued: d.now()})
 		s.next++
 	}
 	last := s.queue[len(s.queue)-1]
-	s.bytes -= len(last.items)
+	start := len(last.items)
 	last.items = appendItem(last.items, it)
-	s.bytes += len(last.items)
+	whole := last.items[start:]
+	if l := d.byID[s.to.ID]; len(whole) <= windowBytes || l == nil || l.process != s.to || l.capabilities&canJoin == 0 {
+		s.bytes += len(whole)
+		return
+	}
+	last.items, s.largest = slices.Clone(last.items[:start]), max(s.largest, len(whole))
+	for len(whole) > 0 {
+		n := min(len(whole), parcelBytes)
+		d.enqueue(s, &pieceItem{Bytes: whole[:n], Last: n == len(whole)})
+		whole = whole[n:]
+	}
 }
 
 // dispatchOrdered queues a message of the machine on its stream.
@@ -124,7 +137,7 @@ func (d *Driver) enqueueMessage(s *stream, m *ownership.Message, attached *paylo
 
 // breakIfFull gives up on a peer that cannot keep up. The next epoch starts afresh.
 func (d *Driver) breakIfFull(s *stream) {
-	if s.bytes <= maxQueuedBytes {
+	if s.bytes <= maxQueuedBytes+s.largest {
 		return
 	}
 	s.abandon()
@@ -179,6 +192,9 @@ func (s *stream) settle(p *parcel, accepted bool) {
 		s.bytes -= len(s.queue[0].items)
 		s.queue[0], s.queue = nil, s.queue[1:]
 	}
+	if len(s.queue) == 0 {
+		s.largest = 0
+	}
 }
 
 // inbox is the receiving end of a stream.
@@ -186,12 +202,15 @@ type inbox struct {
 	from  ownership.Process
 	next  uint64
 	early map[uint64][]byte // parcels that have overtaken an earlier one
+	// pieces is what has come of a large item.
+	pieces    []byte
+	inventory ownInventory
 }
 
 // accept takes in a parcel, and calls deliver with the items of each one whose turn has come.
 func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 	if h.Oldest > in.next { // the sender has abandoned what came before
-		in.next = h.Oldest
+		in.next, in.pieces = h.Oldest, nil
 		clear(in.early)
 	}
 	switch {
@@ -208,4 +227,17 @@ func (in *inbox) accept(h *header, items []byte, deliver func([]byte)) bool {
 		}
 	}
 	return true
+}
+
+// join takes in a piece. With the last one it returns the item, as decodeItems would.
+func (in *inbox) join(piece *pieceItem) (it item, ok bool) {
+	if in.pieces = append(in.pieces, piece.Bytes...); !piece.Last {
+		return nil, true
+	}
+	whole := in.pieces
+	in.pieces = nil
+	for it, ok := range decodeItems(whole) {
+		return it, ok
+	}
+	return nil, true
 }

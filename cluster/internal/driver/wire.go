@@ -12,8 +12,15 @@ import (
 // skip kinds that they do not know, and fields at the end of a record. A change that a
 // peer must understand takes a bit of capabilities, and is used only on links that have it.
 
-// capabilities are the optional features of this version. There are none yet.
-const capabilities uint64 = 0
+// The optional features of a link.
+const (
+	// canJoin is the reading of a pieceItem.
+	canJoin uint64 = 1 << iota
+	// canList is the answering of an inventoryRequest.
+	canList
+
+	capabilities = canJoin | canList
+)
 
 // header begins a parcel.
 type header struct {
@@ -23,7 +30,8 @@ type header struct {
 	To             ownership.Process
 	Number, Oldest uint64
 	// Evict is the request of a node that has no machine of its own.
-	Evict *ownership.Evict
+	Evict     *ownership.Evict
+	Inventory *inventoryRequest
 }
 
 func (h *header) code(c *coder) {
@@ -36,6 +44,12 @@ func (h *header) code(c *coder) {
 			c.text(&e.Name)
 			c.flag(&e.Force)
 		})
+		if c.appended() {
+			optional(c, &h.Inventory, func(c *coder, r *inventoryRequest) {
+				number(c, &r.Number)
+				list(c, &r.Partitions, codePartition)
+			})
+		}
 	})
 }
 
@@ -48,6 +62,8 @@ type answer struct {
 	// Refusal answers header.Evict: an index of evictionErrors.
 	Refusal int
 	Time    timestamp
+	// Inventory answers header.Inventory: the hashes of each of its first partitions.
+	Inventory [][]byte
 }
 
 func (a *answer) code(c *coder) {
@@ -57,6 +73,9 @@ func (a *answer) code(c *coder) {
 	c.flag(&a.Accepted)
 	upTo(c, &a.Refusal, len(evictionErrors)-1)
 	c.record(a.Time.code)
+	if c.appended() {
+		list(c, &a.Inventory, (*coder).bytes)
+	}
 }
 
 type item interface {
@@ -72,6 +91,7 @@ const (
 	kindChanges
 	kindRequest
 	kindConfirm
+	kindPiece
 )
 
 func appendItem(b []byte, it item) []byte {
@@ -93,6 +113,8 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 				it = new(requestItem)
 			case kindConfirm:
 				it = new(confirmItem)
+			case kindPiece:
+				it = new(pieceItem)
 			}
 			code := func(*coder) {}
 			if it != nil {
@@ -120,6 +142,12 @@ func (m *messageItem) code(c *coder) {
 		codePartition(c, &p.Partition)
 		c.bytes(&p.State)
 		list(c, &p.Durable, codeMark)
+		if c.appended() {
+			optional(c, &p.Listed, func(c *coder, l *listedMarks) {
+				number(c, &l.Number)
+				c.bytes(&l.Bits)
+			})
+		}
 	})
 	partition, carries := carriesCounters(m.Body)
 	_, transfer := m.Body.(ownership.Transfer)
@@ -146,6 +174,11 @@ type payload struct {
 	State []byte
 	// Durable lists the counters that belong on disk.
 	Durable []mark
+	// Listed names those that are in neither, because the receiver has them.
+	Listed *listedMarks
+
+	// omitted are those counters, once the receiver has added them to Durable. State still lacks them.
+	omitted []limiter.WindowCount
 }
 
 // mark is the least that a durable counter has on disk.
@@ -241,4 +274,17 @@ func (*confirmItem) kind() itemKind { return kindConfirm }
 func (r *confirmItem) code(c *coder) {
 	number(c, &r.Number)
 	upTo(c, &r.Reply, ownership.Confirm)
+}
+
+// pieceItem is a part of an item that is too large for one parcel.
+type pieceItem struct {
+	Bytes []byte
+	Last  bool
+}
+
+func (*pieceItem) kind() itemKind { return kindPiece }
+
+func (p *pieceItem) code(c *coder) {
+	c.bytes(&p.Bytes)
+	c.flag(&p.Last)
 }

@@ -46,7 +46,9 @@ func (f *filler) fill(v reflect.Value) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			f.fill(v.Field(i))
+			if field := v.Type().Field(i); field.IsExported() || field.Anonymous { // the others do not travel
+				f.fill(v.Field(i))
+			}
 		}
 		if v.Type() == reflect.TypeFor[ownership.Config]() { // only a down member is replaced
 			c := v.Addr().Interface().(*ownership.Config)
@@ -68,7 +70,7 @@ func filled[T any]() *T {
 func sampleItems() []item {
 	request := filled[requestItem]()
 	request.From = ownership.Process{} // the parcel's header has it
-	items := []item{filled[changesItem](), request, filled[confirmItem]()}
+	items := []item{filled[changesItem](), request, filled[confirmItem](), filled[pieceItem]()}
 	for _, f := range bodies {
 		m, body := filled[messageItem](), reflect.New(f.of).Elem()
 		new(filler).fill(body)
