@@ -176,7 +176,7 @@ func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCoun
 	asked := -1
 	for _, c := range counts {
 		if p := ring.Partition(c.ID.Subject.Point()); p != asked {
-			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
+			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable, true).kept())
 		}
 	}
 	return writes

@@ -291,7 +291,7 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 			continue
 		}
 		id := charge.ID(call.Subject)
-		if call.Op == limiter.Reset {
+		if c.resets = call.Op == limiter.Reset; c.resets {
 			c.voidCharges(id)
 		}
 		a := c.ledger.accounts[id]

@@ -71,7 +71,7 @@ func snapshotOf(m *ownership.Message) (partition int, is bool) {
 // for one once the receiver has no more use for the last.
 func (d *Driver) awaitsInventory(s *stream, l *link, room int) bool {
 	p, is := snapshotOf(s.deferred[0])
-	if _, known := s.inventory.hashes[p]; !is || known || d.o.Journal == nil || l.capabilities&canList == 0 {
+	if _, known := s.inventory.hashes[p]; !is || known || d.o.Journal == nil || !d.can(s, canList) {
 		return false
 	}
 	if s.inventory.asking {

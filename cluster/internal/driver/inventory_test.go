@@ -56,8 +56,7 @@ func TestReturningNodeIsSentWhatItsDiskHasLost(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		returnAfterCut(m, a, b, func(unchanged []counter) {
 			for _, c := range unchanged[:50] {
-				call, _ := c.call(0)
-				b.disk.Forget([]limiter.CounterID{call.Charges[0].ID(c.subject)})
+				b.disk.Forget([]limiter.CounterID{c.id()})
 			}
 		})
 	})

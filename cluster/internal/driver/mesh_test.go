@@ -163,6 +163,11 @@ func (n *meshNode) counter(t *testing.T, class ownership.Class) counter {
 
 func (c counter) partition() int { return ring.Partition(c.subject.Point()) }
 
+func (c counter) id() limiter.CounterID {
+	call, _ := c.call(0)
+	return call.Charges[0].ID(c.subject)
+}
+
 func (c counter) call(cost int64) (*limiter.Call, []limiter.Result) {
 	call, results := clustertest.Take(c.subject, limiter.Limit{
 		Algorithm: limiter.FixedWindow, Count: 100, Period: 24 * time.Hour, Durable: c.class == ownership.Durable,
@@ -203,9 +208,7 @@ func (n *meshNode) fill(t *testing.T, c counter, count int) (counters []counter)
 func (n *meshNode) wantUsed(t *testing.T, counters []counter, units int64) {
 	t.Helper()
 	for i, c := range counters {
-		call, _ := c.call(0)
-		id := call.Charges[0].ID(c.subject)
-		if table, disk := n.o.Table.Window(id).Used, n.disk.mark(id).Used; table != units || disk != units || !n.owner.Has(c.subject) {
+		if table, disk := n.o.Table.Window(c.id()).Used, n.disk.mark(c.id()).Used; table != units || disk != units || !n.owner.Has(c.subject) {
 			t.Fatalf("counter %d: %d units in the table and %d on disk, want %d", i, table, disk, units)
 		}
 	}

@@ -75,7 +75,7 @@ func (d *Driver) workOff() {
 func (d *Driver) apply(op ownership.Op, in input) {
 	t, p := d.tables(op.Scope), op.Partition
 	h, counters := &t.partitions[p], in.attached
-	if counters != nil && counters.Partition != p {
+	if counters != nil && (counters.Partition != p || op.Kind == ownership.OpDiscard) {
 		counters = nil
 	}
 	if op.Copy.Role != ownership.Owner || op.Kind == ownership.OpMerge && counters == nil {
@@ -85,9 +85,11 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	if transferred {
 		d.handoffs.received++
 	}
-	h.copy = op.Copy
+	if h.copy = op.Copy; op.Kind != ownership.OpDiscard {
+		h.markTerm = 0
+	}
 	switch op.Kind {
-	case ownership.OpDemote, ownership.OpImport:
+	case ownership.OpDemote, ownership.OpImport, ownership.OpStray:
 		h.stray = &op.Stray
 	case ownership.OpDiscard:
 		h.stray = nil
@@ -158,6 +160,7 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		t.spare(&t.strays).Withdraw(now, p)
 	case ownership.OpImport:
 		other.export(now, p, t)
+	case ownership.OpStray:
 	}
 	return nil
 }

@@ -104,6 +104,9 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 type confirmation struct {
 	request requestItem
 	mark    markChange // for request.Mark
+	// needsCopy is set if the replicas must have the whole partition. Otherwise one that waits
+	// for its snapshot only stores a raised mark.
+	needsCopy bool
 	// missing counts the replies that are still needed.
 	missing int
 	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
@@ -169,12 +172,13 @@ func (c *confirmation) wait(within time.Duration) error {
 
 // request has a partition's replicas confirm all that is queued. It returns nil if there are
 // none, or the node is not the owner.
-func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *confirmation {
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, needsCopy bool) *confirmation {
 	w, replicas, _ := d.authority().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
 	c := newConfirmation(w)
+	c.needsCopy = needsCopy
 	d.askAll(replicas, c)
 	return c
 }
@@ -193,7 +197,12 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 		c.answer(false)
 		return
 	}
-	d.expedite(s, request.Scope, request.Partition)
+	if request.Early = !c.needsCopy && d.awaitsSnapshot(s, request.Partition); !request.Early {
+		d.expedite(s, request.Scope, request.Partition)
+	} else if request.Mark == nil || request.Mark.Lower {
+		c.answer(true) // the snapshot will have it
+		return
+	}
 	s.waiting[request.Number] = c
 	d.enqueue(s, request)
 }
@@ -208,11 +217,17 @@ type storing struct {
 func (d *Driver) receiveRequest(from ownership.Process, it *requestItem, waiting *[]storing) {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
-	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
-		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
-	}
 	r := storing{confirmItem: confirmItem{it.Number, reply}}
-	if apply && it.Mark != nil && it.Scope == ownership.Primary {
+	switch s := d.streams[from.ID]; {
+	case reply == ownership.Behind && it.Early:
+		var ok bool
+		if r.stored, ok = d.storeEarly(it); ok {
+			r.Reply = ownership.Confirm
+		}
+	case reply == ownership.Behind && s != nil:
+		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
+	case !apply || it.Mark == nil || it.Scope != ownership.Primary:
+	case it.Term >= d.scopes[ownership.Primary].partitions[it.Partition].markTerm: // or it could undo the next owner's
 		r.stored = d.storeMark(it.Partition, it.Mark)
 	}
 	if r.stored != nil {
@@ -271,6 +286,7 @@ func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
 		if request.Mark != nil && request.Mark.Lower {
 			request.Mark = nil // it could undo a later one
 		}
+		c.needsCopy = true
 		d.ask(replica.ID, c, &request)
 	}
 }

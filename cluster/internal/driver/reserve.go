@@ -19,6 +19,8 @@ type markWriter struct {
 	owner     *Owner
 	ledger    *ledger
 	partition int
+	// resets is set if no crash may undo a lowered mark.
+	resets bool
 }
 
 // advance is a mark that the replicas were sent ahead of need. Calls below it send none.
@@ -42,7 +44,7 @@ func (o *Owner) lockMarks(p int) markWriter {
 			d.ensureOpen(o.table, p)
 		}
 	}
-	return markWriter{o, o.ledgers.lock(p), p}
+	return markWriter{owner: o, ledger: o.ledgers.lock(p), partition: p}
 }
 
 // owns reports whether the node has the partition. The driver closes it only under the ledger's lock.
@@ -116,6 +118,7 @@ func (m markWriter) send(change markChange) *confirmation {
 	w.Partition = m.partition // even if the node has just lost it
 	c := newConfirmation(w)
 	c.mark, c.request.Mark = change, &c.mark
+	c.needsCopy = m.resets
 	d.outbox.add(c)
 	return c
 }

@@ -24,8 +24,7 @@ func newLargeQuota(t *testing.T, n *meshNode) *largeQuota {
 	if err := q.do(limiter.Take, 1); err != nil {
 		t.Fatal(err)
 	}
-	call, _ := q.call(1)
-	id := call.Charges[0].ID(q.subject)
+	id := q.id()
 	n.disk.Lower(id, mark{id, limiter.Window{Used: 1000, End: n.o.Table.Window(id).End}}.window, 0)
 	time.Sleep(time.Second) // for the end of the window, which the first call has moved, to be stored
 	q.atOnce = 0

@@ -76,6 +76,12 @@ func (d *Driver) streamTo(to ownership.Process) *stream {
 	return s
 }
 
+// can reports whether a stream's receiver is known to have a capability.
+func (d *Driver) can(s *stream, capability uint64) bool {
+	l := d.byID[s.to.ID]
+	return l != nil && l.process == s.to && l.capabilities&capability != 0
+}
+
 // abandon drops everything that is queued.
 func (s *stream) abandon() {
 	for _, c := range s.waiting {
@@ -95,7 +101,7 @@ func (d *Driver) enqueue(s *stream, it item) {
 	start := len(last.items)
 	last.items = appendItem(last.items, it)
 	whole := last.items[start:]
-	if l := d.byID[s.to.ID]; len(whole) <= windowBytes || l == nil || l.process != s.to || l.capabilities&canJoin == 0 {
+	if len(whole) <= windowBytes || !d.can(s, canJoin) {
 		s.bytes += len(whole)
 		return
 	}

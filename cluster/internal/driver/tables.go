@@ -23,6 +23,8 @@ type holding struct {
 	// copy and stray are the machine's latest headers.
 	copy  ownership.Copy
 	stray *ownership.Stray
+	// markTerm is the latest term of an early mark since the copy last changed, or 0.
+	markTerm uint64
 
 	// The other fields describe the tables, which lag while the partition has a backlog.
 	in       location

@@ -17,7 +17,8 @@ import (
 func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
 	d.flush(scope)
-	confirmed := d.request(scope, p, class).kept()
+	needsCopy := needsConfirmation(call) || class != ownership.Durable || !o.keepsRecordsOf(call)
+	confirmed := d.request(scope, p, class, needsCopy).kept()
 	if !d.authority().IsVoter() && class == ownership.Durable {
 		confirmed = func(time.Duration) error { return errNoQuorum }
 	}

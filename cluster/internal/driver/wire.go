@@ -18,8 +18,10 @@ const (
 	canJoin uint64 = 1 << iota
 	// canList is the answering of an inventoryRequest.
 	canList
+	// canStoreEarly is the storing of a mark before its partition's snapshot.
+	canStoreEarly
 
-	capabilities = canJoin | canList
+	capabilities = canJoin | canList | canStoreEarly
 )
 
 // header begins a parcel.
@@ -240,6 +242,8 @@ type requestItem struct {
 	Number uint64
 	ownership.Write
 	Mark *markChange
+	// Early says that the partition's snapshot has yet to be sent, and that Mark suffices.
+	Early bool
 }
 
 // markChange raises a mark, or with Lower sets it.
@@ -261,6 +265,9 @@ func (r *requestItem) code(c *coder) {
 		codeMark(c, &m.mark)
 		c.flag(&m.Lower)
 	})
+	if c.appended() {
+		c.flag(&r.Early)
+	}
 }
 
 // confirmItem answers a requestItem.

@@ -47,6 +47,13 @@ type StreamBroken struct{ Peer ID }
 // Congested lists the peers that have yet to handle a [Transfer]. They are sent no further ones.
 type Congested []ID
 
+// Strayed says that the driver has durable counts of a partition of which the node has no copy yet.
+// They become a stray, until a snapshot of their term replaces them.
+type Strayed struct {
+	Partition int
+	Term      uint64
+}
+
 // Deadline replaces Timing.Deadline.
 type Deadline time.Duration
 
@@ -76,6 +83,7 @@ func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
 func (Congested) event()    {}
+func (Strayed) event()      {}
 func (Deadline) event()     {}
 func (Leave) event()        {}
 func (Resign) event()       {}
@@ -149,4 +157,6 @@ const (
 	OpDiscard
 	// OpImport merges the other scope's copy and stray into the stray.
 	OpImport
+	// OpStray starts an empty stray.
+	OpStray
 )

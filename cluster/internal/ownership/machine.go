@@ -103,6 +103,8 @@ func (m *Machine) handle(e Event) {
 		if m.congested = e; relieved {
 			m.eachGroup((*group).replicateAll)
 		}
+	case Strayed:
+		m.primary.startStray(e)
 	case Bootstrap:
 		m.bootstrap(e)
 	case Placed:

@@ -202,7 +202,6 @@ func (g *group) releaseStrays(i int) {
 
 func (g *group) receiveDiscard(i int) {
 	if p := &g.partitions[i]; p.stray != nil && !g.wantsEpoch {
-		p.stray, p.strayCoverage = nil, Coverage{}
-		g.apply(OpDiscard, i)
+		g.discardStray(i)
 	}
 }

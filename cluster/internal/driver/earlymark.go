@@ -1,0 +1,43 @@
+package driver
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/cluster/internal/ownership"
+)
+
+// A new replica has no copy until its snapshot arrives, which can take many seconds in a large
+// handoff. If each check sent its partition ahead of the others, the whole handoff would stand in
+// front of the checks. But a mark is a whole count, so the replica can store it without the rest.
+// It is then an early mark, and a node without a copy keeps it in a stray.
+
+// awaitsSnapshot reports whether a partition's snapshot is deferred, and the receiver can take marks before it.
+func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {
+	return len(s.deferred) > 0 && d.can(s, canStoreEarly) && slices.ContainsFunc(s.deferred, func(m *ownership.Message) bool {
+		p, is := snapshotOf(m)
+		return is && p == partition
+	})
+}
+
+// storeEarly stores a mark of an owner whose term this node lacks. It reports false if it cannot.
+func (d *Driver) storeEarly(it *requestItem) (stored base.Kept, ok bool) {
+	p, m, t := it.Partition, it.Mark, d.scopes[ownership.Primary]
+	h := &t.partitions[p]
+	switch {
+	case m == nil || m.Lower || it.Scope != ownership.Primary || d.o.Journal == nil || h.copy.Role == ownership.Owner:
+		return nil, false
+	case h.copy.Role == ownership.Replica:
+		h.markTerm = max(h.markTerm, it.Term)
+		return d.storeMark(p, m), true
+	case h.stray == nil:
+		d.post(ownership.Strayed{Partition: p, Term: it.Term})
+		d.run()
+	}
+	d.catchUp(p)
+	if h.stray == nil || t.spare(&t.strays).Restore(d.o.Clock.Now(), m.ID, m.Window) != nil {
+		return nil, false
+	}
+	h.hasStray = true
+	return d.o.Journal.Keep(m.ID, m.Window, 0), true
+}
