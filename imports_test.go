@@ -132,6 +132,7 @@ limiter       < github.com/cespare/xxhash/v2
 ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
 cluster/internal/ownership < github.com/cespare/xxhash/v2
+cluster/internal/driver < github.com/cespare/xxhash/v2
 cluster/internal/sim < github.com/cespare/xxhash/v2
 cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
 internal/replay < github.com/cespare/xxhash/v2

@@ -116,8 +116,8 @@ type Options struct {
 	// then, and no limit of its policies may be durable.
 	DataDir string
 	// MaxKeys bounds the live counters. 0: 10,000,000, or as many as fit the
-	// runtime's memory limit (GOMEMLIMIT) if that is fewer; with DataDir, as many
-	// durable ones. Set it if the application needs much of that memory itself.
+	// runtime's memory limit (GOMEMLIMIT) if that is fewer. With DataDir, the default
+	// assumes that all are durable. Set it if the application needs much of that memory itself.
 	MaxKeys int
 	// MaxDebt is the longest wait that Node.Settle can cause in a token or leaky
 	// bucket. Use the same value on every node. 0: the longer of 30 days and ten

@@ -166,7 +166,7 @@ var settingFields = map[string]about{
 	"ClientTLS.ca":          {text: "PEM file of the authorities that signed the server's certificate. If empty, those of the system are used."},
 	"ClientTLS.server_name": {text: "The name that the server's certificate must have. If empty, it is the host of address."},
 
-	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits.", min: 1, max: mostKeys},
+	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits, and further with a data directory.", min: 1, max: mostKeys},
 	"Limiter.max_debt": {text: "The longest time that a key must wait after a settlement has overdrawn its token or leaky bucket. Use the same value on every node. 0s means the longer of 30 days and ten periods of the limit.", pattern: durationPattern},
 
 	"Log.level":  {text: "The lowest severity to log.", choices: logLevels},

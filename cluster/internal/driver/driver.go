@@ -77,8 +77,9 @@ type Driver struct {
 	reconcile uint64
 	// escrowHeld is when the last hold on the escrow lapses.
 	escrowHeld ownership.Time
-	// congested is what the machine was last told.
-	congested ownership.Congested
+	// congested and maxTransfers are what the machine was last told.
+	congested    ownership.Congested
+	maxTransfers int
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
@@ -178,13 +179,22 @@ func (d *Driver) start(v *base.View) {
 		d.log.Error("this node cannot own keys", "error", err)
 		return
 	}
-	d.timer = time.AfterFunc(time.Hour, func() { d.update(func() { d.post(ownership.Tick{}) }) })
+	d.timer = time.AfterFunc(time.Hour, func() { d.update(d.tick) })
 	d.post(ownership.Tick{})
 	d.running.Go(d.background)
 	d.running.Go(d.markSender)
 	if d.o.Journal != nil {
 		d.running.Go(d.saver)
 	}
+}
+
+// tick wakes the machine, and tells it how many partitions make a batch by now.
+func (d *Driver) tick() {
+	if n := d.scopes[ownership.Primary].ownedPerBatch(); n != d.maxTransfers {
+		d.maxTransfers = n
+		d.post(ownership.MaxTransfers(n))
+	}
+	d.post(ownership.Tick{})
 }
 
 func (d *Driver) now() ownership.Time { return ownership.Time(d.o.Clock.Now().Mono) }

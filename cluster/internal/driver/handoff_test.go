@@ -2,7 +2,9 @@ package driver
 
 import (
 	"bytes"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster/internal/clustertest"
 	"github.com/murmurate/murmurate/cluster/internal/ownership"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -98,5 +101,37 @@ func TestHandoffOfALargePartition(t *testing.T) {
 			m.t.Error("the partition did not travel in pieces")
 		}
 		b.wantUsed(m.t, counters, 1)
+	})
+}
+
+// A node works on each partition that it is handed, so large ones must come a few at a time.
+func TestLargePartitionsAreTransferredInSmallBatches(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		const perPartition = 250
+		now := b.o.Clock.Now()
+		for i, filled := uint64(0), 0; filled < perPartition*ring.Partitions/2; i++ {
+			if c := (counter{subject: limiter.Subject{Hi: i, Lo: i * 0x9e3779b97f4a7c15}}); b.owner.Has(c.subject) {
+				_ = b.o.Table.Restore(now, c.id(), limiter.Window{Used: 1, End: now.Wall + int64(time.Hour)})
+				filled++
+			}
+		}
+		time.Sleep(time.Second)
+		var mu sync.Mutex
+		transfers := make(map[time.Time]int)
+		m.watch(func(_ *meshNode, message *ownership.Message) {
+			mu.Lock()
+			defer mu.Unlock()
+			if _, is := message.Body.(ownership.Transfer); is {
+				transfers[time.Now()]++
+			}
+		})
+		if err := b.Drain(m.t.Context()); err != nil {
+			m.t.Fatal(err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if most := slices.Max(slices.Collect(maps.Values(transfers))); most*perPartition > batchCounters*5/4 || a.o.Table.Len() == 0 {
+			m.t.Errorf("%d partitions of %d counters were transferred at once; %d counters have arrived", most, perPartition, a.o.Table.Len())
+		}
 	})
 }

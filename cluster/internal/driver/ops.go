@@ -110,7 +110,9 @@ func (d *Driver) apply(op ownership.Op, in input) {
 			d.persist(op, counters, transferred)
 		}
 	})
-	if counters != nil { // they alias the parcel
+	// The counters alias the parcel. And the sender of a Transfer takes the answer as a sign that
+	// this node can take more.
+	if counters != nil || transferred {
 		d.catchUp(p)
 	}
 	d.progressAt = d.now()

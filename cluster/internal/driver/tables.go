@@ -66,6 +66,20 @@ func (t *tables) copyTable(p int) *limiter.Table {
 	return t.owned
 }
 
+// ownedPerBatch returns how many of the partitions in owned have about batchCounters counters.
+func (t *tables) ownedPerBatch() int {
+	counters, partitions := t.owned.Len(), 0
+	if counters <= batchCounters {
+		return ring.Partitions
+	}
+	for p := range t.partitions {
+		if t.partitions[p].in == inOwned {
+			partitions++
+		}
+	}
+	return partitions * batchCounters / counters
+}
+
 func (t *tables) track(on bool) {
 	if on != t.tracking {
 		t.tracking = on

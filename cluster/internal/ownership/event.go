@@ -47,6 +47,9 @@ type StreamBroken struct{ Peer ID }
 // Congested lists the peers that have yet to handle a [Transfer]. They are sent no further ones.
 type Congested []ID
 
+// MaxTransfers lowers the number of partitions that are transferred at a time, when they are large.
+type MaxTransfers int
+
 // Strayed says that the driver has durable counts of a partition of which the node has no copy yet.
 // They become a stray, until a snapshot of their term replaces them.
 type Strayed struct {
@@ -83,6 +86,7 @@ func (Saved) event()        {}
 func (Reconciled) event()   {}
 func (StreamBroken) event() {}
 func (Congested) event()    {}
+func (MaxTransfers) event() {}
 func (Strayed) event()      {}
 func (Deadline) event()     {}
 func (Leave) event()        {}

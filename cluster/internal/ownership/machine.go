@@ -48,6 +48,7 @@ type Machine struct {
 	escrow                      escrow
 	members                     Peers
 	congested                   Congested
+	maxTransfers                int
 	leaving, resigned, departed bool
 	// written and saved are the serial numbers of the latest State that was
 	// handed to the driver, and of the latest that is on disk.
@@ -65,7 +66,7 @@ func New(now Time, o Options) (*Machine, error) {
 	if err := o.Timing.validate(); err != nil {
 		return nil, err
 	}
-	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, unreplicated: o.Unreplicated, now: now}
+	m := &Machine{self: o.Self, timing: o.Timing, hasDisk: o.Disk != nil, unreplicated: o.Unreplicated, maxTransfers: o.Partitions, now: now}
 	m.primary = newGroup(m, Primary, o.Partitions)
 	if err := m.primary.restore(cmp.Or(o.Disk, new(Disk)), o.Strays); err != nil {
 		return nil, fmt.Errorf("invalid stored ownership state: %w", err)
@@ -103,6 +104,8 @@ func (m *Machine) handle(e Event) {
 		if m.congested = e; relieved {
 			m.eachGroup((*group).replicateAll)
 		}
+	case MaxTransfers:
+		m.maxTransfers = int(e)
 	case Strayed:
 		m.primary.startStray(e)
 	case Bootstrap:

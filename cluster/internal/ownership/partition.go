@@ -86,6 +86,8 @@ type holdings struct {
 	// transfers counts the current batch of transfers, of which the latest was sent at lastTransfer.
 	transfers    int
 	lastTransfer Time
+	// batchFull is set during the pause after a batch, whose size may change meanwhile.
+	batchFull bool
 	// routes caches the partitions for the Authority. A change sets its chunk to nil.
 	routes routeTable
 	// hasGaps says whether one of the routes has a gap.

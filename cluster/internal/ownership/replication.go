@@ -140,14 +140,14 @@ func (g *group) replicate(i int) {
 // is lost with the epoch, recovery finds this copy to be the best.
 func (g *group) transfer(i int) {
 	p := &g.partitions[i]
-	if target := g.peer(p.target); target == nil || !target.serving || g.transfers == g.transferBatch() {
+	if target := g.peer(p.target); target == nil || !target.serving || g.batchFull {
 		return
 	}
 	if slices.Contains(g.congested, p.target) {
 		return
 	}
 	g.transfers++
-	g.lastTransfer = g.now
+	g.lastTransfer, g.batchFull = g.now, g.transfers >= g.transferBatch()
 	t := Transfer{Partition: i}
 	for _, r := range p.replicas {
 		if r.id != p.target {
@@ -161,12 +161,12 @@ func (g *group) transfer(i int) {
 
 // transferBatch is how many partitions are transferred before a pause. Nobody decides a
 // partition while its Transfer waits in the target's queue, so that queue must stay short.
-func (g *group) transferBatch() int { return max(len(g.partitions)/64, 1) }
+func (g *group) transferBatch() int { return max(min(len(g.partitions)/64, g.maxTransfers), 1) }
 
 // resumeTransfers starts the next batch once the pause is over.
 func (g *group) resumeTransfers() {
-	for g.transfers == g.transferBatch() && g.passed(g.lastTransfer+g.lease().transferPause()) {
-		g.transfers = 0
+	for g.batchFull && g.passed(g.lastTransfer+g.lease().transferPause()) {
+		g.transfers, g.batchFull = 0, false
 		g.replicateAll()
 	}
 }
