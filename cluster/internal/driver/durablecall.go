@@ -29,9 +29,9 @@ type durableCall struct {
 	results []limiter.Result
 
 	reserved []reservation
-	// booked is set while they are in the ledger's accounts.
+	// booked is set while the reservations are in the ledger's accounts.
 	booked bool
-	// term is the partition's when they were made. They are void in another.
+	// term is the partition's when the reservations were made. They are void in another.
 	term uint64
 
 	// writes are those that the call waits for.
@@ -47,7 +47,7 @@ type reservation struct {
 	id    limiter.CounterID
 	units int64
 	count int64 // of the limit
-	// mark was stored for it. It is valid in that window.
+	// mark is what the disks were told to hold. The reservation ends with its window.
 	mark limiter.Window
 }
 
@@ -97,7 +97,8 @@ func (c *durableCall) queue(previous *durableCall) base.Kept {
 	}
 }
 
-// confirmRest is Owner.confirmRest. If that undoes the call, the record of its ID is deleted too.
+// confirmRest has the replicas confirm what the marks do not cover; see Owner.confirmRest.
+// If the call is undone, the record of its ID is deleted too.
 func (c *durableCall) confirmRest() base.Kept {
 	o, p := c.owner, c.partition
 	confirmed := o.confirmRest(c.call, c.results)
@@ -117,7 +118,7 @@ func (c *durableCall) confirmRest() base.Kept {
 }
 
 // wait decides the call once its writes are on disk. Calls that wait are decided in order of
-// arrival as far as their deadlines allow. stored is that of step.
+// arrival as far as their deadlines allow. stored waits for the writes that follow the decision.
 func (c *durableCall) wait(deadline time.Time) (stored base.Kept, err error) {
 	err = waitAll(c.writes, deadline)
 	if err == nil && c.previous != nil {
@@ -174,7 +175,7 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 		}
 		err = o.table.DoReserved(now, c.until(), c.call, c.results)
 		markActing(&decision, c.results)
-		c.settle(err == nil && !slices.ContainsFunc(c.results, base.Denied))
+		c.afterDecision(err == nil && !slices.ContainsFunc(c.results, base.Denied))
 		switch {
 		case err == nil:
 			return all(c.storeRecords(c.call), c.lowerMarks(now)), true, nil
@@ -245,8 +246,8 @@ func (c *durableCall) book() {
 	}
 }
 
-// settle ends the reservations of a call that the table has seen, or keeps them for its hold.
-func (c *durableCall) settle(admitted bool) {
+// afterDecision ends the reservations of a call that the table has seen, or keeps them for its hold.
+func (c *durableCall) afterDecision(admitted bool) {
 	switch {
 	case admitted && c.call.Op == limiter.Hold:
 		c.openHold()
@@ -291,7 +292,7 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 			continue
 		}
 		id := charge.ID(call.Subject)
-		if c.resets = call.Op == limiter.Reset; c.resets {
+		if c.forReset = call.Op == limiter.Reset; c.forReset {
 			c.voidCharges(id)
 		}
 		a := c.ledger.accounts[id]

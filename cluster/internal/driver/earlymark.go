@@ -8,9 +8,9 @@ import (
 )
 
 // A new replica has no copy until its snapshot arrives, which can take many seconds in a large
-// handoff. If each check sent its partition ahead of the others, the whole handoff would stand in
-// front of the checks. But a mark is a whole count, so the replica can store it without the rest.
-// It is then an early mark, and a node without a copy keeps it in a stray.
+// handoff. Sending the snapshot for each check would undo the pacing, and overload both nodes. But a
+// mark is a counter's total, so the replica can store it before the snapshot. That is an early mark.
+// A node without a copy keeps it in a stray.
 
 // awaitsSnapshot reports whether a partition's snapshot is deferred, and the receiver can take marks before it.
 func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {
@@ -20,7 +20,7 @@ func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {
 	})
 }
 
-// storeEarly stores a mark of an owner whose term this node lacks. It reports false if it cannot.
+// storeEarly stores a mark although this node has no copy of its term. It reports false if it cannot.
 func (d *Driver) storeEarly(it *requestItem) (stored base.Kept, ok bool) {
 	p, m, t := it.Partition, it.Mark, d.scopes[ownership.Primary]
 	h := &t.partitions[p]

@@ -43,7 +43,7 @@ type listedMarks struct {
 type peerInventory struct {
 	number uint64
 	asking bool
-	// hashes has an entry for each partition whose snapshot may leave.
+	// hashes has an entry for each partition that the receiver has listed and not been sent yet.
 	hashes map[int][]byte
 }
 
@@ -68,7 +68,7 @@ func snapshotOf(m *ownership.Message) (partition int, is bool) {
 }
 
 // awaitsInventory reports whether the next deferred message must wait for an inventory. It asks
-// for one once the receiver has no more use for the last.
+// for one once the last batch is delivered, because a request makes the receiver forget its previous inventory.
 func (d *Driver) awaitsInventory(s *stream, l *link, room int) bool {
 	p, is := snapshotOf(s.deferred[0])
 	if _, known := s.inventory.hashes[p]; !is || known || d.o.Journal == nil || !d.can(s, canList) {
@@ -135,7 +135,7 @@ func (inv *ownInventory) list(j Journal, request *inventoryRequest) (lists [][]b
 }
 
 // omit takes out of a snapshot the durable counters that the receiver has listed, and returns
-// their IDs. A mark that is ahead of table stays, because the receiver needs both counts.
+// their IDs. A counter with reserved units stays: the receiver has its mark, but not its lower count.
 func (inv *peerInventory) omit(counters *payload, table *limiter.Table) (omitted []limiter.CounterID) {
 	hashes := inv.hashes[counters.Partition]
 	delete(inv.hashes, counters.Partition)

@@ -19,8 +19,8 @@ type markWriter struct {
 	owner     *Owner
 	ledger    *ledger
 	partition int
-	// resets is set if no crash may undo a lowered mark.
-	resets bool
+	// forReset is set if no crash may undo a lowered mark.
+	forReset bool
 }
 
 // advance is a mark that the replicas were sent ahead of need. Calls below it send none.
@@ -31,7 +31,7 @@ type advance struct {
 }
 
 const (
-	// An advance is a limit's count divided by advanceDivisor, as in the journal.
+	// An advance is a limit's Count divided by advanceDivisor, as in the journal.
 	advanceDivisor = 1000
 	// maxAdvances bounds the advances of one partition.
 	maxAdvances = 256
@@ -50,7 +50,7 @@ func (o *Owner) lockMarks(p int) markWriter {
 // owns reports whether the node has the partition. The driver closes it only under the ledger's lock.
 func (m markWriter) owns() bool { return m.owner.driver == nil || m.owner.table.Has(m.partition) }
 
-// raise makes a counter's mark at least w, and appends to writes what to wait for. count is the limit's.
+// raise makes a counter's mark at least w, and appends to writes what to wait for. count is the limit's Count.
 func (m markWriter) raise(writes []base.Kept, id limiter.CounterID, w limiter.Window, count int64) []base.Kept {
 	d := m.owner.driver
 	switch {
@@ -118,7 +118,7 @@ func (m markWriter) send(change markChange) *confirmation {
 	w.Partition = m.partition // even if the node has just lost it
 	c := newConfirmation(w)
 	c.mark, c.request.Mark = change, &c.mark
-	c.needsCopy = m.resets
+	c.needsCopy = m.forReset
 	d.outbox.add(c)
 	return c
 }
@@ -153,8 +153,8 @@ func (d *Driver) markSender() {
 		case <-d.ctx.Done():
 			return
 		case <-d.outbox.due:
-			runtime.Gosched() // so that the calls that are ready to run share this update
-			d.update(func() {})
+			runtime.Gosched()   // so that the calls that are ready to run share this update
+			d.update(func() {}) // every update begins with sendMarks
 		}
 	}
 }
