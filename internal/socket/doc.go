@@ -19,6 +19,7 @@ import "net"
 type Conn interface {
 	net.Conn
 	CloseWrite() error
+	SetLinger(seconds int) error
 }
 
 // Wrap is [New] for a TCP connection, and returns any other as it is.

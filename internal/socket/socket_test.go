@@ -214,3 +214,29 @@ func TestNoAllocation(t *testing.T) {
 		t.Errorf("%v allocations for each request", n)
 	}
 }
+
+// A peer connection that is given up must discard its unsent calls.
+func TestWrappedConnectionCanBeReset(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	dialed, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	wrapped := Wrap(dialed)
+	peer, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	if tcp, ok := wrapped.(interface{ SetLinger(int) error }); !ok || tcp.SetLinger(0) != nil {
+		t.Error("SetLinger is missing or fails")
+	}
+	wrapped.Close()
+	if _, err := peer.Read(make([]byte, 1)); err == nil || errors.Is(err, io.EOF) {
+		t.Errorf("the peer reads %v, want a reset", err)
+	}
+}
