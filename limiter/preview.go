@@ -68,6 +68,8 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 // need. marks has what is stored for each charge. If the call would take a durable
 // counter past its mark or into another window, has an ID or cannot be decided, TakeWithin
 // charges nothing and reports false. Otherwise it leaves the new counts in marks.
+//
+// Deprecated: Call [Table.Preview] and [Table.DoReserved].
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
 	usual := len(results) == 1 && call.usual()
 	if !usual && (call.Op != Take || call.Loan.any() || call.ID != (CallID{}) || call.check(len(results)) != nil) {

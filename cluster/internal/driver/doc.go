@@ -9,6 +9,7 @@
 // (stream.go). Conserved calls wait for the replicas to confirm it. Durable calls first
 // reserve their units on the disks of the owner and the replicas (durablecall.go, reserve.go).
 //
-// One mutex serializes the machine and everything that it changes. Durable calls take only the
-// lock of their partition's ledger. Nothing waits for the network or the disk while holding either.
+// One mutex serializes the machine and everything that it changes. Durable calls are decided
+// without it, under the lock of their partition's ledger. Nothing waits for the network or the
+// disk while holding either.
 package driver

@@ -76,7 +76,16 @@ func TestNoCountIsLostWithAnInventory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inPair(t, func(m *mesh, a, b *meshNode) {
-				returnAfterCut(m, a, b, func([]counter) { m.inventoryFault.Store(&fault) })
+				var struck atomic.Bool
+				returnAfterCut(m, a, b, func([]counter) {
+					m.inventoryFault.Store(new(func(from, to *meshNode, answered bool) bool {
+						struck.Store(true)
+						return fault(from, to, answered)
+					}))
+				})
+				if !struck.Load() {
+					m.t.Error("no inventory was requested")
+				}
 			})
 		})
 	}
