@@ -52,7 +52,7 @@ linters:
         - name: superfluous-else
   exclusions:
     rules:
-      - path-except: ^(limiter|ring|policy|internal/hotkey)/
+      - path-except: ^(limiter|ring|policy|internal/cluster/hotkey)/
         linters: [forbidigo]
       - path: _test\.go$
         linters: [forbidigo, gosec, noctx, unparam, errcheck, bodyclose]

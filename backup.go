@@ -5,8 +5,8 @@ import (
 	"errors"
 	"io"
 
-	"github.com/murmurate/murmurate/internal/backup"
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/node/backup"
 )
 
 // The reasons for which [Node.Restore] refuses a file. Nothing has changed after either.

@@ -3,7 +3,7 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/durableshare"
-	"github.com/murmurate/murmurate/internal/latecall"
-	"github.com/murmurate/murmurate/internal/peering"
-	"github.com/murmurate/murmurate/internal/policydigest"
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/peering"
+	"github.com/murmurate/murmurate/internal/node/policydigest"
 	"github.com/murmurate/murmurate/transport"
 )
 

@@ -3,7 +3,7 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/overrideindex"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/policy"
 )
 

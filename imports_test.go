@@ -22,109 +22,109 @@ const module = "github.com/murmurate/murmurate"
 // nothing, so a new package begins with a line here.
 const importRules = `
 internal/counter                 <
-limiter                          < internal/codec internal/counter
-internal/countercall             < limiter internal/counter
+limiter                          < internal/base/codec internal/counter
+internal/counter/countercall             < limiter internal/counter
 limiter/limitertest              < limiter
 limiter/limitertest/conformance  < limiter limiter/limitertest
 ring                             <
-policy                           < limiter internal/httpsyntax internal/denial internal/listenerlabel
-internal/httpsyntax              <
-internal/latecall                < limiter
-internal/race                    <
-internal/socket                  < internal/race
-transport                        < limiter internal/counter internal/countercall internal/certexpiry internal/codec internal/resources internal/latecall internal/socket
-cluster/internal/base            < limiter ring
-cluster/internal/clustertest     < limiter ring cluster/internal/base
-cluster/internal/ownership       <
-cluster/internal/sim             < cluster/internal/ownership
-cluster/internal/overrides       < limiter cluster/internal/base internal/codec internal/resources
-cluster/internal/fallback        < limiter internal/counter internal/countercall ring cluster/internal/base internal/randid
-cluster/internal/membership      < ring cluster/internal/base internal/codec internal/randid internal/resources
-cluster/internal/driver          < limiter ring cluster/internal/base cluster/internal/fallback cluster/internal/ownership internal/codec internal/hotkey internal/latecall
-cluster/internal/route           < limiter internal/countercall cluster/internal/base internal/hotkey internal/randid internal/latecall
-cluster                          < limiter ring cluster/internal/base cluster/internal/overrides cluster/internal/fallback cluster/internal/membership cluster/internal/driver cluster/internal/route internal/hotkey
+policy                           < limiter internal/web/httpsyntax internal/web/denial internal/base/listenerlabel
+internal/web/httpsyntax              <
+internal/base/latecall                < limiter
+internal/base/race                    <
+internal/base/socket                  < internal/base/race
+transport                        < limiter internal/counter internal/counter/countercall internal/base/certexpiry internal/base/codec internal/base/resources internal/base/latecall internal/base/socket
+internal/cluster/base            < limiter ring
+internal/cluster/clustertest     < limiter ring internal/cluster/base
+internal/cluster/ownership       <
+internal/cluster/sim             < internal/cluster/ownership
+internal/cluster/overrides       < limiter internal/cluster/base internal/base/codec internal/base/resources
+internal/cluster/fallback        < limiter internal/counter internal/counter/countercall ring internal/cluster/base internal/base/randid
+internal/cluster/membership      < ring internal/cluster/base internal/base/codec internal/base/randid internal/base/resources
+internal/cluster/driver          < limiter ring internal/cluster/base internal/cluster/fallback internal/cluster/ownership internal/base/codec internal/cluster/hotkey internal/base/latecall
+internal/cluster/route           < limiter internal/counter/countercall internal/cluster/base internal/cluster/hotkey internal/base/randid internal/base/latecall
+cluster                          < limiter ring internal/cluster/base internal/cluster/overrides internal/cluster/fallback internal/cluster/membership internal/cluster/driver internal/cluster/route internal/cluster/hotkey
 journal/internal/wal             <
 journal/internal/boltfile        <
 journal/internal/bolttest        <
 journal                          < limiter journal/internal/wal journal/internal/boltfile
-internal/certexpiry              <
-internal/apitoken                <
-internal/codec                   <
-internal/configfile              <
-internal/denial                  <
-internal/weborigin               <
-internal/diskfault               <
-internal/hostaddr                <
-internal/hotkey                  < limiter
-internal/bodyfield               < internal/httpsyntax
-internal/jwtauth                 <
-internal/leak                    <
-internal/load                    <
-internal/memnet                  <
-internal/fulltest                <
-internal/randid                  <
-internal/resources               < limiter
-internal/connlimit               < internal/socket
-internal/budget                  < internal/logsample
-internal/fastserve               < internal/budget internal/connlimit internal/socket
-internal/testcert                <
-internal/token                   <
-internal/identitykey             < transport cluster internal/token
-internal/receipt                 < limiter transport internal/codec internal/token
-internal/testhook                < transport cluster journal
-internal/logsample               <
-internal/tracing                 < limiter policy internal/decide
-internal/tracing/tracingtest     <
-internal/datadir                 < limiter ring cluster journal internal/codec internal/limitspec policy
-internal/tables                  < limiter policy ring cluster internal/resources
-internal/peering                 < limiter ring transport cluster internal/latecall
-internal/policydigest            < policy
-internal/overrideindex           < limiter policy cluster
-internal/topkeys                 < limiter
-internal/listenerlabel           <
-internal/durableshare            < limiter ring transport cluster internal/codec internal/randid
-internal/decide                  < internal/durableshare limiter internal/counter internal/countercall policy transport cluster internal/logsample internal/overrideindex internal/randid internal/receipt internal/token internal/topkeys internal/latecall
-internal/lease                   < limiter policy cluster internal/codec internal/decide internal/randid internal/token
-internal/resp                    < limiter policy internal/counter internal/decide internal/listenerlabel internal/logsample internal/apitoken internal/budget
-.                                < limiter ring policy transport cluster internal/datadir internal/decide internal/durableshare internal/hostaddr internal/identitykey internal/lease internal/overrideindex internal/peering internal/policydigest internal/tables internal/testhook internal/token internal/waiter internal/backup internal/backupfile internal/peercall internal/demohook internal/latecall internal/takeover
-httpapi                          < limiter policy internal/bodyfield internal/httpsyntax internal/denial internal/resources internal/weborigin internal/limitspec internal/wire internal/backupfile internal/topkeys internal/listenerlabel internal/apitoken internal/latecall internal/budget
-httpapi/jwtclaims                < policy internal/httpsyntax internal/jwtauth
-observe                          < . internal/listenerlabel internal/metrictap limiter cluster transport httpapi httpapi/jwtclaims
-internal/waiter                  < limiter policy
-internal/limitspec               < limiter policy
-internal/wire                    < limiter policy internal/codec internal/httpsyntax internal/limitspec
-internal/remote                  <
-client                           < limiter policy internal/limitspec internal/remote internal/waiter internal/wire
-internal/atomicfile              <
-internal/backupfile              < limiter internal/codec
-internal/backup                  < internal/resources limiter ring policy cluster internal/backupfile internal/identitykey internal/overrideindex internal/peercall
-internal/peercall                < transport cluster
-internal/accesslog               < internal/httpsyntax
-internal/activity                < . cluster observe policy internal/metrictap internal/peercall internal/takeover
-internal/takeover                <
-internal/metrictap               <
-internal/demohook                <
-internal/dashboard               <
-internal/accesslog/accesslogtest < internal/accesslog
-internal/wait                    < limiter policy internal/decide internal/lease
-testcluster                      < . cluster limiter policy internal/memnet internal/randid
+internal/base/certexpiry              <
+internal/base/apitoken                <
+internal/base/codec                   <
+internal/base/configfile              <
+internal/web/denial                  <
+internal/web/weborigin               <
+internal/testkit/diskfault               <
+internal/node/hostaddr                <
+internal/cluster/hotkey                  < limiter
+internal/web/bodyfield               < internal/web/httpsyntax
+internal/web/jwtauth                 <
+internal/testkit/leak                    <
+internal/cli/load                    <
+internal/testkit/memnet                  <
+internal/testkit/fulltest                <
+internal/base/randid                  <
+internal/base/resources               < limiter
+internal/serve/connlimit               < internal/base/socket
+internal/serve/budget                  < internal/base/logsample
+internal/serve/fastserve               < internal/serve/budget internal/serve/connlimit internal/base/socket
+internal/testkit/testcert                <
+internal/base/token                   <
+internal/node/identitykey             < transport cluster internal/base/token
+internal/node/receipt                 < limiter transport internal/base/codec internal/base/token
+internal/node/testhook                < transport cluster journal
+internal/base/logsample               <
+internal/monitor/tracing                 < limiter policy internal/node/decide
+internal/monitor/tracing/tracingtest     <
+internal/node/datadir                 < limiter ring cluster journal internal/base/codec internal/web/limitspec policy
+internal/node/tables                  < limiter policy ring cluster internal/base/resources
+internal/node/peering                 < limiter ring transport cluster internal/base/latecall
+internal/node/policydigest            < policy
+internal/node/overrideindex           < limiter policy cluster
+internal/monitor/topkeys                 < limiter
+internal/base/listenerlabel           <
+internal/node/durableshare            < limiter ring transport cluster internal/base/codec internal/base/randid
+internal/node/decide                  < internal/node/durableshare limiter internal/counter internal/counter/countercall policy transport cluster internal/base/logsample internal/node/overrideindex internal/base/randid internal/node/receipt internal/base/token internal/monitor/topkeys internal/base/latecall
+internal/node/lease                   < limiter policy cluster internal/base/codec internal/node/decide internal/base/randid internal/base/token
+internal/serve/resp                    < limiter policy internal/counter internal/node/decide internal/base/listenerlabel internal/base/logsample internal/base/apitoken internal/serve/budget
+.                                < limiter ring policy transport cluster internal/node/datadir internal/node/decide internal/node/durableshare internal/node/hostaddr internal/node/identitykey internal/node/lease internal/node/overrideindex internal/node/peering internal/node/policydigest internal/node/tables internal/node/testhook internal/base/token internal/base/waiter internal/node/backup internal/backupfile internal/node/peercall internal/serve/demohook internal/base/latecall internal/node/takeover
+httpapi                          < limiter policy internal/web/bodyfield internal/web/httpsyntax internal/web/denial internal/base/resources internal/web/weborigin internal/web/limitspec internal/web/wire internal/backupfile internal/monitor/topkeys internal/base/listenerlabel internal/base/apitoken internal/base/latecall internal/serve/budget
+httpapi/jwtclaims                < policy internal/web/httpsyntax internal/web/jwtauth
+observe                          < . internal/base/listenerlabel internal/monitor/metrictap limiter cluster transport httpapi httpapi/jwtclaims
+internal/base/waiter                  < limiter policy
+internal/web/limitspec               < limiter policy
+internal/web/wire                    < limiter policy internal/base/codec internal/web/httpsyntax internal/web/limitspec
+internal/web/remote                  <
+client                           < limiter policy internal/web/limitspec internal/web/remote internal/base/waiter internal/web/wire
+internal/cli/atomicfile              <
+internal/backupfile              < limiter internal/base/codec
+internal/node/backup                  < internal/base/resources limiter ring policy cluster internal/backupfile internal/node/identitykey internal/node/overrideindex internal/node/peercall
+internal/node/peercall                < transport cluster
+internal/cli/accesslog               < internal/web/httpsyntax
+internal/monitor/activity                < . cluster observe policy internal/monitor/metrictap internal/node/peercall internal/node/takeover
+internal/node/takeover                <
+internal/monitor/metrictap               <
+internal/serve/demohook                <
+internal/monitor/dashboard               <
+internal/cli/accesslog/accesslogtest < internal/cli/accesslog
+internal/wait                    < limiter policy internal/node/decide internal/node/lease
+testcluster                      < . cluster limiter policy internal/testkit/memnet internal/base/randid
 testcluster/integration          <
 testcluster/scenario             < . testcluster cluster limiter policy
-config                           < . policy limiter cluster internal/resources internal/configfile internal/identitykey internal/jwtauth internal/weborigin
-internal/replay                  < cluster config limiter policy internal/accesslog internal/identitykey internal/logrequest internal/logsort
-internal/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
-server                           < . internal/apitoken internal/budget internal/activity internal/dashboard internal/demohook internal/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/connlimit internal/fastserve internal/fromconfig internal/resources internal/certexpiry internal/tracing internal/peercall internal/topkeys internal/listeners
-internal/servertest              < server internal/testcert
-internal/listeners               < . config httpapi internal/metrictap internal/tracing internal/budget
-server/redis                     < . config internal/decide internal/listeners internal/metrictap internal/resp
-server/envoy                     < config httpapi internal/decide internal/envoy internal/envoy/rules internal/envoy/xds internal/listeners internal/metrictap internal/tracing
-cmd/murmurate                    < . internal/activity internal/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/configfile internal/fromconfig internal/identitykey internal/load client internal/atomicfile internal/backupfile internal/topkeys internal/replay internal/accesslog internal/logsort internal/logrequest internal/suggest internal/listeners server/redis server/envoy
-internal/logsort                 < internal/accesslog
-internal/logrequest              < config httpapi policy internal/accesslog internal/fromconfig internal/httpsyntax
-internal/suggest                 < config policy internal/accesslog internal/logrequest internal/logsort
-internal/envoy/rules             < limiter internal/configfile
-internal/envoy                   < limiter cluster internal/tracing internal/counter internal/decide internal/envoy/rules internal/listenerlabel internal/logsample internal/apitoken internal/budget internal/weborigin
-internal/envoy/xds               < internal/envoy/rules internal/logsample
+config                           < . policy limiter cluster internal/base/resources internal/base/configfile internal/node/identitykey internal/web/jwtauth internal/web/weborigin
+internal/cli/replay                  < cluster config limiter policy internal/cli/accesslog internal/node/identitykey internal/cli/logrequest internal/cli/logsort
+internal/serve/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
+server                           < . internal/base/apitoken internal/serve/budget internal/monitor/activity internal/monitor/dashboard internal/serve/demohook internal/monitor/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/serve/connlimit internal/serve/fastserve internal/serve/fromconfig internal/base/resources internal/base/certexpiry internal/monitor/tracing internal/node/peercall internal/monitor/topkeys internal/serve/listeners
+internal/testkit/servertest              < server internal/testkit/testcert
+internal/serve/listeners               < . config httpapi internal/monitor/metrictap internal/monitor/tracing internal/serve/budget
+server/redis                     < . config internal/node/decide internal/serve/listeners internal/monitor/metrictap internal/serve/resp
+server/envoy                     < config httpapi internal/node/decide internal/serve/envoy internal/serve/envoy/rules internal/serve/envoy/xds internal/serve/listeners internal/monitor/metrictap internal/monitor/tracing
+cmd/murmurate                    < . internal/monitor/activity internal/serve/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/base/configfile internal/serve/fromconfig internal/node/identitykey internal/cli/load client internal/cli/atomicfile internal/backupfile internal/monitor/topkeys internal/cli/replay internal/cli/accesslog internal/cli/logsort internal/cli/logrequest internal/cli/suggest internal/serve/listeners server/redis server/envoy
+internal/cli/logsort                 < internal/cli/accesslog
+internal/cli/logrequest              < config httpapi policy internal/cli/accesslog internal/serve/fromconfig internal/web/httpsyntax
+internal/cli/suggest                 < config policy internal/cli/accesslog internal/cli/logrequest internal/cli/logsort
+internal/serve/envoy/rules             < limiter internal/base/configfile
+internal/serve/envoy                   < limiter cluster internal/monitor/tracing internal/counter internal/node/decide internal/serve/envoy/rules internal/base/listenerlabel internal/base/logsample internal/base/apitoken internal/serve/budget internal/web/weborigin
+internal/serve/envoy/xds               < internal/serve/envoy/rules internal/base/logsample
 `
 
 // thirdPartyRules says which package may import which module. Each module
@@ -133,37 +133,37 @@ const thirdPartyRules = `
 limiter       < github.com/cespare/xxhash/v2
 ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
-cluster/internal/ownership < github.com/cespare/xxhash/v2
-cluster/internal/driver < github.com/cespare/xxhash/v2
-cluster/internal/sim < github.com/cespare/xxhash/v2
-cluster/internal/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
-internal/replay < github.com/cespare/xxhash/v2
+internal/cluster/ownership < github.com/cespare/xxhash/v2
+internal/cluster/driver < github.com/cespare/xxhash/v2
+internal/cluster/sim < github.com/cespare/xxhash/v2
+internal/cluster/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
+internal/cli/replay < github.com/cespare/xxhash/v2
 journal       < golang.org/x/sys
 journal/internal/wal < github.com/cespare/xxhash/v2
 journal/internal/bolttest < go.etcd.io/bbolt
 .             < github.com/cespare/xxhash/v2
-internal/diskfault < golang.org/x/sys
-internal/accesslog < golang.org/x/text
-internal/jwtauth < github.com/golang-jwt/jwt/v5
-internal/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
-internal/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
-internal/leak < go.uber.org/goleak
-internal/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
-internal/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
-internal/memnet < github.com/hashicorp/memberlist
+internal/testkit/diskfault < golang.org/x/sys
+internal/cli/accesslog < golang.org/x/text
+internal/web/jwtauth < github.com/golang-jwt/jwt/v5
+internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
+internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
+internal/testkit/leak < go.uber.org/goleak
+internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
+internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
+internal/testkit/memnet < github.com/hashicorp/memberlist
 httpapi       < github.com/dunglas/httpsfv
 observe       < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
-internal/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
+internal/base/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3
-internal/load < github.com/HdrHistogram/hdrhistogram-go
-internal/suggest < github.com/cespare/xxhash/v2
-internal/envoy/rules < go.yaml.in/yaml/v3
-internal/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
+internal/cli/load < github.com/HdrHistogram/hdrhistogram-go
+internal/cli/suggest < github.com/cespare/xxhash/v2
+internal/serve/envoy/rules < go.yaml.in/yaml/v3
+internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/hotkey", "cluster/internal/ownership", "cluster/internal/sim"}
+var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/ownership", "internal/cluster/sim"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()
@@ -309,7 +309,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 // Only programs that import server/redis or server/envoy link those listeners.
 func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/resp|redis`
+	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/serve/resp|redis`
 	for packages, forbidden := range map[string]string{
 		". ./httpapi ./client ./server": envoy + "|" + redis,
 		"./server/redis":                envoy,

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/hostaddr"
+	"github.com/murmurate/murmurate/internal/node/hostaddr"
 	"github.com/murmurate/murmurate/transport"
 )
 

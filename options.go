@@ -15,7 +15,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/ring"

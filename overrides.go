@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/overrideindex"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/policydigest"
+	"github.com/murmurate/murmurate/internal/node/policydigest"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/peercall"
+	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/datadir"
-	"github.com/murmurate/murmurate/internal/identitykey"
-	"github.com/murmurate/murmurate/internal/token"
+	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/transport"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/latecall"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/ring"
 )
 

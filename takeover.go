@@ -3,7 +3,7 @@ package murmurate
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/takeover"
+	"github.com/murmurate/murmurate/internal/node/takeover"
 	"github.com/murmurate/murmurate/ring"
 )
 

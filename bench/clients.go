@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/load"
+	"github.com/murmurate/murmurate/internal/cli/load"
 )
 
 const clientCallers = 256

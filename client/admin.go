@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/limitspec"
+	"github.com/murmurate/murmurate/internal/web/limitspec"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/remote"
-	"github.com/murmurate/murmurate/internal/waiter"
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/internal/web/wire"
 )
 
 // Errors, matched with errors.Is.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/remote"
+	"github.com/murmurate/murmurate/internal/web/remote"
 )
 
 // Response is a response of the HTTP API.

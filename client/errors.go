@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/remote"
+	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/policy"
 )
 

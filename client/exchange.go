@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/remote"
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

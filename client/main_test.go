@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/leak"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

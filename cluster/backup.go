@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/overrides"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
 

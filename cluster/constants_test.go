@@ -3,10 +3,10 @@ package cluster
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/membership"
-	"github.com/murmurate/murmurate/cluster/internal/overrides"
-	"github.com/murmurate/murmurate/cluster/internal/route"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 )
 
 // The released constants are written out so that the documentation shows their values.

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/driver"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -15,5 +15,5 @@
 // and a network split can admit more than the limit; docs/guarantees.md has the bounds.
 //
 // This package declares the released API. Its types are thin wrappers around the
-// packages in cluster/internal.
+// packages in internal/cluster.
 package cluster

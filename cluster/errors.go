@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/murmurate/murmurate/cluster/internal/base"
+import "github.com/murmurate/murmurate/internal/cluster/base"
 
 // ErrUnreachable is every failure to have a call decided by the owner of its
 // key. The caller applies the policy's failure mode.

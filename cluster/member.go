@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/murmurate/murmurate/cluster/internal/base"
+import "github.com/murmurate/murmurate/internal/cluster/base"
 
 // Role says whether a member owns partitions.
 type Role string

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/membership"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
 // DefaultEvictAfter is how long a member may be out of reach before the others

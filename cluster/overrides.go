@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/overrides"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -3,9 +3,9 @@ package cluster
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/driver"
-	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/limiter"
 )
 

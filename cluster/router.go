@@ -5,8 +5,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/murmurate/murmurate/cluster/internal/base"
-	"github.com/murmurate/murmurate/cluster/internal/route"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 )
 

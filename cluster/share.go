@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/cluster/internal/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/limiter"
 )
 

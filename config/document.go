@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/configfile"
-	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/internal/base/resources"
 )
 
 // document holds the configuration file and the files of policies_dir: what they

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/jwtauth"
+	"github.com/murmurate/murmurate/internal/web/jwtauth"
 )
 
 const maxLeeway = time.Hour

@@ -7,7 +7,7 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/viper"
 
-	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/internal/base/resources"
 )
 
 // Source is where a configuration comes from. The zero value gives the

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // certificate writes a certificate and its key.

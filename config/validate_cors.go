@@ -1,6 +1,6 @@
 package config
 
-import "github.com/murmurate/murmurate/internal/weborigin"
+import "github.com/murmurate/murmurate/internal/web/weborigin"
 
 // cors checks http.cors_origins.
 func (v *validator) cors() {

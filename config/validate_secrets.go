@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/identitykey"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
 )
 
 // minSecret is the least length of a secret, in bytes.

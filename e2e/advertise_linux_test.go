@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // Containers get their addresses at run time, so all nodes have the same settings.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // administer runs a command of the program against n, and decodes its JSON into result.

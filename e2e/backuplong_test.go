@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate"
 	murmuratecluster "github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/identitykey"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // At a load average of 15, five of seven nodes get SIGTERM at once. The other two have whole

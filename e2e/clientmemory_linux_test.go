@@ -26,9 +26,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/testcert"
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate"
 	configuration "github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

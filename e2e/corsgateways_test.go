@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 func TestBrowserReadsDenialsThroughGateways(t *testing.T) {

@@ -7,14 +7,14 @@ import (
 )
 
 // The dashboard passes its tests in Chromium, against the demo and against single nodes.
-// The tests are in internal/dashboard/test.
+// The tests are in internal/monitor/dashboard/test.
 func TestDeployDashboard(t *testing.T) {
 	deployment(t)
-	const dir = "../internal/dashboard"
+	const dir = "../internal/monitor/dashboard"
 	npm := find(t, "npm")
 	find(t, "chromium")
 	if _, err := os.Stat(dir + "/node_modules"); err != nil {
-		notInstalled(t, "internal/dashboard/node_modules (npm ci --prefix internal/dashboard)")
+		notInstalled(t, "internal/monitor/dashboard/node_modules (npm ci --prefix internal/monitor/dashboard)")
 	}
 	cmd := exec.CommandContext(t.Context(), npm, "test", "--silent")
 	cmd.Dir = dir

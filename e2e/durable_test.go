@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // planned has one durable quota, of which a thousandth is reserved ahead.

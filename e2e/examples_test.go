@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // example builds a program of examples/ and returns its path.

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // gateway is a real reverse proxy with its recipe from docs/gateways.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 func TestGatewayTokens(t *testing.T) {

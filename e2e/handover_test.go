@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // thrice admits three calls of each key, and then none for a day.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // kubeAPI is a kube-apiserver with its etcd, on loopback. There are no controllers.

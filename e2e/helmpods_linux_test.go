@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // startPods starts pods at once, before DNS has their addresses.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 const monitoredConfig = `

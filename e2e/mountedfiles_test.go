@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // policyFile is a file of policies_dir: a policy that admits n a day for each key.

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // mark begins every key of TestKeysStayOutOfSight. What follows says where

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // A cluster is stopped node by node, and started node by node. The first to start has

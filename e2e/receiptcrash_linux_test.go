@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // Receipts and IDs of a quota outlive a crash of every node, also after they have moved to

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // allowing is a policy that admits n a day for each key.

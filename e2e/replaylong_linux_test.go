@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/accesslog"
-	"github.com/murmurate/murmurate/internal/accesslog/accesslogtest"
+	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/cli/accesslog/accesslogtest"
 )
 
 const (

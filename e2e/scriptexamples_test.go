@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // The Python and Node.js examples wait after a denial, stop if a node refuses them, and go

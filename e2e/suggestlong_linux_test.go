@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/accesslog/accesslogtest"
+	"github.com/murmurate/murmurate/internal/cli/accesslog/accesslogtest"
 )
 
 // TestLongSuggest prints the time and memory of suggestions, and replays each. It fails if the

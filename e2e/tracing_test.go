@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/tracing/tracingtest"
+	"github.com/murmurate/murmurate/internal/monitor/tracing/tracingtest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 func TestTracesAreFlushedOnSIGTERM(t *testing.T) {

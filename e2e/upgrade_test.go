@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 // firstRelease has another peer protocol, so an upgrade from it needs a full stop.

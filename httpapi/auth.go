@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/budget"
-	"github.com/murmurate/murmurate/internal/weborigin"
+	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/web/weborigin"
 )
 
 // Values of WWW-Authenticate. RFC 6750, section 3, gives an error code only to

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/memnet"
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
 

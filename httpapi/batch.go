@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/policy"
 
-	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // NoProxies is the only one of TrustedProxies where there are none: clients

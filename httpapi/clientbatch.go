@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/budget"
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/weborigin"
+	"github.com/murmurate/murmurate/internal/web/weborigin"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/murmurate/murmurate/internal/denial"
+	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/policy"
 )
 

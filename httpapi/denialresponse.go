@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/denial"
+	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/latecall"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 )
 
 // lazyTimeout is context.WithTimeout, but starts its timer only when it is first used. A

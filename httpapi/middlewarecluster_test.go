@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

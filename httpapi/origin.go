@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/weborigin"
+	"github.com/murmurate/murmurate/internal/web/weborigin"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

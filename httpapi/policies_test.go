@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/limitspec"
+	"github.com/murmurate/murmurate/internal/web/limitspec"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

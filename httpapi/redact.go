@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

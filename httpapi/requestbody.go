@@ -4,7 +4,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/bodyfield"
+	"github.com/murmurate/murmurate/internal/web/bodyfield"
 )
 
 // requestBody is what has been read of a request's body, for body:FIELD.

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/apitoken"
+	"github.com/murmurate/murmurate/internal/base/apitoken"
 )
 
 // tokenHeader carries a token when Authorization belongs to someone else, as

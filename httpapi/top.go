@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/murmurate/murmurate/internal/listenerlabel"
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 )
 
 // TopKeys reports one key with every field, unless the policy is "none".

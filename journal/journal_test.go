@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/leak"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 )
 
 func TestMain(m *testing.M) {

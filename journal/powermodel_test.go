@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/diskfault"
+	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 )
 
 // powerModel tracks what a power loss would leave of a directory tree. A write counts

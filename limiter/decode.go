@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
 // reader decodes what a writer wrote. Its numbers are within the bounds of the

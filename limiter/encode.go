@@ -3,7 +3,7 @@ package limiter
 import (
 	"encoding/binary"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
 // The bytes of a state are a version and then records, each beginning with its
@@ -13,7 +13,7 @@ import (
 // The life of a counter may carry extras, which earlier releases read as a part of the
 // duration: see [codec.AppendWithExtras].
 //
-// States are also stored: internal/datadir saves them, and edits the counters, which
+// States are also stored: internal/node/datadir saves them, and edits the counters, which
 // it expects first. Every later release must read version 1.
 const stateVersion = 1
 

@@ -120,7 +120,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 }
 
 // setCounter stores the answer to a counter operation in the fields of r, as
-// internal/countercall reads them.
+// internal/counter/countercall reads them.
 func (r *Result) setCounter(c counter.Result) {
 	*r = Result{Allowed: c.Applied, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
 	if c.Existed {

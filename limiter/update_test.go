@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
 )
 

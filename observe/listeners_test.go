@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/listenerlabel"
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 )
 
 func TestListenerLabelsAreBoundedAndOutlastReloads(t *testing.T) {

@@ -3,7 +3,7 @@ package observe
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/leak"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

@@ -1,7 +1,7 @@
 package observe
 
 import (
-	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 )
 
 func init() {

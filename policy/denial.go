@@ -1,6 +1,6 @@
 package policy
 
-import "github.com/murmurate/murmurate/internal/denial"
+import "github.com/murmurate/murmurate/internal/web/denial"
 
 // Denial is the response to a request that a policy denies, in the middleware and behind a
 // gateway. The zero value is a problem document (RFC 9457). It is not used when the limiter

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // spellings are the keys that somebody means who writes key in an override,

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/listenerlabel"
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/limiter"
 )
 

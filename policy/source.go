@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // source is a place in a request that has a value: what a part of a key is

@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/apitoken"
-	"github.com/murmurate/murmurate/internal/fromconfig"
+	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 )
 
 // warnIfOpen warns about a listener that other machines can use without a token

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/race"
-	"github.com/murmurate/murmurate/internal/wire"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/fromconfig"
-	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 )
 
 // Handler returns the whole HTTP API, with /metrics, /livez and /readyz, for a program

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/certexpiry"
-	"github.com/murmurate/murmurate/internal/listeners"
+	"github.com/murmurate/murmurate/internal/base/certexpiry"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
 // certificates are those of the listeners for clients. They can be replaced while

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/activity"
-	"github.com/murmurate/murmurate/internal/dashboard"
+	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 )
 
 // dashboardHandler serves /ui/. Package httpapi has checked the token.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/activity"
-	"github.com/murmurate/murmurate/internal/demohook"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/serve/demohook"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 func activityOf(t *testing.T, s *Server) (r activity.Report) {

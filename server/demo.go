@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/demohook"
+	"github.com/murmurate/murmurate/internal/serve/demohook"
 )
 
 func init() {

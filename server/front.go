@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/apitoken"
-	"github.com/murmurate/murmurate/internal/budget"
-	"github.com/murmurate/murmurate/internal/connlimit"
-	"github.com/murmurate/murmurate/internal/fastserve"
-	"github.com/murmurate/murmurate/internal/metrictap"
-	"github.com/murmurate/murmurate/internal/resources"
+	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/serve/fastserve"
 )
 
 // front runs the servers of all listeners, and stops them together. The zero value is not

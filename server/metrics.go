@@ -5,8 +5,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/activity"
-	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 	"github.com/murmurate/murmurate/observe"
 )
 

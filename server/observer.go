@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/murmurate/murmurate/internal/metrictap"
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/observe"
 )
 

@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/decide"
-	"github.com/murmurate/murmurate/internal/listenerlabel"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/node/decide"
 )
 
 func TestReportDoesNotAllocate(t *testing.T) {

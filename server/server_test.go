@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fromconfig"
-	"github.com/murmurate/murmurate/internal/leak"
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 const (

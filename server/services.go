@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/connlimit"
-	"github.com/murmurate/murmurate/internal/listeners"
-	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
 // service is an optional listener: that for Redis clients, or that for Envoy.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/peercall"
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
 const (

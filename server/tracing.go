@@ -7,7 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/tracing"
+	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/tracing/tracingtest"
+	"github.com/murmurate/murmurate/internal/monitor/tracing/tracingtest"
 )
 
 const tracedPolicies = `

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/memnet"
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
 

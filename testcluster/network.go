@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/memnet"
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
 // network is a host as a node's murmurate.Network.

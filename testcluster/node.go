@@ -10,8 +10,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/memnet"
-	"github.com/murmurate/murmurate/internal/randid"
+	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/certexpiry"
+	"github.com/murmurate/murmurate/internal/base/certexpiry"
 )
 
 // Certificates are an operator's own, for mutual TLS 1.3 between peers, all

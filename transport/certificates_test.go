@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // issuer is an authority of a test.

@@ -10,7 +10,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/socket"
+	"github.com/murmurate/murmurate/internal/base/socket"
 )
 
 // run connects, keeps the session, and connects again, until ctx ends.

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/countercall"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/latecall"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 

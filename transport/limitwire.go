@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 

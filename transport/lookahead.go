@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 

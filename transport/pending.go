@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/latecall"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/limiter"
 )
 

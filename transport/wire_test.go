@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/codec"
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
 

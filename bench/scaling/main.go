@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 )
 
 func main() {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/atomicfile"
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/cli/atomicfile"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/load"
+	"github.com/murmurate/murmurate/internal/cli/load"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/load"
+	"github.com/murmurate/murmurate/internal/cli/load"
 )
 
 // percentiles are those that a report has.

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	remote "github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/configfile"
+	"github.com/murmurate/murmurate/internal/base/configfile"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/listeners"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
 func newConfig(sh *shell) *cobra.Command {

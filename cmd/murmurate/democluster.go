@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/demohook"
+	"github.com/murmurate/murmurate/internal/serve/demohook"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/server"
 )

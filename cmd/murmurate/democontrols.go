@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/activity"
-	"github.com/murmurate/murmurate/internal/demohook"
+	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/serve/demohook"
 )
 
 // demoNode is a node in the answers of /ui/api/demo.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/activity"
+	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/policy"
 )
 

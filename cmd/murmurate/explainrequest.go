@@ -11,7 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/fromconfig"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/identitykey"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
 )
 
 func newConfigIdentityKey(sh *shell) *cobra.Command {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/fromconfig"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 )
 
 // offlineJWT returns a JWT for cfg that opens no socket and needs no Close. If cfg

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/accesslog"
-	"github.com/murmurate/murmurate/internal/logsort"
+	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/cli/logsort"
 )
 
 // maxUnreadable is how many unreadable lines are shown, of all files together.

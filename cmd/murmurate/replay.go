@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/atomicfile"
-	"github.com/murmurate/murmurate/internal/replay"
+	"github.com/murmurate/murmurate/internal/cli/atomicfile"
+	"github.com/murmurate/murmurate/internal/cli/replay"
 )
 
 type replayFlags struct {

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/accesslog"
-	"github.com/murmurate/murmurate/internal/accesslog/accesslogtest"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/cli/accesslog/accesslogtest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/accesslog"
-	"github.com/murmurate/murmurate/internal/replay"
-	"github.com/murmurate/murmurate/internal/suggest"
+	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/cli/replay"
+	"github.com/murmurate/murmurate/internal/cli/suggest"
 )
 
 // maxKeysListed bounds the keys that an error proposes. Clients choose header names.

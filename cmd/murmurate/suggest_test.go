@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/suggest"
+	"github.com/murmurate/murmurate/internal/cli/suggest"
 )
 
 // Replay denies what a suggestion says, which is at most 1% of the addresses, and more for a tighter one.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 )
 
 func newTop(sh *shell) *cobra.Command {

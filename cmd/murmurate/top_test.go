@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 )
 
 func TestTopText(t *testing.T) {

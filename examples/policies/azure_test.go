@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 const (

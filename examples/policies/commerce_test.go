@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 var shop = object{"method": "GET", "host": "shop.example.com", "path": "/admin/api/2026-07/products.json", "app": "app-1"}

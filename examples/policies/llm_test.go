@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 var message = object{"method": "POST", "path": "/v1/messages", "organization": "org-1", "model_class": "sonnet", "input_tokens": 1000}

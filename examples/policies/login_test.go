@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 )
 
 var ana = object{"method": "POST", "path": "/login", "ip": "203.0.113.9", "user": "ana"}

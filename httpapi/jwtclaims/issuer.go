@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/jwtauth"
+	"github.com/murmurate/murmurate/internal/web/jwtauth"
 )
 
 // Issuer is one of several issuers of tokens. Its keys verify only the tokens that name it.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/jwtauth"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/jwtauth"
 	"github.com/murmurate/murmurate/policy"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/httpsyntax"
-	"github.com/murmurate/murmurate/internal/jwtauth"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/internal/web/jwtauth"
 )
 
 const defaultLeeway = 30 * time.Second

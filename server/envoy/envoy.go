@@ -11,13 +11,13 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/decide"
-	"github.com/murmurate/murmurate/internal/envoy"
-	"github.com/murmurate/murmurate/internal/envoy/rules"
-	"github.com/murmurate/murmurate/internal/envoy/xds"
-	"github.com/murmurate/murmurate/internal/listeners"
-	"github.com/murmurate/murmurate/internal/metrictap"
-	"github.com/murmurate/murmurate/internal/tracing"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/tracing"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/envoy"
+	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
+	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
 func init() { listeners.Register(listeners.GRPC, open) }

@@ -21,8 +21,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/leak"
-	"github.com/murmurate/murmurate/internal/servertest"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/envoy"
 )

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/envoy/rules"
-	"github.com/murmurate/murmurate/internal/listeners"
+	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
 func (s *service) ruleOptions() rules.Options {

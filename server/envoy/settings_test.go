@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/murmurate/murmurate/internal/servertest"
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/servertest"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // listenWith adds settings to those of the listener.

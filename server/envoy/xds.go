@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/envoy/xds"
-	"github.com/murmurate/murmurate/internal/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
 )
 
 func (s *service) openXDS() (err error) {

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/murmurate/murmurate/internal/servertest"
+	"github.com/murmurate/murmurate/internal/testkit/servertest"
 )
 
 func TestRulesOverXDSWithClientCertificate(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/decide"
-	"github.com/murmurate/murmurate/internal/listeners"
-	"github.com/murmurate/murmurate/internal/metrictap"
-	"github.com/murmurate/murmurate/internal/resp"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/internal/serve/resp"
 )
 
 func init() {

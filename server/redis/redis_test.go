@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/demohook"
-	"github.com/murmurate/murmurate/internal/leak"
-	"github.com/murmurate/murmurate/internal/servertest"
+	"github.com/murmurate/murmurate/internal/serve/demohook"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/redis"
 )

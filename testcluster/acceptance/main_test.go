@@ -15,8 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/murmurate/murmurate/internal/leak"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 	"github.com/murmurate/murmurate/testcluster"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
 )

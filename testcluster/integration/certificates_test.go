@@ -11,7 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testcert"
+	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // A cluster changes the authority of its certificates while it runs, by the

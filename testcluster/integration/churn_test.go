@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/decide"
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/testhook"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/testhook"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
 )

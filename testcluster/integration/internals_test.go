@@ -5,7 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testhook"
+	"github.com/murmurate/murmurate/internal/node/testhook"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/diskfault"
+	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 )
 
 func TestMetricsOfAFailingDisk(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/leak"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/decide"
+	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/identitykey"
+	"github.com/murmurate/murmurate/internal/node/identitykey"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

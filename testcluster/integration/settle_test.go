@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"

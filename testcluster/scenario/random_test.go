@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
-	"github.com/murmurate/murmurate/internal/leak"
-	"github.com/murmurate/murmurate/internal/race"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/leak"
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 

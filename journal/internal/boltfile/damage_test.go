@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 

@@ -1,0 +1,130 @@
+package suggest
+
+import (
+	"errors"
+	"fmt"
+	"net/textproto"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// MissingKeyError says that no request in the logs has a value for a part of the key.
+type MissingKeyError struct{ Part string }
+
+func (e *MissingKeyError) Error() string {
+	return fmt.Sprintf("no request in the logs has a value for the key %q", e.Part)
+}
+
+// keyFields validates a policy's key, and returns the fields of a record that it reads.
+func keyFields(key []string) (keep logsort.Fields, err error) {
+	if len(key) == 0 || slices.ContainsFunc(key, func(part string) bool { return !utf8.ValidString(part) }) {
+		return keep, errors.New("must be a source such as ip or header:X-Api-Key")
+	}
+	for _, part := range key {
+		for source := range strings.SplitSeq(part, "|") {
+			source = bare(source)
+			switch kind, name, named := strings.Cut(source, ":"); policy.KeyKind(kind) {
+			case policy.KeyHeader:
+				keep.Headers = append(keep.Headers, textproto.CanonicalMIMEHeaderKey(name))
+			case policy.KeyCookie:
+				keep.Headers = append(keep.Headers, "Cookie")
+			case policy.KeyAttr:
+				keep.Attrs = append(keep.Attrs, name)
+			case policy.KeyQuery:
+				keep.Query = true
+			case policy.KeyHost:
+				keep.Host = true
+			case policy.KeyPath:
+				if keep.Path = true; named {
+					return keep, fmt.Errorf("%q needs a path pattern, which suggest does not take: use another key", source)
+				}
+			case policy.KeyJWT, policy.KeyBody:
+				return keep, fmt.Errorf("%q cannot be read from a log: if a field holds the value, use --field attr:id=FIELD --key attr:id", source)
+			default:
+			}
+		}
+	}
+	p := policy.Default()
+	p.Key = key
+	if faults := policy.InputErrors(p.Validate()); len(faults) > 0 {
+		if strings.Contains(strings.Join(key, ""), ",") {
+			return keep, fmt.Errorf("%s; for a key with several parts, repeat --key", faults[0].Detail)
+		}
+		return keep, errors.New(faults[0].Detail)
+	}
+	return keep, nil
+}
+
+// bare returns a source without spaces and lower(...).
+func bare(source string) string {
+	source = strings.TrimSpace(source)
+	if inner, ok := strings.CutPrefix(source, "lower("); ok {
+		return strings.TrimSpace(strings.TrimSuffix(inner, ")"))
+	}
+	return source
+}
+
+// keyCoverage counts the requests that lack each part of the key.
+type keyCoverage struct {
+	key      []string
+	requests int
+	lacking  []int // by part
+	// unseen has each part's first alternative until a request uses it. It is empty for a
+	// part without alternatives.
+	unseen    []string
+	byAddress bool // some request was keyed by its address
+}
+
+func newKeyCoverage(key []string) *keyCoverage {
+	c := &keyCoverage{key: key, lacking: make([]int, len(key)), unseen: make([]string, len(key))}
+	for i, part := range key {
+		if first, _, ok := strings.Cut(part, "|"); ok && !strings.HasPrefix(bare(first), string(policy.KeyIP)) {
+			c.unseen[i] = bare(first)
+		}
+	}
+	return c
+}
+
+// add counts a key as policy.JoinKey writes it.
+func (c *keyCoverage) add(key string) {
+	if strings.HasPrefix(key, "method=preflight&") {
+		return // browsers send these without credentials, and they are counted by address
+	}
+	c.requests++
+	for i := 0; key != ""; i++ {
+		var part string
+		part, key, _ = strings.Cut(key, "&")
+		if part == "ip=unknown" || !strings.Contains(part, "=") && part != string(policy.KeyGlobal) {
+			c.lacking[i]++
+		}
+		source, _, _ := strings.Cut(part, "=")
+		if c.byAddress = c.byAddress || source == string(policy.KeyIP); strings.EqualFold(source, c.unseen[i]) {
+			c.unseen[i] = ""
+		}
+	}
+}
+
+// check returns a warning for each part that some requests lack, or an error if all do.
+func (c *keyCoverage) check() (warnings []string, err error) {
+	for i, n := range c.lacking {
+		if first := c.unseen[i]; first != "" {
+			warnings = append(warnings, fmt.Sprintf("no request has a value for %q, so the limit was not measured on such clients; "+
+				"if the log has it under another name, map it with --field", first))
+		}
+		switch {
+		case n == c.requests:
+			return nil, &MissingKeyError{c.key[i]}
+		case n == 0:
+		case strings.HasSuffix(c.key[i], string(policy.KeyIP)) && !strings.Contains(c.key[i], ":"):
+			warnings = append(warnings, fmt.Sprintf("%d of %d requests have no client address, and count as one client", n, c.requests))
+		default:
+			warnings = append(warnings, fmt.Sprintf("%d of %d requests have no value for %q, and share a counter; to count them by address, use --key %q",
+				n, c.requests, c.key[i], c.key[i]+" | ip"))
+		}
+	}
+	return warnings, nil
+}

@@ -1,0 +1,193 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// The reasons why a node cannot read or restore the quotas of a partition.
+var (
+	errMoving     = errors.New("partitions are changing owner")
+	errNoMajority = errors.New("it does not reach a majority of the members")
+	errIncomplete = errors.New("a member that may have newer counts is down: start it, or evict it if it is gone for good")
+)
+
+// exact returns the term in which this node has all counts of a partition, and is the only
+// node that decides them.
+func (o *Owner) exact(p int) (term uint64, err error) {
+	if o.driver == nil {
+		return 0, nil
+	}
+	r, now := o.driver.published.Load(), o.driver.now()
+	if r == nil {
+		return 0, errMoving
+	}
+	switch decision := r.Decide(p, ownership.Durable, now); {
+	case decision.Mode == ownership.Full && !decision.Incomplete:
+		return decision.Write.Term, nil
+	case !r.HasLease(ownership.Primary, now) && decision.Mode != ownership.Full:
+		return 0, errNoMajority
+	case decision.Mode != ownership.Redirect && r.Role(ownership.Primary, p) == ownership.Owner:
+		return 0, errIncomplete
+	default:
+		return 0, errMoving
+	}
+}
+
+// open is exact for a caller that is about to use the partition's counters.
+func (o *Owner) open(p int) (term uint64, err error) {
+	if d := o.driver; d != nil {
+		d.mu.Lock()
+		closed, behind := d.closed, len(d.backlog.work[p]) > 0
+		d.mu.Unlock()
+		if closed || behind && !d.update(func() { d.catchUp(p) }) {
+			return 0, errClosed
+		}
+	}
+	return o.exact(p)
+}
+
+// unchanged returns an error unless this node has owned a partition ever since term.
+func (o *Owner) unchanged(p int, term uint64) error {
+	now, err := o.exact(p)
+	if err == nil && now != term {
+		return errMoving
+	}
+	return err
+}
+
+// QuotaPartitions lists the partitions for which Quotas would succeed. The error says why
+// the node cannot vouch for others that may be its own.
+func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
+	for p := range ring.Partitions {
+		if _, err := o.exact(p); err == nil {
+			partitions = append(partitions, p)
+		} else if !errors.Is(err, errMoving) {
+			trouble = err
+		}
+	}
+	return partitions, trouble
+}
+
+// Quotas lists the quota counters and durable counters of a partition that are in use.
+// Only those that the journal knows have a Tag.
+func (o *Owner) Quotas(p int) ([]limiter.WindowCount, error) {
+	term, err := o.open(p)
+	if err != nil {
+		return nil, err
+	}
+	now := o.clock.Now()
+	counts, err := o.table.Quotas(now, p)
+	if err != nil {
+		return nil, errMoving
+	}
+	if o.journal != nil {
+		stored := o.journal.In(p)
+		tagged := make(map[limiter.CounterID]limiter.CounterID, len(stored))
+		for _, id := range stored {
+			if id.Algorithm != limiter.Quota {
+				if w := o.table.Window(id); w.Used > 0 && w.End > now.Wall {
+					counts = append(counts, limiter.WindowCount{ID: id, Window: w})
+				}
+			} else if id.Tag != 0 {
+				tagged[id.Untagged()] = id
+			}
+		}
+		for i := range counts {
+			if id, ok := tagged[counts[i].ID]; ok {
+				counts[i].ID = id
+			}
+		}
+	}
+	if !o.table.Has(p) { // a handoff closes the partition before it publishes that
+		return nil, errMoving
+	}
+	return counts, o.unchanged(p, term)
+}
+
+// raiseChunk is how many counters RaiseQuotas sends to the replicas at a time.
+const raiseChunk = 256
+
+// RaiseQuotas applies [limiter.Table.Raise] to counts, and waits until the replicas have
+// the result. With store it also waits for the disks. raised says which counts changed a
+// counter, also after an error. The call can be repeated.
+func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline time.Time) (raised []bool, err error) {
+	store = store && o.journal != nil
+	terms := make(map[int]uint64)
+	var writes []base.Kept
+	for chunk := range slices.Chunk(counts, raiseChunk) {
+		for _, c := range chunk {
+			p := ring.Partition(c.ID.Subject.Point())
+			if _, opened := terms[p]; !opened {
+				if terms[p], err = o.open(p); err != nil {
+					return raised, err
+				}
+			}
+			changed, write, err := o.raise(c, store)
+			if err != nil {
+				return raised, err
+			}
+			raised, writes = append(raised, changed), append(writes, write)
+		}
+		if d := o.driver; d != nil && !d.update(func() { writes = d.replicateRaised(writes, chunk) }) {
+			return raised, errClosed
+		}
+	}
+	if wait := all(writes...); wait != nil {
+		if err := wait(time.Until(deadline)); err != nil {
+			return raised, err
+		}
+	}
+	for p, term := range terms { // a node that is no longer the owner has skipped the writes
+		if err := o.unchanged(p, term); err != nil {
+			return raised, err
+		}
+	}
+	return raised, nil
+}
+
+// raise raises one counter in the table, and with store on the disks. It does that also if the
+// counter has not changed, because an earlier attempt may have reached only the table.
+func (o *Owner) raise(c limiter.WindowCount, store bool) (raised bool, write base.Kept, err error) {
+	m, now := o.lockMarks(ring.Partition(c.ID.Subject.Point())), o.clock.Now()
+	defer m.ledger.mu.Unlock()
+	switch raised, err = o.table.Raise(now, c.ID, c.Window); {
+	case errors.Is(err, limiter.ErrElsewhere):
+		return false, nil, errMoving
+	case err != nil:
+		return false, nil, fmt.Errorf("restoring a quota: %w", err)
+	}
+	if w := m.ledger.markOf(o.table, c.ID, now); store && w.Used > 0 {
+		write = all(m.raise(nil, c.ID, w, 0)...)
+	}
+	return raised, write, nil
+}
+
+// replicateRaised sends counters to their replicas, and appends what to wait for.
+func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCount) []base.Kept {
+	d.flush(ownership.Primary)
+	asked := -1
+	for _, c := range counts {
+		if p := ring.Partition(c.ID.Subject.Point()); p != asked {
+			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable, true).kept())
+		}
+	}
+	return writes
+}
+
+// lowerUntagged follows a reset or a refund of a counter that was restored without its tag.
+// The journal has that one under another ID, which would bring the count back at a restart.
+func (m markWriter) lowerUntagged(id limiter.CounterID, w limiter.Window) base.Kept {
+	journal, ok := m.owner.journal.(interface{ Has(limiter.CounterID) bool })
+	if !ok || !journal.Has(id.Untagged()) {
+		return nil
+	}
+	return m.lower(id.Untagged(), w, 0)
+}

@@ -1,0 +1,135 @@
+package driver
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+)
+
+// coder writes or reads fields. Each format is described once, by a function that
+// passes its fields to a coder, so the two directions cannot disagree. Writing never
+// changes a field.
+type coder struct {
+	reading bool
+	in      codec.Reader
+	out     []byte
+}
+
+// encode appends what code describes to b.
+func encode(b []byte, code func(*coder)) []byte {
+	c := coder{out: b}
+	code(&c)
+	return c.out
+}
+
+// decodePrefix reads what code describes, and returns the rest of b.
+func decodePrefix(b []byte, code func(*coder)) (rest []byte, ok bool) {
+	c := coder{reading: true, in: codec.Reader{Rest: b}}
+	code(&c)
+	return c.in.Rest, !c.in.Bad
+}
+
+// decode reads what code describes. It ignores what later versions have appended.
+func decode(b []byte, code func(*coder)) bool {
+	_, ok := decodePrefix(b, code)
+	return ok
+}
+
+// require makes reading fail unless ok.
+func (c *coder) require(ok bool) {
+	if c.reading && !ok {
+		c.in.Fail()
+	}
+}
+
+// appended reports whether to code the next fields, which an earlier version does not write.
+func (c *coder) appended() bool { return !c.reading || len(c.in.Rest) > 0 }
+
+type integer interface {
+	~int | ~int64 | ~uint8 | ~uint32 | ~uint64
+}
+
+// number codes a uvarint.
+func number[T integer](c *coder, v *T) {
+	if !c.reading {
+		c.out = binary.AppendUvarint(c.out, uint64(*v))
+		return
+	}
+	n := c.in.Uvarint()
+	*v = T(n)
+	c.require(uint64(*v) == n)
+}
+
+// upTo codes a number from 0 to most.
+func upTo[T integer](c *coder, v *T, most T) {
+	number(c, v)
+	c.require(*v >= 0 && *v <= most)
+}
+
+func (c *coder) flag(v *bool) {
+	var n uint8
+	if *v {
+		n = 1
+	}
+	if upTo(c, &n, 1); c.reading {
+		*v = n == 1
+	}
+}
+
+// bytes codes a length and that many bytes. What it reads aliases the input.
+func (c *coder) bytes(v *[]byte) {
+	if c.reading {
+		*v = c.in.Bytes(len(c.in.Rest))
+	} else {
+		c.out = append(binary.AppendUvarint(c.out, uint64(len(*v))), *v...)
+	}
+}
+
+func (c *coder) text(v *string) {
+	b := []byte(*v)
+	if c.bytes(&b); c.reading {
+		*v = string(b)
+	}
+}
+
+// record codes fields behind their length, so that later versions can append more.
+func (c *coder) record(code func(*coder)) {
+	if c.reading {
+		c.require(decode(c.in.Bytes(len(c.in.Rest)), code))
+		return
+	}
+	start := len(c.out)
+	c.out = append(c.out, 0) // enough for the length of most records
+	code(c)
+	var length [binary.MaxVarintLen64]byte
+	n := binary.PutUvarint(length[:], uint64(len(c.out)-start-1))
+	c.out = slices.Replace(c.out, start, start+1, length[:n]...)
+}
+
+// maxPresized bounds the elements that list allocates before it has read them.
+const maxPresized = 1024
+
+func list[T any](c *coder, v *[]T, code func(*coder, *T)) {
+	n := len(*v)
+	if upTo(c, &n, len(c.in.Rest)); c.reading && !c.in.Bad {
+		*v = slices.Grow(*v, min(n, maxPresized))
+	}
+	for i := 0; i < n && !c.in.Bad; i++ {
+		if c.reading {
+			*v = append(*v, *new(T))
+		}
+		code(c, &(*v)[i])
+	}
+}
+
+func optional[T any](c *coder, v **T, code func(*coder, *T)) {
+	present := *v != nil
+	if c.flag(&present); !present {
+		return
+	}
+	if c.reading {
+		*v = new(T)
+	}
+	code(c, *v)
+}

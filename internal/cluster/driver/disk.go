@@ -1,0 +1,221 @@
+package driver
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// diskTimeout bounds the wait for counters to reach the disk.
+	diskTimeout = 10 * time.Second
+	// saveRetry is the pause after a failed write.
+	saveRetry = time.Second
+)
+
+// stateStore is a Journal that can also keep the driver's state, as journal.Counters
+// can. Without one, each process is a new member and finds its counters as strays.
+type stateStore interface {
+	LoadState(key string) ([]byte, error)
+	SaveState(key string, state []byte) error
+}
+
+// storedState is what a data directory remembers: which member it belongs to, that
+// member's vote, and the headers of its partitions.
+type storedState struct {
+	ownership.Process
+	ownership.Disk
+	Strays []ownership.Stray
+}
+
+// stateFormat begins a stored state. Fields may be appended without changing it.
+const stateFormat uint8 = 1
+
+func (s *storedState) code(c *coder) {
+	format := stateFormat
+	number(c, &format)
+	c.require(format == stateFormat)
+	codeProcess(c, &s.Process)
+	optional(c, &s.State.Config, codeConfig)
+	codeVote(c, &s.State.Vote)
+	list(c, &s.State.Abandoned, codeVersion)
+	c.flag(&s.State.Departed)
+	codeCopies(c, &s.Copies)
+	list(c, &s.Strays, codeStray)
+}
+
+// disk is the driver's state for the data directory.
+type disk struct {
+	store    stateStore // nil: there is none
+	stateKey string
+	hadState bool            // whether an earlier run had stored a configuration
+	state    ownership.State // the machine's latest
+	dirty    chan struct{}   // has room for one signal to the saver
+	unsaved  pendingSave
+	copies   []ownership.Copy // the saver's buffer
+	// dropping counts, by partition, the removals of a header that are not on disk yet.
+	dropping [ring.Partitions]int32
+}
+
+// pendingSave is what the next write of the state depends on, and what depends on it.
+type pendingSave struct {
+	// counters must be on disk before the headers that describe them.
+	counters map[int][]base.Kept
+	// acks are sent after the write.
+	acks []*ownership.Message
+	// dropped partitions leave the journal after their headers have.
+	dropped []int
+}
+
+// load returns the stored state with this run's instance, or a new member's. Each cluster
+// hash has its own, so a run with another label or identity key disturbs none.
+func (d *Driver) load(shared, newID uint64) *storedState {
+	s := new(storedState)
+	d.dirty, d.stateKey = make(chan struct{}, 1), fmt.Sprintf("member-%016x", shared)
+	if d.store, _ = d.o.Journal.(stateStore); d.store != nil {
+		b, err := d.store.LoadState(d.stateKey)
+		if err != nil || b != nil && !decode(b, s.code) {
+			s = new(storedState)
+			d.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
+		}
+	}
+	s.ID = cmp.Or(s.ID, ownership.ID(newID))
+	for s.ID == 0 {
+		s.ID = ownership.ID(rand.Uint64()) //nolint:gosec // an ID is no secret
+	}
+	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
+	d.state, d.hadState = s.State, s.State.Config != nil
+	d.state.Serial = 0
+	return s
+}
+
+func (d *Driver) saveSoon() { base.Signal(d.dirty) }
+
+// awaitWrite has the next state wait for a write of the journal, unless that is nil.
+func (d *Driver) awaitWrite(p int, write base.Kept) {
+	if write == nil {
+		return
+	}
+	if d.unsaved.counters == nil {
+		d.unsaved.counters = make(map[int][]base.Kept)
+	}
+	d.unsaved.counters[p] = append(d.unsaved.counters[p], write)
+}
+
+// saveHeader has the header that an operation has changed written.
+func (d *Driver) saveHeader(op ownership.Op) {
+	if d.o.Journal != nil && (op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard) {
+		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)
+		d.dropping[op.Partition]++
+	}
+	d.saveSoon()
+}
+
+// acknowledge sends an Ack once the change that it answers is on disk.
+func (d *Driver) acknowledge(ack *ownership.Message) {
+	if d.o.Journal != nil && ack.Scope == ownership.Primary {
+		d.unsaved.acks = append(d.unsaved.acks, ack)
+		d.saveSoon()
+	} else if s := d.streamTo(ack.To); s != nil {
+		s.deferred = append(s.deferred, ack)
+	}
+}
+
+// saver writes the state whenever it has changed, and once more after Close.
+func (d *Driver) saver() {
+	for failing := false; ; {
+		var retry <-chan time.Time
+		if failing {
+			retry = time.After(saveRetry)
+		}
+		select {
+		case <-d.dirty:
+		case <-retry:
+		case <-d.ctx.Done():
+			if len(d.dirty) > 0 || failing {
+				_ = d.save() // the next run makes do with the last state
+			}
+			return
+		}
+		err := d.save()
+		if err != nil && !failing {
+			d.log.Error("cannot save the cluster state; this node cannot vote on membership changes until it can", "error", err)
+		}
+		failing = err != nil
+	}
+}
+
+func (d *Driver) save() (err error) {
+	d.mu.Lock()
+	pending, stored := d.unsaved, storedState{Process: d.self, Disk: ownership.Disk{State: d.state, Copies: d.copies[:0]}}
+	d.unsaved = pendingSave{}
+	for p := range d.scopes[ownership.Primary].partitions {
+		h := &d.scopes[ownership.Primary].partitions[p]
+		if h.copy.Role != ownership.None {
+			stored.Copies = append(stored.Copies, h.copy)
+		}
+		if h.stray != nil {
+			stored.Strays = append(stored.Strays, *h.stray)
+		}
+	}
+	d.copies = stored.Copies
+	d.mu.Unlock()
+
+	deadline := time.Now().Add(diskTimeout)
+	for _, writes := range pending.counters {
+		err = cmp.Or(err, waitAll(writes, deadline))
+	}
+	if err == nil && d.store != nil {
+		err = d.store.SaveState(d.stateKey, encode(nil, stored.code))
+	}
+	if !d.update(func() { d.saved(&pending, &stored.State, err) }) && err == nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		for _, p := range pending.dropped {
+			d.dropping[p]--
+			d.ledgers.with(p, func() { d.trim(p) })
+		}
+	}
+	return err
+}
+
+// saved follows an attempt to write the state. A broken disk holds up only what needs it:
+// votes that another node could depend on, and partitions with durable counters.
+func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
+	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
+	if err == nil || alone(s.Config) && alone(s.Vote.Value) {
+		d.post(ownership.Saved{Serial: s.Serial})
+	}
+	for _, ack := range pending.acks {
+		p := ack.Body.(ownership.Ack).Partition
+		if ack.Version != d.authority().Config(ownership.Primary).Version {
+			continue
+		}
+		if err != nil && len(d.o.Journal.In(p)) > 0 {
+			d.unsaved.acks = append(d.unsaved.acks, ack)
+		} else if s := d.streamTo(ack.To); s != nil {
+			s.deferred = append(s.deferred, ack)
+		}
+	}
+	if err == nil {
+		for _, p := range pending.dropped {
+			d.dropping[p]--
+			d.later(p, func(limiter.Instant) { d.trim(p) })
+		}
+		return
+	}
+	d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
+	for p := range pending.counters { // the journal does not repeat a failed write
+		d.ledgers.with(p, func() {
+			for _, id := range d.o.Journal.In(p) {
+				d.awaitWrite(p, d.o.Journal.Keep(id, d.markOf(p, id), 0))
+			}
+		})
+	}
+}

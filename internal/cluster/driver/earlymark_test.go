@@ -1,0 +1,72 @@
+package driver
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// duringJoin runs test while the new node b waits for the snapshot of c, of which a has admitted 30 units.
+func duringJoin(t *testing.T, test func(m *mesh, a, b *meshNode, c counter, sent *atomic.Bool)) {
+	t.Parallel()
+	inMesh(t, []string{"a"}, func(m *mesh) {
+		a, b, c := m.nodes["a"], m.add("b"), counter{class: ownership.Durable}
+		for c.partition() != ring.Partitions-1 { // whose snapshot leaves last
+			c.subject.Lo += 0x9e3779b97f4a7c15
+		}
+		a.mustTake(m.t, c, 30)
+		m.handling.Store(new(func(_ *meshNode, items int) time.Duration { return time.Duration(items) * 500 * time.Microsecond }))
+		var sent atomic.Bool
+		m.watch(func(_ *meshNode, message *ownership.Message) {
+			if p, is := snapshotOf(message); is && p == c.partition() {
+				sent.Store(true)
+			}
+		})
+		m.connect()
+		if !a.published.Load().Replicated(c.partition()) || sent.Load() {
+			m.t.Fatal("the snapshot is not deferred")
+		}
+		test(m, a, b, c, &sent)
+	})
+}
+
+func TestCheckIsStoredTwiceWithoutWaitingForTheSnapshot(t *testing.T) {
+	duringJoin(t, func(m *mesh, a, b *meshNode, c counter, sent *atomic.Bool) {
+		a.mustTake(m.t, c, 30)
+		if used := b.disk.mark(c.id()).Used; used != 60 || sent.Load() {
+			m.t.Errorf("the standby has stored %d units, want 60; the snapshot was sent first: %t", used, sent.Load())
+		}
+		time.Sleep(20 * time.Second)
+		if b.Unmerged(c.partition()) || b.disk.mark(c.id()).Used != 60 {
+			m.t.Errorf("after the snapshot: a stray is left: %t; stored: %+v", b.Unmerged(c.partition()), b.disk.mark(c.id()))
+		}
+	})
+}
+
+func TestEarlyMarkSurvivesTheLossOfTheOwner(t *testing.T) {
+	duringJoin(t, func(m *mesh, a, b *meshNode, c counter, _ *atomic.Bool) {
+		a.mustTake(m.t, c, 30)
+		m.cut.Store(true)
+		time.Sleep(time.Minute)
+		if err := b.Evict("a", true); err != nil {
+			m.t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		b.wantLeft(m.t, c, 40)
+	})
+}
+
+func TestResetSendsTheSnapshotFirst(t *testing.T) {
+	duringJoin(t, func(m *mesh, a, _ *meshNode, c counter, sent *atomic.Bool) {
+		call, results := c.call(0)
+		call.Op = limiter.Reset
+		kept, err := a.owner.Do(call, results)
+		if err != nil || kept == nil || kept(time.Second) != nil || !sent.Load() {
+			m.t.Errorf("%v; the snapshot was sent: %t", err, sent.Load())
+		}
+	})
+}

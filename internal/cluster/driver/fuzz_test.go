@@ -1,0 +1,71 @@
+package driver
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+)
+
+// receive gives a some bytes as a parcel. It then gives it the items that they decode to
+// as if b had sent them in this epoch, because few inputs would get that far by chance.
+func receive(t *testing.T, a, b *meshNode, input []byte) {
+	t.Helper()
+	parcel := encode(nil, (&header{From: b.self}).code)
+	items, _ := decodeAll(input)
+	version := a.published.Load().Config(ownership.Primary).Version
+	for _, it := range items {
+		switch it := it.(type) {
+		case *messageItem:
+			it.To, it.Version = a.self, version
+		case *changesItem:
+			it.Version = version
+		case *requestItem:
+			it.Version = version
+		}
+		parcel = appendItem(parcel, it)
+	}
+	for _, parcel := range [][]byte{input, parcel} {
+		if reply := a.Receive("b", parcel); !decode(reply, new(answer).code) {
+			t.Fatalf("malformed answer %x to %x", reply, parcel)
+		}
+	}
+}
+
+// seedItems returns sampleItems in both scopes, with and without configurations.
+func seedItems() (seeds [][]byte) {
+	for _, it := range sampleItems() {
+		seeds = append(seeds, appendItem(nil, it))
+		switch it := it.(type) {
+		case *messageItem:
+			it.Scope, it.Config = ownership.Primary, nil
+			if transfer, is := it.Body.(ownership.Transfer); is {
+				it.Body = ownership.Transfer{Partition: transfer.Partition} // its replicas must be members
+			}
+		case *changesItem:
+			it.Scope = ownership.Primary
+		case *requestItem:
+			it.Scope = ownership.Primary
+		}
+		seeds = append(seeds, appendItem(nil, it))
+	}
+	return seeds
+}
+
+// No parcel makes a member of a working cluster panic, at once or later.
+func FuzzReceive(f *testing.F) {
+	fulltest.Only(f)
+	all := slices.Concat(seedItems()...)
+	f.Add([]byte{})
+	f.Add(all)
+	f.Add(encode(nil, filled[header]().code))
+	f.Add(append(encode(nil, (&header{From: ownership.Process{ID: 9, Instance: 1}}).code), all...))
+	f.Fuzz(func(t *testing.T, input []byte) {
+		inMesh(t, []string{"a", "b"}, func(m *mesh) {
+			receive(m.t, m.nodes["a"], m.nodes["b"], input)
+			time.Sleep(time.Second)
+		})
+	})
+}

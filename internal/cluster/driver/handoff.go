@@ -1,0 +1,98 @@
+package driver
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// A change of members sends several messages for each of thousands of partitions. A peer handles
+// its connection in order, so on a busy host checks and heartbeats would wait behind them for
+// longer than a lease. Therefore they leave in batches, each when the peer has handled the last.
+
+const (
+	// A batch has up to batchMessages messages and about batchBytes.
+	batchMessages = 48
+	batchBytes    = windowBytes / 2
+	// A distant peer gets that many more messages for each batchRoundTrip of its distance.
+	batchRoundTrip = 10 * time.Millisecond
+)
+
+// handoff paces the messages of a stream that copy or move partitions.
+type handoff struct {
+	// deferred are the messages that wait for a batch. Their counters are read only then.
+	deferred []*ownership.Message
+	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
+	lastBatch, lastTransfer *parcel
+	inventory               peerInventory
+}
+
+// pending reports whether p, which may be nil, has yet to be acknowledged.
+func (p *parcel) pending() bool { return p != nil && p.state != acknowledged }
+
+// enqueueBatch queues the next batch, if it is due.
+func (d *Driver) enqueueBatch(s *stream, l *link) {
+	if s.lastBatch.pending() {
+		return
+	}
+	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
+	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes && !d.awaitsInventory(s, l, room) {
+		m := s.deferred[0]
+		s.deferred = s.deferred[1:]
+		if d.enqueueDeferred(s, m, &s.inventory) {
+			s.lastBatch = s.queue[len(s.queue)-1]
+			room--
+		}
+	}
+}
+
+// enqueueDeferred queues a message with its counters, less those in the inventory. It reports
+// false if their epoch is over.
+func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message, inventory *peerInventory) bool {
+	c := d.authority().Config(m.Scope)
+	if c == nil || c.Version != m.Version {
+		return false
+	}
+	d.enqueueMessage(s, m, d.attachment(m, inventory))
+	return true
+}
+
+// expedite queues a partition's deferred snapshot or Ack at once, because a call waits for it.
+func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
+	s.deferred = slices.DeleteFunc(s.deferred, func(m *ownership.Message) bool {
+		p, needed := carriesCounters(m.Body)
+		if ack, is := m.Body.(ownership.Ack); is {
+			p, needed = ack.Partition, true
+		}
+		due := needed && m.Scope == scope && p == partition
+		if due {
+			d.enqueueDeferred(s, m, new(peerInventory))
+		}
+		return due
+	})
+}
+
+// enqueueTransfer queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
+func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
+	d.handedOff++
+	d.handoffs.sent++
+	d.enqueueMessage(s, m, d.attachment(m, new(peerInventory)))
+	s.lastTransfer = s.queue[len(s.queue)-1]
+}
+
+// noteCongestion tells the machine which peers have yet to handle a Transfer, if that has changed.
+func (d *Driver) noteCongestion() (changed bool) {
+	var congested ownership.Congested
+	for id, s := range d.streams {
+		if s.lastTransfer.pending() {
+			congested = append(congested, id)
+		}
+	}
+	if slices.Sort(congested); slices.Equal(congested, d.congested) {
+		return false
+	}
+	d.congested = congested
+	d.post(congested)
+	return true
+}

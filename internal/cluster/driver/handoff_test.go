@@ -1,0 +1,137 @@
+package driver
+
+import (
+	"bytes"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// While two nodes join on a host so busy that a message takes 0.3 ms to handle, no node
+// falls far enough behind to endanger a lease.
+func TestHandoffIsPacedByTheReceiver(t *testing.T) {
+	inPair(t, func(m *mesh, _, _ *meshNode) {
+		var mu sync.Mutex
+		var longest time.Duration
+		busyUntil := make(map[*meshNode]time.Time)
+		m.handling.Store(new(func(to *meshNode, items int) time.Duration {
+			mu.Lock()
+			defer mu.Unlock()
+			wait := max(time.Until(busyUntil[to]), 0) + time.Duration(items)*300*time.Microsecond
+			busyUntil[to], longest = time.Now().Add(wait), max(longest, wait)
+			return wait
+		}))
+		joined := []*meshNode{m.add("c"), m.add("d")}
+		m.connect()
+		time.Sleep(10 * time.Second)
+
+		mu.Lock()
+		defer mu.Unlock()
+		if longest > 150*time.Millisecond {
+			t.Errorf("a parcel waited for %v, want at most half a lease", longest)
+		}
+		for _, n := range joined {
+			owned := 0
+			for p := range ring.Partitions {
+				if n.published.Load().Role(ownership.Primary, p) == ownership.Owner {
+					owned++
+				}
+			}
+			if owned < ring.Partitions/5 {
+				t.Errorf("a new node owns %d of %d partitions, want about a quarter", owned, ring.Partitions)
+			}
+		}
+	})
+}
+
+// A snapshot beyond the transport's limit for a parcel, and beyond that of a stream's queue,
+// arrives whole.
+func TestLargeSnapshotTravelsInPieces(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		state := make([]byte, maxQueuedBytes+windowBytes)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(state)
+		var in inbox
+		var joined item
+		b.update(func() {
+			s := b.streamTo(a.self)
+			b.enqueue(s, &messageItem{Message: ownership.Message{Body: ownership.Snapshot{}}, Attached: &payload{State: state}})
+			if b.breakIfFull(s); len(s.queue) == 0 {
+				m.t.Fatal("the stream broke")
+			}
+			for _, p := range s.queue {
+				if len(p.items) > 3*parcelBytes {
+					m.t.Fatalf("a parcel has %d bytes", len(p.items))
+				}
+				for it := range decodeItems(p.items) {
+					if piece, is := it.(*pieceItem); is {
+						joined, _ = in.join(piece)
+					}
+				}
+			}
+		})
+		if got, is := joined.(*messageItem); !is || !bytes.Equal(got.Attached.State, state) {
+			m.t.Error("the pieces do not make up the snapshot")
+		}
+	})
+}
+
+func TestHandoffOfALargePartition(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a"}, func(m *mesh) {
+		a, b := m.nodes["a"], m.add("b")
+		counters := a.fill(m.t, counter{clustertest.SubjectOf(m.t, clustertest.View(m.t, nil, "a", "b"), "b"), ownership.Durable}, 6000)
+		var pieces atomic.Int64
+		m.tap.Store(new(func(_ *meshNode, it item) {
+			if _, is := it.(*pieceItem); is {
+				pieces.Add(1)
+			}
+		}))
+		m.connect()
+		time.Sleep(10 * time.Second)
+		if pieces.Load() == 0 {
+			m.t.Error("the partition did not travel in pieces")
+		}
+		b.wantUsed(m.t, counters, 1)
+	})
+}
+
+// A node works on each partition that it is handed, so large ones must come a few at a time.
+func TestLargePartitionsAreTransferredInSmallBatches(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		const perPartition = 250
+		now := b.o.Clock.Now()
+		for i, filled := uint64(0), 0; filled < perPartition*ring.Partitions/2; i++ {
+			if c := (counter{subject: limiter.Subject{Hi: i, Lo: i * 0x9e3779b97f4a7c15}}); b.owner.Has(c.subject) {
+				_ = b.o.Table.Restore(now, c.id(), limiter.Window{Used: 1, End: now.Wall + int64(time.Hour)})
+				filled++
+			}
+		}
+		time.Sleep(time.Second)
+		var mu sync.Mutex
+		transfers := make(map[time.Time]int)
+		m.watch(func(_ *meshNode, message *ownership.Message) {
+			mu.Lock()
+			defer mu.Unlock()
+			if _, is := message.Body.(ownership.Transfer); is {
+				transfers[time.Now()]++
+			}
+		})
+		if err := b.Drain(m.t.Context()); err != nil {
+			m.t.Fatal(err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if most := slices.Max(slices.Collect(maps.Values(transfers))); most*perPartition > batchCounters*5/4 || a.o.Table.Len() == 0 {
+			m.t.Errorf("%d partitions of %d counters were transferred at once; %d counters have arrived", most, perPartition, a.o.Table.Len())
+		}
+	})
+}

@@ -1,0 +1,198 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// reconnectWait is how long a leaving node waits for its peers: about as long as they
+	// take to find each other after a network split.
+	reconnectWait = 4 * time.Second
+	// stallWait is how long it waits for a handoff that makes no progress.
+	stallWait = 15 * time.Second
+)
+
+var (
+	errNotHandedOff = errors.New("this node's counters were not handed off, because its peers do not answer; their replicas take over, as after a crash")
+	errStillVoter   = errors.New("the other members have not agreed to remove this node")
+)
+
+// Drain hands this node's partitions to the others and gives up its vote. It returns nil
+// once they have them, or if no other node is left.
+func (d *Driver) Drain(ctx context.Context) error {
+	d.update(func() {
+		if d.machine != nil && d.authority().Departure() == ownership.Staying {
+			d.progressAt = d.now()
+			d.post(ownership.Leave{})
+		}
+	})
+	defer d.update(d.reportMoves)
+	return d.awaitOutcome(ctx, d.drained)
+}
+
+// awaitOutcome waits until check, which runs under the lock, reports true, and returns its error.
+func (d *Driver) awaitOutcome(ctx context.Context, check func() (bool, error)) error {
+	for {
+		var outcome error
+		poll, cancel := context.WithTimeout(ctx, 4*pollInterval)
+		err := d.await(poll, func() (done bool) {
+			done, outcome = check()
+			return done
+		})
+		cancel()
+		if err == nil {
+			return outcome
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// needed reports whether a node that was told to leave still has counters or a vote that
+// another member may need.
+func (d *Driver) needed() bool {
+	if !d.active() {
+		return false
+	}
+	r := d.authority()
+	return r.Departure() == ownership.Draining && r.Config(ownership.Primary).Epoch > 0 &&
+		slices.ContainsFunc(r.configs()[0].Members, func(m ownership.Member) bool {
+			return m.ID != d.self.ID && m.Status != ownership.Left && !d.dead[m.ID]
+		})
+}
+
+// drained reports whether to stop waiting for the handoff, and with what result.
+func (d *Driver) drained() (bool, error) {
+	if !d.needed() {
+		return true, nil
+	}
+	now := d.now()
+	switch {
+	case now < d.progressAt+reconnectWait, now < d.progressAt+stallWait && !d.cutOff():
+		return false, nil
+	case slices.ContainsFunc(d.allTables(), hasCounters):
+		return true, errNotHandedOff
+	}
+	return true, nil
+}
+
+// cutOff reports whether the node has reached no quorum for reconnectWait.
+func (d *Driver) cutOff() bool { return d.now()-reconnectWait >= d.authority().CutOffAt() }
+
+// Resign gives up this node's vote if Drain has not, so that the others keep their majority
+// when it exits. They treat it as down. Resign returns once they have agreed on that.
+func (d *Driver) Resign(ctx context.Context) error {
+	began, patience := d.now(), reconnectWait
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/4) // a node that is cut off has counters to save
+	}
+	d.update(func() {
+		if d.needed() {
+			d.reportUnfinished()
+			d.post(ownership.Resign{Spent: d.spentEscrow()})
+		}
+	})
+	err := d.awaitOutcome(ctx, func() (bool, error) {
+		switch {
+		case !d.needed():
+			return true, nil
+		case d.cutOff(), d.authority().CutOffAt() <= began && d.now() >= began+patience:
+			return true, nil // a majority elsewhere removes this node by itself
+		}
+		return d.now() >= began+stallWait, errStillVoter
+	})
+	if err != nil {
+		d.log.Warn("exiting before the other members have removed this node's vote; if they have lost their majority, restart this node or evict it with --force")
+	}
+	return err
+}
+
+// reportUnfinished logs what the node has not handed off.
+func (d *Driver) reportUnfinished() {
+	var owned []int
+	var replicas, strays, counters int
+	for p := range ring.Partitions {
+		h := &d.scopes[ownership.Primary].partitions[p]
+		switch {
+		case h.copy.Role == ownership.Owner:
+			owned = append(owned, p)
+		case h.copy.Role == ownership.Replica:
+			replicas++
+		case h.stray != nil:
+			strays++
+		}
+	}
+	for _, t := range d.allTables() {
+		counters += t.Len()
+	}
+	if len(owned)+replicas+strays == 0 {
+		return
+	}
+	d.log.Warn("the handoff is incomplete; keys with no copy on a remaining member refuse quotas and `on_cut: conserve` limits "+
+		"until this node returns or is evicted; if it ran out of time, raise node.shutdown_timeout",
+		"counters", counters, "owned_partitions", len(owned), "standby_partitions", replicas, "unmerged_partitions", strays,
+		"first_owned", owned[:min(len(owned), 16)])
+}
+
+// leased reports whether the node has a lease in either scope.
+func (r *routing) leased(now ownership.Time) bool {
+	return r.HasLease(ownership.Primary, now) || r.HasLease(ownership.Provisional, now)
+}
+
+// Keeps reports whether this node has durable counters on its disk that may be on no other,
+// or has resigned, so that the others wait for its counters.
+func (d *Driver) Keeps() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if r := d.published.Load(); r != nil && r.Departure() == ownership.Resigned {
+		return true
+	}
+	for p := range ring.Partitions {
+		h := &d.scopes[ownership.Primary].partitions[p]
+		if d.o.Journal != nil && (h.copy.Role != ownership.None || h.stray != nil) && len(d.o.Journal.In(p)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Repay gives a leaving node time to reconcile its pending usage: at most reconnectWait, and
+// half of what ctx leaves. A node without a lease waits only for the sake of conserved limits.
+func (d *Driver) Repay(ctx context.Context) {
+	d.mu.Lock()
+	owner := d.owner
+	d.mu.Unlock()
+	if owner == nil || owner.share == nil || d.o.Replicas == nil {
+		return
+	}
+	within := reconnectWait
+	if deadline, ok := ctx.Deadline(); ok {
+		within = min(within, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	worthWaiting := func() bool {
+		r := d.published.Load()
+		for _, conserved := range owner.share.Pending {
+			if conserved || r == nil || r.leased(d.now()) {
+				return true
+			}
+		}
+		return false
+	}
+	for worthWaiting() {
+		select {
+		case <-ctx.Done():
+			d.log.Warn("leaving with pending usage: what this node admitted from its share is not charged to the owners")
+			return
+		case <-time.After(pollInterval):
+		}
+	}
+}

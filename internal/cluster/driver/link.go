@@ -1,0 +1,265 @@
+package driver
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// peers is the driver's state for the other owners. The membership knows them by name,
+// and the machine by ID.
+type peers struct {
+	links map[string]*link
+	byID  map[ownership.ID]*link
+	// strangers counts the links whose process is not known yet.
+	strangers int
+	// dead are the members whose process is known to have ended.
+	dead map[ownership.ID]bool
+	// unlisted are the names that the configuration has dropped and the placement still has.
+	unlisted map[string]bool
+	told     ownership.Peers // what the machine knows
+	streams  map[ownership.ID]*stream
+	inboxes  map[ownership.ID]*inbox
+	// opened counts the streams, and requests the requests for confirmation.
+	opened, requests uint64
+}
+
+func newPeers() peers {
+	return peers{
+		links: make(map[string]*link), byID: make(map[ownership.ID]*link), dead: make(map[ownership.ID]bool),
+		streams: make(map[ownership.ID]*stream), inboxes: make(map[ownership.ID]*inbox), unlisted: make(map[string]bool),
+	}
+}
+
+// link is the session to one name.
+type link struct {
+	peer    base.Peer
+	address string
+	// process has answered last. It is zero until one has.
+	process ownership.Process
+	// roundTrip is the shortest time in which the peer has answered, or 0.
+	roundTrip time.Duration
+	// capabilities are those that both ends have.
+	capabilities uint64
+	inCluster    bool // whether the process knows a configuration
+	refused      bool // whether the address refuses connections
+	clone        bool // whether the process has this node's ID
+
+	greeting bool           // whether a greeting is in flight
+	greetAt  ownership.Time // when the next may be sent
+	// unsent holds the items that may be lost: heartbeats and Paxos.
+	unsent []byte
+	clock  reading
+}
+
+// supersedes reports whether l, and not other, leads to the member whose ID both have. A
+// newer process takes over only once the older is gone, or else it runs on a copy of that
+// one's data directory.
+func (l *link) supersedes(other *link) bool {
+	if l.process.Instance > other.process.Instance {
+		return !other.peer.Reachable()
+	}
+	return l.peer.Reachable()
+}
+
+// isClone reports whether a process, which calls itself name, has the ID of an older one
+// that still runs under another name.
+func (d *Driver) isClone(name string, p ownership.Process) bool {
+	older := d.byID[p.ID]
+	if older == nil || older == d.links[name] || older.process.Instance >= p.Instance {
+		return false
+	}
+	if older.peer.Reachable() {
+		return true
+	}
+	d.tellPeers()
+	return false
+}
+
+// refuser is a base.Peer that can tell a dead process from a silent one.
+type refuser interface{ Refused() bool }
+
+func refuses(peer base.Peer) bool {
+	r, can := peer.(refuser)
+	return can && r.Refused()
+}
+
+func (d *Driver) followSessions(v *base.View) {
+	for name, l := range d.links {
+		if v.Sessions[name] != l.peer {
+			d.noteRefusal(l)
+			delete(d.links, name)
+		}
+	}
+	for name, peer := range v.Sessions {
+		if d.links[name] == nil {
+			d.links[name] = &link{peer: peer, address: v.Addresses[name]}
+		}
+	}
+	d.tellPeers()
+}
+
+// tellPeers brings the machine up to date with the links.
+func (d *Driver) tellPeers() {
+	clear(d.byID)
+	d.strangers = 0
+	for _, l := range d.links {
+		if other := d.byID[l.process.ID]; l.process.ID == 0 {
+			d.strangers++
+		} else if other == nil || l.supersedes(other) {
+			d.byID[l.process.ID] = l
+		}
+	}
+	now := ownership.Peers{Live: slices.Sorted(maps.Keys(d.byID)), Dead: slices.Sorted(maps.Keys(d.dead))}
+	if d.machine != nil && (!slices.Equal(now.Live, d.told.Live) || !slices.Equal(now.Dead, d.told.Dead)) {
+		d.told = now
+		d.post(now)
+	}
+}
+
+// noteRefusal records the evidence that a link has of its process's death.
+func (d *Driver) noteRefusal(l *link) {
+	l.refused = refuses(l.peer)
+	if id := l.process.ID; l.refused && id != 0 && d.byID[id] == l {
+		d.dead[id] = true
+	}
+}
+
+// forgetPeers drops what the node has for members that the configurations no longer need.
+func (d *Driver) forgetPeers(r *routing) {
+	maps.DeleteFunc(d.dead, func(id ownership.ID, _ bool) bool { return r.member(id) == nil && d.byID[id] == nil })
+	d.tellPeers()
+	d.probeSoon()
+	maps.DeleteFunc(d.inboxes, func(id ownership.ID, _ *inbox) bool { return r.member(id) == nil && d.byID[id] == nil })
+	maps.DeleteFunc(d.streams, func(_ ownership.ID, s *stream) bool {
+		needed := r.IsVoter() && r.Votes(s.to)
+		if !needed {
+			s.abandon()
+		}
+		return !needed
+	})
+}
+
+// configs returns the configurations that the node has, a provisional one first.
+func (r *routing) configs() []*ownership.Config {
+	if c := r.Config(ownership.Provisional); c != nil {
+		return []*ownership.Config{c, r.Config(ownership.Primary)}
+	}
+	return []*ownership.Config{r.Config(ownership.Primary)}
+}
+
+// member returns a member's entry in either configuration, or nil.
+func (r *routing) member(id ownership.ID) *ownership.Member {
+	if c := r.Config(ownership.Provisional); c != nil && c.Member(id) != nil {
+		return c.Member(id)
+	}
+	return r.Config(ownership.Primary).Member(id)
+}
+
+// dispatch queues a message of the machine.
+func (d *Driver) dispatch(m ownership.Message) {
+	switch l := d.byID[m.To.ID]; {
+	case m.To.ID == d.self.ID:
+		d.post(&m)
+	case m.Ordered():
+		d.dispatchOrdered(&m)
+	case l != nil:
+		l.unsent = appendItem(l.unsent, &messageItem{Message: m})
+		if s := d.streams[m.To.ID]; s != nil {
+			s.paused = false // a failed parcel is sent again with each heartbeat
+		}
+	}
+}
+
+// send publishes the authority, and then sends what is queued.
+func (d *Driver) send() {
+	lease := d.authority().Config(ownership.Primary).Lease
+	active, now := d.active(), ownership.Time(0)
+	for _, l := range d.links {
+		switch {
+		case !active:
+		case len(l.unsent) > 0:
+			items := l.unsent
+			d.transmit(l, header{}, func() []byte { return items }, lease, func(bool) {})
+		case l.process.ID == 0 && !l.greeting:
+			if now == 0 {
+				now = d.now()
+			}
+			if now >= l.greetAt {
+				l.greeting, l.greetAt = true, now+pollInterval/2
+				d.transmit(l, header{}, nil, parcelTimeout, func(bool) { l.greeting = false })
+			}
+		}
+		l.unsent = nil
+	}
+	for id, s := range d.streams {
+		if l := d.byID[id]; active && l != nil && l.process == s.to {
+			d.pump(s, l)
+		}
+	}
+}
+
+// parcelTimeout bounds the wait for an answer. A broken connection fails a parcel sooner.
+const parcelTimeout = 10 * time.Second
+
+// exchange posts a parcel in the background. items, unless nil, runs there without the lock.
+// done runs under the lock, with the answer or nil.
+func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
+	h.From = d.self
+	deadline := time.Now().Add(within)
+	d.running.Go(func() {
+		parcel, a := encode(nil, h.code), new(answer)
+		if items != nil {
+			parcel = append(parcel, items()...)
+		}
+		if reply, err := peer.Post(d.ctx, deadline, parcel); err != nil || !decode(reply, a.code) {
+			a = nil
+		}
+		d.update(func() { done(a) })
+	})
+}
+
+// transmit is exchange on a link. done is told whether the peer has accepted the parcel.
+func (d *Driver) transmit(l *link, h header, items func() []byte, within time.Duration, done func(accepted bool)) {
+	sent := d.now()
+	d.exchange(l.peer, h, items, within, func(a *answer) {
+		if a != nil {
+			if took := max(d.now()-sent, 1); l.roundTrip == 0 || took < l.roundTrip {
+				l.roundTrip = took
+			}
+			d.answered(l, a)
+			d.noteTime(l, sent, &a.Time)
+		} else if d.noteRefusal(l); len(d.dead) != len(d.told.Dead) {
+			d.tellPeers()
+		}
+		done(a != nil && a.Accepted)
+	})
+}
+
+// answered notes which process answers on a link.
+func (d *Driver) answered(l *link, a *answer) {
+	l.refused, l.inCluster, l.capabilities = false, a.InCluster, a.Capabilities&capabilities
+	if l.clone = a.Process.ID == d.self.ID; l.clone {
+		d.reportClone(l.address)
+		return
+	}
+	if a.Process == l.process || a.Process.ID == 0 {
+		return
+	}
+	if d.byID[l.process.ID] == l {
+		d.dead[l.process.ID] = true
+	}
+	for _, c := range d.authority().configs() {
+		for _, m := range c.Members {
+			if m.Address == l.address && l.address != "" && m.ID != d.self.ID && d.byID[m.ID] == nil {
+				d.dead[m.ID] = true
+			}
+		}
+	}
+	l.process = a.Process
+	delete(d.dead, a.Process.ID)
+	d.tellPeers()
+}

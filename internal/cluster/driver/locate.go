@@ -1,0 +1,200 @@
+package driver
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// handoffWait bounds the wait for a partition that another node says it has handed to this one.
+const handoffWait = 5 * time.Millisecond
+
+// name returns the name of a member, or "".
+func (r *routing) name(id ownership.ID) string {
+	if m := r.member(id); m != nil {
+		return m.Name
+	}
+	return ""
+}
+
+// Decider returns the member to ask for call, which may be this node.
+func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
+	if o.driver == nil {
+		return v.OwnerID(call.Subject)
+	}
+	p, r := ring.Partition(call.Subject.Point()), o.driver.published.Load()
+	var decision ownership.Decision
+	if r != nil {
+		if to := r.name(r.Forward(p)); to != "" {
+			return to
+		}
+		decision = r.Decide(p, classOf(call), o.driver.now())
+	}
+	if to := locate(v, r, p, decision); to != "" || len(v.Ring.Members()) == 0 {
+		return to
+	}
+	return v.Self
+}
+
+// locate returns who should handle a partition after a decision, or "" if nobody can yet.
+// r is nil on a node without a machine.
+func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
+	home := v.MemberID(v.Ring.Owner(p))
+	switch {
+	case d.Mode == ownership.Full:
+		return v.Self
+	case d.Mode == ownership.Redirect && d.To != 0:
+		return r.name(d.To)
+	case r != nil && r.IsVoter():
+		if d.Mode == ownership.Redirect {
+			return ""
+		}
+		// The ring's choice is down. Its stand-in may only be slow, and is worth waiting for.
+		home = cmp.Or(r.name(r.Acting(p)), home)
+	case !v.Reaches(home) || home == v.Self:
+		// A node that is no voter knows only the ring. Any owner can redirect it further.
+		others := slices.DeleteFunc(slices.Clone(v.Ring.Members()), func(id string) bool { return !v.Reaches(id) })
+		if next := ownership.Successor(p, others); next != "" && !d.HasCopy {
+			return next
+		}
+	default:
+		return home
+	}
+	if d.HasCopy {
+		return v.Self
+	}
+	return home
+}
+
+// elsewhere is the answer to a call that this node does not decide.
+func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision ownership.Decision) error {
+	v, e := d.view.Load(), new(base.ElsewhereError)
+	if v != nil {
+		e.Holder = locate(v, r, p, decision)
+		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.worthWaiting(call)) {
+			e.Holder = "" // the cluster is about to form or to settle
+		}
+	}
+	return d.o.Export(e)
+}
+
+// undecided says that the counters are here, but that this node may not decide the call.
+func (d *Driver) undecided() error {
+	return d.o.Export(&base.ElsewhereError{Holder: d.view.Load().Self})
+}
+
+// Standby returns the member that has a replica of a subject's counters, or "".
+func (o *Owner) Standby(subject limiter.Subject) string {
+	if o.driver == nil || o.driver.o.Replicas == nil {
+		return ""
+	}
+	v, r, p := o.driver.view.Load(), o.driver.published.Load(), ring.Partition(subject.Point())
+	switch {
+	case v == nil:
+		return ""
+	case r == nil || r.Standby(p) == 0:
+		home := v.OwnerID(subject)
+		return ownership.Successor(p, slices.DeleteFunc(slices.Clone(v.Ring.Members()), func(id string) bool { return id == home }))
+	case r.Fallback(p, ownership.Available).HasCopy:
+		return v.Self
+	}
+	return r.name(r.Standby(p))
+}
+
+// AwaitHandoff waits a moment for this node to become the owner of a subject.
+func (o *Owner) AwaitHandoff(ctx context.Context, deadline time.Time, subject limiter.Subject) {
+	d, p := o.driver, ring.Partition(subject.Point())
+	if d == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(handoffWait, time.Until(deadline)))
+	defer cancel()
+	_ = d.await(ctx, func() bool { // the router asks again either way
+		r := d.published.Load()
+		return r == nil || r.Decide(p, ownership.Available, d.now()).Mode != ownership.Redirect
+	})
+}
+
+// estimate answers a peek from this node's copy, whether or not it is current.
+func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	decision := d.published.Load().Fallback(p, ownership.Available)
+	if !decision.HasCopy {
+		return d.undecided()
+	}
+	d.catchUp(p)
+	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
+}
+
+// estimateDurable answers a peek of durable limits by the highest count that this node has:
+// in its copy, in a stray, or reserved by the owner.
+func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p, t, now := ring.Partition(call.Subject.Point()), d.scopes[ownership.Primary], d.o.Clock.Now()
+	if d.published.Load() == nil {
+		return d.elsewhere(nil, p, call, ownership.Decision{})
+	}
+	d.catchUp(p)
+	h := &t.partitions[p]
+	if h.in == nowhere && !h.hasStray {
+		return d.undecided()
+	}
+	if err := t.copyTable(p).Look(now, call, results); err != nil {
+		return err
+	}
+	for i := range call.Charges {
+		c, r := &call.Charges[i], &results[i]
+		known := [2]limiter.Window{h.marks[c.ID(call.Subject)]}
+		if h.hasStray {
+			known[1] = t.strays.Window(c.ID(call.Subject))
+		}
+		for _, w := range known {
+			if left := max(c.Limit.Count-w.Used, 0); w.End > now.Wall && left < r.Remaining {
+				r.Remaining, r.ResetAfter = left, time.Duration(w.End-now.Wall)
+			}
+		}
+	}
+	return nil
+}
+
+// ensureOpen opens a partition that the node has come to own ahead of its turn.
+func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
+	if !owned.Has(p) {
+		d.update(func() { d.catchUp(p) })
+	}
+}
+
+// Fraction returns this node's share of the available limits of a partition. It reports
+// false if the node knows no configuration.
+func (d *Driver) Fraction(p int) (fallback.Fraction, bool) {
+	r := d.published.Load()
+	if r == nil || r.Config(ownership.Primary).Epoch == 0 {
+		return fallback.Fraction{}, false
+	}
+	return fraction(r.Fallback(p, ownership.Available).Part), true
+}
+
+// Unmerged reports whether this node has counters of a partition that its owner has yet to merge.
+func (d *Driver) Unmerged(p int) bool {
+	r := d.published.Load()
+	return r != nil && r.Unmerged(p)
+}
+
+// Rules reports whether this node decides a partition's available limits in full.
+func (d *Driver) Rules(p int) bool {
+	r := d.published.Load()
+	if r == nil || p < 0 || p >= ring.Partitions {
+		return false
+	}
+	decision := r.Decide(p, ownership.Available, d.now())
+	return decision.Mode == ownership.Full && !decision.UsesShare
+}

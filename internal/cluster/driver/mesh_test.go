@@ -1,0 +1,306 @@
+package driver
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// oneWay is how long a parcel travels, and diskDelay how long a write takes.
+	oneWay    = 100 * time.Microsecond
+	diskDelay = time.Millisecond
+)
+
+// mesh is a cluster of drivers on virtual time, without a membership or a transport.
+// The nodes have the IDs 1, 2 and so on. Of two, "a" holds the tie-break.
+type mesh struct {
+	t     *testing.T
+	nodes map[string]*meshNode
+	// cut loses all parcels while it is set.
+	cut atomic.Bool
+	// tap sees each item as it leaves a node.
+	tap atomic.Pointer[func(from *meshNode, it item)]
+	// handling returns how long a node takes to handle a parcel with that many items.
+	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
+	// inventoryFault runs before and after a node handles a request for an inventory.
+	inventoryFault atomic.Pointer[func(from, to *meshNode, answered bool) (lost bool)]
+}
+
+type meshNode struct {
+	*Driver
+	disk *memoryDisk
+}
+
+// inMesh runs test in a bubble with a cluster of the named nodes.
+func inMesh(t *testing.T, names []string, test func(m *mesh)) {
+	t.Helper()
+	if race.Enabled {
+		t.Skip("the race detector can crash in synctest bubbles with many timers")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		m := &mesh{t: t, nodes: make(map[string]*meshNode)}
+		for _, name := range names {
+			m.add(name)
+		}
+		m.connect()
+		test(m)
+	})
+}
+
+// inPair is inMesh with the nodes a and b.
+func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
+	t.Helper()
+	t.Parallel()
+	inMesh(t, []string{"a", "b"}, func(m *mesh) { test(m, m.nodes["a"], m.nodes["b"]) })
+}
+
+// add makes a node, which starts with the next connect.
+func (m *mesh) add(name string) *meshNode {
+	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}}
+	disk := &memoryDisk{state: encode(nil, stored.code), marks: make(map[limiter.CounterID]limiter.Window)}
+	clock, table := base.NewClock(), limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
+	d := New(Options{
+		Table: table, Clock: clock, Journal: disk,
+		Replicas: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true}),
+	})
+	m.t.Cleanup(func() {
+		disk.stalled.Store(false)
+		d.Close()
+	})
+	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, d.view.Load)
+	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Journal: disk, Share: share})
+	m.nodes[name] = &meshNode{d, disk}
+	return m.nodes[name]
+}
+
+// connect tells all nodes of each other, and gives them time to settle.
+func (m *mesh) connect() {
+	names := slices.Sorted(maps.Keys(m.nodes))
+	for _, self := range names {
+		sessions := make(map[string]base.Peer)
+		for name, n := range m.nodes {
+			if name != self {
+				sessions[name] = &meshPeer{mesh: m, name: self, from: m.nodes[self], to: n}
+			}
+		}
+		v := clustertest.View(m.t, sessions, names...)
+		v.Self = self
+		m.nodes[self].Follow(v)
+	}
+	time.Sleep(time.Second)
+}
+
+type meshPeer struct {
+	clustertest.Peer
+	mesh     *mesh
+	name     string // of the sender
+	from, to *meshNode
+}
+
+func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
+	var h header
+	items, _ := decodePrefix(parcel, h.code)
+	count, tap := 0, p.mesh.tap.Load()
+	for it := range decodeItems(items) {
+		if count++; tap != nil {
+			(*tap)(p.from, it)
+		}
+	}
+	if time.Sleep(oneWay); p.mesh.cut.Load() {
+		return nil, errLost
+	}
+	if handling := p.mesh.handling.Load(); handling != nil {
+		time.Sleep((*handling)(p.to, count))
+	}
+	fault := p.mesh.inventoryFault.Load()
+	lost := func(answered bool) bool {
+		return h.Inventory != nil && fault != nil && (*fault)(p.from, p.to, answered)
+	}
+	if lost(false) {
+		return nil, errLost
+	}
+	if answer := p.to.Receive(p.name, parcel); !lost(true) {
+		return answer, nil
+	}
+	return nil, errLost
+}
+
+// watch has see called for each message of the machine as it leaves a node.
+func (m *mesh) watch(see func(from *meshNode, message *ownership.Message)) {
+	m.tap.Store(new(func(from *meshNode, it item) {
+		if message, is := it.(*messageItem); is {
+			see(from, &message.Message)
+		}
+	}))
+}
+
+// counter is one key's limit of 100 a day.
+type counter struct {
+	subject limiter.Subject
+	class   ownership.Class
+}
+
+// counter returns one that the ring assigns to n.
+func (n *meshNode) counter(t *testing.T, class ownership.Class) counter {
+	t.Helper()
+	v := n.view.Load()
+	return counter{clustertest.SubjectOf(t, v, v.Self), class}
+}
+
+func (c counter) partition() int { return ring.Partition(c.subject.Point()) }
+
+func (c counter) id() limiter.CounterID {
+	call, _ := c.call(0)
+	return call.Charges[0].ID(c.subject)
+}
+
+func (c counter) call(cost int64) (*limiter.Call, []limiter.Result) {
+	call, results := clustertest.Take(c.subject, limiter.Limit{
+		Algorithm: limiter.FixedWindow, Count: 100, Period: 24 * time.Hour, Durable: c.class == ownership.Durable,
+	})
+	call.Conserve, call.Charges[0].Cost = c.class == ownership.Conserved, cost
+	return call, results
+}
+
+// take asks n itself for units, and waits for the outcome as a router does.
+func (n *meshNode) take(c counter, units int64) (admitted bool, err error) {
+	call, results := c.call(units)
+	kept, err := n.owner.Do(call, results)
+	if err == nil && kept != nil {
+		err = kept(defaultDeadline)
+	}
+	return err == nil && results[0].Allowed, err
+}
+
+func (n *meshNode) mustTake(t *testing.T, c counter, units int64) {
+	t.Helper()
+	if admitted, err := n.take(c, units); !admitted {
+		t.Fatalf("%d units were not admitted: %v", units, err)
+	}
+}
+
+// fill has n admit one unit of each of so many new counters in the partition of c.
+func (n *meshNode) fill(t *testing.T, c counter, count int) (counters []counter) {
+	t.Helper()
+	for range count {
+		c.subject.Hi++
+		n.mustTake(t, c, 1)
+		counters = append(counters, c)
+	}
+	return counters
+}
+
+// wantUsed checks the count of counters that n owns, in its table and on its disk.
+func (n *meshNode) wantUsed(t *testing.T, counters []counter, units int64) {
+	t.Helper()
+	for i, c := range counters {
+		if table, disk := n.o.Table.Window(c.id()).Used, n.disk.mark(c.id()).Used; table != units || disk != units || !n.owner.Has(c.subject) {
+			t.Fatalf("counter %d: %d units in the table and %d on disk, want %d", i, table, disk, units)
+		}
+	}
+}
+
+// wantLeft checks that n admits exactly so many more units.
+func (n *meshNode) wantLeft(t *testing.T, c counter, units int64) {
+	t.Helper()
+	if admitted, err := n.take(c, units+1); admitted || err != nil {
+		t.Fatalf("%d units with %d left: admitted %t, %v", units+1, units, admitted, err)
+	}
+	n.mustTake(t, c, units)
+}
+
+// memoryDisk is a Journal and a stateStore. A write is stored only once it has been waited for.
+type memoryDisk struct {
+	// stalled holds up the writes of counters, but not those of the state.
+	stalled atomic.Bool
+
+	mu    sync.Mutex
+	state []byte
+	marks map[limiter.CounterID]limiter.Window
+}
+
+func (d *memoryDisk) mark(id limiter.CounterID) limiter.Window {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.marks[id]
+}
+
+func (d *memoryDisk) Counted(id limiter.CounterID) limiter.Window { return d.mark(id) }
+
+func (d *memoryDisk) Keep(id limiter.CounterID, w limiter.Window, _ int64) base.Kept {
+	if old := d.mark(id); old.End == w.End && old.Used >= w.Used {
+		return nil
+	}
+	return func(within time.Duration) error {
+		deadline := time.Now().Add(within)
+		for time.Sleep(diskDelay); d.stalled.Load(); time.Sleep(diskDelay) {
+			if time.Now().After(deadline) {
+				return context.DeadlineExceeded
+			}
+		}
+		d.Lower(id, mark{id, w}.window, 0)
+		return nil
+	}
+}
+
+func (d *memoryDisk) Lower(id limiter.CounterID, read func() limiter.Window, _ int64) base.Kept {
+	w := read()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.marks[id] = w
+	return nil
+}
+
+func (d *memoryDisk) In(partition int) (ids []limiter.CounterID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id := range d.marks {
+		if ring.Partition(id.Subject.Point()) == partition {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func (d *memoryDisk) Forget(ids []limiter.CounterID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, id := range ids {
+		delete(d.marks, id)
+	}
+}
+
+func (d *memoryDisk) LoadState(string) ([]byte, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.state, nil
+}
+
+func (d *memoryDisk) SaveState(_ string, state []byte) error {
+	time.Sleep(diskDelay)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.state = state
+	return nil
+}
+
+func (d *memoryDisk) stored() *storedState {
+	s := new(storedState)
+	b, _ := d.LoadState("")
+	decode(b, s.code)
+	return s
+}

@@ -1,0 +1,239 @@
+package driver
+
+import (
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// One step of the machine can change every partition, and moving a million counters takes
+// longer than a lease. So an operation only closes its partition and records the header at
+// once. The rest joins the partition's backlog, which is worked off in the background, or
+// as soon as something needs the partition.
+
+// backlog is the table work that is due, in order for each partition.
+type backlog struct {
+	work  [ring.Partitions][]func(limiter.Instant)
+	queue []int // partitions that may have some
+	// imported is the size of a dropped scope's tables, from which work may still read.
+	imported int
+}
+
+func (d *Driver) later(p int, work func(limiter.Instant)) {
+	if len(d.backlog.work[p]) == 0 {
+		d.backlog.queue = append(d.backlog.queue, p)
+	}
+	d.backlog.work[p] = append(d.backlog.work[p], work)
+}
+
+// catchUp brings a partition's tables up to date with its headers.
+func (d *Driver) catchUp(p int) {
+	work := d.backlog.work[p]
+	if len(work) == 0 {
+		return
+	}
+	d.backlog.work[p] = nil
+	d.ledgers.with(p, func() {
+		now := d.o.Clock.Now()
+		for _, do := range work {
+			do(now)
+		}
+	})
+	for _, t := range d.scopes {
+		if t != nil && t.partitions[p].copy.Role == ownership.Owner {
+			t.owned.Open(p)
+		}
+	}
+}
+
+// batchCounters is about how many counters are moved without releasing the lock.
+const batchCounters = 2048
+
+// batchSize returns how many partitions have about that many.
+func (d *Driver) batchSize() int {
+	counters := 1 + d.backlog.imported
+	for _, table := range d.allTables() {
+		counters += table.Len()
+	}
+	return max(ring.Partitions/2*batchCounters/counters, 1)
+}
+
+// workOff catches up on one batch of partitions.
+func (d *Driver) workOff() {
+	b := &d.backlog
+	for n := d.batchSize(); n > 0 && len(b.queue) > 0; n-- {
+		p := b.queue[0]
+		b.queue = b.queue[1:]
+		d.catchUp(p)
+	}
+	if len(b.queue) == 0 {
+		b.imported = 0
+	}
+}
+
+// apply carries out an operation of the machine. in is the event that has caused it.
+func (d *Driver) apply(op ownership.Op, in input) {
+	t, p := d.tables(op.Scope), op.Partition
+	h, counters := &t.partitions[p], in.attached
+	if counters != nil && (counters.Partition != p || op.Kind == ownership.OpDiscard) {
+		counters = nil
+	}
+	if op.Copy.Role != ownership.Owner || op.Kind == ownership.OpMerge && counters == nil {
+		d.closePartition(op.Scope, p)
+	}
+	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
+	if transferred {
+		d.handoffs.received++
+	}
+	if h.copy = op.Copy; op.Kind != ownership.OpDiscard {
+		h.markTerm = 0
+	}
+	switch op.Kind {
+	case ownership.OpDemote, ownership.OpImport, ownership.OpStray:
+		h.stray = &op.Stray
+	case ownership.OpDiscard:
+		h.stray = nil
+	default:
+	}
+	other := d.scopes[1-op.Scope]
+	if op.Kind == ownership.OpImport {
+		d.backlog.imported = 2 * other.owned.Len() // with as many replicas
+	}
+	if op.Kind == ownership.OpOpen && h.stray == nil && op.Copy.Span.Since < op.Copy.GapEpoch {
+		d.reopened++
+	}
+	d.later(p, func(now limiter.Instant) {
+		if err := t.apply(now, op, counters, transferred, other); err != nil {
+			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
+		}
+		if op.Scope == ownership.Primary {
+			d.persist(op, counters, transferred)
+		}
+	})
+	// The counters alias the parcel. And the sender of a Transfer takes the answer as a sign that
+	// this node can take more.
+	if counters != nil || transferred {
+		d.catchUp(p)
+	}
+	d.progressAt = d.now()
+	if op.Scope == ownership.Primary {
+		d.saveHeader(op)
+	}
+}
+
+// transfers reports whether the event hands this node a partition.
+func (in input) transfers(p int) bool {
+	m, _ := in.event.(*ownership.Message)
+	if m == nil {
+		return false
+	}
+	transfer, is := m.Body.(ownership.Transfer)
+	return is && transfer.Partition == p
+}
+
+// apply does the table work of an operation. counters are nil if none were attached.
+func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, transferred bool, other *tables) error {
+	p := op.Partition
+	h := &t.partitions[p]
+	switch op.Kind {
+	case ownership.OpOpen:
+		if h.in = inOwned; h.hasStray {
+			return t.store(now, p, inOwned, t.strays.State(now, p))
+		}
+	case ownership.OpInstall:
+		h.marks = nil
+		t.move(now, p, inReplicas)
+		return t.replicas.UpdateWith(now, p, counters.State, counters.omitted)
+	case ownership.OpMerge:
+		if counters != nil {
+			return t.merge(now, p, counters.State)
+		}
+		return t.merge(now, p, t.spare(&t.strays).State(now, p)) // the node's own
+	case ownership.OpLabel:
+		return t.relabel(now, op, counters, transferred)
+	case ownership.OpDrop:
+		h.marks = nil
+		t.withdraw(now, p)
+	case ownership.OpDemote:
+		t.applyMarks(now, p)
+		t.addStray(now, p, t.withdraw(now, p))
+	case ownership.OpDiscard:
+		h.hasStray = false
+		t.spare(&t.strays).Withdraw(now, p)
+	case ownership.OpImport:
+		other.export(now, p, t)
+	case ownership.OpStray:
+	}
+	return nil
+}
+
+// relabel follows a change of role: a handoff in either direction, or a failover.
+func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload, transferred bool) error {
+	p := op.Partition
+	if op.Copy.Role == ownership.Replica {
+		t.move(now, p, inReplicas)
+		return nil
+	}
+	if transferred { // calls that had only reserved units are redirected here, and reserve them again
+		t.partitions[p].marks = nil
+	}
+	if transferred && counters != nil {
+		return t.store(now, p, inOwned, counters.State)
+	}
+	t.applyMarks(now, p)
+	t.move(now, p, inOwned)
+	return nil
+}
+
+// attachment returns the counters for a message that carries some, or nil. A snapshot lacks
+// those that are in the receiver's inventory.
+func (d *Driver) attachment(m *ownership.Message, inventory *peerInventory) *payload {
+	p, carries := carriesCounters(m.Body)
+	t := d.tables(m.Scope)
+	if _, transfer := m.Body.(ownership.Transfer); !carries || transfer && t.tracking {
+		return nil // the receiver is a replica, and has had the last changes
+	}
+	d.catchUp(p)
+	table, reserved := t.copyTable(p), t.partitions[p].copy.Role == ownership.Owner
+	if _, stray := m.Body.(ownership.Merge); stray {
+		table, reserved = t.spare(&t.strays), false
+	}
+	counters := &payload{Partition: p}
+	d.ledgers.with(p, func() {
+		var omitted []limiter.CounterID
+		if m.Scope == ownership.Primary {
+			counters.Durable = d.marksOf(p, table, reserved)
+		}
+		if _, is := snapshotOf(m); is {
+			omitted = inventory.omit(counters, table)
+		}
+		counters.State = table.StateWithout(d.o.Clock.Now(), p, omitted)
+	})
+	return counters
+}
+
+// gather moves all counters into the primary table, from which the data directory saves them.
+func (d *Driver) gather() {
+	primary, alone := d.scopes[ownership.Primary], d.lone()
+	for p := range primary.partitions {
+		d.catchUp(p)
+		if d.o.Journal == nil {
+			continue
+		}
+		now, h := d.o.Clock.Now(), &primary.partitions[p]
+		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
+			provisional.export(now, p, primary)
+		}
+		if h.in == nowhere && !h.hasStray {
+			continue
+		}
+		if primary.move(now, p, inOwned); h.hasStray {
+			_ = primary.merge(now, p, primary.strays.State(now, p))
+		}
+		if !alone || h.hasStray {
+			// The next run hands them in, because the copy that becomes the owner may have lost its memory.
+			h.stray = &ownership.Stray{Partition: p, Term: h.copy.Term, Foreign: true}
+			d.saveSoon()
+		}
+	}
+}

@@ -1,0 +1,304 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// OwnerOptions configures an Owner.
+type OwnerOptions struct {
+	// Table holds the counters. Required.
+	Table *limiter.Table
+	// Clock is the time by which they count. Required.
+	Clock *base.Clock
+	// Driver says which of them this node may decide. Nil: all, for good.
+	Driver *Driver
+	// Journal keeps durable counters. Nil: durable limits are not decided.
+	Journal Journal
+	// Share decides while this node may only spend a part of the limits. Nil: it
+	// never may.
+	Share *fallback.Share
+	// Hot is the hot-key cache that this Owner shares with its routers. Nil: there is none.
+	Hot *hotkey.Cache
+}
+
+// Owner decides the calls whose counters this node has. It knows no router: a
+// call that reaches an Owner is never forwarded.
+type Owner struct {
+	table   *limiter.Table
+	clock   *base.Clock
+	driver  *Driver
+	journal Journal
+	history history // journal, if it has windows from before the clock went back
+	share   *fallback.Share
+	hot     *hotkey.Cache // nil: there are no hot keys
+	ledgers *ledgers      // the driver's, if there is one
+}
+
+// NewOwner returns an Owner.
+func NewOwner(o OwnerOptions) *Owner {
+	owner := &Owner{
+		table: o.Table, clock: o.Clock, driver: o.Driver, journal: o.Journal, share: o.Share,
+		hot: o.Hot,
+	}
+	if h, ok := o.Journal.(history); ok && h.WentBack() {
+		owner.history = h
+	}
+	if d := o.Driver; d == nil {
+		owner.ledgers = new(ledgers)
+	} else {
+		owner.ledgers = &d.ledgers
+		d.update(func() { d.owner = owner })
+		if o.Share != nil {
+			o.Share.Follow(d)
+		}
+	}
+	return owner
+}
+
+// SetDeadline tells the core how long routers wait for a forwarded call. 0 is the default
+// wait, which does not lengthen the lease.
+func (o *Owner) SetDeadline(deadline time.Duration) {
+	d := o.driver
+	if d == nil {
+		return
+	}
+	d.turbulence.wait.Store(int64(latecall.Patience(deadline)))
+	if deadline > 0 {
+		d.update(func() {
+			if d.timing.Deadline = deadline; d.machine != nil {
+				d.post(ownership.Deadline(deadline))
+			}
+			d.noteTimeout()
+		})
+	}
+}
+
+// Do decides a call. It returns an *[base.ElsewhereError] if this node may not, or the
+// table's error, or [base.ErrNotKept] if a conserved or durable limit cannot be decided
+// safely; nothing is charged then.
+//
+// Do does not wait. If kept is not nil, the caller must call it and leave results
+// alone until it returns; they are the answer if it returns nil. A call with a
+// durable limit is charged only then, so kept can also return the errors of Do.
+func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+	if base.Durable(call) {
+		if call.Purpose == limiter.ForEstimate && o.driver != nil {
+			return nil, o.driver.estimateDurable(call, results)
+		}
+		return o.doDurable(call, results)
+	}
+	now, d := o.clock.Now(), o.driver
+	if d == nil {
+		return nil, o.count(o.table, now, call, results)
+	}
+	confirmed := needsConfirmation(call)
+	if !confirmed && now.Mono < d.exactUntil.Load() {
+		if err = o.count(o.table, now, call, results); err == nil || !errors.Is(err, limiter.ErrElsewhere) {
+			return nil, err
+		}
+	}
+	switch r, p := d.published.Load(), ring.Partition(call.Subject.Point()); {
+	case r == nil:
+		return nil, d.elsewhere(nil, p, call, ownership.Decision{})
+	case call.Purpose == limiter.ForEstimate:
+		return nil, d.estimate(p, call, results)
+	case confirmed:
+		return o.doConfirmed(p, call, results)
+	default:
+		decision := r.Decide(p, ownership.Available, ownership.Time(now.Mono))
+		if decision.Mode != ownership.Full {
+			return nil, d.elsewhere(r, p, call, decision)
+		}
+		d.ensureOpen(r.owned[decision.Scope], p)
+		return nil, o.decide(r, &decision, now, call, results)
+	}
+}
+
+// count has table decide call by its whole limits, after the key's pending usage.
+func (o *Owner) count(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result) error {
+	if o.share != nil {
+		o.share.Apply(now, call.Subject, table)
+	}
+	if o.hot != nil {
+		return o.hot.Decide(table, now, call, results)
+	}
+	return table.Do(now, call, results)
+}
+
+func classOf(call *limiter.Call) ownership.Class {
+	switch {
+	case base.Durable(call):
+		return ownership.Durable
+	case call.Conserve && call.Purpose == limiter.ForReconcile:
+		return ownership.Escrowed
+	case call.Conserve:
+		return ownership.Conserved
+	}
+	return ownership.Available
+}
+
+// decide carries out a decision of the mode Full.
+func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, call *limiter.Call, results []limiter.Result) (err error) {
+	table, part := r.owned[d.Scope], fraction(d.Part)
+	switch {
+	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
+		return o.driver.undecided() // a merge keeps only the higher count
+	case d.UsesShare && o.share == nil:
+		return o.driver.undecided()
+	case d.UsesShare && o.driver.worthWaiting(call):
+		return o.driver.tryAgain()
+	case d.UsesShare:
+		left := make([]limiter.Result, len(results))
+		if err = table.Look(now, call, left); err == nil {
+			err = o.share.Spend(call, results, part, left)
+		}
+	case call.Conserve && call.Op != limiter.Settle && (d.Part < ownership.Whole || d.UsedUpAt != 0):
+		err = fallback.Decide(table, now, call, results, part, usedUp(part.Reduced(call), d.UsedUpAt, now))
+	case d.Acting && call.Loan.Want > 0: // a loan could outlast this node's turn
+		plain := *call
+		plain.Loan.Want = 0
+		err = o.count(table, now, &plain, results)
+	default:
+		err = o.count(table, now, call, results)
+	}
+	if errors.Is(err, limiter.ErrElsewhere) {
+		return o.handedOff()
+	}
+	markActing(d, results)
+	return err
+}
+
+// handedOff is the answer to a call that has just missed its counters.
+func (o *Owner) handedOff() error {
+	if o.driver == nil {
+		return limiter.ErrElsewhere
+	}
+	return o.driver.tryAgain()
+}
+
+func markActing(d *ownership.Decision, results []limiter.Result) {
+	for i := 0; d.Acting && i < len(results); i++ {
+		results[i].Source = max(results[i].Source, limiter.SourceStandby)
+	}
+}
+
+// fraction reduces f, so that a bucket's period is not stretched more than necessary.
+func fraction(f ownership.Fraction) fallback.Fraction {
+	a, b := int(f), int(ownership.Whole)
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return fallback.Fraction{K: int(f) / a, N: int(ownership.Whole) / a}
+}
+
+// usedUp returns what call's limits have left if they were used up at since. It returns
+// nil if since is 0.
+func usedUp(call *limiter.Call, since ownership.Time, now limiter.Instant) (left []limiter.Result) {
+	if since == 0 {
+		return nil
+	}
+	ago := max(now.Mono-int64(since), 0)
+	for _, c := range call.Charges {
+		left = append(left, c.Limit.UsedUp(limiter.Instant{Mono: now.Mono - ago, Wall: now.Wall - ago}, now, c.Cost))
+	}
+	return left
+}
+
+// The reasons why a conserved or durable call is not decided.
+var (
+	errNoQuorum = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
+	errGap      = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
+	errClosed   = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+)
+
+// doConfirmed decides a call that the replicas must have before it is answered. It holds
+// the lock, so that neither the replicas nor the escrow change meanwhile.
+func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+	d, class := o.driver, classOf(call)
+	err = errClosed
+	d.update(func() {
+		d.catchUp(p)
+		r, now := d.authority(), o.clock.Now()
+		decision := r.Decide(p, class, ownership.Time(now.Mono))
+		switch {
+		case decision.Mode == ownership.Full:
+			if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
+				kept = o.confirmCharge(decision.Scope, p, class, call, results)
+			}
+		case decision.Mode == ownership.Redirect || class != ownership.Conserved:
+			err = d.elsewhere(r, p, call, decision)
+		case d.worthWaiting(call):
+			err = d.tryAgain()
+		case decision.Mode == ownership.Share && o.share != nil:
+			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
+			err = o.spendEscrow(fraction(decision.Part), d.scopes[ownership.Primary].copyTable(p), call, results)
+		default:
+			err = errNoQuorum
+		}
+	})
+	return kept, err
+}
+
+// confirmRest has the replicas confirm the other limits of a decided durable call, if
+// that is conserved or takes slots. Its marks cover only the durable ones. It does the same
+// for a call with an ID, which must survive a failover whenever its count does.
+func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
+	d, volatile := o.driver, func(c limiter.Charge) bool { return !c.Limit.Durable }
+	needed := call.ID != limiter.CallID{} || needsConfirmation(call) && slices.ContainsFunc(call.Charges, volatile)
+	if d == nil || !needed || !charged(call, results) {
+		return nil
+	}
+	p := ring.Partition(call.Subject.Point())
+	d.update(func() { kept = o.confirmCharge(ownership.Primary, p, ownership.Durable, call, results) })
+	return kept
+}
+
+// needsConfirmation reports whether a crash must not forget call. That is so of conserved
+// limits, and of slots, which are held for long.
+func needsConfirmation(call *limiter.Call) bool {
+	return call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
+}
+
+// charged reports whether a decided call has taken units or slots.
+func charged(call *limiter.Call, results []limiter.Result) bool {
+	switch call.Op {
+	case limiter.Confirm:
+		return true
+	case limiter.Take, limiter.Acquire, limiter.Occupy:
+		return !slices.ContainsFunc(results, base.Denied)
+	default:
+		return false
+	}
+}
+
+// spendEscrow decides a conserved call from this node's escrow, less the count in its copy.
+func (o *Owner) spendEscrow(escrow fallback.Fraction, copies *limiter.Table, call *limiter.Call, results []limiter.Result) error {
+	left := make([]limiter.Result, len(results))
+	if err := copies.Look(o.clock.Now(), escrow.Reduced(call), left); err != nil {
+		return err
+	}
+	return o.share.Spend(call, results, escrow, left)
+}
+
+// Prefetch is [limiter.Table.Prefetch], if this node has the counters.
+func (o *Owner) Prefetch(subject limiter.Subject, tag uint64) {
+	if o.Has(subject) {
+		o.table.Prefetch(subject, tag)
+	}
+}
+
+// Has reports whether this node has the counters of subject.
+func (o *Owner) Has(subject limiter.Subject) bool {
+	return o.driver == nil || o.table.Has(ring.Partition(subject.Point()))
+}

@@ -1,0 +1,46 @@
+package driver
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Of calls that come at one time for a key that is owed, none finds the counters without the debt.
+func TestNoCallOvertakesADebt(t *testing.T) {
+	fulltest.Only(t)
+	t.Parallel()
+	clock, alone := base.NewClock(), clustertest.View(t, nil, "a")
+	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, func() *base.View { return alone })
+	owner := NewOwner(OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions}), Clock: clock, Share: share})
+	once := &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 1, Period: time.Hour}
+	var admitted atomic.Int64
+	for key := range uint64(20_000) {
+		call := limiter.Call{Subject: limiter.Subject{Hi: key, Lo: key}, Charges: []limiter.Charge{{Limit: once, Tag: once.Tag(), Cost: 1}}}
+		spent := make([]limiter.Result, 1)
+		if err := share.Do(&call, spent, false); err != nil || !spent[0].Allowed {
+			t.Fatalf("the share: %v, %+v", err, spent)
+		}
+		var asking sync.WaitGroup
+		for range 4 {
+			asking.Go(func() {
+				results := make([]limiter.Result, 1)
+				if _, err := owner.Do(&call, results); err != nil || results[0].Allowed {
+					admitted.Add(1)
+				}
+			})
+		}
+		asking.Wait()
+	}
+	if n := admitted.Load(); n > 0 {
+		t.Errorf("%d calls were not denied", n)
+	}
+}

@@ -1,0 +1,84 @@
+package driver
+
+import (
+	"maps"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// The membership keeps no session to a member that gossip has lost, or that this run has
+// never met. A probe tries that member's last address, to tell death from silence.
+
+const probeInterval = time.Second
+
+type probes struct {
+	byID map[ownership.ID]base.Peer
+	// next is when to look again, or 0 while no member needs a probe.
+	next ownership.Time
+}
+
+// unaccounted returns the members that have no link and are not known to be dead.
+func (d *Driver) unaccounted() map[ownership.ID]*ownership.Member {
+	members := make(map[ownership.ID]*ownership.Member)
+	for _, c := range d.authority().configs() {
+		for i := range c.Members {
+			m := &c.Members[i]
+			if m.Status != ownership.Left && m.Address != "" && m.ID != d.self.ID && d.byID[m.ID] == nil && !d.dead[m.ID] {
+				members[m.ID] = m
+			}
+		}
+	}
+	return members
+}
+
+// probeSoon is called when a member may have come to need a probe.
+func (d *Driver) probeSoon() {
+	if d.probes.next == 0 {
+		d.probes.next = d.now() + probeInterval
+	}
+}
+
+// probe opens, reads and closes the probes, if that is due.
+func (d *Driver) probe() {
+	if d.probes.next == 0 || d.now() < d.probes.next {
+		return
+	}
+	wanted, settings := d.unaccounted(), d.view.Load().Settings
+	maps.DeleteFunc(d.probes.byID, func(id ownership.ID, peer base.Peer) bool {
+		if wanted[id] == nil {
+			peer.Close()
+		}
+		return wanted[id] == nil
+	})
+	if d.probes.next = 0; len(wanted) == 0 || settings == nil || d.view.Load().Ended {
+		return
+	}
+	d.probeSoon()
+	for id, m := range wanted {
+		switch peer := d.probes.byID[id]; {
+		case m.Address == settings.Address:
+			d.dead[id] = true
+		case peer == nil:
+			d.probes.byID[id] = settings.Connect(base.Member{ID: m.Name, Address: m.Address, Role: base.RoleOwner})
+		case refuses(peer):
+			d.dead[id] = true
+		default:
+			d.exchange(peer, header{}, nil, probeInterval, func(a *answer) {
+				if a != nil && a.Process.ID != 0 && a.Process.ID != id && d.byID[id] == nil {
+					d.dead[id] = true
+					d.tellPeers()
+				}
+			})
+		}
+	}
+	d.tellPeers()
+}
+
+func (p *probes) close() {
+	for _, peer := range p.byID {
+		peer.Close()
+	}
+	clear(p.byID)
+}

@@ -1,0 +1,92 @@
+package driver
+
+import (
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// Receive takes in a parcel of the member named from, and returns the answer. It does
+// not wait for the network or the disk.
+func (d *Driver) Receive(from string, parcel []byte) []byte {
+	var h header
+	a := answer{Capabilities: capabilities}
+	items, ok := decodePrefix(parcel, h.code)
+	d.update(func() {
+		if !ok || !d.active() {
+			return
+		}
+		a.Process, a.InCluster = d.self, d.authority().Config(ownership.Primary).Epoch > 0
+		a.Time = d.timestamp()
+		switch {
+		case h.Evict != nil:
+			a.Accepted, a.Refusal = true, refusalCode(d.evict(*h.Evict))
+		case h.From.ID == 0 || h.From.ID == d.self.ID || d.isClone(from, h.From):
+		case h.Number == 0 && h.Inventory == nil:
+			a.Accepted = true
+			d.deliver(h.From, new(inbox), items)
+		case h.To == d.self:
+			d.receiveForStream(&h, items, &a)
+		}
+		if l := d.links[from]; l != nil && l.process.ID == 0 && !l.clone {
+			l.greetAt = 0 // it has become active
+		}
+	})
+	return encode(nil, a.code)
+}
+
+// receiveForStream takes in a parcel of the sender's stream, or a request for an inventory.
+func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
+	in := d.inboxes[h.From.ID]
+	if in == nil || in.from.Instance < h.From.Instance {
+		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
+		d.inboxes[h.From.ID] = in
+	}
+	switch {
+	case in.from != h.From:
+	case h.Inventory != nil:
+		a.Inventory = in.inventory.list(d.o.Journal, h.Inventory)
+	default:
+		a.Accepted = in.accept(h, items, func(items []byte) { d.deliver(h.From, in, items) })
+	}
+}
+
+// deliver handles the items of one parcel in order.
+func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
+	if l := d.byID[from.ID]; d.dead[from.ID] && (l == nil || !l.refused) {
+		delete(d.dead, from.ID)
+		d.tellPeers()
+		d.probeSoon()
+	}
+	var waiting []storing
+	for it, ok := range decodeItems(items) {
+		if piece, is := it.(*pieceItem); is && ok {
+			it, ok = in.join(piece)
+		}
+		if !ok {
+			d.log.Error("ignoring a malformed message of a peer", "member", d.authority().name(from.ID))
+			break
+		}
+		switch it := it.(type) {
+		case *messageItem:
+			it.From = from
+			d.receiveMessage(in, it)
+		case *changesItem:
+			d.receiveChanges(from, it)
+		case *requestItem:
+			d.receiveRequest(from, it, &waiting)
+		case *confirmItem:
+			d.receiveConfirm(from, it)
+		}
+	}
+	if waiting != nil {
+		d.running.Go(func() { d.confirmStored(from, waiting) })
+	}
+}
+
+func (d *Driver) receiveMessage(in *inbox, it *messageItem) {
+	if c := it.Attached; c != nil && c.Listed != nil && !in.inventory.complete(c) {
+		d.post(ownership.StreamBroken{Peer: it.From.ID}) // the next epoch brings a new snapshot
+	} else {
+		d.events = append(d.events, input{&it.Message, it.Attached})
+	}
+	d.run()
+}

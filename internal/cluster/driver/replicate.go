@@ -1,0 +1,292 @@
+package driver
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
+
+// flush queues the changed counters of a scope for their replicas.
+func (d *Driver) flush(scope ownership.Scope) {
+	if r, t := d.authority(), d.scopes[scope]; t != nil && t.tracking {
+		d.sendChanges(r, scope, func(visit func(int, []byte)) { t.owned.Changed(d.o.Clock.Now(), visit) })
+	}
+}
+
+// closePartition stops the table from deciding a partition, and queues its last changes for
+// the replicas. It goes by the published authority, in which the node is still the owner.
+func (d *Driver) closePartition(scope ownership.Scope, p int) {
+	t := d.scopes[scope]
+	if !t.owned.Has(p) {
+		return
+	}
+	d.ledgers.with(p, func() {
+		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
+		if scope == ownership.Primary {
+			*d.ledgers.of(p).advancesOf(p) = nil
+		}
+	})
+}
+
+// changeBatch collects the changes for one replica.
+type changeBatch struct {
+	changesItem
+	bytes int // of the states
+}
+
+var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
+
+func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
+	batches := make(map[ownership.ID]*changeBatch)
+	enqueue := func(id ownership.ID, b *changeBatch) {
+		if s := d.replicaStream(r, scope, id); s != nil {
+			d.enqueue(s, &b.changesItem) // which encodes it at once
+		}
+		delete(batches, id)
+		clear(b.Changes)
+		b.Changes, b.bytes = b.Changes[:0], 0
+		changeBatches.Put(b)
+	}
+	changed(func(p int, state []byte) {
+		w, replicas, _ := r.Header(scope, p, ownership.Available)
+		for _, id := range replicas {
+			b := batches[id]
+			if b == nil {
+				b = changeBatches.Get().(*changeBatch)
+				b.Scope, b.Version, batches[id] = scope, w.Version, b
+			}
+			b.Changes = append(b.Changes, change{p, w.Term, state})
+			if b.bytes += len(state); b.bytes >= parcelBytes {
+				enqueue(id, b)
+			}
+		}
+	})
+	for id, b := range batches {
+		enqueue(id, b)
+	}
+}
+
+// replicaStream returns the stream to a replica, or nil if that is broken in this epoch.
+func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.ID) *stream {
+	c := r.Config(scope)
+	if s := d.streamTo(c.Member(id).Process); s != nil && s.broken[scope] != c.Version {
+		return s
+	}
+	return nil
+}
+
+func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
+	r, t, now := d.authority(), d.scopes[it.Scope], d.o.Clock.Now()
+	for i, c := range it.Changes {
+		w := ownership.Write{From: from, Scope: it.Scope, Version: it.Version, Partition: c.Partition, Term: c.Term}
+		if apply, _ := r.Replicate(w, false); !apply {
+			continue
+		}
+		d.catchUp(c.Partition)
+		if ahead := i + limiter.PrefetchDistance; ahead < len(it.Changes) {
+			t.spare(&t.replicas).PrefetchChanges(it.Changes[ahead].State)
+		}
+		if err := t.store(now, c.Partition, inReplicas, c.State); err != nil {
+			d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
+		}
+		t.pruneMarks(now, c.Partition)
+	}
+}
+
+// confirmation collects the replies of a partition's replicas to one request.
+type confirmation struct {
+	request requestItem
+	mark    markChange // for request.Mark
+	// needsCopy is set if the replicas must have the whole partition. Otherwise one that waits
+	// for its snapshot only stores a raised mark.
+	needsCopy bool
+	// missing counts the replies that are still needed.
+	missing int
+	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
+	giveUp ownership.Time
+
+	// Callers read these without the driver's lock. err is set before done is closed.
+	done chan struct{}
+	err  error
+}
+
+func newConfirmation(w ownership.Write) *confirmation {
+	return &confirmation{request: requestItem{Write: w}, done: make(chan struct{})}
+}
+
+func (c *confirmation) answer(ok bool) {
+	switch c.missing--; {
+	case c.missing < 0:
+	case !ok:
+		c.finish(errUnconfirmed)
+	case c.missing == 0:
+		c.finish(nil)
+	}
+}
+
+func (c *confirmation) finish(err error) {
+	c.missing, c.err = 0, err
+	close(c.done)
+}
+
+func (c *confirmation) ended() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// failed reports whether c, which may be nil, has ended without success.
+func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != nil }
+
+// kept returns c's wait, or nil if c is nil or has succeeded.
+func (c *confirmation) kept() base.Kept {
+	if c == nil || c.ended() && c.err == nil {
+		return nil
+	}
+	return c.wait
+}
+
+func (c *confirmation) wait(within time.Duration) error {
+	if c.ended() {
+		return c.err
+	}
+	timer := time.NewTimer(within)
+	defer timer.Stop()
+	select {
+	case <-c.done:
+		return c.err
+	case <-timer.C:
+		return errUnconfirmed
+	}
+}
+
+// request has a partition's replicas confirm all that is queued. It returns nil if there are
+// none, or the node is not the owner.
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, needsCopy bool) *confirmation {
+	w, replicas, _ := d.authority().Header(scope, p, class)
+	if len(replicas) == 0 {
+		return nil
+	}
+	c := newConfirmation(w)
+	c.needsCopy = needsCopy
+	d.askAll(replicas, c)
+	return c
+}
+
+func (d *Driver) askAll(replicas []ownership.ID, c *confirmation) {
+	d.requests++
+	c.request.Number, c.missing = d.requests, len(replicas)
+	for _, id := range replicas {
+		d.ask(id, c, &c.request)
+	}
+}
+
+func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
+	s := d.replicaStream(d.authority(), request.Scope, replica)
+	if s == nil {
+		c.answer(false)
+		return
+	}
+	if request.Early = !c.needsCopy && d.awaitsSnapshot(s, request.Partition); !request.Early {
+		d.expedite(s, request.Scope, request.Partition)
+	} else if request.Mark == nil || request.Mark.Lower {
+		c.answer(true) // the snapshot will have it
+		return
+	}
+	s.waiting[request.Number] = c
+	d.enqueue(s, request)
+}
+
+// storing is a reply that waits for this node's disk.
+type storing struct {
+	confirmItem
+	stored base.Kept
+}
+
+// receiveRequest answers a request, or adds it to waiting.
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem, waiting *[]storing) {
+	it.From = from
+	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	r := storing{confirmItem: confirmItem{it.Number, reply}}
+	switch s := d.streams[from.ID]; {
+	case reply == ownership.Behind && it.Early:
+		var ok bool
+		if r.stored, ok = d.storeEarly(it); ok {
+			r.Reply = ownership.Confirm
+		}
+	case reply == ownership.Behind && s != nil:
+		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
+	case !apply || it.Mark == nil || it.Scope != ownership.Primary:
+	case it.Term >= d.scopes[ownership.Primary].partitions[it.Partition].markTerm: // or it could undo the next owner's
+		r.stored = d.storeMark(it.Partition, it.Mark)
+	}
+	if r.stored != nil {
+		*waiting = append(*waiting, r)
+	} else if s := d.streamTo(from); s != nil {
+		d.enqueue(s, new(r.confirmItem))
+	}
+}
+
+// confirmStored sends replies together, once their writes have ended.
+func (d *Driver) confirmStored(to ownership.Process, replies []storing) {
+	deadline := time.Now().Add(diskTimeout)
+	for i := range replies {
+		if r := &replies[i]; r.stored(time.Until(deadline)) != nil {
+			r.Reply = ownership.Refuse
+		}
+	}
+	d.update(func() {
+		for i, s := 0, d.streamTo(to); s != nil && i < len(replies); i++ {
+			d.enqueue(s, &replies[i].confirmItem)
+		}
+	})
+}
+
+// askAgainAfter is the pause before a replica that was behind is asked again.
+const askAgainAfter = time.Millisecond
+
+func (d *Driver) receiveConfirm(from ownership.Process, it *confirmItem) {
+	s := d.streams[from.ID]
+	if s == nil || s.to != from || s.waiting[it.Number] == nil {
+		return
+	}
+	c := s.waiting[it.Number]
+	delete(s.waiting, it.Number)
+	if it.Reply != ownership.Behind {
+		c.answer(it.Reply == ownership.Confirm && d.authority().Continues(c.request.Write, from))
+		return
+	}
+	if c.giveUp == 0 {
+		c.giveUp = d.now() + d.authority().Config(ownership.Primary).Lease
+	}
+	time.AfterFunc(askAgainAfter, func() { d.update(func() { d.askAgain(from, c) }) })
+}
+
+// askAgain follows up on a replica that was behind. That happens in planned changes: it
+// has dropped its copy as asked, or has ignored a snapshot of the previous epoch.
+func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
+	r, request := d.authority(), c.request
+	w, replicas, owns := r.Header(request.Scope, request.Partition, request.Class)
+	switch {
+	case d.now() > c.giveUp || !r.Continues(request.Write, replica):
+		c.answer(false)
+	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
+		c.answer(true) // a handoff or a Drop waits until the other replicas are in sync
+	default:
+		if request.Mark != nil && request.Mark.Lower {
+			request.Mark = nil // it could undo a later one
+		}
+		c.needsCopy = true
+		d.ask(replica.ID, c, &request)
+	}
+}

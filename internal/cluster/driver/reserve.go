@@ -1,0 +1,176 @@
+package driver
+
+import (
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A durable call reserves its units before it is decided. The reservation is a mark in the
+// journals of the owner and of every replica, so the loss of one disk costs no count.
+
+// markWriter changes the marks of one partition on those disks. Its methods need the ledger's
+// lock. They do nothing if the node is no longer the owner: a call finds that out when it is decided.
+type markWriter struct {
+	owner     *Owner
+	ledger    *ledger
+	partition int
+	// forReset is set if no crash may undo a lowered mark.
+	forReset bool
+}
+
+// advance is a mark that the replicas were sent ahead of need. Calls below it send none.
+type advance struct {
+	limiter.Window
+	// pending is nil once they are known to have stored it.
+	pending *confirmation
+}
+
+const (
+	// An advance is a limit's Count divided by advanceDivisor, as in the journal.
+	advanceDivisor = 1000
+	// maxAdvances bounds the advances of one partition.
+	maxAdvances = 256
+)
+
+// lockMarks locks the ledger of a partition. The caller unlocks it.
+func (o *Owner) lockMarks(p int) markWriter {
+	if d := o.driver; d != nil && !o.table.Has(p) {
+		if r := d.published.Load(); r != nil && r.Role(ownership.Primary, p) == ownership.Owner {
+			d.ensureOpen(o.table, p)
+		}
+	}
+	return markWriter{owner: o, ledger: o.ledgers.lock(p), partition: p}
+}
+
+// owns reports whether the node has the partition. The driver closes it only under the ledger's lock.
+func (m markWriter) owns() bool { return m.owner.driver == nil || m.owner.table.Has(m.partition) }
+
+// raise makes a counter's mark at least w, and appends to writes what to wait for. count is the limit's Count.
+func (m markWriter) raise(writes []base.Kept, id limiter.CounterID, w limiter.Window, count int64) []base.Kept {
+	d := m.owner.driver
+	switch {
+	case !m.owns():
+		return writes
+	case d != nil && d.ctx.Err() != nil:
+		return append(writes, func(time.Duration) error { return errClosed })
+	}
+	writes = appendWrites(writes, m.owner.journal.Keep(id, w, count))
+	if !m.replicated() {
+		return writes
+	}
+	return appendWrites(writes, m.raiseAtReplicas(id, w, count).kept())
+}
+
+func (m markWriter) replicated() bool {
+	d := m.owner.driver
+	return d != nil && d.published.Load().Replicated(m.partition)
+}
+
+func (m markWriter) raiseAtReplicas(id limiter.CounterID, w limiter.Window, count int64) *confirmation {
+	advances := m.ledger.advancesOf(m.partition)
+	if a, ok := (*advances)[id]; ok && a.End == w.End && a.Used >= w.Used {
+		if a.pending != nil && a.pending.kept() == nil {
+			a.pending = nil
+			(*advances)[id] = a
+		}
+		if !a.pending.failed() {
+			return a.pending
+		}
+	}
+	ahead := limiter.Window{Used: w.Used + max(count/advanceDivisor-1, 0), End: w.End}
+	c := m.send(markChange{mark: mark{id, ahead}})
+	if ahead != w {
+		if *advances == nil || len(*advances) == maxAdvances {
+			*advances = make(map[limiter.CounterID]advance)
+		}
+		(*advances)[id] = advance{ahead, c}
+	}
+	return c
+}
+
+// lower makes a counter's mark w. It returns nil if there is nothing to wait for.
+func (m markWriter) lower(id limiter.CounterID, w limiter.Window, count int64) base.Kept {
+	d := m.owner.driver
+	switch {
+	case !m.owns():
+		return nil
+	case d != nil && d.ctx.Err() != nil:
+		return func(time.Duration) error { return errClosed }
+	}
+	delete(*m.ledger.advancesOf(m.partition), id)
+	change := markChange{mark{id, w}, true}
+	lowered := m.owner.journal.Lower(id, change.window, count)
+	if !m.replicated() {
+		return lowered
+	}
+	return all(lowered, m.send(change).kept())
+}
+
+// send queues a change for the replicas.
+func (m markWriter) send(change markChange) *confirmation {
+	d := m.owner.driver
+	w, _, _ := d.published.Load().Header(ownership.Primary, m.partition, ownership.Durable)
+	w.Partition = m.partition // even if the node has just lost it
+	c := newConfirmation(w)
+	c.mark, c.request.Mark = change, &c.mark
+	c.needsCopy = m.forReset
+	d.outbox.add(c)
+	return c
+}
+
+// outbox has the changes of marks that are not on a stream yet. It lets calls go on without the
+// driver's lock, which is then taken once for all of them.
+type outbox struct {
+	mu    sync.Mutex
+	queue []*confirmation
+	due   chan struct{} // has room for one signal to the sender
+}
+
+func (b *outbox) add(c *confirmation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.queue = append(b.queue, c); len(b.queue) == 1 {
+		base.Signal(b.due)
+	}
+}
+
+func (b *outbox) take() (queue []*confirmation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	queue, b.queue = b.queue, nil
+	return queue
+}
+
+// markSender has the outbox emptied whenever it fills, until Close.
+func (d *Driver) markSender() {
+	for {
+		select {
+		case <-d.ctx.Done():
+			return
+		case <-d.outbox.due:
+			runtime.Gosched()   // so that the calls that are ready to run share this update
+			d.update(func() {}) // every update begins with sendMarks
+		}
+	}
+}
+
+// sendMarks puts the outbox on the streams.
+func (d *Driver) sendMarks() {
+	for _, c := range d.outbox.take() {
+		w, replicas, owns := d.authority().Header(ownership.Primary, c.request.Partition, ownership.Durable)
+		if !owns || w.Term != c.request.Term || len(replicas) == 0 {
+			c.finish(nil) // the next owner stores the counts that it is handed
+			continue
+		}
+		if c.mark.Lower {
+			d.flush(ownership.Primary) // their copies must have the reset or refund too
+		}
+		c.request.Write = w
+		d.askAll(replicas, c)
+	}
+}

@@ -1,0 +1,166 @@
+package driver
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// failover is long enough for a to take over from b, and for b's lease to end.
+const failover = time.Second
+
+func TestChangesReachTheReplica(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := b.counter(m.t, ownership.Available)
+		b.mustTake(m.t, c, 60)
+		time.Sleep(flushAfter + 2*oneWay)
+		m.cut.Store(true)
+		time.Sleep(failover)
+		a.wantLeft(m.t, c, 40)
+	})
+}
+
+func TestConservedCallWaitsForTheReplica(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := b.counter(m.t, ownership.Conserved)
+		b.mustTake(m.t, c, 30)
+		m.cut.Store(true)
+		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
+			m.t.Errorf("without the replica: %v, want ErrNotKept", err)
+		}
+		time.Sleep(failover)
+		a.wantLeft(m.t, c, 20) // b's escrow of 50 is reserved
+	})
+}
+
+func TestEscrowStartsFromTheCopy(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := a.counter(m.t, ownership.Conserved)
+		a.mustTake(m.t, c, 30)
+		m.cut.Store(true)
+		time.Sleep(failover)
+		b.wantLeft(m.t, c, 20) // of its escrow of 50
+	})
+}
+
+func TestDurableCallWaitsForTheReplicasDisk(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := b.counter(m.t, ownership.Durable)
+		b.mustTake(m.t, c, 60)
+		call, _ := c.call(1)
+		if w := a.disk.mark(call.Charges[0].ID(c.subject)); w.Used != 60 {
+			m.t.Errorf("the replica's disk has %d units, want 60", w.Used)
+		}
+		a.disk.stalled.Store(true)
+		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
+			m.t.Errorf("with the replica's disk stalled: %v, want ErrNotKept", err)
+		}
+	})
+}
+
+// The replica has the mark but not the charge, which was to follow in the background.
+func TestFailoverAppliesMarks(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := b.counter(m.t, ownership.Durable)
+		b.mustTake(m.t, c, 60)
+		m.cut.Store(true)
+		time.Sleep(failover)
+		a.wantLeft(m.t, c, 40)
+	})
+}
+
+// Calls go on until the owner redirects them, so some are too late for the background flush.
+func TestHandoffIsExact(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c, drained := b.counter(m.t, ownership.Available), make(chan error, 1)
+		var admitted int64
+		m.watch(func(from *meshNode, message *ownership.Message) {
+			if transfer, is := message.Body.(ownership.Transfer); is && transfer.Partition == c.partition() {
+				if _, err := from.take(c, 1); !base.IsElsewhere(err) {
+					m.t.Errorf("a call after the transfer has left: %v, want a redirect", err)
+				}
+			}
+		})
+		go func() { drained <- b.Drain(m.t.Context()) }()
+		for ; admitted < 99; time.Sleep(diskDelay) {
+			if ok, _ := b.take(c, 1); !ok {
+				break
+			}
+			admitted++
+		}
+		if err := <-drained; err != nil {
+			m.t.Fatal(err)
+		}
+		a.wantLeft(m.t, c, 100-admitted)
+	})
+}
+
+// The fast path ends with the lease, although the partition stays open in the table.
+func TestNoDecisionWithoutALease(t *testing.T) {
+	inPair(t, func(m *mesh, _, b *meshNode) {
+		c := b.counter(m.t, ownership.Available)
+		b.mustTake(m.t, c, 60)
+		m.cut.Store(true)
+		time.Sleep(failover)
+		if _, err := b.take(c, 1); !base.IsElsewhere(err) {
+			m.t.Errorf("got %v, want a redirect", err)
+		}
+		call, left := c.call(0)
+		call.Op, call.Purpose = limiter.Peek, limiter.ForEstimate
+		if _, err := b.owner.Do(call, left); err != nil || left[0].Remaining != 40 {
+			m.t.Errorf("the estimate is %d, want 40: %v", left[0].Remaining, err)
+		}
+	})
+}
+
+func TestAckWaitsForTheDisk(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a"}, func(m *mesh) {
+		a := m.nodes["a"]
+		c := a.counter(m.t, ownership.Durable)
+		a.mustTake(m.t, c, 60)
+		var acks atomic.Int64
+		b := m.add("b")
+		m.watch(func(from *meshNode, message *ownership.Message) {
+			if from == b && message.Body == (ownership.Ack{Partition: c.partition()}) {
+				acks.Add(1)
+			}
+		})
+		b.disk.stalled.Store(true)
+		if m.connect(); acks.Load() > 0 {
+			m.t.Error("the snapshot was acknowledged while the disk was stalled")
+		}
+		b.disk.stalled.Store(false)
+		if time.Sleep(time.Second); acks.Load() == 0 || len(b.disk.In(c.partition())) != 1 {
+			m.t.Errorf("afterwards: %d acknowledgements and %d counters on disk", acks.Load(), len(b.disk.In(c.partition())))
+		}
+	})
+}
+
+func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
+	fulltest.Only(t)
+	t.Parallel()
+	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) { // of two, a would need no other vote
+		var votes atomic.Int64
+		m.watch(func(from *meshNode, message *ownership.Message) {
+			accepted, is := message.Body.(ownership.Accepted)
+			if !is {
+				return
+			}
+			votes.Add(1)
+			if s := from.disk.stored().State; s.Config.Version == message.Version && s.Vote.Accepted != accepted.Ballot {
+				m.t.Errorf("sent %+v with %+v on disk", accepted, s.Vote)
+			}
+		})
+		m.add("d")
+		if m.connect(); votes.Load() == 0 {
+			m.t.Error("no vote was sent")
+		}
+	})
+}

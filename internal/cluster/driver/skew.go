@@ -1,0 +1,319 @@
+package driver
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Windows are named by limiter.Instant.Wall, the window time, so all members need the same.
+// Each answer to a parcel carries the peer's window time and wall clock, from which the link
+// estimates their offsets as in Cristian's algorithm.
+//
+// A node is established once it has held a lease in its cluster. Any node whose window time
+// differs from the median of the established ones steps to it. A newcomer sends a peer no
+// heartbeat before it has an answer, so it steps before it is admitted. If nobody is
+// established, nodes step to the median of their wall clocks. Established nodes only slew
+// towards that median, so no change of members or of wall clocks makes their time jump.
+
+const (
+	// maxSkew is the difference between clocks, beyond the error of measuring it, that is
+	// neither corrected nor reported.
+	maxSkew = time.Second
+	// syncInterval spaces the comparisons of clocks while nothing changes.
+	syncInterval = time.Second
+	// readingLife is how long a reading counts. Clients ask twice in that time.
+	readingLife = 10 * time.Second
+	// skewLogInterval spaces the warnings about wrong clocks.
+	skewLogInterval = 10 * time.Minute
+)
+
+// timestamp is a node's time in an answer. It is zero while the node takes no part.
+type timestamp struct {
+	Window, System int64 // Unix ns
+	Established    int64 // see skew.established
+}
+
+func (t *timestamp) code(c *coder) {
+	number(c, &t.Window)
+	number(c, &t.System)
+	number(c, &t.Established)
+}
+
+// reading is an estimate of one node's clocks.
+type reading struct {
+	name string
+	// window and system are how far its window time and its wall clock are ahead of this
+	// node's Instant.Mono, give or take margin.
+	window, system, margin time.Duration
+	established            int64
+	at                     ownership.Time // 0: there is no reading
+}
+
+// differs reports whether an offset of r is certainly more than maxSkew from another.
+func (r *reading) differs(offset, other time.Duration) bool {
+	return (offset - other).Abs() > maxSkew+r.margin
+}
+
+// skew is the driver's state for clocks.
+type skew struct {
+	// established is Chain.Founded of the cluster in which the node has held a lease, or 0.
+	// Unlike the chain, that outlasts a forced eviction.
+	established int64
+	compared    ownership.Version // the configuration at the last comparison
+	compareAt   ownership.Time
+	report      string // see ClockSkew
+	logAt       ownership.Time
+	owner       reading // on a client, the latest of any owner
+}
+
+// ClockSkew says which wall clocks are wrong. It is empty if none is known to be.
+func (d *Driver) ClockSkew() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.skew.report
+}
+
+func (d *Driver) timestamp() timestamp {
+	return timestamp{Window: d.o.Clock.Now().Wall, System: d.o.Clock.System(), Established: d.skew.established}
+}
+
+func (d *Driver) ownReading() reading {
+	now := d.o.Clock.Now()
+	return reading{
+		name: d.view.Load().Self, established: d.skew.established, at: ownership.Time(now.Mono),
+		window: time.Duration(now.Wall - now.Mono), system: time.Duration(d.o.Clock.System() - now.Mono),
+	}
+}
+
+// noteTime records the timestamp in the answer to a parcel that left at sent.
+func (d *Driver) noteTime(l *link, sent ownership.Time, t *timestamp) {
+	if t.Window == 0 {
+		return
+	}
+	now, old := d.now(), l.clock
+	margin := (now - sent) / 2
+	l.clock = reading{
+		window: time.Duration(t.Window) - (sent + margin), system: time.Duration(t.System) - (sent + margin),
+		margin: margin, established: t.Established, at: now,
+	}
+	if now-old.at > readingLife || old.established != t.Established || l.clock.differs(l.clock.window, old.window) {
+		d.skew.compareAt = 0
+	}
+}
+
+// syncClock compares the clocks if that is due. It runs before messages are sent.
+func (d *Driver) syncClock() {
+	r, now, s := d.authority(), d.now(), &d.skew
+	config := r.Config(ownership.Primary)
+	if s.established != config.Chain.Founded {
+		s.established = 0
+	}
+	if now >= s.compareAt || s.compared != config.Version {
+		s.compared, s.compareAt = config.Version, now+syncInterval
+		d.compareClocks(r)
+	}
+	if s.established == 0 && r.HasLease(ownership.Primary, now) {
+		s.established = config.Chain.Founded
+	}
+}
+
+func (d *Driver) compareClocks(r *routing) {
+	own, config := d.ownReading(), r.Config(ownership.Primary)
+	// all is what the node reports on, and deciding what it takes its time from.
+	all, deciding := []reading{own}, []reading{own}
+	for name, l := range d.links {
+		peer := l.clock
+		if peer.at == 0 || own.at-peer.at > readingLife {
+			continue
+		}
+		if peer.name = name; config.Epoch > 0 && peer.established != config.Chain.Founded {
+			peer.established = 0
+		}
+		all = append(all, peer)
+		if own.established == 0 || r.Votes(l.process) {
+			deciding = append(deciding, peer)
+		}
+	}
+	voters := len(names(config, ownership.Active)) + len(names(config, ownership.Leaving))
+	if own.established != 0 && 2*len(deciding) <= voters {
+		d.reportSkew("")
+		return // a minority keeps its course
+	}
+	window, system := agree(deciding, time.Duration(config.Chain.Founded)-own.at)
+	if len(deciding) > 1 && window.differs(window.window, own.window) {
+		d.stepClock(window.window, own.window)
+	}
+	if system.differs(system.system, own.system) {
+		d.o.Clock.Follow(int64(system.system))
+	} else {
+		d.o.Clock.FollowSystem()
+	}
+	d.reportSkew(describeSkew(all, window, system))
+}
+
+// agree returns the reading whose window time the nodes step to, and the one whose wall clock
+// they slew towards. Nodes with the same readings get the same result. founded is the offset
+// of the time at which the cluster began: a wall clock before that is probably wrong.
+func agree(readings []reading, founded time.Duration) (window, system reading) {
+	early, late := middle(readings, func(r reading) time.Duration { return r.system })
+	// Of two candidates the earlier is safer, because it ends no window.
+	if system = early; early.system < founded && late.system >= founded {
+		system = late
+	}
+	established := slices.DeleteFunc(slices.Clone(readings), func(r reading) bool { return r.established == 0 })
+	if len(established) == 0 {
+		window = system
+		window.window = system.system
+		return window, system
+	}
+	window, later := middle(established, func(r reading) time.Duration { return r.window })
+	if (later.window - system.system).Abs() < (window.window - system.system).Abs() {
+		window = later
+	}
+	// If the wall clocks are evenly split, the cluster stays with those that it is closer to.
+	if system = early; (late.system - window.window).Abs() < (early.system - window.window).Abs() {
+		system = late
+	}
+	return window, system
+}
+
+// middle sorts readings and returns the lower and the upper median.
+func middle(readings []reading, by func(reading) time.Duration) (lower, upper reading) {
+	slices.SortFunc(readings, func(a, b reading) int { return cmp.Compare(by(a), by(b)) })
+	return readings[(len(readings)-1)/2], readings[len(readings)/2]
+}
+
+// reopener is a Journal that can follow a clock that is set back. See journal.Counters.
+type reopener interface {
+	Reopen()
+	Each(func(limiter.CounterID, limiter.Window) error) error
+}
+
+// stepClock changes the offset of the window time.
+func (d *Driver) stepClock(to, from time.Duration) {
+	now := d.o.Clock.Step(int64(to))
+	d.log.Info("adjusted the window clock to the cluster's time", "step", (to - from).Round(time.Millisecond).String())
+	if to > from {
+		return
+	}
+	for _, t := range d.allTables() {
+		t.SetBack(now)
+	}
+	journal, ok := d.o.Journal.(reopener)
+	if !ok {
+		return
+	}
+	// The stored quotas were restored by the wrong time: some not at all, others to expire early.
+	journal.Reopen()
+	t := d.scopes[ownership.Primary]
+	for p := range ring.Partitions {
+		d.catchUp(p)
+	}
+	_ = journal.Each(func(id limiter.CounterID, w limiter.Window) error {
+		p := ring.Partition(id.Subject.Point())
+		if t.partitions[p].copy.Role != ownership.None {
+			_ = t.copyTable(p).Restore(now, id, w) // the mark stays on disk even if the table is full
+		}
+		if t.partitions[p].stray != nil {
+			_ = t.spare(&t.strays).Restore(now, id, w)
+		}
+		return nil
+	})
+}
+
+// describeSkew names the nodes whose wall clocks differ from system's, and says if the
+// window time does.
+func describeSkew(all []reading, window, system reading) string {
+	if len(all) < 2 {
+		return ""
+	}
+	var wrong, parts []string
+	for _, r := range all {
+		if r.margin += system.margin; r.differs(r.system, system.system) {
+			wrong = append(wrong, fmt.Sprintf("the clock of %s is %s", r.name, aheadOrBehind(r.system-system.system)))
+		}
+	}
+	if slices.Sort(wrong); len(wrong) > 0 {
+		parts = append(parts, strings.Join(wrong, ", ")+adviceSynchronize)
+	}
+	if window.margin += system.margin; window.differs(window.window, system.system) {
+		parts = append(parts, fmt.Sprintf("the cluster's time for windows is %s, and is corrected by 1 ms per second: "+
+			"to correct it at once, stop all nodes and then start them", aheadOrBehind(window.window-system.system)))
+	}
+	return strings.Join(parts, "; ")
+}
+
+const adviceSynchronize = ", compared with the rest of the cluster: synchronize the clocks, for example with NTP"
+
+func aheadOrBehind(offset time.Duration) string {
+	if offset < 0 {
+		return fmt.Sprint(offset.Abs().Round(time.Second), " behind")
+	}
+	return fmt.Sprint(offset.Round(time.Second), " ahead")
+}
+
+func (d *Driver) reportSkew(report string) {
+	if d.skew.report = report; report != "" && d.now() >= d.skew.logAt {
+		d.skew.logAt = d.now() + skewLogInterval
+		d.log.Warn("clock skew detected", "detail", report)
+	}
+}
+
+// pollTime keeps a client's time, by which it dates receipts, with the owners', until Close.
+func (d *Driver) pollTime() {
+	for retry := pollInterval; ; {
+		pause := readingLife / 2
+		if !d.askTime() {
+			pause, retry = retry, min(2*retry, syncInterval)
+		}
+		select {
+		case <-d.ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+// askTime takes the time from any owner in reach, and reports whether that is established.
+func (d *Driver) askTime() bool {
+	v := d.view.Load()
+	for name, peer := range v.Sessions {
+		if !v.Reaches(name) {
+			continue
+		}
+		var a answer
+		sent := d.now()
+		reply, err := peer.Post(d.ctx, time.Now().Add(time.Second), encode(nil, new(header).code))
+		if err != nil || !decode(reply, a.code) || a.Time.Established == 0 {
+			return false
+		}
+		return d.update(func() {
+			var l link
+			d.noteTime(&l, sent, &a.Time)
+			d.followOwner(&l.clock)
+		})
+	}
+	return false
+}
+
+func (d *Driver) followOwner(owner *reading) {
+	own := d.ownReading()
+	d.skew.owner = *owner
+	if owner.differs(owner.window, own.window) {
+		d.stepClock(owner.window, own.window)
+	}
+	if !owner.differs(owner.window, own.system) {
+		d.o.Clock.FollowSystem()
+		d.reportSkew("")
+		return
+	}
+	d.o.Clock.Follow(int64(owner.window))
+	d.reportSkew(fmt.Sprintf("the clock of %s is %s%s", own.name, aheadOrBehind(own.system-owner.window), adviceSynchronize))
+}

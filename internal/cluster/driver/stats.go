@@ -1,0 +1,57 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// Stats is a snapshot of a Driver; see cluster.CustodyStatus.
+type Stats struct {
+	Leasing, CutOff         bool
+	ClockSkew               time.Duration
+	ReplicationLag          time.Duration
+	Unsynced                int
+	HandoffsIn, HandoffsOut uint64
+	PendingIn, PendingOut   int
+}
+
+// Stats returns a snapshot. It holds the lock for one pass over the partition headers.
+func (d *Driver) Stats() Stats {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := Stats{HandoffsIn: d.handoffs.received, HandoffsOut: d.handoffs.sent, ClockSkew: d.largestSkew()}
+	if !d.active() {
+		return s
+	}
+	r, p, now := d.authority(), d.machine.Progress(), d.now()
+	s.Leasing = d.o.Replicas != nil && r.Departure() == ownership.Staying && r.Config(ownership.Primary).Epoch > 0
+	s.CutOff = s.Leasing && !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0
+	s.Unsynced, s.PendingIn, s.PendingOut = p.Unsynced, p.Incoming, p.Outgoing
+	for _, stream := range d.streams {
+		if len(stream.queue) > 0 {
+			s.ReplicationLag = max(s.ReplicationLag, now-stream.queue[0].queued)
+		}
+	}
+	return s
+}
+
+// largestSkew returns how far a peer's wall clock is from this node's at least, by the
+// readings that still count.
+func (d *Driver) largestSkew() time.Duration {
+	if d.view.Load() == nil {
+		return 0
+	}
+	own := d.ownReading()
+	skewOf := func(peer *reading) time.Duration {
+		if peer.at == 0 || own.at-peer.at > readingLife {
+			return 0
+		}
+		return max((peer.system-own.system).Abs()-peer.margin, 0)
+	}
+	largest := skewOf(&d.skew.owner)
+	for _, l := range d.links {
+		largest = max(largest, skewOf(&l.clock))
+	}
+	return largest
+}

@@ -1,0 +1,131 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+var errLost = errors.New("lost")
+
+// lossyPeer is an inbox behind a network that loses, repeats and reorders parcels, and
+// loses answers. The fate of an attempt depends only on the seed and the parcel's number.
+type lossyPeer struct {
+	clustertest.Peer
+	seed       uint64
+	duplicates sync.WaitGroup
+
+	mu        sync.Mutex
+	inbox     inbox
+	attempts  map[uint64]uint64
+	delivered []uint64
+}
+
+func (p *lossyPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, error) {
+	var h header
+	items, _ := decodePrefix(parcel, h.code)
+	p.mu.Lock()
+	p.attempts[h.Number]++
+	fate := rand.New(rand.NewPCG(p.seed<<32|p.attempts[h.Number], h.Number))
+	p.mu.Unlock()
+	if fate.IntN(5) == 0 {
+		delay := time.Duration(fate.Int64N(int64(200 * time.Millisecond)))
+		p.duplicates.Go(func() {
+			time.Sleep(delay)
+			p.arrive(&h, items)
+		})
+	}
+	time.Sleep(time.Duration(fate.Int64N(int64(20 * time.Millisecond))))
+	if fate.IntN(5) == 0 {
+		return nil, errLost
+	}
+	a := answer{Accepted: p.arrive(&h, items)}
+	if fate.IntN(5) == 0 {
+		return nil, errLost
+	}
+	return encode(nil, a.code), nil
+}
+
+func (p *lossyPeer) arrive(h *header, items []byte) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inbox.accept(h, items, func(items []byte) {
+		for it := range decodeItems(items) {
+			p.delivered = append(p.delivered, it.(*confirmItem).Number)
+		}
+	})
+}
+
+func TestStreamDeliversOnceInOrder(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
+				d := New(Options{Clock: base.NewClock()})
+				defer d.Close()
+				s, l := d.streamTo(ownership.Process{ID: 2, Instance: 1}), &link{peer: peer}
+				var sent []uint64
+				for tick, done := uint64(0), false; !done; tick++ {
+					if tick > 100_000 {
+						t.Fatal("the stream makes no progress")
+					}
+					d.update(func() {
+						if tick < 500 {
+							d.enqueue(s, &confirmItem{Number: tick})
+							sent = append(sent, tick)
+						}
+						s.paused = s.paused && tick%5 != 0 // as a heartbeat does
+						d.pump(s, l)
+						done = tick >= 500 && len(s.queue) == 0
+					})
+					time.Sleep(time.Millisecond)
+				}
+				peer.duplicates.Wait()
+				if !slices.Equal(peer.delivered, sent) || s.bytes != 0 {
+					t.Errorf("%d bytes count as queued; delivered %v, want 0 to 499", s.bytes, peer.delivered)
+				}
+			})
+		})
+	}
+}
+
+func TestInbox(t *testing.T) {
+	t.Parallel()
+	in := inbox{early: make(map[uint64][]byte)}
+	for _, step := range []struct {
+		what           string
+		number, oldest uint64
+		accepted       bool
+		delivered      []byte
+	}{
+		{"an early parcel waits", 11, 10, true, nil},
+		{"the missing one releases it", 10, 10, true, []byte{10, 11}},
+		{"a duplicate is only acknowledged", 11, 10, true, nil},
+		{"one beyond the window is refused", 12 + window, 10, false, nil},
+		{"another early parcel waits", 13, 12, true, nil},
+		{"a new stream skips the rest of the old", 100, 100, true, []byte{100}},
+		{"a late parcel of the old is dropped", 12, 12, true, nil},
+	} {
+		var delivered []byte
+		accepted := in.accept(&header{Number: step.number, Oldest: step.oldest}, []byte{byte(step.number)}, func(items []byte) {
+			delivered = append(delivered, items...)
+		})
+		if accepted != step.accepted || !slices.Equal(delivered, step.delivered) {
+			t.Errorf("%s: accepted %t, delivered %v", step.what, accepted, delivered)
+		}
+	}
+	if len(in.early) > 0 {
+		t.Errorf("%d parcels are still held", len(in.early))
+	}
+}

@@ -1,0 +1,185 @@
+package driver
+
+import (
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// tables are the counters of one scope. Only a partition that the node owns is open in
+// owned, or one that it owned when it lost its lease.
+//
+// The states that these methods move come from a table, so the next one accepts them.
+type tables struct {
+	owned *limiter.Table
+	// replicas and strays are made when they are first needed.
+	replicas, strays *limiter.Table
+	tracking         bool
+	partitions       [ring.Partitions]holding
+}
+
+// holding is what a node has of one partition.
+type holding struct {
+	// copy and stray are the machine's latest headers.
+	copy  ownership.Copy
+	stray *ownership.Stray
+	// markTerm is the latest term of an early mark since the copy last changed, or 0.
+	markTerm uint64
+
+	// The other fields describe the tables, which lag while the partition has a backlog.
+	in       location
+	hasStray bool
+	// marks are a replica's durable reservations that its copy does not show yet.
+	marks map[limiter.CounterID]limiter.Window
+}
+
+// location says which table has a copy.
+type location uint8
+
+const (
+	nowhere location = iota
+	inOwned
+	inReplicas
+)
+
+// tables returns those of a scope, which it makes if necessary.
+func (d *Driver) tables(s ownership.Scope) *tables {
+	if d.scopes[s] == nil {
+		d.scopes[s] = &tables{owned: limiter.NewTable(d.o.Table.Options()), tracking: true}
+	}
+	return d.scopes[s]
+}
+
+func (t *tables) spare(table **limiter.Table) *limiter.Table {
+	if *table == nil {
+		*table = limiter.NewTable(limiter.TableOptions{MaxKeys: t.owned.Options().MaxKeys, Partitions: ring.Partitions, Closed: true})
+	}
+	return *table
+}
+
+// copyTable returns the table that has the copy of a partition. Without a copy, the
+// partition is empty there.
+func (t *tables) copyTable(p int) *limiter.Table {
+	if t.partitions[p].in == inReplicas {
+		return t.replicas
+	}
+	return t.owned
+}
+
+// ownedPerBatch returns how many of the partitions in owned have about batchCounters counters.
+func (t *tables) ownedPerBatch() int {
+	counters, partitions := t.owned.Len(), 0
+	if counters <= batchCounters {
+		return ring.Partitions
+	}
+	for p := range t.partitions {
+		if t.partitions[p].in == inOwned {
+			partitions++
+		}
+	}
+	return partitions * batchCounters / counters
+}
+
+func (t *tables) track(on bool) {
+	if on != t.tracking {
+		t.tracking = on
+		t.owned.Track(on)
+	}
+}
+
+// restore sorts the counters of the last run, which are in owned, by their stored headers.
+// Those without a header become strays. It returns all strays.
+func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int) (strays []ownership.Stray) {
+	for _, c := range stored.Copies {
+		c.Role = ownership.Replica
+		t.partitions[c.Partition] = holding{copy: c, in: inOwned}
+	}
+	for i, s := range stored.Strays {
+		t.partitions[s.Partition].stray = &stored.Strays[i]
+	}
+	for _, p := range remains {
+		if p >= 0 && p < ring.Partitions && t.partitions[p].stray == nil && t.partitions[p].in == nowhere {
+			t.partitions[p].stray = &ownership.Stray{Partition: p, Foreign: true}
+		}
+	}
+	for p := range t.partitions {
+		h := &t.partitions[p]
+		if h.stray == nil {
+			continue
+		}
+		strays = append(strays, *h.stray)
+		if h.in == inOwned {
+			t.addStray(now, p, t.owned.State(now, p))
+		} else {
+			t.addStray(now, p, t.owned.Withdraw(now, p))
+		}
+	}
+	return strays
+}
+
+func (t *tables) addStray(now limiter.Instant, p int, state []byte) {
+	_ = t.spare(&t.strays).Deposit(now, p, state)
+	t.partitions[p].hasStray = true
+}
+
+// applyMarks adds a replica's reservations to its copy. The owner may have charged them.
+func (t *tables) applyMarks(now limiter.Instant, p int) {
+	h := &t.partitions[p]
+	for id, w := range h.marks {
+		_ = t.copyTable(p).Restore(now, id, w) // the mark stays on disk even if the table is full
+	}
+	h.marks = nil
+}
+
+// withdraw removes the copy of a partition and returns it.
+func (t *tables) withdraw(now limiter.Instant, p int) []byte {
+	state := t.copyTable(p).Withdraw(now, p)
+	t.partitions[p].in = nowhere
+	return state
+}
+
+// store replaces the copy of a closed partition with a whole state, or updates it with changes.
+func (t *tables) store(now limiter.Instant, p int, at location, state []byte) error {
+	t.move(now, p, at)
+	err := t.copyTable(p).Update(now, p, state)
+	if at == inOwned && t.tracking {
+		t.owned.Copy(now, p) // these are no changes for the replicas
+	}
+	return err
+}
+
+// move brings the copy of a closed partition into a table.
+func (t *tables) move(now limiter.Instant, p int, to location) {
+	h := &t.partitions[p]
+	if to == inReplicas {
+		t.spare(&t.replicas)
+	}
+	if h.in == nowhere || h.in == to {
+		h.in = to
+		return
+	}
+	_ = t.store(now, p, to, t.withdraw(now, p))
+}
+
+// export adds the copy and the stray of a partition to another scope's stray.
+func (t *tables) export(now limiter.Instant, p int, to *tables) {
+	h := &t.partitions[p]
+	if h.in != nowhere {
+		to.addStray(now, p, t.copyTable(p).State(now, p))
+	}
+	if h.hasStray {
+		to.addStray(now, p, t.strays.State(now, p))
+	}
+}
+
+// merge adds a state to a copy in owned. It leaves the partition open or closed.
+func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
+	if t.owned.Has(p) {
+		return t.owned.Deposit(now, p, state)
+	}
+	scratch := limiter.NewTable(limiter.TableOptions{MaxKeys: 1, Partitions: ring.Partitions, Closed: true})
+	_ = scratch.Deposit(now, p, t.withdraw(now, p))
+	err := scratch.Deposit(now, p, state)
+	_ = t.store(now, p, inOwned, scratch.Withdraw(now, p))
+	return err
+}

@@ -1,0 +1,56 @@
+package driver
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// On a busy host a lease lapses or a peer falls silent for a moment, and soon an owner can decide
+// again. So for a short time after such a change, a call that would be refused or decided from a
+// share is told to try again. Checks read this state without the lock.
+type turbulence struct {
+	// wait is the length of that time.
+	wait atomic.Int64
+	// changed is when the lease, the reachable peers or the configuration last changed.
+	changed atomic.Int64
+	// died is when a voter was last known to be dead. Calls do not wait for its failover.
+	died atomic.Int64
+	// leased says whether the node had a lease at the last publication.
+	leased atomic.Bool
+}
+
+// noteTurbulence compares a new authority with the previous one, which may be nil.
+func (d *Driver) noteTurbulence(previous, next *routing) {
+	t, now := &d.turbulence, d.now()
+	leased := next.HasLease(ownership.Primary, now)
+	if previous == nil || leased != t.leased.Load() || !slices.Equal(previous.Reachable(), next.Reachable()) ||
+		previous.Config(ownership.Primary) != next.Config(ownership.Primary) {
+		t.changed.Store(int64(now))
+	}
+	t.leased.Store(leased)
+	for id := range d.dead {
+		if m := next.Config(ownership.Primary).Member(id); m != nil && next.Votes(m.Process) {
+			t.died.Store(int64(now))
+		}
+	}
+}
+
+// disturbed reports whether the cluster has just changed around this node.
+func (d *Driver) disturbed() bool {
+	t, now := &d.turbulence, d.now()
+	unnoticed := t.leased.Load() && !d.published.Load().HasLease(ownership.Primary, now)
+	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()
+}
+
+// worthWaiting reports whether a call that no owner can decide at present should try again.
+func (d *Driver) worthWaiting(call *limiter.Call) bool {
+	t := &d.turbulence
+	return call.Purpose == limiter.ForCheck && d.disturbed() && int64(d.now())-t.died.Load() >= t.wait.Load()
+}
+
+// tryAgain is the redirect that names no member.
+func (d *Driver) tryAgain() error { return d.o.Export(new(base.ElsewhereError)) }

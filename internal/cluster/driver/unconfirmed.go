@@ -1,0 +1,71 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// confirmCharge has the replicas confirm a call that the table has charged, and returns the wait
+// for that, or nil. It needs the driver's lock.
+//
+// A conserved call that they do not confirm is undone. Any other stays admitted: a slot that a
+// crash may forget is better than none.
+func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
+	d := o.driver
+	d.flush(scope)
+	needsCopy := needsConfirmation(call) || class != ownership.Durable || !o.keepsRecordsOf(call)
+	confirmed := d.request(scope, p, class, needsCopy).kept()
+	if !d.authority().IsVoter() && class == ownership.Durable {
+		confirmed = func(time.Duration) error { return errNoQuorum }
+	}
+	switch {
+	case confirmed == nil, call.Conserve && call.Purpose == limiter.ForReconcile: // which is sent again
+		return confirmed
+	case !call.Conserve:
+		return bestEffort(confirmed)
+	}
+	write, _, _ := d.authority().Header(scope, p, class)
+	charge, at := latecall.Clone(call), o.clock.Now()
+	return func(within time.Duration) error {
+		err := confirmed(within)
+		if err == nil {
+			return nil
+		}
+		// A hold that has ended cannot be confirmed again.
+		if o.undo(write, charge, results, at) && !charge.Op.OfHold() && d.disturbed() {
+			return d.tryAgain()
+		}
+		return err
+	}
+}
+
+// undo takes back a charge that was made at the given time, and reports whether the call can be
+// repeated at once. A node that has been removed since leaves the charge alone: its successor
+// may lack it, and would refund another call's.
+func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limiter.Result, at limiter.Instant) (undone bool) {
+	d := o.driver
+	if !base.Charged(call, results) {
+		return true
+	}
+	d.update(func() {
+		if d.machine == nil || !d.authority().Continues(write, d.self) {
+			return
+		}
+		refund, now := limiter.Call{Op: limiter.Refund, Subject: call.Subject, ID: call.ID, Lease: call.Lease}, o.clock.Now()
+		for i, c := range call.Charges {
+			if c.Limit.Algorithm != limiter.Concurrency && results[i].ResetAfter <= time.Duration(now.Wall-at.Wall) {
+				c.Cost = 0 // it has expired
+			}
+			refund.Charges = append(refund.Charges, c)
+		}
+		undone = d.authority().owned[write.Scope].Do(now, &refund, make([]limiter.Result, len(results))) == nil
+		if !undone && o.share != nil { // the counters have been handed off, with the charge
+			o.share.Undo(call, results, at)
+		}
+	})
+	return undone
+}

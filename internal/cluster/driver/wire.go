@@ -1,0 +1,297 @@
+package driver
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A parcel is a header and any number of items. An item is its kind and a record. Readers
+// skip kinds that they do not know, and fields at the end of a record. A change that a
+// peer must understand takes a bit of capabilities, and is used only on links that have it.
+
+// The optional features of a link.
+const (
+	// canJoin is the reading of a pieceItem.
+	canJoin uint64 = 1 << iota
+	// canList is the answering of an inventoryRequest.
+	canList
+	// canStoreEarly is the storing of a mark before its partition's snapshot.
+	canStoreEarly
+
+	capabilities = canJoin | canList | canStoreEarly
+)
+
+// header begins a parcel.
+type header struct {
+	From ownership.Process
+	// A parcel of a stream has a receiver and a number. Oldest is the first number
+	// that the sender still waits for.
+	To             ownership.Process
+	Number, Oldest uint64
+	// Evict is the request of a node that has no machine of its own.
+	Evict     *ownership.Evict
+	Inventory *inventoryRequest
+}
+
+func (h *header) code(c *coder) {
+	c.record(func(c *coder) {
+		codeProcess(c, &h.From)
+		codeProcess(c, &h.To)
+		number(c, &h.Number)
+		number(c, &h.Oldest)
+		optional(c, &h.Evict, func(c *coder, e *ownership.Evict) {
+			c.text(&e.Name)
+			c.flag(&e.Force)
+		})
+		if c.appended() {
+			optional(c, &h.Inventory, func(c *coder, r *inventoryRequest) {
+				number(c, &r.Number)
+				list(c, &r.Partitions, codePartition)
+			})
+		}
+	})
+}
+
+// answer is the reply to a parcel. Process is zero while the node takes no part.
+type answer struct {
+	Process      ownership.Process
+	Capabilities uint64
+	InCluster    bool
+	Accepted     bool
+	// Refusal answers header.Evict: an index of evictionErrors.
+	Refusal int
+	Time    timestamp
+	// Inventory answers header.Inventory: the hashes of each of its first partitions.
+	Inventory [][]byte
+}
+
+func (a *answer) code(c *coder) {
+	codeProcess(c, &a.Process)
+	number(c, &a.Capabilities)
+	c.flag(&a.InCluster)
+	c.flag(&a.Accepted)
+	upTo(c, &a.Refusal, len(evictionErrors)-1)
+	c.record(a.Time.code)
+	if c.appended() {
+		list(c, &a.Inventory, (*coder).bytes)
+	}
+}
+
+type item interface {
+	kind() itemKind
+	code(*coder)
+}
+
+// itemKind travels between nodes: the list is only appended to.
+type itemKind uint8
+
+const (
+	kindMessage itemKind = 1 + iota
+	kindChanges
+	kindRequest
+	kindConfirm
+	kindPiece
+)
+
+func appendItem(b []byte, it item) []byte {
+	return encode(append(b, byte(it.kind())), func(c *coder) { c.record(it.code) })
+}
+
+// decodeItems yields the items that this version knows, or false for a malformed one.
+// Their counters alias b.
+func decodeItems(b []byte) iter.Seq2[item, bool] {
+	return func(yield func(item, bool) bool) {
+		for ok := true; ok && len(b) > 0; {
+			var it item
+			switch itemKind(b[0]) {
+			case kindMessage:
+				it = new(messageItem)
+			case kindChanges:
+				it = new(changesItem)
+			case kindRequest:
+				it = new(requestItem)
+			case kindConfirm:
+				it = new(confirmItem)
+			case kindPiece:
+				it = new(pieceItem)
+			}
+			code := func(*coder) {}
+			if it != nil {
+				code = it.code
+			}
+			b, ok = decodePrefix(b[1:], func(c *coder) { c.record(code) })
+			if (it != nil || !ok) && !yield(it, ok) {
+				return
+			}
+		}
+	}
+}
+
+// messageItem is a message of the machine. Its sender is the parcel's.
+type messageItem struct {
+	ownership.Message
+	Attached *payload
+}
+
+func (*messageItem) kind() itemKind { return kindMessage }
+
+func (m *messageItem) code(c *coder) {
+	codeMessage(c, &m.Message)
+	optional(c, &m.Attached, func(c *coder, p *payload) {
+		codePartition(c, &p.Partition)
+		c.bytes(&p.State)
+		list(c, &p.Durable, codeMark)
+		if c.appended() {
+			optional(c, &p.Listed, func(c *coder, l *listedMarks) {
+				number(c, &l.Number)
+				c.bytes(&l.Bits)
+			})
+		}
+	})
+	partition, carries := carriesCounters(m.Body)
+	_, transfer := m.Body.(ownership.Transfer)
+	c.require(m.Attached == nil && (transfer || !carries) || m.Attached != nil && carries && m.Attached.Partition == partition)
+}
+
+// carriesCounters returns the partition whose counters a message can carry.
+func carriesCounters(body ownership.Body) (partition int, carries bool) {
+	switch b := body.(type) {
+	case ownership.Snapshot:
+		return b.Partition, true
+	case ownership.Transfer:
+		return b.Partition, true
+	case ownership.Merge:
+		return b.Partition, true
+	}
+	return 0, false
+}
+
+// payload is the counters of one partition.
+type payload struct {
+	Partition int
+	// State is from a limiter.Table.
+	State []byte
+	// Durable lists the counters that belong on disk.
+	Durable []mark
+	// Listed names those that are in neither, because the receiver has them.
+	Listed *listedMarks
+
+	// omitted are those counters, once the receiver has added them to Durable. State still lacks them.
+	omitted []limiter.WindowCount
+}
+
+// mark is the least that a durable counter has on disk.
+type mark struct {
+	ID limiter.CounterID
+	limiter.Window
+}
+
+func codeMark(c *coder, m *mark) {
+	number(c, &m.ID.Subject.Hi)
+	number(c, &m.ID.Subject.Lo)
+	number(c, &m.ID.Tag)
+	number(c, &m.ID.Algorithm)
+	number(c, &m.Used)
+	number(c, &m.End)
+}
+
+// changesItem brings replicas up to date.
+type changesItem struct {
+	Scope   ownership.Scope
+	Version ownership.Version
+	Changes []change
+}
+
+// change is what limiter.Table.Changed has told of one partition.
+type change struct {
+	Partition int
+	Term      uint64
+	State     []byte
+}
+
+func (*changesItem) kind() itemKind { return kindChanges }
+
+func (w *changesItem) code(c *coder) {
+	if !c.reading {
+		c.out = slices.Grow(c.out, w.usualSize())
+	}
+	upTo(c, &w.Scope, ownership.Provisional)
+	codeVersion(c, &w.Version)
+	list(c, &w.Changes, func(c *coder, ch *change) {
+		codePartition(c, &ch.Partition)
+		number(c, &ch.Term)
+		c.bytes(&ch.State)
+	})
+}
+
+// usualSize estimates the bytes that code writes.
+func (w *changesItem) usualSize() int {
+	const perItem, perChange = 32, 6
+	size := perItem
+	for i := range w.Changes {
+		size += perChange + len(w.Changes[i].State)
+	}
+	return size
+}
+
+// requestItem asks a replica to confirm that it has what came before, and Mark on its disk.
+type requestItem struct {
+	Number uint64
+	ownership.Write
+	Mark *markChange
+	// Early says that the partition's snapshot has yet to be sent, and that Mark suffices.
+	Early bool
+}
+
+// markChange raises a mark, or with Lower sets it.
+type markChange struct {
+	mark
+	Lower bool
+}
+
+func (*requestItem) kind() itemKind { return kindRequest }
+
+func (r *requestItem) code(c *coder) {
+	number(c, &r.Number)
+	upTo(c, &r.Scope, ownership.Provisional)
+	codeVersion(c, &r.Version)
+	codePartition(c, &r.Partition)
+	number(c, &r.Term)
+	upTo(c, &r.Class, ownership.Escrowed)
+	optional(c, &r.Mark, func(c *coder, m *markChange) {
+		codeMark(c, &m.mark)
+		c.flag(&m.Lower)
+	})
+	if c.appended() {
+		c.flag(&r.Early)
+	}
+}
+
+// confirmItem answers a requestItem.
+type confirmItem struct {
+	Number uint64
+	Reply  ownership.Reply
+}
+
+func (*confirmItem) kind() itemKind { return kindConfirm }
+
+func (r *confirmItem) code(c *coder) {
+	number(c, &r.Number)
+	upTo(c, &r.Reply, ownership.Confirm)
+}
+
+// pieceItem is a part of an item that is too large for one parcel.
+type pieceItem struct {
+	Bytes []byte
+	Last  bool
+}
+
+func (*pieceItem) kind() itemKind { return kindPiece }
+
+func (p *pieceItem) code(c *coder) {
+	c.bytes(&p.Bytes)
+	c.flag(&p.Last)
+}

@@ -1,0 +1,185 @@
+package driver
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// This file has the formats of the machine's types. Those that a stored state
+// contains are also a data format: see storedState.
+
+func codeMessage(c *coder, m *ownership.Message) {
+	codeProcess(c, &m.To)
+	upTo(c, &m.Scope, ownership.Provisional)
+	codeVersion(c, &m.Version)
+	optional(c, &m.Config, codeConfig)
+	kind := slices.IndexFunc(bodies, func(f bodyFormat) bool { return f.of == reflect.TypeOf(m.Body) })
+	if upTo(c, &kind, len(bodies)-1); !c.in.Bad {
+		c.record(func(c *coder) { bodies[kind].code(c, &m.Body) })
+	}
+}
+
+type bodyFormat struct {
+	of   reflect.Type
+	code func(*coder, *ownership.Body)
+}
+
+func format[T ownership.Body](code func(*coder, *T)) bodyFormat {
+	return bodyFormat{reflect.TypeFor[T](), func(c *coder, body *ownership.Body) {
+		b, _ := (*body).(T)
+		if code(c, &b); c.reading {
+			*body = b
+		}
+	}}
+}
+
+// bodies lists the messages. Their positions travel between nodes, so the list is only appended to.
+var bodies = []bodyFormat{
+	format(codeHeartbeat),
+	format(func(c *coder, b *ownership.Prepare) { codeBallot(c, &b.Ballot) }),
+	format(func(c *coder, b *ownership.Promise) { codeVote(c, &b.Vote) }),
+	format(func(c *coder, b *ownership.Refusal) { number(c, &b.Round) }),
+	format(func(c *coder, b *ownership.Accept) {
+		codeBallot(c, &b.Ballot)
+		optional(c, &b.Value, codeConfig)
+		c.require(b.Value != nil)
+	}),
+	format(func(c *coder, b *ownership.Accepted) { codeBallot(c, &b.Ballot) }),
+	format(func(c *coder, b *ownership.Report) {
+		codeCopies(c, &b.Copies)
+		list(c, &b.Strays, codeStray)
+	}),
+	format(func(c *coder, b *ownership.Snapshot) {
+		codePartition(c, &b.Partition)
+		number(c, &b.Term)
+		upTo(c, &b.Gap, ownership.AllLost)
+		number(c, &b.GapEpoch)
+		codeCoverage(c, &b.Coverage)
+	}),
+	format(func(c *coder, b *ownership.Transfer) {
+		codePartition(c, &b.Partition)
+		list(c, &b.Replicas, number)
+	}),
+	format(func(c *coder, b *ownership.Drop) { codePartition(c, &b.Partition) }),
+	format(func(c *coder, b *ownership.Ack) { codePartition(c, &b.Partition) }),
+	format(func(c *coder, b *ownership.Fetch) { codePartition(c, &b.Partition) }),
+	format(func(c *coder, b *ownership.Merge) {
+		codePartition(c, &b.Partition)
+		codeCoverage(c, &b.Coverage)
+	}),
+	format(func(c *coder, b *ownership.Discard) { codePartition(c, &b.Partition) }),
+}
+
+func codePartition(c *coder, p *int) { upTo(c, p, ring.Partitions-1) }
+
+func codeCoverage(c *coder, coverage *ownership.Coverage) {
+	for gap := range coverage {
+		number(c, &coverage[gap])
+	}
+}
+
+func codeProcess(c *coder, p *ownership.Process) {
+	number(c, &p.ID)
+	number(c, &p.Instance)
+}
+
+func codeChain(c *coder, chain *ownership.Chain) {
+	number(c, &chain.Rank)
+	number(c, &chain.Founded)
+	codeProcess(c, &chain.Founder)
+}
+
+func codeVersion(c *coder, v *ownership.Version) {
+	codeChain(c, &v.Chain)
+	number(c, &v.Epoch)
+}
+
+func codeConfig(c *coder, config *ownership.Config) {
+	c.record(func(c *coder) {
+		codeVersion(c, &config.Version)
+		list(c, &config.Members, codeMember)
+		number(c, &config.Lease)
+		number(c, &config.Holdoff)
+	})
+	c.require(!c.reading || config.Valid())
+}
+
+func codeIdentity(c *coder, i *ownership.Identity) {
+	codeProcess(c, &i.Process)
+	c.text(&i.Name)
+	c.require(i.ID != 0 && base.ValidID(i.Name))
+	c.text(&i.Zone)
+	c.text(&i.Address)
+}
+
+func codeMember(c *coder, m *ownership.Member) {
+	c.record(func(c *coder) {
+		codeIdentity(c, &m.Identity)
+		upTo(c, &m.Status, ownership.Left)
+		number(c, &m.Since)
+		upTo(c, &m.Escrow, ownership.Whole)
+		number(c, &m.Removed)
+		c.flag(&m.Replaced)
+	})
+}
+
+func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
+	number(c, &b.Sent)
+	number(c, &b.Echo)
+	number(c, &b.Held)
+	c.flag(&b.Grant)
+	optional(c, &b.Health, func(c *coder, h *ownership.Health) {
+		c.text(&h.Name)
+		c.require(base.ValidID(h.Name))
+		c.text(&h.Zone)
+		c.text(&h.Address)
+		list(c, &h.Silent, number)
+		list(c, &h.Candidates, number)
+		list(c, &h.Successors, codeIdentity)
+		number(c, &h.Flags)
+		upTo(c, &h.Escrow, ownership.Whole)
+		number(c, &h.Lease)
+	})
+	c.require(b.Health != nil)
+}
+
+func codeBallot(c *coder, b *ownership.Ballot) {
+	number(c, &b.Round)
+	codeProcess(c, &b.Proposer)
+}
+
+func codeVote(c *coder, v *ownership.Vote) {
+	codeBallot(c, &v.Promised)
+	codeBallot(c, &v.Accepted)
+	optional(c, &v.Value, codeConfig)
+}
+
+// codeCopies writes a span only where it differs from the previous copy's.
+func codeCopies(c *coder, copies *[]ownership.Copy) {
+	var span ownership.Span
+	list(c, copies, func(c *coder, cp *ownership.Copy) {
+		codePartition(c, &cp.Partition)
+		upTo(c, &cp.Role, ownership.Owner)
+		differs := cp.Span != span
+		if c.flag(&differs); differs {
+			codeChain(c, &cp.Span.Chain)
+			number(c, &cp.Span.Since)
+			span = cp.Span
+		} else if c.reading {
+			cp.Span = span
+		}
+		number(c, &cp.Term)
+		upTo(c, &cp.Gap, ownership.AllLost)
+		number(c, &cp.GapEpoch)
+	})
+}
+
+func codeStray(c *coder, s *ownership.Stray) {
+	codePartition(c, &s.Partition)
+	number(c, &s.Term)
+	c.flag(&s.Foreign)
+}

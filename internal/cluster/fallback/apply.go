@@ -1,0 +1,34 @@
+package fallback
+
+import (
+	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Apply charges the pending usage of a key whose counters are in table, so that the next
+// check sees it. Usage of conserved limits is left to [Share.Reconcile]: the owner has
+// reserved room for it, and its replicas must confirm it. So is that of durable limits.
+func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
+	l := s.pending
+	if l.numKeys.Load() == 0 || !table.Has(ring.Partition(subject.Point())) {
+		return
+	}
+	// The lock is held until the usage is charged, so a concurrent check waits for it.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a, pending := l.accounts[subject]
+	if !pending || a.conserve || a.durable() {
+		return
+	}
+	for _, u := range a.calls(subject, now) {
+		u.Hold = randid.New[limiter.HoldID]()
+		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
+			l.count(subject, false, 1) // the counters have just been handed off
+			l.unapplied = append(l.unapplied, u)
+			base.Signal(l.wake)
+		}
+	}
+	l.replace(subject, &a, new(account))
+}

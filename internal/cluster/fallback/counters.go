@@ -1,0 +1,101 @@
+package fallback
+
+import (
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A plain counter has no limit to take a share of. A node that cannot reach its owner counts on
+// from the last value that it knows. While the owner has yet to be told, that copy is a
+// counter.Local in the ledger. Afterwards it stays in the share's table until it
+// expires, so that an owner which is always late does not restart the count at every pass.
+
+// update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
+func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool) {
+	s.noteUse(limiter.Take)
+	s.change(call, func(local *counter.Local, now int64) {
+		for i := range call.Counter {
+			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, unsure), limiter.SourceShare)
+		}
+	})
+}
+
+// undoUpdate is [Share.Undo] for an Update. Only additions need it: other operations can be
+// applied twice.
+func (s *Share) undoUpdate(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
+	s.change(call, func(local *counter.Local, now int64) {
+		for i := range call.Counter {
+			local.Discount(call.Counter[i], countercall.Result(&results[i]), asked.Wall, now)
+		}
+	})
+}
+
+// change runs edit on the copy of call's counter, which is pending from then on if it has changed.
+func (s *Share) change(call *limiter.Call, edit func(local *counter.Local, now int64)) {
+	subject := call.Subject
+	s.pending.edit(subject, func(a *account, now limiter.Instant) {
+		a.origin = call.Charges[0].Origin
+		if a.counter != nil {
+			edit(a.counter, now.Wall)
+			return
+		}
+		local := s.loadCopy(now, subject)
+		switch edit(&local, now.Wall); {
+		case !local.Changed():
+		case s.pending.size >= maxPending: // the owner never hears of it
+			s.storeCopy(now, a.origin, subject, local.Get(now.Wall))
+		default:
+			a.counter = &local
+		}
+	})
+}
+
+// learnCounter takes in what the owner or a replica has of a counter.
+func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
+	l := s.pending
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, theirs := s.clock.Now(), countercall.Result(answer)
+	if local := l.accounts[subject].counter; local != nil {
+		local.Refresh(theirs, now.Wall)
+		return
+	}
+	if l.size >= maxPending { // the copy may have additions that nobody else knows
+		local := s.loadCopy(now, subject)
+		local.Refresh(theirs, now.Wall)
+		theirs = local.Get(now.Wall)
+	}
+	s.storeCopy(now, limiter.OriginRedis, subject, theirs) // a copy keeps a higher origin
+}
+
+func (s *Share) loadCopy(now limiter.Instant, subject limiter.Subject) counter.Local {
+	var answer [1]limiter.Result
+	_ = s.table.Look(now, countercall.Get(subject, limiter.ForCheck), answer[:]) // the call is valid
+	return counter.NewLocal(countercall.Result(&answer[0]), now.Wall)
+}
+
+// storeCopy keeps a counter's value. One without an expiry is kept only briefly, because the
+// owner's may get one at any moment.
+func (s *Share) storeCopy(now limiter.Instant, o limiter.Origin, subject limiter.Subject, c counter.Result) {
+	op := counter.Op{Kind: counter.Set, Value: c.Value, Expiry: counter.Expiry{When: counter.After, Millis: c.TTL}}
+	if c.TTL == counter.NoExpiry {
+		op.Expiry, op.MaxLife = counter.Expiry{When: counter.Never}, estimateTTL.Milliseconds()
+	}
+	call := countercall.New(o, subject, []counter.Op{op})
+	_ = s.table.Do(now, &call, make([]limiter.Result, 1)) // without room, counting starts from 0
+}
+
+// Updated is told of an Update that has been decided. If an expiry has found no counter, the
+// additions that create it may still be here or on their way, so the expiry must follow them.
+func (s *Share) Updated(j *limiter.Job) {
+	for i := range j.Call.Counter {
+		op, r := &j.Call.Counter[i], &j.Results[i]
+		if op.Kind != counter.Expire || countercall.Result(r).Existed || j.Call.Purpose != limiter.ForCheck {
+			continue
+		}
+		if status := s.Status(); status.InUse || status.Pending > 0 {
+			s.change(j.Call, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package fallback
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Fraction is K/N of a limit.
+type Fraction struct{ K, N int }
+
+// Reduced returns call with that fraction of its limits.
+func (f Fraction) Reduced(call *limiter.Call) *limiter.Call {
+	reduced, _ := reduceCall(call, f)
+	return reduced
+}
+
+// Spend decides call from a fraction of its limits, and records what it admits as pending
+// usage. left is a replica's answer to a peek, or nil if there is no replica. The share
+// admits no more than left allows, less what it has admitted already.
+func (s *Share) Spend(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if call.Op == limiter.Update {
+		if left != nil {
+			s.learnCounter(call.Subject, &left[0])
+		}
+		s.update(call, results, false)
+		return nil
+	}
+	if err := s.decide(call, results, f, left); err != nil {
+		return err
+	}
+	s.record(call, results, true)
+	if call.Op == limiter.Release || !slices.ContainsFunc(results, base.Denied) {
+		s.pending.recordSlots(call)
+	}
+	return nil
+}
+
+func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if left != nil {
+		s.decideMu.Lock()
+		defer s.decideMu.Unlock()
+	}
+	return Decide(s.table, s.clock.Now(), call, results, f, left)
+}
+
+// canDeny reports whether a limit denies op when it has too few units left.
+func canDeny(op limiter.Op) bool {
+	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek
+}
+
+// Decide has table decide call by a fraction of its limits. If left is not nil, the
+// table's count must also stay within left's Remaining. The caller must then
+// serialize the calls for these counters.
+func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
+	if left == nil || !canDeny(call.Op) {
+		return doFraction(table, now, call, results, f)
+	}
+	peek := *call
+	peek.Op = limiter.Peek
+	if err := doFraction(table, now, &peek, results, f); err != nil {
+		return err
+	}
+	if results[0].Repeated { // it needs no room
+		return doFraction(table, now, call, results, f)
+	}
+	reduced, admits := reduceCall(call, f)
+	room, fits := make([]int64, len(results)), true
+	for i := range results {
+		r, c := &results[i], &reduced.Charges[i]
+		capacity := int64(1) // of a share that admits only a first call
+		if admits[i] {
+			capacity = c.Limit.Capacity()
+		}
+		room[i] = max(left[i].Remaining-max(capacity-r.Remaining, 0), 0)
+		if r.Remaining = min(r.Remaining, room[i]); r.Allowed && units(c) > room[i] {
+			r.Allowed, r.Cooling, fits = false, left[i].Cooling, false
+			if r.RetryAfter = left[i].RetryAfter; r.RetryAfter <= 0 {
+				r.RetryAfter = c.Limit.WindowEnd(now)
+			}
+			r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
+		}
+	}
+	if !fits || call.Op == limiter.Peek {
+		return nil
+	}
+	err := doFraction(table, now, call, results, f)
+	for i := range results {
+		if c := &call.Charges[i]; c.Cost > 0 {
+			room[i] -= units(c)
+		}
+		results[i].Remaining = min(results[i].Remaining, max(room[i], 0))
+	}
+	return err
+}
+
+// units returns how much capacity c needs.
+func units(c *limiter.Charge) int64 {
+	if c.Limit.Algorithm == limiter.Concurrency {
+		return 1
+	}
+	return max(c.Cost, 1)
+}

@@ -1,0 +1,205 @@
+package fallback
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// maxPending bounds the ledger's amounts, entries and plain counters. Usage beyond that
+	// is never charged to the owner.
+	maxPending = 1 << 17
+	// maxLimits bounds the limits that amounts share a copy of.
+	maxLimits = 1 << 10
+)
+
+// ledger is the pending usage: the difference between what this node's callers were told
+// and what the owners have counted.
+//
+// It is separate from the share's counters, which keep their count after reconciliation.
+// Otherwise a flapping network would give the node a new share with every split.
+type ledger struct {
+	clock *base.Clock
+	wake  chan struct{} // signals that there is usage to reconcile; capacity 1
+
+	mu       sync.Mutex
+	accounts map[limiter.Subject]account
+	numKeys  atomic.Int64 // len(accounts)
+	size     int          // the sum of their sizes
+	// unapplied are calls that [Share.Apply] could not charge. They have no numbers yet.
+	unapplied []*usageCall
+	// limits interns the limits that amounts point to.
+	limits map[limiter.Limit]*limiter.Limit
+	// open counts the accounts and the unanswered calls of each partition.
+	open [ring.Partitions]struct{ all, conserved int32 }
+	// conserved is the sum of open[p].conserved.
+	conserved atomic.Int64
+	// total is the sum of open[p].all.
+	total atomic.Int64
+}
+
+func newLedger(clock *base.Clock) *ledger {
+	return &ledger{
+		clock: clock, wake: make(chan struct{}, 1),
+		limits: make(map[limiter.Limit]*limiter.Limit), accounts: make(map[limiter.Subject]account),
+	}
+}
+
+// edit changes the account of a key. A full ledger keeps an account from growing.
+func (l *ledger) edit(subject limiter.Subject, change func(a *account, now limiter.Instant)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.accounts[subject]
+	after, full := before, l.size >= maxPending
+	if full {
+		after.amounts, after.entries = slices.Clone(after.amounts), slices.Clone(after.entries)
+	}
+	change(&after, l.clock.Now())
+	if full && after.size() > before.size() {
+		return
+	}
+	l.replace(subject, &before, &after)
+	if after.size() > 0 {
+		base.Signal(l.wake)
+	}
+}
+
+// replace stores an account, or removes it if it is empty. The caller holds mu.
+func (l *ledger) replace(subject limiter.Subject, before, after *account) {
+	if after.size() > 0 {
+		l.accounts[subject] = *after
+		l.count(subject, after.conserve, 1) // first, so that conserved does not touch 0
+	} else {
+		delete(l.accounts, subject)
+	}
+	if before.size() > 0 {
+		l.count(subject, before.conserve, -1)
+	}
+	l.size += after.size() - before.size()
+	l.numKeys.Store(int64(len(l.accounts)))
+}
+
+// count adds n to the open count of a key's partition. The caller holds mu.
+func (l *ledger) count(subject limiter.Subject, conserve bool, n int32) {
+	l.total.Add(int64(n))
+	open := &l.open[ring.Partition(subject.Point())]
+	if open.all += n; conserve {
+		open.conserved += n
+		l.conserved.Add(int64(n))
+	}
+}
+
+// amountOf returns units of c's limit, which it copies because the caller may reuse it. The
+// caller holds mu.
+func (l *ledger) amountOf(c *limiter.Charge, units, at int64) amount {
+	limit := l.limits[*c.Limit]
+	if limit == nil {
+		if len(l.limits) == maxLimits {
+			clear(l.limits)
+		}
+		limit = new(*c.Limit)
+		l.limits[*limit] = limit
+	}
+	return amount{limit: limit, tag: c.Tag, units: units, at: at}
+}
+
+// subjects lists the keys with pending usage, in no particular order.
+func (l *ledger) subjects() []limiter.Subject {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.AppendSeq(make([]limiter.Subject, 0, len(l.accounts)), maps.Keys(l.accounts))
+}
+
+// peeks returns a peek for each of the keys that still has pending usage.
+func (l *ledger) peeks(subjects []limiter.Subject) []limiter.Job {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	jobs := make([]limiter.Job, 0, len(subjects))
+	for _, subject := range subjects {
+		if a, pending := l.accounts[subject]; pending {
+			jobs = append(jobs, newJob(a.peek(subject)))
+		}
+	}
+	return jobs
+}
+
+// take removes the pending usage of a key and returns the calls that charge it, without
+// their numbers. There are none if the usage has expired. Each call still counts as pending
+// until it is passed to done.
+func (s *Share) take(subject limiter.Subject) []*usageCall {
+	l := s.pending
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a, now := l.accounts[subject], s.clock.Now()
+	if a.counter != nil {
+		s.storeCopy(now, a.origin, subject, a.counter.Get(now.Wall))
+	}
+	calls := a.calls(subject, now)
+	for _, u := range calls {
+		l.count(subject, u.Conserve, 1)
+	}
+	l.replace(subject, &a, new(account))
+	return calls
+}
+
+// takeUnapplied removes and returns the unapplied calls whose sequences can start a batch.
+func (l *ledger) takeUnapplied(blocked map[sequence]bool) (calls []*usageCall) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unapplied = slices.DeleteFunc(l.unapplied, func(u *usageCall) bool {
+		ready := !blocked[sequenceOf(&u.Call)]
+		if ready {
+			calls = append(calls, u)
+		}
+		return ready
+	})
+	return calls
+}
+
+// done reports that calls from take were charged or dropped.
+func (l *ledger) done(calls ...*usageCall) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, u := range calls {
+		l.count(u.Subject, u.Conserve, -1)
+	}
+}
+
+// dropExpired makes room during a long outage. Until room is short, expired plain counters
+// stay, because the owner may still need their expiry.
+func (l *ledger) dropExpired() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.size < maxPending/2 {
+		return
+	}
+	now := l.clock.Now().Wall
+	for subject, before := range l.accounts {
+		after := before
+		if after.dropExpired(now); after.size() < before.size() {
+			l.replace(subject, &before, &after)
+		}
+	}
+}
+
+// Pending yields each partition with usage that is not yet reconciled, and whether any of
+// that usage is of a conserved limit. Calls that spend the share block until it returns.
+func (s *Share) Pending(yield func(partition int, conserve bool) bool) {
+	l := s.pending
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for partition, open := range &l.open {
+		if open.all > 0 && !yield(partition, open.conserved > 0) {
+			return
+		}
+	}
+}
+
+// PendingConserved reports whether usage of a conserved limit has yet to be reconciled.
+func (s *Share) PendingConserved() bool { return s.pending.conserved.Load() > 0 }

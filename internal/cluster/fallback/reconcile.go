@@ -1,0 +1,180 @@
+package fallback
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// passInterval is the pause between passes, and after batchKeys keys have failed.
+	passInterval = 100 * time.Millisecond
+	// sendTimeout bounds the wait for the answers to a batch. An owner that takes longer
+	// has lost its session by then.
+	sendTimeout = time.Second
+	// batchKeys is the number of keys in a batch. One batch is in flight at a time, and
+	// takes a quarter of a session's window, which leaves the rest to checks.
+	batchKeys = 1 << 10
+)
+
+// Sender routes calls to the nodes that count their keys.
+type Sender interface {
+	// DoEachBy has each job decided by the deadline, or within the default one if it is zero.
+	DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job)
+}
+
+// Reconcile charges pending usage to the keys' owners until ctx ends.
+func (s *Share) Reconcile(ctx context.Context, r Sender) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.pending.wake:
+		}
+		s.reconcilePass(ctx, r)
+		pause(ctx)
+	}
+}
+
+func pause(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(passInterval):
+	}
+}
+
+// reconcilePass repeats the unanswered calls and then sends the pending usage.
+func (s *Share) reconcilePass(ctx context.Context, r Sender) {
+	s.outbox.mu.Lock()
+	defer s.outbox.mu.Unlock()
+	s.resend(ctx, r)
+	s.pending.dropExpired()
+	s.sendUnapplied(ctx, r)
+	s.sendPending(ctx, r)
+	if s.pending.total.Load() > 0 {
+		base.Signal(s.pending.wake)
+	}
+}
+
+// resend repeats the unanswered calls, and drops those that have expired.
+func (s *Share) resend(ctx context.Context, r Sender) {
+	for batch := range slices.Chunk(s.outbox.drain(), batchKeys) {
+		var due []*usageCall
+		now := s.clock.Now()
+		for _, u := range batch {
+			switch left := u.trim(now); {
+			case left <= 0:
+				s.pending.done(u)
+			case left < sendTimeout: // it could arrive in the next window
+				s.outbox.keep(u)
+			case s.awaitsMerge(&u.Call):
+				s.outbox.keep(u)
+			default:
+				due = append(due, u)
+			}
+		}
+		s.send(ctx, r, due)
+	}
+}
+
+// sendPending makes one pass over the pending keys. A batch has the keys of one owner, so
+// that an owner that does not answer delays no other.
+func (s *Share) sendPending(ctx context.Context, r Sender) {
+	v, byOwner := s.view(), make(map[string][]limiter.Subject)
+	for _, subject := range s.pending.subjects() {
+		owner := v.OwnerID(subject)
+		byOwner[owner] = append(byOwner[owner], subject)
+	}
+	failedSincePause := 0
+	for _, subjects := range byOwner {
+		for batch := range slices.Chunk(subjects, batchKeys) {
+			if failedSincePause >= batchKeys {
+				failedSincePause = 0
+				pause(ctx)
+			}
+			if ctx.Err() != nil {
+				return
+			}
+			failed := s.sendBatch(ctx, r, batch)
+			if failedSincePause += failed; failed == len(batch) {
+				break // the owner is still unreachable
+			}
+		}
+	}
+}
+
+// sendBatch sends the pending usage of those keys whose owners count by the whole limit,
+// and returns how many keys failed.
+func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subject) (failed int) {
+	peeks := s.pending.peeks(subjects)
+	failed = len(peeks)
+	peeks = slices.DeleteFunc(peeks, func(j limiter.Job) bool { return s.outbox.blocked[sequenceOf(j.Call)] })
+	failed -= len(peeks)
+	r.DoEachBy(ctx, time.Time{}, peeks)
+
+	var calls []*usageCall
+	batch := s.outbox.newBatch()
+	for _, peek := range peeks {
+		if peek.Err != nil || !peek.Results[0].Source.Whole() || s.awaitsMerge(peek.Call) {
+			failed++
+			continue
+		}
+		for _, u := range s.take(peek.Call.Subject) {
+			// The peek names the sequence, which is known to be unblocked: the key may have
+			// become conserved since.
+			batch.number(u, sequenceOf(peek.Call))
+			calls = append(calls, u)
+		}
+	}
+	return min(failed+s.send(ctx, r, calls), len(subjects))
+}
+
+// sendUnapplied sends the calls that [Share.Apply] has left.
+func (s *Share) sendUnapplied(ctx context.Context, r Sender) {
+	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.newBatch()
+	for _, u := range calls {
+		batch.number(u, sequenceOf(&u.Call))
+	}
+	s.send(ctx, r, calls)
+}
+
+// awaitsMerge reports whether a call's usage must wait until the owner has merged this
+// node's counters. A merge keeps only the higher count, so it would hide usage that
+// arrived first. Conserved usage never waits, because the merge can be waiting for it.
+func (s *Share) awaitsMerge(call *limiter.Call) bool {
+	core := s.core.Load()
+	return core != nil && !call.Conserve && (*core).Unmerged(ring.Partition(call.Subject.Point()))
+}
+
+// send sends numbered calls. It keeps those that fail in the outbox and returns their
+// number. Available usage that a full table refuses is dropped, as is a refund for an
+// owner that is too old to know refunds.
+func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed int) {
+	jobs := make([]limiter.Job, len(calls))
+	for i, u := range calls {
+		jobs[i] = newJob(&u.Call)
+	}
+	r.DoEachBy(ctx, time.Now().Add(sendTimeout), jobs)
+	for i, u := range calls {
+		if u.Op == limiter.Update && jobs[i].Err == nil {
+			s.learnCounter(u.Subject, &jobs[i].Results[0])
+		}
+		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) || u.Op == limiter.Refund && errors.Is(err, errors.ErrUnsupported) {
+			s.pending.done(u)
+		} else {
+			s.outbox.keep(u)
+			failed++
+		}
+	}
+	return failed
+}
+
+func newJob(call *limiter.Call) limiter.Job {
+	call.Purpose = limiter.ForReconcile
+	return limiter.Job{Call: call, Results: make([]limiter.Result, len(call.Charges))}
+}

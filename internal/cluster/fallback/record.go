@@ -1,0 +1,145 @@
+package fallback
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// record adds what call has charged to the share. withSlots says that the owner is to take
+// over the call's slots; see recordSlots.
+func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
+	switch {
+	case call.Op == limiter.Reset:
+		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
+	case call.Op == limiter.Settle || base.Charged(call, results):
+		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.charge(a, call, now, withSlots) })
+	}
+}
+
+// charge adds the units of an admitted call or a settlement to a. The caller holds mu.
+func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, withSlots bool) {
+	a.origin = call.Charges[0].Origin
+	e := entry{op: limiter.Confirm, id: call.ID, receipt: call.Receipt}
+	if call.Op == limiter.Settle {
+		e.op, e.charged = limiter.Settle, call.Charged
+	}
+	if acquiresWithID(call) {
+		e.op, e.lease, e.ttl = limiter.Occupy, call.Lease, call.TTL
+	}
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		b := l.amountOf(c, c.Cost-e.charged, now.Wall)
+		switch {
+		case c.Limit.Algorithm == limiter.Concurrency:
+			if !withSlots || e.op != limiter.Occupy {
+				continue
+			}
+			b.ends = now.Wall + int64(call.TTL)
+		case b.units > 0:
+			b.ends = now.Wall + int64(lifeOf(c.Limit, b.units, now, a.backlog(&b)))
+		case e.op == limiter.Settle:
+			b.ends = now.Wall + int64(limiter.ReceiptLife)
+		default:
+			continue
+		}
+		e.amounts = append(e.amounts, b)
+	}
+	switch a.conserve = a.conserve || call.Conserve; {
+	case len(e.amounts) == 0:
+	case e.op == limiter.Settle:
+		a.settle(e)
+	case e.id != limiter.CallID{} || e.receipt != limiter.ReceiptID{}:
+		a.entries = append(a.entries, e)
+	default:
+		for _, b := range e.amounts {
+			a.add(b)
+		}
+	}
+}
+
+// acquiresWithID reports whether call's slots and units must reach the owner in one entry,
+// so that the owner skips both if it knows the ID from a retry.
+func acquiresWithID(call *limiter.Call) bool {
+	return call.ID != limiter.CallID{} && (call.Op == limiter.Acquire || call.Op == limiter.Occupy)
+}
+
+// recordSlots records how an admitted call changes the slots that the owner has yet to hear of.
+// Their holders will renew them with the owner.
+func (l *ledger) recordSlots(call *limiter.Call) {
+	if !call.Op.OfLease() || acquiresWithID(call) {
+		return
+	}
+	l.edit(call.Subject, func(a *account, now limiter.Instant) {
+		pending := a.size() > 0
+		for i := range a.entries {
+			if e := &a.entries[i]; e.op == limiter.Occupy {
+				e.amounts = slices.DeleteFunc(e.amounts, func(b amount) bool {
+					return b.limit.Algorithm == limiter.Concurrency && (e.lease == call.Lease || b.ends <= now.Wall)
+				})
+			}
+		}
+		a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return len(e.amounts) == 0 })
+		if call.Op == limiter.Release || call.Op == limiter.Renew && !pending {
+			return
+		}
+		e := entry{op: limiter.Occupy, lease: call.Lease, ttl: call.TTL}
+		for i := range call.Charges {
+			if c := &call.Charges[i]; c.Limit.Algorithm == limiter.Concurrency {
+				b := l.amountOf(c, c.Cost, now.Wall)
+				b.ends = now.Wall + int64(call.TTL)
+				e.amounts = append(e.amounts, b)
+			}
+		}
+		if len(e.amounts) > 0 {
+			a.entries, a.conserve = append(a.entries, e), a.conserve || call.Conserve
+			a.origin = max(a.origin, call.Charges[0].Origin) // a renewal has none
+		}
+	})
+}
+
+// Undo takes back what was charged for a call whose caller was told otherwise. results are the
+// answer that the caller did not get, and asked is when the call was made.
+//
+// The slots of a lease stay, unless the call has an ID: without one, its caller releases them.
+func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
+	if call.Op == limiter.Update {
+		s.undoUpdate(call, results, asked)
+		return
+	}
+	if !base.Charged(call, results) {
+		return
+	}
+	l := s.pending
+	l.edit(call.Subject, func(a *account, _ limiter.Instant) {
+		e := entry{op: limiter.Refund, id: call.ID, lease: call.Lease}
+		for i := range call.Charges {
+			c := &call.Charges[i]
+			b := l.amountOf(c, -c.Cost, asked.Wall)
+			b.ends = asked.Wall + int64(refundLife(call, c, &results[i]))
+			switch {
+			case c.Cost == 0:
+			case call.ID != limiter.CallID{}:
+				e.amounts = append(e.amounts, b)
+			case c.Limit.Algorithm != limiter.Concurrency:
+				a.cancel(b)
+			}
+		}
+		if len(e.amounts) > 0 {
+			a.entries = append(a.entries, e)
+		}
+	})
+}
+
+// refundLife returns for how long a charge that was answered with r can be refunded.
+func refundLife(call *limiter.Call, c *limiter.Charge, r *limiter.Result) time.Duration {
+	switch {
+	case c.Limit.Algorithm == limiter.Concurrency:
+		return call.TTL
+	case c.Limit.Algorithm.Windowed() && (call.Conserve || c.Limit.Durable):
+		return min(r.ResetAfter, longest) - sendTimeout // it must not arrive in the next window
+	}
+	return min(r.ResetAfter, longest)
+}

@@ -1,0 +1,169 @@
+package fallback
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// maxRetryAfter caps the RetryAfter of a share's denial. The owner or its standby may be
+// back long before the share has room again.
+const maxRetryAfter = time.Minute
+
+// Share decides calls from this node's fraction of each limit while the owner is
+// unreachable. The fraction is 1/n of the count and burst, rounded down, where n is the
+// number of owners (on a client, of owners and clients). Together the owners' shares do
+// not exceed the limit, except that each share of a leaky bucket serves one unit at a
+// time (see [limiter.Limit.Share]). An owner that still runs across a network split
+// admits the limit once more.
+//
+// A share that is too small for a call still admits it if the key has used none of the
+// share and the whole limit could admit it. That adds at most one call per process, key
+// and period. Durable and conserved limits have no such first call.
+type Share struct {
+	table *limiter.Table
+	clock *base.Clock
+	view  func() *base.View
+
+	pending *ledger
+	outbox  outbox
+	// core is nil until Follow is called.
+	core      atomic.Pointer[Core]
+	estimates estimates
+	// decideMu serializes the decisions that read two counters.
+	decideMu sync.Mutex
+	// inUseUntil is the Instant.Mono until which Status reports the share as in use.
+	inUseUntil atomic.Int64
+}
+
+// NewShare returns a Share that counts in table, which must not be the Owner's table.
+func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
+	return &Share{table: table, clock: clock, view: view, pending: newLedger(clock), outbox: outbox{sender: randid.New[limiter.HoldID]().Hi}}
+}
+
+// Do decides call from the share and fills results. A share starts unused. A denial's
+// RetryAfter is at most a minute. unsure means that the owner may have charged the call too.
+// What the share admits is charged to the owner either way; see [Share.Undo].
+//
+// Do returns [base.ErrNoOwner] if this node does not yet know how many nodes share the limit,
+// [ErrConserved] for a conserved limit, or else the table's error. It charges nothing then.
+func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) error {
+	f := s.fractionOf(call.Subject)
+	switch {
+	case call.Op == limiter.Update:
+		s.update(call, results, unsure)
+		return nil
+	case f.N == 0:
+		return base.ErrNoOwner
+	case call.Conserve && call.Op != limiter.Settle:
+		return ErrConserved
+	}
+	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
+		return err
+	}
+	s.record(call, results, false)
+	return nil
+}
+
+// DoFrom is [Share.Spend] with this node's share of an available limit.
+func (s *Share) DoFrom(call *limiter.Call, results, left []limiter.Result) error {
+	return s.Spend(call, results, s.fractionOf(call.Subject), left)
+}
+
+// Core is what the ownership core tells a Share about a partition.
+type Core interface {
+	// Fraction returns the size of the share. If it reports false, the size follows from
+	// the view.
+	Fraction(partition int) (Fraction, bool)
+	// Unmerged reports whether this node has counters that the owner has yet to merge.
+	Unmerged(partition int) bool
+}
+
+// Follow makes the Share consult core.
+func (s *Share) Follow(core Core) { s.core.Store(&core) }
+
+func (s *Share) fractionOf(subject limiter.Subject) Fraction {
+	if core := s.core.Load(); core != nil {
+		if f, known := (*core).Fraction(ring.Partition(subject.Point())); known {
+			return f
+		}
+	}
+	return Fraction{1, countShares(s.view())}
+}
+
+// ErrConserved is returned by [Share.Do] for a conserved limit. Such a limit must hold
+// across a network split, so a node cannot spend a share of it on its own.
+var ErrConserved = errors.New("a conserved limit cannot be decided without its counter")
+
+// record marks results as those of a share, and adds what call has charged to the
+// pending usage.
+func (s *Share) record(call *limiter.Call, results []limiter.Result, withSlots bool) {
+	markShare(results)
+	s.noteUse(call.Op)
+	s.pending.record(call, results, withSlots)
+}
+
+func markShare(results []limiter.Result) {
+	for i := range results {
+		results[i].Source = limiter.SourceShare
+	}
+}
+
+// doReduced has table decide local, which is call with reduced limits, and rewrites the
+// results in terms of call's limits.
+func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.Call, admits []bool, results []limiter.Result) error {
+	if err := table.Do(now, local, results); err != nil {
+		return err
+	}
+	for i := range results {
+		r, whole := &results[i], call.Charges[i].Limit
+		if !admits[i] && local.Op == limiter.Peek {
+			*r = limiter.Result{RetryAfter: limiter.Never, NextUnit: whole.WindowEnd(now)}
+		}
+		if !r.Allowed && r.RetryAfter == limiter.Never && call.Charges[i].Cost <= whole.Capacity() {
+			// The cost exceeds the share but not the limit, so a retry can succeed.
+			r.RetryAfter = whole.WindowEnd(now)
+		}
+		r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
+		r.Limit = whole.Count
+	}
+	return nil
+}
+
+// reduceCall returns call with every limit reduced to a fraction, and whether each reduced
+// limit can admit anything. If one cannot, the call becomes a peek and charges nothing.
+// Renew, Release and Settle are exempt: they concern earlier charges, which stay valid
+// even if the fraction has shrunk since.
+func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
+	local := new(limiter.Call)
+	*local = *call
+	local.Loan = limiter.Loan{} // a share makes no loans
+	local.Charges = make([]limiter.Charge, len(call.Charges))
+	admits := make([]bool, len(call.Charges))
+	limits := make([]limiter.Limit, len(call.Charges))
+	for i, c := range call.Charges {
+		limits[i], admits[i] = c.Limit.Part(f.K, f.N)
+		local.Charges[i] = c
+		local.Charges[i].Limit = &limits[i]
+		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle {
+			local.Op = limiter.Peek
+		}
+	}
+	return local, admits
+}
+
+// countShares returns the number of nodes that a limit is divided among. It is 0 on an
+// owner whose ring is still empty.
+func countShares(v *base.View) int {
+	owners := len(v.Ring.Members())
+	if v.Role == base.RoleClient {
+		return max(owners+v.Clients, 1)
+	}
+	return owners
+}

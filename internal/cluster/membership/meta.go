@@ -1,0 +1,114 @@
+package membership
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
+
+// The range of membership protocols that this program speaks. Nodes whose
+// ranges do not meet do not become members of one cluster.
+const (
+	protocolMin = 3
+	protocolMax = 3
+)
+
+// Bounds of what a node says of itself, so that it fits into the 512 bytes
+// that memberlist gossips for each member.
+const (
+	metaFormat      = 1
+	maxAddressBytes = 255
+	maxVersionBytes = 64
+	// configTag introduces the optional config field.
+	configTag = 1
+)
+
+// otherShared is the reason to refuse a node with another Shared.
+const otherShared = "has another identity key (cluster.identity_key) or an incompatible version"
+
+// meta is what a node gossips of itself:
+//
+//	format       1 byte, metaFormat
+//	protocols    2 bytes, lowest and highest
+//	role, state  1 byte each
+//	shared       8 bytes
+//	incarnation  8 bytes
+//	id, address, version  each a uvarint length and bytes
+//	config       optional: 1 byte, configTag, and 8 bytes
+//
+// Integers are big-endian. Bytes after the end belong to later versions and
+// are ignored.
+type meta struct {
+	protocols [2]uint8
+	shared    uint64
+	config    uint64 // Options.ConfigDigest; 0 if the node does not send one
+	base.Member
+}
+
+var roleNumbers = map[base.Role]byte{base.RoleOwner: 1, base.RoleClient: 2}
+
+func (m *meta) encode() []byte {
+	b := make([]byte, 0, 64+len(m.ID)+len(m.Address)+len(m.Version))
+	b = append(b, metaFormat, m.protocols[0], m.protocols[1], roleNumbers[m.Role], byte(m.State))
+	b = binary.BigEndian.AppendUint64(b, m.shared)
+	b = binary.BigEndian.AppendUint64(b, m.Incarnation)
+	for _, s := range []string{m.ID, m.Address, m.Version} {
+		b = binary.AppendUvarint(b, uint64(len(s)))
+		b = append(b, s...)
+	}
+	if m.config != 0 {
+		b = binary.BigEndian.AppendUint64(append(b, configTag), m.config)
+	}
+	return b
+}
+
+var errOldProtocol = errors.New("runs an older cluster protocol: stop all old nodes before you start new ones (see docs/upgrading.md)")
+
+var errMeta = errors.New("is not a Murmurate node, or speaks an unknown format")
+
+func decodeMeta(b []byte) (meta, error) {
+	d := codec.Reader{Rest: b}
+	if d.Uint8() != metaFormat {
+		return meta{}, errMeta
+	}
+	m := meta{protocols: [2]uint8{d.Uint8(), d.Uint8()}}
+	role := d.Uint8()
+	m.State = base.State(d.Uint8())
+	m.shared = d.BigUint64()
+	m.Incarnation = d.BigUint64()
+	m.ID = string(d.Bytes(base.MaxIDBytes))
+	m.Address = string(d.Bytes(maxAddressBytes))
+	m.Version = string(d.Bytes(maxVersionBytes))
+	if len(d.Rest) >= 1+8 && d.Uint8() == configTag {
+		m.config = d.BigUint64()
+	}
+	for r, n := range roleNumbers {
+		if n == role {
+			m.Role = r
+		}
+	}
+	_, _, addressErr := net.SplitHostPort(m.Address)
+	if d.Bad || m.Role == "" || !m.State.Known() || !base.ValidID(m.ID) || addressErr != nil || m.protocols[0] > m.protocols[1] {
+		return meta{}, errMeta
+	}
+	return m, nil
+}
+
+// fits returns why a node with this meta cannot be in one cluster with a
+// node of the given Shared, or nil.
+func (m *meta) fits(shared uint64) error {
+	switch {
+	case m.protocols[1] < protocolMin:
+		return fmt.Errorf("%s (version %q, protocol %d) %w", m.ID, m.Version, m.protocols[1], errOldProtocol)
+	case m.protocols[0] > protocolMax:
+		return fmt.Errorf("%s speaks protocols %d to %d, this node %d to %d: the versions are too far apart",
+			m.ID, m.protocols[0], m.protocols[1], protocolMin, protocolMax)
+	case m.shared != shared:
+		return errors.New(m.ID + " " + otherShared)
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package membership
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
+
+// unreachableAfter is how long an owner must be out of reach to be reported. A session that
+// misses one heartbeat stays down for a second, which is not worth an alert.
+const unreachableAfter = 1500 * time.Millisecond
+
+// Status is a snapshot of a Membership; see cluster.MembershipStatus.
+type Status struct {
+	Ready, Majority  bool
+	Unreachable      int
+	Lost             uint64
+	ConfigMismatches int
+	Isolated         bool
+}
+
+// outages tracks which of the other owners in the ring are unreachable.
+type outages struct {
+	byID map[string]*contact
+	lost uint64
+}
+
+// contact is this node's contact with one owner.
+type contact struct {
+	// boot names the process that was reached last. It is empty if none has been, or if its
+	// loss is already counted.
+	boot string
+	// downSince is zero while the owner is reachable.
+	downSince time.Time
+	// unreachable is set once it has been down for unreachableAfter.
+	unreachable bool
+}
+
+// lose counts the loss of c's process, once.
+func (o *outages) lose(c *contact) {
+	if c.boot != "" {
+		c.boot = ""
+		o.lost++
+	}
+}
+
+// watchOwners updates the contacts. The caller holds mu.
+func (m *Membership) watchOwners(now time.Time) {
+	for _, id := range m.ring.Members() {
+		if id == m.self.ID {
+			continue
+		}
+		c := m.outages.byID[id]
+		if c == nil {
+			c = new(contact)
+			m.outages.byID[id] = c
+		}
+		switch {
+		case m.reaches(id):
+			boot := m.sessions.byID[id].boot.name
+			if boot != c.boot { // it has restarted without leaving the ring
+				m.outages.lose(c)
+			}
+			*c = contact{boot: boot}
+		case c.downSince.IsZero():
+			c.downSince = now
+		case now.Sub(c.downSince) >= unreachableAfter:
+			c.unreachable = true
+			m.outages.lose(c)
+		}
+	}
+}
+
+// forgetDeparted drops the contacts of owners that are no longer in the ring. The caller
+// holds mu.
+func (m *Membership) forgetDeparted() {
+	for id, c := range m.outages.byID {
+		state := m.placement.records[id].state
+		if state == base.StateEvicted && !c.downSince.IsZero() { // perhaps sooner than unreachableAfter
+			m.outages.lose(c)
+		}
+		if state != base.StateActive {
+			delete(m.outages.byID, id)
+		}
+	}
+}
+
+// Status returns a snapshot.
+func (m *Membership) Status() Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := Status{Ready: m.progress.ready, Lost: m.outages.lost}
+	for id, c := range m.outages.byID {
+		if c.unreachable && !m.reaches(id) {
+			s.Unreachable++
+		}
+	}
+	owners := len(m.ring.Members())
+	s.Isolated = owners <= 1 && !m.progress.contacted && m.seeds.trouble() != ""
+	s.Majority = majority(owners-s.Unreachable, owners)
+	for id, b := range serving(m.table.boots()) {
+		if id != m.self.ID && b.State < base.StateLeaving && b.config != 0 && m.config != 0 && b.config != m.config {
+			s.ConfigMismatches++
+		}
+	}
+	return s
+}
+
+// SetConfigDigest replaces Options.ConfigDigest, and gossips it.
+func (m *Membership) SetConfigDigest(digest uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if digest != m.config {
+		m.config = digest
+		base.Signal(m.announcing)
+	}
+}

@@ -1,0 +1,9 @@
+package route
+
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit/leak"
+)
+
+func TestMain(m *testing.M) { leak.Main(m) }

@@ -1,0 +1,121 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// silentPeer takes calls and counts as alive until the given time. It admits them after
+// answerAfter, and then says so late.
+type silentPeer struct {
+	clustertest.Peer
+	aliveUntil time.Time
+}
+
+func newSilentPeer(aliveFor, answerAfter time.Duration) *silentPeer {
+	p := &silentPeer{aliveUntil: time.Now().Add(aliveFor)}
+	p.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
+		late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{})}
+		time.AfterFunc(answerAfter, func() {
+			late.Results = []limiter.Result{{Allowed: true, ResetAfter: time.Hour}}
+			close(late.Done)
+		})
+		return late
+	}
+	return p
+}
+
+func (p *silentPeer) Alive() bool { return time.Now().Before(p.aliveUntil) }
+
+// failingOver names the member b until a time, and c from then on.
+type failingOver struct {
+	Locator
+	at time.Time
+}
+
+func (f failingOver) Decider(*base.View, *limiter.Call) string {
+	if time.Now().Before(f.at) {
+		return "b"
+	}
+	return "c"
+}
+
+func TestWaitForASilentOwner(t *testing.T) {
+	t.Parallel()
+	const ms, never = time.Millisecond, time.Minute
+	for name, row := range map[string]struct {
+		alive, answers, replaced, callerWaits time.Duration
+		successor                             limiter.Source
+		took                                  time.Duration
+		fails, refunded                       bool
+	}{
+		"it answers":                 {alive: never, answers: 500 * ms, replaced: never, callerWaits: never, took: 500 * ms},
+		"it answers too late":        {alive: never, answers: time.Second, replaced: never, callerWaits: never, took: latecall.Wait, fails: true, refunded: true},
+		"the caller has less time":   {alive: never, answers: 500 * ms, replaced: never, callerWaits: 100 * ms, took: 100 * ms, fails: true, refunded: true},
+		"it is known to be down":     {alive: 200 * ms, answers: time.Second, replaced: never, callerWaits: never, took: 200 * ms, fails: true, refunded: true},
+		"it hands off with a charge": {alive: never, answers: time.Second, replaced: 300 * ms, callerWaits: never, took: 300 * ms, refunded: true},
+		"a standby lacks its charge": {alive: never, answers: time.Second, replaced: 300 * ms, callerWaits: never, took: 300 * ms, successor: limiter.SourceStandby},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newSilentPeer(row.alive, row.answers)
+				c := &clustertest.Peer{Answer: func(_ context.Context, _ time.Time, _ *limiter.Call, results []limiter.Result) error {
+					results[0] = limiter.Result{Allowed: true, Source: row.successor}
+					return nil
+				}}
+				f, began := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c"), time.Now()
+				f.router.deadline, f.router.locator = latecall.Wait, failingOver{f.owner, began.Add(row.replaced)}
+				ctx, cancel := context.WithTimeout(t.Context(), row.callerWaits)
+				defer cancel()
+				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
+				err := f.router.Do(ctx, call, results)
+				if took := time.Since(began); errors.Is(err, base.ErrUnreachable) != row.fails || took < row.took || took > row.took+2*maxPause {
+					t.Errorf("%v after %v; want failure=%t after %v", err, took, row.fails, row.took)
+				}
+				time.Sleep(2 * time.Second)
+				if refunded := f.share.Status().Pending > 0; refunded != row.refunded || b.Calls != 1 {
+					t.Errorf("refunded=%t after %d calls to the owner; want %t after 1", refunded, b.Calls, row.refunded)
+				}
+			})
+		})
+	}
+}
+
+// slowDisk decides every call here, once a write of 30 ms has ended.
+type slowDisk struct{ Local }
+
+func (slowDisk) Do(*limiter.Call, []limiter.Result) (base.Kept, error) {
+	return func(within time.Duration) error {
+		if time.Sleep(min(within, 30*time.Millisecond)); within < 30*time.Millisecond {
+			return base.ErrNotKept
+		}
+		return nil
+	}, nil
+}
+
+func TestCallersDeadlineBoundsTheDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil, "a")
+		f.router.local = slowDisk{f.owner}
+		call, results := clustertest.Take(limiter.Subject{}, clustertest.PerHour(5))
+		for _, replaced := range []bool{false, true} {
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Millisecond)
+			if replaced {
+				ctx = context.WithValue(ctx, latecall.OwnDeadline{}, time.Now().Add(50*time.Millisecond))
+			}
+			if err := f.router.Do(ctx, call, results); (err == nil) != replaced {
+				t.Errorf("with a later deadline for the disk: %t; got %v", replaced, err)
+			}
+			cancel()
+		}
+	})
+}

@@ -1,9 +1,0 @@
-package datadir
-
-import (
-	"testing"
-
-	"github.com/murmurate/murmurate/internal/leak"
-)
-
-func TestMain(m *testing.M) { leak.Main(m) }

@@ -1,0 +1,88 @@
+// What the pages receive. "npm run lint" generates openapi.ts from httpapi/openapi.json.
+import type { components } from './openapi.js';
+
+type Schemas = components['schemas'];
+
+export type Decision = Schemas['Decision'];
+export type Explanation = Schemas['Explanation'];
+export type Limit = Schemas['ConfiguredLimit'];
+export type LimitResult = Schemas['LimitResult'];
+export type Match = Schemas['Match'];
+export type Override = Schemas['Override'];
+export type Policy = Schemas['Policy'];
+export type Problem = Schemas['Problem'];
+export type Top = Schemas['Top'];
+export type TopList = Top['denied'];
+export type TopKey = TopList['keys'][number];
+
+/** Explained is the answer to a check with ?explain=1. */
+export type Explained = (Decision | { error: Problem }) & { explain?: Explanation[] };
+
+/** Target is a key to act on. `key` is what the API gets, and `label` what the user sees. */
+export interface Target {
+  policy: string;
+  key: string;
+  label: string;
+  tier?: string;
+  counts?: Record<string, number>;
+}
+
+/** Report and its parts mirror internal/monitor/activity/report.go. */
+export interface Report {
+  now: number;
+  self: string;
+  demo: boolean;
+  problems: { severity: Severity; summary: string; detail: string }[];
+  start: number;
+  step_ms: number;
+  total: Series;
+  latency: { p50_us: Values; p99_us: Values; window_p50_us: number | null; window_p99_us: number | null };
+  policies: PolicyUse[];
+  members: Member[];
+  events: { time: number; severity: Severity; member: string; message: string }[];
+}
+
+export type Severity = 'info' | 'warning' | 'critical';
+
+/** Values has one element for each step of a report, or null if nothing was recorded. */
+export type Values = (number | null)[];
+
+export interface Series {
+  admitted: Values;
+  denied: Values;
+  shadow_denied: Values;
+  errors: Values;
+}
+
+export interface PolicyUse {
+  name: string;
+  shadow: boolean;
+  series: Series;
+  limits: { name: string; denied: number }[];
+}
+
+export interface Member {
+  id: string;
+  address: string;
+  zone: string;
+  role: string;
+  version: string;
+  state: 'joining' | 'active' | 'leaving' | 'down';
+  owned: number;
+  served_by?: Record<string, number>;
+  reporting: boolean;
+  listeners?: string[];
+  started: number;
+  keys: number;
+  checks_per_second: number;
+  handoffs_in: number;
+  handoffs_out: number;
+  pending_in: number;
+  pending_out: number;
+}
+
+export interface DemoNode {
+  name: string;
+  running: boolean;
+  killable: boolean;
+}

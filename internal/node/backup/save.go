@@ -1,0 +1,112 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// scanPartitions is how many partitions are read in one step: 1/128 of the counts.
+const scanPartitions = 32
+
+var errResetMeanwhile = errors.New("a policy was reset meanwhile: try again")
+
+// Backup writes a backup to out. After an error, out has nothing or a file that readers refuse.
+func (s *Service) Backup(ctx context.Context, out io.Writer) (backupfile.Summary, error) {
+	summary, err := (&coordinator{Service: s}).backup(ctx, out)
+	if err != nil {
+		return backupfile.Summary{}, fmt.Errorf("cannot make a complete backup: %w", err)
+	}
+	return summary, nil
+}
+
+func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Summary, error) {
+	if err := c.pullOverrides(ctx); err != nil {
+		return backupfile.Summary{}, err
+	}
+	resets := c.node.Index.Resets()
+	file := backupfile.NewWriter(out, c.manifest(resets))
+	err := c.scan(ctx, file.Write)
+	if err == nil && !maps.Equal(resets, c.node.Index.Resets()) {
+		err = errResetMeanwhile // the file would bring back the counts from before the reset
+	}
+	if err != nil {
+		file.Abort(err)
+		return backupfile.Summary{}, err
+	}
+	return file.Finish()
+}
+
+func (c *coordinator) manifest(resets map[string]overrideindex.Reset) *backupfile.Manifest {
+	n := &c.node
+	now := n.Clock.Now().Wall
+	m := &backupfile.Manifest{
+		Header: backupfile.Header{
+			Created: time.Unix(0, now).UTC(), Release: n.Release, Nodes: len(c.owners.names()), Identity: n.Identity.Check(),
+		},
+		Policies: describePolicies(c.quotaLimits(), resets),
+	}
+	entries := n.Index.All()
+	slices.SortFunc(entries, func(a, b *overrideindex.Entry) int {
+		if a.Record.Over(&b.Record) {
+			return 1
+		}
+		if b.Record.Over(&a.Record) {
+			return -1
+		}
+		return 0
+	})
+	for _, e := range entries {
+		o := backupfile.Override{Subject: e.Record.Subject, Value: e.Record.Value}
+		if left := e.Record.Left(); left > 0 {
+			o.Expires = now + int64(left)
+		}
+		m.Overrides = append(m.Overrides, o)
+	}
+	return m
+}
+
+// scan passes all counts of the cluster to visit, roughly in the order of their partitions.
+func (c *coordinator) scan(ctx context.Context, visit func([]limiter.WindowCount) error) error {
+	var counts []limiter.WindowCount
+	for first := 0; first < ring.Partitions; first += scanPartitions {
+		err := c.retry(ctx, func() error {
+			requests := make(map[string]*request)
+			for p := first; p < min(first+scanPartitions, ring.Partitions); p++ {
+				name := c.owners[p]
+				if requests[name] == nil {
+					requests[name] = &request{Op: opReadCounts}
+				}
+				requests[name].Partitions = append(requests[name].Partitions, p)
+			}
+			responses, err := c.askAll(ctx, requests)
+			if err != nil {
+				return err
+			}
+			counts = counts[:0]
+			for _, r := range responses {
+				var ok bool
+				if counts, ok = backupfile.DecodeCounts(counts, r.Data); !ok {
+					return errMalformed
+				}
+			}
+			return nil
+		})
+		if err == nil {
+			err = visit(counts)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

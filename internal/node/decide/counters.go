@@ -1,0 +1,153 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// MaxAtomic is how many commands on one key [Engine.Count] runs as one step.
+const MaxAtomic = countercall.MaxOps
+
+// Patience is how long [Engine.Count] waits for an owner if a shorter deadline is set. It outlasts
+// a handoff on a busy machine: the callers of plain counters are used to exact values, and have
+// timeouts of their own.
+const Patience = 500 * time.Millisecond
+
+// Command is an operation on a plain counter, with the place for its answer.
+type Command struct {
+	// Key is from [Engine.Key].
+	Key limiter.Subject
+	Op  counter.Op
+
+	Result counter.Result
+	// Source is SourceOwner, SourceStandby, or SourceShare if a node counted by itself.
+	Source limiter.Source
+	// Err means that there is no Result: limiter.ErrFull if no room is left for a new counter,
+	// ErrClosed, or the context's error if the caller has gone. Only in the last case can the
+	// operation have been applied.
+	Err error
+}
+
+// Key returns the fingerprint of a listener's key. Each listener has its own namespace, which
+// no policy can have.
+func (e *Engine) Key(listener, key string) limiter.Subject {
+	return e.options.Identity.Subject("\x00"+listener, key)
+}
+
+// Count runs a listener's commands on their keys' owners. If an owner does not answer in time, this node
+// counts by itself and reconciles later.
+//
+// Commands on one key run in order. Up to [MaxAtomic] of them run as one step, which no other
+// caller can interleave with. Commands on different keys run in any order.
+//
+// It waits for other nodes until deadline, unless that is zero, and in each round for as
+// long as a check would, but at least half a second.
+// A round holds up to 128 keys, with one step for each.
+func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time, commands []Command) {
+	r := rounds.Get().(*round)
+	defer rounds.Put(r)
+	for len(commands) > 0 {
+		n := r.group(commands)
+		e.runRound(ctx, o, deadline, r, commands[:n])
+		commands = commands[n:]
+	}
+}
+
+// round is the memory for one call of the router.
+type round struct {
+	// keys are the different keys, each with the indexes of its commands.
+	keys    []limiter.Subject
+	indexes [batchPart][]int
+	// slots is a hash table of positions in keys, plus 1.
+	slots [2 * batchPart]uint8
+
+	calls   [batchPart]limiter.Call
+	jobs    [batchPart]limiter.Job
+	ops     []counter.Op
+	results []limiter.Result
+}
+
+var rounds = sync.Pool{New: func() any { return new(round) }}
+
+// group sorts the first commands by key, and returns how many fit in the round.
+func (r *round) group(commands []Command) int {
+	r.keys = r.keys[:0]
+	clear(r.slots[:])
+	for i := range commands {
+		key := commands[i].Key
+		slot := uint8(key.Hi)
+		for r.slots[slot] != 0 && r.keys[r.slots[slot]-1] != key {
+			slot++
+		}
+		if r.slots[slot] == 0 {
+			if len(r.keys) == batchPart {
+				return i
+			}
+			r.indexes[len(r.keys)] = r.indexes[len(r.keys)][:0]
+			r.keys = append(r.keys, key)
+			r.slots[slot] = uint8(len(r.keys))
+		}
+		indexes := &r.indexes[r.slots[slot]-1]
+		if len(*indexes) == MaxAtomic {
+			return i
+		}
+		*indexes = append(*indexes, i)
+	}
+	return len(commands)
+}
+
+func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.Time, r *round, commands []Command) {
+	r.ops = slices.Grow(r.ops[:0], len(commands))
+	r.results = slices.Grow(r.results[:0], len(commands))[:len(commands)]
+	jobs := r.jobs[:len(r.keys)]
+	for k, key := range r.keys {
+		from := len(r.ops)
+		for _, i := range r.indexes[k] {
+			r.ops = append(r.ops, commands[i].Op)
+		}
+		r.calls[k] = countercall.New(o, key, r.ops[from:])
+		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
+	}
+	if !e.hasEnded() {
+		// time.Now would read the wall clock too.
+		latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), Patience))
+		if deadline.IsZero() || latest.Before(deadline) {
+			deadline = latest
+		}
+		e.options.Router.DoEachBy(ctx, deadline, jobs)
+	}
+	for k := range jobs {
+		j := &jobs[k]
+		if j.Err != nil {
+			j.Err = e.countLocally(ctx, j)
+		}
+		for n, i := range r.indexes[k] {
+			c := &commands[i]
+			c.Result, c.Source, c.Err = countercall.Result(&j.Results[n]), j.Results[n].Source, j.Err
+		}
+	}
+}
+
+// countLocally decides a job that its owner did not.
+func (e *Engine) countLocally(ctx context.Context, j *limiter.Job) error {
+	if cancelled(ctx) {
+		return ctx.Err()
+	}
+	if errors.Is(j.Err, ErrClosed) {
+		return ErrClosed
+	}
+	e.outages.report(e.options.View().OwnerID(j.Call.Subject), j.Err)
+	if errors.Is(j.Err, limiter.ErrFull) {
+		return limiter.ErrFull
+	}
+	return e.options.Share.Do(j.Call, j.Results, !NotCharged(j.Err))
+}

@@ -1,0 +1,60 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// formerKeys keeps requests on the former spelling of their keys while a quota is stored
+// under that, so that an upgrade gives nobody a fresh quota. Once the quota's period has
+// ended, a request joins the counter of its equivalents. The zero value is empty.
+type formerKeys struct {
+	applied []*policy.Applied
+	peeks   []limiter.Job // of applied
+}
+
+// add lists the policies that may have a quota under a former key.
+func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
+	for i := range applied {
+		if a := &applied[i]; a.FormerKey != "" && a.Plan.Durable() && !a.Blocked && !a.Unlimited {
+			former, r, s := *a, new(policy.Request), new(scratch)
+			former.Key = a.FormerKey
+			s.prepare(asking{op: limiter.Peek}, r, e.counterSubject(r, &former, false), &former)
+			f.applied, f.peeks = append(f.applied, a), append(f.peeks, limiter.Job{Call: &s.call, Results: s.results})
+		}
+	}
+}
+
+// use peeks at all former keys at once, and puts those that have a quota in place of the
+// keys. It returns the deadline that the peeks have started, which the checks must keep
+// too, or zero if there was no peek.
+//
+// A key stays if the owner of its former key does not answer. Charging the former key
+// then could open a second quota for the client.
+func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
+	if len(f.peeks) == 0 || e.hasEnded() {
+		return time.Time{}
+	}
+	deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
+	e.options.Router.DoEachBy(ctx, deadline, f.peeks)
+	for i, peek := range f.peeks {
+		for k, c := range peek.Call.Charges {
+			if peek.Err == nil && c.Limit.Durable && peek.Results[k].ResetAfter > 0 {
+				f.applied[i].Key = f.applied[i].FormerKey
+			}
+		}
+	}
+	return deadline
+}
+
+// useFormerKeys is [formerKeys.use] for the policies of one request.
+func (e *Engine) useFormerKeys(ctx context.Context, applied []policy.Applied) (deadline time.Time) {
+	var f formerKeys
+	f.add(e, applied)
+	return f.use(ctx, e)
+}

@@ -1,0 +1,81 @@
+package decide
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Outcome is the result label of a listener's check or decision.
+type Outcome string
+
+// The outcomes.
+const (
+	Allowed Outcome = outcomeAllowed
+	Denied  Outcome = outcomeDenied
+	// ShadowDenied means that a limit was exceeded and the request was allowed anyway.
+	ShadowDenied Outcome = outcomeShadowDenied
+	// Failed means that nothing could be counted.
+	Failed Outcome = outcomeError
+)
+
+// Decision is what a listener decided about one key.
+type Decision struct {
+	// Label takes the place of a policy's name. It is from package listenerlabel.
+	Label string
+	// Limit names the limit that denied, and is required for a denial. Like Label, it is kept
+	// and becomes a metric label, so it must not come from the request.
+	Limit string
+	// Fingerprint is from [Engine.Key]. It is zero if nothing was counted, which keeps the
+	// decision out of the top keys.
+	Fingerprint limiter.Subject
+	// Key is the text that top.reveal_keys shows. It is not kept.
+	Key string
+
+	Outcome Outcome
+	Source  limiter.Source
+	// NearLimit is set if the key has used at least 90% of its limit.
+	NearLimit bool
+}
+
+// Report adds one check of a listener to the metrics, the dashboard and the top keys. began is
+// from [Engine.Stopwatch], and outcome is the answer to the check as a whole. It does not
+// allocate.
+func (e *Engine) Report(began time.Duration, outcome Outcome, decisions ...Decision) {
+	e.ReportDuration(e.Stopwatch()-began, 1)
+	e.ReportOutcome(outcome, decisions...)
+}
+
+// ReportDuration is the part of Report that checks can share if they were decided together.
+func (e *Engine) ReportDuration(took time.Duration, checks int) {
+	if e.details != nil && checks > 0 {
+		e.details.CheckDuration(took, checks)
+	}
+}
+
+// ReportOutcome is Report without the duration.
+func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
+	o := e.options.Observer
+	if o == nil {
+		return
+	}
+	if e.recorders != nil && e.recorders.checks != nil {
+		e.recorders.checks.CheckOutcome(string(outcome))
+	}
+	for i := range decisions {
+		d := &decisions[i]
+		o.Decision(d.Label, string(d.Outcome), d.Source)
+		if d.NearLimit && e.details != nil {
+			e.details.NearLimit(d.Label, d.Fingerprint.Lo)
+		}
+		c := topkeys.Check{Policy: d.Label, Fingerprint: d.Fingerprint, Key: d.Key}
+		if d.Outcome == Denied || d.Outcome == ShadowDenied {
+			o.Denied(d.Label, d.Limit)
+			c.Denied, c.Shadow, c.Limit = true, d.Outcome == ShadowDenied, d.Limit
+		}
+		if e.recorders != nil && e.recorders.keys != nil && d.Fingerprint != (limiter.Subject{}) {
+			e.recorders.keys.RecordKey(c)
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Settle implements murmurate.Node.Settle and SettleCosts.
+func (e *Engine) Settle(ctx context.Context, receiptText string, actual Actual) (policy.Decision, error) {
+	b, err := e.settleable(receiptText, actual)
+	if err != nil {
+		return policy.Decision{}, err
+	}
+	return e.settle(ctx, b)
+}
+
+// Outcomes of a settlement, as an [Observer] hears them.
+const (
+	outcomeSettled = "settled"
+	outcomeRefused = "refused"
+	outcomeFailed  = "failed"
+)
+
+// settleable opens a receipt and validates its actual costs. The error is a policy.ErrInput.
+func (e *Engine) settleable(receiptText string, actual Actual) (*bill, error) {
+	b, err := e.openReceipt(receiptText, actual)
+	if err != nil {
+		e.observeSettlement(outcomeRefused)
+	}
+	return b, err
+}
+
+func (e *Engine) openReceipt(receiptText string, actual Actual) (*bill, error) {
+	if actual.cost < 0 || actual.cost > limiter.MaxCount {
+		return nil, &policy.InputError{Field: "cost", Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual.cost)}
+	}
+	r, err := e.receipts.Open(receiptText, e.clusterTime())
+	if err != nil {
+		return nil, &policy.InputError{Field: "receipt", Detail: err.Error(), Expired: errors.Is(err, receipt.ErrExpired)}
+	}
+	set := e.policies()
+	for i := range r.Parts {
+		useCurrentNames(&r.Parts[i], set)
+	}
+	return newBill(r, actual, set)
+}
+
+// useCurrentNames gives the limits of p the names that their counters have in set.
+func useCurrentNames(p *receipt.Part, set *policy.Set) {
+	current, err := set.Policy(p.Policy)
+	if err != nil || p.Inline {
+		return
+	}
+	for i := range p.Limits {
+		l := &p.Limits[i]
+		if j := slices.IndexFunc(current.Limits, func(own limiter.Limit) bool { return own.Counter == l.Name }); j >= 0 {
+			l.Name, l.Counter = current.Limits[j].Name, l.Name
+		}
+	}
+}
+
+func (e *Engine) settle(ctx context.Context, b *bill) (policy.Decision, error) {
+	d, err := e.settleAll(ctx, b)
+	switch {
+	case err == nil:
+		e.observeSettlement(outcomeSettled)
+	case !cancelled(ctx):
+		e.observeSettlement(outcomeFailed)
+	case e.details != nil:
+		e.details.SettlementCancelled()
+	}
+	return d, err
+}
+
+// settleAll settles all parts of a receipt.
+func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error) {
+	r := b.receipt
+	if len(r.Parts) == 0 {
+		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: b.cost}, nil
+	}
+	if e.hasEnded() {
+		return policy.Decision{}, ErrClosed
+	}
+	parts := make([]settlement, len(r.Parts))
+	var asks []cluster.Ask
+	var asked []int // of parts
+	for i := range r.Parts {
+		parts[i].prepare(r, i, b.actual[i]...)
+		if r.Parts[i].Place == receipt.Owner {
+			asks = append(asks, cluster.Ask{Call: &parts[i].call, Results: parts[i].results})
+			asked = append(asked, i)
+		} else {
+			parts[i].err = e.settleHere(ctx, r, &parts[i])
+		}
+	}
+	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
+	for j, i := range asked {
+		parts[i].err = asks[j].Err
+	}
+	if err := unsettled(parts); err != nil {
+		return policy.Decision{}, err
+	}
+	decisions := make([]policy.Decision, len(parts))
+	for i := range parts {
+		decisions[i] = parts[i].plan.Decide(0, parts[i].results)
+		decisions[i].Cost = b.actual[i][closestLimit(&decisions[i])]
+		e.logCappedDebt(&parts[i], b.actual[i])
+		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // otherwise the names are a caller's
+			e.observeQuotas(parts[i].plan, &decisions[i])
+		}
+	}
+	return policy.Combine(decisions[0], decisions[1:]...), nil
+}
+
+// logCappedDebt warns about each bucket that a settlement has taken to the debt cap.
+func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
+	for i, c := range s.call.Charges {
+		l, r := c.Limit, &s.results[i]
+		if c.Cost <= s.call.Charged || l.Algorithm != limiter.TokenBucket && l.Algorithm != limiter.LeakyBucket {
+			continue
+		}
+		maxDebt := cmp.Or(e.options.MaxDebt, l.DefaultMaxDebt())
+		if r.Remaining == 0 && r.NextUnit >= maxDebt-l.RefillTime(1) { // not one more unit fits
+			key := s.part.Subject
+			key.Hi ^= e.options.Overrides.Salt(s.part.Policy) // back to the key's fingerprint
+			e.outages.debtCapped(s.part.Policy, l.Name, key, actual[i], maxDebt)
+		}
+	}
+}
+
+// settleHere settles what no owner has charged. Any node can settle a share's charge of a
+// durable limit, but only the node that made it that of another limit.
+func (e *Engine) settleHere(ctx context.Context, r *receipt.Receipt, s *settlement) error {
+	if s.part.Place == receipt.Share && hasDurable(&s.call) {
+		return e.options.DurableShare.Settle(ctx, e.options.Router, &s.call, s.results, r.Node == e.options.Name)
+	}
+	if s.part.Place == receipt.Share && r.Node == e.options.Name {
+		return e.options.Share.Do(&s.call, s.results, false)
+	}
+	for i := range s.results {
+		s.results[i] = limiter.Result{Allowed: true, Source: limiter.SourceFailOpen, Limit: s.part.Limits[i].Count}
+	}
+	return nil
+}
+
+// settlement settles one part of a receipt.
+type settlement struct {
+	part    *receipt.Part
+	plan    *policy.Plan
+	call    limiter.Call
+	results []limiter.Result
+	err     error
+}
+
+// prepare makes s the settlement of part i of r, with an actual cost for each limit.
+//
+// A call has one Charged for all its limits, and the owner applies only each cost's
+// difference from it. So Charged is the highest estimate, and each cost is raised by
+// as much as its own estimate is lower. Nodes of every version understand that.
+func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
+	s.part = &r.Parts[i]
+	s.plan = policy.NewPlan(&policy.Policy{Name: s.part.Policy, Shadow: s.part.Shadow, Limits: s.part.Limits})
+	s.call = limiter.Call{
+		Op:       limiter.Settle,
+		Subject:  s.part.Subject,
+		Conserve: s.part.Conserve,
+		Receipt:  r.ID,
+		Charges:  s.plan.Charges(nil, 0),
+	}
+	for j := range s.call.Charges {
+		s.call.Charged = max(s.call.Charged, s.part.Estimate(j))
+	}
+	for j := range s.call.Charges {
+		s.call.Charges[j].Cost = actual[j] + (s.call.Charged - s.part.Estimate(j)) //nolint:gosec // actual has a cost for each limit
+		if s.part.Inline {
+			s.call.Charges[j].Origin = limiter.OriginInline
+		}
+	}
+	s.results = make([]limiter.Result, len(s.call.Charges))
+}
+
+// unsettled is the error of those parts that were not settled.
+func unsettled(parts []settlement) error {
+	var done, failed []string
+	var causes []error
+	for i := range parts {
+		name := parts[i].part.Policy
+		if err := parts[i].err; err != nil {
+			failed, causes = append(failed, name), append(causes, err)
+		} else {
+			done = append(done, name)
+		}
+	}
+	if causes == nil {
+		return nil
+	}
+	also := ""
+	if done != nil {
+		also = fmt.Sprintf(" (settled for %s)", strings.Join(done, ", "))
+	}
+	return fmt.Errorf("murmurate: not settled for %s%s; settle again with the same receipt: %w",
+		strings.Join(failed, ", "), also, errors.Join(causes...))
+}

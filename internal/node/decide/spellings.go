@@ -1,0 +1,97 @@
+package decide
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// spellings finds clients that are counted twice in one policy: by requests under a key such as
+// header:x-api-key=k1, and by checks that give the key k1. It knows only this node's checks.
+type spellings struct {
+	// recent holds the hashes of the values that were charged last. The lowest bit of each is
+	// set if the value came with its source. A newer value overwrites an older one.
+	recent [4096]atomic.Uint64
+	lines  logsample.Sampler[string] // by policy
+
+	sawRequest atomic.Bool  // a check with attributes has been charged
+	keyed      atomic.Int64 // the checks with only a key that were remembered before that
+}
+
+// watches reports whether to remember the key of a charged check. A node that gets no
+// requests with attributes stops once it has filled recent, and so spares its checks the hashing.
+func (s *spellings) watches(r *policy.Request, p *policy.Policy) bool {
+	switch {
+	case r.Attributes != nil:
+		if !s.sawRequest.Load() {
+			s.sawRequest.Store(true)
+		}
+		return true
+	case len(p.Key) != 1:
+		return false
+	}
+	const most = int64(len(s.recent))
+	return s.sawRequest.Load() || s.keyed.Load() < most && s.keyed.Add(1) <= most
+}
+
+var spellingSeed = maphash.MakeSeed()
+
+// conflicts reports whether key's other spelling was charged last. If charged, it remembers key.
+func (s *spellings) conflicts(policyName, key string, charged bool) bool {
+	value, withSource := valueOf(key)
+	hash := (maphash.String(spellingSeed, value) ^ bits.RotateLeft64(maphash.String(spellingSeed, policyName), 17)) &^ 1
+	if withSource {
+		hash |= 1
+	}
+	slot := &s.recent[hash>>1%uint64(len(s.recent))]
+	last := slot.Load()
+	if charged && last != hash {
+		slot.Store(hash)
+	}
+	return last == hash^1
+}
+
+// valueOf returns the value of a key that has one part with a source. It returns any other
+// key as it is.
+func valueOf(key string) (value string, withSource bool) {
+	source, value, found := strings.Cut(key, "=")
+	if !found || strings.Contains(value, "&") {
+		return key, false
+	}
+	switch kind, _, _ := strings.Cut(source, ":"); policy.KeyKind(kind) {
+	case policy.KeyIP:
+		return strings.TrimSuffix(value, "/32"), true
+	case policy.KeyHeader, policy.KeyCookie, policy.KeyQuery, policy.KeyAttr, policy.KeyJWT, policy.KeyBody, policy.KeyPath, policy.KeyHost:
+		return value, true
+	default:
+		return key, false
+	}
+}
+
+// NotePeek warns if r peeks at a key whose other spelling is the one in use. It is for the
+// peeks of callers: the lookup of a policy.Target reads both spellings on purpose.
+func (e *Engine) NotePeek(r *policy.Request) {
+	if r.Peek && !r.Receipt && r.Policy != "" && r.Key != "" {
+		if _, withSource := valueOf(r.Key); !withSource {
+			e.noteSpelling(r.Policy, r.Key, false)
+		}
+	}
+}
+
+func (e *Engine) noteSpelling(policyName, key string, charged bool) {
+	s := &e.mistakes.spellings
+	if !s.conflicts(policyName, key, charged) {
+		return
+	}
+	policyName = strings.Clone(policyName) // a request's may point into the caller's buffer
+	if skipped, due := s.lines.Due(policyName, time.Now()); due {
+		e.mistakes.log.Warn("one key is in use in two spellings, which have separate counters: requests are counted as SOURCE=VALUE, "+
+			"such as header:x-api-key=k1, but a check or peek gave the value alone; give it the full key or the request's attributes",
+			"policy", policyName, "key", e.options.Identity.Subject(policyName, key).String(), "more_since_last_line", skipped)
+	}
+}

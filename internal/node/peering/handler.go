@@ -1,0 +1,95 @@
+package peering
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+	"github.com/murmurate/murmurate/transport"
+)
+
+const (
+	// replyShare is the part of a forwarded call's time, a fifth, that the owner does
+	// not spend waiting for its disk. A charge made at the very end of that time
+	// would be answered after the asking node has refused the request.
+	replyShare = 5
+	// maxHold is how long a check waits at its owner for the ownership lease. After that the
+	// sender gets it back, because it may have learned of another owner.
+	maxHold  = 100 * time.Millisecond
+	holdPoll = 5 * time.Millisecond
+)
+
+// Handler answers forwarded calls.
+type Handler struct {
+	Owner *cluster.Owner
+	// Table holds the Owner's counters.
+	Table *limiter.Table
+}
+
+// Handle implements transport.Handler.
+func (h Handler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
+	kept, err := h.Owner.Do(call, results)
+	verdict := verdictOf(err)
+	switch {
+	case kept != nil:
+		durable := isDurable(call)
+		verdict.Later = func(within time.Duration) transport.Verdict { return await(kept, durable, within) }
+	case h.awaitsLease(call, verdict):
+		call := latecall.Clone(call)
+		verdict.Later = func(within time.Duration) transport.Verdict { return h.hold(call, results, within) }
+	}
+	return verdict
+}
+
+// awaitsLease reports whether this node has the counters of a check, and expects to be allowed
+// to decide it soon.
+func (h Handler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
+	return v.Code == transport.CodeElsewhere && v.Holder == "" && call.Purpose == limiter.ForCheck &&
+		h.Table.Has(ring.Partition(call.Subject.Point()))
+}
+
+// hold retries a check until the ownership lease is renewed. Leases lapse when round trips are
+// long, and then the sender has no time to send the check again.
+func (h Handler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
+	began, verdict := time.Now(), transport.Verdict{Code: transport.CodeElsewhere}
+	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, maxHold) {
+		time.Sleep(holdPoll)
+		kept, err := h.Owner.Do(call, results)
+		if kept != nil {
+			return await(kept, isDurable(call), within-time.Since(began))
+		}
+		verdict = verdictOf(err)
+	}
+	return verdict
+}
+
+// await waits for the disk or the standby.
+func await(kept cluster.Kept, durable bool, within time.Duration) transport.Verdict {
+	if durable {
+		within -= within / replyShare
+	}
+	return verdictOf(kept(within))
+}
+
+func isDurable(call *limiter.Call) bool {
+	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
+}
+
+func verdictOf(err error) transport.Verdict {
+	elsewhere, is := errors.AsType[*cluster.ElsewhereError](err)
+	switch {
+	case err == nil:
+		return transport.Verdict{Code: transport.CodeOK}
+	case is:
+		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}
+	case errors.Is(err, limiter.ErrFull):
+		return transport.Verdict{Code: transport.CodeFull}
+	case errors.Is(err, cluster.ErrNotKept):
+		return transport.Verdict{Code: transport.CodeNotKept}
+	}
+	return transport.Verdict{Code: transport.CodeInvalid}
+}

@@ -1,0 +1,79 @@
+package tables
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Options configures Tables.
+type Options struct {
+	// MaxKeys bounds each table. 0: as many as fit the memory limit.
+	MaxKeys int
+	// DataDir says whether the node has a data directory.
+	DataDir bool
+	// Stored is the number of durable counters that will be restored.
+	Stored int
+	// MaxDebt is limiter.TableOptions.MaxDebt.
+	MaxDebt time.Duration
+	// Clustered makes the partitions of Owned start closed.
+	Clustered bool
+	// Replicated adds the Replicas table, and has Owned track its changes.
+	Replicated bool
+	// Logger is told how the size relates to the memory limit. Required.
+	Logger *slog.Logger
+}
+
+// Tables are the counter tables of one node.
+type Tables struct {
+	// Owned has the counters of the keys that this node owns.
+	Owned *limiter.Table
+	// Shares has what was spent of other keys while their owners were unreachable.
+	Shares *limiter.Table
+	// Replicas has the replicas of other nodes' counters. Nil without replication.
+	Replicas *limiter.Table
+	// MaxKeys is the bound of each table.
+	MaxKeys int
+}
+
+// Keys is the number of counters in Owned and Shares.
+func (t *Tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
+
+// New creates the node's counter tables, sized for the memory limit.
+func New(o Options) *Tables {
+	t, memory := new(Tables), resources.MemoryLimit()
+	maxKeys := o.maxKeys(memory)
+	t.MaxKeys = maxKeys
+	shareSketches := memory.SketchBytes() / 4 // shares are used only during outages
+	t.Owned = limiter.NewTable(limiter.TableOptions{
+		MaxKeys: maxKeys, MaxDebt: o.MaxDebt, MaxSketchBytes: memory.SketchBytes() - shareSketches,
+		Partitions: ring.Partitions, Closed: o.Clustered, Track: o.Replicated,
+	})
+	t.Shares = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, MaxDebt: o.MaxDebt, MaxSketchBytes: shareSketches})
+	if o.Replicated {
+		t.Replicas = limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions, Closed: true})
+	}
+	return t
+}
+
+// maxKeys returns the size of each table, and logs how it relates to the memory limit.
+func (o *Options) maxKeys(memory resources.Memory) int {
+	keys, derived := o.MaxKeys, memory.DefaultMaxKeys(o.DataDir)
+	if keys == 0 || keys == derived { // config.Load has already filled in the default
+		keys = derived
+		if o.Stored > keys {
+			keys += o.Stored // a default must never keep a data directory from opening
+		}
+	}
+	log := o.Logger.With("max_keys", keys, "memory_limit_bytes", int64(memory))
+	switch {
+	case int64(keys) > memory.Keys(o.DataDir):
+		log.Warn("a full counter table may exceed the memory limit: raise the limit or lower limiter.max_keys", "keys_that_fit", memory.Keys(o.DataDir))
+	case keys == derived && derived < limiter.DefaultMaxKeys:
+		log.Info("limiter.max_keys is derived from the memory limit")
+	}
+	return keys
+}

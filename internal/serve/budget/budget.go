@@ -1,0 +1,71 @@
+package budget
+
+import (
+	"errors"
+	"log/slog"
+	"math"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
+)
+
+const (
+	// Small is the size up to which a request or a response is not counted.
+	Small = 4 << 10
+
+	// minMemory keeps the largest request possible under a memory limit that is too low.
+	minMemory = 48 << 20
+	// maxPart bounds transfers and work on a node with a high memory limit, or none.
+	maxPart = 1 << 30
+)
+
+// ErrFull is the error of a request for which there is no memory. Clients look for its ending.
+var ErrFull = errors.New("the node has no memory left for requests: retry, send smaller requests, or raise its memory limit; nothing was charged")
+
+// Budget is the memory for the clients of one node. It is safe for concurrent use.
+type Budget struct {
+	connections, transfers pool
+	work                   workQueue // guarded by transfers.mu
+
+	started  time.Time
+	log      *slog.Logger
+	warnings logsample.Sampler[string]
+}
+
+// New returns the budget of a process with the given memory limit in bytes.
+func New(memory int64, log *slog.Logger) *Budget {
+	memory = max(memory, minMemory)
+	b := &Budget{started: time.Now(), log: log}
+	b.connections = pool{budget: b, name: "connections", limit: memory / 3, grace: connectionGrace}
+	b.transfers = pool{budget: b, name: "transfers", limit: min(memory/5, maxPart), grace: transferGrace}
+	b.work.limit = min(memory/10, maxPart)
+	return b
+}
+
+// OrDefault returns b or, if that is nil, a budget for a process without a memory limit.
+func OrDefault(b *Budget) *Budget {
+	if b == nil {
+		return New(math.MaxInt64, slog.New(slog.DiscardHandler))
+	}
+	return b
+}
+
+// Usage describes the connections or the transfers of a Budget.
+type Usage struct {
+	Part  string
+	Bytes int64
+	// Dropped counts the connections or requests that were evicted or refused.
+	Dropped uint64
+}
+
+// Usage returns the current state of the connections and of the transfers.
+func (b *Budget) Usage() [2]Usage { return [2]Usage{b.connections.usage(), b.transfers.usage()} }
+
+func (b *Budget) clock(now time.Time) int64 { return int64(now.Sub(b.started)) }
+
+func (b *Budget) warn(p *pool) {
+	if skipped, due := b.warnings.Due(p.name, time.Now()); due {
+		b.log.Warn("the memory for clients is used up: dropping those that are idle or stalled; raise the memory limit to allow more",
+			"part", p.name, "bytes", p.limit, "more_since_last_line", skipped)
+	}
+}

@@ -1,0 +1,114 @@
+package envoy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// replyShare is the part of the caller's time, a quarter, that is kept for counting locally and
+// for the answer's way back.
+const replyShare = 4
+
+var errFull = status.Error(codes.Unknown, "cannot count: there is no room for a new counter; raise limiter.max_keys, or add nodes")
+
+// count charges the descriptors and stores the results in them.
+func (c *call) count(ctx context.Context) error {
+	deadline, limited := ctx.Deadline()
+	if limited {
+		deadline = deadline.Add(-time.Until(deadline) / replyShare)
+	}
+	var err error
+	switch counters, limits := c.has(byCounter), c.has(byLimiter); {
+	case counters && limits: // at once, so that a silent owner in one does not take the other's time
+		done := make(chan error, 1)
+		go func(deadline time.Time) { done <- c.takeLimits(ctx, deadline) }(deadline)
+		err = c.addToCounters(ctx, deadline)
+		err = cmp.Or(<-done, err)
+	case counters:
+		err = c.addToCounters(ctx, deadline)
+	case limits:
+		err = c.takeLimits(ctx, deadline)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return status.FromContextError(ctx.Err()).Err()
+	case c.overLimit(): // by default Envoy admits a request after an error
+		return nil
+	case errors.Is(err, limiter.ErrFull):
+		return errFull
+	}
+	return status.Error(codes.Unknown, "cannot count: "+err.Error())
+}
+
+func (c *call) has(t treatment) bool {
+	return slices.ContainsFunc(c.descriptors, func(d descriptor) bool { return d.treatment == t })
+}
+
+// addToCounters counts as upstream does: it adds first and compares afterwards.
+func (c *call) addToCounters(ctx context.Context, deadline time.Time) error {
+	for i := range c.descriptors {
+		if d := &c.descriptors[i]; d.treatment == byCounter {
+			c.commands = append(c.commands, decide.Command{Key: d.key, Op: d.op()})
+		}
+	}
+	c.engine.Count(ctx, limiter.OriginEnvoy, deadline, c.commands)
+
+	var err error
+	commands := c.commands
+	for i := range c.descriptors {
+		d := &c.descriptors[i]
+		if d.treatment != byCounter {
+			continue
+		}
+		command := &commands[0]
+		if commands = commands[1:]; command.Err != nil {
+			err = cmp.Or(err, command.Err)
+			d.setResult(false, 0, d.window.rest(c.engine.Now()), limiter.SourceFailOpen)
+			continue
+		}
+		rest := time.Duration(command.Result.TTL) * time.Millisecond
+		if command.Result.TTL < 0 { // there is no counter to tell
+			rest = d.window.rest(c.engine.Now())
+		}
+		used := max(command.Result.Value, 0)
+		d.setResult(used > int64(d.amount), int64(d.amount)-used, rest, command.Source)
+	}
+	return err
+}
+
+// op returns the operation on d's plain counter.
+func (d *descriptor) op() counter.Op {
+	if d.cost == 0 {
+		return counter.Op{Kind: counter.Get}
+	}
+	op := counter.Op{
+		Kind: counter.Add, Flags: counter.Bounded | counter.Saturate | counter.IfNoExpiry,
+		Value: d.cost, Max: math.MaxInt64, Expiry: d.window.expiry(),
+	}
+	if d.refund {
+		op.Value = -d.cost
+	}
+	return op
+}
+
+// setResult stores what counting found. A refund is never over its limit.
+func (d *descriptor) setResult(over bool, remaining int64, reset time.Duration, source limiter.Source) {
+	if over {
+		remaining = 0
+	}
+	d.over, d.reset, d.source = over && !d.refund, wholeSeconds(reset), source
+	d.remaining = uint32(min(max(remaining, 0), math.MaxUint32))
+}

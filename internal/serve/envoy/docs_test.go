@@ -1,0 +1,122 @@
+package envoy_test
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	bootstrap "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
+	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ratelimit/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
+	hcm "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
+	"go.yaml.in/yaml/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
+
+	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
+)
+
+var (
+	yamlBlock = regexp.MustCompile("(?ms)^ *```ya?ml\n(.*?)^ *```")
+	// envoyField tells Envoy's configuration from ours and from rule files.
+	envoyField = regexp.MustCompile(`typed_config|socket_address|envoy_grpc|rate_limits:|static_resources|load_assignment`)
+)
+
+// snippetTypes gives a snippet's type by a top-level key.
+var snippetTypes = map[string]proto.Message{
+	"static_resources": &bootstrap.Bootstrap{},
+	"clusters":         &bootstrap.Bootstrap_StaticResources{},
+	"load_assignment":  &cluster.Cluster{},
+	"typed_config":     &hcm.HttpFilter{},
+	"match":            &route.Route{},
+}
+
+// validateSnippet parses Envoy's configuration, and validates every message in it. ValidateAll
+// alone does not look into typed_config.
+func validateSnippet(text string) error {
+	var fields map[string]any
+	if err := yaml.Unmarshal([]byte(text), &fields); err != nil {
+		return err
+	}
+	var message proto.Message
+	for key, kind := range snippetTypes {
+		if fields[key] != nil {
+			message = proto.Clone(kind)
+		}
+	}
+	if message == nil {
+		return errors.New("the snippet has no top-level key from snippetTypes")
+	}
+	data, err := json.Marshal(fields)
+	if err != nil {
+		return err
+	}
+	if err := protojson.Unmarshal(data, message); err != nil {
+		return err
+	}
+	return protorange.Range(message.ProtoReflect(), func(path protopath.Values) error {
+		last := path.Index(-1)
+		if kind := last.Step.Kind(); kind != protopath.RootStep && kind != protopath.AnyExpandStep {
+			return nil
+		}
+		return last.Value.Message().Interface().(interface{ ValidateAll() error }).ValidateAll()
+	})
+}
+
+func yamlBlocks(t *testing.T, page string) (blocks []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, match := range yamlBlock.FindAllStringSubmatch(string(text), -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+func TestDocsEnvoySnippetsPassEnvoysValidation(t *testing.T) {
+	t.Parallel()
+	pages, err := filepath.Glob("../../../docs/*envoy*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	snippets := 0
+	for _, page := range pages {
+		for i, block := range yamlBlocks(t, page) {
+			if !envoyField.MatchString(block) {
+				continue
+			}
+			snippets++
+			if err := validateSnippet(block); err != nil {
+				t.Errorf("%s, YAML block %d: %v", page, i+1, err)
+			}
+		}
+	}
+	if snippets < 4 {
+		t.Errorf("found only %d snippets", snippets)
+	}
+}
+
+func TestDocsValidationReachesNestedTypedConfig(t *testing.T) {
+	t.Parallel()
+	blocks := yamlBlocks(t, "../../../docs/envoy.md")
+	if _, err := compile(rules.Options{}, blocks[0]); err != nil {
+		t.Errorf("the page's rule file: %v", err)
+	}
+	for broken, want := range map[string]string{`domain: ""`: "RateLimit.Domain", "domian: edge": "unknown field"} {
+		if err := validateSnippet(strings.Replace(blocks[1], "domain: edge", broken, 1)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("with %s: got %v, want %s", broken, err, want)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package resp
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/node/decide"
+)
+
+// replay is a socket that gives the same input for as long as again says.
+type replay struct {
+	net.Conn
+	input         string
+	again         func() bool
+	writes, calls int
+}
+
+func (r *replay) Read(p []byte) (int, error) {
+	if !r.again() {
+		r.again = func() bool { return false }
+		return 0, io.EOF
+	}
+	return copy(p, r.input), nil
+}
+
+func (r *replay) Write(p []byte) (int, error)     { r.writes++; return len(p), nil }
+func (r *replay) SetReadDeadline(time.Time) error { r.calls++; return nil }
+func (r *replay) Close() error                    { return nil }
+
+func increxPipeline(depth int) (input string) {
+	for i := range depth {
+		input += encode("INCREX", fmt.Sprintf("rate-limit:api:customer:%012d", i), "UBOUND", "1000000000", "EX", "60", "ENX")
+	}
+	return input
+}
+
+// serveReplay returns when the socket's input has ended.
+func serveReplay(node *murmurate.Node, socket *replay) {
+	s := New(Options{Engine: decide.Of(node)})
+	s.admit(socket)
+	s.running.Wait()
+}
+
+// BenchmarkIncrex measures the listener and the counter without system calls.
+func BenchmarkIncrex(b *testing.B) {
+	for _, depth := range []int{1, 32} {
+		b.Run(fmt.Sprint("pipeline=", depth), func(b *testing.B) {
+			node, left := startNode(b, murmurate.Options{}), b.N
+			b.ReportAllocs()
+			b.ResetTimer()
+			serveReplay(node, &replay{input: increxPipeline(depth), again: func() bool { left -= depth; return left > -depth }})
+		})
+	}
+}
+
+func TestPipelineTakesOneWriteAndNoAllocation(t *testing.T) {
+	const pipelines = 200
+	node, input := startNode(t, murmurate.Options{}), increxPipeline(32)
+	var socket *replay
+	allocations := testing.AllocsPerRun(1, func() {
+		left := pipelines
+		socket = &replay{input: input, again: func() bool { left--; return left >= 0 }}
+		serveReplay(node, socket)
+	})
+	if socket.writes != pipelines || socket.calls > 1 {
+		t.Errorf("%d pipelines took %d writes and %d deadlines", pipelines, socket.writes, socket.calls)
+	}
+	if allocations >= pipelines && !race.Enabled {
+		t.Errorf("%d pipelines took %.0f allocations", pipelines, allocations)
+	}
+}

@@ -1,0 +1,167 @@
+package resp
+
+import (
+	"math"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/node/decide"
+)
+
+// timeUnit says how a command means a time.
+type timeUnit struct {
+	when   counter.When
+	millis int64
+}
+
+var (
+	inSeconds = timeUnit{counter.After, 1000}
+	inMillis  = timeUnit{counter.After, 1}
+	atSecond  = timeUnit{counter.At, 1000}
+	atMilli   = timeUnit{counter.At, 1}
+
+	forever = counter.Expiry{When: counter.Never}
+)
+
+func errExpireTime(cmd *command) failure {
+	return failure("ERR invalid expire time in '" + cmd.name + "' command")
+}
+
+// parse reads a time, which must fit in an int64 as Unix ms.
+func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, failure) {
+	n, ok := parseInt(text)
+	if !ok {
+		return counter.Expiry{}, errInteger
+	}
+	ms, ok := multiply(n, u.millis)
+	if !ok || u.when == counter.After && ms > counter.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli() {
+		return counter.Expiry{}, errExpireTime(cmd)
+	}
+	return counter.Expiry{When: u.when, Millis: ms}, ""
+}
+
+// positive is parse for the commands that refuse 0 and less.
+func (u timeUnit) positive(cmd *command, text string) (counter.Expiry, failure) {
+	e, f := u.parse(cmd, text)
+	if f == "" && e.Millis <= 0 {
+		f = errExpireTime(cmd)
+	}
+	return e, f
+}
+
+// expiryOption is the choice among EX, PX, EXAT, PXAT and one keyword without a time.
+type expiryOption struct {
+	given bool
+	unit  timeUnit // zero for the keyword
+	time  string
+}
+
+// read takes the option with which args begin, and returns them from its last word on. It
+// reports false if there is none, or if a different one was given before.
+func (o *expiryOption) read(args []string, keyword string) (rest []string, ok bool) {
+	next := expiryOption{given: true}
+	switch option := args[0]; {
+	case is(option, keyword):
+	case len(args) == 1:
+		return args, false
+	case is(option, "ex"):
+		next.unit = inSeconds
+	case is(option, "px"):
+		next.unit = inMillis
+	case is(option, "exat"):
+		next.unit = atSecond
+	case is(option, "pxat"):
+		next.unit = atMilli
+	default:
+		return args, false
+	}
+	if next.timed() {
+		args, next.time = args[1:], args[1]
+	}
+	ok = !o.given || o.unit == next.unit
+	*o = next
+	return args, ok
+}
+
+func (o *expiryOption) timed() bool { return o.unit != timeUnit{} }
+
+// resolve returns the expiry that was chosen, given what no option and the keyword mean.
+func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (counter.Expiry, failure) {
+	switch {
+	case o.timed():
+		return o.unit.positive(cmd, o.time)
+	case o.given:
+		return keyword, ""
+	}
+	return absent, ""
+}
+
+func expire(unit timeUnit) func(*batch, []string) failure {
+	return func(b *batch, args []string) failure {
+		const comparisons = counter.IfLater | counter.IfEarlier
+		var conditions counter.Flags
+		for _, option := range args[3:] {
+			switch {
+			case is(option, "nx"):
+				conditions |= counter.IfNoExpiry
+			case is(option, "xx"):
+				conditions |= counter.IfExpiry
+			case is(option, "gt"):
+				conditions |= counter.IfLater
+			case is(option, "lt"):
+				conditions |= counter.IfEarlier
+			default:
+				return failure("ERR Unsupported option " + clip(option))
+			}
+		}
+		switch {
+		case conditions&counter.IfNoExpiry != 0 && conditions != counter.IfNoExpiry:
+			return "ERR NX and XX, GT or LT options at the same time are not compatible"
+		case conditions&comparisons == comparisons:
+			return "ERR GT and LT options at the same time are not compatible"
+		}
+		when, f := unit.parse(b.command, args[2])
+		if f != "" {
+			return f
+		}
+		return b.single(args[1], counter.Op{Kind: counter.Expire, Flags: conditions, Expiry: when}, replyApplied)
+	}
+}
+
+func persist(b *batch, args []string) failure {
+	return b.single(args[1], counter.Op{Kind: counter.Expire, Flags: counter.IfExpiry, Expiry: forever}, replyApplied)
+}
+
+func getex(b *batch, args []string) failure {
+	var expiry expiryOption
+	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
+		var ok bool
+		if rest, ok = expiry.read(rest, "persist"); !ok {
+			return errSyntax
+		}
+	}
+	when, f := expiry.resolve(b.command, counter.Expiry{}, forever)
+	if f == "" {
+		return b.single(args[1], counter.Op{Kind: counter.Expire, Expiry: when}, replyBefore)
+	}
+	// Redis looks at the time only if the key exists.
+	return b.single(args[1], counter.Op{}, func(b *batch, p *pending, ops []decide.Command) failure {
+		if ops[0].Result.Existed {
+			return f
+		}
+		return replyBefore(b, p, ops)
+	})
+}
+
+// ttl handles TTL and PTTL, which round to the nearest unit of so many ms.
+func ttl(unit int64) func(*batch, []string) failure {
+	reply := func(b *batch, _ *pending, ops []decide.Command) failure {
+		left := ops[0].Result.TTL
+		if left > 0 {
+			left = (left + unit/2) / unit
+		}
+		b.out.integer(left)
+		return ""
+	}
+	return func(b *batch, args []string) failure { return b.single(args[1], counter.Op{}, reply) }
+}

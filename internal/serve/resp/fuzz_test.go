@@ -1,0 +1,95 @@
+package resp
+
+import (
+	"bufio"
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/node/decide"
+)
+
+func addSeeds(f *testing.F) {
+	for _, seed := range []string{
+		encode("incr", "k"), "*-1\r\n", "*2\r\n$0\r\n\r\n$1\r\n", "-9223372036854775808", `set "a\x41" 'b\''` + "\r\n",
+		"multi\nincrex k byint 2 lbound 0 ubound 5 saturate px 9 enx\nhello 3 setname a\nmget a b\nexec\n",
+		"cl.throttle k 1 -1 1 -5\nmurmurate.check default k 2\nset k 1 nx get exat 5\ngetex k persist\nexpire k 1 gt\n",
+		"client setinfo lib-name a\nclient info\nconfig get *\ncommand info get\ninfo all\nauth a b\nselect 2\nreset\n",
+	} {
+		f.Add(seed)
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	addSeeds(f)
+	limits := &clientLimits{args: 8, bytes: 128}
+	f.Fuzz(func(t *testing.T, in string) {
+		want, err := strconv.ParseInt(in, 10, 64)
+		if got, ok := parseInt(in); ok != (err == nil && strconv.FormatInt(want, 10) == in) || ok && got != want {
+			t.Fatalf("parseInt returned %d, %t", got, ok)
+		}
+		args, size, err := parse(in, nil, limits)
+		switch {
+		case err != nil:
+			return
+		case size > limits.bytes || len(args) > limits.args || size == 0 && len(in) >= limits.bytes:
+			t.Fatalf("%d arguments in %d bytes exceed the limits", len(args), size)
+		case size == 0:
+			return
+		}
+		for n := range size {
+			if _, size, err := parse(in[:n], nil, limits); size != 0 || err != nil {
+				t.Fatalf("the first %d bytes of a command gave %d, %v", n, size, err)
+			}
+		}
+		text := encode(args...)
+		if again, size, err := parse(text, nil, &trusted); err != nil || size != len(text) || !slices.Equal(again, args) {
+			t.Fatalf("%q was read back as %q, %v", args, again, err)
+		}
+		if in[0] == '*' && len(args) > 0 && text != in[:size] {
+			t.Fatalf("%q was read as %q", in[:size], args)
+		}
+	})
+}
+
+// Whatever is sent, each command gets one well-formed reply.
+func FuzzCommands(f *testing.F) {
+	addSeeds(f)
+	node := startNode(f, murmurate.Options{})
+	s := New(Options{Engine: decide.Of(node), CheckAll: node.CheckAllInto})
+	f.Fuzz(func(t *testing.T, in string) {
+		l := newPipes()
+		go func() { (<-l.conns).Close() }()
+		c := newConn(s, l.connect())
+		defer c.endTransaction()
+		c.in = []byte(in)
+		var out []byte
+		for more := true; more; {
+			b := newBatch(c)
+			more = c.execute(b)
+			out = append(out, b.out.buf...)
+			b.release()
+		}
+		var commands, replies int
+		for rest := in[:c.parsed]; rest != ""; {
+			args, size, _ := parse(rest, nil, &trusted)
+			commands, rest = commands+min(len(args), 1), rest[size:]
+		}
+		for r := bufio.NewReader(bytes.NewReader(out)); ; replies++ {
+			reply := readReply(r)
+			if reply == "EOF" {
+				break
+			}
+			if !strings.ContainsAny(reply[:1], "+-:$*%=_") && reply != "nil" {
+				t.Fatalf("malformed reply %q", reply)
+			}
+		}
+		// The last reply is missing after an HTTP request, and extra after a protocol error.
+		if extra := replies - commands; extra != 0 && (!c.closing || extra*extra > 1) {
+			t.Fatalf("%d commands got %d replies: %q", commands, replies, out)
+		}
+	})
+}

@@ -1,0 +1,246 @@
+package resp
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/apitoken"
+)
+
+// redisVersion is the version whose replies the server gives. Clients choose features by it.
+const redisVersion = "8.8.0"
+
+// session is the state that a client sets on its connection.
+type session struct {
+	resp3                     bool
+	database                  int
+	name, libName, libVersion string
+
+	// authenticated says whether tokens admit password.
+	authenticated bool
+	password      apitoken.Digest
+	tokens        *tokenSet
+}
+
+// databases are the key namespaces that SELECT chooses from.
+var databases = func() (names [16]string) {
+	for i := range names {
+		names[i] = "redis/" + strconv.Itoa(i)
+	}
+	return names
+}()
+
+// checkToken applies a change of the server's tokens.
+func (c *conn) checkToken() {
+	if tokens := c.server.tokens.Load(); tokens != c.tokens {
+		c.tokens, c.authenticated = tokens, tokens.admits(&c.password)
+	}
+	if c.authenticated {
+		c.authBy = time.Time{}
+	}
+}
+
+func (c *conn) limits() *clientLimits {
+	if c.authenticated {
+		return &trusted
+	}
+	return &anonymous
+}
+
+// logIn checks a password. Tokens have no user names, so any name will do.
+func (c *conn) logIn(password string) failure {
+	given := apitoken.Hash(password)
+	if !c.tokens.admits(&given) {
+		c.warn("rejected a Redis client's password: it must be one of http.check_tokens or http.auth_tokens")
+		return "WRONGPASS invalid username-password pair or user is disabled."
+	}
+	c.password, c.authenticated = given, true
+	return ""
+}
+
+func auth(b *batch, args []string) failure {
+	switch {
+	case len(args) > 3:
+		return errSyntax
+	case len(args) == 2 && len(b.conn.tokens.accepted) == 0:
+		return "ERR AUTH <password> called without any password configured for the default user. " +
+			"Are you sure your configuration is correct?"
+	}
+	f := b.conn.logIn(args[len(args)-1])
+	if f == "" {
+		b.early.ok()
+	}
+	return f
+}
+
+// hello handles HELLO [version [AUTH user password] [SETNAME name]].
+func hello(b *batch, args []string) failure {
+	c := b.conn
+	version, name := int64(2), c.name
+	if c.resp3 {
+		version = 3
+	}
+	if len(args) > 1 {
+		var ok bool
+		if version, ok = parseInt(args[1]); !ok {
+			return "ERR Protocol version is not an integer or out of range"
+		}
+		if version != 2 && version != 3 {
+			return "NOPROTO unsupported protocol version"
+		}
+	}
+	var password *string
+	for rest := args[min(2, len(args)):]; len(rest) > 0; {
+		switch {
+		case is(rest[0], "auth") && len(rest) >= 3:
+			password, rest = &rest[2], rest[3:]
+		case is(rest[0], "setname") && len(rest) >= 2:
+			if f := setName(&name, "Client names", rest[1]); f != "" {
+				return f
+			}
+			rest = rest[2:]
+		default:
+			return failure("ERR Syntax error in HELLO option '" + clip(rest[0]) + "'")
+		}
+	}
+	if password != nil {
+		if f := c.logIn(*password); f != "" {
+			return f
+		}
+	}
+	if !c.authenticated {
+		return "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
+			"option can be used to authenticate the client and select the RESP protocol version at the same time"
+	}
+	w := &b.early
+	c.name, c.resp3, w.resp3 = name, version == 3, version == 3
+	w.pairs(7)
+	w.bulk("server", "redis", "version", redisVersion, "proto")
+	w.integer(version)
+	w.bulk("id")
+	w.integer(c.id)
+	w.bulk("mode", "standalone", "role", "master", "modules")
+	w.array(0)
+	return ""
+}
+
+// setName stores a name that a client gives itself. what describes it in an error.
+func setName(field *string, what, name string) failure {
+	switch {
+	case strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' }):
+		return failure("ERR " + what + " cannot contain spaces, newlines or special characters.")
+	case len(name) > maxName:
+		return failure(fmt.Sprintf("ERR %s cannot be longer than %d bytes.", what, maxName))
+	}
+	*field = strings.Clone(name)
+	return ""
+}
+
+func quit(b *batch, _ []string) failure {
+	b.conn.closing = true
+	b.early.ok()
+	return ""
+}
+
+func reset(b *batch, _ []string) failure {
+	c := b.conn
+	c.endTransaction()
+	c.session, b.early.resp3 = session{libName: c.libName, libVersion: c.libVersion}, false
+	c.checkToken()
+	b.early.raw("+RESET\r\n")
+	return ""
+}
+
+func selectDatabase(b *batch, args []string) failure {
+	switch n, ok := parseInt(args[1]); {
+	case !ok:
+		return errInteger
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return "ERR value is out of range, value must between -2147483648 and 2147483647"
+	case n < 0 || n >= int64(len(databases)):
+		return "ERR DB index is out of range"
+	default:
+		b.conn.database = int(n)
+	}
+	b.early.ok()
+	return ""
+}
+
+func ping(b *batch, args []string) failure {
+	switch len(args) {
+	case 1:
+		b.early.raw("+PONG\r\n")
+		return ""
+	case 2:
+		return echo(b, args)
+	}
+	return errArity("ping")
+}
+
+func echo(b *batch, args []string) failure {
+	b.early.bulk(args[1])
+	return ""
+}
+
+// clientArity gives the subcommands of CLIENT. Clients expect the error for an unknown one from
+// MAINT_NOTIFICATIONS, as open-source Redis does not have it either.
+var clientArity = map[string]int{
+	"id": 2, "getname": 2, "info": 2, "help": 2, "setname": 3, "no-evict": 3, "no-touch": 3, "setinfo": 4,
+}
+
+func client(b *batch, args []string) failure {
+	c, w, sub := b.conn, &b.early, strings.ToLower(clip(args[1]))
+	switch arity, known := clientArity[sub]; {
+	case sub == "tracking" || sub == "caching":
+		return errUnsupported("CLIENT "+strings.ToUpper(sub), "turn off client-side caching")
+	case !known:
+		return errSubcommand(args)
+	case len(args) != arity:
+		return errArity("client|" + sub)
+	}
+	switch sub {
+	case "id":
+		w.integer(c.id)
+	case "getname":
+		if c.name == "" {
+			w.null()
+		} else {
+			w.bulk(c.name)
+		}
+	case "info":
+		version := 2
+		if c.resp3 {
+			version = 3
+		}
+		w.verbatim(fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=%d user=default resp=%d lib-name=%s lib-ver=%s\n",
+			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, c.database, version, c.libName, c.libVersion))
+	case "help":
+		w.help("CLIENT", "GETNAME", "ID", "INFO", "NO-EVICT", "NO-TOUCH", "SETINFO", "SETNAME")
+	default:
+		if f := c.setClient(sub, args[2:]); f != "" {
+			return f
+		}
+		w.ok()
+	}
+	return ""
+}
+
+func (c *conn) setClient(sub string, args []string) failure {
+	switch {
+	case sub == "setname":
+		return setName(&c.name, "Client names", args[0])
+	case sub != "setinfo": // NO-EVICT and NO-TOUCH have nothing to change
+		if !is(args[0], "on") && !is(args[0], "off") {
+			return errSyntax
+		}
+		return ""
+	case is(args[0], "lib-name"):
+		return setName(&c.libName, args[0], args[1])
+	case is(args[0], "lib-ver"):
+		return setName(&c.libVersion, args[0], args[1])
+	}
+	return failure("ERR Unrecognized option '" + clip(args[0]) + "'")
+}

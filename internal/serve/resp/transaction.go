@@ -1,0 +1,174 @@
+package resp
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/node/decide"
+)
+
+// transaction is the state between MULTI and EXEC.
+type transaction struct {
+	open, failed bool
+	// text is the queued commands as they were sent.
+	text          []byte
+	commands, ops int
+	// held is the memory that has been reserved for the queue and for running it.
+	held int
+}
+
+const errDiscarded failure = "EXECABORT Transaction discarded because of: "
+
+var (
+	errQueueFull = failure(fmt.Sprintf("ERR a transaction may have %d operations; split it, or use a pipeline without MULTI", maxQueued))
+	errNotAtomic = errDiscarded + failure(fmt.Sprintf(
+		"more than %d commands on one key cannot be atomic; split it, or use a pipeline without MULTI", decide.MaxAtomic))
+)
+
+func (c *conn) endTransaction() {
+	c.hold(-c.tx.held)
+	c.tx = transaction{}
+}
+
+func multi(b *batch, _ []string) failure {
+	if b.conn.tx.open {
+		return "ERR MULTI calls can not be nested"
+	}
+	b.conn.tx.open = true
+	b.early.ok()
+	return ""
+}
+
+func discard(b *batch, _ []string) failure {
+	if !b.conn.tx.open {
+		return "ERR DISCARD without MULTI"
+	}
+	b.conn.endTransaction()
+	b.early.ok()
+	return ""
+}
+
+// unwatch has nothing to do. Connection pools send it to clean a connection.
+func unwatch(b *batch, _ []string) failure {
+	b.early.ok()
+	return ""
+}
+
+func (b *batch) queue(cmd *command, args []string, text string) {
+	if tx := &b.conn.tx; !tx.failed {
+		ops := 1
+		switch {
+		case cmd.flags&manyKeys != 0:
+			ops = len(args) - 1
+		case cmd.flags&verbose != 0:
+			ops = 16 * len(args) // for the memory of the reply
+		}
+		size := 2*len(text) + ops*queuedOpBytes // the text is copied by EXEC
+		tx.commands, tx.ops, tx.held = tx.commands+1, tx.ops+ops, tx.held+size
+		switch allowed := b.conn.hold(size); {
+		case tx.ops > maxQueued:
+			b.reject(cmd, errQueueFull)
+			return
+		case !allowed:
+			b.reject(cmd, errMemory)
+			return
+		}
+		tx.text = append(tx.text, text...)
+	}
+	b.early.raw("+QUEUED\r\n")
+}
+
+func exec(b *batch, _ []string) failure {
+	c := b.conn
+	defer c.endTransaction()
+	switch {
+	case !c.tx.open:
+		return "ERR EXEC without MULTI"
+	case c.tx.failed:
+		return "EXECABORT Transaction discarded because of previous errors."
+	}
+	if c.tx.held > freeBytes {
+		if !c.transfer.Run() {
+			return errMemory
+		}
+		defer c.transfer.Await()
+	}
+	b.run() // earlier commands must not use up a part of the transaction's step
+	before := c.session
+	b.early.array(c.tx.commands)
+	for text := string(c.tx.text); text != ""; {
+		var size int
+		b.args, size, _ = parse(text, b.args[:0], &trusted)
+		text = text[size:]
+		b.translate(lookup(b.args[0]), b.args)
+	}
+	if !b.sendAtomically() {
+		b.discard()
+		c.session, b.early.resp3 = before, before.resp3
+		return errNotAtomic
+	}
+	b.reply()
+	return ""
+}
+
+// sendAtomically runs the operations of each key as one step. It runs none if a key has too many.
+func (b *batch) sendAtomically() bool {
+	if len(b.ops) <= decide.MaxAtomic {
+		b.send(b.ops)
+		return true
+	}
+	// Count starts a new round at a key that does not fit, so no key is split if they are sorted.
+	order := make([]int, len(b.ops))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int {
+		x, y := b.ops[i].Key, b.ops[j].Key
+		return cmp.Or(cmp.Compare(x.Hi, y.Hi), cmp.Compare(x.Lo, y.Lo), i-j)
+	})
+	steps := make([]decide.Command, 0, len(order))
+	stepOf := make([]int, len(order)) // by position in order
+	for first, end := 0, 0; first < len(order); first = end {
+		for end < len(order) && b.ops[order[end]].Key == b.ops[order[first]].Key {
+			end++
+		}
+		firstStep := len(steps)
+		for n := first; n < end; n++ {
+			op := &b.ops[order[n]]
+			if n == first || end-first <= decide.MaxAtomic || !combine(&steps[len(steps)-1].Op, &op.Op) {
+				steps = append(steps, *op)
+			}
+			stepOf[n] = len(steps) - 1
+		}
+		if len(steps)-firstStep > decide.MaxAtomic {
+			return false
+		}
+	}
+	b.send(steps)
+	for n, i := range order {
+		op, step := &b.ops[i], &steps[stepOf[n]]
+		op.Result, op.Source, op.Err = step.Result, step.Source, step.Err
+		if isPlainAdd(&op.Op) && op.Result.Applied {
+			op.Result.Value = op.Result.Before + op.Op.Value
+			step.Result.Before = op.Result.Value
+		}
+	}
+	return true
+}
+
+// combine adds next to sum, if both are plain additions in one direction. This lets through the
+// commonest long transaction: redis-py wraps every pipeline in MULTI by default.
+func combine(sum, next *counter.Op) bool {
+	total := sum.Value + next.Value
+	if !isPlainAdd(sum) || !isPlainAdd(next) || (sum.Value < 0) != (next.Value < 0) || (total < 0) != (next.Value < 0) {
+		return false
+	}
+	sum.Value = total
+	return true
+}
+
+func isPlainAdd(op *counter.Op) bool {
+	return op.Kind == counter.Add && op.Flags == 0 && op.Expiry.When == counter.Keep
+}

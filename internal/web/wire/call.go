@@ -1,0 +1,160 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/murmurate/murmurate/internal/web/limitspec"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Op says what a call asks for.
+type Op uint8
+
+// The numbers are part of the protocol.
+const (
+	// Check decides Request.
+	Check Op = 1 + iota
+	// Acquire decides Request and grants a lease.
+	Acquire
+	// Admit is Acquire if a concurrency limit applies, and otherwise Check.
+	Admit
+	// Settle settles the receipt in Token at Request.Costs or, without those, Request.Cost.
+	Settle
+	// Renew renews the lease in Token.
+	Renew
+	// Release releases the lease in Token.
+	Release
+)
+
+// withID is set in the Op of a call that ends with its request's ID. A node that knows no IDs
+// would ignore the field, and then a repeat would be charged again. It refuses the unknown Op.
+const withID Op = 0x20
+
+// Call is one operation in a batch.
+type Call struct {
+	Op Op
+	// Request is sent without its Attributes: Snapshot takes their place.
+	Request  policy.Request
+	Snapshot *Snapshot
+	Token    string
+}
+
+// Idempotent reports whether executing the call twice has the effect of executing it once.
+func (call *Call) Idempotent() bool {
+	return call.Op >= Settle || call.Request.ID != "" || call.Op == Check && call.Request.Peek
+}
+
+// Encode returns the encoded call. An inline limit must be valid.
+func (call *Call) Encode() []byte {
+	size := 24 + len(call.Token) + len(call.Request.Policy) + len(call.Request.Key)
+	if call.Snapshot != nil || call.Request.Limit != nil {
+		size += 128
+	}
+	c := coder{out: make([]byte, 0, size)}
+	_ = call.code(&c) // only reading fails
+	return c.out
+}
+
+// Decode reads a call into a zero Call. The error is a policy.ErrInput.
+func (call *Call) Decode(data []byte) error {
+	c := reader(data)
+	err := call.code(c)
+	if c.tooMany {
+		return errTooMany
+	}
+	if c.in.Bad || call.Op < Check || call.Op > Release {
+		return &policy.InputError{Field: "call", Detail: "is malformed, or is from a newer client: upgrade the node"}
+	}
+	if call.Snapshot != nil {
+		call.Request.Attributes = call.Snapshot
+	}
+	return err
+}
+
+func (call *Call) code(c *coder) (err error) {
+	r := &call.Request
+	op := call.Op
+	if r.ID != "" {
+		op |= withID
+	}
+	if number(c, &op); c.reading {
+		call.Op = op &^ withID
+	}
+	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
+	c.flags(&r.Peek, &r.Receipt)
+	c.int(&r.Cost)
+	number(c, &r.TTL)
+	if optional(c, &r.Costs) {
+		c.costs(r.Costs)
+	}
+	if optional(c, &r.OnUnreachable) {
+		if number(c, r.OnUnreachable); *r.OnUnreachable > policy.Share {
+			c.in.Fail()
+		}
+	}
+	if optional(c, &r.OnCut) {
+		number(c, r.OnCut)
+	}
+	if optional(c, &r.Limit) {
+		err = c.limit(r.Limit)
+	}
+	if optional(c, &call.Snapshot) {
+		call.Snapshot.code(c)
+	}
+	if op&withID != 0 {
+		c.texts(&r.ID)
+	}
+	return err
+}
+
+const (
+	// maxItems bounds the costs of a call, and the lookups of a snapshot or a reply.
+	maxItems = 4096
+	// maxValues bounds the values of all lookups of a snapshot together.
+	maxValues = 4 * maxItems
+)
+
+var errTooMany = &policy.InputError{Field: "request", Detail: fmt.Sprintf(
+	"has too many parts: policies may read %d headers, cookies, parameters or costs, with %d values in all", maxItems, maxValues)}
+
+func (c *coder) costs(costs *policy.Costs) {
+	var names []string
+	for name := range *costs {
+		names = append(names, name)
+	}
+	if c.reading {
+		*costs = policy.Costs{}
+	}
+	for _, name := range list(c, &names, maxItems) {
+		cost := (*costs)[name]
+		c.texts(&name)
+		if c.int(&cost); c.reading {
+			(*costs)[name] = cost
+		}
+	}
+}
+
+// limit codes an inline limit as a spec, so that a node validates it like one in JSON.
+func (c *coder) limit(l *limiter.Limit) error {
+	var s policy.LimitSpec
+	if !c.reading {
+		s = limitspec.Of(l)
+	}
+	c.texts(&s.Name, &s.Algorithm, &s.Period, &s.TTL, &s.Align, &s.Timezone, &s.Unit)
+	for _, n := range []**int64{&s.Count, &s.Burst, &s.Anchor} {
+		if optional(c, n) {
+			c.int(*n)
+		}
+	}
+	if !c.reading {
+		return nil
+	}
+	limit, err := s.Limit()
+	if input, ok := errors.AsType[*policy.InputError](err); ok {
+		return &policy.InputError{Field: "limit." + input.Field, Detail: input.Detail}
+	}
+	*l = limit
+	return err
+}
