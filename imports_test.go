@@ -5,6 +5,8 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -15,139 +17,54 @@ import (
 	"testing"
 )
 
-const module = "github.com/murmurate/murmurate"
+const (
+	module = "github.com/murmurate/murmurate"
+	xxhash = "github.com/cespare/xxhash/v2"
+)
 
-// importRules is the architecture: each package, and what it may import of
-// ours and of others, tests aside. A package that is not listed may import
-// nothing, so a new package begins with a line here.
-const importRules = `
-internal/counter                 <
-limiter                          < internal/base/codec internal/counter
-internal/counter/countercall             < limiter internal/counter
-limiter/limitertest              < limiter
-limiter/limitertest/conformance  < limiter limiter/limitertest
-ring                             <
-policy                           < limiter internal/web/httpsyntax internal/web/denial internal/base/listenerlabel
-internal/web/httpsyntax              <
-internal/base/latecall                < limiter
-internal/base/race                    <
-internal/base/socket                  < internal/base/race
-transport                        < limiter internal/counter internal/counter/countercall internal/base/certexpiry internal/base/codec internal/base/resources internal/base/latecall internal/base/socket
-internal/cluster/base            < limiter ring
-internal/cluster/clustertest     < limiter ring internal/cluster/base
-internal/cluster/ownership       <
-internal/cluster/sim             < internal/cluster/ownership
-internal/cluster/overrides       < limiter internal/cluster/base internal/base/codec internal/base/resources
-internal/cluster/fallback        < limiter internal/counter internal/counter/countercall ring internal/cluster/base internal/base/randid
-internal/cluster/membership      < ring internal/cluster/base internal/base/codec internal/base/randid internal/base/resources
-internal/cluster/driver          < limiter ring internal/cluster/base internal/cluster/fallback internal/cluster/ownership internal/base/codec internal/cluster/hotkey internal/base/latecall
-internal/cluster/route           < limiter internal/counter/countercall internal/cluster/base internal/cluster/hotkey internal/base/randid internal/base/latecall
-cluster                          < limiter ring internal/cluster/base internal/cluster/overrides internal/cluster/fallback internal/cluster/membership internal/cluster/driver internal/cluster/route internal/cluster/hotkey
-journal/internal/wal             <
-journal/internal/boltfile        <
-journal/internal/bolttest        <
-journal                          < limiter journal/internal/wal journal/internal/boltfile
-internal/base/certexpiry              <
-internal/base/apitoken                <
-internal/base/codec                   <
-internal/base/configfile              <
-internal/web/denial                  <
-internal/web/weborigin               <
-internal/testkit/diskfault               <
-internal/node/hostaddr                <
-internal/cluster/hotkey                  < limiter
-internal/web/bodyfield               < internal/web/httpsyntax
-internal/web/jwtauth                 <
-internal/testkit/leak                    <
-internal/cli/load                    <
-internal/testkit/memnet                  <
-internal/testkit/fulltest                <
-internal/base/randid                  <
-internal/base/resources               < limiter
-internal/serve/connlimit               < internal/base/socket
-internal/serve/budget                  < internal/base/logsample
-internal/serve/fastserve               < internal/serve/budget internal/serve/connlimit internal/base/socket
-internal/testkit/testcert                <
-internal/base/token                   <
-internal/node/identitykey             < transport cluster internal/base/token
-internal/node/receipt                 < limiter transport internal/base/codec internal/base/token
-internal/node/testhook                < transport cluster journal
-internal/base/logsample               <
-internal/monitor/tracing                 < limiter policy internal/node/decide
-internal/monitor/tracing/tracingtest     <
-internal/node/datadir                 < limiter ring cluster journal internal/base/codec internal/web/limitspec policy
-internal/node/tables                  < limiter policy ring cluster internal/base/resources
-internal/node/peering                 < limiter ring transport cluster internal/base/latecall
-internal/node/policydigest            < policy
-internal/node/overrideindex           < limiter policy cluster
-internal/monitor/topkeys                 < limiter
-internal/base/listenerlabel           <
-internal/node/durableshare            < limiter ring transport cluster internal/base/codec internal/base/randid
-internal/node/decide                  < internal/node/durableshare limiter internal/counter internal/counter/countercall policy transport cluster internal/base/logsample internal/node/overrideindex internal/base/randid internal/node/receipt internal/base/token internal/monitor/topkeys internal/base/latecall
-internal/node/lease                   < limiter policy cluster internal/base/codec internal/node/decide internal/base/randid internal/base/token
-internal/serve/resp                    < limiter policy internal/counter internal/node/decide internal/base/listenerlabel internal/base/logsample internal/base/apitoken internal/serve/budget
-.                                < limiter ring policy transport cluster internal/node/datadir internal/node/decide internal/node/durableshare internal/node/hostaddr internal/node/identitykey internal/node/lease internal/node/overrideindex internal/node/peering internal/node/policydigest internal/node/tables internal/node/testhook internal/base/token internal/base/waiter internal/node/backup internal/backupfile internal/node/peercall internal/serve/demohook internal/base/latecall internal/node/takeover
-httpapi                          < limiter policy internal/web/bodyfield internal/web/httpsyntax internal/web/denial internal/base/resources internal/web/weborigin internal/web/limitspec internal/web/wire internal/backupfile internal/monitor/topkeys internal/base/listenerlabel internal/base/apitoken internal/base/latecall internal/serve/budget
-httpapi/jwtclaims                < policy internal/web/httpsyntax internal/web/jwtauth
-observe                          < . internal/base/listenerlabel internal/monitor/metrictap limiter cluster transport httpapi httpapi/jwtclaims
-internal/base/waiter                  < limiter policy
-internal/web/limitspec               < limiter policy
-internal/web/wire                    < limiter policy internal/base/codec internal/web/httpsyntax internal/web/limitspec
-internal/web/remote                  <
-client                           < limiter policy internal/web/limitspec internal/web/remote internal/base/waiter internal/web/wire
-internal/cli/atomicfile              <
-internal/backupfile              < limiter internal/base/codec
-internal/node/backup                  < internal/base/resources limiter ring policy cluster internal/backupfile internal/node/identitykey internal/node/overrideindex internal/node/peercall
-internal/node/peercall                < transport cluster
-internal/cli/accesslog               < internal/web/httpsyntax
-internal/monitor/activity                < . cluster observe policy internal/monitor/metrictap internal/node/peercall internal/node/takeover
-internal/node/takeover                <
-internal/monitor/metrictap               <
-internal/serve/demohook                <
-internal/monitor/dashboard               <
-internal/cli/accesslog/accesslogtest < internal/cli/accesslog
-internal/wait                    < limiter policy internal/node/decide internal/node/lease
-testcluster                      < . cluster limiter policy internal/testkit/memnet internal/base/randid
-testcluster/integration          <
-testcluster/scenario             < . testcluster cluster limiter policy
-config                           < . policy limiter cluster internal/base/resources internal/base/configfile internal/node/identitykey internal/web/jwtauth internal/web/weborigin
-internal/cli/replay                  < cluster config limiter policy internal/cli/accesslog internal/node/identitykey internal/cli/logrequest internal/cli/logsort
-internal/serve/fromconfig              < . cluster config httpapi httpapi/jwtclaims policy
-server                           < . internal/base/apitoken internal/serve/budget internal/monitor/activity internal/monitor/dashboard internal/serve/demohook internal/monitor/metrictap cluster config httpapi httpapi/jwtclaims observe policy internal/serve/connlimit internal/serve/fastserve internal/serve/fromconfig internal/base/resources internal/base/certexpiry internal/monitor/tracing internal/node/peercall internal/monitor/topkeys internal/serve/listeners
-internal/testkit/servertest              < server internal/testkit/testcert
-internal/serve/listeners               < . config httpapi internal/monitor/metrictap internal/monitor/tracing internal/serve/budget
-server/redis                     < . config internal/node/decide internal/serve/listeners internal/monitor/metrictap internal/serve/resp
-server/envoy                     < config httpapi internal/node/decide internal/serve/envoy internal/serve/envoy/rules internal/serve/envoy/xds internal/serve/listeners internal/monitor/metrictap internal/monitor/tracing
-cmd/murmurate                    < . internal/monitor/activity internal/serve/demohook config httpapi httpapi/jwtclaims server cluster limiter policy internal/base/configfile internal/serve/fromconfig internal/node/identitykey internal/cli/load client internal/cli/atomicfile internal/backupfile internal/monitor/topkeys internal/cli/replay internal/cli/accesslog internal/cli/logsort internal/cli/logrequest internal/cli/suggest internal/serve/listeners server/redis server/envoy
-internal/cli/logsort                 < internal/cli/accesslog
-internal/cli/logrequest              < config httpapi policy internal/cli/accesslog internal/serve/fromconfig internal/web/httpsyntax
-internal/cli/suggest                 < config policy internal/cli/accesslog internal/cli/logrequest internal/cli/logsort
-internal/serve/envoy/rules             < limiter internal/base/configfile
-internal/serve/envoy                   < limiter cluster internal/monitor/tracing internal/counter internal/node/decide internal/serve/envoy/rules internal/base/listenerlabel internal/base/logsample internal/base/apitoken internal/serve/budget internal/web/weborigin
-internal/serve/envoy/xds               < internal/serve/envoy/rules internal/base/logsample
+// layers is the architecture, from the bottom up. A package may import packages of its own line
+// and of earlier lines. A name covers the packages below it, unless they are listed themselves.
+const layers = `
+internal/base/codec internal/base/socket internal/base/race internal/counter internal/web/httpsyntax internal/web/denial
+limiter ring internal/counter/countercall internal/base/listenerlabel
+policy
+internal/base internal/backupfile internal/web internal/monitor/topkeys
+internal/cluster transport journal
+cluster
+internal/node client httpapi
+.
+config internal/monitor observe
+internal/serve server
+internal/cli cmd
+internal/testkit testcluster
 `
 
-// thirdPartyRules says which package may import which module. Each module
-// stays in one place, except the hash that two pure packages share.
+// separate lists packages that must not import others although the layers allow it.
+const separate = `
+internal/cluster           < transport journal policy
+cluster                    < transport journal policy
+transport                  < internal/cluster journal policy
+journal                    < internal/cluster transport policy
+internal/cluster/ownership < limiter ring internal/base internal/cluster
+internal/cluster/route     < internal/cluster/driver internal/cluster/ownership
+internal/cluster/fallback  < internal/cluster/driver internal/cluster/ownership
+httpapi                    < internal/node cluster internal/cluster transport journal
+client                     < internal/node cluster internal/cluster transport journal httpapi
+`
+
+// thirdPartyRules says which package may import which other module. Any package may use xxhash.
 const thirdPartyRules = `
-limiter       < github.com/cespare/xxhash/v2
-ring          < github.com/cespare/xxhash/v2 github.com/buraksezer/consistent
+ring          < github.com/buraksezer/consistent
 cluster       < github.com/hashicorp/memberlist github.com/dchest/siphash
-internal/cluster/ownership < github.com/cespare/xxhash/v2
-internal/cluster/driver < github.com/cespare/xxhash/v2
-internal/cluster/sim < github.com/cespare/xxhash/v2
-internal/cluster/membership < github.com/cespare/xxhash/v2 github.com/hashicorp/memberlist
-internal/cli/replay < github.com/cespare/xxhash/v2
+internal/cluster/membership < github.com/hashicorp/memberlist
 journal       < golang.org/x/sys
-journal/internal/wal < github.com/cespare/xxhash/v2
 journal/internal/bolttest < go.etcd.io/bbolt
-.             < github.com/cespare/xxhash/v2
 internal/testkit/diskfault < golang.org/x/sys
 internal/cli/accesslog < golang.org/x/text
 internal/web/jwtauth < github.com/golang-jwt/jwt/v5
 internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
-internal/testkit/leak < go.uber.org/goleak
+internal/testkit < go.uber.org/goleak
 internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
 internal/testkit/memnet < github.com/hashicorp/memberlist
@@ -157,7 +74,6 @@ config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.ya
 internal/base/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3
 internal/cli/load < github.com/HdrHistogram/hdrhistogram-go
-internal/cli/suggest < github.com/cespare/xxhash/v2
 internal/serve/envoy/rules < go.yaml.in/yaml/v3
 internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf github.com/envoyproxy/go-control-plane
 `
@@ -167,26 +83,53 @@ var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/c
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()
-	ours, others := parseRules(importRules), parseRules(thirdPartyRules)
-	for dir, imports := range packageImports(t) {
-		allowed, known := ours[dir]
-		if !known {
-			t.Errorf("package %s is not in importRules", dir)
+	forbidden, modules := parseRules(separate), parseRules(thirdPartyRules)
+	imports := packageImports(t)
+	for _, name := range slices.Concat(strings.Fields(layers), slices.Collect(maps.Keys(forbidden)), slices.Collect(maps.Keys(modules))) {
+		if _, err := os.Stat(name); err != nil {
+			t.Errorf("a rule names %s, which does not exist", name)
 		}
-		for _, imported := range imports {
-			switch {
-			case strings.HasPrefix(imported, module):
-				rel := cleanRel(strings.TrimPrefix(imported, module))
-				if !slices.Contains(allowed, rel) {
-					t.Errorf("%s imports %s, which its line in importRules does not allow", dir, rel)
+	}
+	for dir, paths := range imports {
+		if layerOf(dir) < 0 {
+			t.Errorf("package %s is in no layer", dir)
+		}
+		for _, imported := range paths {
+			if !within(imported, module) {
+				if strings.Contains(imported, ".") && imported != xxhash && !within(imported, modules[dir]...) {
+					t.Errorf("%s imports %s, which thirdPartyRules does not allow", dir, imported)
 				}
-			case strings.Contains(imported, "."):
-				if !slices.ContainsFunc(others[dir], func(m string) bool { return imported == m || strings.HasPrefix(imported, m+"/") }) {
-					t.Errorf("%s imports %s, which its line in thirdPartyRules does not allow", dir, imported)
+				continue
+			}
+			imported = path.Clean("." + strings.TrimPrefix(imported, module))
+			if layerOf(imported) > layerOf(dir) {
+				t.Errorf("%s imports %s, which is in a higher layer", dir, imported)
+			}
+			for from, others := range forbidden {
+				if within(dir, from) && within(imported, others...) {
+					t.Errorf("%s imports %s, but must stay separate from it", dir, imported)
 				}
 			}
 		}
 	}
+}
+
+// layerOf returns the line of layers that has the longest name covering dir, or -1.
+func layerOf(dir string) int {
+	layer, longest := -1, ""
+	for i, line := range strings.Split(layers, "\n") {
+		for name := range strings.FieldsSeq(line) {
+			if within(dir, name) && len(name) > len(longest) {
+				layer, longest = i, name
+			}
+		}
+	}
+	return layer
+}
+
+// within reports whether the path is one of roots, or below one.
+func within(path string, roots ...string) bool {
+	return slices.ContainsFunc(roots, func(root string) bool { return path == root || strings.HasPrefix(path, root+"/") })
 }
 
 func TestPurePackagesStartNothing(t *testing.T) {
@@ -202,10 +145,10 @@ func TestPurePackagesStartNothing(t *testing.T) {
 			ast.Inspect(parsed, func(n ast.Node) bool {
 				switch n := n.(type) {
 				case *ast.GoStmt:
-					t.Errorf("%s starts a goroutine: that is for others", fset.Position(n.Pos()))
+					t.Errorf("%s starts a goroutine", fset.Position(n.Pos()))
 				case *ast.SelectorExpr:
 					if x, ok := n.X.(*ast.Ident); ok && x.Name == "time" && slices.Contains(clocks, n.Sel.Name) {
-						t.Errorf("%s uses time.%s: time is an argument there", fset.Position(n.Pos()), n.Sel.Name)
+						t.Errorf("%s uses time.%s, but must take the time as an argument", fset.Position(n.Pos()), n.Sel.Name)
 					}
 				}
 				return true
@@ -227,7 +170,7 @@ func parseRules(text string) map[string][]string {
 }
 
 // packageImports returns what the non-test files of every package import,
-// except of the folders that are not part of the product.
+// except in the directories that are not part of the product.
 func packageImports(t *testing.T) map[string][]string {
 	t.Helper()
 	found := make(map[string][]string)
@@ -269,13 +212,6 @@ func goFiles(t *testing.T, root string) []string {
 		t.Fatal(err)
 	}
 	return files
-}
-
-func cleanRel(rel string) string {
-	if rel == "" {
-		return "."
-	}
-	return strings.TrimPrefix(rel, "/")
 }
 
 // An application that embeds a node links memberlist and its dependencies, the ring, the

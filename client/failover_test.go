@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -172,7 +172,7 @@ func (f *flaky) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, name := range []string{"hung", "draining", "hung and alone"} {
 		t.Run(name, func(t *testing.T) {

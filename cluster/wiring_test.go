@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -378,7 +378,7 @@ func TestWiredClusterCountsExactly(t *testing.T) {
 }
 
 func TestWiredClusterKeepsCountsThroughJoinAndLeave(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	c := newWiredCluster(t)
 	c.take(&wiredWindow, 5, 5)
 
@@ -394,7 +394,7 @@ func TestWiredClusterKeepsCountsThroughJoinAndLeave(t *testing.T) {
 }
 
 func TestWiredClusterKeepsCountsThroughCrash(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	c := newWiredCluster(t)
 	c.take(&wiredWindow, 12, 12)
 	// Replication takes about 20 ms, and the released API does not report its progress.
@@ -408,7 +408,7 @@ func TestWiredClusterKeepsCountsThroughCrash(t *testing.T) {
 
 // All nodes stop without a handoff, so only the disks have the counts.
 func TestWiredClusterKeepsQuotasThroughRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	c := newWiredCluster(t)
 	c.take(&wiredQuota, 12, 12)
 

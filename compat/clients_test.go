@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The program in testdata/client, built with a release's Go client, must print for today's node
 // what it printed for that release's node.
 func TestGoClients(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	runClient := func(source string) facts {
 		f, url := facts{}, serve(t, "testdata/client/policies.yaml", t.TempDir()).url
@@ -38,7 +38,7 @@ func TestGoClients(t *testing.T) {
 
 // A release's npm package must pass its own tests of the client and the store with today's nodes.
 func TestNPMClients(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	if *recordDir != "" {
 		t.Skip("the release has its own tests")
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -45,12 +45,12 @@ func TestDataDirectories(t *testing.T) {
 		return
 	}
 	files := recordings(t, "data.zip")
-	for _, file := range fulltest.Pick(files[:1], files) {
+	for _, file := range testkit.Pick(files[:1], files) {
 		dir := unzip(t, file)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)
 			c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{plan}})
-			for range fulltest.Pick(1, 2) { // the second start reads what the first may have migrated
+			for range testkit.Pick(1, 2) { // the second start reads what the first may have migrated
 				startNodes(c, dir, nodeNames[:1])
 				checkPlacement(t, c.Node("n1"))
 				startNodes(c, dir, nodeNames[1:])

@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -244,7 +244,7 @@ func TestSchemaRefusesWhatDoesNotLoad(t *testing.T) {
 
 // What config print shows is a valid file, hidden secrets and all.
 func TestSchemaAcceptsWhatIsPrinted(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	s := compiled(t)
 	rapid.Check(t, func(r *rapid.T) {

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // certificate writes a certificate and its key.
 func certificate(t *testing.T, change ...func(*x509.Certificate)) (cert, key string) {
 	t.Helper()
-	certPEM, keyPEM := testcert.SelfSigned(t, change...)
+	certPEM, keyPEM := testkit.SelfSigned(t, change...)
 	return write(t, "cert.pem", string(certPEM)), write(t, "key.pem", string(keyPEM))
 }
 

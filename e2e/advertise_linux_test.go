@@ -3,12 +3,12 @@ package e2e
 import (
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // Containers get their addresses at run time, so all nodes have the same settings.
 func TestAdvertiseAuto(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	b := newBridge(t, 2)
 	f := newFleet(t, 2, func(name string) setup {

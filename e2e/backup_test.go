@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // administer runs a command of the program against n, and decodes its JSON into result.
@@ -73,7 +73,7 @@ func (c *storingCluster) kill() {
 // Three nodes are backed up under load, and restored into one and into five under load.
 // All of those are killed as soon as the restore has succeeded.
 func TestBackupAndRestore(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const keys = 200
 	file := filepath.Join(t.TempDir(), "quotas.backup")

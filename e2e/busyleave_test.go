@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // At a load average of 15, five of seven nodes get SIGTERM at once. The other two have whole
@@ -48,7 +48,7 @@ func TestBusyScaleDown(t *testing.T) {
 }
 
 func TestBusyRestartGivesNoEvictionAdvice(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
 			c := newTrial(t, trialOptions{size: 3, disks: disks})

@@ -26,8 +26,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -126,7 +125,7 @@ func crowds() []crowd {
 }
 
 func TestClientMemoryIsBounded(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for _, c := range crowds() {
 		t.Run(c.name, func(t *testing.T) { c.measure(t, 1) })
 	}
@@ -146,7 +145,7 @@ func (c crowd) measure(t *testing.T, scale int) {
 	s := envoyArgs(t)
 	s.args, s.env = append(s.args, "--redis", "127.0.0.1:0"), append(s.env, "GOMEMLIMIT=128MiB")
 	if c.tls {
-		cert, key := testcert.SelfSigned(t)
+		cert, key := testkit.SelfSigned(t)
 		for name, content := range map[string][]byte{"CERT": cert, "KEY": key} {
 			file := filepath.Join(t.TempDir(), name)
 			if err := os.WriteFile(file, content, 0o600); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/murmurate/murmurate"
 	configuration "github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -136,7 +136,7 @@ func corsMiddleware(t *testing.T, origins ...string) func(http.Handler) http.Han
 }
 
 func TestBrowserReadsMiddlewareDenials(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	named, other := newSite(t), newSite(t)
 	serve := func(h http.Handler) string {
@@ -163,7 +163,7 @@ func TestBrowserReadsMiddlewareDenials(t *testing.T) {
 }
 
 func TestBrowserReadsOnlyGatewayDenialsOfTheDaemon(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	named := newSite(t)
 	n := start(t, setup{name: "cors", args: []string{"--config", written(t, "http: {cors_origins: ["+named.origin+"]}"+corsPolicies)}})

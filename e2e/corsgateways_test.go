@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestBrowserReadsDenialsThroughGateways(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -225,7 +225,7 @@ var cutConfig = fmt.Sprintf(`policies:
 // Whatever way the network falls apart, each side goes on answering, and all
 // find each other again by themselves.
 func TestCuts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	cutsFor(t, 2*time.Second, time.Second)
 }

@@ -10,13 +10,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The daemon keeps a quota exact through a file size limit, failed recoveries of
 // a damaged file, and a start with the wrong secret.
 func TestQuotaSurvivesABadDisk(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	dir, config := t.TempDir(), filepath.Join(t.TempDir(), "config.yaml")
 	text := "node: {data_dir: " + dir + "}\npolicies: [{name: plan, limits: [{algorithm: quota, rate: 5/year}]}]\n"

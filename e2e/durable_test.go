@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // planned has one durable quota, of which a thousandth is reserved ahead.
@@ -140,13 +140,13 @@ func killed(t *testing.T, size, times int) {
 // A quota never starts afresh because a process was killed, at whatever
 // moment.
 func TestKilledNodeKeepsItsQuotas(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	killed(t, 1, 5)
 }
 
 func TestKilledClusterKeepsItsQuotas(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	killed(t, 3, 2)
 }
@@ -162,7 +162,7 @@ func TestLongKilledClusterKeepsItsQuotas(t *testing.T) {
 }
 
 func TestCopiedDataDirectoryIsReported(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	original, copied := t.TempDir(), t.TempDir()
 	f := newFleet(t, 1, alike(setup{args: []string{"--data-dir", original}}))
@@ -179,7 +179,7 @@ func TestCopiedDataDirectoryIsReported(t *testing.T) {
 
 // Nodes that start together hear of each other before they are members. That is no failure.
 func TestFirstStartReportsNoLoss(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	seeds := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
 	var nodes []*node

@@ -12,13 +12,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // ShouldRateLimit admits exactly 100 of 1,000 parallel calls through three nodes, and the counts
 // survive a rolling restart.
 func TestEnvoyCountsExactlyAcrossRollingRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const (
 		calls, limit = 1000, 100

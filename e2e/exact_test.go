@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // inParallel calls do(0..n-1) with at most width under way.
@@ -31,7 +31,7 @@ func inParallel(n, width int, do func(i int)) {
 // nodes: each address is admitted as often as it asked, up to its limit, and
 // not once more.
 func TestReplayedTrafficIsExact(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	t.Run("generated", func(t *testing.T) { replayExactly(t, addresses(t, generatedLog())) })
 	t.Run("public", func(t *testing.T) { replayExactly(t, addresses(t, publicLog(t))) })
@@ -121,7 +121,7 @@ func TestParallelChecksOverThreeNodes(t *testing.T) {
 }
 
 func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := cluster(t, 3, setup{})
 	for i := range 30 {
@@ -135,7 +135,7 @@ func TestRemainingFallsByOneWhicheverNodeIsAsked(t *testing.T) {
 // TestSmallLimitsOverManyNodes: a limit smaller than the number of nodes
 // still admits what it says.
 func TestSmallLimitsOverManyNodes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := cluster(t, 7, setup{})
 	t.Run("1 per minute over 7", func(t *testing.T) {

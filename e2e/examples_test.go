@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // example builds a program of examples/ and returns its path.
@@ -70,7 +70,7 @@ func instance(t *testing.T, binary string, args ...string) (address, gossip stri
 // Three instances of a service with the middleware admit together what the
 // limit says, and say so in the headers.
 func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	binary := example(t, "service")
 	var addresses []string
@@ -125,7 +125,7 @@ func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
 }
 
 func TestExampleWorkerKeepsToTheRate(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	out, err := exec.Command(example(t, "worker"), "-messages", "21", "-rate", "20/s").Output()
 	var sent int
@@ -139,7 +139,7 @@ func TestExampleWorkerKeepsToTheRate(t *testing.T) {
 }
 
 func TestExampleWorkerClosesOnSIGTERM(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	var out strings.Builder
 	cmd := exec.CommandContext(t.Context(), example(t, "worker"), "-messages", "1000", "-rate", "1/s")
@@ -157,7 +157,7 @@ func TestExampleWorkerClosesOnSIGTERM(t *testing.T) {
 
 // The embedded node is administered like a daemon, and saves its counters on SIGTERM.
 func TestExampleEmbeddedKeepsCountersOverARestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	binary, api := example(t, "embedded"), lastingAddr(t)
 	args := configured(t, fmt.Sprintf(`node: {name: app, data_dir: %q}

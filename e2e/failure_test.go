@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // TestKilledOwner: the checks go on over the survivors, each decided in time. Those
 // of the dead node's keys say that they are shares, and then that its standby acts.
 func TestKilledOwner(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := cluster(t, 3, steady(t))
 	killed, survivors := nodes[2], nodes[:2]
@@ -118,7 +118,7 @@ func metric(n *node, part string) bool {
 
 // TestNodeBeforeItsPeers: it serves alone, says so, and joins by itself.
 func TestNodeBeforeItsPeers(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	later := freeAddr(t)
 	early := start(t, setup{name: "early", args: []string{"--join", later}})
@@ -139,7 +139,7 @@ func TestNodeBeforeItsPeers(t *testing.T) {
 // TestStrangersStayOut: a node with another secret, label or identity key
 // never becomes a member, and says so.
 func TestStrangersStayOut(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	env := func(secret, label, key string) []string {
 		return []string{
@@ -187,7 +187,7 @@ func TestStrangersStayOut(t *testing.T) {
 // TestNoiseOnThePorts: random bytes on the gossip and peer ports change
 // nothing.
 func TestNoiseOnThePorts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := cluster(t, 2, setup{})
 	noise := make([]byte, 4096)

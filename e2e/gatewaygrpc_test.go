@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // grpcStatusOf makes a gRPC call over HTTP/2 without TLS. It returns the status
@@ -72,7 +72,7 @@ func grpcStatusOf(t *testing.T, addr, method string) string {
 
 // A denied gRPC call ends with RESOURCE_EXHAUSTED.
 func TestGatewaysDenyGRPCCalls(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const config = "policies: [{name: all, match: {path: /**}, key: [global], limits: [{algorithm: sliding_log, rate: 1/h}]}]"
 	withHTTP2 := strings.NewReplacer("listen 127.0.0.1:8000;", "listen 127.0.0.1:8000 http2;")

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // refusing admits one request to each path, and has every kind of refusal.
@@ -85,7 +85,7 @@ func (r reply) want(t *testing.T, status int, header ...string) {
 
 // Each gateway passes on as much of a refusal as the page on gateways says.
 func TestGatewaysPassRefusalsOn(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {
@@ -162,7 +162,7 @@ func TestGatewaysPassRefusalsOn(t *testing.T) {
 
 // A 503 of on_unreachable: deny is a denial. No recipe may take it for an outage and fail open.
 func TestGatewaysDoNotAdmitUndecidedDenials(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	// A client node without a cluster can reach no owner.
 	config := `

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // gateway is a real reverse proxy with its recipe from docs/gateways.
@@ -290,7 +290,7 @@ func stopped(t *testing.T, pid int) bool {
 // While the limiter is away, requests pass with their bodies or do not, as the
 // gateway is told; and from the first one after that on they are counted.
 func TestGatewaysWithoutALimiter(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // tempting is three requests an hour for each key, or without one for each
@@ -185,7 +185,7 @@ func TestGatewaysAreNotEvaded(t *testing.T) {
 // The largest answer that there is gets to the client, and the body of the
 // application with it.
 func TestGatewaysPassTheLargestAnswerOn(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	config := "http: {headers: [ietf12, legacy, x]}\npolicies:\n"
 	rate := "3/h"

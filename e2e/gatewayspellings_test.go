@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -180,7 +180,7 @@ func countedBefore(t *testing.T, limiter *node, route spelledRoute, id, apiKey s
 // Whenever a protected handler ran, the request was counted exactly once, under
 // the key of its plain spelling.
 func TestGatewaysCountEverySpelling(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	// Not parallel: it takes all cores, and nodes of other tests would miss their deadlines.
 	routes := make(map[string]spelledRoute)
 	for _, route := range spelledRoutes {
@@ -219,7 +219,7 @@ func TestGatewaysCountEverySpelling(t *testing.T) {
 // The limiter receives the client's address alone. With a forged address or an
 // internal hop in the list, the key would depend on http.trusted_proxies.
 func TestGatewaysSendOnlyTheClientAddress(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -29,7 +29,7 @@ func (n *timedNode) Check(ctx context.Context, r policy.Request) (policy.Decisio
 
 // Only the recipe decides how long a check may wait, whether or not it names a timeout.
 func TestGatewaysChooseTheTimeout(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestGatewaysChooseTheTimeout(t *testing.T) {
 
 // The recipes can be installed before the nodes of the last release are upgraded.
 func TestGatewaysBeforeAnOlderNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	old := buildCommit(t, lastRelease)
 	for _, g := range gateways {

@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestGatewayTokens(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const token = "the-token-of-the-gateway"
 	config := strings.Replace(behind, "http: {", "http: {check_tokens: ["+token+"], ", 1)

@@ -9,13 +9,13 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A WebSocket works through every gateway. Its handshake counts as one request,
 // and its messages do not count.
 func TestGatewaysPassWebSockets(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, g := range gateways {
 		t.Run(g.name, func(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // thrice admits three calls of each key, and then none for a day.
@@ -22,7 +22,7 @@ const (
 // Every node is started anew under load: no check fails, and no key gets a
 // fresh start.
 func TestRollingRestartIsExact(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rolls(t, 3, 1000, 500)
 }
@@ -40,7 +40,7 @@ func rolls(t *testing.T, size, keys, perSecond int) {
 
 // The cluster doubles under load, and shrinks to what it was.
 func TestScalingIsExact(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	scales(t, 3, 1000, 500)
 }
@@ -64,7 +64,7 @@ func scales(t *testing.T, size, keys, perSecond int) {
 // A receipt that was taken before a node came or went is settled once, whoever
 // has the counter by then.
 func TestReceiptsOutliveHandovers(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const (
 		estimate, cost = 10, 25
@@ -124,7 +124,7 @@ func TestReceiptsOutliveHandovers(t *testing.T) {
 // Slots are held across a restart of every node, renewed and released after it,
 // and never more than there are.
 func TestLeasesOutliveARollingRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const config = `policies:
   - name: uploads
@@ -180,7 +180,7 @@ func TestLeasesOutliveARollingRestart(t *testing.T) {
 // The use of quotas outlives restarts one by one and a crash of all at once, and
 // so does a reset.
 func TestQuotasOutliveRestarts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const config = `policies:
   - name: plan

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // kubeAPI is a kube-apiserver with its etcd, on loopback. There are no controllers.
@@ -61,7 +61,7 @@ func startKubeAPI(t *testing.T, helm *helmCLI) *kubeAPI {
 	serveKube(t, "etcd", "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", etcdPeer, "--initial-advertise-peer-urls", etcdPeer, "--initial-cluster", "default="+etcdPeer)
 
-	cert, key := testcert.SelfSigned(t)
+	cert, key := testkit.SelfSigned(t)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(cert)
 	addr := freeAddr(t)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // startPods starts pods at once, before DNS has their addresses.
@@ -174,7 +174,7 @@ config: {policies: [{name: api, limits: [{algorithm: quota, rate: 10/8760h, alig
 func TestDeployHelmOwnSecrets(t *testing.T) {
 	deployment(t)
 	objects := newHelm(t).render(helmValues(t, "everything"))
-	cert, key := testcert.SelfSigned(t)
+	cert, key := testkit.SelfSigned(t)
 	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text + "\n")) }
 	const checkToken = "the-check-token-of-this-test"
 	maps.Copy(objects, parseKubeObjects(t, fmt.Sprintf(`
@@ -225,7 +225,7 @@ func TestDeployHelmEnvoyGateway(t *testing.T) {
 	// There is no Envoy Gateway, so the pod gets no rules, and must be ready without them.
 	values = strings.NewReplacer("envoy-gateway:18001", "127.0.0.1:18001", "health_requires_rules: true", "health_requires_rules: false").Replace(values)
 	objects := newHelm(t).render(values)
-	cert, key := testcert.SelfSigned(t)
+	cert, key := testkit.SelfSigned(t)
 	maps.Copy(objects, parseKubeObjects(t, fmt.Sprintf("{kind: Secret, metadata: {name: envoy-rate-limit}, data: {tls.crt: %s, ca.crt: %[1]s, tls.key: %s}}",
 		base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key))))
 	k := newKubelet(t, objects, podsIPv4, 1)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -82,7 +82,7 @@ const uploadOfK = `{"policy":"uploads","key":"k"}`
 // A holder that lives keeps its slot for longer than the TTL, and one that is
 // killed gives it back by that.
 func TestKilledHolder(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := oneSlot(t)
 	holder := exec.Command(os.Args[0])
@@ -115,7 +115,7 @@ func TestKilledHolder(t *testing.T) {
 
 // A lease that one node gave is renewed and released at another.
 func TestLeaseOverHTTP(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := oneSlot(t)
 	status, got := nodes[0].post("/v1/acquire", uploadOfK)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 
 // TestManyQuotas is TestLongQuotas at a size that suits a busy machine, without bounds on time.
 func TestManyQuotas(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	c := newQuotaCluster(t, 3, 20_000)
 	c.restartInOrder()
 	c.killOne()

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const monitoredConfig = `
@@ -202,7 +202,7 @@ func TestLongOtherAlerts(t *testing.T) {
 	t.Run("configuration", func(t *testing.T) {
 		jwks := httptest.NewServer(http.NotFoundHandler())
 		defer jwks.Close()
-		cert, key := testcert.SelfSigned(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(72 * time.Hour) })
+		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(72 * time.Hour) })
 		c := startMonitored(t, 15)
 		c.await(`count(murmurate_ready) == 3`, time.Minute)
 		peerTLS := []string{"MURMURATE_CLUSTER_TLS_CERT=" + written(t, string(cert)), "MURMURATE_CLUSTER_TLS_KEY=" + written(t, string(key)), "MURMURATE_CLUSTER_TLS_CA=" + written(t, string(cert))}

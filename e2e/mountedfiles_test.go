@@ -13,8 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // policyFile is a file of policies_dir: a policy that admits n a day for each key.
@@ -25,7 +24,7 @@ func policyFile(name string, n int) string {
 // TestPoliciesDirUnderLoad swaps the volume that a node's policies are on, as
 // Kubernetes does, while checks run: none fails, and none sees a mixture.
 func TestPoliciesDirUnderLoad(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	volume := mount(t, map[string]string{"reloaded.yaml": policyFile("reloaded", 100), "twin.yml": policyFile("twin", 100)})
 	nodes := cluster(t, 2, setup{env: []string{"MURMURATE_POLICIES_DIR=" + volume.dir}})
 	l := load(t, nodes)
@@ -63,10 +62,10 @@ func TestPoliciesDirUnderLoad(t *testing.T) {
 // Kubernetes mounts a secret, while checks over new and over kept connections
 // run: none fails.
 func TestCertificateUnderLoad(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	pool := x509.NewCertPool()
 	secret := func(serial int64) map[string]string {
-		cert, key := testcert.SelfSigned(t, func(c *x509.Certificate) { c.SerialNumber.SetInt64(serial) })
+		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) { c.SerialNumber.SetInt64(serial) })
 		pool.AppendCertsFromPEM(cert)
 		return map[string]string{"tls.crt": string(cert), "tls.key": string(key)}
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // put sets an override for key on n.
@@ -48,7 +48,7 @@ func (n *node) denies(key string) bool {
 // was started anew, after all were killed at once, and after its expiry no
 // more.
 func TestOverridesHoldOnEveryNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "murmurate.yaml")
 	if err := os.WriteFile(file, []byte(allowing(100_000)), 0o600); err != nil {

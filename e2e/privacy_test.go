@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // mark begins every key of TestKeysStayOutOfSight. What follows says where
@@ -97,7 +97,7 @@ var markedTraffic = []struct{ method, path, body string }{
 // metric, file or answer, whether its checks are admitted, denied, wrong, or
 // meant for a node that is dead.
 func TestKeysStayOutOfSight(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, format := range []string{"text", "json"} {
 		t.Run(format, func(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A cluster is stopped node by node, and started node by node. The first to start has
 // not got what the last had: it may not take that for unused.
 func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	s := configured(t, `policies:
   - name: plan

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // Receipts and IDs of a quota outlive a crash of every node, also after they have moved to
 // nodes that joined later.
 func TestReceiptsAndIDsSurviveACrash(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { crashWithReceipts(t, size) })

@@ -18,7 +18,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // redisMaxKeys turns a table's fill ratio into a number of counters.
@@ -45,7 +45,7 @@ func (f *fleet) redisClients() (clients []*redis.Client) {
 // node restarts under load. Every answered call counts once, although go-redis repeats a command or
 // pipeline whose connection breaks. The first key keeps its count and its expiry.
 func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const calls, limit = 1000, 100
 	ctx, f := t.Context(), redisFleet(t)
@@ -110,7 +110,7 @@ func TestRedisCountsExactlyAcrossRollingRestart(t *testing.T) {
 
 // Counters and their expiries survive a killed owner once they have reached its standby.
 func TestRedisCountsSurviveKilledOwner(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	ctx, f := t.Context(), redisFleet(t)
 	clients, keys, began := f.redisClients(), numbered(60), time.Now()

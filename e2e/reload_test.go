@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // allowing is a policy that admits n a day for each key.
@@ -104,7 +104,7 @@ func limit(n *node, key string) (limit, remaining int64) {
 // checks a second, by a swapped link and by a signal: none fails, and what was
 // spent counts.
 func TestReloadUnderLoad(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	m := mount(t, config(allowing(100)))
 	nodes := cluster(t, 2, setup{args: []string{"--config", m.file("murmurate.yaml")}})
 	for range 50 {

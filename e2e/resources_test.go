@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // postJSON sends a JSON body and decodes the response into result.
@@ -71,7 +71,7 @@ func (n *node) checkKeys(batches int) (admitted int) {
 }
 
 func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		env  []string
@@ -93,7 +93,7 @@ func TestMaxKeysFollowsTheMemoryLimit(t *testing.T) {
 }
 
 func TestStoredQuotasOpenUnderALowerMemoryLimit(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "quota.yaml")
 	text := "policies: [{name: default, limits: [{algorithm: fixed_window, rate: 1/24h, align: first, durable: true}]}]"

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The documented rotation, under load: no check fails, nothing is lost, and the old
 // secret is refused at the end. The nodes run with the default deadline, which a busy
 // machine can miss, so only the decisions of owners are compared.
 func TestSecretRotation(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const (
 		oldSecret, newSecret = "the old secret of the cluster", "the new secret of the cluster"

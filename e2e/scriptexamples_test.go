@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The Python and Node.js examples wait after a denial, stop if a node refuses them, and go
 // on if it is unreachable.
 func TestExampleScripts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const token = "a-check-token-that-is-long-enough"
 	for interpreter, script := range map[string]string{"python3": "python/check.py", "node": "nodejs/check.mjs"} {

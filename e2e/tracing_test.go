@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/monitor/tracing/tracingtest"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestTracesAreFlushedOnSIGTERM(t *testing.T) {
@@ -49,7 +49,7 @@ func TestTracesAreFlushedOnSIGTERM(t *testing.T) {
 
 // The exports may take an hour here, so a check or a shutdown that waited for one would fail the test.
 func TestBrokenCollectorDelaysNothing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, broken := range map[string]http.HandlerFunc{
 		"stalls": func(_ http.ResponseWriter, r *http.Request) {

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // firstRelease has another peer protocol, so an upgrade from it needs a full stop.
@@ -59,7 +59,7 @@ func buildCommit(t *testing.T, commit string) string {
 // TestUpgrade checks what docs/upgrading.md says about firstRelease, with its real binary.
 // It starts many nodes, so it does not run in parallel with other tests.
 func TestUpgrade(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	old := buildCommit(t, firstRelease)
 	// The cases mostly wait, so more run at once than -parallel allows on two cores.
 	// All at once would starve the old nodes of CPU.

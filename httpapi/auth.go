@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/serve/budget"
-	"github.com/murmurate/murmurate/internal/web/weborigin"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // Values of WWW-Authenticate. RFC 6750, section 3, gives an error code only to
@@ -51,7 +51,7 @@ func (a *API) requireCaller(next http.Handler) http.Handler {
 				a.reject(w, r, challenge(w, token, missing, settings))
 				return
 			}
-		} else if weborigin.Rebound(r) && !a.needsNoToken(r.URL.Path) {
+		} else if httpsyntax.Rebound(r) && !a.needsNoToken(r.URL.Path) {
 			if _, role := tokens.identify(r); role == roleNone {
 				a.reject(w, r, errRebound)
 				return
@@ -105,7 +105,7 @@ func (a *API) requireAdmin(next http.HandlerFunc) http.HandlerFunc {
 			a.reject(w, r, challenge(w, token, errNeedsAdminToken, "http.auth_tokens"))
 		case !a.openAdmin || len(tokens.check) > 0:
 			a.reject(w, r, errNoAdminTokens)
-		case weborigin.ForeignHost(r) || weborigin.ForeignOrigin(r):
+		case httpsyntax.ForeignHost(r) || httpsyntax.ForeignOrigin(r):
 			a.reject(w, r, errNotLocal)
 		default:
 			next(w, withCaller(r, anonymous))

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/web/weborigin"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 const (
@@ -48,10 +48,10 @@ func newCORS(list []string) (*cors, error) {
 	c := &cors{named: make(map[string]bool)}
 	var errs []error
 	for i, written := range list {
-		switch origin, err := weborigin.Parse(written); {
+		switch origin, err := httpsyntax.ParseOrigin(written); {
 		case err != nil:
 			errs = append(errs, fmt.Errorf("origin %d: %w", i+1, err))
-		case origin == weborigin.Any:
+		case origin == httpsyntax.AnyOrigin:
 			c.all = true
 		default:
 			c.named[origin] = true
@@ -67,7 +67,7 @@ func (c *cors) grant(request http.Header) string {
 	case c.named[origin[0]]:
 		return origin[0]
 	case c.all:
-		return weborigin.Any
+		return httpsyntax.AnyOrigin
 	}
 	return ""
 }
@@ -98,14 +98,14 @@ func (c *cors) refuse(h http.Header, method string, request http.Header) (approv
 	switch {
 	case origin == "":
 		return false
-	case origin != weborigin.Any:
+	case origin != httpsyntax.AnyOrigin:
 		h.Set(allowOrigin, origin)
 		h.Set("Access-Control-Allow-Credentials", "true")
 	case h.Get(allowOrigin) == "": // an outer layer's grant may include credentials
-		h.Set(allowOrigin, weborigin.Any)
+		h.Set(allowOrigin, httpsyntax.AnyOrigin)
 	}
 	addOnce(h, exposeHeaders, refusalHeaders)
-	return method == http.MethodOptions && approvePreflight(h, request, origin != weborigin.Any)
+	return method == http.MethodOptions && approvePreflight(h, request, origin != httpsyntax.AnyOrigin)
 }
 
 // approvePreflight allows one request. The application has no say in it, so

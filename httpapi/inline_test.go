@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -53,7 +53,7 @@ func admittedAround(t *testing.T, h http.Handler, call func()) (admitted int) {
 }
 
 func TestInlineLimitDoesNotRefillAPolicy(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for path, body := range map[string]string{"/v1/check": `{"key":"a",%s}`, "/v1/check/batch": `{"checks":[{"key":"a",%s}]}`} {
 		for _, at := range []string{"n1", "n2"} { // n2 does not have the policy
 			t.Run(at+path, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dunglas/httpsfv"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -222,7 +222,7 @@ func (c pacedClient) share(s *pacedServer) float64 {
 const pacedRuns = 300
 
 func TestPacedClientGetsCloseToTheRate(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for seed := range uint64(pacedRuns) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -244,7 +244,7 @@ func TestPacedClientGetsCloseToTheRate(t *testing.T) {
 
 // The first response of common limits, and the rate that a client reaches with them.
 func TestPaceOfCommonLimits(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const day = 24 * time.Hour
 	of := func(a limiter.Algorithm, count int64, period time.Duration, burst int64) limiter.Limit {

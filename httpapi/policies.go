@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/limitspec"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -147,7 +146,7 @@ func shownCooldown(c policy.Cooldown) *cooldownJSON {
 	if c.For == 0 {
 		return nil
 	}
-	return &cooldownJSON{limitspec.Period(c.For), c.Extend}
+	return &cooldownJSON{wire.FormatPeriod(c.For), c.Extend}
 }
 
 // shownTiers is nil if there are none.
@@ -165,7 +164,7 @@ func shownTiers(t *policy.Tiers) *tiersJSON {
 func specsOf(limits []limiter.Limit) []policy.LimitSpec {
 	specs := make([]policy.LimitSpec, len(limits))
 	for i := range limits {
-		specs[i] = limitspec.Of(&limits[i])
+		specs[i] = wire.LimitSpec(&limits[i])
 	}
 	return specs
 }

@@ -4,7 +4,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/web/bodyfield"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // requestBody is what has been read of a request's body, for body:FIELD.
@@ -20,7 +20,7 @@ type requestBody struct {
 // body is too large or encoded.
 func peekBody(r *http.Request, limit int64) *requestBody {
 	switch {
-	case r.ContentLength > limit || bodyfield.Encoded(r.Header):
+	case r.ContentLength > limit || httpsyntax.BodyEncoded(r.Header):
 		return &requestBody{}
 	case r.Body == nil || r.Body == http.NoBody:
 		return &requestBody{usable: true}
@@ -39,7 +39,7 @@ func (b *requestBody) field(r *http.Request, name string) []string {
 		if b.fields == nil {
 			b.fields = make(map[string][]string, 1)
 		}
-		values = bodyfield.Values(r, b.data, name)
+		values = httpsyntax.BodyValues(r, b.data, name)
 		b.fields[name] = values
 	}
 	return values

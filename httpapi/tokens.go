@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 )
 
 // tokenHeader carries a token when Authorization belongs to someone else, as
@@ -20,19 +20,19 @@ const (
 )
 
 // tokenSet is the tokens in force. It is immutable.
-type tokenSet struct{ admin, check apitoken.List }
+type tokenSet struct{ admin, check token.List }
 
 // SetTokens replaces Options.Tokens and Options.CheckTokens. All handlers of
 // the API use the new tokens from their next request on.
 func (a *API) SetTokens(admin, check []string) {
-	a.tokens.Store(&tokenSet{admin: apitoken.NewList(admin), check: apitoken.NewList(check)})
+	a.tokens.Store(&tokenSet{admin: token.NewList(admin), check: token.NewList(check)})
 }
 
-func (s *tokenSet) roleOf(token string) role {
-	if token == "" {
+func (s *tokenSet) roleOf(text string) role {
+	if text == "" {
 		return roleNone
 	}
-	given := apitoken.Hash(token)
+	given := token.Hash(text)
 	switch admin, check := s.admin.Contains(&given), s.check.Contains(&given); {
 	case admin:
 		return roleAdmin
@@ -54,4 +54,4 @@ func (s *tokenSet) identify(r *http.Request) (string, role) {
 }
 
 // bearer returns the bearer token of r, or "".
-func bearer(r *http.Request) string { return apitoken.Bearer(r.Header.Get("Authorization")) }
+func bearer(r *http.Request) string { return token.Bearer(r.Header.Get("Authorization")) }

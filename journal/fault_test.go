@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -27,7 +27,7 @@ import (
 // and for good. Before every call, each directory that a kill or a power loss could leave must
 // hold all that was acknowledged. That includes a migration and a compaction.
 func TestFailureAtEverySystemCall(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		checked := make(map[string]bool)

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 		write()
 		return
 	}
-	leak.Main(m)
+	testkit.Main(m)
 }
 
 func opened(t *testing.T, dir string) *Journal {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func allZones(t *testing.T) []*time.Location {
@@ -38,7 +38,7 @@ func calendarLimit(c Calendar, zone *time.Location, anchor int) *Limit {
 
 // Windows tile the line in every zone, around every change of its clock.
 func TestCalendarWindowsTile(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	limits := []*Limit{
 		calendarLimit(Minute, nil, 0), calendarLimit(Hour, nil, 0), calendarLimit(Day, nil, 0),

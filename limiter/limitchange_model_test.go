@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
@@ -219,7 +219,7 @@ func (m *changeModel) step(id int) {
 
 func TestLimitChangesAgainstModel(t *testing.T) {
 	t.Parallel()
-	for seed := range fulltest.Pick(uint64(300), 3000) {
+	for seed := range testkit.Pick(uint64(300), 3000) {
 		m := newChangeModel(t, seed)
 		for i := range 40 {
 			m.step(i + 1)

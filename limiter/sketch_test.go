@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -178,7 +178,7 @@ func TestSketchIsAllOrNothing(t *testing.T) {
 // that the second hears only of those that the first has admitted. It admits them
 // too: no key gets more from a sketch than from a counter of its own.
 func TestSketchAdmitsNoMoreThanACounter(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		c := rapidChooser{t}

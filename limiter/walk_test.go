@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
@@ -272,7 +272,7 @@ type rapidChooser struct{ *rapid.T }
 func (c rapidChooser) choose(n int64) int64 { return rapid.Int64Range(0, n-1).Draw(c.T, "choice") }
 
 func TestTableAgainstOracle(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		c := rapidChooser{t}

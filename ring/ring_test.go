@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func ids(n int) []string {
@@ -55,7 +55,7 @@ func TestDigestIsPinned(t *testing.T) {
 }
 
 func TestBuildIgnoresHistory(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		set := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-z0-9.-]{1,12}`), 1, 12, rapid.ID[string]).Draw(t, "ids")
@@ -121,7 +121,7 @@ func TestRingWithoutMembers(t *testing.T) {
 // leaves the least room included).
 func TestLoadIsBounded(t *testing.T) {
 	t.Parallel()
-	sizes := fulltest.Pick([]int{1, 2, 3, 7, 16}, []int{1, 2, 3, 4, 5, 7, 10, 16, 33, 50, 99, 100, 101, 128, 250})
+	sizes := testkit.Pick([]int{1, 2, 3, 7, 16}, []int{1, 2, 3, 4, 5, 7, 10, 16, 33, 50, 99, 100, 101, 128, 250})
 	if os.Getenv("E2E_LONG") != "" { // these take half a minute
 		sizes = append(sizes, 409, 512, 819, 1000)
 	}

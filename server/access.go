@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 )
 
@@ -27,9 +27,9 @@ func isLoopback(addr net.Addr) bool {
 
 // setTokens gives hasToken the tokens of h.
 func (f *front) setTokens(h *config.HTTP) {
-	var callers *apitoken.List
+	var callers *token.List
 	if len(h.CheckTokens) > 0 {
-		callers = new(apitoken.NewList(h.CheckTokens, h.AuthTokens))
+		callers = new(token.NewList(h.CheckTokens, h.AuthTokens))
 	}
 	f.callers.Store(callers)
 }
@@ -39,8 +39,8 @@ func (f *front) setTokens(h *config.HTTP) {
 func (f *front) hasToken(r *http.Request) bool {
 	callers := f.callers.Load()
 	return callers == nil ||
-		callers.Contains(new(apitoken.Hash(apitoken.Bearer(r.Header.Get("Authorization"))))) ||
-		callers.Contains(new(apitoken.Hash(r.Header.Get("X-Murmurate-Token"))))
+		callers.Contains(new(token.Hash(token.Bearer(r.Header.Get("Authorization"))))) ||
+		callers.Contains(new(token.Hash(r.Header.Get("X-Murmurate-Token"))))
 }
 
 // setJWT applies http.jwt. Without that section no policy asks for a claim, so it is

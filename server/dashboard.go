@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
 	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 )
 
@@ -27,15 +26,15 @@ func (s *Server) dashboardHandler() http.Handler {
 		case controls != nil && strings.HasPrefix(name+"/", "demo/"):
 			(*controls).ServeHTTP(w, r)
 		default:
-			activity.WriteError(w, http.StatusNotFound, "there is no such path")
+			dashboard.WriteError(w, http.StatusNotFound, "there is no such path")
 		}
 	})
 }
 
 func (s *Server) serveActivity(w http.ResponseWriter, r *http.Request) {
-	window, ok := activity.Windows[cmp.Or(r.URL.Query().Get("window"), "5m")]
+	window, ok := dashboard.Windows[cmp.Or(r.URL.Query().Get("window"), "5m")]
 	if !ok {
-		activity.WriteError(w, http.StatusBadRequest, "window must be 5m, 15m or 1h")
+		dashboard.WriteError(w, http.StatusBadRequest, "window must be 5m, 15m or 1h")
 		return
 	}
 	report := s.activity.Report(r.Context(), window)

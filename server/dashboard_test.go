@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/serve/demohook"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func activityOf(t *testing.T, s *Server) (r activity.Report) {
+func activityOf(t *testing.T, s *Server) (r dashboard.Report) {
 	t.Helper()
 	w := serve(s.Handler(), http.MethodGet, "/ui/api/activity?window=5m")
 	if err := json.Unmarshal(w.Body.Bytes(), &r); err != nil || w.Code != http.StatusOK || strings.Contains(w.Body.String(), "alice") {
@@ -22,7 +22,7 @@ func activityOf(t *testing.T, s *Server) (r activity.Report) {
 }
 
 func TestDashboardShowsThreeServers(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	var servers []*Server
 	for i := range 3 {
@@ -42,7 +42,7 @@ func TestDashboardShowsThreeServers(t *testing.T) {
 			s.Node().Allow(t.Context(), s.Node().Policies().Names()[0], "alice")
 		}
 	}
-	showsAll := func(r activity.Report) bool {
+	showsAll := func(r dashboard.Report) bool {
 		var checks uint64
 		for i, n := range r.Total.Admitted {
 			if n != nil {

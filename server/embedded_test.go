@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -175,7 +175,7 @@ func joining(t *testing.T) (url string, started <-chan *Server) {
 }
 
 func TestProbesAnswerWhileJoining(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	url, started := joining(t) // not parallel: another test could take the port
 	client := newTestClient(t, nil)
 	get := func(path string) string {
@@ -217,7 +217,7 @@ func TestFailedStartReleasesItsListeners(t *testing.T) {
 }
 
 func TestShutdownDelayKeepsAQuietNodeServing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const delay = 2 * time.Second
 	s := startTestServer(t, "  shutdown_delay: "+delay.String())

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/base/apitoken"
 	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
@@ -32,7 +32,7 @@ type front struct {
 	conns     *connlimit.Limiter // of HTTP
 	budget    *budget.Budget     // of HTTP and the services
 	// callers are the tokens of which a check needs one. It is nil if checks need none.
-	callers  atomic.Pointer[apitoken.List]
+	callers  atomic.Pointer[token.List]
 	running  sync.WaitGroup
 	failed   chan error // delivers the first listener that broke
 	log      *slog.Logger

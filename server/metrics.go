@@ -5,7 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 	"github.com/murmurate/murmurate/observe"
 )
@@ -34,7 +34,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 	if s.node, err = murmurate.Start(ctx, o); err != nil {
 		return err
 	}
-	s.activity = activity.Start(activity.Options{
+	s.activity = dashboard.Start(dashboard.Options{
 		Node: s.node, Zone: o.Zone, Role: o.Role, Tap: tap, Reloads: s.reloads.activity, Listeners: s.serviceNames(),
 	})
 	return nil

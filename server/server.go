@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
@@ -77,7 +77,7 @@ type Server struct {
 	apis    []*httpapi.API
 	handler http.Handler
 
-	activity     *activity.Service
+	activity     *dashboard.Service
 	demoControls atomic.Pointer[http.Handler] // nil outside the demo
 
 	certificates *certificates // nil: plain HTTP

@@ -17,8 +17,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -28,7 +27,7 @@ const (
 	body     = `{"policy":"default","key":"in-flight"}`
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Run(m)) }
+func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
 
 // testOptions are those of a server on free ports whose file holds text.
 func testOptions(t testing.TB, text string) Options {
@@ -264,7 +263,7 @@ func TestHTTPSWithClientCertificates(t *testing.T) {
 // and its key.
 func selfSigned(t *testing.T, certFile, keyFile string, change ...func(*x509.Certificate)) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
-	cert, key := testcert.SelfSigned(t, change...)
+	cert, key := testkit.SelfSigned(t, change...)
 	for file, content := range map[string][]byte{certFile: cert, keyFile: key} {
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			t.Fatal(err)

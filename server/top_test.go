@@ -16,7 +16,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/node/peercall"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -252,7 +252,7 @@ func TestTopSettingsReload(t *testing.T) {
 }
 
 func TestTopOfThreeNodes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const settings = "top: {reveal_keys: true}" + topPolicies
 	first := startTop(t, "n1", settings)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -24,7 +24,7 @@ func placed(n *testcluster.Node) string {
 }
 
 func TestClientsAskAndNeverOwn(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, testcluster.Options{Policies: []policy.Policy{limited(40)}}, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range 3 {
 			c.Start(fmt.Sprint("n", i+1), testcluster.NodeOptions{})

@@ -9,14 +9,14 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 func TestRunGivesAClusterThatCounts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	running(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		for i, n := range c.Nodes() {
 			if want := fmt.Sprint("n", i+1); n.Name() != want || c.Node(want) != n || !n.Running() || n.Paused() {
@@ -91,7 +91,7 @@ func TestRestartOfARunningNode(t *testing.T) {
 }
 
 func TestStoppedNodeHandsItsKeysOver(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	running(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n1 := c.Node("n1")
 		key := keyOf(t, n1, "n2")
@@ -122,7 +122,7 @@ func TestStoppedNodeHandsItsKeysOver(t *testing.T) {
 }
 
 func TestLabelsKeepClustersApart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, testcluster.Options{Policies: []policy.Policy{limited(10)}}, func(t *testing.T, c *testcluster.Cluster) {
 		for _, name := range []string{"a1", "b1", "a2", "b2"} {
 			c.Start(name, testcluster.NodeOptions{Label: name[:1]})
@@ -200,7 +200,7 @@ func TestNodesThatCannotStart(t *testing.T) {
 
 // Real time, with the race detector if it is there.
 func TestClusterOnRealTime(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{limited(40)}})
 	for _, name := range []string{"n1", "n2", "n3"} {

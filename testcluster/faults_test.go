@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -29,7 +29,7 @@ func healthy(c *testcluster.Cluster) bool {
 }
 
 func TestCutsHeal(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for _, tc := range []struct {
 		name string
 		cut  func(c *testcluster.Cluster)
@@ -142,7 +142,7 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 }
 
 func TestSlowNodeIsLate(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	virtual(t)
 	o := testcluster.Options{Policies: []policy.Policy{limited(1000)}, Deadline: 50 * time.Millisecond}
 	testcluster.RunWith(t, 3, o, func(t *testing.T, c *testcluster.Cluster) {

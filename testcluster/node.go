@@ -10,7 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -111,7 +111,7 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	ahead := new(atomic.Int64)
 	ahead.Store(int64(o.ClockOffset))
 	options.WallClock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	node, err := murmurate.Start(randid.WithMember(c.t.Context(), c.nextMemberID(name)), options)
+	node, err := murmurate.Start(token.WithMemberID(c.t.Context(), c.nextMemberID(name)), options)
 	if err != nil {
 		host.Crash()
 		return nil, fault(name, err)

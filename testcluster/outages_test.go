@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -44,7 +44,7 @@ func TestStallAndThrottleDelayAnswers(t *testing.T) {
 }
 
 func TestSilentAndRefusedConnections(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	heal := (*testcluster.Cluster).Heal
 	restart := func(c *testcluster.Cluster) { c.Restart("n3") }
@@ -76,7 +76,7 @@ func TestSilentAndRefusedConnections(t *testing.T) {
 }
 
 func TestCutZoneAppliesToLaterNodes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		a1 := c.Start("a1", testcluster.NodeOptions{Zone: "a"})
 		b1 := c.Start("b1", testcluster.NodeOptions{Zone: "b"})

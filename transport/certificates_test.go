@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // issuer is an authority of a test.
@@ -51,7 +51,7 @@ func (i *issuer) issues(t *testing.T, serial int64, use ...x509.ExtKeyUsage) (ce
 	if err != nil {
 		t.Fatal(err)
 	}
-	return testcert.PEM(t, der, private)
+	return testkit.PEM(t, der, private)
 }
 
 // of are certificates of i that trust all that are given.

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/cli/atomicfile"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -78,7 +77,7 @@ func isSameFile(path string, stream io.Writer) bool {
 func (sh *shell) backupToFile(ctx context.Context, node *client, path string) (backupfile.Summary, error) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the temporary file
 	defer stop()
-	file, err := atomicfile.Create(path)
+	file, err := createAtomic(path)
 	if err != nil {
 		return backupfile.Summary{}, err
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/serve/demohook"
 )
 
@@ -32,11 +32,11 @@ func (c *demoCluster) controls(ctx context.Context, self *demoMember) http.Handl
 		return func(w http.ResponseWriter, r *http.Request) {
 			i := slices.IndexFunc(c.members, func(m *demoMember) bool { return m.name == r.PathValue("name") })
 			if i < 0 {
-				activity.WriteError(w, http.StatusNotFound, "the demo has no such node")
+				dashboard.WriteError(w, http.StatusNotFound, "the demo has no such node")
 			} else if !c.killable(c.members[i], self) {
-				activity.WriteError(w, http.StatusConflict, "this node serves the dashboard, so it keeps running: choose another")
+				dashboard.WriteError(w, http.StatusConflict, "this node serves the dashboard, so it keeps running: choose another")
 			} else if err := action(c.members[i]); err != nil {
-				activity.WriteError(w, http.StatusServiceUnavailable, "the node did not start: "+err.Error())
+				dashboard.WriteError(w, http.StatusServiceUnavailable, "the node did not start: "+err.Error())
 			} else {
 				list(w, r)
 			}
@@ -47,7 +47,7 @@ func (c *demoCluster) controls(ctx context.Context, self *demoMember) http.Handl
 	mux.HandleFunc("POST /ui/api/demo/{name}/kill", act(func(m *demoMember) error { c.kill(m); return nil }))
 	mux.HandleFunc("POST /ui/api/demo/{name}/restart", act(func(m *demoMember) error { return c.restart(ctx, m) }))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		activity.WriteError(w, http.StatusNotFound, "there is no such path")
+		dashboard.WriteError(w, http.StatusNotFound, "there is no such path")
 	})
 	return mux
 }

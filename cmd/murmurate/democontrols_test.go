@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/activity"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -48,7 +48,7 @@ func TestDemoKillsAndRestartsANode(t *testing.T) {
 	awaitEvent := func(message string) {
 		t.Helper()
 		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-			var r activity.Report
+			var r dashboard.Report
 			if err := json.Unmarshal([]byte(ask(0, "GET", "activity", 200)), &r); err != nil || !r.Demo {
 				t.Fatalf("demo: %v, %v", r.Demo, err)
 			}

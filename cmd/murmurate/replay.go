@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/cli/atomicfile"
 	"github.com/murmurate/murmurate/internal/cli/replay"
 )
 
@@ -132,7 +131,7 @@ func checkHTMLPath(path string, inputs []logSource) error {
 	case info.Size() > 0 && !isHTML(path):
 		return usagef("--html %s exists and is not an HTML file: name another file, or delete it first", printable(path))
 	}
-	file, err := atomicfile.Create(path)
+	file, err := createAtomic(path)
 	if err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
@@ -155,7 +154,7 @@ func isHTML(path string) bool {
 }
 
 func writeHTML(path string, report *replay.Report) error {
-	file, err := atomicfile.Create(path)
+	file, err := createAtomic(path)
 	if err == nil {
 		defer file.Discard()
 		w := bufio.NewWriter(file)

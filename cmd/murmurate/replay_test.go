@@ -18,7 +18,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/accesslog/accesslogtest"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -118,7 +118,7 @@ func checkDaily(t *testing.T, original string, records []accesslog.Record) {
 }
 
 func TestReplayCountsPublicLog(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const path = "../../../shared/data/access.log.gz"
 	file, err := os.Open(path)

@@ -17,8 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // TestMain makes the test binary stand in for the program in scripts, where
@@ -30,7 +29,7 @@ func TestMain(m *testing.M) {
 // leakChecked fails a run of tests that leaves goroutines behind.
 type leakChecked struct{ *testing.M }
 
-func (l leakChecked) Run() int { return leak.Run(l.M) }
+func (l leakChecked) Run() int { return testkit.RunChecked(l.M) }
 
 // scriptsEnd bounds the scripts together: a node that should have ended and
 // runs on would otherwise hold them up.
@@ -51,7 +50,7 @@ func TestScripts(t *testing.T) {
 		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(env *testscript.Env) error {
 			if t := env.T().(testing.TB); slices.Contains(slowScripts, path.Base(t.Name())) {
-				fulltest.Only(t)
+				testkit.FullOnly(t)
 			}
 			env.Values[processesKey{}] = processes{}
 			env.Setenv("GORACE", "atexit_sleep_ms=0") // under the race detector, every command would sleep for a second

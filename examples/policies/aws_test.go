@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // An account has 5,000 requests at once, and then 10,000 a second.
 func TestAWSAccount(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "aws-api-gateway.yaml", 3, func(t *testing.T, p *player) {
 		eu := object{"account": "111122223333", "region": "eu-west-1"}
 		if got := p.admits(5100, eu); got != 5000 {
@@ -36,7 +36,7 @@ func TestAWSAccount(t *testing.T) {
 // A plan's quota lasts until its day, week or month ends, and is denied with
 // 429 like its rate.
 func TestAWSUsagePlan(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	const day = 24 * time.Hour
 	for _, row := range []struct {
 		plan  any

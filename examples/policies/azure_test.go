@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -107,7 +107,7 @@ func TestAzureQuotasOutliveTheNode(t *testing.T) {
 
 // One check charges the call, and its settlement the bytes alone.
 func TestAzureNamedCosts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "azure-api-management.yaml", 3, func(_ *testing.T, p *player) {
 		a := p.estimate(subscription)
 		p.leaves("the check", a, 999, 9999, 40_000_000)

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var shop = object{"method": "GET", "host": "shop.example.com", "path": "/admin/api/2026-07/products.json", "app": "app-1"}
 
 // A bucket of 40 requests leaks two a second; that of Plus ten times as many.
 func TestShopifyREST(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for plan, times := range map[string]int{"standard": 1, "plus": 10} {
 		t.Run(plan, func(t *testing.T) {
 			play(t, "shopify.yaml", 3, func(t *testing.T, p *player) {
@@ -32,7 +32,7 @@ func TestShopifyREST(t *testing.T) {
 
 // A query is charged what it asks for, and given back what it did not use.
 func TestShopifyGraphQL(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "shopify.yaml", 3, func(_ *testing.T, p *player) {
 		query := shop.with("path", "/admin/api/2026-07/graphql.json").with("requested_cost", 1000)
 		first, second := p.estimate(query), p.estimate(query)
@@ -111,7 +111,7 @@ func TestShopifySingleQuery(t *testing.T) {
 
 // Live and test mode of one account have their own rates and slots.
 func TestStripeModesCountApart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "stripe.yaml", 3, func(_ *testing.T, p *player) {
 		live := object{"account": "acct_1", "mode": "live"}
 		for i := range int64(20) {

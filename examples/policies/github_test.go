@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,7 +28,7 @@ func (p *player) rest(i int, caller object) answer {
 // By address 60 requests an hour pass, and 5,000 or 15,000 for who is
 // authenticated.
 func TestGitHubHour(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	anonymous := object{"method": "GET", "path": "/zen", "ip": "203.0.113.9"}
 	for _, row := range []struct {
 		who    string
@@ -59,7 +59,7 @@ func TestGitHubHour(t *testing.T) {
 
 // 180 writes are 900 points, in any minute, whatever the clock shows.
 func TestGitHubWritesOfAMinute(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "github.yaml", 3, func(t *testing.T, p *player) {
 		time.Sleep(untilNext(time.Minute) + 40*time.Second)
 		write := octocat.with("method", "PATCH").with("path", "/repos/o/r/issues/1")
@@ -93,7 +93,7 @@ func TestGitHubGraphQLHourByCredential(t *testing.T) {
 // A query is one point and a mutation five, of 2,000 a minute; what it costs of
 // the hour is another number.
 func TestGitHubGraphQL(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "github.yaml", 3, func(t *testing.T, p *player) {
 		mutation := query.with("points", 5)
 		if got := p.admits(399, mutation) + p.admits(5, query); got != 404 {
@@ -110,7 +110,7 @@ func TestGitHubGraphQL(t *testing.T) {
 
 // A GET, a HEAD and an OPTIONS are a point each.
 func TestGitHubReadsOfAMinute(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "github.yaml", 3, func(t *testing.T, p *player) {
 		for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
 			if got := p.admits(300, octocat.with("method", method)); got != 300 {
@@ -124,7 +124,7 @@ func TestGitHubReadsOfAMinute(t *testing.T) {
 // A hundred requests are served at once, REST and GraphQL together; the next
 // one when one of them ends.
 func TestGitHubAtOnce(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "github.yaml", 3, func(_ *testing.T, p *player) {
 		var leases []string
 		for i := range 100 {
@@ -149,7 +149,7 @@ func TestGitHubAtOnce(t *testing.T) {
 // CPU time is charged when it is known: 90 s of a minute, and who has used more
 // waits until the last 60 s hold less.
 func TestGitHubCPU(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for name, most := range map[string]int64{"github-cpu": 90_000, "github-graphql-cpu": 60_000} {
 		t.Run(name, func(t *testing.T) {
 			play(t, "github.yaml", 3, func(t *testing.T, p *player) {
@@ -176,7 +176,7 @@ func TestGitHubCPU(t *testing.T) {
 
 // A settlement charges CPU time alone, to both policies for a GraphQL query.
 func TestGitHubNamedCosts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "github.yaml", 3, func(_ *testing.T, p *player) {
 		a := p.post("/v1/acquire", object{"attributes": query, "costs": object{"points": 5, "query_points": 40}, "receipt": true})
 		p.leaves("a mutation", a, 4960, 99, 1995, 90_000, 60_000)

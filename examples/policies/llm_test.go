@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var message = object{"method": "POST", "path": "/v1/messages", "organization": "org-1", "model_class": "sonnet", "input_tokens": 1000}
@@ -13,7 +13,7 @@ var message = object{"method": "POST", "path": "/v1/messages", "organization": "
 // Requests and input tokens are charged together or not at all, by the tier's
 // figures.
 func TestAnthropicRequestsAndInput(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	for _, row := range []struct {
 		tier            string
 		requests, input int64
@@ -42,7 +42,7 @@ func TestAnthropicRequestsAndInput(t *testing.T) {
 // Output that was produced beyond the limit is owed: the next request waits
 // exactly until it has drained.
 func TestAnthropicOutputDebt(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "anthropic.yaml", 3, func(t *testing.T, p *player) {
 		first, second := p.look("anthropic-output", message), p.look("anthropic-output", message)
 		p.admitted("first", first)
@@ -67,7 +67,7 @@ func TestAnthropicOutputDebt(t *testing.T) {
 
 // Requests and tokens each have a minute and a day.
 func TestOpenAI(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "openai.yaml", 1, func(t *testing.T, p *player) {
 		call := object{"method": "POST", "path": "/v1/responses", "organization": "org-1", "model": "gpt-4o-mini"}
 		if got := p.admits(510, call.with("tokens", 1)); got != 500 {

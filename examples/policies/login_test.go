@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var ana = object{"method": "POST", "path": "/login", "ip": "203.0.113.9", "user": "ana"}
@@ -31,7 +31,7 @@ func (p *player) login(login object, cost int64) answer {
 // Five failures, then a pause that ends whether or not somebody goes on
 // trying. Successes cost nothing, and elsewhere the user is free.
 func TestLoginGuessing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "login-protection.yaml", 3, func(t *testing.T, p *player) {
 		for range 100 {
 			p.admitted("a success", p.succeeds(ana))
@@ -77,7 +77,7 @@ func TestLoginsInParallel(t *testing.T) {
 // A user is guessed at from many addresses: 20 failures, then one a minute, but
 // not on a device that the user has used before.
 func TestLoginUser(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "login-protection.yaml", 3, func(_ *testing.T, p *player) {
 		from := func(i int) object { return ana.with("ip", fmt.Sprintf("198.51.100.%d", i)) }
 		for i := range 20 {
@@ -94,7 +94,7 @@ func TestLoginUser(t *testing.T) {
 // Stolen passwords are tried at one address, one for each user: 50 failures,
 // then two a minute.
 func TestLoginAddress(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	play(t, "login-protection.yaml", 3, func(_ *testing.T, p *player) {
 		as := func(i int) object { return ana.with("user", fmt.Sprint("user-", i)) }
 		for i := range 50 {

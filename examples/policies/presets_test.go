@@ -10,12 +10,12 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // Every preset is a configuration as it stands, without warnings.
 func TestPresetsAreValid(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
@@ -31,7 +31,7 @@ func TestRecordedCases(t *testing.T) {
 		if err != nil || len(wrong) > 0 {
 			t.Errorf("%s: %v, wrong: %v", c.Name, err, wrong)
 		}
-		if i%fulltest.Pick(10, 1) == 0 {
+		if i%testkit.Pick(10, 1) == 0 {
 			checkOracle(t, c, file.Tolerance)
 		}
 	}

@@ -21,13 +21,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/envoy"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Run(m)) }
+func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
 
 const listen = "grpc: {listen: '127.0.0.1:0', domains_dir: rules}\n"
 

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
 )
 
 // listenWith adds settings to those of the listener.
@@ -53,7 +53,7 @@ func TestClientCAForGRPCOnly(t *testing.T) {
 	httpCA := s.Options.Settings["http.tls.client_ca"].(string)
 	delete(s.Options.Settings, "http.tls.client_ca")
 	newProxy := func() (client *tls.Config, config string) {
-		cert, key := testcert.SelfSigned(t)
+		cert, key := testkit.SelfSigned(t)
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
 			t.Fatal(err)

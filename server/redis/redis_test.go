@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/serve/demohook"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
 	_ "github.com/murmurate/murmurate/server/redis"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Run(m)) }
+func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
 
 const listen = "redis: {listen: '127.0.0.1:0'}\n"
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -21,7 +21,7 @@ func (c *trial) client() *testcluster.Node {
 
 // A client knows only the ring, and still finds the counters after a leave and a crash.
 func TestClientFollowsLeaveAndCrash(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 4, testcluster.Options{}, func(c *trial) {
 		client := nodes{c.client()}
 		keys := c.spend(daily, 100, limit)
@@ -37,7 +37,7 @@ func TestClientFollowsLeaveAndCrash(t *testing.T) {
 
 // A client passes an eviction on to an owner, and returns that owner's answer.
 func TestEvictAtClient(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{conserved}}, func(c *trial) {
 		client := c.client()
 		c.PowerOff("n3")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -24,7 +24,7 @@ var (
 
 // A node whose clock is an hour off joins, then leaves.
 func TestWrongClockJoinsAndLeaves(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, offset := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
@@ -69,7 +69,7 @@ func runSkewed(t *testing.T, size int, disks bool, test func(c *trial, offset ti
 	for name, offset := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			if offset < 0 {
-				fulltest.Only(t)
+				testkit.FullOnly(t)
 			}
 			run(t, size, o, func(c *trial) { test(c, offset) })
 		})
@@ -108,7 +108,7 @@ func (c *trial) requireSkewReport(n *testcluster.Node, want string) {
 }
 
 func TestWrongClockIsReported(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	var log logBuffer
 	run(t, 3, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Stall("n2", 5*time.Second)
@@ -129,7 +129,7 @@ func TestWrongClockIsReported(t *testing.T) {
 
 // Receipts and slots from either side hold on the other, whatever the skewed node's role.
 func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runSkewed(t, 2, false, func(c *trial, offset time.Duration) {
 		ctx, n1 := c.t.Context(), c.Node("n1")
 		for _, role := range []cluster.Role{cluster.RoleOwner, cluster.RoleClient} {
@@ -163,7 +163,7 @@ func TestWrongClockKeepsReceiptsAndLeases(t *testing.T) {
 // The skewed node is one of two, which outvotes neither clock. Had it followed its own, it
 // would be 0.6 s off after ten minutes.
 func TestWrongClockStays(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	runSkewed(t, 1, false, func(c *trial, offset time.Duration) {
 		spent := c.spend(hourly, 100, limit)
@@ -180,7 +180,7 @@ func TestWrongClockStays(t *testing.T) {
 
 // The node's tables have seen the wrong time before it meets the others.
 func TestWrongClockServesAloneFirst(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runSkewed(t, 2, false, func(c *trial, offset time.Duration) {
 		spent := c.spend(hourly, 100, limit)
 		c.Start("skewed", testcluster.NodeOptions{Join: []string{}})
@@ -197,7 +197,7 @@ func TestWrongClockServesAloneFirst(t *testing.T) {
 }
 
 func TestWrongClockRestartsOnItsDisk(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runSkewed(t, 2, true, func(c *trial, offset time.Duration) {
 		own := testcluster.NodeOptions{DataDir: c.t.TempDir()}
 		c.startSkewed("n3", own, 0)
@@ -215,7 +215,7 @@ func TestWrongClockRestartsOnItsDisk(t *testing.T) {
 // After a power failure no node has the cluster's time, and the skewed node's disk may be
 // the one that a quota is recovered from.
 func TestWrongClockAfterAllRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runSkewed(t, 2, true, func(c *trial, offset time.Duration) {
 		own := testcluster.NodeOptions{DataDir: c.t.TempDir()}
 		c.startSkewed("n3", own, 0)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -20,7 +20,7 @@ const (
 // A pod beside three healthy nodes crashes again and again, each time under a
 // new name.
 func TestCrashLoop(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	crashLoop(t, 4)
 }
 
@@ -49,7 +49,7 @@ func crashLoop(t *testing.T, crashes int) {
 
 // Two deploys kill each node in turn and replace it under a new name.
 func TestDeploysUnderNewNames(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	run(t, 3, testcluster.Options{}, func(c *trial) {
 		spent := c.spend(daily, 300, limit)
@@ -72,7 +72,7 @@ var majorityLosses = []struct{ from, to int }{{6, 2}, {3, 1}}
 
 // Most nodes are killed at once. Their ports refuse connections.
 func TestMajorityKilled(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, size := range majorityLosses {
 		t.Run(fmt.Sprintf("%d_to_%d", size.from, size.to), func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestMajorityKilled(t *testing.T) {
 // Most nodes vanish without a sign. That could be a split, so the survivors
 // must keep to their shares until evict_after.
 func TestMajoritySilent(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	t.Parallel()
 	for _, size := range majorityLosses {
@@ -115,7 +115,7 @@ func TestMajoritySilent(t *testing.T) {
 
 // Two of six nodes die together and are replaced under new names.
 func TestTwoOfSixDie(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	run(t, 6, testcluster.Options{}, func(c *trial) {
 		c.Kill("n5")
@@ -131,7 +131,7 @@ func TestTwoOfSixDie(t *testing.T) {
 // The two nodes that die are one zone of three, so every counter has a replica
 // that survives.
 func TestZoneDies(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 0, testcluster.Options{}, func(c *trial) {
 		c.form("a", "a", "b", "b", "c", "c")
 		const used = 60

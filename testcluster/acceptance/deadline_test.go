@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 // The deadline condition reports an owner that stays slow, and nothing else.
 func TestDeadlineConditionComesAndGoes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	var log logBuffer
 	run(t, 3, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		detail := func() string {

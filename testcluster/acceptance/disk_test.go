@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -39,7 +39,7 @@ func (c *trial) requireQuotas(keys []string, when string) {
 }
 
 func TestQuotaOneOfThreeDead(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
 		keys := c.spend(quota, 300, quotaUsed)
 		c.Kill("n3")
@@ -51,7 +51,7 @@ func TestQuotaOneOfThreeDead(t *testing.T) {
 // Two nodes crash with both copies of some quotas, and return on their disks. A node
 // that had died earlier has nothing newer, so nobody waits for its eviction.
 func TestQuotasReturnBesideADeadNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 6, durable, func(c *trial) {
 		c.Kill("n6")
 		time.Sleep(failsOverWithin)
@@ -93,7 +93,7 @@ func TestQuotaOneOfTwoDead(t *testing.T) {
 // A node's quotas are recovered from replicas. They must be on disk again when
 // the whole cluster restarts later.
 func TestRecoveredQuotasSurviveRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, replace := range map[string]func(c *trial){
 		"disk_replaced": func(c *trial) {
@@ -134,7 +134,7 @@ func (c *trial) killAll() nodes {
 // All nodes come back on their old disks under new names, as containers do
 // whose name is their host name.
 func TestOldDisksUnderNewNames(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
 		keys := c.spend(quota, 300, quotaUsed)
 		old := c.killAll()
@@ -159,7 +159,7 @@ func TestLoneNodeKeepsCounters(t *testing.T) {
 
 // A second node is set up with a copy of n3's directory. n3 keeps its place, and says what is wrong.
 func TestCopiedDiskDoesNotDisplaceTheOriginal(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
 		original, copied := c.Node("n3").DataDir(), c.t.TempDir()
 		c.Stop("n3")

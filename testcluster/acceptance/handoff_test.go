@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -41,7 +41,7 @@ func sum(answers []tally) (total tally) {
 
 // Conserved and durable calls neither fail nor are miscounted while a node joins and another leaves.
 func TestConfirmedCallsThroughJoinAndLeave(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	t.Parallel()
 	const count = 1_000_000
@@ -101,7 +101,7 @@ func TestLeaveWith600000Keys(t *testing.T) {
 
 // Without standbys, the node that stood in for a paused owner admits nothing when that returns.
 func TestOwnerReturnsWithoutStandby(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	denying := policy.Policy{Name: "denying", Limits: perDay, OnUnreachable: policy.Deny}
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{denying}, NoStandby: true}, func(c *trial) {
 		keys := c.spendOn(denying, c.keysOf(denying, 20, "n3"), limit)
@@ -118,7 +118,7 @@ func TestOwnerReturnsWithoutStandby(t *testing.T) {
 
 // A node that is cut off does not claim to have handed off its counters.
 func TestDrainFailsWhenCutOff(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, testcluster.Options{}, func(c *trial) {
 		c.spend(daily, 100, 1)
 		c.Cut([]string{"n3"}, []string{"n1", "n2"})

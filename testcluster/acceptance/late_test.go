@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -113,7 +113,7 @@ func TestHungOwner(t *testing.T) {
 		for _, p := range []policy.Policy{daily, plan} {
 			t.Run(fmt.Sprint(fault, ", ", p.Name), func(t *testing.T) {
 				if fault != "stalled" {
-					fulltest.Only(t)
+					testkit.FullOnly(t)
 				}
 				run(t, 3, testcluster.Options{Policies: []policy.Policy{p}, Disks: true}, func(c *trial) {
 					askers := append(c.named("n1", "n3"), c.client())

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 func TestConserveAt20msRoundTrip(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	p := login
 	p.OnCut = policy.Conserve
 	run(t, 3, testcluster.Options{Policies: []policy.Policy{p}}, func(c *trial) {
@@ -29,7 +29,7 @@ func TestConserveAt20msRoundTrip(t *testing.T) {
 
 // After a crash, another node continues from the dead node's counters.
 func TestFailoverOnSlowNetwork(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, roundTrip := range []time.Duration{10 * time.Millisecond, 80 * time.Millisecond, 150 * time.Millisecond} {
 		t.Run(roundTrip.String(), func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestFailoverOnSlowNetwork(t *testing.T) {
 // No forwarded check can be answered in time. Light users must still pass, and
 // the operator must be told which setting to change.
 func TestRoundTripOverDeadline(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	const setting = "cluster.deadline"
 	var log logBuffer

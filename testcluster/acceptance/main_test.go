@@ -16,13 +16,13 @@ import (
 	"testing/synctest"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 var long = flag.Bool("long", false, "also run the tests that take minutes")
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // expensive skips a test unless -long is set.
 func expensive(t *testing.T) {

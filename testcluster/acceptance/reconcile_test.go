@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -12,7 +12,7 @@ import (
 // A second split interrupts reconciliation, with a batch or its answers in flight. Every
 // key is charged exactly once, also if the partitions have another owner by then.
 func TestSplitDuringReconcile(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	t.Parallel()
 	for _, row := range []struct {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -12,7 +12,7 @@ import (
 
 // Where owner and standby are both out of reach, a released slot can be acquired again.
 func TestSlotsAreReusedWithoutReplica(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	slots := policy.Policy{Name: "slots", Limits: []limiter.Limit{{Algorithm: limiter.Concurrency, Count: 10, Period: time.Minute}}}
 	for name, fault := range map[string]func(c *trial){
@@ -43,7 +43,7 @@ func TestSlotsAreReusedWithoutReplica(t *testing.T) {
 
 // The standby confirms the ordinary limit of a conserved policy that also has a quota.
 func TestConservedLimitBesideQuota(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	mixed := policy.Policy{Name: "mixed", OnCut: policy.Conserve, Limits: []limiter.Limit{
 		{Name: "month", Algorithm: limiter.Quota, Count: 1000, Period: 30 * 24 * time.Hour, Durable: true},
 		{Name: "hour", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour, Align: limiter.AlignFirst},
@@ -65,7 +65,7 @@ func TestConservedLimitBesideQuota(t *testing.T) {
 
 // Calls within a large quota's reserve do not wait for the standby, so one round trip is enough.
 func TestQuotaReserveSavesRoundTrip(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	large := policy.Policy{Name: "large", Limits: []limiter.Limit{
 		{Algorithm: limiter.Quota, Count: 1_000_000, Period: 30 * 24 * time.Hour, Durable: true},
 	}}
@@ -80,7 +80,7 @@ func TestQuotaReserveSavesRoundTrip(t *testing.T) {
 
 // A conserved key whose owner and standby have both died counts as used up.
 func TestConservedCountIsLost(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 5, testcluster.Options{Policies: []policy.Policy{conserved}}, func(c *trial) {
 		keys := c.spendOn(conserved, c.keysOf(conserved, 100, "n4", "n5"), limit)
 		c.Kill("n4")

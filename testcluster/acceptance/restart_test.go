@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -27,7 +27,7 @@ func (c *trial) stopTogether() {
 
 // Nodes with disks that stop in order keep ordinary counters, whether or not they can hand off.
 func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, stop := range map[string]struct {
 		size int
@@ -68,7 +68,7 @@ func TestOrderlyStopOfAllKeepsCounters(t *testing.T) {
 
 // Nodes that left earlier wait for the one that left last, even one that the first never met.
 func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 2, durable, func(c *trial) {
 		keys := c.spend(quota, 100, limit)
 		c.Stop("n1")
@@ -84,7 +84,7 @@ func TestRestartWaitsForLastNodeToLeave(t *testing.T) {
 
 // A node that restarts alone has no sessions, so it learns by probing that the others are dead.
 func TestLoneSurvivorRestarts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, testcluster.Options{Disks: true}, func(c *trial) {
 		c.killAll()
 		start := time.Now()
@@ -96,7 +96,7 @@ func TestLoneSurvivorRestarts(t *testing.T) {
 
 // The node with the tie-break restarts without a disk. The two regain a quorum by its name.
 func TestRestartWithoutDiskRestoresQuorum(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		policy    policy.Policy
@@ -116,7 +116,7 @@ func TestRestartWithoutDiskRestoresQuorum(t *testing.T) {
 
 // A confirmed reset of a quota survives a crash of the owner right after it.
 func TestResetSurvivesCrash(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 3, durable, func(c *trial) {
 		keys := c.spendOn(quota, c.keysOf(quota, 1, "n3"), limit)
 		if _, err := c.Node("n1").Reset(c.t.Context(), quota.Name, keys[0]); err != nil {

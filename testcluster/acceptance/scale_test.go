@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -41,7 +41,7 @@ func TestIdleMessagesAt100Nodes(t *testing.T) {
 }
 
 func TestIdleMessagesWithDeadNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	slow(t)
 	t.Parallel()
 	for name, end := range map[string]func(*testcluster.Cluster, string){
@@ -63,7 +63,7 @@ func TestIdleMessagesWithDeadNode(t *testing.T) {
 // The assignment of partitions depends only on the owners' names, so this test
 // needs no running nodes.
 func TestOwner101Joins(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	var names []string
 	for i := range 101 {

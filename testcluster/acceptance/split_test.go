@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -29,7 +29,7 @@ func (c *trial) exhaustSides(a, b nodes, p policy.Policy, n int) (totals []int, 
 // n3 is split from n1 and n2, and new nodes join n3. They must not turn its
 // side into a second majority.
 func TestNewNodesJoinMinority(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, newcomers := range map[string]int{"one": 1, "two": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -111,7 +111,7 @@ func reconcile(t *testing.T, n int) {
 
 // An owner spends its escrow, returns, and is cut off again while it reconciles with itself.
 func TestConserveHoldsWhenTheNetworkFlaps(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, up := range []time.Duration{70 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(up.String(), func(t *testing.T) {

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 // A node leaves in good order just after its peers have stalled.
 func TestLeaveAfterStall(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, peers := range map[string][]string{"one_peer": {"n1"}, "both_peers": {"n1", "n3"}} {
 		t.Run(name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func (c *trial) allBut(name string) nodes {
 // answers after the deadline. The number of calls is prime so that they fall
 // on all phases of the throttling.
 func TestThrottledOwnerFirstLogins(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 6, testcluster.Options{}, func(c *trial) {
 		c.requireFirstCalls(c.ask(c.throttle(), login, c.keys(1999), 1, 10*time.Second), "with one node throttled")
 	})
@@ -51,7 +51,7 @@ func TestThrottledOwnerFirstLogins(t *testing.T) {
 
 // The same with a node that always answers after the deadline.
 func TestSlowOwnerFirstLogins(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	run(t, 6, testcluster.Options{}, func(c *trial) {
 		c.Slow("n2", 30*time.Millisecond)
 		time.Sleep(5 * time.Second)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -29,7 +29,7 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 	for name, stops := range map[string][]int{"one": {0, 80, 0}, "all": {60, 80, 70}} {
 		t.Run(name, func(t *testing.T) {
 			if name == "one" {
-				fulltest.Only(t)
+				testkit.FullOnly(t)
 			}
 			o := testcluster.Options{Policies: []policy.Policy{login, workers, perMinute, conserved, plan}, Disks: true, Deadline: deadline}
 			run(t, 3, o, func(c *trial) {

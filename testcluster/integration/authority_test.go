@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -18,7 +18,7 @@ var authoritySeeds = flag.Uint64("authority-seeds", 1, "how many seeds TestOneAu
 // I3, I4: at no instant do two nodes decide for a key by its whole limit, however the
 // network falls apart, nodes crash and come back, here or elsewhere.
 func TestOneAuthority(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

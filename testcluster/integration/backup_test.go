@@ -16,7 +16,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -132,7 +132,7 @@ func setOverride(t *testing.T, n *testcluster.Node, target policy.Target, o poli
 func planKey(key string) policy.Target { return policy.Target{Policy: "plan", Key: key} }
 
 func TestRestoreIntoAnotherSize(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for i, test := range []struct {
 		from, to              int
@@ -180,7 +180,7 @@ func TestRestoreIntoAnotherSize(t *testing.T) {
 }
 
 func TestRestoreThroughAClientReachesTheStandbysDisk(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source := startSettled(t, 2, plans(true))
@@ -200,7 +200,7 @@ func TestRestoreThroughAClientReachesTheStandbysDisk(t *testing.T) {
 }
 
 func TestRestoreMergeRules(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := plans(true)
@@ -258,7 +258,7 @@ func TestRestoreMergeRules(t *testing.T) {
 }
 
 func TestRestoreAcrossPolicyResets(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, durable := range []bool{true, false} {
 		t.Run(fmt.Sprint("durable=", durable), func(t *testing.T) {
@@ -306,7 +306,7 @@ func TestRestoreAcrossPolicyResets(t *testing.T) {
 
 // A count that was not durable reaches the disk without its limit's tag.
 func TestResetOfARestoredQuotaSurvivesACrash(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, durable := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -14,14 +14,14 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 func TestIncompleteBackupFails(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		noStandby bool
@@ -55,7 +55,7 @@ func TestIncompleteBackupFails(t *testing.T) {
 
 // A majority survives, but some partitions have lost both copies.
 func TestBackupFailsWhileCountsAreMissing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startSettled(t, 5, plans(false))
@@ -82,7 +82,7 @@ var disturbances = map[string]func(*testcluster.Cluster){
 }
 
 func TestBackupWhileOwnersChange(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, disturb := range disturbances {
 		t.Run(name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func manyQuotas(t *testing.T, count int) []byte {
 }
 
 func TestRestoreWhileOwnersChange(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const count = 4200
 	for name, disturb := range disturbances {
@@ -173,7 +173,7 @@ func TestInterruptedRestoreCanBeRepeated(t *testing.T) {
 
 // Token leases and cached denials must not hide a restored count.
 func TestRestoreAppliesToHotKeys(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := plans(false)

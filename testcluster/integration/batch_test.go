@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -18,7 +18,7 @@ import (
 
 // A batch takes one round trip, and counts exactly while its keys move.
 func TestBatchesWhileANodeJoins(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const rounds = 300
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
@@ -60,7 +60,7 @@ func TestBatchesWhileANodeJoins(t *testing.T) {
 // Bursts that the bucket holds are admitted, though the first check of each asks for a lease
 // that the others cannot wait for.
 func TestLeasesSpareBursts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := keyOf(t, c.Node("n1").Node, "fast", "n1")

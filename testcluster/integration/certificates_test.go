@@ -11,15 +11,15 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A cluster changes the authority of its certificates while it runs, by the
 // order that SetCertificates names, and who comes later has the new ones only.
 func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 	t.Parallel()
-	oldCert, oldKey := testcert.SelfSigned(t)
-	cert, key := testcert.SelfSigned(t)
+	oldCert, oldKey := testkit.SelfSigned(t)
+	cert, key := testkit.SelfSigned(t)
 	var cluster []*murmurate.Node
 	join := func(f murmurate.TLSFiles) *murmurate.Node {
 		o := murmurate.Options{Name: fmt.Sprint("n", len(cluster)), Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: f}
@@ -67,7 +67,7 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 
 func TestSetCertificatesFaults(t *testing.T) {
 	t.Parallel()
-	cert, key := testcert.SelfSigned(t)
+	cert, key := testkit.SelfSigned(t)
 	n := start(t, murmurate.Options{Alone: true})
 	if err := n.SetCertificates(cert, key, cert); err == nil {
 		t.Error("a node that has no certificates has got some")
@@ -79,7 +79,7 @@ func TestPeersThatDistrustEachOtherSaySo(t *testing.T) {
 	t.Parallel()
 	var log lockedBuilder
 	options := func(name string) murmurate.Options {
-		cert, key := testcert.SelfSigned(t)
+		cert, key := testkit.SelfSigned(t)
 		return murmurate.Options{Name: name, Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: pemFiles(t, cert, key)}
 	}
 	first, second := options("n1"), options("n2")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"
@@ -47,7 +47,7 @@ func footprintOf(n *testcluster.Node, m *observe.Metrics) footprint {
 //
 // scenario 27: joins and leaves left members, timers and series behind.
 func TestChurnLeavesNothingBehind(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

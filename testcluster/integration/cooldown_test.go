@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -143,7 +143,7 @@ func TestCooldownIsTheOwners(t *testing.T) {
 // cool-down, and no other: neither one that would have admitted the request,
 // nor one that it did not come to, nor one in shadow.
 func TestCooldownOfOneOfSeveralPolicies(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	cools := policy.Cooldown{For: 2 * time.Hour}
 	users := policy.Policy{Name: "user", Key: []string{"header:X-User"}, Cooldown: cools, Limits: []limiter.Limit{hourly(1)}}

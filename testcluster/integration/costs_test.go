@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -48,7 +48,7 @@ func remainders(t *testing.T, what string, allowed bool, want ...int64) func(pol
 // Random checks and settlements, at any node and over three policies with different
 // owners, leave every limit with what a model says.
 func TestNamedCostsAgainstAModel(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	quota := yearly("d", limiter.Quota, 300, limiter.Tokens)
 	quota.Durable = true
@@ -164,7 +164,7 @@ func TestSettlingNamedCosts(t *testing.T) {
 }
 
 func TestNamedCostsInAShare(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n1, key := c.Node("n1"), ownedBy(t, c.Node("n2").Node, "llm")
@@ -182,7 +182,7 @@ func TestNamedCostsInAShare(t *testing.T) {
 
 // A node that remembers a denial does not repeat it for a request that fits.
 func TestNamedCostsOfAHotKey(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := ownedBy(t, c.Node("n2").Node, "llm")
@@ -254,7 +254,7 @@ func TestWaitCheckWithoutAPolicy(t *testing.T) {
 
 // A remembered denial at a cost of 0 gives the right wait for a higher cost.
 func TestRememberedDenialOfNoCost(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := ownedBy(t, c.Node("n2").Node, "tokens")

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/testhook"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -63,7 +63,7 @@ func wantCount(t *testing.T, c *testcluster.Cluster, key limiter.Subject, want i
 }
 
 func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -83,7 +83,7 @@ func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
 }
 
 func TestCountersAreExactInARollingRestart(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		const keys = 12
@@ -172,7 +172,7 @@ func TestCountersAreReconciledAfterASplit(t *testing.T) {
 
 // A counter without an expiry would deny its client for a day.
 func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -201,7 +201,7 @@ func TestAnOutageBetweenIncrementAndExpiry(t *testing.T) {
 
 // If every answer comes after the caller's deadline, the nodes still see each other's counts.
 func TestCountersWithAlwaysLateOwners(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := counterOf(c.Node("n1"), "n3")
@@ -237,7 +237,7 @@ func TestCountersAreSavedAtAnOrderlyStop(t *testing.T) {
 }
 
 func TestCountersWaitForAStalledOwner(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")
@@ -262,7 +262,7 @@ func TestCountersWaitForAStalledOwner(t *testing.T) {
 // The increment is counted locally and never reaches the owner. The expiry does, at any moment of
 // the reconciliation.
 func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -37,7 +37,7 @@ func TestCountersUnderFaults(t *testing.T) {
 		},
 		func(c *testcluster.Cluster) { c.Stall("n3", 120*time.Millisecond) },
 	}
-	for seed := range fulltest.Pick(1, *counterSeeds) {
+	for seed := range testkit.Pick(1, *counterSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			testcluster.RunWith(t, 3, testcluster.Options{Seed: seed}, func(t *testing.T, c *testcluster.Cluster) {
 				random, callers := rand.New(rand.NewPCG(seed, 1)), []*testcluster.Node{c.Node("n1"), c.Node("n2")}

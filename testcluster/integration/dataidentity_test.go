@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -82,7 +82,7 @@ func TestAnotherIdentityKey(t *testing.T) {
 // A directory without an identity record is recognized by its placement, which
 // survives the run with the wrong key.
 func TestAnotherIdentityKeyInACluster(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 0, func(t *testing.T, c *testcluster.Cluster) {
 		dirs := map[string]string{"n1": t.TempDir(), "n2": t.TempDir()}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -173,7 +173,7 @@ func TestDurableLimitNeedsADataDir(t *testing.T) {
 // nobody has a share of a durable limit, so local denies as deny does, and a quota
 // that nobody looked at is not called used up.
 func TestDurableLimitThatNobodyCounts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rated, kept, forgetful := monthly, monthly, monthly
 	rated.Name, rated.Limits = "rated", []limiter.Limit{limiter.PerSecond(100).WithName("second"), monthly.Limits[0].WithName("month")}
@@ -212,7 +212,7 @@ func TestDurableLimitThatNobodyCounts(t *testing.T) {
 
 // Nor does a rolling restart, in which each counter moves several times.
 func TestRollingRestartsTakeNothingFromQuotas(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const count, keys = 1_000_000, 60
 	large := monthly

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -100,7 +100,7 @@ func TestRepeatedWrongStartsChargeEachCallOnce(t *testing.T) {
 }
 
 func TestHandoffAfterAStartWithTheClockBehind(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	own := testcluster.NodeOptions{DataDir: t.TempDir()}
 	run := func(after time.Duration, steps func(c *testcluster.Cluster)) {
@@ -147,7 +147,7 @@ func TestResetOfAPeriodThatWasUsedEarly(t *testing.T) {
 // A node opens next month's windows with its clock ahead, hands them to a peer
 // when it stops, and gets them back after its restart with the right clock.
 func TestWindowsOfAWrongClockComeBackFromAPeer(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	own, peer := testcluster.NodeOptions{DataDir: t.TempDir()}, testcluster.NodeOptions{DataDir: t.TempDir()}
 	run := func(after time.Duration, cost, remaining int64) {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -49,7 +49,7 @@ func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmu
 }
 
 func TestRefusedCallsLeaveNoCharge(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		t.Run("failing", func(t *testing.T) { refuseCalls(t, func(<-chan struct{}) syscall.Errno { return syscall.ENOSPC }) })
@@ -117,7 +117,7 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 // With a disk that fails at random, concurrent calls are charged exactly what
 // was acknowledged, with and without a reserve ahead.
 func TestChargesMatchAnswersOnAFlakyDisk(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		for _, count := range []int64{200, 1500, 20_000} {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -111,7 +111,7 @@ func TestDurableShareOfTwoNodesSurvivesRestarts(t *testing.T) {
 }
 
 func TestDurableShareAdmitsNoMoreThanTheCopyHasLeft(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runShared(t, 2, func(c shareTrial) {
 		c.admits("n1", 53, 53)
 		c.lose("n1")
@@ -125,7 +125,7 @@ func TestDurableShareAdmitsNoMoreThanTheCopyHasLeft(t *testing.T) {
 }
 
 func TestDurableShareWithoutAMajority(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		c.lose("n1", "n2")
 		c.admits("n3", 15, 15)
@@ -138,7 +138,7 @@ func TestDurableShareWithoutAMajority(t *testing.T) {
 }
 
 func TestDurableShareBoundInASplit(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runShared(t, 2, func(c shareTrial) {
 		c.Cut([]string{"n1"}, []string{"n2"})
 		time.Sleep(2 * time.Second)
@@ -151,7 +151,7 @@ func TestDurableShareBoundInASplit(t *testing.T) {
 
 // The owner has charged the usage, and the sender dies before it has the answer.
 func TestDurableShareCrashWhileReconciling(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		c.Cut([]string{"n3"}, []string{"n1", "n2"})
 		time.Sleep(2 * time.Second)
@@ -181,7 +181,7 @@ func TestDurableShareCrashWhileReconciling(t *testing.T) {
 }
 
 func TestDurableShareEndsWithItsPeriod(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	p := sharedPlan()
 	p.Limits[0].Period, p.Limits[0].Calendar = time.Minute, limiter.Minute
 	runShared(t, 2, func(c shareTrial) {
@@ -226,7 +226,7 @@ func TestDurableShareSettlements(t *testing.T) {
 
 // A request that one policy denies charges no other.
 func TestDurableShareOfSeveralPolicies(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	small, large := sharedPlan(), sharedPlan()
 	large.Name, large.Limits[0].Count, large.Cost = "large", 100, policy.Cost{Default: 10}
 	runShared(t, 2, func(c shareTrial) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -67,7 +67,7 @@ func siteRules() []policy.Policy {
 // scenario 33: a request that its narrow limit denies leaves the broad one as
 // it was, also when the two counters have different owners.
 func TestPoliciesOfARequestChargeAllOrNone(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		nodes := c.Nodes()
@@ -227,7 +227,7 @@ func TestPoliciesOfARequestAreObserved(t *testing.T) {
 // Of two policies of one request whose owners are away, each fails in its own
 // way.
 func TestEachPolicyFailsInItsOwnWay(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	limits := []limiter.Limit{hourly(100)}
 	for name, row := range map[string]struct {

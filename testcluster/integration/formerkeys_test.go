@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -73,7 +73,7 @@ func TestFormerKeysOfABatchArePeekedAtOnce(t *testing.T) {
 
 // A round trip takes 40 of 50 ms, so a peek and a check do not both fit.
 func TestFormerKeysShareTheDeadline(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const deadline = 50 * time.Millisecond
 	for _, plans := range []int{1, 3} {

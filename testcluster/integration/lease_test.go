@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -287,7 +287,7 @@ func TestLeasesOfExceptions(t *testing.T) {
 
 // Many leases one after the other leave nothing behind, in memory or running.
 func TestLeasesLeaveNothing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t, atOnce("api", 100))})
 	cycle := func(i int) { release(t, acquire(t, n, of("api", fmt.Sprint(i%50)))) }
 	for i := range 100 {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -81,7 +81,7 @@ func TestCrowdOverThreeNodes(t *testing.T) {
 }
 
 func TestCrowdOverRealNodes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := threeNodes(t, policies(t, atOnce("api", 10)))
 	crowd(t, nodes, 60, 10, func() time.Duration { return 100*time.Millisecond + rand.N(100*time.Millisecond) })
@@ -89,7 +89,7 @@ func TestCrowdOverRealNodes(t *testing.T) {
 
 // The waiters of every node get their part of what is free, whichever owns it.
 func TestNodesShareWhatIsFree(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -124,7 +124,7 @@ func TestNodesShareWhatIsFree(t *testing.T) {
 //
 // scenario 38: slots leaked after a crash.
 func TestKilledHolder(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := keyOf(t, c.Node("n1").Node, "api", "n1")
@@ -147,7 +147,7 @@ func TestKilledHolder(t *testing.T) {
 // A lease outlives an outage of its owner that is shorter than what is left of
 // its TTL, and says so when it does not.
 func TestLeaseWhileItsOwnerIsOutOfReach(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n2")
@@ -181,7 +181,7 @@ func TestLeaseWhileItsOwnerIsOutOfReach(t *testing.T) {
 // What cannot be released because the owner is out of reach is released when
 // it is back, before the TTL would do it.
 func TestReleaseWhileTheOwnerIsOutOfReach(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
 		n, owner := c.Node("n2"), c.Node("n1")
@@ -214,7 +214,7 @@ func TestReleaseWhileTheOwnerIsOutOfReach(t *testing.T) {
 
 // While the owner is out of reach the failure mode says what a lease is worth.
 func TestLeasesOfTheFailureModes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	all := []policy.Policy{atOnce("local", 6), atOnce("allow", 6), atOnce("deny", 6)}
 	all[1].OnUnreachable, all[2].OnUnreachable = policy.Allow, policy.Deny
@@ -280,7 +280,7 @@ func TestLeasesOfTheFailureModes(t *testing.T) {
 // An acquisition whose answer is lost leaves no slot behind, though the owner
 // gave it.
 func TestLostAnswerLeavesNoSlot(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	p := atOnce("api", 1)
 	p.OnUnreachable = policy.Deny
@@ -305,7 +305,7 @@ func TestLostAnswerLeavesNoSlot(t *testing.T) {
 // A request that one of its policies denies occupies no slot of another, also
 // when the two have different owners.
 func TestPoliciesOfALeaseAllOrNone(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	slots := func(name string, key string, count int64) policy.Policy {
 		p := atOnce(name, count)
@@ -373,7 +373,7 @@ func TestPoliciesOfALeaseAllOrNone(t *testing.T) {
 // An owner that has lost its majority answers from a share, which does not have the slots
 // that the owner gave. That must neither end a lease nor count as its release.
 func TestLeasesWhileTheOwnerHasNoMajority(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}}, func(t *testing.T, c *testcluster.Cluster) {
 		owner := c.Node("n1")

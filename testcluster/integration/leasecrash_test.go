@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -41,7 +41,7 @@ func TestSlotsOutliveCrashes(t *testing.T) {
 // I12: slots that the smaller side of a cut has granted count when it has healed, and are renewed
 // and released as any others.
 func TestSlotsOutliveCuts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	slots := atOnce("api", 9)
 	slots.OnCut = policy.Conserve

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -17,7 +17,7 @@ import (
 // What is acquired at an estimate is settled by its receipt, over several
 // policies and owners, and its slots are released by the lease.
 func TestWhatWasAcquiredIsSettled(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	slots, jobs := atOnce("slots", 2), named("jobs", hourly(100))
 	slots.Match.Path, jobs.Match.Path = "/job", "/job"

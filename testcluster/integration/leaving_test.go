@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 // One who leaves sends a check on to who stays, while the other still has its counters.
 func TestTwoOfThreeLeaveAtOnce(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("the handover has to outlast a deadline, which takes many counters")

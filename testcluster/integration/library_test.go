@@ -11,7 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -189,7 +189,7 @@ func TestAfterCloseTheFailureModeDecides(t *testing.T) {
 
 // To cancel a check is no way around a limit, whatever the failure mode.
 func TestWhoLeavesIsNotAdmitted(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := nodes(t, 2, policies(t,
 		policy.Policy{Name: "local", Limits: []limiter.Limit{limiter.PerHour(100)}},

@@ -13,7 +13,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -208,7 +208,7 @@ func describeViolation(ops []porcupine.Operation) string {
 // Through joins and leaves, each counter of a healthy cluster behaves as if it
 // were a single counter in one process.
 func TestLinearizable(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for seed := range *linearizableSeeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
@@ -242,7 +242,7 @@ func TestLinearizable(t *testing.T) {
 }
 
 func TestTamperedHistoryIsNotLinearizable(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	h := recordHistory(t, 0, nil)
 	// ending appends steps that do not overlap to a counter's recorded history.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"
@@ -21,7 +21,7 @@ func apiOf(count int64) policy.Policy {
 }
 
 func TestMetricsOfALostMember(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, lose := range map[string]func(*testcluster.Cluster, string){
 		"killed": (*testcluster.Cluster).Kill, "powered off": (*testcluster.Cluster).PowerOff,
@@ -53,7 +53,7 @@ func TestMetricsOfALostMember(t *testing.T) {
 }
 
 func TestMetricsOfRestarts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runMonitored(t, 3, testcluster.Options{}, func(t *testing.T, c *monitored) {
 		for lost, down := range []time.Duration{0, 5 * time.Second} {
 			c.Kill("n3")
@@ -68,7 +68,7 @@ func TestMetricsOfRestarts(t *testing.T) {
 }
 
 func TestMetricsOfOrderlyChanges(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runMonitored(t, 2, testcluster.Options{}, func(t *testing.T, c *monitored) {
 		c.Delay(2*time.Millisecond, 0)
 		stays, done, worst := c.Node("n1"), make(chan struct{}), make(chan murmurate.Status)
@@ -111,7 +111,7 @@ func TestMetricsOfOrderlyChanges(t *testing.T) {
 }
 
 func TestMetricsOfASplit(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runMonitored(t, 3, withPolicies(apiOf(90)), func(t *testing.T, c *monitored) {
 		foreign := c.keyAt("n2", "api")
 		c.Cut([]string{"n1"}, []string{"n2", "n3"})
@@ -164,7 +164,7 @@ func TestMetricsOfASlowPeer(t *testing.T) {
 }
 
 func TestMetricsOfClocksAndPolicies(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	runMonitored(t, 3, withPolicies(apiOf(90)), func(t *testing.T, c *monitored) {
 		c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
 		skew := func(want float64, names ...string) {

@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // patience bounds every wait for something that must happen in the end.
 const patience = 30 * time.Second
@@ -211,7 +210,7 @@ func TestPortInUseSaysWhatToChange(t *testing.T) {
 // Many lives leave nothing behind. Goroutines are goleak's to find; this
 // looks at the heap.
 func TestStartAndCloseLeaveNothing(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -86,7 +86,7 @@ func TestParallelChecksOverThreeNodesAreExact(t *testing.T) {
 }
 
 func TestEveryNodeGivesTheSameAnswer(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := threeNodes(t, nil)
 	for key := range 20 {
@@ -109,7 +109,7 @@ func TestEveryNodeGivesTheSameAnswer(t *testing.T) {
 }
 
 func TestSeveralLimitsAreAllOrNone(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := threeNodes(t, policies(t, policy.Policy{Name: "api", Limits: []limiter.Limit{
 		{Name: "narrow", Algorithm: limiter.FixedWindow, Count: 3, Period: 24 * time.Hour, Align: limiter.AlignFirst},
@@ -175,7 +175,7 @@ func TestFailureModes(t *testing.T) {
 // it by then. A machine that stands still for long enough cuts nodes off from each
 // other, and they say so: that is not what this is about.
 func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	running := nodes(t, 2, nil)
 	used := keys(20)
@@ -212,7 +212,7 @@ func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 // scenario 29 of the faults that other limiters shipped: two nodes on one
 // host became one, because peers were told apart by their address.
 func TestNodesOnOneHostAreTwo(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	pair := nodes(t, 2, nil)
 	owners := make(map[string]int)
@@ -249,7 +249,7 @@ func TestTakenNameIsRefused(t *testing.T) {
 }
 
 func TestBatchAnswersInOrder(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := threeNodes(t, nil)
 	rs := make([]policy.Request, 1000)

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -65,7 +65,7 @@ func everywhere(t *testing.T, c *testcluster.Cluster, within time.Duration, key,
 }
 
 func TestOverrideReachesEveryNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		for i, n := range c.Nodes() {
 			key := fmt.Sprint("set on ", n.Name())
@@ -92,7 +92,7 @@ func TestOverrideReachesEveryNode(t *testing.T) {
 // A node that restarts without a memory has it from the others by the time it
 // is ready.
 func TestOverrideOutlivesEachNode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "k", perHour(7), 24*time.Hour)
 		everywhere(t, c, reach, "k", "7")
@@ -112,7 +112,7 @@ func TestOverrideOutlivesEachNode(t *testing.T) {
 
 // So it is with as many as there can be.
 func TestManyOverridesOutliveANode(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range cluster.MaxOverrides {
 			override(t, c.Node("n1").Node, fmt.Sprint("k", i), perHour(int64(100+i)), 24*time.Hour)
@@ -141,7 +141,7 @@ func TestManyOverridesOutliveANode(t *testing.T) {
 // When all nodes are killed at one time, what was acknowledged is on the disk
 // of the one that did, and what the others know by then on theirs.
 func TestOverrideOutlivesAllNodes(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, true, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "known", perHour(7), 24*time.Hour)
 		override(t, c.Node("n1").Node, "for now", blocked, time.Minute)
@@ -173,7 +173,7 @@ func TestOverrideOutlivesAllNodes(t *testing.T) {
 }
 
 func TestOverrideExpiresEverywhereAtOnce(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(5*time.Millisecond, 10*time.Millisecond)
 		const lasts = 10 * time.Second
@@ -192,7 +192,7 @@ func TestOverrideExpiresEverywhereAtOnce(t *testing.T) {
 // Two sides of a cut set one key, and a third one removes another: afterwards
 // all have what was said last.
 func TestTheLastOverrideHoldsAfterACut(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "removed", blocked, 0)
 		everywhere(t, c, reach, "removed", "blocked")
@@ -236,7 +236,7 @@ func TestTheLastOverrideHoldsAfterACut(t *testing.T) {
 
 // A node comes back with an old disk, after what is there was removed.
 func TestRemovedOverrideStaysRemoved(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	withClients(t, true, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "k", blocked, 0)
 		override(t, c.Node("n1").Node, "lasting", perHour(3), 0)
@@ -278,7 +278,7 @@ func TestOverriddenKeyHasOneCounter(t *testing.T) {
 // On a real network, with real disks: what one node sets holds on all, and
 // after all of them were killed.
 func TestOverridesOverLoopback(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	set := policies(t, keyed())
 	names, dirs := []string{"n1", "n2", "c1"}, map[string]string{}

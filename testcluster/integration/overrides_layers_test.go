@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -224,7 +224,7 @@ func TestLayersAgainstAModel(t *testing.T) {
 		{Policy: "api", Network: netip.MustParsePrefix("10.1.2.0/24")},
 		{Policy: "api", Network: netip.MustParsePrefix("10.1.0.0/16")},
 	}
-	for seed := range uint64(fulltest.Pick(3, 30)) {
+	for seed := range uint64(testkit.Pick(3, 30)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		effect := func() policy.Override {
 			burst, day := burstOf(100+random.Int64N(900)), dayOf(100+random.Int64N(900))

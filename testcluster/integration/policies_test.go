@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -48,7 +48,7 @@ var everyAlgorithm = []limiter.Algorithm{
 }
 
 func TestDecisionsFollowAChangedLimitAtOnce(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, algorithm := range everyAlgorithm {
 		t.Run(algorithm.String(), func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestDecisionsFollowAChangedLimitAtOnce(t *testing.T) {
 // Every limit of every check is of one set, which was in force while the
 // check was under way.
 func TestSetPoliciesUnderParallelChecks(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const base, swaps = 1_000_000_000, 200
 	generation := func(g int64) *policy.Set {

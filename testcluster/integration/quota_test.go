@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -22,7 +22,7 @@ var plan = policy.Policy{Name: "plan", Limits: []limiter.Limit{
 
 // A policy's status on a denial is that of the limit with the longest wait.
 func TestQuotaDeniesOtherwiseThanARate(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		observed := &observer{seen: make(map[string]int)}

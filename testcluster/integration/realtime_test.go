@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -23,7 +23,7 @@ type keyTally struct {
 // time so that the race detector sees it. A slow machine can make calls fail and leases
 // lapse, so it asserts only that calls succeed eventually and no confirmed call is forgotten.
 func TestMembershipChangesOnRealTime(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	const (
 		count    = 1_000_000_000
 		patience = 2 * time.Minute

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -38,7 +38,7 @@ func wantRemaining(t *testing.T, n *murmurate.Node, policyName, key string, want
 }
 
 func TestResetPolicyHoldsOnEveryNodeAndAfterRestarts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	if race.Enabled {
 		t.Skip("the race detector has been seen to crash in bubbles with many timers")
 	}
@@ -102,7 +102,7 @@ func TestResetPolicyHoldsOnEveryNodeAndAfterRestarts(t *testing.T) {
 }
 
 func TestResetPolicyKeepsEverythingElse(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	p := policy.Policy{Name: "p", Key: []string{"attr:user"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour}}
 	members := threeNodes(t, policies(t, p, atOnce("slots", 1)))

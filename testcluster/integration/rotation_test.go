@@ -10,7 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -73,7 +73,7 @@ func (l *rotationLoad) run(t *testing.T, names []string, stop <-chan struct{}) {
 }
 
 func TestSecretRotation(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, disks := range []bool{false, true} {
 		t.Run(fmt.Sprint("disks=", disks), func(t *testing.T) {
@@ -249,7 +249,7 @@ func TestDataDirRefusesAnotherKeyInARotation(t *testing.T) {
 // A node that has stored nothing learns of the mistake from its seeds, and can
 // start once it is corrected.
 func TestClusterRefusesAnotherKeyInARotation(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rounds := rotation(t)
 	for name, test := range map[string]struct {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -170,7 +170,7 @@ func TestCooldownsSlotsAndReceiptsAreSaved(t *testing.T) {
 
 // A clock that went back gives nothing back, and does not lock a key out for long.
 func TestSavedCountersAfterTheClockWentBack(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	const stop = 4000*oneDay + 30*time.Minute
 	for _, back := range []time.Duration{time.Second, 20 * time.Minute, 45 * time.Minute, 7*time.Hour + time.Minute, 3650 * oneDay} {
@@ -230,7 +230,7 @@ func TestCrashDoesNotBringBackSavedCounters(t *testing.T) {
 }
 
 func TestWholeClusterRestartsWithItsCounters(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	names := []string{"n1", "n2", "n3"}
 	for name, order := range map[string][]string{"last node first": {"n3", "n1", "n2"}, "last node last": names} {
@@ -260,7 +260,7 @@ func TestWholeClusterRestartsWithItsCounters(t *testing.T) {
 // A node that stops while it is cut off saves its counters. They must not replace the
 // higher counts that its peers reach meanwhile.
 func TestSavedCountersMergeWithThoseOfPeers(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Disks: true, Policies: sixtyAnHour()}, func(t *testing.T, c *testcluster.Cluster) {
 		spendAll := func() {
@@ -288,7 +288,7 @@ func TestSavedCountersMergeWithThoseOfPeers(t *testing.T) {
 
 // Peers that stall must not use up the time that saving needs.
 func TestCloseReservesTimeToSave(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 2, testcluster.Options{Disks: true, Policies: sixtyAnHour()}, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1")

@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -61,7 +61,7 @@ func tokens(count int64) policy.Policy { return named("tokens", hourly(count)) }
 // scenario 35: the real number is charged, once for each receipt, whichever
 // node it reaches, at one time with others.
 func TestAReceiptIsSettledOnce(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, time.Millisecond)
@@ -90,7 +90,7 @@ func TestAReceiptIsSettledOnce(t *testing.T) {
 // node joins. Counters that stay where they are have been charged what each
 // request really cost.
 func TestAThousandReceiptsWhileANodeJoins(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(200*time.Microsecond, time.Millisecond)
@@ -197,7 +197,7 @@ func TestSettlingSeveralOwners(t *testing.T) {
 // What was taken from a share is settled by the node that has it, and by no
 // other.
 func TestSettlingAShare(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		key := ownedBy(t, c.Node("n2").Node, "tokens")

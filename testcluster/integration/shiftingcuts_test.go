@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -30,7 +30,7 @@ const (
 // I3, I13: cuts that change their shape, or heal in steps, keep to their bounds,
 // and afterwards all that was admitted counts.
 func TestShiftingCuts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	if race.Enabled {
 		t.Skip("whole clusters on virtual time")
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -17,7 +17,7 @@ import (
 // The word of who acts for an owner is as good as the owner's: its receipts are settled,
 // and nobody waits for what it says can never pass.
 func TestStandbyIsTakenAtItsWord(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1").Node
@@ -44,7 +44,7 @@ func TestStandbyIsTakenAtItsWord(t *testing.T) {
 // What a client has spent as its share while an owner did not answer is charged to who has
 // the key after that one's eviction.
 func TestSharesCountAfterAnEviction(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 		client := c.Start("c1", testcluster.NodeOptions{Role: cluster.RoleClient}).Node

@@ -16,7 +16,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -82,7 +82,7 @@ func resetTarget(t *testing.T, n *murmurate.Node, target policy.Target, notFound
 }
 
 func TestResetByAttributesEndsALockout(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	cluster := threeNodes(t, policies(t, policy.Policy{
 		Name: "p", Key: []string{"attr:user", "ip"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour},
@@ -198,7 +198,7 @@ func TestTargetsCoverTheFormerKey(t *testing.T) {
 }
 
 func TestOverrideOfAnAddressCoversItsNetwork(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t,
 		policy.Policy{Name: "p", Key: []string{"ip"}, Limits: logOf(5, time.Hour)},

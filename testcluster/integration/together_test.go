@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -62,7 +62,7 @@ func remaining(t *testing.T, c *testcluster.Cluster, v visit, from string) [2]in
 // A request that its narrow limit denies does not use up the broad one, and
 // the other way round, also over the wire.
 func TestAllOrNothingOverTheWire(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(200*time.Microsecond, time.Millisecond)
@@ -85,7 +85,7 @@ func TestAllOrNothingOverTheWire(t *testing.T) {
 // Links that are cut amid holds, confirmations and their answers leave
 // nothing held, charge nobody twice, and admit nobody uncounted.
 func TestAllOrNothingAcrossCuts(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, time.Millisecond)

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -70,7 +70,7 @@ func TestTwoOwnersWarnOnlyOfStrictDurableLimits(t *testing.T) {
 }
 
 func TestThreeOwnersThatStartOrRollDoNotWarn(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var w twoOwnerWarnings

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -148,7 +148,7 @@ func TestWaitGivesUpWhenItIsPlain(t *testing.T) {
 // Of several who wait, those behind the first give up when they have to, and
 // at once where waiting cannot help.
 func TestWaitersInTheQueueGiveUp(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	onVirtualTime(t, func(t *testing.T, n *murmurate.Node) {
 		if _, err := n.Wait(t.Context(), "daily", "k"); err != nil {
 			t.Fatal(err)
@@ -253,7 +253,7 @@ func TestWaitEndsWithTheNode(t *testing.T) {
 // A denial of the failure mode says nothing about when the owner is back, so
 // whoever waits goes on asking.
 func TestWaitOutlastsTheOwnersAbsence(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := nodes(t, 2, policies(t, policy.Policy{Name: "deny", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}), withoutStandby)
 	key := ownedBy(t, nodes[1], "deny")

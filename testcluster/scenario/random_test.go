@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 
@@ -23,7 +23,7 @@ func TestRandomThrottled(t *testing.T) { search(t, scenario.RandomThrottled) }
 
 func search(t *testing.T, generate func(seed uint64) string) {
 	t.Helper()
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	virtual(t)
 	for i := range *seeds {

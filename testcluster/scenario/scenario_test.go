@@ -9,8 +9,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 
@@ -19,7 +18,7 @@ var (
 	file   = flag.String("file", "", "a scenario to play instead of those in testdata")
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // virtual skips tests in bubbles under the race detector, which is too slow
 // for whole clusters.
@@ -51,7 +50,7 @@ func TestFiles(t *testing.T) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
 			if !slices.Contains(quickFiles, filepath.Base(path)) {
-				fulltest.Only(t)
+				testkit.FullOnly(t)
 			}
 			t.Parallel()
 			text, err := os.ReadFile(path)

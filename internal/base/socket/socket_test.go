@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/net/nettest"
 
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // patience is how long a test waits for what should happen at once.
 const patience = 20 * time.Second

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func FuzzRead(f *testing.F) {
@@ -98,7 +98,7 @@ func TestDamagedLogFormats(t *testing.T) {
 			log.WriteString(damage(rng, c.log) + strings.Repeat(" ", 30*rng.IntN(2)) + "\n")
 		}
 		o, format := mapped(t, strings.Fields(c.fields)...), c.format
-		for range fulltest.Pick(2, 20) {
+		for range testkit.Pick(2, 20) {
 			var err error
 			if o.LogFormat, err = accesslog.ParseLogFormat([]string{format}, o.Fields); err == nil {
 				checkAnyLogWith(t, log.String(), o)

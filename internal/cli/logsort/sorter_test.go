@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var everything = Fields{Method: true, Host: true, Query: true, Status: true, Duration: true, Headers: []string{"A", "B"}, Attrs: []string{"A"}}
@@ -56,7 +56,7 @@ func TestOrderIsStableInEveryPass(t *testing.T) {
 	records[7].Target = strings.Repeat("x", 300<<10) // more than any buffer
 	want := slices.Clone(records)
 	slices.SortStableFunc(want, func(a, b accesslog.Record) int { return a.Time.Compare(b.Time) })
-	for _, size := range fulltest.Pick([]int{320 << 10, bufferSize}, []int{500, 5000, 320 << 10, bufferSize}) {
+	for _, size := range testkit.Pick([]int{320 << 10, bufferSize}, []int{500, 5000, 320 << 10, bufferSize}) {
 		s := filled(t, everything, size, records)
 		for pass := range 2 {
 			n := 0

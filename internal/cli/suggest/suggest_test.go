@@ -14,7 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -97,7 +97,7 @@ func TestSampleLog(t *testing.T) {
 
 func TestRandomLogs(t *testing.T) {
 	t.Parallel()
-	seeds := fulltest.Pick[uint64](1, 6)
+	seeds := testkit.Pick[uint64](1, 6)
 	if os.Getenv("E2E_LONG") != "" {
 		seeds = 300
 	}

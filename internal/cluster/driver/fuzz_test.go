@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // receive gives a some bytes as a parcel. It then gives it the items that they decode to
@@ -56,7 +56,7 @@ func seedItems() (seeds [][]byte) {
 
 // No parcel makes a member of a working cluster panic, at once or later.
 func FuzzReceive(f *testing.F) {
-	fulltest.Only(f)
+	testkit.FullOnly(f)
 	all := slices.Concat(seedItems()...)
 	f.Add([]byte{})
 	f.Add(all)

@@ -9,14 +9,14 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
 // Of calls that come at one time for a key that is owed, none finds the counters without the debt.
 func TestNoCallOvertakesADebt(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	clock, alone := base.NewClock(), clustertest.View(t, nil, "a")
 	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, func() *base.View { return alone })

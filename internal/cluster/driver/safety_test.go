@@ -8,7 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -144,7 +144,7 @@ func TestAckWaitsForTheDisk(t *testing.T) {
 }
 
 func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) { // of two, a would need no other vote
 		var votes atomic.Int64

@@ -1,7 +1,7 @@
 package fallback
 
 import (
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -23,7 +23,7 @@ func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limit
 		return
 	}
 	for _, u := range a.calls(subject, now) {
-		u.Hold = randid.New[limiter.HoldID]()
+		u.Hold = token.RandomID[limiter.HoldID]()
 		if table.Do(now, &u.Call, make([]limiter.Result, len(u.Charges))) != nil {
 			l.count(subject, false, 1) // the counters have just been handed off
 			l.unapplied = append(l.unapplied, u)

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -44,7 +44,7 @@ type Share struct {
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	return &Share{table: table, clock: clock, view: view, pending: newLedger(clock), outbox: outbox{sender: randid.New[limiter.HoldID]().Hi}}
+	return &Share{table: table, clock: clock, view: view, pending: newLedger(clock), outbox: outbox{sender: token.RandomID[limiter.HoldID]().Hi}}
 }
 
 // Do decides call from the share and fills results. A share starts unused. A denial's

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -154,7 +154,7 @@ func (w *world) upset() {
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
 	leased := 0
-	for seed := fulltest.Pick[int64](52, 0); seed < 60; seed++ { // the last ones lease the most
+	for seed := testkit.Pick[int64](52, 0); seed < 60; seed++ { // the last ones lease the most
 		w := newWorld(t, uint64(seed), limiter.PerSecond(200+50*seed).WithBurst(12+seed*37%200))
 		w.loss, w.delay = float64(seed%3)/20, []int64{0, ms, 10 * ms, 70 * ms}[seed%4]
 		rate := func() float64 { return []float64{0, 0, 300, 1000, 10_000}[w.random.IntN(5)] }

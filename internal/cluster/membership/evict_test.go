@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestOverdue(t *testing.T) {
@@ -67,7 +67,7 @@ func TestDeadMemberLosesItsPlace(t *testing.T) {
 }
 
 func TestMinorityEvictsNobody(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		c.network.Cut(n3.host, n1.host)
@@ -81,7 +81,7 @@ func TestMinorityEvictsNobody(t *testing.T) {
 
 // A member that others reach is not gone.
 func TestMemberThatOthersSeeStays(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		c.network.Cut(n1.host, n3.host)

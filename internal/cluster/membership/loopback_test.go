@@ -11,7 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // loopbackOptions are for a real node on 127.0.0.1, at any free port.
@@ -23,7 +23,7 @@ func loopbackOptions(id string, join ...string) Options {
 }
 
 func TestRealSocketsFormACluster(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	first, err := Start(t.Context(), loopbackOptions("n1"))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -115,7 +115,7 @@ func Start(ctx context.Context, o Options) (*Membership, error) {
 	}
 	m, err := newMembership(&o, a, cancel)
 	if err == nil {
-		m.settings.MemberID = randid.Member(ctx)
+		m.settings.MemberID = token.MemberID(ctx)
 		err = m.startGossip(transport)
 	}
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestThreeNodesForm(t *testing.T) {
@@ -321,7 +321,7 @@ func TestClientNeverOwns(t *testing.T) {
 }
 
 func TestJoinsAndLeavesLeaveNothingBehind(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, func(c *testCluster) {
 		n1 := c.start("n1", 1, nil)
 		const cycles = 100

@@ -10,13 +10,13 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A node that was started without seeds restarts so. It serves at once, and
 // the others have to find it.
 func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	crash, leave := (*testNode).Close, (*testNode).leave
 	for _, tc := range []struct {
 		name   string
@@ -89,7 +89,7 @@ func (d *dialCounter) DialTimeout(addr string, timeout time.Duration) (net.Conn,
 }
 
 func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	inBubble(t, func(c *testCluster) {
 		counter := &dialCounter{addr: gossipAt(host(2)).String()}
 		n1 := c.start("n1", 1, nil, func(o *Options) {

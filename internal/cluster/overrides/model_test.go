@@ -8,14 +8,14 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // Whatever is set, removed and told in whatever order, twice or not at all,
 // over restarts and however much time goes by: once everybody has told
 // everybody, all have the same.
 func TestOverridesConverge(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		var failure any // rapid's, for the goroutine that it is in

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -102,7 +102,7 @@ func (s *search) run(err error) error {
 			continue
 		}
 		if call.Op == limiter.Hold && len(s.late) > 0 { // the first hold may have been replicated
-			call.Hold = randid.New[limiter.HoldID]()
+			call.Hold = token.RandomID[limiter.HoldID]()
 		}
 		s.to, err = next, r.ask(s.ctx, s.deadline, next, call, s.job.Results)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -152,7 +152,7 @@ func (t *together) admits(a *Ask, op limiter.Op, asking time.Time) bool {
 func (t *together) reserve(a *Ask, op limiter.Op, asking time.Time) {
 	a.Call.Op = op
 	if op == limiter.Hold {
-		a.Call.Hold = randid.New[limiter.HoldID]()
+		a.Call.Hold = token.RandomID[limiter.HoldID]()
 		a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
 	}
 	if a.Err = t.router.DoBy(t.ctx, asking, a.Call, a.Results); a.Err != nil {

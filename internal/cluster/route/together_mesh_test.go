@@ -10,7 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -113,7 +113,7 @@ func TestHoldsUnderFaults(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				for range fulltest.Pick(5, 50) {
+				for range testkit.Pick(5, 50) {
 					m := newMesh(t, "a", "b", "c") // all of b and c is remote to a
 					m.loses, m.trip = test.loses, test.trip
 					r := requestOf(subjectsOf(m.nodes["a"].view, "b", 1)[0], subjectsOf(m.nodes["a"].view, "c", 1)[0])

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var depth = flag.Int("depth", 0, "how many faults TestExplore injects, in all situations; 0 is one fault in a sample")
@@ -16,7 +16,7 @@ func TestExplore(t *testing.T) {
 		for _, change := range []Change{Join, Leave, Crash, Isolate} {
 			for host := range size {
 				for _, disks := range []bool{false, true} {
-					inSample := size == 3 && host == 0 && disks && !testing.Short() && fulltest.Pick(change == Crash, true)
+					inSample := size == 3 && host == 0 && disks && !testing.Short() && testkit.Pick(change == Crash, true)
 					if change == Join && host > 0 || *depth == 0 && !inSample {
 						continue
 					}

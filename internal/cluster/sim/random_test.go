@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -26,7 +26,7 @@ func tracer() io.Writer {
 
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	count := fulltest.Pick(20, *seeds)
+	count := testkit.Pick(20, *seeds)
 	if testing.Short() {
 		count = min(count, 20)
 	}
@@ -40,7 +40,7 @@ func TestRandom(t *testing.T) {
 func TestASeedIsOneRun(t *testing.T) {
 	t.Parallel()
 	digests := make(map[uint64]bool)
-	count := fulltest.Pick(2, 12)
+	count := testkit.Pick(2, 12)
 	for seed := range uint64(count) {
 		var first, second strings.Builder
 		a, b, untraced := Random(seed, &first), Random(seed, &second), Random(seed, nil)

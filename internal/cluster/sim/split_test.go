@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // Every way to split 3 to 6 nodes in two, with keys that are fresh, half used and
 // used up when it happens. The same split comes twice.
 func TestTwoWaySplits(t *testing.T) {
 	t.Parallel()
-	for size := 3; size <= fulltest.Pick(3, 6) && (size == 3 || !testing.Short()); size++ {
+	for size := 3; size <= testkit.Pick(3, 6) && (size == 3 || !testing.Short()); size++ {
 		for mask := 1; mask < 1<<(size-1); mask++ {
 			t.Run(fmt.Sprintf("%0*b", size, mask), func(t *testing.T) {
 				w, hosts := form(t, size, nil)
@@ -74,7 +74,7 @@ func TestManyWaySplit(t *testing.T) {
 func TestShiftingSplits(t *testing.T) {
 	t.Parallel()
 	var highest int64
-	for seed := *firstSeed; seed < *firstSeed+fulltest.Pick(3, *seeds/10) && (seed < 4 || !testing.Short()); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+testkit.Pick(3, *seeds/10) && (seed < 4 || !testing.Short()); seed++ {
 		w, hosts := form(t, 3+int(seed%5), func(o *Options) { o.Seed, o.Partitions = seed, 8 })
 		for range 8 {
 			var side []*Host
@@ -153,7 +153,7 @@ func TestARejectingFirewall(t *testing.T) {
 
 // A link between two voters is broken. The others must keep their votes and quotas.
 func TestBrokenLinks(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for _, c := range []struct {
 		size             int

@@ -27,7 +27,7 @@ export interface Target {
   counts?: Record<string, number>;
 }
 
-/** Report and its parts mirror internal/monitor/activity/report.go. */
+/** Report and its parts mirror internal/monitor/dashboard/report.go. */
 export interface Report {
   now: number;
   self: string;

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/limitspec"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -53,7 +53,7 @@ func limitsOf(set *policy.Set) (all []knownLimit) {
 				index[l.Tag()] = len(all)
 				all = append(all, knownLimit{
 					Policy: p.Name, Key: p.Key, Name: l.Name, Counter: cmp.Or(l.Counter, l.Name), Tag: l.Tag(),
-					Kind: fmt.Sprintf("algorithm %v, period %s", l.Algorithm, limitspec.Of(&l).Period), Period: l.Period, limit: l,
+					Kind: fmt.Sprintf("algorithm %v, period %s", l.Algorithm, wire.LimitSpec(&l).Period), Period: l.Period, limit: l,
 				})
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -21,7 +21,7 @@ func (e *Engine) draft(r *policy.Request, applied []policy.Applied) (*draft, err
 		return nil, nil
 	}
 	d := &draft{receipt.Receipt{
-		ID:      randid.New[limiter.ReceiptID](),
+		ID:      token.RandomID[limiter.ReceiptID](),
 		Expires: e.clusterTime().Add(limiter.ReceiptLife),
 		Node:    e.options.Name,
 	}}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/randid"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
@@ -62,7 +62,7 @@ type Share struct {
 // Open returns the Share that o.Store holds.
 func Open(o Options) (*Share, error) {
 	s := &Share{
-		o: o, wake: make(chan struct{}, 1), sender: randid.New[limiter.HoldID]().Hi,
+		o: o, wake: make(chan struct{}, 1), sender: token.RandomID[limiter.HoldID]().Hi,
 		spent: make(map[limiter.CounterID]limiter.Window), pending: make(map[entryID]*entry), open: make(map[limiter.Subject]*entry),
 	}
 	s.disk.dirty = make(map[string][]byte)
@@ -315,7 +315,7 @@ func idOf(call *limiter.Call) entryID {
 	case call.Op.OfHold():
 		return entryID{call.Subject, limiter.ReceiptID(call.Hold)}
 	}
-	return entryID{call.Subject, randid.New[limiter.ReceiptID]()}
+	return entryID{call.Subject, token.RandomID[limiter.ReceiptID]()}
 }
 
 // part is a call for some of another call's limits.

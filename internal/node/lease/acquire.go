@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/randid"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/limiter"
@@ -53,7 +52,7 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (
 	if err != nil {
 		return nil, policy.Decision{}, err
 	}
-	h := &holding{id: randid.New[limiter.LeaseID](), ttl: ttl, renewed: time.Now()}
+	h := &holding{id: token.RandomID[limiter.LeaseID](), ttl: ttl, renewed: time.Now()}
 	if id, ok := j.LeaseID(); ok {
 		h.id = id
 	}

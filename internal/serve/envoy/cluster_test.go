@@ -11,7 +11,7 @@ import (
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/murmurate/murmurate/internal/serve/envoy"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -71,7 +71,7 @@ func (s *service) callWithin20ms(descriptors ...*descriptor) time.Duration {
 }
 
 func TestDeadlineIsMetWhenAnOwnerDoesNotAnswer(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	bothWays(t, func(t *testing.T, allOrNothing bool) {
 		testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 			s := serveAll(t, c, allOrNothing)[0]
@@ -111,7 +111,7 @@ func TestDeadlineMissedByAHoldIsReconciled(t *testing.T) {
 
 // A late owner can use up the time of a request, so that the next owner is never asked.
 func TestDescriptorsThatWereNeverSentAreReconciled(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		s := serveAll(t, c, true)[0]

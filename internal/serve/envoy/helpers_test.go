@@ -23,10 +23,10 @@ import (
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // service is a server with the generated client, connected in memory. Tests run on virtual time,
 // which starts on Saturday, 1 January 2000 at 00:00 UTC, so no window ends by accident.

@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/serve/budget"
-	"github.com/murmurate/murmurate/internal/web/weborigin"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // maxErrorLength bounds the parser's message, which quotes the input.
@@ -20,7 +20,7 @@ const maxErrorLength = 120
 
 var (
 	crossOrigin = http.NewCrossOriginProtection()
-	errRebound  = errors.New(weborigin.ReboundAdvice)
+	errRebound  = errors.New(httpsyntax.ReboundAdvice)
 )
 
 // ServeHealthcheck is the handler of /healthcheck. It needs no token.
@@ -64,7 +64,7 @@ func (s *Server) ServeJSON(w http.ResponseWriter, r *http.Request) {
 
 // admitHTTP reports whether r may be decided, and answers it if not.
 func (s *Server) admitHTTP(w http.ResponseWriter, r *http.Request) bool {
-	set, tokens := s.settings.Load(), []string{apitoken.Bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")}
+	set, tokens := s.settings.Load(), []string{token.Bearer(r.Header.Get("Authorization")), r.Header.Get("X-Murmurate-Token")}
 	if err := set.verify(tokens...); err != nil {
 		s.logDenial(r.RemoteAddr, err)
 		budget.SkipBody(w, r)
@@ -78,7 +78,7 @@ func (s *Server) admitHTTP(w http.ResponseWriter, r *http.Request) bool {
 		http.Error(w, "a web page of another origin may not call /json: call it from a server", http.StatusForbidden)
 		return false
 	}
-	if weborigin.Rebound(r) && set.match(tokens...) != nil {
+	if httpsyntax.Rebound(r) && set.match(tokens...) != nil {
 		s.logDenial(r.RemoteAddr, errRebound)
 		http.Error(w, errRebound.Error(), http.StatusForbidden)
 		return false

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
@@ -67,7 +67,7 @@ type Settings struct {
 // settings are Settings with the defaults filled in and the tokens hashed. They are immutable.
 type settings struct {
 	Settings
-	tokens apitoken.List
+	tokens token.List
 }
 
 // SetSettings replaces the settings from the next call on.
@@ -75,5 +75,5 @@ func (s *Server) SetSettings(next Settings) {
 	next.LimitHeader = cmp.Or(next.LimitHeader, "RateLimit-Limit")
 	next.RemainingHeader = cmp.Or(next.RemainingHeader, "RateLimit-Remaining")
 	next.ResetHeader = cmp.Or(next.ResetHeader, "RateLimit-Reset")
-	s.settings.Store(&settings{Settings: next, tokens: apitoken.NewList(next.CheckTokens, next.AdminTokens)})
+	s.settings.Store(&settings{Settings: next, tokens: token.NewList(next.CheckTokens, next.AdminTokens)})
 }

@@ -25,7 +25,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -204,7 +204,7 @@ func TestTokens(t *testing.T) {
 
 func TestTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cert, key := testcert.SelfSigned(t)
+		cert, key := testkit.SelfSigned(t)
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 )
 
 var (
@@ -30,11 +30,11 @@ func (s *settings) verify(tokens ...string) error {
 // match returns nil if one of tokens is valid.
 func (s *settings) match(tokens ...string) error {
 	err := errNoToken
-	for _, token := range tokens {
-		if token == "" {
+	for _, text := range tokens {
+		if text == "" {
 			continue
 		}
-		if given := apitoken.Hash(token); s.tokens.Contains(&given) {
+		if given := token.Hash(text); s.tokens.Contains(&given) {
 			return nil
 		}
 		err = errBadToken
@@ -48,11 +48,11 @@ func (s *Server) authorize(ctx context.Context) error {
 	if len(set.CheckTokens) == 0 {
 		return nil
 	}
-	var token string
+	var bearer string
 	if values := metadata.ValueFromIncomingContext(ctx, "authorization"); len(values) > 0 {
-		token = apitoken.Bearer(values[0])
+		bearer = token.Bearer(values[0])
 	}
-	err := set.verify(token)
+	err := set.verify(bearer)
 	if err != nil {
 		s.logDenial(remoteOf(ctx), err)
 	}

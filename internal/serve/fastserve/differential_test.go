@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -318,7 +318,7 @@ func shortConversations() (short []string) {
 func TestSameAnswersToMutatedRequests(t *testing.T) {
 	t.Parallel()
 	random, seeds := rand.New(rand.NewPCG(22, 1)), shortConversations()
-	rounds, fast := fulltest.Pick(200, 1500), 0
+	rounds, fast := testkit.Pick(200, 1500), 0
 	for range rounds {
 		sent := seeds[random.IntN(len(seeds))] + seeds[random.IntN(len(seeds))]
 		for range 1 + random.IntN(3) {

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // bothPaths are a request for the fast path and one for net/http.
@@ -176,7 +176,7 @@ func TestPipelinedResponsesAreSentTogether(t *testing.T) {
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		cert, key := testcert.SelfSigned(t)
+		cert, key := testkit.SelfSigned(t)
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
 			t.Fatal(err)

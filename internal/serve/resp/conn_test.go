@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestBadInputEndsTheConnection(t *testing.T) {
@@ -226,7 +226,7 @@ func TestShutdownAnswersWhatItCounted(t *testing.T) {
 
 func TestTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pair, err := tls.X509KeyPair(testcert.SelfSigned(t))
+		pair, err := tls.X509KeyPair(testkit.SelfSigned(t))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,10 +15,10 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 // patience is how long a test waits for what should happen at once.
 const patience = time.Minute

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/apitoken"
+	"github.com/murmurate/murmurate/internal/base/token"
 )
 
 // redisVersion is the version whose replies the server gives. Clients choose features by it.
@@ -21,7 +21,7 @@ type session struct {
 
 	// authenticated says whether tokens admit password.
 	authenticated bool
-	password      apitoken.Digest
+	password      token.Digest
 	tokens        *tokenSet
 }
 
@@ -52,7 +52,7 @@ func (c *conn) limits() *clientLimits {
 
 // logIn checks a password. Tokens have no user names, so any name will do.
 func (c *conn) logIn(password string) failure {
-	given := apitoken.Hash(password)
+	given := token.Hash(password)
 	if !c.tokens.admits(&given) {
 		c.warn("rejected a Redis client's password: it must be one of http.check_tokens or http.auth_tokens")
 		return "WRONGPASS invalid username-password pair or user is disabled."

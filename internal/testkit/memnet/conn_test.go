@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
@@ -58,7 +58,7 @@ func TestConnKeepsItsContract(t *testing.T) {
 }
 
 func TestConnKeepsItsContractOnRealTime(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	t.Parallel()
 	for name, delay := range map[string]time.Duration{"at once": 0, "delay": 100 * time.Microsecond} {
 		for _, row := range contract {

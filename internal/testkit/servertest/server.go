@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/server"
 )
 
@@ -86,7 +86,7 @@ func (s *Server) MustReload() {
 // settings to it. It returns a configuration for the other end of the connection.
 func (s *Server) NewCertificate(group, caSetting string) *tls.Config {
 	s.t.Helper()
-	cert, key := testcert.SelfSigned(s.t)
+	cert, key := testkit.SelfSigned(s.t)
 	if _, set := s.Options.Settings[group+".cert"]; !set { // a running server reads the map
 		file := filepath.Join(s.dir, "cert.pem")
 		s.Options.Settings[group+".cert"], s.Options.Settings[group+".key"], s.Options.Settings[group+"."+caSetting] = file, file, file

@@ -15,10 +15,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/testkit/leak"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 func post() *Request {
 	return &Request{Method: http.MethodPost, Target: "/", Header: http.Header{}, Body: []byte("x"), Accept: func(*Response) (bool, error) { return false, nil }}

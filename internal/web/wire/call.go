@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/murmurate/murmurate/internal/web/limitspec"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -140,7 +139,7 @@ func (c *coder) costs(costs *policy.Costs) {
 func (c *coder) limit(l *limiter.Limit) error {
 	var s policy.LimitSpec
 	if !c.reading {
-		s = limitspec.Of(l)
+		s = LimitSpec(l)
 	}
 	c.texts(&s.Name, &s.Algorithm, &s.Period, &s.TTL, &s.Align, &s.Timezone, &s.Unit)
 	for _, n := range []**int64{&s.Count, &s.Burst, &s.Anchor} {

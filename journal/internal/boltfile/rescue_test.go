@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
@@ -16,7 +16,7 @@ import (
 // counter the highest is taken.
 func TestCountersOfADamagedFile(t *testing.T) {
 	t.Parallel()
-	for _, keys := range fulltest.Pick([]uint64{8}, []uint64{8, 200}) {
+	for _, keys := range testkit.Pick([]uint64{8}, []uint64{8, 200}) {
 		path := filepath.Join(t.TempDir(), "file")
 		key := func(n uint64) string { return fmt.Sprintf("%025d", n) }
 		value := func(used uint64) []byte {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const bucket = "b"
@@ -136,7 +136,7 @@ func TestAFlippedBitCostsOneRecordAndIsReported(t *testing.T) {
 	t.Parallel()
 	files, want := sample(t)
 	for name, content := range files {
-		for at := 0; at < len(content); at += fulltest.Pick(7, 1) {
+		for at := 0; at < len(content); at += testkit.Pick(7, 1) {
 			damaged := bytes.Clone(content)
 			damaged[at] ^= 1 << (at % 8)
 			l, damage := openWith(t, files, name, damaged)
@@ -158,7 +158,7 @@ func TestATornCommitIsDroppedWhole(t *testing.T) {
 	t.Parallel()
 	files, _ := sample(t)
 	content := files["00000002.log"]
-	for length := 0; length < len(content); length += fulltest.Pick(7, 1) {
+	for length := 0; length < len(content); length += testkit.Pick(7, 1) {
 		torn := bytes.Clone(content)
 		clear(torn[length:])
 		l, damage := openWith(t, files, "00000002.log", torn)
@@ -181,7 +181,7 @@ func TestATruncatedSegmentIsDamage(t *testing.T) {
 	t.Parallel()
 	files, _ := sample(t)
 	content := files["00000002.log"]
-	for length := 0; length < len(content); length += fulltest.Pick(7, 1) {
+	for length := 0; length < len(content); length += testkit.Pick(7, 1) {
 		l, damage := openWith(t, files, "00000002.log", content[:length])
 		must(t, l.Close())
 		if _, again := open(t, l.dir.Name()); damage == nil || again == nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/murmurate/murmurate/internal/testkit/fulltest"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestFirstWildcardAgreesWithRegexp(t *testing.T) {
@@ -70,7 +70,7 @@ func manyWildcards(t testing.TB, shape string, n int) *Domain {
 }
 
 func TestManyWildcardsInOneList(t *testing.T) {
-	n := fulltest.Pick(3000, 30_000)
+	n := testkit.Pick(3000, 30_000)
 	for _, shape := range routeShapes {
 		d := manyWildcards(t, shape, n)
 		for i := range n + 1 {
@@ -111,7 +111,7 @@ func TestManyRoutesInOneFile(t *testing.T) {
 }
 
 func TestLargeDirectories(t *testing.T) {
-	fulltest.Only(t)
+	testkit.FullOnly(t)
 	const files = 10_001
 	dir := t.TempDir()
 	for i := range files {

@@ -26,11 +26,10 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/internal/testkit/leak"
-	"github.com/murmurate/murmurate/internal/testkit/testcert"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-func TestMain(m *testing.M) { leak.Main(m) }
+func TestMain(m *testing.M) { testkit.Main(m) }
 
 const nodeID = "envoy-ratelimit"
 
@@ -272,7 +271,7 @@ func TestReconnect(t *testing.T) {
 
 func TestMutualTLS(t *testing.T) {
 	identity := func(name string) ([]tls.Certificate, *x509.CertPool) {
-		cert, key := testcert.SelfSigned(t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{name}, nil })
+		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{name}, nil })
 		pair, err := tls.X509KeyPair(cert, key)
 		must(t, err)
 		pool := x509.NewCertPool()

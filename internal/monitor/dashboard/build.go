@@ -1,0 +1,92 @@
+package dashboard
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Window is the period that a report covers, and the length of its steps.
+type Window struct{ length, step time.Duration }
+
+// Windows are the periods that can be asked for, by name.
+var Windows = map[string]Window{
+	"5m":  {5 * time.Minute, tickLength},
+	"15m": {15 * time.Minute, 10 * time.Second},
+	"1h":  {time.Hour, 30 * time.Second},
+}
+
+// Report returns the state of the cluster. It waits less than half a second for other members.
+func (s *Service) Report(ctx context.Context, w Window) *Report {
+	s.refresh(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wall := time.Now()
+	now := wall.Sub(s.origin)
+	s.observe(now)
+	// This is s.origin, unless the wall clock has been set since.
+	origin := wall.Round(0).Add(-now).Round(time.Second)
+
+	step, end := ticks(w.step), max(s.completeUntil(now), 0)
+	c := chart{table: s.history.table, first: end - end%step - ticks(w.length), step: step, steps: int(w.length / w.step)}
+	c.findGaps()
+	return &Report{
+		Now: wall.UnixMilli(), Self: s.options.Node.Name(), Problems: problems(s.contacts, now),
+		Start: origin.Add(c.first.duration()).UnixMilli(), StepMillis: w.step.Milliseconds(),
+		Total: c.total(), Latency: c.latency(), Policies: c.policies(s.options.Node.Policies().Policies()),
+		Members: s.listMembers(now, origin), Events: s.listEvents(origin),
+	}
+}
+
+// completeUntil returns the first tick for which a working member has yet to send its record.
+// Showing that tick would show a dip.
+func (s *Service) completeUntil(now time.Duration) tick {
+	end := ticks(now)
+	for _, c := range s.contacts {
+		if cur, ok := s.history.cursors[c.process]; ok && c.reporting(now) {
+			end = min(end, cur.Next+cur.Offset)
+		}
+	}
+	return end
+}
+
+func (s *Service) listMembers(now time.Duration, origin time.Time) []Member {
+	members := make([]Member, 0, len(s.contacts))
+	for _, name := range slices.Sorted(maps.Keys(s.contacts)) {
+		c := s.contacts[name]
+		m := Member{ID: name, Address: c.Address, Zone: c.health.Zone, Role: string(c.Role), Version: c.Version, State: c.state(now), Owned: c.Owned}
+		if last := s.events.Members[name]; last != nil && c.process == 0 {
+			m.Zone = last.Zone
+		}
+		if h := &c.health; c.reporting(now) {
+			m.Reporting, m.Started = true, origin.Add(h.Started+c.ahead).Round(time.Second).UnixMilli()
+			m.Keys, m.ChecksPerSecond, m.Listeners = h.Keys, h.ChecksPerSecond, h.Listeners
+			m.HandoffsIn, m.HandoffsOut, m.PendingIn, m.PendingOut = h.HandoffsIn, h.HandoffsOut, h.PendingIn, h.PendingOut
+		}
+		if m.State == stateDown {
+			m.ServedBy = s.servedBy(name, now)
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+// servedBy returns what the working members have taken over from the named one.
+func (s *Service) servedBy(name string, now time.Duration) map[string]float64 {
+	shares := make(map[string]float64)
+	for id, c := range s.contacts {
+		if share := c.health.TakenOver[name]; share > 0 && c.reporting(now) {
+			shares[id] = share
+		}
+	}
+	return shares
+}
+
+func (s *Service) listEvents(origin time.Time) []Event {
+	events := make([]Event, 0, len(s.events.Entries))
+	for _, e := range slices.Backward(s.events.Entries) {
+		events = append(events, Event{origin.Add(e.At).UnixMilli(), e.Severity, e.Member, e.Message})
+	}
+	return events
+}

@@ -1,0 +1,155 @@
+package dashboard
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/policy"
+)
+
+var outcomes = []string{observe.ResultAllowed, observe.ResultDenied, observe.ResultShadowDenied, observe.ResultError}
+
+// chart reads the steps of a window from a table.
+type chart struct {
+	table       *table
+	first, step tick
+	steps       int
+	gaps        []bool // the steps that no node recorded
+}
+
+func (c *chart) findGaps() {
+	for _, nodes := range c.counts(recorded) {
+		c.gaps = append(c.gaps, nodes == 0)
+	}
+}
+
+// counts returns the growth of a counter in each step.
+func (c *chart) counts(key metrictap.Key) []uint64 {
+	counts := make([]uint64, c.steps)
+	if column := c.table.columns[key]; column != nil {
+		for i := range counts {
+			first := c.first + tick(i)*c.step
+			counts[i] = c.table.sum(column, first, first+c.step)
+		}
+	}
+	return counts
+}
+
+func (c *chart) total() Series { return c.series(metrictap.Checks, "") }
+
+func (c *chart) series(kind metrictap.Kind, policyName string) Series {
+	of := func(outcome string) []uint64 {
+		return c.counts(metrictap.Key{Kind: kind, Policy: policyName, Name: outcome})
+	}
+	admitted, shadow := of(observe.ResultAllowed), of(observe.ResultShadowDenied)
+	for i, n := range shadow {
+		admitted[i] += n
+	}
+	return Series{
+		Admitted: c.withGaps(admitted), ShadowDenied: c.withGaps(shadow),
+		Denied: c.withGaps(of(observe.ResultDenied)), Errors: c.withGaps(of(observe.ResultError)),
+	}
+}
+
+func (c *chart) withGaps(counts []uint64) []*uint64 {
+	values := make([]*uint64, len(counts))
+	for i := range counts {
+		if !c.gaps[i] {
+			values[i] = &counts[i]
+		}
+	}
+	return values
+}
+
+// policies lists the configured policies, and then any others that were used in the window:
+// inline limits, removed policies, and those that only other nodes have.
+func (c *chart) policies(configured []policy.Policy) []Policy {
+	denials := make(map[string]map[string]uint64) // by policy and limit
+	for key, column := range c.table.columns {
+		n := c.table.sum(column, c.first, c.first+tick(c.steps)*c.step)
+		if key.Policy == "" || n == 0 {
+			continue
+		}
+		if denials[key.Policy] == nil {
+			denials[key.Policy] = make(map[string]uint64)
+		}
+		if key.Kind == metrictap.Denials {
+			denials[key.Policy][key.Name] = n
+		}
+	}
+	list := make([]Policy, 0, len(configured))
+	for i := range configured {
+		list = append(list, c.policy(&configured[i], denials[configured[i].Name]))
+		delete(denials, configured[i].Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(denials)) {
+		list = append(list, c.policy(&policy.Policy{Name: name}, denials[name]))
+	}
+	return list
+}
+
+// policy lists the limits of p, and then those of tiers and overrides that denied. It empties denials.
+func (c *chart) policy(p *policy.Policy, denials map[string]uint64) Policy {
+	limits := []Limit{}
+	for i := range p.Limits {
+		name := p.Limits[i].Name
+		limits = append(limits, Limit{name, denials[name]})
+		delete(denials, name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(denials)) {
+		limits = append(limits, Limit{name, denials[name]})
+	}
+	return Policy{Name: p.Name, Shadow: p.Shadow, Series: c.series(metrictap.Decisions, p.Name), Limits: limits}
+}
+
+// bucket is one bucket of the latency histogram, in each step.
+type bucket struct {
+	above, upTo time.Duration
+	counts      []uint64
+}
+
+func (c *chart) latency() Latency {
+	var buckets []bucket
+	for key := range c.table.columns {
+		if key.Kind == metrictap.Latency {
+			buckets = append(buckets, bucket{key.Above, key.UpTo, c.counts(key)})
+		}
+	}
+	slices.SortFunc(buckets, func(a, b bucket) int { return cmp.Compare(a.above, b.above) })
+	l := Latency{P50: make([]*float64, c.steps), P99: make([]*float64, c.steps)}
+	for i := range c.steps {
+		l.P50[i], l.P99[i] = quantile(buckets, i, 0.5), quantile(buckets, i, 0.99)
+	}
+	for i := range buckets { // the window as one step
+		var checks uint64
+		for _, n := range buckets[i].counts {
+			checks += n
+		}
+		buckets[i].counts = []uint64{checks}
+	}
+	l.WindowP50, l.WindowP99 = quantile(buckets, 0, 0.5), quantile(buckets, 0, 0.99)
+	return l
+}
+
+// quantile interpolates within a bucket, as Prometheus does. The result is in microseconds, or
+// nil for a step without checks.
+func quantile(buckets []bucket, step int, q float64) *float64 {
+	var rank float64
+	for _, b := range buckets {
+		rank += q * float64(b.counts[step])
+	}
+	for _, b := range buckets {
+		n := float64(b.counts[step])
+		if n > 0 && rank <= n {
+			nanoseconds := float64(b.above) + float64(b.upTo-b.above)*rank/n
+			return new(math.Round(nanoseconds/10) / 100)
+		}
+		rank -= n
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package dashboard
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/node/peercall"
+)
+
+// Options are the parts of a server that a Service uses. All but Zone and Listeners are required.
+type Options struct {
+	Node    *murmurate.Node
+	Zone    string
+	Role    cluster.Role
+	Tap     metrictap.Tap
+	Reloads func() Reloads
+	// Listeners names the optional listeners that are on.
+	Listeners []string
+}
+
+// Service records the activity of one node, and collects that of the others. It is safe for
+// concurrent use.
+type Service struct {
+	options Options
+	calls   *peercall.Exchange
+	process processID
+	// origin is the zero of this node's timeline. It is a whole minute, so that steps begin at
+	// round times, and at the same times on nodes whose clocks agree.
+	origin  time.Time
+	started time.Duration
+	own     *recorder
+	// wasCutOff is set if the last sample found no majority. Only sample uses it.
+	wasCutOff bool
+
+	wake    chan struct{} // has room for one signal: a report waits for a round
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	history   *history
+	events    *eventLog
+	contacts  map[string]*contact
+	lastLook  time.Duration // when contacts were last compared with the membership
+	lastRound time.Duration // when the last finished round began
+	roundDone chan struct{} // closed and replaced when a round ends
+}
+
+// Start begins to record and collect. Call Stop before the node closes.
+func Start(o Options) *Service {
+	now := time.Now()
+	return start(o, now, now.Sub(now.Truncate(time.Minute)))
+}
+
+// start begins a timeline on which now is the time started.
+func start(o Options, now time.Time, started time.Duration) *Service {
+	s := &Service{
+		options: o, calls: peercall.Of(o.Node), process: processID(randomID()),
+		origin: now.Add(-started), started: started, own: newRecorder(ticks(started)),
+		history: newHistory(started), events: newEventLog(), contacts: make(map[string]*contact),
+		wake: make(chan struct{}, 1), lastRound: started - roundEvery, roundDone: make(chan struct{}),
+	}
+	s.setHistory(s.history)
+	s.sample()
+	s.calls.HandleInline(serviceUpdate, s.serveUpdate)
+	s.calls.Handle(serviceSnapshot, s.serveSnapshot)
+	s.calls.Handle(serviceGoodbye, s.serveGoodbye)
+	var ctx context.Context
+	ctx, s.stop = context.WithCancel(context.Background())
+	s.running.Go(func() { s.sampleEverySecond(ctx) })
+	s.running.Go(func() { s.collect(ctx) })
+	return s
+}
+
+// Stop ends the background work, and sends the node's last records to the other owners unless
+// ctx has ended.
+func (s *Service) Stop(ctx context.Context) {
+	s.stop()
+	s.running.Wait()
+	if ctx.Err() == nil {
+		s.own.record(ticks(s.now())+1, s.options.Tap.Counters())
+		s.sayGoodbye(ctx)
+	}
+}
+
+// now returns the time on this node's timeline, which is monotonic.
+func (s *Service) now() time.Duration { return time.Since(s.origin) }
+
+func (s *Service) isClient() bool { return s.options.Role == cluster.RoleClient }
+
+// setHistory replaces the history. The caller holds mu.
+func (s *Service) setHistory(h *history) {
+	s.history = h
+	if !s.isClient() {
+		s.own.setLineage(h.lineage)
+	}
+}
+
+func (s *Service) sampleEverySecond(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second - s.now()%time.Second):
+			s.sample()
+		}
+	}
+}
+
+// sample closes the ticks that have ended, and looks for events.
+func (s *Service) sample() {
+	if end := ticks(s.now()); end > s.own.end() {
+		s.own.record(end, s.options.Tap.Counters())
+	}
+	h := healthOf(s.options.Node, s.options.Reloads())
+	h.Zone, h.Listeners, h.Started = s.options.Zone, s.options.Listeners, s.started
+	_, cutOff := h.Faults[faultNoMajority]
+	if !s.wasCutOff { // a throttled node often loses its lease for a moment
+		delete(h.Faults, faultNoMajority)
+	}
+	s.wasCutOff = cutOff
+	s.own.setHealth(h)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.now()
+	s.history.expire(now)
+	s.observe(now)
+}

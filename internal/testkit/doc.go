@@ -1,0 +1,9 @@
+// Package testkit has the helpers that tests of several packages share.
+//
+// A plain "go test ./..." is the quick run: it skips the tests that call [FullOnly], and [Pick]
+// gives it fewer seeds and cases. With FULL_TESTS=1 in the environment, as in CI, nothing is
+// left out. The same holds for a run that asks for something specific, with -run or with a flag
+// that the tests define, such as -seeds or -update.
+//
+// [Main] fails a package's tests if they leave goroutines behind.
+package testkit

@@ -1,2 +1,0 @@
-// Package leak fails a package's tests when they leave goroutines behind.
-package leak
