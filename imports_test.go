@@ -28,7 +28,7 @@ const layers = `
 internal/base/codec internal/base/socket internal/base/race internal/counter internal/web/httpsyntax internal/web/denial
 limiter ring internal/counter/countercall internal/base/listenerlabel
 policy
-internal/base internal/backupfile internal/web internal/monitor/topkeys
+internal/base internal/backupfile internal/web internal/monitor/topkeys internal/serve/budget internal/serve/demohook
 internal/cluster transport journal
 cluster
 internal/node client httpapi

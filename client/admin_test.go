@@ -11,7 +11,7 @@ import (
 
 func TestLayersAndNotes(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t)
+	_, api := startAPI(t)
 	ctx, c := t.Context(), connect(t, client.Options{Token: adminToken}, serve(t, api))
 	base, err := c.SetOverride(ctx, "api", "k", policy.Override{Limits: hourly(5), Note: "contract"}, 0)
 	if err != nil || base.Override.Note != "contract" || base.Created.IsZero() {

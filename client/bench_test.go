@@ -21,7 +21,7 @@ import (
 // BenchmarkBatching compares the client with one POST /v1/check for each check, over kept-alive
 // connections to the same node. The node runs in the same process.
 func BenchmarkBatching(b *testing.B) {
-	_, api := startNode(b, policy.Policy{Name: "api", Limits: []limiter.Limit{limiter.PerSecond(1_000_000)}})
+	_, api := startAPI(b, policy.Policy{Name: "api", Limits: []limiter.Limit{limiter.PerSecond(1_000_000)}})
 	address := serve(b, api)
 	for _, callers := range []int{1, 256} {
 		b.Run("callers="+strconv.Itoa(callers), func(b *testing.B) {

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/limiter"
@@ -29,8 +31,8 @@ var (
 
 func TestCheckAllAnswersAsANode(t *testing.T) {
 	t.Parallel()
-	embedded, _ := startNode(t)
-	_, api := startNode(t)
+	embedded, _ := startAPI(t)
+	_, api := startAPI(t)
 	c := connect(t, client.Options{}, serve(t, api))
 	rs := []policy.Request{
 		{Policy: "apo", Key: "k"}, {Policy: "api"}, {Policy: "api", Key: "\xff"}, {Policy: "api", Key: "k", Cost: -1},
@@ -54,7 +56,7 @@ func TestCheckAllAnswersAsANode(t *testing.T) {
 
 func TestInlineLimitsAreRestricted(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t)
+	node, api := startAPI(t)
 	limit := hourly(100)[0]
 	limit.Name = "api"
 	if d, err := connect(t, client.Options{}, serve(t, api)).Take(t.Context(), "k", limit); err != nil || d.Remaining != 99 || used(t, node, "api", "k") != 0 {
@@ -68,7 +70,7 @@ func TestInlineLimitsAreRestricted(t *testing.T) {
 
 func TestConcurrentCallersGetTheirOwnAnswers(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t)
+	_, api := startAPI(t)
 	tr := &traffic{next: api}
 	c := connect(t, client.Options{}, serve(t, tr))
 	const callers, rounds = 128, 10
@@ -103,7 +105,7 @@ func TestConcurrentCallersGetTheirOwnAnswers(t *testing.T) {
 
 func TestCallerThatLeavesIsDeniedAndHoldsNoSlot(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t, policy.Policy{Name: "jobs", Limits: slots(1, time.Hour)})
+	node, api := startAPI(t, policy.Policy{Name: "jobs", Limits: slots(1, time.Hour)})
 	ctx, cancel := context.WithCancel(t.Context())
 	left := make(chan struct{})
 	var batches atomic.Int64
@@ -118,13 +120,13 @@ func TestCallerThatLeavesIsDeniedAndHoldsNoSlot(t *testing.T) {
 	if lease != nil || d.Allowed || !errors.Is(err, context.Canceled) {
 		t.Errorf("lease %v, allowed %v, %v", lease, d.Allowed, err)
 	}
-	eventually(t, "the slot is released", func() bool { return batches.Load() == 2 && used(t, node, "jobs", "k") == 0 })
+	testkit.Eventually(t, "the slot is released", func() bool { return batches.Load() == 2 && used(t, node, "jobs", "k") == 0 })
 }
 
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	const ttl = 1500 * time.Millisecond
-	node, api := startNode(t, policy.Policy{Name: "jobs", Limits: slots(1, ttl)}, policy.Policy{Name: "api", Limits: hourly(1)})
+	node, api := startAPI(t, policy.Policy{Name: "jobs", Limits: slots(1, ttl)}, policy.Policy{Name: "api", Limits: hourly(1)})
 	var down atomic.Bool
 	c := connect(t, client.Options{}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if down.Load() && r.URL.Path == batchPath {
@@ -167,7 +169,7 @@ func TestLeases(t *testing.T) {
 
 func TestWaitAndTransport(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t,
+	node, api := startAPI(t,
 		policy.Policy{Name: "fast", Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 1, Period: 20 * time.Millisecond}}, Cooldown: policy.Cooldown{For: time.Hour}},
 		policy.Policy{Name: "slow", Limits: hourly(1)})
 	c := connect(t, client.Options{}, serve(t, api))
@@ -199,7 +201,7 @@ func TestWaitAndTransport(t *testing.T) {
 
 func TestCloseFinishesSettlements(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t)
+	node, api := startAPI(t)
 	var held atomic.Bool
 	proceed := make(chan struct{})
 	c := connect(t, client.Options{}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -225,7 +227,7 @@ func TestCloseFinishesSettlements(t *testing.T) {
 
 func TestAdministration(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t)
+	node, api := startAPI(t)
 	ctx, address := t.Context(), serve(t, api)
 	c := connect(t, client.Options{Token: adminToken}, address)
 	const key = "a/b?c"

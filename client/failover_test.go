@@ -44,7 +44,7 @@ func TestCheckThatMayBeChargedIsNotRepeated(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			node, api := startNode(t)
+			node, api := startAPI(t)
 			var losing atomic.Bool
 			proxy := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path == batchPath && losing.CompareAndSwap(true, false) {
@@ -80,7 +80,7 @@ func TestCheckThatMayBeChargedIsNotRepeated(t *testing.T) {
 
 func TestCallWithIDIsRepeatedAndChargedOnce(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t, policy.Policy{Name: "api", Limits: hourly(100)}, policy.Policy{Name: "jobs", Limits: slots(1, time.Hour)})
+	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(100)}, policy.Policy{Name: "jobs", Limits: slots(1, time.Hour)})
 	losingFirstReply := func(o client.Options) *client.Client {
 		var lost atomic.Bool
 		proxy := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -109,7 +109,7 @@ func TestCallWithIDIsRepeatedAndChargedOnce(t *testing.T) {
 
 func TestUnreadCheckGoesToTheNextAddress(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t)
+	node, api := startAPI(t)
 	var leaked atomic.Bool
 	elsewhere := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { leaked.Store(true) }))
 	problem := func(status int) string {
@@ -177,7 +177,7 @@ func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
 	for _, name := range []string{"hung", "draining", "hung and alone"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, api := startNode(t)
+			_, api := startAPI(t)
 			bad := &flaky{api: api}
 			fault, addresses, wantFailed := &bad.hung, []string{serve(t, bad), serve(t, api)}, 1
 			switch name {
@@ -201,7 +201,7 @@ func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
 				t.Errorf("the bad address got %d checks and %d failed, want 1 and %d", n, failed, wantFailed)
 			}
 			fault.Store(false)
-			eventually(t, "the address is used again", func() bool {
+			testkit.Eventually(t, "the address is used again", func() bool {
 				_, err := c.Peek(t.Context(), "api", "k")
 				return err == nil && bad.batches.Load() > 1
 			})
@@ -211,7 +211,7 @@ func TestBadAddressIsAvoidedUntilItRecovers(t *testing.T) {
 
 func TestTLSAndTokens(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t)
+	_, api := startAPI(t)
 	server := httptest.NewUnstartedServer(api)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.EnableHTTP2 = true

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/client"
 	"github.com/murmurate/murmurate/httpapi"
@@ -45,17 +47,13 @@ func newSet(t testing.TB, policies ...policy.Policy) *policy.Set {
 	return set
 }
 
-// startNode returns a node and its API. Without policies it has "api", 100 an hour.
-func startNode(t testing.TB, policies ...policy.Policy) (*murmurate.Node, http.Handler) {
+// startAPI returns a node and its API. Without policies it has "api", 100 an hour.
+func startAPI(t testing.TB, policies ...policy.Policy) (*murmurate.Node, http.Handler) {
 	t.Helper()
 	if len(policies) == 0 {
 		policies = []policy.Policy{{Name: "api", Limits: hourly(100)}}
 	}
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Name: "n1", Alone: true, Policies: newSet(t, policies...)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = node.Close(context.Background()) })
+	node := testnode.Start(t, murmurate.Options{Name: "n1", Policies: newSet(t, policies...)})
 	return node, httpapi.New(httpapi.Options{Node: node, Overrides: node, Tokens: []string{adminToken}, CheckTokens: []string{checkToken}}).Handler()
 }
 
@@ -103,15 +101,6 @@ func used(t *testing.T, node *murmurate.Node, policyName, key string) int64 {
 		t.Fatal(err)
 	}
 	return d.Limit - d.Remaining
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 func TestLinksOnlyWhatItNeeds(t *testing.T) {

@@ -156,8 +156,8 @@ func TestMiddlewareAnswersAsWithAnEmbeddedNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			embedded, _ := startNode(t, manyPolicies()...)
-			remote, api := startNode(t, manyPolicies()...)
+			embedded, _ := startAPI(t, manyPolicies()...)
+			remote, api := startAPI(t, manyPolicies()...)
 			c := connect(t, client.Options{}, serve(t, api))
 			c.StopWatching()
 			key := httpapi.ByHeader("X-User")
@@ -215,7 +215,7 @@ func (w tee) Write(b []byte) (int, error) { return io.MultiWriter(w.copy, w.Resp
 
 func TestSecretsStayWhereTheyAre(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t, manyPolicies()...)
+	_, api := startAPI(t, manyPolicies()...)
 	tr := &traffic{next: api}
 	c := connect(t, client.Options{}, serve(t, tr))
 	verifier, err := jwtclaims.New(jwtclaims.Options{Secret: jwtSecret})
@@ -250,7 +250,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 
 func TestNewConcurrencyLimitHoldsFromTheFirstRequest(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t)
+	node, api := startAPI(t)
 	c := connect(t, client.Options{}, serve(t, api))
 	c.StopWatching()
 	var h http.Handler
@@ -270,7 +270,7 @@ func TestNewConcurrencyLimitHoldsFromTheFirstRequest(t *testing.T) {
 
 func TestMiddlewareWhileTheClusterIsDown(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t,
+	_, api := startAPI(t,
 		policy.Policy{Name: "strict", Match: at("/strict"), Limits: hourly(100), OnUnreachable: policy.Deny},
 		policy.Policy{Name: "lax", Match: at("/lax"), Limits: hourly(100)})
 	for name, test := range map[string]struct {
@@ -312,7 +312,7 @@ func TestMiddlewareWhileTheClusterIsDown(t *testing.T) {
 
 func TestHugeRequestDoesNotOpenTheLimiter(t *testing.T) {
 	t.Parallel()
-	_, api := startNode(t, manyPolicies()...)
+	_, api := startAPI(t, manyPolicies()...)
 	h := httpapi.Middleware(connect(t, client.Options{}, serve(t, api)), httpapi.ByHeader("X-User"))(echo)
 	for size, want := range map[int]int{900 << 10: http.StatusOK, 1 << 20: http.StatusRequestEntityTooLarge} {
 		r := httptest.NewRequest(http.MethodGet, "/header", nil)

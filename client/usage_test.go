@@ -22,8 +22,8 @@ type usageReader interface {
 // nodeAndClient runs test with a node, and with a client of another.
 func nodeAndClient(t *testing.T, test func(*testing.T, usageReader), policies ...policy.Policy) {
 	t.Helper()
-	node, _ := startNode(t, policies...)
-	_, api := startNode(t, policies...)
+	node, _ := startAPI(t, policies...)
+	_, api := startAPI(t, policies...)
 	for name, limiter := range map[string]usageReader{"node": node, "client": connect(t, client.Options{}, serve(t, api))} {
 		t.Run(name, func(t *testing.T) { test(t, limiter) })
 	}
@@ -82,7 +82,7 @@ func TestUsageReadsTheCountersOfRequests(t *testing.T) {
 
 func TestUsageAsAClientsFirstCall(t *testing.T) {
 	t.Parallel()
-	node, api := startNode(t, policy.Policy{Name: "api", Key: []string{"header:X-Api-Key"}, Limits: hourly(10)})
+	node, api := startAPI(t, policy.Policy{Name: "api", Key: []string{"header:X-Api-Key"}, Limits: hourly(10)})
 	through(node, httpapi.ByHost(), requestWith("/", "X-Api-Key", "k1"))
 	if d, err := connect(t, client.Options{}, serve(t, api)).Usage(t.Context(), "api", "k1"); err != nil || d.Remaining != 9 {
 		t.Errorf("%d left, %v; want 9", d.Remaining, err)

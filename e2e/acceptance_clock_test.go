@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // skewedProgram builds the program with a time.Now that is off by the given
@@ -85,8 +87,8 @@ func (c *trial) requireOverrideLasts(on, other *node) {
 	key, set := c.freshKeys(1)[0], time.Now()
 	on.putIn("daily", key, `{"blocked":true,"expires_in":"3s"}`)
 	blocked := func() bool { return !c.take(other, "daily", key, 0).Allowed }
-	eventually(c.t, "the block to arrive", blocked)
-	eventually(c.t, "the block to expire", func() bool { return !blocked() })
+	testkit.Eventually(c.t, "the block to arrive", blocked)
+	testkit.Eventually(c.t, "the block to expire", func() bool { return !blocked() })
 	lasted := time.Since(set)
 	c.require((lasted-3*time.Second).Abs() < time.Second, "a block for 3s from %s lasted %v on %s", on.name, lasted, other.name)
 }

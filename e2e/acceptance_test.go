@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The TestAcceptance tests repeat on real processes those tests of
@@ -185,7 +187,7 @@ func (c *trial) spend(policy string, n, cost int) []string {
 	c.t.Helper()
 	keys := c.freshKeys(n)
 	for i, key := range keys {
-		eventually(c.t, "a key to be spent", func() bool {
+		testkit.Eventually(c.t, "a key to be spent", func() bool {
 			a := c.take(c.nodes[i%len(c.nodes)], policy, key, cost)
 			return a.exact() && a.Remaining == int64(trialLimit-cost)
 		})

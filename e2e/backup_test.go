@@ -80,7 +80,7 @@ func TestBackupAndRestore(t *testing.T) {
 	source := newStoringCluster(t, 3)
 	for i := range keys {
 		body := fmt.Sprintf(`{"policy":"plan","key":"k%d","cost":%d}`, i, i+1)
-		eventually(t, "a quota to be decided", func() bool { _, err := check(source.nodes[i%3].http, body); return err == nil })
+		testkit.Eventually(t, "a quota to be decided", func() bool { _, err := check(source.nodes[i%3].http, body); return err == nil })
 	}
 	before := make([]int64, keys)
 	for i := range before {
@@ -89,7 +89,7 @@ func TestBackupAndRestore(t *testing.T) {
 	administer(source.nodes[2], new(any), "override", "set", "intruder", "--policy", "plan", "--blocked")
 	var busy spent
 	stop := busy.spend(source.nodes, "busy")
-	eventually(t, "load", func() bool { return busy.admitted.Load() > 0 })
+	testkit.Eventually(t, "load", func() bool { return busy.admitted.Load() > 0 })
 	least := busy.admitted.Load()
 	var made murmurate.BackupSummary
 	administer(source.nodes[0], &made, "backup", file)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate"
 	murmuratecluster "github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/backupfile"
@@ -62,7 +64,7 @@ func TestLongBackup(t *testing.T) {
 	long(t)
 	keys, file := numbered(given(t, "E2E_COUNTERS")), filepath.Join(t.TempDir(), "quotas.backup")
 	c := newStoringCluster(t, 3)
-	eventually(t, "a quota to be decided", func() bool {
+	testkit.Eventually(t, "a quota to be decided", func() bool {
 		_, err := check(c.nodes[0].http, fmt.Sprintf(`{"policy":"plan","key":%q,"cost":777}`, keys[0]))
 		return err == nil
 	})

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // TestDeployRollingRestartBehindHAProxy restarts each node behind deploy/haproxy/haproxy.cfg.
@@ -127,7 +129,7 @@ func startBalancer(t *testing.T, haproxy string, nodes map[string]string) balanc
 // awaitUp waits until HAProxy sends requests to the named node.
 func (b balancer) awaitUp(t *testing.T, name string) {
 	t.Helper()
-	eventually(t, "haproxy to use "+name, func() bool {
+	testkit.Eventually(t, "haproxy to use "+name, func() bool {
 		response, err := http.Get("http://" + b.stats + "/;csv")
 		if err != nil {
 			return false

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // composeProject is the output of docker compose config.
@@ -114,6 +116,6 @@ func TestDeployCompose(t *testing.T) {
 	}
 	wantCleanExit(t, nodes...)
 	up()
-	eventually(t, "the quota to be served again", func() bool { return hosts[0].check("plan") != http.StatusServiceUnavailable })
+	testkit.Eventually(t, "the quota to be served again", func() bool { return hosts[0].check("plan") != http.StatusServiceUnavailable })
 	wantPlanAdmits(t, 0, hosts...)
 }

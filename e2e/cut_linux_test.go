@@ -109,7 +109,7 @@ func (b *bridged) suffer(t *testing.T, c cut, lasts time.Duration) []*outcome {
 	time.Sleep(lasts) // which is what a cut does
 	b.drop(t)
 	healed := time.Now()
-	eventually(t, "all nodes to agree", func() bool { return agreed(b.nodes) })
+	testkit.Eventually(t, "all nodes to agree", func() bool { return agreed(b.nodes) })
 	agreed := time.Since(healed)
 	outcomes := make([]*outcome, len(onCut))
 	for i, policy := range onCut {
@@ -194,7 +194,7 @@ func (b *bridged) remember(t *testing.T, o *outcome) {
 			t.Log("not all counts: ", forgotten)
 		}
 	}()
-	eventually(t, "what was admitted to count", func() bool {
+	testkit.Eventually(t, "what was admitted to count", func() bool {
 		units := 0
 		forgotten = nil
 		for _, key := range o.keys {

@@ -190,7 +190,7 @@ func TestFirstStartReportsNoLoss(t *testing.T) {
 	for _, n := range nodes {
 		n.await(n.ready, "become ready")
 	}
-	eventually(t, "all nodes to agree", func() bool { return agreed(nodes) })
+	testkit.Eventually(t, "all nodes to agree", func() bool { return agreed(nodes) })
 	for _, n := range nodes {
 		if strings.Contains(n.said(), "member evicted") {
 			t.Errorf("%s reports an eviction", n.name)

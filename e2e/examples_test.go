@@ -88,7 +88,7 @@ func TestExampleServiceLimitsOverItsInstances(t *testing.T) {
 		}
 	}
 	for _, address := range addresses {
-		eventually(t, "instance "+address+" to be ready", func() bool {
+		testkit.Eventually(t, "instance "+address+" to be ready", func() bool {
 			answer, err := http.Get("http://" + address + "/healthz")
 			return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
 		})
@@ -179,7 +179,7 @@ policies: [{name: api, key: [header:X-Api-Key], limits: [{algorithm: sliding_log
 	end()
 	address, _, end = instance(t, binary, args...)
 	defer end()
-	eventually(t, "the service to be ready", func() bool { return through(t, address, http.MethodGet, "/readyz").StatusCode == http.StatusOK })
+	testkit.Eventually(t, "the service to be ready", func() bool { return through(t, address, http.MethodGet, "/readyz").StatusCode == http.StatusOK })
 	expect(429)
 	if out, err := exec.Command(program, "reset", "alice", "--policy", "api", "--server", "http://"+api).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

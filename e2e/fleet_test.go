@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // fleet is a cluster whose nodes come and go.
@@ -86,7 +88,7 @@ func (f *fleet) crash() {
 // agree waits until all see each other in one ring.
 func (f *fleet) agree() {
 	f.t.Helper()
-	eventually(f.t, "all nodes to agree", func() bool { return agreed(f.nodes) })
+	testkit.Eventually(f.t, "all nodes to agree", func() bool { return agreed(f.nodes) })
 }
 
 // agreed reports whether each node reaches all, and no other, in one ring.

@@ -157,7 +157,7 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 			t.Logf("%s said:\n%s", g.name, &said)
 		}
 	})
-	eventually(t, g.name+" to listen", func() bool {
+	testkit.Eventually(t, g.name+" to listen", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			return false
@@ -168,7 +168,7 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 		// Traefik answers 404 until it has loaded its routes. The limiter refuses
 		// headers of this size, so the probe charges nothing.
 		probe := "X-Probe: " + strings.Repeat("a", 64<<10)
-		eventually(t, "traefik to load its routes", func() bool { return raw(t, addr, "/", addr, probe) != http.StatusNotFound })
+		testkit.Eventually(t, "traefik to load its routes", func() bool { return raw(t, addr, "/", addr, probe) != http.StatusNotFound })
 	}
 	return addr
 }
@@ -315,7 +315,7 @@ func TestGatewaysWithoutALimiter(t *testing.T) {
 				}
 			}
 			limiter.signal(syscall.SIGSTOP)
-			eventually(t, "the limiter to stop", func() bool { return stopped(t, limiter.cmd.Process.Pid) })
+			testkit.Eventually(t, "the limiter to stop", func() bool { return stopped(t, limiter.cmd.Process.Pid) })
 			want("the limiter hangs", http.StatusOK, g.hung)
 			limiter.signal(syscall.SIGKILL)
 			<-limiter.done

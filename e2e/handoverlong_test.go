@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The long forms print their figures, and fail on what must hold on any machine.
@@ -74,7 +76,7 @@ func TestLongMillion(t *testing.T) {
 	second := f.begin("n2")
 	load.add(second)
 	var moved int
-	eventually(t, "all counters to be somewhere", func() bool {
+	testkit.Eventually(t, "all counters to be somewhere", func() bool {
 		moved = second.keys()
 		return moved > counters/3 && moved+first.keys() == counters
 	})

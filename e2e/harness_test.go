@@ -21,6 +21,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // patience bounds every wait for something that must happen in the end.
@@ -223,19 +225,7 @@ func cluster(t *testing.T, size int, each setup) []*node {
 // eventually polls for a state of the node that must come.
 func (n *node) eventually(what string, holds func() bool) {
 	n.t.Helper()
-	eventually(n.t, n.name+" to "+what, holds)
-}
-
-// eventually polls for a state that must come.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !holds() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	testkit.Eventually(n.t, n.name+" to "+what, holds)
 }
 
 type clusterStatus struct {

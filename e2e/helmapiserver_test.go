@@ -79,7 +79,7 @@ func startKubeAPI(t *testing.T, helm *helmCLI) *kubeAPI {
 	write(helm.kubeconfig, fmt.Appendf(nil, `{apiVersion: v1, kind: Config, current-context: test,
 clusters: [{name: test, cluster: {server: %q, certificate-authority: %q}}],
 users: [{name: test, user: {token: %q}}], contexts: [{name: test, context: {cluster: test, user: test}}]}`, api.url, certFile, api.token))
-	eventually(t, "kube-apiserver to be ready", func() bool { _, err := api.try(http.MethodGet, "/readyz", nil); return err == nil })
+	testkit.Eventually(t, "kube-apiserver to be ready", func() bool { _, err := api.try(http.MethodGet, "/readyz", nil); return err == nil })
 	return api
 }
 

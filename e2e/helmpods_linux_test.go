@@ -34,7 +34,7 @@ func (k *kubelet) awaitCluster(pods []*kubePod) {
 		p.awaitProbes()
 		nodes = append(nodes, p.node)
 	}
-	eventually(k.t, "the pods to form one cluster", func() bool {
+	testkit.Eventually(k.t, "the pods to form one cluster", func() bool {
 		for _, p := range pods {
 			if !strings.Contains(string(p.get("/readyz?verbose")), `"name":"settled","ok":true`) {
 				return false

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // statefulRelease is the release "murmurate" under the real StatefulSet controller. The test
@@ -53,7 +55,7 @@ func (r *statefulRelease) podPath(ordinal int) string {
 // await waits until the pods have these image tags, with "-" for a missing pod.
 func (r *statefulRelease) await(want string) {
 	r.t.Helper()
-	eventually(r.t, "the pods to have the versions "+want, func() bool { return r.versions() == want })
+	testkit.Eventually(r.t, "the pods to have the versions "+want, func() bool { return r.versions() == want })
 }
 
 func (r *statefulRelease) versions() string {
@@ -81,7 +83,7 @@ func (r *statefulRelease) setReady(status string, ordinals ...int) {
 // awaitReady waits until the controller has counted the ready pods.
 func (r *statefulRelease) awaitReady(want int) {
 	r.t.Helper()
-	eventually(r.t, fmt.Sprint(want, " ready pods"), func() bool {
+	testkit.Eventually(r.t, fmt.Sprint(want, " ready pods"), func() bool {
 		set := r.api.do(http.MethodGet, "/apis/apps/v1/namespaces/"+r.namespace+"/statefulsets/murmurate", nil)
 		return set.at("status", "readyReplicas").String() == fmt.Sprint(want)
 	})
@@ -127,7 +129,7 @@ func TestDeployHelmRolloutGuard(t *testing.T) {
 	// With the admission policy, a pod that fails during a rollout holds it too.
 	r.values = "{persistence: {enabled: true}, rolloutGuard: admissionPolicy}"
 	r.must("upgrade", "--set", "image.tag=v2")
-	eventually(t, "the policy to be in force", func() bool {
+	testkit.Eventually(t, "the policy to be in force", func() bool {
 		request, _ := http.NewRequest(http.MethodDelete, api.url+r.podPath(1)+"?dryRun=All", nil)
 		request.Header = http.Header{
 			"Authorization":    {"Bearer " + api.token},
@@ -139,7 +141,7 @@ func TestDeployHelmRolloutGuard(t *testing.T) {
 	r.setReady("False", 0)
 	r.awaitReady(1)
 	r.setReady("True", 2)
-	eventually(t, "the controller to be refused", func() bool { return r.refusals(1) > 0 })
+	testkit.Eventually(t, "the controller to be refused", func() bool { return r.refusals(1) > 0 })
 	r.await("v1 v1 v2")
 	api.do(http.MethodDelete, r.podPath(0), nil)
 	r.await("v2 v1 v2")

@@ -107,7 +107,7 @@ func TestKilledHolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = holder.Wait() // which says that it was killed
-	eventually(t, "the slot to be free", func() bool {
+	testkit.Eventually(t, "the slot to be free", func() bool {
 		status, _ := nodes[1].post("/v1/acquire", uploadOfK)
 		return status == 200
 	})

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // stdoutOf runs cmd, which must succeed, and returns its trimmed standard output.
@@ -145,7 +147,7 @@ func (h *packagedHost) check(policy string) int {
 
 func (h *packagedHost) awaitReady() {
 	h.t.Helper()
-	eventually(h.t, "the node to be ready", func() bool { return h.send(http.MethodGet, "/readyz", "") == http.StatusOK })
+	testkit.Eventually(h.t, "the node to be ready", func() bool { return h.send(http.MethodGet, "/readyz", "") == http.StatusOK })
 }
 
 // wantDefaultLimit checks the default policy, 100 a minute in a sliding window.

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // promServer is a real Prometheus that runs the shipped configuration and rules.
@@ -50,7 +52,7 @@ func startPrometheus(t *testing.T, speedup time.Duration, targets []string) *pro
 			t.Logf("Prometheus said:\n%s", &log)
 		}
 	})
-	eventually(t, "Prometheus to start", func() bool { return p.api("query?query=up", new(any)) == nil })
+	testkit.Eventually(t, "Prometheus to start", func() bool { return p.api("query?query=up", new(any)) == nil })
 	return p
 }
 

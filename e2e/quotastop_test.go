@@ -47,7 +47,7 @@ func TestQuotasOutliveAnOrderlyStop(t *testing.T) {
 func (n *node) answers(key string) int {
 	n.t.Helper()
 	status := 0
-	eventually(n.t, "a quota to be counted again", func() bool {
+	testkit.Eventually(n.t, "a quota to be counted again", func() bool {
 		a, _ := check(n.http, fmt.Sprintf(`{"policy":"plan","key":%q}`, key))
 		status = a.Status
 		return status != 503 || n.name != "n3"

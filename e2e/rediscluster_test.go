@@ -120,7 +120,7 @@ func TestRedisCountsSurviveKilledOwner(t *testing.T) {
 		}
 	}
 	counted := time.Now()
-	eventually(t, "a replica of every counter", func() bool {
+	testkit.Eventually(t, "a replica of every counter", func() bool {
 		return f.nodes[0].counters("replicas")+f.nodes[1].counters("replicas")+f.nodes[2].counters("replicas") == len(keys)
 	})
 	killed := f.nodes[2]
@@ -138,7 +138,7 @@ func TestRedisCountsSurviveKilledOwner(t *testing.T) {
 	}
 	for i, key := range keys {
 		for _, client := range clients[:2] {
-			eventually(t, fmt.Sprintf("%s to be %d", key, i+2), func() bool { return client.Get(ctx, key).Val() == strconv.Itoa(i+2) })
+			testkit.Eventually(t, fmt.Sprintf("%s to be %d", key, i+2), func() bool { return client.Get(ctx, key).Val() == strconv.Itoa(i+2) })
 		}
 		expiresAnHourAfter(t, clients[i%2], key, began, counted)
 	}

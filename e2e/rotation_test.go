@@ -38,7 +38,7 @@ func TestSecretRotation(t *testing.T) {
 	type holder struct{ key, receipt, lease any }
 	var holders []holder
 	tries := 0
-	eventually(t, "ten keys to use every limit", func() bool {
+	testkit.Eventually(t, "ten keys to use every limit", func() bool {
 		tries++
 		key := fmt.Sprint("holder-", tries)
 		_, counted := post("/v1/check", thriceBody, key)
@@ -87,7 +87,7 @@ func TestSecretRotation(t *testing.T) {
 	wantRemaining := func(want float64, path, body string, arg any) {
 		t.Helper()
 		var got map[string]any
-		eventually(t, "an owner to answer "+path, func() (ok bool) {
+		testkit.Eventually(t, "an owner to answer "+path, func() (ok bool) {
 			got, ok = post(path, body, arg)
 			return ok
 		})

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // bootedRoot is an overlayRoot in which systemd runs, in a container.
@@ -130,7 +132,7 @@ ExecReload=hostname --all-ip-addresses
 	}
 	putText(t, b.path(debConfig), config+planPolicy)
 	b.run("systemctl", "reload", "murmurate")
-	eventually(t, "the reload", func() bool { return b.check("plan") == http.StatusOK })
+	testkit.Eventually(t, "the reload", func() bool { return b.check("plan") == http.StatusOK })
 	wantPlanAdmits(t, 29, b.packagedHost)
 	if b.property("MainPID") != pid {
 		t.Error("a reload restarted the node")
@@ -143,7 +145,7 @@ ExecReload=hostname --all-ip-addresses
 	}
 
 	b.run("systemctl", "kill", "--signal", "KILL", "murmurate")
-	eventually(t, "the restart", func() bool { return b.property("NRestarts") == "1" })
+	testkit.Eventually(t, "the restart", func() bool { return b.property("NRestarts") == "1" })
 	b.awaitReady()
 	wantPlanAdmits(t, 0, b.packagedHost)
 

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -90,7 +92,7 @@ func (l *traffic) start(t *testing.T, nodes ...*node) {
 	for _, n := range nodes {
 		l.add(n)
 	}
-	eventually(t, "a node that is ready", func() bool { return l.next() != nil })
+	testkit.Eventually(t, "a node that is ready", func() bool { return l.next() != nil })
 	l.running.Go(l.run)
 	t.Cleanup(func() { l.end() })
 }
@@ -263,7 +265,7 @@ func (l *traffic) ask(key string) {
 func (l *traffic) turns(times int) {
 	l.t.Helper()
 	until := l.begun.Load() + int64(times*len(l.keys))
-	eventually(l.t, fmt.Sprintf("every key to be asked %d times", times), func() bool { return l.begun.Load() >= until })
+	testkit.Eventually(l.t, fmt.Sprintf("every key to be asked %d times", times), func() bool { return l.begun.Load() >= until })
 }
 
 // end stops asking, and returns what came of it when all answers are there.

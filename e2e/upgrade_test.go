@@ -418,7 +418,7 @@ func (u *upgrade) agree() {
 		n.await(n.ready, "become ready")
 		nodes = append(nodes, n)
 	}
-	eventually(u.t, "all nodes to agree", func() bool { return agreed(nodes) })
+	testkit.Eventually(u.t, "all nodes to agree", func() bool { return agreed(nodes) })
 }
 
 // end sends the nodes a signal at the same time, and waits until they have exited.

@@ -9,27 +9,22 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"go.etcd.io/bbolt"
 
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // flip changes one bit at each offset of a file, and returns the new content.
 func flip(t *testing.T, path string, offsets ...int) []byte {
 	t.Helper()
 	file, err := os.ReadFile(path)
-	must(t, err)
+	testkit.Must(t, err)
 	for _, at := range offsets {
 		file[at] ^= 1
 	}
-	must(t, os.WriteFile(path, file, 0o600))
+	testkit.Must(t, os.WriteFile(path, file, 0o600))
 	return file
 }
 
@@ -66,13 +61,13 @@ func TestALogIsNeverReplacedByAFile(t *testing.T) {
 	old := filepath.Join(dir, oldName)
 	j, _ := openLogging(t, dir)
 	closed(t, j)
-	must(t, os.Remove(old))
+	testkit.Must(t, os.Remove(old))
 	j, _ = openLogging(t, dir)
 	closed(t, j)
 	if _, err := exists(old); err == nil {
 		t.Error("the link was not restored")
 	}
-	must(t, os.Remove(old))
+	testkit.Must(t, os.Remove(old))
 	bolttest.Put(t, old, string(Overrides), map[string][]byte{"a": {1}})
 	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "move the one with outdated counts") {
 		t.Errorf("Open: %v", err)
@@ -83,7 +78,7 @@ func TestFileOfARunningReleaseIsNotMigrated(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	db, err := bbolt.Open(filepath.Join(dir, oldName), 0o600, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	defer db.Close()
 	synctest.Test(t, func(t *testing.T) {
 		if _, err := Open(dir, nil); !errors.Is(err, ErrLocked) {
@@ -115,7 +110,7 @@ func TestLogSaysWhenNothingWasRecovered(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{"": "the file is empty", strings.Repeat("x", 1<<16): "invalid file header"} {
 		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, oldName), []byte(content), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, oldName), []byte(content), 0o600))
 		if _, log := openLogging(t, dir); !strings.Contains(log, "nothing was recovered") || !strings.Contains(log, `damage="`+want+`"`) {
 			t.Errorf("want %q, got %s", want, log)
 		}

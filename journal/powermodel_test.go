@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 )
 
@@ -189,11 +191,11 @@ func (files image) create(t *testing.T, dir string) {
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		switch content := files[path]; {
 		case content == nil:
-			must(t, os.Mkdir(filepath.Join(dir, path), 0o700))
+			testkit.Must(t, os.Mkdir(filepath.Join(dir, path), 0o700))
 		case string(content) == guardTarget:
-			must(t, os.Symlink(guardTarget, filepath.Join(dir, path)))
+			testkit.Must(t, os.Symlink(guardTarget, filepath.Join(dir, path)))
 		default:
-			must(t, os.WriteFile(filepath.Join(dir, path), content, 0o600))
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, path), content, 0o600))
 		}
 	}
 }

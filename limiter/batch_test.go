@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -83,17 +85,19 @@ func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 	t.Parallel()
 	now, p := limiter.At(epoch), partitionOf(somebody)
 	for name, move := range map[string]func(t *testing.T, from, to *limiter.Table){
-		"handoff":  func(t *testing.T, from, to *limiter.Table) { must(t, to.Deposit(now, p, from.Withdraw(now, p))) },
-		"snapshot": func(t *testing.T, from, to *limiter.Table) { must(t, to.Update(now, p, from.Copy(now, p))) },
+		"handoff": func(t *testing.T, from, to *limiter.Table) {
+			testkit.Must(t, to.Deposit(now, p, from.Withdraw(now, p)))
+		},
+		"snapshot": func(t *testing.T, from, to *limiter.Table) { testkit.Must(t, to.Update(now, p, from.Copy(now, p))) },
 		"changes": func(t *testing.T, from, to *limiter.Table) {
-			from.Changed(now, func(p int, state []byte) { must(t, to.Update(now, p, state)) })
+			from.Changed(now, func(p int, state []byte) { testkit.Must(t, to.Update(now, p, state)) })
 		},
 		"merge with an older state": func(t *testing.T, from, to *limiter.Table) {
 			older := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
 			do(t, older, epoch, numbered(1, 1, 0))
 			do(t, older, epoch, numbered(2, 1, 0))
-			must(t, to.Deposit(now, p, from.State(now, p)))
-			must(t, to.Deposit(now, p, older.State(now, p)))
+			testkit.Must(t, to.Deposit(now, p, from.State(now, p)))
+			testkit.Must(t, to.Deposit(now, p, older.State(now, p)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -39,10 +39,3 @@ func newTable() *limiter.Table { return limiter.NewTable(limiter.TableOptions{})
 // spending are the algorithms whose units a take spends: all but Concurrency,
 // whose slots only a lease occupies.
 var spending = slices.DeleteFunc(limiter.Algorithms(), func(a limiter.Algorithm) bool { return a == limiter.Concurrency })
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -137,7 +139,7 @@ func TestBucketsOfAnEarlierRelease(t *testing.T) {
 		do(t, old, epoch, settlementOf(withReceipt(c.settled, 1, 0), c.cost))
 		old.ForgetPaces()
 		m := newChangingTable(false)
-		must(t, m.table.Deposit(limiter.At(epoch), 0, old.Withdraw(limiter.At(epoch), 0)))
+		testkit.Must(t, m.table.Deposit(limiter.At(epoch), 0, old.Withdraw(limiter.At(epoch), 0)))
 		if r := m.take(t, 0, low, 1); r.RetryAfter != c.retry {
 			t.Errorf("%s: retry after %v, want %v", name, r.RetryAfter, c.retry)
 		}

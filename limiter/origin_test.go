@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/limiter"
@@ -64,7 +66,7 @@ func fillUp(t *testing.T, table *limiter.Table, call func(i int) *limiter.Call) 
 		if errors.Is(err, limiter.ErrFull) {
 			return i
 		}
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	t.Fatal("the table is never full")
 	return 0
@@ -91,7 +93,7 @@ func TestOtherOriginsLeaveHalfForPolicies(t *testing.T) {
 
 			// The origins survive a handoff.
 			now, next := limiter.At(epoch+int64(sec)), limiter.NewTable(options)
-			must(t, next.Deposit(now, 0, table.Withdraw(now, 0)))
+			testkit.Must(t, next.Deposit(now, 0, table.Withdraw(now, 0)))
 			if table.Entries(f.origin)+table.Entries(limiter.OriginPolicy) != 0 {
 				t.Error("the emptied table still counts some")
 			}
@@ -134,7 +136,7 @@ func TestHandoffDoesNotTakeTheRoomOfPolicies(t *testing.T) {
 			})
 		}
 		now := limiter.At(epoch + int64(sec))
-		must(t, staying.Deposit(now, 0, leaving.Withdraw(now, 0)))
+		testkit.Must(t, staying.Deposit(now, 0, leaving.Withdraw(now, 0)))
 		if got := fillUp(t, staying, policyCall); got != 50 {
 			t.Errorf("%s: policies got %d counters, want 50", name, got)
 		}
@@ -162,7 +164,7 @@ func TestInlineFloodLeavesPoliciesTheirSketches(t *testing.T) {
 		call := callOf(limiter.Take, subject(i), &other, 1)
 		call.Charges[0].Origin = limiter.OriginInline
 		if err := table.Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
-			must(t, err)
+			testkit.Must(t, err)
 		}
 	}
 	for i, want := range []limiter.Source{limiter.SourceOwner, limiter.SourceSketch} {

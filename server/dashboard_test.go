@@ -52,15 +52,15 @@ func TestDashboardShowsThreeServers(t *testing.T) {
 		return checks == 30
 	}
 	for _, s := range servers {
-		eventually(t, "all checks are shown", func() bool { return showsAll(activityOf(t, s)) })
+		testkit.Eventually(t, "all checks are shown", func() bool { return showsAll(activityOf(t, s)) })
 	}
 
-	eventually(t, "n2 owns keys", func() bool { return activityOf(t, servers[0]).Members[2].Owned > 0 })
+	testkit.Eventually(t, "n2 owns keys", func() bool { return activityOf(t, servers[0]).Members[2].Owned > 0 })
 	demohook.CrashServer(servers[2])
 	if err := servers[1].Reload(t.Context(), "test"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the crash and the reload are shown", func() bool {
+	testkit.Eventually(t, "the crash and the reload are shown", func() bool {
 		r := activityOf(t, servers[0])
 		return r.Members[2].State == "down" && r.Members[2].Zone == "z2" && showsAll(r) &&
 			strings.Contains(fmt.Sprint(r.Problems), "n2 is down") && strings.Contains(fmt.Sprint(r.Events), "n1 reloaded")
@@ -87,11 +87,11 @@ func TestDashboardOfOneServer(t *testing.T) {
 	}
 	rewrite(t, o, "policies: [")
 	s.Reload(t.Context(), "test")
-	eventually(t, "the refusal is shown", func() bool {
+	testkit.Eventually(t, "the refusal is shown", func() bool {
 		r := activityOf(t, s)
 		return len(r.Problems) == 1 && strings.Contains(r.Events[0].Message, "refused")
 	})
 	rewrite(t, o, perHour(5))
 	s.Reload(t.Context(), "test")
-	eventually(t, "the problem clears", func() bool { return len(activityOf(t, s).Problems) == 0 })
+	testkit.Eventually(t, "the problem clears", func() bool { return len(activityOf(t, s).Problems) == 0 })
 }

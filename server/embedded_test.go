@@ -30,15 +30,6 @@ func serve(h http.Handler, method, target string, headers ...string) *httptest.R
 	return w
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func rewrite(t *testing.T, o Options, text string) {
 	t.Helper()
 	if err := os.WriteFile(o.File, []byte(text), 0o600); err != nil {
@@ -126,7 +117,7 @@ func TestMiddlewareFollowsTheFile(t *testing.T) {
 		t.Errorf("the denial is not in the metrics:\n%s", page)
 	}
 	rewrite(t, o, settings+perHour(7))
-	eventually(t, "the new limit applies", func() bool { return from("203.0.113.3").Header().Get("X-RateLimit-Limit") == "7" })
+	testkit.Eventually(t, "the new limit applies", func() bool { return from("203.0.113.3").Header().Get("X-RateLimit-Limit") == "7" })
 }
 
 func TestReloadReturnsErrorsAndKeepsPoliciesFromCode(t *testing.T) {
@@ -188,7 +179,7 @@ func TestProbesAnswerWhileJoining(t *testing.T) {
 		return fmt.Sprint(response.StatusCode, " ", response.Header.Get("Content-Type"), " ", string(text))
 	}
 	var live string
-	eventually(t, "/livez answers", func() bool { live = get("/livez"); return strings.HasPrefix(live, "200") })
+	testkit.Eventually(t, "/livez answers", func() bool { live = get("/livez"); return strings.HasPrefix(live, "200") })
 	if got := get("/readyz"); !strings.HasPrefix(got, "503 application/problem+json") || !strings.Contains(got, "starting") {
 		t.Errorf("/readyz while joining: %s", got)
 	}
@@ -224,7 +215,7 @@ func TestShutdownDelayKeepsAQuietNodeServing(t *testing.T) {
 	client, began := newTestClient(t, nil), time.Now()
 	closed := make(chan error, 1)
 	go func() { closed <- s.Close() }()
-	eventually(t, "the node is not ready", func() bool { return !s.Readiness().Ready })
+	testkit.Eventually(t, "the node is not ready", func() bool { return !s.Readiness().Ready })
 	time.Sleep(delay / 2) // without the delay, a quiet node is gone by now
 	for path, want := range map[string]int{"/readyz": 503, "/livez": 200, "/v1/keys/default/k": 200} {
 		if got := ask(t, client, http.MethodGet, s.URL()+path, "").StatusCode; got != want {

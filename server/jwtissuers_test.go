@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -86,7 +88,7 @@ func TestIssuersFetchTheirOwnKeys(t *testing.T) {
 		}
 	}
 	fetched := func() float64 { return sample(t, f.Server, `jwks_fetches_total{result="ok"}`) }
-	eventually(t, "both key sets are fetched", func() bool { return fetched() == 2 })
+	testkit.Eventually(t, "both key sets are fetched", func() bool { return fetched() == 2 })
 	expect("a", "a", "4")
 	expect("b", "b", "4")
 	expect("a", "b", "401")

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // sample returns the value of a series, or -1 if a scrape does not have it.
@@ -60,15 +62,15 @@ func TestJWKSFailuresAreCounted(t *testing.T) {
 	const ok, failed = `jwks_fetches_total{result="ok"}`, `jwks_fetches_total{result="failed"}`
 	f, _, put := followed(t, "http: {jwt: {jwks_url: '"+issuer.URL+"'}}\n"+bySubject)
 	s := f.Server
-	eventually(t, "a fetch fails", func() bool { return sample(t, s, "jwks_failing") == 1 })
+	testkit.Eventually(t, "a fetch fails", func() bool { return sample(t, s, "jwks_failing") == 1 })
 	repaired.Store(true)
-	eventually(t, "a fetch succeeds", func() bool { return sample(t, s, "jwks_failing") == 0 })
+	testkit.Eventually(t, "a fetch succeeds", func() bool { return sample(t, s, "jwks_failing") == 0 })
 
 	put("http: {jwt: {jwks_url: '" + issuer.URL + "/moved'}}\n" + bySubject)
 	if err := f.reload("test"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the fetches of both URLs are counted", func() bool { return sample(t, s, ok) == 2 && sample(t, s, failed) >= 1 })
+	testkit.Eventually(t, "the fetches of both URLs are counted", func() bool { return sample(t, s, ok) == 2 && sample(t, s, failed) >= 1 })
 }
 
 func TestReloadsDropTheSeriesOfOldPolicies(t *testing.T) {
@@ -97,10 +99,10 @@ func TestReloadsDropTheSeriesOfOldPolicies(t *testing.T) {
 func TestReadyMetricFallsWithTheShutdownDelay(t *testing.T) {
 	t.Parallel()
 	s := startTestServer(t, "  shutdown_delay: 1s")
-	eventually(t, "the node is ready", func() bool { return sample(t, s, "ready") == 1 })
+	testkit.Eventually(t, "the node is ready", func() bool { return sample(t, s, "ready") == 1 })
 	go s.Close()
 	<-s.stopping
-	eventually(t, "the server is not ready", func() bool { return !s.Readiness().Ready })
+	testkit.Eventually(t, "the server is not ready", func() bool { return !s.Readiness().Ready })
 	if got := sample(t, s, "ready"); got != 0 {
 		t.Errorf("ready is %v", got)
 	}

@@ -165,7 +165,7 @@ func TestSessionsOutlastTheirCertificates(t *testing.T) {
 		t.Errorf("%v after %d sessions", err, c.Stats().Sessions)
 	}
 	stranger := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: client.TLS()})
-	eventually(t, "the old certificate to be refused", func() bool { return s.Stats().Rejected > 0 && stranger.LastError() != nil })
+	testkit.Eventually(t, "the old certificate to be refused", func() bool { return s.Stats().Rejected > 0 && stranger.LastError() != nil })
 	next.replace(t, client, 4, next)
-	eventually(t, "the new one to be accepted by itself", func() bool { return stranger.Reachable() })
+	testkit.Eventually(t, "the new one to be accepted by itself", func() bool { return stranger.Reachable() })
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -139,7 +141,7 @@ func TestTimedOutCallsAreNotSentAgain(t *testing.T) {
 	}
 	wg.Wait()
 	close(release)
-	eventually(t, "recovery", func() bool {
+	testkit.Eventually(t, "recovery", func() bool {
 		_, err := ask(c, time.Minute, call(2, 1))
 		return err == nil
 	})
@@ -188,7 +190,7 @@ func TestBrokenMidBatch(t *testing.T) {
 	m := newMemory()
 	startServer(t, ServerOptions{Listener: m, Handler: h})
 	c := startClient(t, ClientOptions{DialContext: m.dial})
-	eventually(t, "a session", c.Reachable)
+	testkit.Eventually(t, "a session", c.Reachable)
 	var wg sync.WaitGroup
 	var broken atomic.Int64
 	for i := range 50 {
@@ -202,14 +204,14 @@ func TestBrokenMidBatch(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "the tenth call", func() bool { return calls.Load() == 10 })
+	testkit.Eventually(t, "the tenth call", func() bool { return calls.Load() == 10 })
 	m.cut()
 	wg.Wait()
 	close(release)
 	if broken.Load() == 0 {
 		t.Error("no call was told that it may have been charged")
 	}
-	eventually(t, "a second session", func() bool { return c.Stats().Sessions == 2 })
+	testkit.Eventually(t, "a second session", func() bool { return c.Stats().Sessions == 2 })
 	for i := range 50 {
 		if n := count.of(limiter.Subject{Lo: uint64(i)}); n > 1 {
 			t.Errorf("call %d was charged %d times", i, n)

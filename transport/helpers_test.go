@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"go.uber.org/goleak"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
@@ -204,18 +206,6 @@ func startClient(t testing.TB, o ClientOptions) *Client {
 	return c
 }
 
-// eventually waits for a condition that comes about by itself.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(30 * time.Second); !ok(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("never came about: %s", what)
-		}
-	}
-}
-
 // pair is a server and a client that has reached it, on loopback and real
 // time: the machine may stall for longer than a session may be silent.
 func pair(t testing.TB, so ServerOptions, co ClientOptions) (*Server, *Client) {
@@ -223,7 +213,7 @@ func pair(t testing.TB, so ServerOptions, co ClientOptions) (*Server, *Client) {
 	s := startServer(t, so)
 	co.Address, co.silence = s.Addr().String(), time.Minute
 	c := startClient(t, co)
-	eventually(t, "a session", c.Reachable)
+	testkit.Eventually(t, "a session", c.Reachable)
 	return s, c
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func secretTLS(t testing.TB, secret string) *tls.Config {
@@ -43,11 +45,11 @@ func TestStrangersAreRefused(t *testing.T) {
 			s := startServer(t, test.server)
 			test.client.Address, test.client.Logger = s.Addr().String(), clientLog.logger()
 			c := startClient(t, test.client)
-			eventually(t, "a reason at the client", func() bool {
+			testkit.Eventually(t, "a reason at the client", func() bool {
 				return c.LastError() != nil && strings.Contains(c.LastError().Error(), test.atClient)
 			})
-			eventually(t, "a line at the server", func() bool { return strings.Contains(serverLog.String(), test.atServer) })
-			eventually(t, "a line at the client", func() bool { return strings.Contains(clientLog.String(), test.atClient) })
+			testkit.Eventually(t, "a line at the server", func() bool { return strings.Contains(serverLog.String(), test.atServer) })
+			testkit.Eventually(t, "a line at the client", func() bool { return strings.Contains(clientLog.String(), test.atClient) })
 			if _, err := ask(c, time.Minute, call(1, 1)); !errors.Is(err, ErrDown) || c.Reachable() || count.total() != 0 {
 				t.Errorf("%v, reachable %v, %d charged", err, c.Reachable(), count.total())
 			}

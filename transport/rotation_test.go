@@ -3,6 +3,8 @@ package transport
 import (
 	"crypto/tls"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // Nodes in neighbouring rounds of a rotation connect in both directions, and no others do.
@@ -21,10 +23,10 @@ func TestRotatingSecretTLS(t *testing.T) {
 		for j, client := range rounds {
 			c := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: client})
 			if max(i-j, j-i) <= 1 {
-				eventually(t, "a session", c.Reachable)
+				testkit.Eventually(t, "a session", c.Reachable)
 				continue
 			}
-			eventually(t, "a refusal", func() bool { return c.LastError() != nil })
+			testkit.Eventually(t, "a refusal", func() bool { return c.LastError() != nil })
 			if c.Reachable() {
 				t.Errorf("round %d connects to round %d", j, i)
 			}

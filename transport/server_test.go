@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -181,7 +183,7 @@ func TestRandomBytes(t *testing.T) {
 				conn.Write(noise)
 				conn.Close()
 			}
-			eventually(t, "an end of the noise", func() bool { return s.Stats().Connections == 1 })
+			testkit.Eventually(t, "an end of the noise", func() bool { return s.Stats().Connections == 1 })
 			if count.total() != 0 {
 				t.Errorf("%d charged", count.total())
 			}
@@ -373,7 +375,7 @@ func TestDrainLosesNoCall(t *testing.T) {
 			outcomes <- o
 		}()
 	}
-	eventually(t, "some load", func() bool { return count.total() > 1000 })
+	testkit.Eventually(t, "some load", func() bool { return count.total() > 1000 })
 	if err := s.Close(t.Context()); err != nil {
 		t.Error(err)
 	}

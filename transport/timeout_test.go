@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func withTimeout(d time.Duration) ClientOptions {
@@ -127,9 +129,9 @@ func TestRefusedEndsWhenThePeerIsBack(t *testing.T) {
 			}
 			return m.dial(ctx, network, address)
 		}})
-		eventually(t, "a refusal", c.Refused)
+		testkit.Eventually(t, "a refusal", c.Refused)
 		back.Store(true)
-		if eventually(t, "a session", c.Reachable); c.Refused() {
+		if testkit.Eventually(t, "a session", c.Reachable); c.Refused() {
 			t.Error("still refused")
 		}
 	})

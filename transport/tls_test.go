@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestDeriveKey(t *testing.T) {
@@ -54,8 +56,8 @@ func TestNoCertificateNoEntry(t *testing.T) {
 	anonymous := secretTLS(t, "secret")
 	anonymous.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &tls.Certificate{}, nil }
 	c := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: anonymous})
-	eventually(t, "a reason at the client", func() bool { return c.LastError() != nil })
-	eventually(t, "a rejection", func() bool { return s.Stats().Rejected > 0 })
+	testkit.Eventually(t, "a reason at the client", func() bool { return c.LastError() != nil })
+	testkit.Eventually(t, "a rejection", func() bool { return s.Stats().Rejected > 0 })
 	if _, err := ask(c, time.Minute, call(1, 1)); !errors.Is(err, ErrDown) || c.Stats().Sessions != 0 || count.total() != 0 {
 		t.Errorf("%v, %+v, %d charged", err, c.Stats(), count.total())
 	}
@@ -151,7 +153,7 @@ func TestCertificates(t *testing.T) {
 	} {
 		s := startServer(t, ServerOptions{TLS: test.server})
 		c := startClient(t, ClientOptions{Address: s.Addr().String(), TLS: test.client})
-		eventually(t, name, func() bool { return c.LastError() != nil && s.Stats().Rejected > 0 })
+		testkit.Eventually(t, name, func() bool { return c.LastError() != nil && s.Stats().Rejected > 0 })
 		if c.Stats().Sessions != 0 {
 			t.Errorf("%s: accepted", name)
 		}

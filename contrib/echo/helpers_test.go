@@ -27,20 +27,6 @@ func oneAtATime() policy.Policy {
 	return policy.Policy{Name: "slots", Limits: []limiter.Limit{{Algorithm: limiter.Concurrency, Count: 1, Period: time.Minute}}}
 }
 
-func startNode(t *testing.T, policies ...policy.Policy) *murmurate.Node {
-	t.Helper()
-	set, err := policy.NewSet(policies...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close(context.Background()) })
-	return node
-}
-
 // serve returns the URL of a real server for h.
 func serve(t *testing.T, h http.Handler) string {
 	server := httptest.NewServer(h)
@@ -93,15 +79,6 @@ func costOfThree() (httpapi.Option, <-chan outcome) {
 		seen <- outcome{status, bytes}
 		return 3
 	}), seen
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // remote returns a client that reaches node over its HTTP API.

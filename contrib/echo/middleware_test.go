@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/labstack/echo/v5"
 	"github.com/labstack/echo/v5/middleware"
 
@@ -48,7 +51,7 @@ func logger(status *int, returned *error) echo.MiddlewareFunc {
 func TestDenialEndsTheChain(t *testing.T) {
 	var logged, reached int
 	var returned error
-	router := newRouter(logger(&logged, &returned), murmurateecho.Middleware(startNode(t, perHour("api", 1)), byKey))
+	router := newRouter(logger(&logged, &returned), murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey))
 	router.Any("/", func(c *echo.Context) error {
 		reached++
 		if d, ok := httpapi.DecisionFrom(c.Request().Context()); !ok || d.Policy != "api" {
@@ -78,7 +81,7 @@ func TestRoutesAsKeys(t *testing.T) {
 		"pattern":   {httpapi.ByPattern(), []string{"GET /acme/orders 200", "GET /acme/users 200", "GET /other/orders 429"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			router := newRouter(murmurateecho.Middleware(startNode(t, perHour("api", 1)), test.key))
+			router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), test.key))
 			router.GET("/:tenant/orders", ok)
 			router.GET("/:tenant/users", ok)
 			wantStatuses(t, router, test.requests...)
@@ -91,10 +94,10 @@ func TestContextValuesAsKeysAndAttributes(t *testing.T) {
 	byAttribute.Key = []string{"attr:user"}
 	own := httpapi.WithAttributes(func(r *http.Request, _ string) string { return murmurateecho.Context(r).QueryParam("user") })
 	for name, limit := range map[string]echo.MiddlewareFunc{
-		"key":            murmurateecho.Middleware(startNode(t, perHour("api", 1)), murmurateecho.ByValue("user")),
-		"attribute":      murmurateecho.Middleware(startNode(t, byAttribute), byKey),
-		"remote client":  murmurateecho.Middleware(remote(t, startNode(t, byAttribute)), byKey),
-		"own attributes": murmurateecho.Middleware(startNode(t, byAttribute), byKey, own),
+		"key":            murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), murmurateecho.ByValue("user")),
+		"attribute":      murmurateecho.Middleware(testnode.WithPolicies(t, byAttribute), byKey),
+		"remote client":  murmurateecho.Middleware(remote(t, testnode.WithPolicies(t, byAttribute)), byKey),
+		"own attributes": murmurateecho.Middleware(testnode.WithPolicies(t, byAttribute), byKey, own),
 	} {
 		t.Run(name, func(t *testing.T) {
 			router := newRouter(around(func(c *echo.Context, next echo.HandlerFunc) error {
@@ -125,7 +128,7 @@ func TestCostAfterSeesWhatTheClientGets(t *testing.T) {
 		"panic":        {500, func(*echo.Context) error { panic("broken") }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := startNode(t, perHour("outer", 10), perHour("inner", 10))
+			node := testnode.WithPolicies(t, perHour("outer", 10), perHour("inner", 10))
 			outer, outerSeen := costOfThree()
 			inner, innerSeen := costOfThree()
 			key := httpapi.ByFunc(func(*http.Request) string { return "k" })
@@ -139,7 +142,7 @@ func TestCostAfterSeesWhatTheClientGets(t *testing.T) {
 			if a, b := <-outerSeen, <-innerSeen; status != test.status || a != want || b != want {
 				t.Errorf("the client got %d, the cost functions %v and %v, want %v", status, a, b, want)
 			}
-			eventually(t, "the cost is settled", func() bool {
+			testkit.Eventually(t, "the cost is settled", func() bool {
 				d, err := node.Peek(t.Context(), "inner", "k")
 				return err == nil && d.Remaining == 7
 			})
@@ -152,7 +155,7 @@ func TestErrorReachesEarlierMiddlewareAndIsAnsweredOnce(t *testing.T) {
 	for _, opt := range []httpapi.Option{nil, cost} {
 		var logged int
 		var returned error
-		router := newRouter(logger(&logged, &returned), murmurateecho.Middleware(startNode(t, perHour("api", 10)), byKey, opt))
+		router := newRouter(logger(&logged, &returned), murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 10)), byKey, opt))
 		router.HTTPErrorHandler = func(c *echo.Context, _ error) { c.JSON(418, "own") } // does not check Committed
 		router.GET("/", func(*echo.Context) error { return io.ErrUnexpectedEOF })
 		router.GET("/ok", ok)
@@ -173,7 +176,7 @@ func TestErrorReachesEarlierMiddlewareAndIsAnsweredOnce(t *testing.T) {
 
 func TestErrorResponseThroughGzip(t *testing.T) {
 	cost, _ := costOfThree()
-	limit := murmurateecho.Middleware(startNode(t, perHour("api", 10)), byKey, cost)
+	limit := murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 10)), byKey, cost)
 	for _, router := range []*echo.Echo{newRouter(middleware.Gzip(), limit), newRouter(limit, middleware.Gzip())} {
 		router.GET("/", func(*echo.Context) error { return echo.NewHTTPError(401, "no") })
 		if status, body := get(t, serve(t, router)); status != 401 || body != `{"message":"no"}`+"\n" {
@@ -183,7 +186,7 @@ func TestErrorResponseThroughGzip(t *testing.T) {
 }
 
 func TestSlotIsHeldUntilTheHandlerEnds(t *testing.T) {
-	router := newRouter(murmurateecho.Middleware(startNode(t, oneAtATime()), byKey))
+	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, oneAtATime()), byKey))
 	router.GET("/", ok)
 	router.GET("/panic", func(*echo.Context) error {
 		wantStatuses(t, router, "GET / 429")
@@ -196,7 +199,7 @@ func TestStreamingAndHijacking(t *testing.T) {
 	cost, seen := costOfThree()
 	for _, opt := range []httpapi.Option{nil, cost} {
 		read := make(chan struct{})
-		router := newRouter(murmurateecho.Middleware(startNode(t, perHour("api", 10)), byKey, opt))
+		router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 10)), byKey, opt))
 		router.GET("/events", func(c *echo.Context) error {
 			if err := http.NewResponseController(c.Response()).SetWriteDeadline(time.Now().Add(time.Minute)); err != nil {
 				t.Error(err)
@@ -236,7 +239,7 @@ func TestStreamingAndHijacking(t *testing.T) {
 func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 	login := perHour("login", 1)
 	login.Key = []string{"body:user"}
-	router := newRouter(murmurateecho.Middleware(startNode(t, login), byKey))
+	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, login), byKey))
 	router.POST("/", func(c *echo.Context) error { return c.Stream(200, "application/json", c.Request().Body) })
 	for _, body := range []string{`{"user":"ana"}`, `{"user":"bo"}`} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
@@ -250,7 +253,7 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
-	router := newRouter(murmurateecho.Middleware(startNode(t, perHour("api", 1)), byKey))
+	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey))
 	router.POST("/", func(c *echo.Context) error {
 		if err := c.Request().ParseMultipartForm(1); err != nil {
 			t.Error(err)
@@ -265,11 +268,11 @@ func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	if _, err := http.Post(serve(t, router), form.FormDataContentType(), &body); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the upload is removed", func() bool { files, _ := os.ReadDir(dir); return len(files) == 0 })
+	testkit.Eventually(t, "the upload is removed", func() bool { files, _ := os.ReadDir(dir); return len(files) == 0 })
 }
 
 func TestCORSHeadersSurviveTheApplications(t *testing.T) {
-	router := newRouter(murmurateecho.Middleware(startNode(t, perHour("api", 1)), byKey, httpapi.WithCORS("https://app.example.com")))
+	router := newRouter(murmurateecho.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey, httpapi.WithCORS("https://app.example.com")))
 	router.GET("/", func(c *echo.Context) error {
 		c.Response().Header().Set("Access-Control-Expose-Headers", "X-Own")
 		return c.NoContent(204)

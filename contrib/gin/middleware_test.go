@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/gin-gonic/gin"
 
 	murmurategin "github.com/murmurate/murmurate/contrib/gin"
@@ -35,7 +38,7 @@ func TestDenialAbortsTheChain(t *testing.T) {
 	var aborted bool
 	router := newRouter(
 		func(c *gin.Context) { c.Next(); logged, aborted = c.Writer.Status(), c.IsAborted() },
-		murmurategin.Middleware(startNode(t, perHour("api", 1)), byKey),
+		murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey),
 		func(*gin.Context) { reached++ },
 	)
 	router.Any("/", func(c *gin.Context) {
@@ -65,7 +68,7 @@ func TestRoutesAsKeys(t *testing.T) {
 		"pattern":   {httpapi.ByPattern(), []string{"GET /acme/orders 200", "GET /acme/users 200", "GET /other/orders 429"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			router := newRouter(murmurategin.Middleware(startNode(t, perHour("api", 1)), test.key))
+			router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), test.key))
 			router.GET("/:tenant/orders", ok)
 			router.GET("/:tenant/users", ok)
 			wantStatuses(t, router, test.requests...)
@@ -78,10 +81,10 @@ func TestContextValuesAsKeysAndAttributes(t *testing.T) {
 	byAttribute.Key = []string{"attr:user"}
 	own := httpapi.WithAttributes(func(r *http.Request, _ string) string { return murmurategin.Context(r).Query("user") })
 	for name, limit := range map[string]gin.HandlerFunc{
-		"key":            murmurategin.Middleware(startNode(t, perHour("api", 1)), murmurategin.ByValue("user")),
-		"attribute":      murmurategin.Middleware(startNode(t, byAttribute), byKey),
-		"remote client":  murmurategin.Middleware(remote(t, startNode(t, byAttribute)), byKey),
-		"own attributes": murmurategin.Middleware(startNode(t, byAttribute), byKey, own),
+		"key":            murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), murmurategin.ByValue("user")),
+		"attribute":      murmurategin.Middleware(testnode.WithPolicies(t, byAttribute), byKey),
+		"remote client":  murmurategin.Middleware(remote(t, testnode.WithPolicies(t, byAttribute)), byKey),
+		"own attributes": murmurategin.Middleware(testnode.WithPolicies(t, byAttribute), byKey, own),
 	} {
 		t.Run(name, func(t *testing.T) {
 			router := newRouter(func(c *gin.Context) {
@@ -111,7 +114,7 @@ func TestCostAfterSeesWhatTheClientGets(t *testing.T) {
 		"panic":          {500, func(c *gin.Context) { c.Status(200); panic("broken") }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := startNode(t, perHour("outer", 10), perHour("inner", 10))
+			node := testnode.WithPolicies(t, perHour("outer", 10), perHour("inner", 10))
 			outer, outerSeen := costOfThree()
 			inner, innerSeen := costOfThree()
 			key := httpapi.ByFunc(func(*http.Request) string { return "k" })
@@ -122,7 +125,7 @@ func TestCostAfterSeesWhatTheClientGets(t *testing.T) {
 			if a, b := <-outerSeen, <-innerSeen; status != test.status || a != want || b != want {
 				t.Errorf("the client got %d, the cost functions %v and %v, want %v", status, a, b, want)
 			}
-			eventually(t, "the cost is settled", func() bool {
+			testkit.Eventually(t, "the cost is settled", func() bool {
 				d, err := node.Peek(t.Context(), "inner", "k")
 				return err == nil && d.Remaining == 7
 			})
@@ -134,7 +137,7 @@ func TestEarlierMiddlewareCanStillWriteTheResponse(t *testing.T) {
 	cost, _ := costOfThree()
 	router := newRouter(
 		func(c *gin.Context) { c.Next(); c.String(502, "%s", c.Errors.Last()) },
-		murmurategin.Middleware(startNode(t, perHour("api", 10)), byKey, cost),
+		murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 10)), byKey, cost),
 	)
 	router.GET("/", func(c *gin.Context) { c.Error(errors.New("upstream")) })
 	if w := send(router, "GET /"); w.Code != 502 || w.Body.String() != "upstream" {
@@ -143,7 +146,7 @@ func TestEarlierMiddlewareCanStillWriteTheResponse(t *testing.T) {
 }
 
 func TestSlotIsHeldUntilTheHandlerEnds(t *testing.T) {
-	router := newRouter(murmurategin.Middleware(startNode(t, oneAtATime()), byKey))
+	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, oneAtATime()), byKey))
 	router.GET("/", ok)
 	router.GET("/panic", func(*gin.Context) {
 		wantStatuses(t, router, "GET / 429")
@@ -156,7 +159,7 @@ func TestStreamingAndHijacking(t *testing.T) {
 	cost, seen := costOfThree()
 	for _, opt := range []httpapi.Option{nil, cost} {
 		read := make(chan struct{})
-		router := newRouter(murmurategin.Middleware(startNode(t, perHour("api", 10)), byKey, opt))
+		router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 10)), byKey, opt))
 		router.GET("/events", func(c *gin.Context) {
 			if err := http.NewResponseController(c.Writer).SetWriteDeadline(time.Now().Add(time.Minute)); err != nil {
 				t.Error(err)
@@ -195,7 +198,7 @@ func TestStreamingAndHijacking(t *testing.T) {
 func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 	login := perHour("login", 1)
 	login.Key = []string{"body:user"}
-	router := newRouter(murmurategin.Middleware(startNode(t, login), byKey))
+	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, login), byKey))
 	router.POST("/", func(c *gin.Context) { io.Copy(c.Writer, c.Request.Body) })
 	for _, body := range []string{`{"user":"ana"}`, `{"user":"bo"}`} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
@@ -209,7 +212,7 @@ func TestHandlerReadsTheBodyAfterAPolicyHas(t *testing.T) {
 func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
-	router := newRouter(murmurategin.Middleware(startNode(t, perHour("api", 1)), byKey))
+	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey))
 	router.POST("/", func(c *gin.Context) {
 		if err := c.Request.ParseMultipartForm(1); err != nil {
 			t.Error(err)
@@ -223,11 +226,11 @@ func TestUploadsLeaveNoTemporaryFiles(t *testing.T) {
 	if _, err := http.Post(serve(t, router), form.FormDataContentType(), &body); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the upload is removed", func() bool { files, _ := os.ReadDir(dir); return len(files) == 0 })
+	testkit.Eventually(t, "the upload is removed", func() bool { files, _ := os.ReadDir(dir); return len(files) == 0 })
 }
 
 func TestCORSHeadersSurviveTheApplications(t *testing.T) {
-	router := newRouter(murmurategin.Middleware(startNode(t, perHour("api", 1)), byKey, httpapi.WithCORS("https://app.example.com")))
+	router := newRouter(murmurategin.Middleware(testnode.WithPolicies(t, perHour("api", 1)), byKey, httpapi.WithCORS("https://app.example.com")))
 	router.GET("/", func(c *gin.Context) { c.Header("Access-Control-Expose-Headers", "X-Own"); c.Status(204) })
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Origin", "https://app.example.com")

@@ -36,20 +36,6 @@ func oneAtATime() policy.Policy {
 	return policy.Policy{Name: "slots", Limits: []limiter.Limit{{Algorithm: limiter.Concurrency, Count: 1, Period: time.Minute}}}
 }
 
-func startNode(t *testing.T, policies ...policy.Policy) *murmurate.Node {
-	t.Helper()
-	set, err := policy.NewSet(policies...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close(context.Background()) })
-	return node
-}
-
 // answer is the test service. It echoes a message, unless that is a command.
 func answer(ctx context.Context, in *text) (*text, error) {
 	switch in.GetValue() {
@@ -197,15 +183,6 @@ func chat(t *testing.T, conn *grpc.ClientConn, messages ...string) (r reply) {
 			return r
 		}
 		r.texts = append(r.texts, out.GetValue())
-	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }
 

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -24,11 +27,11 @@ import (
 // bothKinds runs test with unary calls and with streams, each behind its interceptor.
 func bothKinds(t *testing.T, p policy.Policy, opts []httpapi.Option, test func(t *testing.T, call func(message string) reply)) {
 	t.Run("unary", func(t *testing.T) {
-		conn := serve(t, murmurategrpc.UnaryServerInterceptor(startNode(t, p), byKey, opts...))
+		conn := serve(t, murmurategrpc.UnaryServerInterceptor(testnode.WithPolicies(t, p), byKey, opts...))
 		test(t, func(message string) reply { return invoke(t.Context(), conn, "Say", message) })
 	})
 	t.Run("stream", func(t *testing.T) {
-		conn := serve(t, murmurategrpc.StreamServerInterceptor(startNode(t, p), byKey, opts...))
+		conn := serve(t, murmurategrpc.StreamServerInterceptor(testnode.WithPolicies(t, p), byKey, opts...))
 		test(t, func(message string) reply { return chat(t, conn, message) })
 	})
 }
@@ -112,7 +115,7 @@ func TestClientWithARetryPolicyWaitsAsTold(t *testing.T) {
 	// Without the server's delay, both attempts would fall into the same second.
 	retry := grpc.WithDefaultServiceConfig(`{"methodConfig": [{"name": [{}], "retryPolicy": {"maxAttempts": 2,
 		"initialBackoff": "0.001s", "maxBackoff": "0.001s", "backoffMultiplier": 1, "retryableStatusCodes": ["RESOURCE_EXHAUSTED"]}}]}`)
-	conn := serve(t, murmurategrpc.UnaryServerInterceptor(startNode(t, perSecond), byKey), retry)
+	conn := serve(t, murmurategrpc.UnaryServerInterceptor(testnode.WithPolicies(t, perSecond), byKey), retry)
 	for range 2 {
 		if r := invoke(t.Context(), conn, "Say", "hi"); r.Code() != codes.OK {
 			t.Errorf("got %+v", r)
@@ -147,7 +150,7 @@ func TestWhatKeysAndPoliciesSee(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			api := perHour("api", 1)
 			api.Match = test.match
-			conn := serve(t, murmurategrpc.UnaryServerInterceptor(startNode(t, api), test.key, httpapi.WithClientAddress(direct)))
+			conn := serve(t, murmurategrpc.UnaryServerInterceptor(testnode.WithPolicies(t, api), test.key, httpapi.WithClientAddress(direct)))
 			var got []codes.Code
 			for _, c := range []call{test.limited, test.other, test.limited} {
 				got = append(got, invoke(metadata.AppendToOutgoingContext(t.Context(), c.md...), conn, c.method, c.message, grpc.CallAuthority(c.authority)).Code())
@@ -194,7 +197,7 @@ func TestPanicReleasesTheSlot(t *testing.T) {
 }
 
 func TestStreamHoldsItsSlotUntilTheClientLeaves(t *testing.T) {
-	node := startNode(t, oneAtATime())
+	node := testnode.WithPolicies(t, oneAtATime())
 	conn := serve(t, murmurategrpc.UnaryServerInterceptor(node, byKey), murmurategrpc.StreamServerInterceptor(node, byKey))
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
@@ -207,11 +210,11 @@ func TestStreamHoldsItsSlotUntilTheClientLeaves(t *testing.T) {
 		t.Errorf("while the stream is open: %v and %v", a, b)
 	}
 	leave()
-	eventually(t, "the slot is free", func() bool { return invoke(t.Context(), conn, "Say", "hi").Code() == codes.OK })
+	testkit.Eventually(t, "the slot is free", func() bool { return invoke(t.Context(), conn, "Say", "hi").Code() == codes.OK })
 }
 
 func TestChainedInterceptorsReportEachLimitOnce(t *testing.T) {
-	node := startNode(t, perHour("wide", 10), perHour("narrow", 1))
+	node := testnode.WithPolicies(t, perHour("wide", 10), perHour("narrow", 1))
 	conn := serve(t,
 		murmurategrpc.UnaryServerInterceptor(node, byKey, httpapi.WithPolicy("wide")),
 		murmurategrpc.UnaryServerInterceptor(node, byKey, httpapi.WithPolicy("narrow")))
@@ -223,7 +226,7 @@ func TestChainedInterceptorsReportEachLimitOnce(t *testing.T) {
 }
 
 func TestMessagesAreChecked(t *testing.T) {
-	node := startNode(t, oneAtATime(), perHour("letters", 5))
+	node := testnode.WithPolicies(t, oneAtATime(), perHour("letters", 5))
 	letters := httpapi.WithCost(func(r *http.Request) int64 { return int64(len(murmurategrpc.Message(r).(*text).GetValue())) })
 	conn := serve(t,
 		murmurategrpc.StreamServerInterceptor(node, byKey, httpapi.WithPolicy("slots")),
@@ -239,7 +242,7 @@ func TestMessagesAreChecked(t *testing.T) {
 
 func TestLeakyBucketPacesMessages(t *testing.T) {
 	paced := policy.Policy{Name: "paced", Limits: []limiter.Limit{{Algorithm: limiter.LeakyBucket, Count: 20, Period: time.Second, Burst: 5}}}
-	conn := serve(t, murmurategrpc.MessageServerInterceptor(startNode(t, paced), byKey))
+	conn := serve(t, murmurategrpc.MessageServerInterceptor(testnode.WithPolicies(t, paced), byKey))
 	began := time.Now()
 	if r := chat(t, conn, "a", "b", "c", "d"); r.Code() != codes.OK || len(r.texts) != 4 || time.Since(began) < 140*time.Millisecond {
 		t.Errorf("got %+v after %v", r, time.Since(began))
@@ -254,7 +257,7 @@ func (undecided) Check(context.Context, policy.Request) (policy.Decision, error)
 }
 
 func TestOutageIsUnavailable(t *testing.T) {
-	conn := serve(t, murmurategrpc.UnaryServerInterceptor(undecided{startNode(t)}, byKey))
+	conn := serve(t, murmurategrpc.UnaryServerInterceptor(undecided{testnode.WithPolicies(t)}, byKey))
 	if r := invoke(t.Context(), conn, "Say", "hi"); r.Code() != codes.Unavailable {
 		t.Errorf("got %+v", r)
 	}
@@ -263,7 +266,7 @@ func TestOutageIsUnavailable(t *testing.T) {
 func TestRemoteClient(t *testing.T) {
 	perMethod := perHour("api", 2)
 	perMethod.Key = []string{"path"}
-	c := remote(t, startNode(t, perMethod, oneAtATime()))
+	c := remote(t, testnode.WithPolicies(t, perMethod, oneAtATime()))
 	wait := httpapi.WithConcurrency(30 * time.Second)
 	conn := serve(t, murmurategrpc.UnaryServerInterceptor(c, byKey, wait), murmurategrpc.StreamServerInterceptor(c, byKey, wait))
 	if a, b, c := invoke(t.Context(), conn, "Say", "panic"), invoke(t.Context(), conn, "Say", "hi"), chat(t, conn, "hi"); a.Code() != codes.Internal || b.Code() != codes.OK || c.Code() != codes.OK {

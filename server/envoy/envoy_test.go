@@ -180,7 +180,7 @@ func TestRuleFilesAreWatchedWithoutAConfigurationFile(t *testing.T) {
 	s.Options.Settings["grpc.domains_dir"] = strings.TrimSuffix(s.Write("rules/edge.yaml", ruleFile(1)), "edge.yaml")
 	conn := dial(t, s.Start(), nil)
 	s.Write("rules/edge.yaml", ruleFile(7))
-	servertest.Eventually(t, "the rules reload", func() bool { return limit(t, conn) == 7 })
+	testkit.Eventually(t, "the rules reload", func() bool { return limit(t, conn) == 7 })
 }
 
 func TestBadRuleFileStopsTheStart(t *testing.T) {
@@ -215,9 +215,9 @@ func TestHealthFailsFirstWhenDraining(t *testing.T) {
 		r, err := health.NewHealthClient(conn).Check(t.Context(), &health.HealthCheckRequest{Service: "ratelimit"})
 		return err == nil && r.GetStatus() == health.HealthCheckResponse_SERVING
 	}
-	servertest.Eventually(t, "the node is healthy", serving)
+	testkit.Eventually(t, "the node is healthy", serving)
 	go s.Drain()
-	servertest.Eventually(t, "the node is not ready", func() bool { return !s.Readiness().Ready })
+	testkit.Eventually(t, "the node is not ready", func() bool { return !s.Readiness().Ready })
 	if serving() {
 		t.Error("a draining node is healthy")
 	}

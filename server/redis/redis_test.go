@@ -35,7 +35,7 @@ func dial(t *testing.T, s *servertest.Server, config *tls.Config) *client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(servertest.Patience))
+	conn.SetDeadline(time.Now().Add(testkit.Timeout))
 	if config != nil {
 		config.ServerName = "127.0.0.1"
 		return newClient(t, tls.Client(conn, config))
@@ -74,7 +74,7 @@ func TestTokensAndMaxLifeReload(t *testing.T) {
 	c.expect("AUTH the-first-check-token", "-WRONGPASS")
 	c.expect("AUTH "+servertest.AdminToken, "+OK")
 	c.expect("INCR brief", ":1\r")
-	servertest.Eventually(t, "the counter ends", func() bool { got, _ := c.do("EXISTS brief"); return got == ":0\r\n" })
+	testkit.Eventually(t, "the counter ends", func() bool { got, _ := c.do("EXISTS brief"); return got == ":0\r\n" })
 	c.expect("INCR k", ":2\r")
 }
 

@@ -46,7 +46,7 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 	}
 	join(pemFiles(t, oldCert, oldKey))
 	join(pemFiles(t, oldCert, oldKey))
-	eventually(t, "the two nodes to reach each other", allReached)
+	testkit.Eventually(t, "the two nodes to reach each other", allReached)
 	for _, step := range [][3][]byte{
 		{oldCert, oldKey, slices.Concat(oldCert, cert)},
 		{cert, key, slices.Concat(oldCert, cert)},
@@ -62,7 +62,7 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 		t.Error("a session has ended with its certificates")
 	}
 	join(pemFiles(t, cert, key))
-	eventually(t, "the third to reach all, and to be reached", allReached)
+	testkit.Eventually(t, "the third to reach all, and to be reached", allReached)
 }
 
 func TestSetCertificatesFaults(t *testing.T) {
@@ -87,8 +87,8 @@ func TestPeersThatDistrustEachOtherSaySo(t *testing.T) {
 	n := start(t, first)
 	second.Join = []string{n.GossipAddr().String()}
 	start(t, second)
-	eventually(t, "the log to name the cause", func() bool { return strings.Contains(log.String(), "certificate") })
-	eventually(t, "readiness to say so", func() bool {
+	testkit.Eventually(t, "the log to name the cause", func() bool { return strings.Contains(log.String(), "certificate") })
+	testkit.Eventually(t, "readiness to say so", func() bool {
 		return slices.ContainsFunc(n.Readiness().Conditions, func(c cluster.Condition) bool { return c.Name == "peers" && !c.OK })
 	})
 	for i := range 20 { // keys of both

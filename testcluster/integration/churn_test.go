@@ -69,7 +69,7 @@ func TestChurnLeavesNothingBehind(t *testing.T) {
 			for i := from; i < to; i++ {
 				name := fmt.Sprint("guest-", i)
 				guest := c.Start(name, testcluster.NodeOptions{})
-				eventually(t, name+" to have its keys", func() bool { return guest.Readiness().Ready })
+				testkit.Eventually(t, name+" to have its keys", func() bool { return guest.Readiness().Ready })
 				for j := range 20 {
 					for _, n := range []*testcluster.Node{stays, guest} {
 						if _, err := n.Allow(t.Context(), "api", fmt.Sprint(name, " ", j)); err != nil {

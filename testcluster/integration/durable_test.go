@@ -143,7 +143,7 @@ func TestDataDirThatIsTakenAway(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the node to miss its directory", func() bool { _, ok, _ := kept(); return !ok })
+	testkit.Eventually(t, "the node to miss its directory", func() bool { _, ok, _ := kept(); return !ok })
 	if ready, _, detail := kept(); !ready || !strings.Contains(detail, dir) {
 		t.Errorf("then: ready %t, %s", ready, detail)
 	}
@@ -185,7 +185,7 @@ func TestDurableLimitThatNobodyCounts(t *testing.T) {
 		Name: "client", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", Role: cluster.RoleClient,
 		Join: []string{owner.GossipAddr().String()}, Policies: policies(t, monthly, rated, kept, forgetful),
 	})
-	eventually(t, "the client to reach the owner", func() bool { return client.Readiness().Ready })
+	testkit.Eventually(t, "the client to reach the owner", func() bool { return client.Readiness().Ready })
 	local := policy.Local
 	denied := func(why string, want error) {
 		t.Helper()

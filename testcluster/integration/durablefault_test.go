@@ -44,7 +44,7 @@ func ownerAndClient(t *testing.T, dir string, count int64) (owner, client *murmu
 	owner = start(t, o)
 	o.Name, o.DataDir, o.Role, o.Join = "client", "", cluster.RoleClient, []string{owner.GossipAddr().String()}
 	client = start(t, o)
-	eventually(t, "the client to reach the owner", func() bool { _, err := client.Peek(t.Context(), "plan", "k"); return err == nil })
+	testkit.Eventually(t, "the client to reach the owner", func() bool { _, err := client.Peek(t.Context(), "plan", "k"); return err == nil })
 	return owner, client
 }
 
@@ -106,7 +106,7 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 	if got := settled(t, client, receipt, 3); got != 6 {
 		t.Errorf("%d left after settling again, want 6", got)
 	}
-	eventually(t, "readiness to report that the disk has recovered", diskOK)
+	testkit.Eventually(t, "readiness to report that the disk has recovered", diskOK)
 	owner.Close(ctx)
 	again := start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: owner.Policies()})
 	if got, unused := left(t, again, "plan", key), left(t, again, "plan", "unused"); got != 6 || unused != 10 {

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/testkit/diskfault"
 )
@@ -25,7 +27,7 @@ func TestMetricsOfAFailingDisk(t *testing.T) {
 		}
 
 		diskfault.Set(nil)
-		eventually(t, "the disk to work again", func() bool { _, err := node.Allow(t.Context(), "plan", "k"); return err == nil })
+		testkit.Eventually(t, "the disk to work again", func() bool { _, err := node.Allow(t.Context(), "plan", "k"); return err == nil })
 		if s := scrape(t, m); s["disk_failing"] != 0 || s["disk_errors_total"] == 0 {
 			t.Errorf("afterwards: failing %v, errors %v", s["disk_failing"], s["disk_errors_total"])
 		}

@@ -46,15 +46,6 @@ func start(t testing.TB, o murmurate.Options) *murmurate.Node {
 	return node
 }
 
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-	}
-}
-
 func TestAloneNodeLimits(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true})

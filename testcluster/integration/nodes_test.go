@@ -41,7 +41,7 @@ func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Op
 		seed = []string{nodes[0].GossipAddr().String()}
 	}
 	for _, n := range nodes {
-		eventually(t, n.Name()+" to be ready among all", func() bool {
+		testkit.Eventually(t, n.Name()+" to be ready among all", func() bool {
 			r := n.Readiness() // which on a slow machine is ready before all is well
 			well := !slices.ContainsFunc(r.Conditions, func(c cluster.Condition) bool { return !c.OK })
 			return r.Ready && well && !r.Alone && len(n.Members()) == size && n.Digest() == nodes[0].Digest()

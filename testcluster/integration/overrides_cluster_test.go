@@ -305,7 +305,7 @@ func TestOverridesOverLoopback(t *testing.T) {
 	have := func(nodes []*murmurate.Node, key, limit string) {
 		t.Helper()
 		for _, n := range nodes {
-			eventually(t, n.Name()+" to have "+limit, func() bool {
+			testkit.Eventually(t, n.Name()+" to have "+limit, func() bool {
 				d, err := n.Peek(t.Context(), "api", key)
 				blocked := d.RetryAfter == limiter.Never
 				return err == nil && (blocked && limit == "blocked" || !blocked && fmt.Sprint(d.Limit) == limit)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestWaitsFirstOnlyAfterAReply(t *testing.T) {
@@ -21,11 +23,11 @@ func TestWaitsFirstOnlyAfterAReply(t *testing.T) {
 	if !c.mayWait() {
 		t.Error("after a reply, Read would make a system call that fails")
 	}
-	must(t, server.SetReadDeadline(time.Now().Add(shortDeadline/2)))
+	testkit.Must(t, server.SetReadDeadline(time.Now().Add(shortDeadline/2)))
 	if c.mayWait() {
 		t.Error("with a short deadline, Read could time out on input that has arrived")
 	}
-	must(t, server.SetReadDeadline(time.Now().Add(patience)))
+	testkit.Must(t, server.SetReadDeadline(time.Now().Add(patience)))
 	send(t, client, "request")
 	if expect(t, server, "request"); c.mayWait() {
 		t.Error("without a reply, Read could miss a reset")

@@ -22,22 +22,15 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 // patience is how long a test waits for what should happen at once.
 const patience = 20 * time.Second
 
-func must(t testing.TB, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // connect returns the two ends of a connection.
 func connect(t testing.TB) (server, client *net.TCPConn) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(t, err)
+	testkit.Must(t, err)
 	defer l.Close()
 	client, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
-	must(t, err)
+	testkit.Must(t, err)
 	server, err = l.AcceptTCP()
-	must(t, err, server.SetDeadline(time.Now().Add(patience)), client.SetDeadline(time.Now().Add(patience)))
+	testkit.Must(t, err, server.SetDeadline(time.Now().Add(patience)), client.SetDeadline(time.Now().Add(patience)))
 	return server, client
 }
 
@@ -51,7 +44,7 @@ func pair(t testing.TB) (server Conn, client *net.TCPConn) {
 func send(t testing.TB, c net.Conn, text string) {
 	t.Helper()
 	_, err := c.Write([]byte(text))
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 func expect(t testing.TB, c net.Conn, want string) {
@@ -100,38 +93,38 @@ func TestSameAsNet(t *testing.T) {
 		},
 		"end with the input": func(t *testing.T, server Conn, client *net.TCPConn) {
 			send(t, client, "one")
-			must(t, client.CloseWrite())
+			testkit.Must(t, client.CloseWrite())
 			poll()
 			expect(t, server, "one")
 			send(t, server, "reply")
 		},
 		"reset with the input": func(t *testing.T, server Conn, client *net.TCPConn) {
 			send(t, client, "one")
-			must(t, client.SetLinger(0), client.Close())
+			testkit.Must(t, client.SetLinger(0), client.Close())
 			poll()
 			_, _ = server.Read(make([]byte, 8)) // some systems drop the input
 		},
-		"reset": func(t *testing.T, _ Conn, client *net.TCPConn) { must(t, client.SetLinger(0), client.Close()) },
-		"end":   func(t *testing.T, _ Conn, client *net.TCPConn) { must(t, client.Close()) },
-		"close": func(t *testing.T, server Conn, _ *net.TCPConn) { must(t, server.Close()) },
+		"reset": func(t *testing.T, _ Conn, client *net.TCPConn) { testkit.Must(t, client.SetLinger(0), client.Close()) },
+		"end":   func(t *testing.T, _ Conn, client *net.TCPConn) { testkit.Must(t, client.Close()) },
+		"close": func(t *testing.T, server Conn, _ *net.TCPConn) { testkit.Must(t, server.Close()) },
 		"close during Read": func(_ *testing.T, server Conn, _ *net.TCPConn) {
 			time.AfterFunc(time.Millisecond, func() { server.Close() })
 		},
 		"past deadline with input": func(t *testing.T, server Conn, client *net.TCPConn) {
 			send(t, client, "one")
-			must(t, server.SetDeadline(time.Unix(1, 0)))
+			testkit.Must(t, server.SetDeadline(time.Unix(1, 0)))
 		},
 		"deadline during Read": func(_ *testing.T, server Conn, _ *net.TCPConn) {
 			time.AfterFunc(time.Millisecond, func() { server.SetReadDeadline(time.Unix(1, 0)) })
 		},
 		"input during a timeout": func(t *testing.T, server Conn, client *net.TCPConn) {
-			must(t, server.SetReadDeadline(time.Unix(1, 0)))
+			testkit.Must(t, server.SetReadDeadline(time.Unix(1, 0)))
 			send(t, client, "one")
 			poll()
 			if _, err := server.Read(make([]byte, 8)); !errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Errorf("got %v, want a timeout", err)
 			}
-			must(t, server.SetReadDeadline(time.Now().Add(patience)))
+			testkit.Must(t, server.SetReadDeadline(time.Now().Add(patience)))
 			send(t, server, "reply")
 		},
 	} {
@@ -194,9 +187,9 @@ func TestBlockedWriteLeavesReadWorking(t *testing.T) {
 	expect(t, client, "\x00")
 	send(t, client, "more")
 	expect(t, server, "more")
-	must(t, server.SetWriteDeadline(time.Unix(1, 0)))
+	testkit.Must(t, server.SetWriteDeadline(time.Unix(1, 0)))
 	n := <-written
-	must(t, server.CloseWrite())
+	testkit.Must(t, server.CloseWrite())
 	if rest, err := io.Copy(io.Discard, client); err != nil || int(rest)+1 != n || n == size {
 		t.Errorf("Write reported %d bytes, and %d arrived: %v", n, rest+1, err)
 	}

@@ -35,7 +35,7 @@ func TestRealSocketsFormACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer second.Close()
-	eventually(t, "both own partitions and are ready", func() bool {
+	testkit.Eventually(t, "both own partitions and are ready", func() bool {
 		return second.Readiness().Ready && len(second.View().Ring.Members()) == 2 && second.View().Digest == first.View().Digest
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -43,19 +43,7 @@ func TestRealSocketsFormACluster(t *testing.T) {
 	if err := second.Leave(ctx); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "the first owns all again", func() bool { return len(first.View().Ring.Members()) == 1 })
-}
-
-// eventually waits on real time, with much to spare for a slow machine.
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(30 * time.Second); !done(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-	}
+	testkit.Eventually(t, "the first owns all again", func() bool { return len(first.View().Ring.Members()) == 1 })
 }
 
 func TestGossipPortInUse(t *testing.T) {

@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -48,28 +50,21 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	r := &run{t: t}
 	var err error
 	r.Dir, err = Open(dir, cluster.NewClock(), slog.New(slog.NewTextHandler(&r.logged, nil)))
-	must(t, err)
+	testkit.Must(t, err)
 	o.Partitions = ring.Partitions
 	if o.MaxKeys == 0 {
 		o.MaxKeys = 10_000
 	}
 	table := limiter.NewTable(o)
 	_, err = r.Restore(table)
-	must(t, err)
+	testkit.Must(t, err)
 	r.partitions = r.LoadSnapshot(table, o.MaxKeys, testIdentity)
 	return r
 }
 
 func beginDefault(t testing.TB, dir string) *run { return begin(t, dir, limiter.TableOptions{}) }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (r *run) stop() { r.t.Helper(); must(r.t, r.Close(context.Background())) }
+func (r *run) stop() { r.t.Helper(); testkit.Must(r.t, r.Close(context.Background())) }
 
 // crash releases the directory without saving.
 func (r *run) crash() { r.table = nil; r.stop() }
@@ -92,7 +87,7 @@ func (r *run) take(key uint64, l limiter.Limit, cost int64) {
 	call := callOf(limiter.Take, key, l, cost)
 	if r.do(call); l.Durable {
 		id := call.Charges[0].ID(call.Subject)
-		must(r.t, r.counters.Keep(id, r.table.Window(id), l.Count)(time.Minute))
+		testkit.Must(r.t, r.counters.Keep(id, r.table.Window(id), l.Count)(time.Minute))
 	}
 }
 
@@ -196,8 +191,8 @@ func TestRecordedSnapshots(t *testing.T) {
 	})
 	if *record != "" {
 		content, err := os.ReadFile(filepath.Join(current, snapshotName))
-		must(t, err)
-		must(t, os.WriteFile(*record, content, 0o644))
+		testkit.Must(t, err)
+		testkit.Must(t, os.WriteFile(*record, content, 0o644))
 	}
 	files, _ := filepath.Glob("testdata/*.snapshot")
 	if len(files) != snapshotVersion {
@@ -205,10 +200,10 @@ func TestRecordedSnapshots(t *testing.T) {
 	}
 	for _, file := range append(files, filepath.Join(current, snapshotName)) {
 		content, err := os.ReadFile(file)
-		must(t, err)
+		testkit.Must(t, err)
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
-			must(t, os.WriteFile(filepath.Join(dir, snapshotName), content, 0o600))
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, snapshotName), content, 0o600))
 			time.Sleep(10 * time.Minute)
 			r := beginDefault(t, dir)
 			defer r.stop()
@@ -225,7 +220,7 @@ func saved(t *testing.T) (dir string, snapshot []byte) {
 	r.take(1, durable, 10)
 	r.stop()
 	snapshot, err := os.ReadFile(filepath.Join(dir, snapshotName))
-	must(t, err)
+	testkit.Must(t, err)
 	return dir, snapshot
 }
 
@@ -235,7 +230,7 @@ func TestUnusableSnapshotIsSkipped(t *testing.T) {
 		dir, good := saved(t)
 		try := func(content []byte, reason string) {
 			t.Helper()
-			must(t, os.WriteFile(filepath.Join(dir, snapshotName), content, 0o600))
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, snapshotName), content, 0o600))
 			r := beginDefault(t, dir)
 			r.wantLogged(`level=ERROR msg="skipping saved counters`)
 			r.wantLogged(reason)
@@ -278,7 +273,7 @@ func TestSnapshotIsUsedOnce(t *testing.T) {
 		wantNoSnapshot(t, dir)
 		r.crash()
 		// A crash while a snapshot is read or written leaves it under its temporary name.
-		must(t, os.WriteFile(filepath.Join(dir, snapshotName+tempSuffix), snapshot, 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, snapshotName+tempSuffix), snapshot, 0o600))
 		r = beginDefault(t, dir)
 		defer r.stop()
 		r.wantLeft(1, bucket, 60)
@@ -290,7 +285,7 @@ func TestDurableCountsComeOnlyFromTheJournal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir, _ := saved(t)
-		must(t, os.RemoveAll(filepath.Join(dir, "murmurate.wal")))
+		testkit.Must(t, os.RemoveAll(filepath.Join(dir, "murmurate.wal")))
 		r := beginDefault(t, dir)
 		r.wantLeft(1, bucket, 20)
 		r.wantLeft(1, durable, 60)
@@ -301,7 +296,7 @@ func TestDurableCountsComeOnlyFromTheJournal(t *testing.T) {
 		r.take(1, ordinary, 55)
 		r.stop()
 		other, _ := saved(t)
-		must(t, os.Rename(filepath.Join(dir, snapshotName), filepath.Join(other, snapshotName)))
+		testkit.Must(t, os.Rename(filepath.Join(dir, snapshotName), filepath.Join(other, snapshotName)))
 		r = beginDefault(t, other)
 		defer r.stop()
 		r.wantLeft(1, durable, 50)
@@ -365,7 +360,7 @@ func TestCloseWithEndedContext(t *testing.T) {
 		wantNoSnapshot(t, dir)
 		r := beginDefault(t, dir)
 		r.wantLeft(1, durable, 50)
-		must(t, r.Close(ctx)) // it has only durable counters
+		testkit.Must(t, r.Close(ctx)) // it has only durable counters
 	})
 }
 
@@ -406,10 +401,10 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.Run("save", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			must(b, r.saveSnapshot(b.Context()))
+			testkit.Must(b, r.saveSnapshot(b.Context()))
 		}
 		info, err := os.Stat(filepath.Join(dir, snapshotName))
-		must(b, err)
+		testkit.Must(b, err)
 		b.ReportMetric(float64(info.Size())/1e6, "file-MB")
 	})
 	b.Run("load", func(b *testing.B) {
@@ -418,7 +413,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
 			r.table = full
-			must(b, r.saveSnapshot(b.Context()))
+			testkit.Must(b, r.saveSnapshot(b.Context()))
 			runtime.GC()
 			runtime.ReadMemStats(&before)
 			b.StartTimer()

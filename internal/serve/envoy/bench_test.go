@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -40,7 +42,7 @@ type daemonObserver struct {
 func BenchmarkShouldRateLimit(b *testing.B) {
 	const callers, turn, keys = 64, 2048, 10_000
 	metrics := observe.New(observe.Options{})
-	node := startNode(b, murmurate.Options{Observer: &daemonObserver{
+	node := testnode.Start(b, murmurate.Options{Observer: &daemonObserver{
 		metrics, metrictap.New(metrics), topkeys.NewRecorder(topkeys.Settings{Enabled: true}, time.Now()),
 	}})
 	set, err := compile(rules.Options{}, fileOf(`- {key: user, rate_limit: {unit: minute, requests_per_unit: 100}}`))

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/murmurate/murmurate"
@@ -27,7 +29,7 @@ func runAt(t *testing.T, start time.Time, settings envoy.Settings, descriptors s
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		offset := time.Until(start)
-		node := startNode(t, murmurate.Options{WallClock: func() time.Time { return time.Now().Add(offset) }})
+		node := testnode.Start(t, murmurate.Options{WallClock: func() time.Time { return time.Now().Add(offset) }})
 		s := serve(t, node, envoy.Options{Settings: settings})
 		s.load(descriptors)
 		test(s)
@@ -137,7 +139,7 @@ func TestCountingCostZeroAtTheLimitIsOK(t *testing.T) {
 func TestCountingCostZeroCreatesNoCounterAndKnowsTheReset(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		node := startNode(t, murmurate.Options{})
+		node := testnode.Start(t, murmurate.Options{})
 		s := serve(t, node, envoy.Options{})
 		s.load(twoLimits)
 		time.Sleep(22500 * time.Millisecond)

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -54,7 +56,7 @@ func TestValuesThatAreNotUTF8AreCountedAsBytes(t *testing.T) {
 func TestCallsThatCannotBeDecodedAreCountedAndLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, log := new(events), new(bytes.Buffer)
-		s := serve(t, startNode(t, murmurate.Options{Observer: e}), envoy.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+		s := serve(t, testnode.Start(t, murmurate.Options{Observer: e}), envoy.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
 		s.load(twoLimits)
 		for name, call := range map[string]func(){
 			"truncated": func() {
@@ -85,7 +87,7 @@ func TestCallsThatCannotBeDecodedAreCountedAndLogged(t *testing.T) {
 }
 
 func TestCountsAreCheckedBeforeDecoding(t *testing.T) {
-	s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{})
+	s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{})
 	s.load(twoLimits)
 	many := strings.Repeat("{},", 87_000) + "{}"
 	for body, want := range map[string]string{
@@ -114,7 +116,7 @@ func TestStalledCallsStayWithinTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const memory = 50 << 20
 		b := budget.New(memory, slog.New(slog.DiscardHandler))
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{Budget: b})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{Budget: b})
 		s.load(twoLimits)
 		var streams []grpc.ClientStream
 		for range 5 {

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
@@ -44,21 +46,10 @@ func run(t *testing.T, settings envoy.Settings, descriptors string, test func(t 
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{Settings: settings})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{Settings: settings})
 		s.load(descriptors)
 		test(t, s)
 	})
-}
-
-func startNode(t testing.TB, o murmurate.Options) *murmurate.Node {
-	t.Helper()
-	o.Alone = true
-	node, err := murmurate.Start(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = node.Close(context.Background()) })
-	return node
 }
 
 func serve(t *testing.T, node *murmurate.Node, o envoy.Options) *service {

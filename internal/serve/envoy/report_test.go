@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/codes"
 
@@ -42,7 +44,7 @@ func (e *events) RecordKey(c topkeys.Check) { e.add("key", c.Key) }
 func TestReportsHaveLabelsOnlyFromTheConfiguration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := new(events)
-		s := serve(t, startNode(t, murmurate.Options{Observer: e}), envoy.Options{})
+		s := serve(t, testnode.Start(t, murmurate.Options{Observer: e}), envoy.Options{})
 		s.load(quotas + `- {key: p, value: "x*", descriptors: [{key: s, shadow_mode: true, detailed_metric: true, rate_limit: {unit: day}}]}`)
 		heard := func(want string) {
 			t.Helper()

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -85,7 +87,7 @@ func TestResponsesEmptyRequestOrNoConfigurationIsErrorUnknown(t *testing.T) {
 func TestResponsesStoreFailureIsErrorUnknown(t *testing.T) {
 	bothWays(t, func(t *testing.T, allOrNothing bool) {
 		synctest.Test(t, func(t *testing.T) {
-			node := startNode(t, murmurate.Options{MaxKeys: 100})
+			node := testnode.Start(t, murmurate.Options{MaxKeys: 100})
 			s := serve(t, node, envoy.Options{Settings: envoy.Settings{AllOrNothing: allOrNothing}})
 			s.load(twoLimits)
 			many := request()

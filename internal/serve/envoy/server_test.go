@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
@@ -78,7 +80,7 @@ func TestHealthCanRequireRules(t *testing.T) {
 func TestHealthWatchFollowsTheNodeAndDoesNotDelayShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ready atomic.Bool
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{Ready: ready.Load})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{Ready: ready.Load})
 		watch, err := healthpb.NewHealthClient(s.conn).Watch(t.Context(), &healthpb.HealthCheckRequest{Service: "ratelimit"})
 		if err != nil {
 			t.Fatal(err)
@@ -135,7 +137,7 @@ func TestShutdownWaitsForCallsUntilItsDeadline(t *testing.T) {
 func TestConnectionsOutlastTheListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int32
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{Request: func() { requests.Add(1) }})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{Request: func() { requests.Add(1) }})
 		s.load(twoLimits)
 		s.expectHealth(serving)
 		if _ = s.listener.Close(); <-s.served == nil {
@@ -210,7 +212,7 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		// A reloading configuration, as the daemon's is.
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{TLS: &tls.Config{
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{TLS: &tls.Config{
 			GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 				return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
 			},
@@ -227,7 +229,7 @@ func TestTLS(t *testing.T) {
 
 func TestMaxConnectionAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := serve(t, startNode(t, murmurate.Options{}), envoy.Options{MaxConnectionAge: 20 * time.Second})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), envoy.Options{MaxConnectionAge: 20 * time.Second})
 		s.load(twoLimits)
 		s.expect("OK: OK 1/2", desc("a=1"))
 		began := time.Now()

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -50,7 +52,7 @@ func serveReplay(node *murmurate.Node, socket *replay) {
 func BenchmarkIncrex(b *testing.B) {
 	for _, depth := range []int{1, 32} {
 		b.Run(fmt.Sprint("pipeline=", depth), func(b *testing.B) {
-			node, left := startNode(b, murmurate.Options{}), b.N
+			node, left := testnode.Start(b, murmurate.Options{}), b.N
 			b.ReportAllocs()
 			b.ResetTimer()
 			serveReplay(node, &replay{input: increxPipeline(depth), again: func() bool { left -= depth; return left > -depth }})
@@ -60,7 +62,7 @@ func BenchmarkIncrex(b *testing.B) {
 
 func TestPipelineTakesOneWriteAndNoAllocation(t *testing.T) {
 	const pipelines = 200
-	node, input := startNode(t, murmurate.Options{}), increxPipeline(32)
+	node, input := testnode.Start(t, murmurate.Options{}), increxPipeline(32)
 	var socket *replay
 	allocations := testing.AllocsPerRun(1, func() {
 		left := pipelines

@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -154,7 +156,7 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node, l := startNode(t, murmurate.Options{Policies: policies}), newPipes()
+		node, l := testnode.Start(t, murmurate.Options{Policies: policies}), newPipes()
 		serve(t, node, l, Options{})
 		p := l.dial(t)
 		p.expect("MURMURATE.CHECK api k", "*6 :0 :3 :2 :-1 :2 :0")
@@ -176,7 +178,7 @@ func TestCheck(t *testing.T) {
 func TestPipelinedChecksKeepTheOrderOfEachKey(t *testing.T) {
 	var groups []string
 	l := newPipes()
-	s := serve(t, startNode(t, murmurate.Options{}), l, Options{})
+	s := serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
 	s.options.CheckAll = func(_ context.Context, _ []policy.Outcome, rs []policy.Request) []policy.Outcome {
 		outcomes, keys := make([]policy.Outcome, len(rs)), ""
 		for i, r := range rs {
@@ -269,7 +271,7 @@ func (d *decisions) Denied(_, limit string)                           { d.add("d
 func TestReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, l := &decisions{seen: map[string]int{}}, newPipes()
-		serve(t, startNode(t, murmurate.Options{Observer: d}), l, Options{Hooks: Hooks{
+		serve(t, testnode.Start(t, murmurate.Options{Observer: d}), l, Options{Hooks: Hooks{
 			Request: func() { d.add("requests", 1) },
 			Commands: func(name, n, failed int) {
 				d.add(CommandNames()[name], n)

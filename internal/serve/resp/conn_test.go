@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -189,7 +191,7 @@ func TestShutdownEndsAnOpenTransactionAtItsDeadline(t *testing.T) {
 // Over TCP, clients that never pause must have seen the reply to each command that was counted.
 func TestShutdownAnswersWhatItCounted(t *testing.T) {
 	t.Parallel()
-	node, l, other := startNode(t, murmurate.Options{}), listen(t), listen(t)
+	node, l, other := testnode.Start(t, murmurate.Options{}), listen(t), listen(t)
 	s := serve(t, node, l, Options{})
 	serve(t, node, other, Options{})
 	const clients, depth = 8, 50
@@ -231,7 +233,7 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := newPipes()
-		s := serve(t, startNode(t, murmurate.Options{}), tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}}), Options{})
+		s := serve(t, testnode.Start(t, murmurate.Options{}), tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}}), Options{})
 		p := newPeer(t, tls.Client(l.connect(), &tls.Config{InsecureSkipVerify: true}))
 		p.write(strings.Repeat("incr k\r\n", 5000))
 		if got := p.replies(5000)[4999]; got != ":5000" {

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/testcluster"
@@ -259,7 +261,7 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 func TestInlineCommandsAsInRedis(t *testing.T) {
 	t.Parallel()
 	redis, l := startRedis(t), listen(t)
-	serve(t, startNode(t, murmurate.Options{}), l, Options{})
+	serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
 	for _, input := range []string{
 		"PING\n", "\r\n  \r\n*0\r\n*-1\r\nping\r\n", "echo\ta  \r\n", `echo a"b c"` + "\r\n", `echo "\x41\n\q\xZ1\""` + "\n",
 		`echo 'a\'b\n'` + "\n", `echo ""` + "\n", `echo "a` + "\n", `echo "a"b` + "\n", `echo 'a'b` + "\n", `echo "a\` + "\n",

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/node/decide"
 )
@@ -58,7 +60,7 @@ func FuzzParse(f *testing.F) {
 // Whatever is sent, each command gets one well-formed reply.
 func FuzzCommands(f *testing.F) {
 	addSeeds(f)
-	node := startNode(f, murmurate.Options{})
+	node := testnode.Start(f, murmurate.Options{})
 	s := New(Options{Engine: decide.Of(node), CheckAll: node.CheckAllInto})
 	f.Fuzz(func(t *testing.T, in string) {
 		l := newPipes()

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit/testnode"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -22,17 +23,6 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 // patience is how long a test waits for what should happen at once.
 const patience = time.Minute
-
-func startNode(t testing.TB, o murmurate.Options) *murmurate.Node {
-	t.Helper()
-	o.Alone = true
-	node, err := murmurate.Start(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close(context.Background()) })
-	return node
-}
 
 func serve(t testing.TB, node *murmurate.Node, l net.Listener, o Options) *Server {
 	o.Engine, o.CheckAll = decide.Of(node), node.CheckAllInto
@@ -95,7 +85,7 @@ func (p *pipes) dial(t testing.TB) *peer { return newPeer(t, p.connect()) }
 // alone starts a server on a node of its own.
 func alone(t testing.TB, o Options) (*Server, *pipes) {
 	l := newPipes()
-	return serve(t, startNode(t, murmurate.Options{}), l, o), l
+	return serve(t, testnode.Start(t, murmurate.Options{}), l, o), l
 }
 
 // peer is a client that shows each reply as one line, such as "*2 :1 $abc".

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/server"
@@ -20,8 +19,6 @@ import (
 const (
 	// AnyPort is a free port on loopback.
 	AnyPort = "127.0.0.1:0"
-	// Patience bounds a wait for something that must happen.
-	Patience = 30 * time.Second
 	// AdminToken is the server's admin token.
 	AdminToken = "the-admin-token-of-this-test"
 )
@@ -114,7 +111,7 @@ func (s *Server) Get(path string) string {
 func (s *Server) Expect(path string, texts ...string) {
 	s.t.Helper()
 	for _, text := range texts {
-		Eventually(s.t, path+" has "+text, func() bool { return strings.Contains(s.Get(path), text) })
+		testkit.Eventually(s.t, path+" has "+text, func() bool { return strings.Contains(s.Get(path), text) })
 	}
 }
 
@@ -135,15 +132,5 @@ func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	}
 	if len(unseen) > 0 {
 		s.t.Errorf("docs/metrics.md lists %v, which the scrape lacks", unseen)
-	}
-}
-
-// Eventually waits until done returns true.
-func Eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(Patience); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
 	}
 }

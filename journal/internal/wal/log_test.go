@@ -17,34 +17,27 @@ import (
 
 const bucket = "b"
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func record(key, value string) Record { return Record{[]byte(bucket), []byte(key), []byte(value)} }
 
 func create(t testing.TB, records ...Record) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "log")
-	must(t, Create(dir, slices.Values(records)))
+	testkit.Must(t, Create(dir, slices.Values(records)))
 	return dir
 }
 
 func open(t testing.TB, dir string) (l *Log, damage error) {
 	t.Helper()
 	l, damage, err := Open(dir, slog.New(slog.DiscardHandler))
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, l.Close()) })
 	return l, damage
 }
 
 func contents(t testing.TB, l *Log) map[string]string {
 	t.Helper()
 	all := make(map[string]string)
-	must(t, l.Replay(bucket, func(key, value []byte) {
+	testkit.Must(t, l.Replay(bucket, func(key, value []byte) {
 		if all[string(key)] = string(value); value == nil {
 			delete(all, string(key))
 		}
@@ -73,12 +66,12 @@ func TestLogAgreesWithAMap(t *testing.T) {
 			}
 			records = append(records, r)
 		}
-		must(t, l.Append(slices.Values(records)))
+		testkit.Must(t, l.Append(slices.Values(records)))
 		if random.IntN(30) == 0 {
-			must(t, l.Close())
+			testkit.Must(t, l.Close())
 			var damage error
 			l, damage = open(t, dir)
-			must(t, damage)
+			testkit.Must(t, damage)
 		}
 		if step%10 == 9 && !maps.Equal(contents(t, l), want) {
 			t.Fatalf("after step %d, the log differs", step)
@@ -100,18 +93,18 @@ func sample(t testing.TB) (files map[string][]byte, want map[string]string) {
 	dir := create(t, records[:3]...)
 	l, _ := open(t, dir)
 	for i := 3; i < len(records); i += 3 {
-		must(t, l.Append(slices.Values(records[i:i+3])))
+		testkit.Must(t, l.Append(slices.Values(records[i:i+3])))
 		if i == 3 {
 			_, err := l.rotate()
-			must(t, err)
+			testkit.Must(t, err)
 		}
 	}
 	want = contents(t, l)
-	must(t, l.Close())
+	testkit.Must(t, l.Close())
 	files = make(map[string][]byte)
 	for _, name := range []string{"00000001.base", "00000001.log", "00000002.log"} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
-		must(t, err)
+		testkit.Must(t, err)
 		files[name] = b[:min(len(b), len(bytes.TrimRight(b, "\x00"))+tailBytes)]
 	}
 	return files, want
@@ -126,7 +119,7 @@ func openWith(t testing.TB, files map[string][]byte, name string, content []byte
 			b = content
 		}
 		if b != nil {
-			must(t, os.WriteFile(filepath.Join(dir, other), b, 0o600))
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, other), b, 0o600))
 		}
 	}
 	return open(t, dir)
@@ -149,7 +142,7 @@ func TestAFlippedBitCostsOneRecordAndIsReported(t *testing.T) {
 			if lost := len(want) - len(got); lost > 1 || lost == 1 && damage == nil {
 				t.Errorf("byte %d of %s: %d records are lost; reported: %v", at, name, lost, damage)
 			}
-			must(t, l.Close())
+			testkit.Must(t, l.Close())
 		}
 	}
 }
@@ -166,13 +159,13 @@ func TestATornCommitIsDroppedWhole(t *testing.T) {
 		if damage != nil || len(want)%3 != 0 || len(want) < 6 {
 			t.Errorf("cut to %d: %d records; damage: %v", length, len(want), damage)
 		}
-		must(t, l.Append(slices.Values([]Record{record("new", "1")})))
-		must(t, l.Close())
+		testkit.Must(t, l.Append(slices.Values([]Record{record("new", "1")})))
+		testkit.Must(t, l.Close())
 		want["new"] = "1"
 		if l, damage = open(t, l.dir.Name()); damage != nil || !maps.Equal(contents(t, l), want) {
 			t.Errorf("cut to %d, and appended to: %v; damage: %v", length, contents(t, l), damage)
 		}
-		must(t, l.Close())
+		testkit.Must(t, l.Close())
 	}
 }
 
@@ -183,7 +176,7 @@ func TestATruncatedSegmentIsDamage(t *testing.T) {
 	content := files["00000002.log"]
 	for length := 0; length < len(content); length += testkit.Pick(7, 1) {
 		l, damage := openWith(t, files, "00000002.log", content[:length])
-		must(t, l.Close())
+		testkit.Must(t, l.Close())
 		if _, again := open(t, l.dir.Name()); damage == nil || again == nil {
 			t.Errorf("cut to %d: the first Open reports %v, and the second %v", length, damage, again)
 		}
@@ -201,8 +194,8 @@ func TestMissingAndForeignFilesAreDamage(t *testing.T) {
 			if got := contents(t, l); damage == nil || len(got) < len(want)-3 {
 				t.Errorf("%s %s: %d records; damage: %v", name, what, len(got), damage)
 			}
-			must(t, l.Compact(nil))
-			must(t, l.Close())
+			testkit.Must(t, l.Compact(nil))
+			testkit.Must(t, l.Close())
 			if _, damage = open(t, l.dir.Name()); damage != nil {
 				t.Errorf("%s %s: after a compaction: %v", name, what, damage)
 			}
@@ -215,7 +208,7 @@ func TestALaterFormatIsRefused(t *testing.T) {
 	dir, e := create(t), encoder{start: position{file: 1}}
 	e.add(Record{Key: []byte(formatKey), Value: []byte("4")})
 	e.finish()
-	must(t, os.WriteFile(filepath.Join(dir, "00000001.base"), e.buf, 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, "00000001.base"), e.buf, 0o600))
 	if _, _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "run the release that wrote it") {
 		t.Errorf("Open: %v", err)
 	}
@@ -223,7 +216,7 @@ func TestALaterFormatIsRefused(t *testing.T) {
 
 func diskBytes(t *testing.T, dir string) (total int64) {
 	entries, err := os.ReadDir(dir)
-	must(t, err)
+	testkit.Must(t, err)
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil { // a compaction may have removed it
 			total += info.Size()
@@ -246,11 +239,11 @@ func TestSizeStaysWithinThreeFreshCopies(t *testing.T) {
 		}
 	}
 	dir := filepath.Join(t.TempDir(), "log")
-	must(t, Create(dir, counters(0, keys)))
+	testkit.Must(t, Create(dir, counters(0, keys)))
 	fresh := diskBytes(t, dir)
 	l, _ := open(t, dir)
 	for done := 0; done < 5*keys; done += perCommit {
-		must(t, l.Append(counters(done, perCommit)))
+		testkit.Must(t, l.Append(counters(done, perCommit)))
 		if done%keys == 0 {
 			l.compactors.Wait() // these commits come faster than any checks
 			if size := diskBytes(t, dir); size > 2*fresh {
@@ -266,7 +259,7 @@ func FuzzSegment(f *testing.F) {
 	f.Add(files["00000002.log"])
 	f.Fuzz(func(t *testing.T, content []byte) {
 		l, _ := openWith(t, files, "00000002.log", content)
-		must(t, l.Append(slices.Values([]Record{record("new", "1")})))
+		testkit.Must(t, l.Append(slices.Values([]Record{record("new", "1")})))
 		if got := contents(t, l); got["new"] != "1" || got["0"] == "" {
 			t.Errorf("got %v", got)
 		}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 type entry struct{ key, value string }
@@ -52,15 +54,8 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func write(t *testing.T, path, content string) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(path), 0o750))
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o750))
+	testkit.Must(t, os.WriteFile(path, []byte(content), 0o600))
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func loadHiding(t *testing.T, hide bool, descriptors string) (*Set, error) {
@@ -23,7 +25,7 @@ func TestHiddenValuesStayOutOfLabels(t *testing.T) {
 - {key: api_key, value: s3cret, rate_limit: *l, descriptors: [{key: path, value: "/s3cret/*", rate_limit: *l}]}
 - {key: api_key, value: other, rate_limit: {unit: day, name: partner}}
 `)
-	must(t, err)
+	testkit.Must(t, err)
 	for descriptor, want := range map[string]string{
 		"api_key=x":                     "api_key",
 		"api_key=s3cret":                "api_key_(hidden)",

@@ -3,6 +3,8 @@ package rules
 import (
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const tree = `
@@ -108,7 +110,7 @@ func TestLabelsAreShortAndPrintable(t *testing.T) {
 	set, err := New([]Config{{Domain: "\x1b\xff", Descriptors: []Descriptor{
 		{Key: "kk", Value: strings.Repeat("é", 500), RateLimit: &RateLimit{Unit: "day"}},
 	}}}, Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	d := set.Domains()[0]
 	if label := d.Rules()[0].Label; d.Label() != `\x1b\xff` || label != "kk_"+strings.Repeat("é", 97)+"..." {
 		t.Errorf("got %q and %q", d.Label(), label)

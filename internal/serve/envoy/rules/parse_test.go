@@ -10,6 +10,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -207,7 +209,7 @@ func TestLimits(t *testing.T) {
 
 func TestExamplesOfTheDocumentation(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/envoy-rules.md")
-	must(t, err)
+	testkit.Must(t, err)
 	blocks := regexp.MustCompile("(?s)```yml\n(domain:.*?)```").FindAllSubmatch(page, -1)
 	if len(blocks) < 3 {
 		t.Fatalf("found %d rule files", len(blocks))

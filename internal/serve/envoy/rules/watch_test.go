@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func names(set *Set) string {
@@ -20,13 +22,13 @@ func link(t *testing.T, target, path string) {
 	if err := os.Symlink(target, path+".new"); err != nil {
 		t.Skip("no symbolic links:", err)
 	}
-	must(t, os.Rename(path+".new", path))
+	testkit.Must(t, os.Rename(path+".new", path))
 }
 
 func wantDomains(t *testing.T, w *Watch, want string) *Set {
 	t.Helper()
 	set, err := w.Load(Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	if names(set) != want {
 		t.Fatalf("loaded %q, want %q", names(set), want)
 	}
@@ -80,7 +82,7 @@ func TestErrorsOfAllFilesAreReported(t *testing.T) {
 func TestUnreadableEntries(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "big.yaml"), "")
-	must(t, os.Truncate(filepath.Join(dir, "big.yaml"), maxFile+1))
+	testkit.Must(t, os.Truncate(filepath.Join(dir, "big.yaml"), maxFile+1))
 	link(t, "missing", filepath.Join(dir, "dangling.yaml"))
 	link(t, os.DevNull, filepath.Join(dir, "device.yaml"))
 	_, err := LoadDir(dir, Options{})
@@ -94,7 +96,7 @@ func TestMergedDomainsKeepTheOrderOfFiles(t *testing.T) {
 	write(t, filepath.Join(dir, "2.yaml"), withDescriptor("key: k, value: 'ab*', rate_limit: {unit: day}"))
 	write(t, filepath.Join(dir, "1.yaml"), withDescriptor("key: k, value: 'a*', rate_limit: {unit: day}"))
 	set, err := LoadDir(dir, Options{MergeDomains: true})
-	must(t, err)
+	testkit.Must(t, err)
 	if rule, _ := Match(set.Domain("d"), entries("k=abc"), nil); set.Len() != 2 || rule.Label != "k_a*" {
 		t.Errorf("%d rules, and the match is %s", set.Len(), rule.Label)
 	}
@@ -133,7 +135,7 @@ func TestRootLinkSwap(t *testing.T) {
 func TestUpdatesInProgress(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "rules")
 	file := filepath.Join(dir, "a.yaml")
-	must(t, os.Mkdir(dir, 0o750))
+	testkit.Must(t, os.Mkdir(dir, 0o750))
 	w := NewWatch(dir)
 	if set := wantDomains(t, w, ""); !set.Empty() || len(set.Warnings()) != 1 {
 		t.Errorf("an empty directory gives the warnings %v", set.Warnings())
@@ -147,10 +149,10 @@ func TestUpdatesInProgress(t *testing.T) {
 	wantChange(t, w)
 	wantDomains(t, w, "one")
 
-	if must(t, os.Rename(dir, dir+".old")); w.Changed() {
+	if testkit.Must(t, os.Rename(dir, dir+".old")); w.Changed() {
 		t.Fatal("reported a directory that was missing at one look")
 	}
-	must(t, os.Rename(dir+".old", dir))
+	testkit.Must(t, os.Rename(dir+".old", dir))
 	wantQuiet(t, w)
 
 	for _, step := range []struct {
@@ -158,8 +160,8 @@ func TestUpdatesInProgress(t *testing.T) {
 		want   string
 	}{
 		{func() { write(t, file, "domain: [") }, "a.yaml:"},
-		{func() { must(t, os.Remove(file)) }, "has no rule files any more"},
-		{func() { must(t, os.Remove(dir)) }, "rules: cannot be read"},
+		{func() { testkit.Must(t, os.Remove(file)) }, "has no rule files any more"},
+		{func() { testkit.Must(t, os.Remove(dir)) }, "rules: cannot be read"},
 	} {
 		step.change()
 		wantChange(t, w)

@@ -65,7 +65,7 @@ func manyWildcards(t testing.TB, shape string, n int) *Domain {
 		})
 	}
 	set, err := New([]Config{config}, Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	return set.Domain("d")
 }
 
@@ -119,7 +119,7 @@ func TestLargeDirectories(t *testing.T) {
 	}
 	write(t, filepath.Join(dir, "large.yaml"), "domain: large\n"+strings.Repeat(" ", 17<<20))
 	set, err := LoadDir(dir, Options{MergeDomains: true})
-	must(t, err)
+	testkit.Must(t, err)
 	if set.Len() != files || set.Domain("large") == nil {
 		t.Errorf("got %d rules in %d domains", set.Len(), len(set.Domains()))
 	}

@@ -33,22 +33,6 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 const nodeID = "envoy-ratelimit"
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !condition(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for", what)
-		}
-	}
-}
-
 // controlPlane is go-control-plane's server, set up as Envoy Gateway does it.
 type controlPlane struct {
 	address  string
@@ -63,7 +47,7 @@ type controlPlane struct {
 
 func startControlPlane(t *testing.T, options ...grpc.ServerOption) *controlPlane {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testkit.Must(t, err)
 	p := &controlPlane{address: listener.Addr().String(), cache: cache.NewSnapshotCache(false, cache.IDHash{}, nil)}
 	p.grpc = grpc.NewServer(append(options, grpc.StreamInterceptor(p.intercept))...)
 	discoveryv3.RegisterAggregatedDiscoveryServiceServer(p.grpc, server.NewServer(t.Context(), p.cache, server.CallbackFuncs{
@@ -89,14 +73,14 @@ func (p *controlPlane) intercept(service any, stream grpc.ServerStream, _ *grpc.
 
 func (p *controlPlane) publish(t *testing.T, version string, resources ...types.Resource) {
 	snapshot, err := cache.NewSnapshot(version, map[resource.Type][]types.Resource{resource.RateLimitConfigType: resources})
-	must(t, err)
-	must(t, p.cache.SetSnapshot(t.Context(), nodeID, snapshot))
+	testkit.Must(t, err)
+	testkit.Must(t, p.cache.SetSnapshot(t.Context(), nodeID, snapshot))
 }
 
 // await returns the first request that has the given version, and an error or none.
 func (p *controlPlane) await(t *testing.T, version string, rejection bool) (found *discoveryv3.DiscoveryRequest) {
 	t.Helper()
-	eventually(t, "a request with version "+version, func() bool {
+	testkit.Eventually(t, "a request with version "+version, func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		i := slices.IndexFunc(p.requests, func(r *discoveryv3.DiscoveryRequest) bool {
@@ -155,7 +139,7 @@ func subscribe(t *testing.T, o Options) *subscriber {
 	o.NodeID, o.Apply, o.Log = nodeID, s.set.Store, slog.New(slog.NewTextHandler(&s.log, nil))
 	var err error
 	s.Client, err = New(o)
-	must(t, err)
+	testkit.Must(t, err)
 	s.sleep = func(ctx context.Context, d time.Duration) {
 		s.mu.Lock()
 		s.pauses = append(s.pauses, d)
@@ -172,7 +156,7 @@ func subscribe(t *testing.T, o Options) *subscriber {
 
 func (s *subscriber) awaitPauses(t *testing.T, n int) (pauses []time.Duration) {
 	t.Helper()
-	eventually(t, "pauses", func() bool {
+	testkit.Eventually(t, "pauses", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		pauses = slices.Clone(s.pauses)
@@ -262,7 +246,7 @@ func TestReconnect(t *testing.T) {
 	// A restarted Envoy Gateway uses the same version for other rules.
 	p.publish(t, "1", config("a", confv3.RateLimitUnit_HOUR, 20))
 	p.listener.setBroken(false)
-	eventually(t, "the new rules", func() bool { return s.amount() == 20 })
+	testkit.Eventually(t, "the new rules", func() bool { return s.amount() == 20 })
 	s.stop()
 	if n := strings.Count(s.log.String(), "no connection"); n == 0 || n >= 8 {
 		t.Errorf("8 or more failures were logged %d times", n)
@@ -273,7 +257,7 @@ func TestMutualTLS(t *testing.T) {
 	identity := func(name string) ([]tls.Certificate, *x509.CertPool) {
 		cert, key := testkit.SelfSigned(t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{name}, nil })
 		pair, err := tls.X509KeyPair(cert, key)
-		must(t, err)
+		testkit.Must(t, err)
 		pool := x509.NewCertPool()
 		pool.AppendCertsFromPEM(cert)
 		return []tls.Certificate{pair}, pool
@@ -298,7 +282,7 @@ func TestMutualTLS(t *testing.T) {
 				t.Error("received rules")
 			}
 			current.Store(&tls.Config{Certificates: clientCert, RootCAs: serverCA, ServerName: "gateway.example"})
-			eventually(t, "rules with the renewed settings", func() bool { return s.amount() == 10 })
+			testkit.Eventually(t, "rules with the renewed settings", func() bool { return s.amount() == 10 })
 		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
+
 	confv3 "github.com/envoyproxy/go-control-plane/ratelimit/config/ratelimit/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -41,7 +43,7 @@ func everyField() *confv3.RateLimitConfig {
 
 func TestEveryField(t *testing.T) {
 	set, err := compile(pack(t, everyField()), rules.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	want := []*rules.Rule{
 		{
 			Label: "route_orders.user", Unit: rules.Minute, RequestsPerUnit: 5, Name: "a", Replaces: []string{"b"},
@@ -57,7 +59,7 @@ func TestEveryField(t *testing.T) {
 func TestUnits(t *testing.T) {
 	for i, want := range []rules.Unit{rules.Second, rules.Minute, rules.Hour, rules.Day, rules.Month, rules.Year, rules.Week} {
 		set, err := compile(pack(t, config("a", confv3.RateLimitUnit(i+1), 1)), rules.Options{})
-		must(t, err)
+		testkit.Must(t, err)
 		if got := set.Domain("edge").Rules()[0].Unit; got != want {
 			t.Errorf("unit %d is %v, want %v", i+1, got, want)
 		}
@@ -66,7 +68,7 @@ func TestUnits(t *testing.T) {
 
 func TestResourcesOfOneDomainMergeInOrderOfName(t *testing.T) {
 	set, err := compile(pack(t, config("b", 1, 2), config("a", 1, 1)), rules.Options{MergeDomains: true})
-	must(t, err)
+	testkit.Must(t, err)
 	if list := set.Domain("edge").Rules(); len(list) != 2 || list[0].Label != "a" {
 		t.Errorf("got %d rules, first %s", len(list), list[0].Label)
 	}
@@ -83,7 +85,7 @@ func TestManyRoutesOfEnvoyGateway(t *testing.T) {
 		})
 	}
 	set, err := compile(pack(t, c), rules.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	for i, d := range c.GetDescriptors() {
 		rule, _ := rules.Match(set.Domain("edge"), []*confv3.RateLimitDescriptor{d, {Key: "user", Value: "ann"}}, nil)
 		if rule != set.Domain("edge").Rules()[i] {
@@ -96,7 +98,7 @@ func TestUnknownFieldWarns(t *testing.T) {
 	c := config("a", 1, 1)
 	c.Descriptors[0].ProtoReflect().SetUnknown([]byte{15 << 3, 1, 7 << 3, 1})
 	set, err := compile(pack(t, c), rules.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	if w := set.Warnings(); len(w) != 1 || !strings.Contains(w[0].Detail, "field 15") || !set.Domain("edge").Rules()[0].Quota {
 		t.Errorf("got the warnings %v", w)
 	}
