@@ -2,11 +2,9 @@ package murmurate
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/internal/node/backup"
 )
 
 // The reasons for which [Node.Restore] refuses a file. Nothing has changed after either.
@@ -18,9 +16,6 @@ var (
 	// or with another Options.Secret if that is unset.
 	ErrBackupIdentity = backupfile.ErrIdentity
 )
-
-// errNotJoined keeps a node that has not found its cluster from passing for all of it.
-var errNotJoined = errors.New("this node has not reached any node in cluster.join: ask one that has joined, or remove cluster.join if this is the only node")
 
 type (
 	// BackupSummary describes a backup: when it was Created, from how many Nodes, how many
@@ -43,10 +38,7 @@ type (
 // If an owner is unreachable or has no majority, Backup retries for ten seconds and then
 // fails. After an error, w has received nothing, or a file that Restore refuses.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
-	if n.isolated() {
-		return BackupSummary{}, errNotJoined
-	}
-	return n.backups.Backup(ctx, w)
+	return n.impl().Backup(ctx, w)
 }
 
 // Restore merges a backup into the cluster, which may have any size. Each counter gets the
@@ -58,18 +50,5 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
 // standbys have the data, on disk if it is durable. After an error other than [ErrInvalidBackup]
 // and [ErrBackupIdentity], part of the backup may have been merged: call Restore again.
 func (n *Node) Restore(ctx context.Context, r io.Reader, o RestoreOptions) (RestoreReport, error) {
-	if n.isolated() {
-		return RestoreReport{}, errNotJoined
-	}
-	return n.backups.Restore(ctx, r, o)
-}
-
-func (n *Node) isolated() bool { return n.members != nil && n.members.Status().Isolated }
-
-func (n *Node) startBackups() {
-	n.backups.Start(backup.Node{
-		Name: n.options.Name, Release: n.options.Version, DataDir: n.options.DataDir, Identity: n.identity, Clock: n.clock,
-		View: n.view, Calls: n.calls, Policies: n.Policies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: ErrClosed,
-	})
-	n.onClose("backups", n.backups.Close)
+	return n.impl().Restore(ctx, r, o)
 }

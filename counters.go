@@ -3,14 +3,15 @@ package murmurate
 import (
 	"context"
 
-	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
+
 	"github.com/murmurate/murmurate/policy"
 )
 
 // PeekTarget reads the counters of t and charges nothing. If t.Key can mean several
 // keys, the decision shows the most used counter of each limit. The errors are Check's.
 func (n *Node) PeekTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
-	return n.engine.PeekTarget(ctx, &t)
+	return n.impl().Engine().PeekTarget(ctx, &t)
 }
 
 // ResetTarget clears the counters and cooldowns of t, including those under the limits
@@ -18,7 +19,7 @@ func (n *Node) PeekTarget(ctx context.Context, t policy.Target) (policy.Counters
 // other than policy.ErrInput, nothing is known to be reset. Another node that has just
 // denied the key may keep doing so for up to a second.
 func (n *Node) ResetTarget(ctx context.Context, t policy.Target) (policy.Counters, error) {
-	return n.engine.ResetTarget(ctx, &t)
+	return n.impl().Engine().ResetTarget(ctx, &t)
 }
 
 // ResetPolicy resets every counter and cooldown of the named policy in the whole cluster,
@@ -28,14 +29,14 @@ func (n *Node) ResetTarget(ctx context.Context, t policy.Target) (policy.Counter
 // The reset is stored and spread like an override: see SetOverride, whose errors it has.
 // It permanently takes one of the cluster.MaxOverrides places for each policy. The earlier
 // counters are not deleted; they use memory and disk until they expire.
-func (n *Node) ResetPolicy(policyName string) error {
-	if _, err := n.Policies().Policy(policyName); err != nil {
-		return err
-	}
-	subject, value := overrideindex.ResetRecord(policyName)
-	if _, err := n.overrides.Set(subject, value, 0); err != nil {
-		return closedError(err)
-	}
-	n.tellOverrides()
-	return nil
+func (n *Node) ResetPolicy(policyName string) error { return n.impl().ResetPolicy(policyName) }
+
+// Purge deletes all counters of inline limits, of Redis commands or of Envoy descriptors in the
+// whole cluster, and returns how many there were. Their keys start from zero. Counters that are being
+// handed off at that moment can remain. For the counters of a policy, use ResetPolicy.
+//
+// Any other origin is a policy.ErrInput. Other errors name the nodes that did not confirm; the
+// rest have deleted theirs.
+func (n *Node) Purge(ctx context.Context, origin limiter.Origin) (counters int, err error) {
+	return n.impl().Purge(ctx, origin)
 }

@@ -1,27 +1,36 @@
-// Package murmurate is a rate limiter that runs as a cluster of equals
-// beside the applications it protects.
+// Package murmurate is a rate limiter that runs as a peer-to-peer cluster, inside or beside the
+// applications that it protects.
 //
-// [Start] makes a [Node]. A check enters at [Node.Check]: the policies turn
-// the request into limits to charge, the cluster's router has them decided
-// by the one node that owns the key, and the results become one
-// [policy.Decision]. If the owner cannot be asked in time, the policy's
-// failure mode decides, and the decision says so in its Source.
+// # Which package to start with
 //
-// A denial is a decision, not an error. The errors of a check are of two
-// kinds: policy.ErrInput, when nothing was decided because the request was
-// wrong, and infrastructure errors ([cluster.ErrUnreachable],
-// [limiter.ErrFull]), with which the decision has already been made by the
-// failure mode and may simply be used.
+//   - [Start] runs a node in your process, configured in code. It links the fewest modules.
+//   - server.Start runs a node in your process from a configuration file, with reloads, the HTTP
+//     API, metrics and the dashboard. It is what "murmurate serve" runs.
+//   - Package client checks limits on nodes that run elsewhere, without joining their cluster.
 //
-// A concurrency limit has slots instead of units. [Node.Acquire] gives a lease of
-// them, which one goroutine of the node renews with all others until it is
-// released; [Node.Grant] gives one that its holder renews, by its token, at any
-// node.
+// Packages cluster, transport, journal and ring are low-level parts. Applications need only the
+// errors and constants of cluster.
 //
-// There are no globals, and nothing here handles signals: any number of
-// nodes run in one process.
+// # The names that most programs need
 //
-// A limit is exact over the whole cluster, also while nodes join and leave: the
-// counters, leases and receipts of a key go to its new owner. When a node crashes,
-// another goes on from a copy; docs/guarantees.md says what that is worth.
+//   - [Start], [Options] and [Node.Close] run a node.
+//   - [policy.NewSet] and [policy.Policy] name your limits, and [limiter.PerMinute] makes one.
+//   - [Node.Allow] checks a key, and returns a [policy.Decision]. [Node.Check] takes any request.
+//   - [Node.Wait] blocks until a request is admitted.
+//   - [Node.Acquire] takes a slot of a concurrency limit.
+//   - [Node.Settle] replaces an estimated cost with the actual one.
+//   - httpapi.Middleware limits an http.Handler.
+//
+// # How a check is decided
+//
+// The policies turn a request into limits to charge. The one node that owns the key decides
+// them, so a limit is exact across the cluster, also while nodes join and leave. If the owner
+// does not answer in time, the policy's failure mode decides, and the decision's Source says so.
+// After a crash another node continues from a replica; docs/guarantees.md has the bounds.
+//
+// A denial is a decision, not an error. A [policy.ErrInput] means that the request was invalid
+// and nothing was decided. With any other error, such as [cluster.ErrUnreachable] or
+// [limiter.ErrFull], the decision is the failure mode's and can be used.
+//
+// The package has no global state and handles no signals, so one process can run several nodes.
 package murmurate

@@ -1,21 +1,16 @@
 package murmurate
 
 import (
-	"cmp"
-	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/ring"
 )
 
 // Status is a snapshot of a node's health. Counts of events run from the node's start.
 // Later versions may add fields.
 type Status struct {
-	// Ready is that of Readiness.
+	// Ready is the Ready field of [Node.Readiness].
 	Ready bool
 	// Majority is set while the node is in contact with a majority of the owners.
 	Majority bool
@@ -70,159 +65,78 @@ type Status struct {
 
 // Status returns a snapshot of the node's health. Its cost does not depend on the number
 // of keys.
-func (n *Node) Status() Status {
-	s := Status{
-		Ready: true, Majority: true,
-		OwnedKeys: n.tables.Owned.Len(), ShareKeys: n.tables.Shares.Len(), MaxKeys: n.tables.MaxKeys,
-		NonPolicyRoom: n.tables.NonPolicyRoom(),
-	}
-	if n.tables.Replicas != nil {
-		s.ReplicaKeys = n.tables.Replicas.Len()
-	}
-	share := n.share.Status()
-	s.OnShare, s.PendingUsage = share.InUse, share.Pending+n.durableShare.Pending()
-	s.DiskErrors, s.DiskFailing = n.data.DiskStatus()
-	if n.certificates != nil {
-		s.PeerCertificateExpiry, s.PeerCAExpiry = n.certificates.Expiry()
-	}
-	if n.members == nil {
-		return s
-	}
-	m, c := n.members.Status(), n.custody.Status()
-	s.Ready, s.Majority = m.Ready, m.Majority
-	if c.Leasing { // the lease is what limits depend on, and it follows its own quorum rules
-		s.Majority, s.OnShare = !c.CutOff, s.OnShare || c.CutOff
-	}
-	s.UnreachableMembers, s.MembersLost, s.ConfigMismatches = m.Unreachable, m.Lost, m.ConfigMismatches
-	s.ClockSkew, s.ReplicationLag, s.UnsyncedPartitions = c.ClockSkew, c.ReplicationLag, c.Unsynced
-	s.HandoffsIn, s.HandoffsOut, s.PendingIn, s.PendingOut = c.HandoffsIn, c.HandoffsOut, c.PendingIn, c.PendingOut
-	return s
-}
+func (n *Node) Status() Status { return Status(n.impl().Status()) }
 
-// Members lists the cluster as this node sees it, itself included, by id.
+// Members lists the members that this node knows, including itself, by name.
 func (n *Node) Members() []cluster.MemberStatus {
-	if n.members == nil {
-		return []cluster.MemberStatus{{
-			Member:    cluster.Member{ID: n.options.Name, Role: cluster.RoleOwner, State: cluster.StateActive, Version: n.options.Version},
-			Reachable: true,
-			Owned:     1,
-		}}
+	members := n.impl().Members()
+	list := make([]cluster.MemberStatus, len(members))
+	for i, m := range members {
+		list[i] = cluster.MemberStatus{
+			Member: cluster.Member{
+				ID: m.ID, Incarnation: m.Incarnation, Address: m.Address, Role: cluster.Role(m.Role), State: cluster.State(m.State), Version: m.Version,
+			},
+			Reachable: m.Reachable, Placed: m.Placed, Owned: m.Owned,
+		}
 	}
-	return n.members.Members()
+	return list
 }
 
-// Readiness says whether the node should receive traffic, and why not. With
-// Options.DataDir there is a condition "data_dir", which does not bear on that: it
-// fails if the directory cannot be written, or was written with another identity key.
-// Nor does "deadline", which is present only while some owner answers most of this
-// node's checks after Options.Deadline, or "clock", which is present only while the
-// wall clocks of the members differ by more than a second, or "table", which is present
-// only while there is no room for new counters.
+// Readiness reports whether the node should receive traffic, and if not, why.
+//
+// These conditions describe problems, but do not affect Ready:
+//   - "data_dir", with Options.DataDir, fails if the directory cannot be written or was
+//     written with another identity key.
+//   - "deadline" is present while some owner answers most of this node's checks too late.
+//   - "clock" is present while the members' wall clocks differ by more than a second.
+//   - "table" is present while there is no room for new counters.
 func (n *Node) Readiness() cluster.Readiness {
-	r := cluster.Readiness{Ready: true}
-	if n.members != nil {
-		r = n.members.Readiness()
+	internal := n.impl().Readiness()
+	r := cluster.Readiness{Ready: internal.Ready, Alone: internal.Alone}
+	for _, c := range internal.Conditions {
+		r.Conditions = append(r.Conditions, cluster.Condition(c))
 	}
-	if slow := n.engine.SlowOwners(); len(slow) > 0 {
-		bound := latecall.Wait.String()
-		if n.options.Deadline > 0 {
-			bound = fmt.Sprintf("cluster.deadline (%v)", n.options.Deadline)
-		}
-		r.Conditions = append(r.Conditions, cluster.Condition{Name: "deadline", Detail: fmt.Sprintf(
-			"checks forwarded to %s take longer than %s: give those nodes more CPU, or fix the network",
-			strings.Join(slow, ", "), bound)})
-	}
-	if n.custody != nil {
-		if skew := n.custody.ClockSkew(); skew != "" {
-			r.Conditions = append(r.Conditions, cluster.Condition{Name: "clock", Detail: skew})
-		}
-	}
-	if full := n.tables.Full(); full != "" {
-		r.Conditions = append(r.Conditions, cluster.Condition{Name: "table", Detail: full})
-	}
-	if n.options.DataDir == "" {
-		return r
-	}
-	c := cluster.Condition{Name: "data_dir", OK: true}
-	if err := n.data.Trouble(); err != nil {
-		c.OK, c.Detail = false, err.Error()
-	}
-	r.Conditions = append(r.Conditions, c)
 	return r
 }
 
 // Digest identifies the assignment of keys to nodes: nodes with equal
 // digests agree on every owner.
-func (n *Node) Digest() uint64 { return n.view().Digest }
+func (n *Node) Digest() uint64 { return n.impl().View().Digest }
 
-// OwnerOf is the id of the node that owns key in the named policy, empty if
-// no owner is known. The error is a policy.ErrInput.
+// OwnerOf returns the name of the node that owns key in the named policy, or "" if no owner
+// is known. The error is a policy.ErrInput.
 func (n *Node) OwnerOf(policyName, key string) (string, error) {
-	s, err := n.engine.SubjectOf(policyName, key)
+	s, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}
-	return n.view().OwnerID(s), nil
+	return n.impl().View().OwnerID(s), nil
 }
 
-// IsAuthority reports whether this node decides for key in the named policy by its
-// whole limits at the moment: as its owner, or in place of one that is lost. The error
-// is a policy.ErrInput.
+// IsAuthority reports whether this node currently decides key in the named policy with its whole
+// limits, as the owner or in place of a lost one. The error is a policy.ErrInput.
 func (n *Node) IsAuthority(policyName, key string) (bool, error) {
-	s, err := n.engine.SubjectOf(policyName, key)
+	s, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return false, err
 	}
-	return n.custody == nil || n.custody.Rules(ring.Partition(s.Point())), nil
+	return n.impl().Decides(ring.Partition(s.Point())), nil
 }
 
-// Fingerprint is what people are shown instead of key in the named policy:
-// "fp:" and 32 hexadecimal digits. The error is a policy.ErrInput.
+// Fingerprint returns the text that stands for key of the named policy in output: "fp:" and 32
+// hexadecimal digits. The error is a policy.ErrInput.
 func (n *Node) Fingerprint(policyName, key string) (string, error) {
-	s, err := n.engine.SubjectOf(policyName, key)
+	s, err := n.impl().Engine().SubjectOf(policyName, key)
 	if err != nil {
 		return "", err
 	}
 	return s.String(), nil
 }
 
-// Keys is the number of counters that this node holds.
-func (n *Node) Keys() int { return n.tables.Keys() }
+// Keys returns the number of counters that this node holds, without replicas.
+func (n *Node) Keys() int { return n.impl().Keys() }
 
-// Failed delivers the error of a node that cannot go on, such as one whose
-// name another live node bears already. Without one it never delivers.
-func (n *Node) Failed() <-chan error {
-	if n.members == nil {
-		return nil
-	}
-	return n.members.Failed()
-}
-
-// Evict takes the place of a member away that is gone for good, so that its keys
-// have an owner again. The errors are cluster.ErrNoMember, cluster.ErrMemberAlive
-// and cluster.ErrMinority, the last of which force overrules; see
-// cluster.Membership.Evict. It takes effect on every node that this one reaches.
-func (n *Node) Evict(id string, force bool) error {
-	if n.members == nil {
-		return fmt.Errorf("%w: %q", cluster.ErrNoMember, id)
-	}
-	return n.members.Evict(id, force)
-}
-
-// Drain takes the node out of the ring: it is no longer ready, brings the
-// counters of its keys to the others, and goes on answering checks by asking
-// them. It returns when the members within reach have them, or when ctx ends.
-// The handoff then continues until Close.
-//
-// A node that has spent shares while others were out of reach first has that charged,
-// for which it waits 4 s at most.
-func (n *Node) Drain(ctx context.Context) error {
-	if n.members == nil {
-		return nil
-	}
-	n.awaitReconciled(ctx)
-	// Telling the members can take a second, which the handoff should not lose.
-	announced := make(chan error, 1)
-	go func() { announced <- n.members.Drain(ctx) }()
-	return cmp.Or(n.custody.Drain(ctx), <-announced)
-}
+// Evict removes a member that is gone for good, so that its keys get a new owner. It takes effect
+// on every node that this one reaches. The errors are cluster.ErrNoMember, cluster.ErrMemberAlive
+// and cluster.ErrMinority. force overrides the last; see [cluster.Membership.Evict].
+func (n *Node) Evict(id string, force bool) error { return n.impl().Evict(id, force) }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate/internal/serve/demohook"
 )
 
@@ -16,7 +18,7 @@ func init() {
 func (s *Server) crash() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	demohook.CrashNode(s.node)
+	(*node.Node)(s.node).Crash()
 	close(s.stopping)
 	_ = s.front.shutdown(ended) // these fail for lack of time, as intended
 	_ = s.closeNode(ended)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
@@ -24,7 +26,7 @@ func topSettings(c *config.Config) topkeys.Settings {
 
 // serveTop lets the members of the cluster read this node's top keys.
 func (s *Server) serveTop() {
-	peercall.Of(s.node).Handle(topService, func(_ context.Context, _ string, request []byte) ([]byte, error) {
+	(*node.Node)(s.node).Calls().Handle(topService, func(_ context.Context, _ string, request []byte) ([]byte, error) {
 		return s.top.Serve(request, time.Now())
 	})
 }
@@ -37,7 +39,7 @@ type topNode struct {
 
 func (n topNode) TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report {
 	return n.top.Report(q, func(request []byte) (replies []topkeys.Reply) {
-		for _, r := range peercall.Of(n.Node).CallAll(ctx, topService, request, topTimeout) {
+		for _, r := range (*node.Node)(n.Node).Calls().CallAll(ctx, topService, request, topTimeout) {
 			reply := topkeys.Reply{Node: r.Member, Body: r.Body}
 			if errors.Is(r.Err, peercall.ErrNoService) {
 				reply.Missing = topkeys.Unsupported

@@ -14,8 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -294,7 +295,7 @@ func TestTopOfThreeNodes(t *testing.T) {
 		}
 	}
 
-	peercall.Of(nodes[1].node).Handle(topService, func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
+	(*node.Node)(nodes[1].node).Calls().Handle(topService, func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
 		<-ctx.Done() // answers only when the node closes
 		return nil, ctx.Err()
 	})

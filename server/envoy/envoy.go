@@ -9,11 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
@@ -57,7 +58,7 @@ func open(cfg *config.Config, log *slog.Logger) (listeners.Service, error) {
 func (s *service) Start(h listeners.Host) {
 	s.tracer = h.Tracer
 	s.server = envoy.New(envoy.Options{
-		Engine: decide.Of(h.Node), TLS: h.TLS, MaxConnectionAge: s.cfg.GRPC.MaxConnectionAge,
+		Engine: (*node.Node)(h.Node).Engine(), TLS: h.TLS, MaxConnectionAge: s.cfg.GRPC.MaxConnectionAge,
 		Ready: h.Ready, Request: h.Request, Tracer: h.Tracer, Budget: h.Budget, Logger: s.log,
 	})
 	s.Configure(s.cfg)

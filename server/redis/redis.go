@@ -8,10 +8,11 @@ import (
 	"net"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 	"github.com/murmurate/murmurate/internal/serve/resp"
 )
@@ -37,7 +38,7 @@ type commandCounts struct{ answered, failed atomic.Int64 }
 func (s *service) Start(h listeners.Host) {
 	s.tls = h.TLS
 	s.server = resp.New(resp.Options{
-		Engine: decide.Of(h.Node), CheckAll: h.Node.CheckAllInto, Version: murmurate.Version(), Logger: s.log,
+		Engine: (*node.Node)(h.Node).Engine(), CheckAll: h.Node.CheckAllInto, Version: murmurate.Version(), Logger: s.log,
 		Tokens: s.cfg.HTTP.AuthTokens, CheckTokens: s.cfg.HTTP.CheckTokens, MaxLife: s.cfg.Redis.MaxLife,
 		Budget: h.Budget, Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
 	})

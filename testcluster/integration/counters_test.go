@@ -7,9 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
-	"github.com/murmurate/murmurate/internal/node/testhook"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/testcluster"
@@ -24,20 +25,20 @@ var (
 // counterOf returns the key of a plain counter that the given node owns.
 func counterOf(n *testcluster.Node, owner string) limiter.Subject {
 	for i := 0; ; i++ {
-		if key := counterKey(n, i); testhook.Of(n.Node).Members.View().OwnerID(key) == owner {
+		if key := counterKey(n, i); (*node.Node)(n.Node).Parts().Members.View().OwnerID(key) == owner {
 			return key
 		}
 	}
 }
 
 func counterKey(n *testcluster.Node, i int) limiter.Subject {
-	return decide.Of(n.Node).Key("test", fmt.Sprint(i))
+	return (*node.Node)(n.Node).Engine().Key("test", fmt.Sprint(i))
 }
 
 func runOp(t *testing.T, n *testcluster.Node, key limiter.Subject, op counter.Op) decide.Command {
 	t.Helper()
 	commands := []decide.Command{{Key: key, Op: op}}
-	if decide.Of(n.Node).Count(t.Context(), limiter.OriginRedis, time.Time{}, commands); commands[0].Err != nil {
+	if (*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands); commands[0].Err != nil {
 		t.Errorf("%+v at %s: %v", op, n.Name(), commands[0].Err)
 	}
 	return commands[0]
@@ -72,7 +73,7 @@ func TestCommandsOnOneKeyRunInOrder(t *testing.T) {
 			for i := range commands {
 				commands[i] = decide.Command{Key: counterKey(n, 1000*keys+i%keys), Op: opIncr}
 			}
-			decide.Of(n.Node).Count(t.Context(), limiter.OriginRedis, time.Time{}, commands)
+			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Time{}, commands)
 			for i, got := range commands {
 				if got.Err != nil || got.Result.Value != int64(i/keys+1) {
 					t.Fatalf("%d keys, command %d: %+v", keys, i, got)
@@ -210,7 +211,7 @@ func TestCountersWithAlwaysLateOwners(t *testing.T) {
 		op := counter.Op{Kind: counter.Add, Value: 1, Flags: counter.IfNoExpiry, Expiry: opHour.Expiry}
 		for i := range int64(20) {
 			commands, began := []decide.Command{{Key: key, Op: op}}, time.Now()
-			decide.Of(c.Nodes()[i%2].Node).Count(t.Context(), limiter.OriginRedis, began.Add(16*time.Millisecond), commands)
+			(*node.Node)(c.Nodes()[i%2].Node).Engine().Count(t.Context(), limiter.OriginRedis, began.Add(16*time.Millisecond), commands)
 			if got := commands[0]; got.Err != nil || got.Result.Value < i || got.Result.Value > i+1 || time.Since(began) > 16*time.Millisecond {
 				t.Errorf("increment %d took %v: %+v", i+1, time.Since(began), got)
 			}
@@ -270,7 +271,7 @@ func TestAnExpiryOvertakesItsIncrement(t *testing.T) {
 		c.Delay(time.Millisecond, time.Millisecond)
 		for pause := time.Duration(0); pause < 8*time.Millisecond; pause += 250 * time.Microsecond {
 			runOp(t, n, key, counter.Op{Kind: counter.Delete})
-			decide.Of(n.Node).Count(t.Context(), limiter.OriginRedis, time.Now(), []decide.Command{{Key: key, Op: opIncr}})
+			(*node.Node)(n.Node).Engine().Count(t.Context(), limiter.OriginRedis, time.Now(), []decide.Command{{Key: key, Op: opIncr}})
 			time.Sleep(pause)
 			runOp(t, n, key, opHour)
 			time.Sleep(500 * time.Millisecond)

@@ -3,9 +3,10 @@ package integration
 import (
 	"context"
 
+	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/node/testhook"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,34 +15,36 @@ import (
 func kill(n *murmurate.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	testhook.Of(n).Members.Close()
-	_ = testhook.Of(n).Peers.Close(ctx)
+	(*node.Node)(n).Parts().Members.Close()
+	_ = (*node.Node)(n).Parts().Peers.Close(ctx)
 }
 
 // doAll has calls decided all or nothing. The failure mode denies.
-func doAll(ctx context.Context, n *murmurate.Node, calls ...limiter.Call) []cluster.Ask {
-	asks := make([]cluster.Ask, len(calls))
+func doAll(ctx context.Context, n *murmurate.Node, calls ...limiter.Call) []route.Ask {
+	asks := make([]route.Ask, len(calls))
 	for i := range calls {
-		asks[i] = cluster.Ask{Call: &calls[i], Results: make([]limiter.Result, len(calls[i].Charges))}
+		asks[i] = route.Ask{Call: &calls[i], Results: make([]limiter.Result, len(calls[i].Charges))}
 	}
-	testhook.Of(n).Router.DoAll(ctx, asks, func(i int) { clear(asks[i].Results) })
+	(*node.Node)(n).Parts().Router.DoAll(ctx, asks, func(i int) { clear(asks[i].Results) })
 	return asks
 }
 
 // rules reports whether the node decides for a partition by the whole limit.
-func rules(n *murmurate.Node, partition int) bool { return testhook.Of(n).Custody.Rules(partition) }
+func rules(n *murmurate.Node, partition int) bool {
+	return (*node.Node)(n).Parts().Driver.Rules(partition)
+}
 
 // ownerOf is the subject of a key, and the node that owns it.
 func ownerOf(n *murmurate.Node, namespace, key string) (limiter.Subject, string) {
-	s := testhook.Of(n).Identity.Subject(namespace, key)
-	return s, testhook.Of(n).Members.View().OwnerID(s)
+	s := (*node.Node)(n).Parts().Identity.Subject(namespace, key)
+	return s, (*node.Node)(n).Parts().Members.View().OwnerID(s)
 }
 
 // sayOverride sets an override whose value another version has written.
 func sayOverride(n *murmurate.Node, policyName, key, value string) error {
-	_, err := testhook.Of(n).Overrides.Set(testhook.Of(n).Identity.Subject(policyName, key), []byte(value), 0)
+	_, err := (*node.Node)(n).Parts().Overrides.Set((*node.Node)(n).Parts().Identity.Subject(policyName, key), []byte(value), 0)
 	return err
 }
 
 // syncsOf is how often the durable counters have waited for the disk.
-func syncsOf(n *murmurate.Node) int64 { return testhook.Of(n).Counters.Stats().Syncs }
+func syncsOf(n *murmurate.Node) int64 { return (*node.Node)(n).Parts().Counters.Stats().Syncs }

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/counter"
@@ -23,7 +25,7 @@ var yearlyInline = limiter.Limit{Name: "api", Algorithm: limiter.Quota, Count: 5
 // addCounters makes count counters of an origin that last a year, as far as there is room.
 func addCounters(t *testing.T, n *murmurate.Node, o limiter.Origin, count int) {
 	t.Helper()
-	engine := decide.Of(n)
+	engine := (*node.Node)(n).Engine()
 	for i := range count {
 		key := fmt.Sprint(o, i)
 		if o != limiter.OriginInline {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/node/takeover"
+	"github.com/murmurate/murmurate/internal/node"
 )
 
 // Reloads describes a node's attempts to reload its configuration.
@@ -51,10 +51,10 @@ const (
 	faultClock      fault = "clock"
 )
 
-func healthOf(node *murmurate.Node, reloads Reloads) health {
-	s, r := node.Status(), node.Readiness()
+func healthOf(n *murmurate.Node, reloads Reloads) health {
+	s, r := n.Status(), n.Readiness()
 	h := health{
-		Keys: node.Keys(), Reloads: reloads, Faults: make(map[fault]string), TakenOver: takeover.Of(node),
+		Keys: n.Keys(), Reloads: reloads, Faults: make(map[fault]string), TakenOver: (*node.Node)(n).TakenOver(),
 		HandoffsIn: s.HandoffsIn, HandoffsOut: s.HandoffsOut, PendingIn: s.PendingIn, PendingOut: s.PendingOut,
 	}
 	fullest := max(s.OwnedKeys, s.ReplicaKeys, s.ShareKeys)

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
+
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
@@ -58,7 +60,7 @@ func Start(o Options) *Service {
 // start begins a timeline on which now is the time started.
 func start(o Options, now time.Time, started time.Duration) *Service {
 	s := &Service{
-		options: o, calls: peercall.Of(o.Node), process: processID(randomID()),
+		options: o, calls: (*node.Node)(o.Node).Calls(), process: processID(randomID()),
 		origin: now.Add(-started), started: started, own: newRecorder(ticks(started)),
 		history: newHistory(started), events: newEventLog(), contacts: make(map[string]*contact),
 		wake: make(chan struct{}, 1), lastRound: started - roundEvery, roundDone: make(chan struct{}),

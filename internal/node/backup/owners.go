@@ -60,7 +60,7 @@ func (c *coordinator) retry(ctx context.Context, step func() error) error {
 func (c *coordinator) findOwners(ctx context.Context) (*owners, error) {
 	view := c.node.View()
 	requests := map[string]*request{c.node.Name: {Op: opPartitions}}
-	for name, peer := range view.Sessions() {
+	for name, peer := range view.Sessions {
 		if peer.Reachable() {
 			requests[name] = &request{Op: opPartitions}
 		}

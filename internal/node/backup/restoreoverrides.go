@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -34,7 +34,7 @@ func (r *restorer) restoreOverrides(ctx context.Context, progress func()) error 
 	return r.copyCounts(ctx, carry, progress)
 }
 
-func (r *restorer) set(records []cluster.Override) error {
+func (r *restorer) set(records []overrides.Override) error {
 	if len(records) == 0 {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (r *restorer) set(records []cluster.Override) error {
 
 // missingResets returns the records of the backup's resets that are later than the
 // cluster's, and where the cluster's counts must go to outlive them.
-func (r *restorer) missingResets() (records []cluster.Override, carry shifts) {
+func (r *restorer) missingResets() (records []overrides.Override, carry shifts) {
 	index, limits := r.node.Index, r.quotaLimits()
 	current, carry := index.Resets(), make(shifts)
 	for _, p := range r.manifest.Policies {
@@ -57,7 +57,7 @@ func (r *restorer) missingResets() (records []cluster.Override, carry shifts) {
 			r.report.PolicyResets.Kept++
 		default:
 			subject, value := overrideindex.RestoredResetRecord(p.Name, reset)
-			records = append(records, cluster.Override{Subject: subject, Value: value})
+			records = append(records, overrides.Override{Subject: subject, Value: value})
 			carry.add(limits[p.Name], index.SaltOf(current[p.Name])^index.SaltOf(reset))
 		}
 	}
@@ -65,7 +65,7 @@ func (r *restorer) missingResets() (records []cluster.Override, carry shifts) {
 }
 
 // missingOverrides returns the backup's overrides that have not expired, and whose keys have none.
-func (r *restorer) missingOverrides() (records []cluster.Override) {
+func (r *restorer) missingOverrides() (records []overrides.Override) {
 	wall, now := r.node.Clock.Now().Wall, time.Now()
 	set, unknown, different := r.node.Policies(), make(map[string]bool), 0
 	for _, o := range r.manifest.Overrides {
@@ -79,9 +79,9 @@ func (r *restorer) missingOverrides() (records []cluster.Override) {
 				different++
 			}
 		case o.Expires == 0:
-			records = append(records, cluster.Override{Subject: o.Subject, Value: o.Value})
+			records = append(records, overrides.Override{Subject: o.Subject, Value: o.Value})
 		default:
-			records = append(records, cluster.Override{Subject: o.Subject, Value: o.Value, Expires: now.Add(time.Duration(o.Expires - wall))})
+			records = append(records, overrides.Override{Subject: o.Subject, Value: o.Value, Expires: now.Add(time.Duration(o.Expires - wall))})
 		}
 		if _, err := set.Policy(policyName); err != nil {
 			unknown[policyName] = true

@@ -9,6 +9,9 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/limiter"
@@ -28,12 +31,12 @@ type Node struct {
 	// DataDir is where a large file is kept during a restore. Empty: os.TempDir.
 	DataDir   string
 	Identity  cluster.Identity
-	Clock     *cluster.Clock
-	View      func() *cluster.View
+	Clock     *base.Clock
+	View      func() *base.View
 	Policies  func() *policy.Set
 	Calls     *peercall.Exchange
-	Owner     *cluster.Owner
-	Overrides *cluster.Overrides
+	Owner     *driver.Owner
+	Overrides *overrides.Overrides
 	Index     *overrideindex.Index
 	// ErrClosed is what Backup and Restore return after Close.
 	ErrClosed error

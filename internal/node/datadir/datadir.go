@@ -11,7 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -21,7 +22,7 @@ import (
 type Dir struct {
 	path      string
 	log       *slog.Logger
-	clock     *cluster.Clock
+	clock     *base.Clock
 	journal   *journal.Journal
 	overrides *journal.Records
 	counters  *journal.Counters
@@ -48,7 +49,7 @@ const memberPrefix = "member-"
 
 // Open opens the directory at path, and creates it if needed. With an empty path
 // it returns a Dir that keeps nothing.
-func Open(path string, clock *cluster.Clock, log *slog.Logger) (*Dir, error) {
+func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	if path == "" {
 		return new(Dir), nil
 	}
@@ -129,7 +130,7 @@ func (d *Dir) Share() *journal.Records {
 func (d *Dir) Counters() *journal.Counters { return d.counters }
 
 // Journal is what the owner keeps durable counters in, nil if there is nothing.
-func (d *Dir) Journal() cluster.Journal {
+func (d *Dir) Journal() driver.Journal {
 	if d.counters == nil {
 		return nil
 	}

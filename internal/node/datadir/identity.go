@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
+
 	"github.com/murmurate/murmurate/journal"
 )
 
@@ -31,7 +32,7 @@ type identityRecord struct {
 type stranded struct {
 	// QuotasEnd is when the last of their windows ends, in Unix ns.
 	QuotasEnd int64 `json:"quotas_end"`
-	// Override is the highest cluster.Override.Counter among them.
+	// Override is the highest overrides.Override.Counter among them.
 	Override uint64 `json:"override"`
 }
 
@@ -83,7 +84,7 @@ func (d *Dir) hasFingerprints() bool {
 // CheckIdentity compares the node's identity key with the data directory's. The
 // directory adopts a new key only when no record of the old one is in force.
 // overrides are those in force. A mismatch is logged and shows in Trouble.
-func (d *Dir) CheckIdentity(key Key, overrides []cluster.Override) error {
+func (d *Dir) CheckIdentity(key Key, inForce []overrides.Override) error {
 	if d.journal == nil {
 		return nil
 	}
@@ -99,7 +100,7 @@ func (d *Dir) CheckIdentity(key Key, overrides []cluster.Override) error {
 			d.log.Warn("the data directory's original identity key is in use again; quota use and overrides recorded with the other key do not apply",
 				"data_dir", d.path)
 		}
-	} else if left := d.strandedBy(stored, overrides); left != nil {
+	} else if left := d.strandedBy(stored, inForce); left != nil {
 		next = identityRecord{Check: stored.Check, Shared: stored.Shared, Stranded: left}
 		d.wrongKey = wrongKeyError(d.path, stored, key.Default)
 		d.log.Error("the identity key does not match the data directory", "error", d.wrongKey)
@@ -135,15 +136,15 @@ func (key Key) matches(r identityRecord) bool {
 }
 
 // strandedBy describes the records of r's key, or returns nil if none is in force.
-func (d *Dir) strandedBy(r identityRecord, overrides []cluster.Override) *stranded {
+func (d *Dir) strandedBy(r identityRecord, inForce []overrides.Override) *stranded {
 	s := r.Stranded
 	if s == nil {
 		s = &stranded{QuotasEnd: d.quotasEnd}
-		for _, o := range overrides {
+		for _, o := range inForce {
 			s.Override = max(s.Override, o.Counter)
 		}
 	}
-	if s.QuotasEnd > d.clock.Now().Wall || slices.ContainsFunc(overrides, func(o cluster.Override) bool { return o.Counter <= s.Override }) {
+	if s.QuotasEnd > d.clock.Now().Wall || slices.ContainsFunc(inForce, func(o overrides.Override) bool { return o.Counter <= s.Override }) {
 		return s
 	}
 	return nil

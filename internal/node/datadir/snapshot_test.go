@@ -18,7 +18,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/testkit"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -49,7 +49,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 	t.Helper()
 	r := &run{t: t}
 	var err error
-	r.Dir, err = Open(dir, cluster.NewClock(), slog.New(slog.NewTextHandler(&r.logged, nil)))
+	r.Dir, err = Open(dir, base.NewClock(), slog.New(slog.NewTextHandler(&r.logged, nil)))
 	testkit.Must(t, err)
 	o.Partitions = ring.Partitions
 	if o.MaxKeys == 0 {

@@ -8,6 +8,9 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -48,12 +51,12 @@ type Options struct {
 	// Tokens signs receipts.
 	Tokens token.Signer
 	// View returns the current view of the cluster.
-	View func() *cluster.View
+	View func() *base.View
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
-	Clock *cluster.Clock
+	Clock *base.Clock
 	// Router has calls decided by their owners, and Share decides when it cannot.
-	Router *cluster.Router
-	Share  *cluster.Share
+	Router *route.Router
+	Share  *fallback.Share
 	// DurableShare is the Share of durable limits. It is nil if the node has none.
 	DurableShare *durableshare.Share
 	// Deadline is the Router's.
@@ -81,9 +84,6 @@ type Engine struct {
 	mistakes  *mistakes
 	settling  chan struct{} // holds a token for each settlement in the background
 }
-
-// Of returns the Engine of a *murmurate.Node. The root package sets it.
-var Of func(node any) *Engine
 
 // New returns an Engine. Close it while the router still works.
 func New(o Options) *Engine {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -22,7 +22,7 @@ type Joint struct {
 	what      asking
 	decisions []policy.Decision // in the order of the policies
 	Counted   []int             // policies that there are asks about
-	Asks      []cluster.Ask
+	Asks      []route.Ask
 	parts     []*scratch      // of the asks
 	began     limiter.Instant // set for an acquisition with an ID
 }
@@ -52,7 +52,7 @@ func (e *Engine) prepareJoint(what asking, r *policy.Request, applied []policy.A
 		part := &scratch{fingerprint: e.subject(&applied[i], what.named)}
 		part.prepare(what, r, e.storedSubject(r, &applied[i], part.fingerprint), &applied[i])
 		j.parts = append(j.parts, part)
-		j.Asks = append(j.Asks, cluster.Ask{Call: &part.call, Results: part.results, Shadow: applied[i].Plan.Policy().Shadow})
+		j.Asks = append(j.Asks, route.Ask{Call: &part.call, Results: part.results, Shadow: applied[i].Plan.Policy().Shadow})
 	}
 	return j
 }
@@ -95,8 +95,8 @@ func (e *Engine) DecideJoint(ctx context.Context, r *policy.Request, applied []p
 	return d, err
 }
 
-// DoAll is cluster.Router.DoAll, except that every ask fails with ErrClosed once the node has closed.
-func (e *Engine) DoAll(ctx context.Context, asks []cluster.Ask, instead func(i int)) {
+// DoAll is route.Router.DoAll, except that every ask fails with ErrClosed once the node has closed.
+func (e *Engine) DoAll(ctx context.Context, asks []route.Ask, instead func(i int)) {
 	if !e.hasEnded() {
 		e.options.Router.DoAll(ctx, asks, instead)
 		return

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -14,7 +14,7 @@ import (
 // until deadline, or for the cluster's deadline if that is sooner or deadline is zero.
 //
 // An error means that an ask could not be decided at all. Its results are then a denial.
-func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []cluster.Ask) error {
+func (e *Engine) Limit(ctx context.Context, deadline time.Time, asks []route.Ask) error {
 	if !deadline.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline)

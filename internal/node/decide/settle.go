@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -91,12 +91,12 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		return policy.Decision{}, ErrClosed
 	}
 	parts := make([]settlement, len(r.Parts))
-	var asks []cluster.Ask
+	var asks []route.Ask
 	var asked []int // of parts
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
 		if r.Parts[i].Place == receipt.Owner {
-			asks = append(asks, cluster.Ask{Call: &parts[i].call, Results: parts[i].results})
+			asks = append(asks, route.Ask{Call: &parts[i].call, Results: parts[i].results})
 			asked = append(asked, i)
 		} else {
 			parts[i].err = e.settleHere(ctx, r, &parts[i])

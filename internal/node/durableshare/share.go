@@ -8,8 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
@@ -31,13 +34,13 @@ var errFull = errors.New("the share of durable limits is full")
 // Options configures a Share. Every field is required.
 type Options struct {
 	Store Store
-	Clock *cluster.Clock
-	View  func() *cluster.View
+	Clock *base.Clock
+	View  func() *base.View
 	// Owner has this node's copies, and Router reaches those of other nodes.
-	Owner  *cluster.Owner
-	Router *cluster.Router
+	Owner  *driver.Owner
+	Router *route.Router
 	// Rest decides the limits of a call that are not durable.
-	Rest *cluster.Share
+	Rest *fallback.Share
 }
 
 // Share is a node's part of the durable limits. It is safe for concurrent use.
@@ -219,7 +222,7 @@ func (s *Share) evaluate(p *part, left []limiter.Result) []charge {
 func (s *Share) nodes() int64 {
 	v := s.o.View()
 	n := len(v.Ring.Members())
-	if v.Role == cluster.RoleClient {
+	if v.Role == base.RoleClient {
 		n += v.Clients
 	}
 	return int64(max(n, 2))
@@ -269,7 +272,7 @@ func (s *Share) finish(id entryID, keep bool) {
 // settled only if mine is set, which says that this node made the charge.
 //
 // s may be nil, on a node that has no share.
-func (s *Share) Settle(ctx context.Context, router *cluster.Router, call *limiter.Call, results []limiter.Result, mine bool) (err error) {
+func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.Call, results []limiter.Result, mine bool) (err error) {
 	durable, rest := split(call)
 	defer join(call, results, durable, rest)
 	if s != nil && s.settlePending(&durable.call) {

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -29,14 +32,14 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = j.Close() })
-	alone, err := cluster.AloneView("n1")
+	alone, err := base.AloneView("n1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
-	o := Options{Store: store, Clock: cluster.NewClockFrom(time.Now), View: func() *cluster.View { return alone }}
-	o.Owner = cluster.NewOwner(cluster.OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: o.Clock})
-	o.Router = cluster.NewRouter(cluster.RouterOptions{View: o.View, Owner: o.Owner})
+	o := Options{Store: store, Clock: base.NewClockFrom(time.Now), View: func() *base.View { return alone }}
+	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: o.Clock})
+	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
 	limit := limiter.Limit{Algorithm: limiter.Quota, Count: 20, Period: time.Hour, Align: limiter.AlignFirst, Durable: true}
 	call := &limiter.Call{Charges: []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 3}}}
 	results := make([]limiter.Result, 1)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -50,13 +51,13 @@ func partOf(a *policy.Applied, call *limiter.Call) (p leasePart, ok bool) {
 // tell asks op, a Renew or a Release, of all who have slots of h: of the owners
 // as long as a check may take, and not beyond ctx's deadline. The answers are
 // in the order of the parts.
-func (k *Keeper) tell(ctx context.Context, op limiter.Op, h *holding) []cluster.Ask {
-	asks := make([]cluster.Ask, len(h.parts))
-	var away []cluster.Ask // those of owners
-	var places []int       // of away, among asks
+func (k *Keeper) tell(ctx context.Context, op limiter.Op, h *holding) []route.Ask {
+	asks := make([]route.Ask, len(h.parts))
+	var away []route.Ask // those of owners
+	var places []int     // of away, among asks
 	for i := range h.parts {
 		p := &h.parts[i]
-		asks[i] = cluster.Ask{
+		asks[i] = route.Ask{
 			Call:    &limiter.Call{Op: op, Subject: p.subject, Charges: p.charges, Lease: h.id, TTL: h.ttl},
 			Results: make([]limiter.Result, len(p.charges)),
 		}
@@ -79,7 +80,7 @@ func (k *Keeper) tell(ctx context.Context, op limiter.Op, h *holding) []cluster.
 // renewSlots begins h's TTL anew. policy.ErrLapsed: it has lost slots, and the
 // others have been given back. Any other error: it is not known whether all were
 // renewed, and worth another try.
-func (k *Keeper) renewSlots(ctx context.Context, h *holding) ([]cluster.Ask, error) {
+func (k *Keeper) renewSlots(ctx context.Context, h *holding) ([]route.Ask, error) {
 	asked := time.Now()
 	asks := k.tell(ctx, limiter.Renew, h)
 	var unknown error
@@ -114,12 +115,12 @@ func (k *Keeper) releaseSlots(ctx context.Context, h *holding) (retry bool, err 
 
 // missedOwner reports whether a share has answered for slots that may be at their owner. That
 // happens while the owner has no majority, such as just after a stall.
-func (p *leasePart) missedOwner(ask *cluster.Ask) bool {
+func (p *leasePart) missedOwner(ask *route.Ask) bool {
 	return p.share == "" && ask.Err == nil && ask.Results[0].Source == limiter.SourceShare
 }
 
 // decision is what the answers to a renewal come to, policy by policy.
-func (h *holding) decision(asks []cluster.Ask) policy.Decision {
+func (h *holding) decision(asks []route.Ask) policy.Decision {
 	all := make([]policy.Decision, len(asks))
 	for i := range asks {
 		all[i] = policy.Held(h.parts[i].policy, h.parts[i].names, asks[i].Results)

@@ -8,12 +8,13 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // Index has the overrides that were set at run time ready for the
-// policies in force. It follows cluster.Overrides change by change.
+// policies in force. It follows overrides.Overrides change by change.
 type Index struct {
 	identity cluster.Identity
 	log      *slog.Logger
@@ -45,7 +46,7 @@ func New(identity cluster.Identity, log *slog.Logger) *Index {
 }
 
 // Follow takes over what said has for the subjects now.
-func (b *Index) Follow(said *cluster.Overrides, subjects []limiter.Subject) {
+func (b *Index) Follow(said *overrides.Overrides, subjects []limiter.Subject) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	table := b.inForce.Load()
@@ -85,7 +86,7 @@ func (b *Index) Compile(policies func() *policy.Set) {
 }
 
 // read makes an override ready.
-func (b *Index) read(said *cluster.Override) *Entry {
+func (b *Index) read(said *overrides.Override) *Entry {
 	r, err := Decode(said)
 	if err != nil {
 		b.log.Warn("an override cannot be read, and has no effect on this node: is it of a later version?",

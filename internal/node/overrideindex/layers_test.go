@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -65,7 +66,7 @@ func TestOlderNodesReadALayerAsBothOverrides(t *testing.T) {
 func TestCreationTimeMayBeUnknown(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{`{"policy":"api","blocked":true}`, `{"policy":"api","blocked":true,"created":9000000000000000}`} {
-		if r, err := Decode(&cluster.Override{Value: []byte(value)}); err != nil || !r.Override.Blocked || !r.Created().IsZero() {
+		if r, err := Decode(&overrides.Override{Value: []byte(value)}); err != nil || !r.Override.Blocked || !r.Created().IsZero() {
 			t.Errorf("%s: %+v, %v", value, r, err)
 		}
 	}

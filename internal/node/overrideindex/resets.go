@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -18,7 +19,7 @@ func ResetRecord(policyName string) (s limiter.Subject, value []byte) {
 }
 
 // IsReset reports whether o is a ResetRecord.
-func IsReset(o cluster.Override) bool {
+func IsReset(o overrides.Override) bool {
 	v, _, err := decodeOverride(o.Value)
 	return err == nil && v.Reset != ""
 }

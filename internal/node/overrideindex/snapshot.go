@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -39,7 +40,7 @@ type slot struct {
 // Entry is one override.
 type Entry struct {
 	// Record is the replicated record.
-	Record cluster.Override
+	Record overrides.Override
 	// Override is what its value says.
 	Override policy.Override
 

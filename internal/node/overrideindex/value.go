@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -91,7 +91,7 @@ func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte,
 }
 
 // Decode returns the override that a record holds. It is not ready for checks.
-func Decode(record *cluster.Override) (*Entry, error) {
+func Decode(record *overrides.Override) (*Entry, error) {
 	v, o, err := decodeOverride(record.Value)
 	return &Entry{Record: *record, Override: o, value: v}, err
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
 // The pause between polls doubles from firstPoll to lastPoll.
@@ -28,7 +28,7 @@ type Reply struct {
 func (x *Exchange) CallAll(ctx context.Context, service string, request []byte, timeout time.Duration) []Reply {
 	var replies []Reply
 	for _, m := range x.cluster.Members() {
-		if m.State != cluster.StateLeft && m.State != cluster.StateEvicted {
+		if m.State != base.StateLeft && m.State != base.StateEvicted {
 			replies = append(replies, Reply{Member: m.ID})
 		}
 	}
@@ -74,7 +74,7 @@ func (x *Exchange) Session(owner string) (up, refused bool) {
 }
 
 // call runs one request to its end. ctx has a deadline.
-func call(ctx context.Context, peer cluster.Peer, service string, request []byte) ([]byte, error) {
+func call(ctx context.Context, peer base.Peer, service string, request []byte) ([]byte, error) {
 	var id jobID
 	rand.Read(id[:])
 	deadline, _ := ctx.Deadline()

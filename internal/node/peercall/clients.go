@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
 const (
@@ -17,16 +18,16 @@ const (
 
 // clientSession is a session to a member in the client role.
 type clientSession struct {
-	peer        cluster.Peer
+	peer        base.Peer
 	incarnation uint64
 	opened      time.Time
 	idle        *time.Timer
 }
 
 // client returns a session to the named member if it has the client role, or else nil.
-func (x *Exchange) client(ctx context.Context, name string) cluster.Peer {
+func (x *Exchange) client(ctx context.Context, name string) base.Peer {
 	members := x.cluster.Members()
-	i := slices.IndexFunc(members, func(m cluster.MemberStatus) bool { return m.ID == name && m.Role == cluster.RoleClient })
+	i := slices.IndexFunc(members, func(m membership.MemberStatus) bool { return m.ID == name && m.Role == base.RoleClient })
 	if i < 0 {
 		return nil
 	}
@@ -43,7 +44,7 @@ func (x *Exchange) client(ctx context.Context, name string) cluster.Peer {
 }
 
 // open returns the session to m, or nil after Close.
-func (x *Exchange) open(m cluster.Member) *clientSession {
+func (x *Exchange) open(m base.Member) *clientSession {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch s := x.clients[m.ID]; {

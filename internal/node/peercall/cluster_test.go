@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -14,7 +15,7 @@ import (
 func TestCallAll(t *testing.T) {
 	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 		offer := func(n *testcluster.Node) {
-			peercall.Of(n.Node).Handle("greet", func(_ context.Context, from string, request []byte) ([]byte, error) {
+			(*node.Node)(n.Node).Calls().Handle("greet", func(_ context.Context, from string, request []byte) ([]byte, error) {
 				return []byte(string(request) + " " + from + " from " + n.Name()), nil
 			})
 		}
@@ -30,7 +31,7 @@ func TestCallAll(t *testing.T) {
 		callAll := func() {
 			t.Helper()
 			began := time.Now()
-			replies := peercall.Of(caller.Node).CallAll(t.Context(), "greet", []byte("hello"), 200*time.Millisecond)
+			replies := (*node.Node)(caller.Node).Calls().CallAll(t.Context(), "greet", []byte("hello"), 200*time.Millisecond)
 			if took := time.Since(began); took > 200*time.Millisecond || len(replies) != 4 {
 				t.Fatalf("after %v: %v", took, replies)
 			}

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
 // MaxBytes bounds a request and a response.
@@ -19,9 +20,6 @@ var (
 	ErrUnreachable = errors.New("it is unreachable")
 )
 
-// Of returns the Exchange of a *murmurate.Node. The root package sets it.
-var Of func(node any) *Exchange
-
 // Handler answers a request of the member named from. The caller receives only the text of
 // an error.
 type Handler func(ctx context.Context, from string, request []byte) ([]byte, error)
@@ -29,11 +27,11 @@ type Handler func(ctx context.Context, from string, request []byte) ([]byte, err
 // Cluster is how an Exchange finds the other members.
 type Cluster struct {
 	Self    string
-	Members func() []cluster.MemberStatus
+	Members func() []membership.MemberStatus
 	// Sessions returns the node's sessions to the other owners, by name.
-	Sessions func() map[string]cluster.Peer
+	Sessions func() map[string]base.Peer
 	// Connect opens a session to a member in the client role.
-	Connect cluster.Connect
+	Connect base.Connect
 }
 
 // Exchange serves and makes the calls of one node. It is safe for concurrent use.

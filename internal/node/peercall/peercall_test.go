@@ -9,7 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
@@ -17,7 +18,7 @@ import (
 
 // directPeer hands parcels to a handler.
 type directPeer struct {
-	cluster.Peer
+	base.Peer
 	handler transport.ParcelHandler
 }
 
@@ -30,8 +31,8 @@ func (p directPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte,
 // callerOf returns the exchange of n1, whose peer n2 is handler.
 func callerOf(handler transport.ParcelHandler) *Exchange {
 	x := New()
-	x.Start(Cluster{Self: "n1", Sessions: func() map[string]cluster.Peer {
-		return map[string]cluster.Peer{"n2": directPeer{handler: handler}}
+	x.Start(Cluster{Self: "n1", Sessions: func() map[string]base.Peer {
+		return map[string]base.Peer{"n2": directPeer{handler: handler}}
 	}})
 	return x
 }
@@ -39,9 +40,9 @@ func callerOf(handler transport.ParcelHandler) *Exchange {
 // An older node gives every parcel to its ownership protocol.
 func TestOlderNodeIsRecognized(t *testing.T) {
 	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
-	custody := cluster.NewCustody(cluster.CustodyOptions{Table: table, Clock: cluster.NewClock()})
+	custody := driver.New(driver.Options{Table: table, Clock: base.NewClock()})
 	defer custody.Close()
-	view, _ := cluster.AloneView("n2")
+	view, _ := base.AloneView("n2")
 	custody.Follow(view)
 	if _, err := callerOf(custody).Call(t.Context(), "n2", "echo", []byte("{}"), time.Minute); !errors.Is(err, ErrNoService) {
 		t.Errorf("got %v", err)

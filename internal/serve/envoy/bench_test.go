@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -17,7 +18,6 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/monitor/metrictap"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 	"github.com/murmurate/murmurate/observe"
@@ -42,14 +42,14 @@ type daemonObserver struct {
 func BenchmarkShouldRateLimit(b *testing.B) {
 	const callers, turn, keys = 64, 2048, 10_000
 	metrics := observe.New(observe.Options{})
-	node := testnode.Start(b, murmurate.Options{Observer: &daemonObserver{
+	n := testnode.Start(b, murmurate.Options{Observer: &daemonObserver{
 		metrics, metrictap.New(metrics), topkeys.NewRecorder(topkeys.Settings{Enabled: true}, time.Now()),
 	}})
 	set, err := compile(rules.Options{}, fileOf(`- {key: user, rate_limit: {unit: minute, requests_per_unit: 100}}`))
 	if err != nil {
 		b.Fatal(err)
 	}
-	server, empty := envoy.New(envoy.Options{Engine: decide.Of(node)}), grpc.NewServer()
+	server, empty := envoy.New(envoy.Options{Engine: (*node.Node)(n).Engine()}), grpc.NewServer()
 	defer server.Close()
 	defer empty.Stop()
 	server.SetRules(set)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
@@ -22,7 +23,6 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -52,9 +52,9 @@ func run(t *testing.T, settings envoy.Settings, descriptors string, test func(t 
 	})
 }
 
-func serve(t *testing.T, node *murmurate.Node, o envoy.Options) *service {
+func serve(t *testing.T, n *murmurate.Node, o envoy.Options) *service {
 	t.Helper()
-	o.Engine = decide.Of(node)
+	o.Engine = (*node.Node)(n).Engine()
 	s := &service{t: t, server: envoy.New(o), listener: bufconn.Listen(64 << 10)}
 	s.served = make(chan error, 1)
 	go func() { s.served <- s.server.Serve(s.listener) }()

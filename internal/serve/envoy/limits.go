@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -27,12 +27,12 @@ func (c *call) takeLimits(ctx context.Context, deadline time.Time) error {
 }
 
 func (c *call) askLimiter(ctx context.Context, deadline time.Time, op limiter.Op) error {
-	var asks []cluster.Ask
+	var asks []route.Ask
 	var asked []*descriptor
 	for i := range c.descriptors {
 		if d := &c.descriptors[i]; d.treatment == byLimiter {
 			asked = append(asked, d)
-			asks = append(asks, cluster.Ask{
+			asks = append(asks, route.Ask{
 				Call:    &limiter.Call{Op: op, Subject: d.key, Charges: []limiter.Charge{d.charge()}},
 				Results: make([]limiter.Result, 1),
 				// Such an ask is taken by itself, unless the others deny.

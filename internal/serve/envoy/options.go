@@ -14,7 +14,7 @@ import (
 
 // Options configures a [Server]. Engine is required.
 type Options struct {
-	// Engine is the node's, from decide.Of.
+	// Engine is the node's.
 	Engine *decide.Engine
 	// Settings are in force until [Server.SetSettings] replaces them.
 	Settings Settings

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
-	"github.com/murmurate/murmurate/internal/node/decide"
 )
 
 // replay is a socket that gives the same input for as long as again says.
@@ -42,8 +42,8 @@ func increxPipeline(depth int) (input string) {
 }
 
 // serveReplay returns when the socket's input has ended.
-func serveReplay(node *murmurate.Node, socket *replay) {
-	s := New(Options{Engine: decide.Of(node)})
+func serveReplay(n *murmurate.Node, socket *replay) {
+	s := New(Options{Engine: (*node.Node)(n).Engine()})
 	s.admit(socket)
 	s.running.Wait()
 }

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/node/decide"
 )
 
 func addSeeds(f *testing.F) {
@@ -60,8 +60,8 @@ func FuzzParse(f *testing.F) {
 // Whatever is sent, each command gets one well-formed reply.
 func FuzzCommands(f *testing.F) {
 	addSeeds(f)
-	node := testnode.Start(f, murmurate.Options{})
-	s := New(Options{Engine: decide.Of(node), CheckAll: node.CheckAllInto})
+	n := testnode.Start(f, murmurate.Options{})
+	s := New(Options{Engine: (*node.Node)(n).Engine(), CheckAll: n.CheckAllInto})
 	f.Fuzz(func(t *testing.T, in string) {
 		l := newPipes()
 		go func() { (<-l.conns).Close() }()

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -24,8 +24,8 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 // patience is how long a test waits for what should happen at once.
 const patience = time.Minute
 
-func serve(t testing.TB, node *murmurate.Node, l net.Listener, o Options) *Server {
-	o.Engine, o.CheckAll = decide.Of(node), node.CheckAllInto
+func serve(t testing.TB, n *murmurate.Node, l net.Listener, o Options) *Server {
+	o.Engine, o.CheckAll = (*node.Node)(n).Engine(), n.CheckAllInto
 	s := New(o)
 	served := make(chan error)
 	go func() { served <- s.Serve(l) }()

@@ -1,4 +1,4 @@
-package tables
+package node
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 
 // ReserveFor keeps half of each table for the policies of set, unless that has only the built-in
 // one. So a node that serves only Redis or Envoy can use its whole table.
-func (t *Tables) ReserveFor(set *policy.Set) {
+func (t *tables) ReserveFor(set *policy.Set) {
 	builtIn, _ := policy.NewSet() // it has nothing to refuse
 	configured := len(set.Policies()) > 0 && !reflect.DeepEqual(set.Policies(), builtIn.Policies())
 	t.Owned.ReserveForPolicies(configured)
@@ -19,7 +19,7 @@ func (t *Tables) ReserveFor(set *policy.Set) {
 }
 
 // Purge deletes the counters of an origin from every table, and returns how many the node owned.
-func (t *Tables) Purge(o limiter.Origin) int {
+func (t *tables) Purge(o limiter.Origin) int {
 	t.Shares.Purge(o)
 	if t.Replicas != nil {
 		t.Replicas.Purge(o)
@@ -28,13 +28,13 @@ func (t *Tables) Purge(o limiter.Origin) int {
 }
 
 // NonPolicyRoom returns the least room that Owned has for an origin other than policies.
-func (t *Tables) NonPolicyRoom() int {
+func (t *tables) NonPolicyRoom() int {
 	return min(t.Owned.Room(limiter.OriginInline), t.Owned.Room(limiter.OriginRedis), t.Owned.Room(limiter.OriginEnvoy))
 }
 
 // Full says for which origins Owned has less than 1% of room left, and what to do. It is empty if
 // there is room for all.
-func (t *Tables) Full() string {
+func (t *tables) Full() string {
 	var full, used []string
 	receipts, purgeable := t.Owned.Len(), false
 	for o := limiter.OriginPolicy; o <= limiter.OriginEnvoy; o++ {

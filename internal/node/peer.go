@@ -1,4 +1,4 @@
-package peering
+package node
 
 import (
 	"context"
@@ -7,22 +7,24 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/transport"
 )
 
-// session makes a transport.Client a cluster.Peer.
+// session makes a transport.Client a base.Peer.
 type session struct{ client *transport.Client }
 
-// NewPeer returns the cluster.Peer that talks over client.
-func NewPeer(client *transport.Client) cluster.Peer { return session{client} }
+// newPeer returns the base.Peer that talks over client.
+func newPeer(client *transport.Client) base.Peer { return session{client} }
 
-// Do implements cluster.Peer.
+// Do implements base.Peer.
 func (s session) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	return peerError(s.client.Do(ctx, deadline, call, results))
 }
 
-// DoEach implements cluster.Peer.
+// DoEach implements base.Peer.
 func (s session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s.client.DoEach(ctx, deadline, jobs)
 	for _, j := range jobs {
@@ -30,7 +32,7 @@ func (s session) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 	}
 }
 
-// peerError is an error of the transport's as the cluster knows it.
+// peerError translates an error of the transport into the cluster's.
 func peerError(err error) error {
 	if refused, ok := errors.AsType[*transport.RefusedError](err); ok {
 		switch refused.Code {
@@ -70,7 +72,7 @@ func (e unsupportedError) Unwrap() error { return e.error }
 
 func (unsupportedError) Is(target error) bool { return target == errors.ErrUnsupported }
 
-// Post implements cluster.Peer.
+// Post implements base.Peer.
 func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {
 	answer, err := s.client.Post(ctx, deadline, parcel)
 	if transport.NotReceived(err) {
@@ -79,53 +81,53 @@ func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([
 	return answer, err
 }
 
-// Reachable implements cluster.Peer.
+// Reachable implements base.Peer.
 func (s session) Reachable() bool { return s.client.Reachable() }
 
-// Fresh implements cluster.Peer.
+// Fresh implements base.Peer.
 func (s session) Fresh(within time.Duration) bool { return s.client.Answered(within) }
 
-// Lasts implements cluster.Peer.
+// Lasts implements base.Peer.
 func (s session) Lasts() time.Duration { return s.client.Lasts() }
 
-// Refused is the optional method of a cluster.Peer.
+// Refused is the optional method of a base.Peer.
 func (s session) Refused() bool { return s.client.Refused() }
 
-// Alive is the optional method of a cluster.Peer.
+// Alive is the optional method of a base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 
-// Close implements cluster.Peer.
+// Close implements base.Peer.
 func (s session) Close() { s.client.Close() }
 
-// Placement is the Membership as the transport sees it. The membership opens
-// sessions while it starts, before anybody else knows it.
-type Placement struct {
+// lazyPlacement gives the transport access to a membership that is still starting. The
+// membership opens sessions before membership.Start has returned it.
+type lazyPlacement struct {
 	known   chan struct{} // closed once members is set
-	members *cluster.Membership
+	members *membership.Membership
 }
 
-// NewPlacement returns a Placement whose methods block until Set is called.
-func NewPlacement() *Placement { return &Placement{known: make(chan struct{})} }
+// newLazyPlacement returns a lazyPlacement whose methods block until Set is called.
+func newLazyPlacement() *lazyPlacement { return &lazyPlacement{known: make(chan struct{})} }
 
 // Known is closed once Set has been called.
-func (p *Placement) Known() <-chan struct{} { return p.known }
+func (p *lazyPlacement) Known() <-chan struct{} { return p.known }
 
 // Set supplies the membership. It must be called only once.
-func (p *Placement) Set(m *cluster.Membership) {
+func (p *lazyPlacement) Set(m *membership.Membership) {
 	p.members = m
 	close(p.known)
 }
 
-func (p *Placement) get() *cluster.Membership {
+func (p *lazyPlacement) get() *membership.Membership {
 	<-p.known
 	return p.members
 }
 
 // Digest implements transport.Placement.
-func (p *Placement) Digest() uint64 { return p.get().Digest() }
+func (p *lazyPlacement) Digest() uint64 { return p.get().Digest() }
 
 // State implements transport.Placement.
-func (p *Placement) State() []byte { return p.get().State() }
+func (p *lazyPlacement) State() []byte { return p.get().State() }
 
 // Merge implements transport.Placement.
-func (p *Placement) Merge(state []byte) error { return p.get().Merge(state) }
+func (p *lazyPlacement) Merge(state []byte) error { return p.get().Merge(state) }

@@ -1,4 +1,4 @@
-package murmurate
+package node
 
 import (
 	"context"
@@ -17,12 +17,7 @@ const (
 	purgeTimeout = 20 * time.Second
 )
 
-// Purge deletes all counters of inline limits, of Redis commands or of Envoy descriptors in the
-// whole cluster, and returns how many there were. Their keys start from zero. Counters that are being
-// handed off at that moment can remain. For the counters of a policy, use ResetPolicy.
-//
-// Any other origin is a policy.ErrInput. Other errors name the nodes that did not confirm; the
-// rest have deleted theirs.
+// Purge deletes the counters of an origin on every member, and returns how many there were.
 func (n *Node) Purge(ctx context.Context, origin limiter.Origin) (counters int, err error) {
 	if origin < limiter.OriginInline || origin > limiter.OriginEnvoy {
 		return 0, &policy.InputError{Field: "origin", Detail: "must be inline, redis or envoy; to clear a policy, reset it"}

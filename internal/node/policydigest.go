@@ -1,4 +1,4 @@
-package policydigest
+package node
 
 import (
 	"crypto/sha256"
@@ -11,8 +11,12 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Of returns the digest of set, which is never 0. The order of the policies matters.
-func Of(set *policy.Set) uint64 {
+// policyDigest hashes set, so that nodes can tell whether they have the same policies. It is
+// never 0, and the order of the policies matters.
+//
+// Digests travel between nodes of different versions. Fields are hashed by name, and zero values
+// are skipped, so a new field changes only the digests of the policies that use it.
+func policyDigest(set *policy.Set) uint64 {
 	hash, policies := sha256.New(), set.Policies()
 	var text []byte
 	for i := range policies {

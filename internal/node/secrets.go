@@ -1,4 +1,4 @@
-package murmurate
+package node
 
 import (
 	"errors"
@@ -49,7 +49,7 @@ func (n *Node) storedKey() datadir.Key {
 	o, unlabelled := &n.options, Options{Label: DefaultLabel}
 	return datadir.Key{
 		Check:         n.identity.Check(),
-		ClusterHashes: []uint64{o.shared(n.identity), unlabelled.shared(n.identity)},
+		ClusterHashes: []uint64{o.clusterHash(n.identity), unlabelled.clusterHash(n.identity)},
 		Default:       identitykey.Development,
 		Pinned:        o.IdentityKey != "",
 		Rotating:      o.SecondarySecret != "",

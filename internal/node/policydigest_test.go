@@ -1,4 +1,4 @@
-package policydigest
+package node
 
 import (
 	"reflect"
@@ -17,10 +17,10 @@ func digestOf(t *testing.T, change func(*policy.Policy)) uint64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Of(set)
+	return policyDigest(set)
 }
 
-func TestDigest(t *testing.T) {
+func TestPolicyDigest(t *testing.T) {
 	t.Parallel()
 	inZone := func(name string) func(*policy.Policy) {
 		return func(p *policy.Policy) {

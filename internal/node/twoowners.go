@@ -1,4 +1,4 @@
-package murmurate
+package node
 
 import (
 	"cmp"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/policy"
@@ -24,7 +26,7 @@ const (
 // need a majority. Of two owners, the second by name is no majority on its own.
 func (n *Node) watchForTwoOwners() {
 	o := &n.options
-	if o.Alone || o.NoStandby || o.Role == cluster.RoleClient {
+	if o.Alone || o.NoStandby || o.Role == base.RoleClient {
 		return
 	}
 	ended := make(chan struct{})

@@ -1,17 +1,15 @@
-package murmurate
+package node
 
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/node/takeover"
 	"github.com/murmurate/murmurate/ring"
 )
 
-func init() { takeover.Of = func(node any) map[string]float64 { return node.(*Node).takenOver() } }
-
-// takenOver implements takeover.Of.
-func (n *Node) takenOver() map[string]float64 {
-	if n.custody == nil {
+// TakenOver returns the fractions of all keys, from 0 to 1, that this node decides in place of
+// unreachable owners, by the name of the owner.
+func (n *Node) TakenOver() map[string]float64 {
+	if n.driver == nil {
 		return nil
 	}
 	placement, shares := n.view().Ring, make(map[string]float64)
@@ -21,7 +19,7 @@ func (n *Node) takenOver() map[string]float64 {
 		}
 		owner := slices.Index(placement.Members(), m.ID)
 		for p := range ring.Partitions {
-			if placement.Owner(p) == owner && n.custody.Rules(p) {
+			if placement.Owner(p) == owner && n.driver.Rules(p) {
 				shares[m.ID] += 1.0 / ring.Partitions
 			}
 		}

@@ -1,4 +1,4 @@
-package hostaddr
+package node
 
 import (
 	"errors"
@@ -8,13 +8,13 @@ import (
 	"slices"
 )
 
-// Auto is the value of the advertise setting that asks for [Find].
-const Auto = "auto"
+// advertiseAuto is the value of the advertise setting that asks for [hostAddress].
+const advertiseAuto = "auto"
 
-// Find returns the address of a listener that is bound to bind. For 0.0.0.0 or :: that is
-// the host's only IPv4 address or, without one, its only IPv6 address. Loopback and
+// hostAddress returns the address of a listener that is bound to bind. For 0.0.0.0 or :: that is
+// the host's onlyHostAddress IPv4 address or, without one, its onlyHostAddress IPv6 address. Loopback and
 // link-local addresses do not count. It does not guess among several.
-func Find(bind netip.Addr) (netip.Addr, error) {
+func hostAddress(bind netip.Addr) (netip.Addr, error) {
 	if !bind.IsUnspecified() {
 		return bind, nil
 	}
@@ -28,10 +28,10 @@ func Find(bind netip.Addr) (netip.Addr, error) {
 			all = append(all, prefix.Addr())
 		}
 	}
-	return only(all)
+	return onlyHostAddress(all)
 }
 
-func only(all []netip.Addr) (netip.Addr, error) {
+func onlyHostAddress(all []netip.Addr) (netip.Addr, error) {
 	all = slices.DeleteFunc(all, func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
 	if slices.ContainsFunc(all, netip.Addr.Is4) {
 		all = slices.DeleteFunc(all, netip.Addr.Is6)
@@ -39,7 +39,7 @@ func only(all []netip.Addr) (netip.Addr, error) {
 	slices.SortFunc(all, netip.Addr.Compare)
 	switch all = slices.Compact(all); len(all) {
 	case 0:
-		return netip.Addr{}, errors.New("this host has only loopback and link-local addresses")
+		return netip.Addr{}, errors.New("this host has onlyHostAddress loopback and link-local addresses")
 	case 1:
 		return all[0], nil
 	}

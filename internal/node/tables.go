@@ -1,4 +1,4 @@
-package tables
+package node
 
 import (
 	"log/slog"
@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Options configures Tables.
-type Options struct {
+// tableOptions configures tables.
+type tableOptions struct {
 	// MaxKeys bounds each table. 0: as many as fit the memory limit.
 	MaxKeys int
 	// DataDir says whether the node has a data directory.
@@ -27,8 +27,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Tables are the counter tables of one node.
-type Tables struct {
+// tables are the counter tables of one node.
+type tables struct {
 	// Owned has the counters of the keys that this node owns.
 	Owned *limiter.Table
 	// Shares has what was spent of other keys while their owners were unreachable.
@@ -40,11 +40,11 @@ type Tables struct {
 }
 
 // Keys is the number of counters in Owned and Shares.
-func (t *Tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
+func (t *tables) Keys() int { return t.Owned.Len() + t.Shares.Len() }
 
-// New creates the node's counter tables, sized for the memory limit.
-func New(o Options) *Tables {
-	t, memory := new(Tables), resources.MemoryLimit()
+// newTables creates the node's counter tables, sized for the memory limit.
+func newTables(o tableOptions) *tables {
+	t, memory := new(tables), resources.MemoryLimit()
 	maxKeys := o.maxKeys(memory)
 	t.MaxKeys = maxKeys
 	shareSketches := memory.SketchBytes() / 4 // shares are used only during outages
@@ -60,7 +60,7 @@ func New(o Options) *Tables {
 }
 
 // maxKeys returns the size of each table, and logs how it relates to the memory limit.
-func (o *Options) maxKeys(memory resources.Memory) int {
+func (o *tableOptions) maxKeys(memory resources.Memory) int {
 	keys, derived := o.MaxKeys, memory.DefaultMaxKeys(o.DataDir)
 	if keys == 0 || keys == derived { // config.Load has already filled in the default
 		keys = derived

@@ -1,4 +1,4 @@
-package hostaddr
+package node
 
 import (
 	"net/netip"
@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestOnly(t *testing.T) {
+func TestOnlyHostAddress(t *testing.T) {
 	t.Parallel()
 	for addresses, want := range map[string]string{
 		"127.0.0.1 ::1 172.18.0.2 fe80::1":  "172.18.0.2",
@@ -14,13 +14,13 @@ func TestOnly(t *testing.T) {
 		"127.0.0.1 fd00::2 fe80::1":         "fd00::2",
 		"10.0.0.2 10.0.0.2":                 "10.0.0.2",
 		"172.17.0.1 10.0.0.2":               "this host has several addresses, [10.0.0.2 172.17.0.1]",
-		"127.0.0.1 ::1 169.254.0.2 fe80::1": "this host has only loopback and link-local addresses",
+		"127.0.0.1 ::1 169.254.0.2 fe80::1": "this host has onlyHostAddress loopback and link-local addresses",
 	} {
 		var all []netip.Addr
 		for a := range strings.FieldsSeq(addresses) {
 			all = append(all, netip.MustParseAddr(a))
 		}
-		addr, err := only(all)
+		addr, err := onlyHostAddress(all)
 		got := addr.String()
 		if err != nil {
 			got = err.Error()
@@ -31,10 +31,10 @@ func TestOnly(t *testing.T) {
 	}
 }
 
-func TestFindKeepsASpecificAddress(t *testing.T) {
+func TestHostAddressKeepsASpecificAddress(t *testing.T) {
 	t.Parallel()
 	bind := netip.MustParseAddr("127.0.0.1")
-	if got, err := Find(bind); got != bind || err != nil {
+	if got, err := hostAddress(bind); got != bind || err != nil {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

@@ -1,4 +1,4 @@
-package peering
+package node
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
@@ -23,21 +25,21 @@ const (
 	holdPoll = 5 * time.Millisecond
 )
 
-// Handler answers forwarded calls.
-type Handler struct {
-	Owner *cluster.Owner
+// peerHandler answers forwarded calls.
+type peerHandler struct {
+	Owner *driver.Owner
 	// Table holds the Owner's counters.
 	Table *limiter.Table
 }
 
 // Handle implements transport.Handler.
-func (h Handler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
+func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
 	kept, err := h.Owner.Do(call, results)
 	verdict := verdictOf(err)
 	switch {
 	case kept != nil:
 		durable := isDurable(call)
-		verdict.Later = func(within time.Duration) transport.Verdict { return await(kept, durable, within) }
+		verdict.Later = func(within time.Duration) transport.Verdict { return awaitKept(kept, durable, within) }
 	case h.awaitsLease(call, verdict):
 		call := latecall.Clone(call)
 		verdict.Later = func(within time.Duration) transport.Verdict { return h.hold(call, results, within) }
@@ -47,28 +49,28 @@ func (h Handler) Handle(call *limiter.Call, results []limiter.Result) transport.
 
 // awaitsLease reports whether this node has the counters of a check, and expects to be allowed
 // to decide it soon.
-func (h Handler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
+func (h peerHandler) awaitsLease(call *limiter.Call, v transport.Verdict) bool {
 	return v.Code == transport.CodeElsewhere && v.Holder == "" && call.Purpose == limiter.ForCheck &&
 		h.Table.Has(ring.Partition(call.Subject.Point()))
 }
 
 // hold retries a check until the ownership lease is renewed. Leases lapse when round trips are
 // long, and then the sender has no time to send the check again.
-func (h Handler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
+func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within time.Duration) transport.Verdict {
 	began, verdict := time.Now(), transport.Verdict{Code: transport.CodeElsewhere}
 	for h.awaitsLease(call, verdict) && time.Since(began)+holdPoll <= min(within/2, maxHold) {
 		time.Sleep(holdPoll)
 		kept, err := h.Owner.Do(call, results)
 		if kept != nil {
-			return await(kept, isDurable(call), within-time.Since(began))
+			return awaitKept(kept, isDurable(call), within-time.Since(began))
 		}
 		verdict = verdictOf(err)
 	}
 	return verdict
 }
 
-// await waits for the disk or the standby.
-func await(kept cluster.Kept, durable bool, within time.Duration) transport.Verdict {
+// awaitKept waits for the disk or the standby.
+func awaitKept(kept base.Kept, durable bool, within time.Duration) transport.Verdict {
 	if durable {
 		within -= within / replyShare
 	}

@@ -1,25 +1,24 @@
-package tables
+package node
 
 import (
 	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
 const (
 	sweepInterval = 100 * time.Millisecond
-	// restInterval is that of a node with so few counters that one sweep
-	// looks at most of them: an idle process should hardly wake up.
+	// restInterval applies while one sweep covers most counters, so that an idle
+	// process seldom wakes up.
 	restInterval = 30 * time.Second
-	// sweepBudget is how many slots of each table one sweep looks at: a
-	// table of 10,000,000 keys is looked through in four minutes, and a
-	// sweep takes well under a millisecond.
+	// sweepBudget is how many slots of each table one sweep examines. A table of 10,000,000
+	// keys takes four minutes, and one sweep well under a millisecond.
 	sweepBudget = 4096
 )
 
 // Sweep drops expired counters in the background until the returned function is called.
-func (t *Tables) Sweep(clock *cluster.Clock) func(context.Context) error {
+func (t *tables) Sweep(clock *base.Clock) func(context.Context) error {
 	stop, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -47,7 +46,7 @@ func (t *Tables) Sweep(clock *cluster.Clock) func(context.Context) error {
 	}
 }
 
-func (t *Tables) sweepPause() time.Duration {
+func (t *tables) sweepPause() time.Duration {
 	if t.Keys() < sweepBudget && (t.Replicas == nil || t.Replicas.Len() < sweepBudget) {
 		return restInterval
 	}

@@ -1,4 +1,4 @@
-package peering
+package node
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 )
 
 // Pending usage is sent again after ErrNotSent, so only a certain failure may match it.
-func TestPeerErrorSaysWhatWasNotTaken(t *testing.T) {
+func TestPeerErrorMarksUnsentCalls(t *testing.T) {
 	t.Parallel()
 	for cause, want := range map[error]bool{
 		transport.ErrDown:                                       true,

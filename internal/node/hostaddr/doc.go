@@ -1,2 +1,0 @@
-// Package hostaddr finds the address at which other hosts reach this one.
-package hostaddr

@@ -1,0 +1,200 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// startClustered opens the peer port, joins the gossip, and serves peers.
+func (n *Node) startClustered(ctx context.Context) error {
+	o := &n.options
+	tlsConfig, err := n.peerTLS()
+	if err != nil {
+		return err
+	}
+	gossipKey, secondaryKey, err := o.gossipKeys()
+	if err != nil {
+		return err
+	}
+	listener, err := o.listenPeer(ctx)
+	if err != nil {
+		return err
+	}
+	n.onClose("peer listener", func(context.Context) error {
+		if n.peers != nil {
+			return nil // the server has closed it
+		}
+		return listener.Close()
+	})
+	if o.Name == "" {
+		o.Name = o.defaultName(listener.Addr())
+	}
+	self := transport.Identity{
+		ID:          o.Name,
+		Incarnation: uint64(time.Now().UnixNano()),
+		Cluster:     o.clusterHash(n.identity),
+		Version:     o.Version,
+	}
+	if err := n.startOverrides(); err != nil {
+		return err
+	}
+	if err := n.checkIdentity(); err != nil {
+		return err
+	}
+	places, err := n.data.LastPlacement(self.Cluster)
+	if err != nil {
+		return err
+	}
+	placement := newLazyPlacement()
+	if err := n.listenForPeers(listener, self, placement, tlsConfig); err != nil {
+		return err
+	}
+	gossip, err := o.listenGossip()
+	if err != nil {
+		return err
+	}
+	var sessions sync.WaitGroup
+	n.onClose("sessions", func(ctx context.Context) error { return waitFor(ctx, &sessions) })
+	n.onClose("custody", func(context.Context) error { n.driver.Close(); return nil })
+	n.members, err = membership.Start(ctx, membership.Options{
+		ID:            o.Name,
+		Incarnation:   self.Incarnation,
+		Role:          o.Role,
+		Version:       o.Version,
+		GossipAddress: o.Gossip,
+		PeerAddress:   o.advertised(listener.Addr()),
+		Advertise:     o.Advertise,
+		Join:          o.Join,
+		Label:         o.Label,
+		GossipKey:     gossipKey,
+		Shared:        self.Cluster,
+		ConfigDigest:  policyDigest(o.Policies),
+		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == base.RoleClient),
+		Follow:        n.driver.Follow,
+		Settled:       n.driver.Settled,
+		Trouble:       n.driver.Trouble,
+		Keeps:         n.driver.Keeps,
+		EvictAfter:    o.EvictAfter,
+		Logger:        o.Logger,
+		Transport:     gossip,
+		Placement:     places,
+		Save:          n.data.PlacementSaver(),
+
+		SecondaryGossipKey: secondaryKey,
+	})
+	if err != nil {
+		return errors.Join(err, shutDown(gossip))
+	}
+	n.view = n.members.View
+	placement.Set(n.members)
+	n.startCalls(n.connect(self, placement, tlsConfig, &sessions, true))
+	n.onClose("membership", n.members.Leave)
+	n.teardown = append(n.teardown, release{name: "vote", end: n.driver.Resign, resigns: true})
+	n.onClose("counters", n.Drain)
+	if o.Role == base.RoleClient {
+		n.onClose("questions for news", pollOwners(n.view, n.overridesChanged))
+	}
+	select {
+	case <-n.members.OwnersKnown():
+		n.awaitOwnVote(ctx)
+		return n.checkClusterIdentity()
+	case err := <-n.members.Failed():
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// ownVoteWithin bounds the wait for the disk in awaitOwnVote.
+const ownVoteWithin = 2 * time.Second
+
+// awaitOwnVote lets the only member of a cluster resume from its data directory, which
+// takes a few writes. Its first checks would otherwise get only a share.
+func (n *Node) awaitOwnVote(ctx context.Context) {
+	if v := n.view(); len(v.Ring.Members()) == 1 && len(v.Peers()) == 0 && n.options.Role != base.RoleClient {
+		ctx, cancel := context.WithTimeout(ctx, ownVoteWithin)
+		defer cancel()
+		_ = n.driver.Settle(ctx) // readiness reports what is missing
+	}
+}
+
+// listenForPeers starts the peer server. It accepts connections once placement is set.
+func (n *Node) listenForPeers(listener net.Listener, self transport.Identity, placement *lazyPlacement, tlsConfig *tls.Config) error {
+	peers, err := transport.Listen(transport.ServerOptions{
+		Listener:  listener,
+		Self:      self,
+		Handler:   peerHandler{Owner: n.owner, Table: n.tables.Owned},
+		Prefetch:  n.owner.Prefetch,
+		Parcels:   n.calls.Intercept(n.driver),
+		Placement: placement,
+		Feed:      n.overrides,
+		TLS:       tlsConfig,
+		Logger:    n.options.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	n.peers = peers
+	closing, served := make(chan struct{}), make(chan error, 1)
+	go func() {
+		select {
+		case <-placement.Known():
+			served <- peers.Serve()
+		case <-closing:
+			served <- nil
+		}
+	}()
+	n.onClose("peer port", func(ctx context.Context) error {
+		close(closing)
+		return errors.Join(peers.Close(ctx), <-served)
+	})
+	return nil
+}
+
+// connect returns the function that opens a session to a member. open counts the sessions
+// until they have ended. With onDemand they send no heartbeats while idle.
+func (n *Node) connect(self transport.Identity, placement *lazyPlacement, tlsConfig *tls.Config, open *sync.WaitGroup, onDemand bool) base.Connect {
+	dial := n.options.dialPeer()
+	return func(m base.Member) base.Peer {
+		client := transport.Dial(transport.ClientOptions{
+			Address:     m.Address,
+			Peer:        m.ID,
+			Self:        self,
+			Placement:   placement,
+			Feed:        n.overrides,
+			OnDemand:    onDemand,
+			Timeout:     n.driver.Timeout,
+			Patience:    latecall.Patience(n.options.Deadline),
+			TLS:         tlsConfig,
+			DialContext: dial,
+			Logger:      n.options.Logger,
+		})
+		open.Go(func() { <-client.Done() })
+		return newPeer(client)
+	}
+}
+
+// waitFor waits until running is done, or returns ctx's error.
+func waitFor(ctx context.Context, running *sync.WaitGroup) error {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		running.Wait()
+	}()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

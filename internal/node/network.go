@@ -1,0 +1,131 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"syscall"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// Network replaces the machine's network; see murmurate.Network.
+type Network interface {
+	ListenGossip(addr string) (cluster.GossipTransport, error)
+	ListenPeer(ctx context.Context, addr string) (net.Listener, error)
+	DialPeer(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// listenPeer opens the peer port.
+func (o *Options) listenPeer(ctx context.Context) (net.Listener, error) {
+	var l net.Listener
+	var err error
+	if o.Network == nil {
+		l, err = new(net.ListenConfig).Listen(ctx, "tcp", o.Peer)
+	} else {
+		l, err = o.Network.ListenPeer(ctx, o.Peer)
+	}
+	if err != nil {
+		return nil, listenError(err, "peer", o.Peer)
+	}
+	return l, nil
+}
+
+// listenGossip opens the gossip port on Options.Network. Without one it returns nil, and
+// the membership opens the port itself.
+func (o *Options) listenGossip() (cluster.GossipTransport, error) {
+	if o.Network == nil {
+		return nil, nil
+	}
+	t, err := o.Network.ListenGossip(o.Gossip)
+	if err != nil {
+		return nil, listenError(err, "gossip", o.Gossip)
+	}
+	return t, nil
+}
+
+// shutDown closes a gossip transport, which may be nil.
+func shutDown(t cluster.GossipTransport) error {
+	if t == nil {
+		return nil
+	}
+	return t.Shutdown()
+}
+
+// dialPeer returns the dialer of Options.Network, or nil for the default one.
+func (o *Options) dialPeer() func(ctx context.Context, network, addr string) (net.Conn, error) {
+	if o.Network == nil {
+		return nil
+	}
+	return o.Network.DialPeer
+}
+
+// resolveAdvertise replaces an Advertise of "auto" with an address.
+func (o *Options) resolveAdvertise() error {
+	if o.Advertise != advertiseAuto {
+		return nil
+	}
+	o.Advertise = ""
+	if bind, invalid := netip.ParseAddrPort(o.Gossip); invalid == nil && !o.Alone { // a bad Gossip is reported later
+		addr, err := hostAddress(bind.Addr())
+		if err != nil {
+			return fmt.Errorf("cluster.advertise is auto, but %w: set it to the address at which the other nodes reach this one", err)
+		}
+		o.Advertise = addr.String()
+	}
+	return nil
+}
+
+// advertised returns the address at which other nodes reach the peer port.
+func (o *Options) advertised(listening net.Addr) string {
+	host, port, err := net.SplitHostPort(listening.String())
+	if err != nil {
+		return listening.String()
+	}
+	if o.Advertise != "" {
+		host = o.Advertise
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// listenError adds to err the name of the setting that holds the address.
+func listenError(err error, setting, addr string) error {
+	where := fmt.Sprintf("Options.%s%s, cluster.%s or --%s", strings.ToUpper(setting[:1]), setting[1:], setting, setting)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("the %s address %s is in use by another process: choose another with %s: %w", setting, addr, where, err)
+	}
+	return fmt.Errorf("cannot listen on the %s address %s (%s): %w", setting, addr, where, err)
+}
+
+// peerTLS returns the TLS configuration of peer connections, or nil if the node has neither
+// a secret nor certificates.
+func (n *Node) peerTLS() (*tls.Config, error) {
+	switch o := &n.options; {
+	case o.TLS != (TLSFiles{}):
+		var err error
+		if n.certificates, err = transport.LoadCertificates(o.TLS.Cert, o.TLS.Key, o.TLS.CA); err != nil {
+			return nil, err
+		}
+		return n.certificates.TLS(), nil
+	case o.SecondarySecret != "":
+		return transport.RotatingSecretTLS(o.Secret, o.SecondarySecret)
+	case o.Secret != "":
+		return transport.SecretTLS(o.Secret)
+	}
+	return nil, nil
+}
+
+var errNoCertificates = errors.New("murmurate: the node has no peer certificates of its own to replace: start it with Options.TLS")
+
+// SetCertificates replaces the peer certificates for new connections.
+func (n *Node) SetCertificates(cert, key, ca []byte) error {
+	if n.certificates == nil {
+		return errNoCertificates
+	}
+	return n.certificates.Replace(cert, key, ca)
+}

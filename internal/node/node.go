@@ -1,0 +1,227 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/internal/cluster/route"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/node/backup"
+	"github.com/murmurate/murmurate/internal/node/datadir"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/lease"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/transport"
+)
+
+// Node is one member of a cluster, or a cluster of one. Its methods are safe
+// for concurrent use.
+type Node struct {
+	options  Options
+	policies atomic.Pointer[policy.Set] // in force; never nil
+	setMu    sync.Mutex                 // serializes SetPolicies
+	identity cluster.Identity
+	clock    *base.Clock
+	data     *datadir.Dir
+	tables   *tables
+
+	view    func() *base.View
+	driver  *driver.Driver // runs the ownership protocol; nil when Alone
+	owner   *driver.Owner
+	router  *route.Router
+	share   *fallback.Share
+	hotKeys *hotkey.Cache          // nil if both caches are off
+	peers   *transport.Server      // nil when Alone
+	members *membership.Membership // nil when Alone
+	// durableShare is nil when Alone or without a data directory.
+	durableShare *durableshare.Share
+	// certificates is nil without Options.TLS.
+	certificates *transport.Certificates
+
+	overrides        *overrides.Overrides
+	index            *overrideindex.Index
+	overridesChanged chan struct{} // signals that an override was set or removed here
+
+	calls   *peercall.Exchange
+	backups backup.Service
+
+	engine *decide.Engine
+	leases *lease.Keeper
+	waits  *waiter.Scheduler
+
+	closes     atomic.Bool   // Close has been called
+	reconciled atomic.Bool   // awaitReconciled has run
+	closing    chan struct{} // closed when Close begins
+	stopped    chan struct{} // closed when calls are refused, before the counters are saved
+	ended      chan struct{} // closed when Close is done
+	closed     error         // what Close returns, once ended
+	teardown   []release     // run in reverse order
+}
+
+// Start starts a node and joins the cluster. It returns once the owners of keys are known.
+func Start(ctx context.Context, o Options) (*Node, error) {
+	o, err := o.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	n := &Node{
+		options: o, clock: base.NewClockFrom(o.WallClock), calls: peercall.New(),
+		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), stopped: make(chan struct{}), ended: make(chan struct{}),
+	}
+	n.policies.Store(o.Policies)
+	n.calls.Handle(backup.ServiceName, n.backups.Handle)
+	if err := n.start(ctx); err != nil {
+		// The start may have consumed saved counters. They are saved again even if ctx has ended.
+		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
+		defer cancel()
+		_ = n.close(ctx, saving, reserves{}) // err is the one to report
+		return nil, err
+	}
+	return n, nil
+}
+
+func (n *Node) start(ctx context.Context) (err error) {
+	identity, tokens, err := n.options.identity()
+	if err != nil {
+		return err
+	}
+	n.identity = identity
+	if err := n.startCounters(); err != nil {
+		return err
+	}
+	if n.options.Alone {
+		err = n.startAlone()
+	} else {
+		err = n.startClustered(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	n.startReconciling()
+	if err := n.startDurableShare(); err != nil {
+		return err
+	}
+	n.data.CheckLimits(n.Policies(), n.options.Logger)
+	o := &n.options
+	n.engine = decide.New(decide.Options{
+		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
+		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: n.stopped,
+		DurableShare: n.durableShare, Observer: o.Observer, Logger: o.Logger,
+	})
+	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
+	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}
+	n.onClose("leases", n.leases.Close)
+	n.onClose("settlements", n.engine.Close) // while there are still sessions
+	n.backups.Start(backup.Node{
+		Name: o.Name, Release: o.Version, DataDir: o.DataDir, Identity: n.identity, Clock: n.clock, View: n.view,
+		Calls: n.calls, Policies: n.Policies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: decide.ErrClosed,
+	})
+	n.onClose("backups", n.backups.Close)
+	n.watchForTwoOwners()
+	return nil
+}
+
+// startCounters opens the data directory, restores the counter tables from it, and
+// makes the parts that decide calls from them.
+func (n *Node) startCounters() (err error) {
+	o := &n.options
+	if n.data, err = datadir.Open(o.DataDir, n.clock, o.Logger); err != nil {
+		return err
+	}
+	if err := n.data.GuardIdentity(n.storedKey()); err != nil {
+		return err
+	}
+	sizes := tableOptions{
+		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
+	}
+	if stored := n.data.Counters(); stored != nil {
+		sizes.DataDir, sizes.Stored = true, stored.Len()
+	}
+	n.tables = newTables(sizes)
+	n.tables.ReserveFor(n.Policies())
+	n.calls.Handle(purgeService, n.servePurge)
+	restored, err := n.data.Restore(n.tables.Owned)
+	if err != nil {
+		return err
+	}
+	restored = append(restored, n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())...)
+	if !o.Alone {
+		n.driver = driver.New(driver.Options{
+			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Journal: n.data.Journal(), Zone: o.Zone, Logger: o.Logger,
+			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
+		})
+		n.driver.Remains(restored)
+	}
+	n.clock.Attach(n.tables.Shares)
+	n.share = fallback.NewShare(n.tables.Shares, n.clock, n.View)
+	if !o.Alone && (!o.NoTokenLeases || !o.NoDeniedCache) {
+		n.hotKeys = hotkey.New(hotkey.Options{NoLeases: o.NoTokenLeases, NoDenials: o.NoDeniedCache})
+	}
+	n.owner = driver.NewOwner(driver.OwnerOptions{
+		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Journal: n.data.Journal(), Share: n.share, Hot: n.hotKeys,
+	})
+	n.owner.SetDeadline(o.Deadline)
+	n.router = n.newRouter(o.Observer)
+	n.onClose("sweeper", n.tables.Sweep(n.clock))
+	return nil
+}
+
+// newRouter returns a router for the node's owner. observer may be nil.
+func (n *Node) newRouter(observer Observer) *route.Router {
+	o := route.Options{
+		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
+		// Users match the public type with errors.As.
+		Export: func(e *base.UnreachableError) error { return (*cluster.UnreachableError)(e) },
+	}
+	if observer != nil {
+		o.Observe = func(f route.Forwarded) { observer.Forward(string(f)) }
+	}
+	return route.New(o)
+}
+
+// checkIdentity compares the node's identity key with the data directory's. Policy
+// resets do not depend on that key.
+func (n *Node) checkIdentity() error {
+	return n.data.CheckIdentity(n.storedKey(), slices.DeleteFunc(n.overrides.All(), overrideindex.IsReset))
+}
+
+func (n *Node) startAlone() error {
+	if n.options.Name == "" {
+		n.options.Name = "alone"
+	}
+	alone, err := base.AloneView(n.options.Name)
+	if err != nil {
+		return err
+	}
+	n.view = func() *base.View { return alone }
+	n.startCalls(nil)
+	if err := n.startOverrides(); err != nil {
+		return err
+	}
+	return n.checkIdentity()
+}
+
+// startCalls lets the node call services on other members. connect opens sessions to clients.
+func (n *Node) startCalls(connect base.Connect) {
+	n.calls.Start(peercall.Cluster{
+		Self: n.options.Name, Members: n.Members, Connect: connect,
+		Sessions: func() map[string]base.Peer { return n.view().Sessions },
+	})
+	n.onClose("peer calls", n.calls.Close)
+}

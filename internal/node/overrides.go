@@ -1,0 +1,201 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/internal/node/decide"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// The shortest and the longest time for which an override can be set.
+const (
+	minOverrideTime = time.Millisecond
+	maxOverrideTime = 10 * 366 * 24 * time.Hour
+)
+
+// SetTargetOverride validates o, stores it for t, and starts sending it to the other nodes.
+func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
+	if o.CIDR != "" {
+		return policy.RuntimeOverride{}, &policy.InputError{Field: "override.cidr", Detail: "is for the configuration: give the network as Target.Network"}
+	}
+	set := n.Policies()
+	if o.Key = t.Key; t.Attributes != nil || t.Network.IsValid() {
+		o.Key = "any" // CheckOverride needs one
+	}
+	if err := set.CheckOverride(t.Policy, &o); err != nil {
+		return policy.RuntimeOverride{}, err
+	}
+	if expiresIn != 0 && (expiresIn < minOverrideTime || expiresIn > maxOverrideTime) {
+		return policy.RuntimeOverride{}, &policy.InputError{Field: "expires_in", Detail: fmt.Sprintf(
+			"must be %v to %v, or be left out for an override that lasts until it is removed", minOverrideTime, maxOverrideTime)}
+	}
+	if o.Layer && expiresIn == 0 {
+		return policy.RuntimeOverride{}, &policy.InputError{Field: "expires_in", Detail: "is required for a layer: say how long it lasts"}
+	}
+	place, err := n.index.Place(set, &t, o.Layer)
+	if err != nil {
+		return policy.RuntimeOverride{}, err
+	}
+	var beneath policy.Override
+	if o.Layer {
+		beneath, _ = n.baseOverride(&t, place.Beneath)
+	}
+	value, err := place.Encode(&o, &beneath, time.Now())
+	if err != nil {
+		return policy.RuntimeOverride{}, err
+	}
+	if len(value) > cluster.MaxOverrideBytes {
+		return policy.RuntimeOverride{}, &policy.InputError{Field: "override.limits", Detail: "take too much room: give fewer limits, with shorter names"}
+	}
+	record, err := n.overrides.Set(place.Subject, value, expiresIn, place.Ends()...)
+	if err != nil {
+		return policy.RuntimeOverride{}, closedError(err)
+	}
+	n.signalOverrides()
+	stored, _ := overrideindex.Decode(&record) // o is valid
+	o.Key = ""
+	stored.Override = o
+	result := runtimeOverride(stored, place.Beneath)
+	for _, r := range place.Replaces {
+		result.Replaced = append(result.Replaced, runtimeOverride(r, nil))
+	}
+	return result, nil
+}
+
+// ResetPolicy stores a record that starts all counters of the named policy from zero.
+func (n *Node) ResetPolicy(policyName string) error {
+	if _, err := n.Policies().Policy(policyName); err != nil {
+		return err
+	}
+	subject, value := overrideindex.ResetRecord(policyName)
+	if _, err := n.overrides.Set(subject, value, 0); err != nil {
+		return closedError(err)
+	}
+	n.signalOverrides()
+	return nil
+}
+
+// BaseOverride returns the override that a layer for t would be applied to.
+func (n *Node) BaseOverride(t policy.Target) (policy.Override, bool, error) {
+	found, err := n.index.Lookup(n.Policies(), &t)
+	if err != nil {
+		return policy.Override{}, false, err
+	}
+	o, ok := n.baseOverride(&t, overrideindex.Base(found))
+	o.Limits = slices.Clone(o.Limits)
+	return o, ok, nil
+}
+
+// baseOverride returns the override of stored, or the configured one of t if stored is nil.
+func (n *Node) baseOverride(t *policy.Target, stored *overrideindex.Entry) (policy.Override, bool) {
+	if stored != nil {
+		return stored.Override, true
+	}
+	return n.engine.ConfiguredOverride(*t)
+}
+
+// TargetOverride returns the run-time override of exactly t.
+func (n *Node) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, error) {
+	found, err := n.index.Lookup(n.Policies(), &t)
+	if err != nil || len(found) == 0 {
+		return policy.RuntimeOverride{}, false, err
+	}
+	return runtimeOverride(found[0], overrideindex.Base(found)), true, nil
+}
+
+// RemoveOverrides removes the run-time overrides of t, and reports whether there were any.
+func (n *Node) RemoveOverrides(t *policy.Target, onlyLayers bool) (bool, error) {
+	found, err := n.index.Lookup(n.Policies(), t)
+	if err != nil {
+		return false, err
+	}
+	var subjects []limiter.Subject
+	for _, r := range found {
+		if r.Override.Layer || !onlyLayers {
+			subjects = append(subjects, r.Record.Subject)
+		}
+	}
+	was, err := n.overrides.Remove(subjects...)
+	if was {
+		n.signalOverrides()
+	}
+	return was, closedError(err)
+}
+
+// Overrides lists the run-time overrides by policy and fingerprint, each layer before its base.
+func (n *Node) Overrides() []policy.RuntimeOverride {
+	var layers, others []policy.RuntimeOverride
+	for _, r := range n.index.All() {
+		if r.Override.Layer {
+			layers = append(layers, runtimeOverride(r, nil))
+		} else {
+			others = append(others, runtimeOverride(r, nil))
+		}
+	}
+	all := slices.Concat(layers, others)
+	slices.SortStableFunc(all, func(a, b policy.RuntimeOverride) int {
+		return cmp.Or(cmp.Compare(a.Policy, b.Policy), cmp.Compare(a.Subject.Hi, b.Subject.Hi), cmp.Compare(a.Subject.Lo, b.Subject.Lo))
+	})
+	return all
+}
+
+// runtimeOverride describes r. If that is a layer, beneath is the override under it, or nil.
+func runtimeOverride(r, beneath *overrideindex.Entry) policy.RuntimeOverride {
+	o := policy.RuntimeOverride{
+		Policy: r.Policy(), Subject: r.Subject(), Network: r.Network(), Override: r.Override,
+		Expires: r.Record.Left(), Node: r.Record.Node, Created: r.Created(),
+	}
+	if r.Override.Layer && beneath != nil {
+		o.Beneath = new(runtimeOverride(beneath, nil))
+	}
+	return o
+}
+
+// signalOverrides makes a node in the client role contact an owner now. Its sessions are
+// otherwise idle, so a change would wait for the next poll.
+func (n *Node) signalOverrides() {
+	select {
+	case n.overridesChanged <- struct{}{}:
+	default:
+	}
+}
+
+func closedError(err error) error {
+	if errors.Is(err, cluster.ErrOverridesClosed) {
+		return decide.ErrClosed
+	}
+	return err
+}
+
+// startOverrides loads the stored overrides, and keeps the index up to date until the node closes.
+func (n *Node) startOverrides() (err error) {
+	o := overrides.Options{
+		Node:    n.options.Name,
+		Changed: func(subjects []limiter.Subject) { n.index.Follow(n.overrides, subjects) },
+		Logger:  n.options.Logger,
+	}
+	if store := n.data.Overrides(); store != nil {
+		o.Store = store
+		if o.Saved, err = store.All(); err != nil {
+			return err
+		}
+	}
+	n.overrides = overrides.New(o)
+	n.index = overrideindex.New(n.identity, n.options.Logger)
+	n.index.Compile(n.Policies)
+	for _, o := range n.overrides.All() {
+		n.index.Follow(n.overrides, []limiter.Subject{o.Subject})
+	}
+	n.overrides.Start()
+	n.onClose("overrides", n.overrides.Close)
+	return nil
+}

@@ -1,0 +1,49 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+var errNoPolicies = errors.New("murmurate: the policies must not be nil; policy.NewSet() holds the built-in one")
+
+// Policies returns the policies in force.
+func (n *Node) Policies() *policy.Set { return n.policies.Load() }
+
+// SetPolicies replaces the policies in force. After an error nothing has changed.
+func (n *Node) SetPolicies(set *policy.Set) error {
+	if set == nil {
+		return errNoPolicies
+	}
+	if err := n.options.checkDurable(set); err != nil {
+		return err
+	}
+	n.setMu.Lock()
+	defer n.setMu.Unlock()
+	n.policies.Store(set)
+	n.index.Compile(n.Policies)
+	n.tables.ReserveFor(set)
+	n.data.CheckLimits(set, n.options.Logger)
+	if n.members != nil {
+		n.members.SetConfigDigest(policyDigest(set))
+	}
+	return nil
+}
+
+// checkDurable returns an error if set has durable limits and the node cannot store them.
+// A node in the client role owns no counters, so it needs no data directory.
+func (o *Options) checkDurable(set *policy.Set) error {
+	if o.DataDir != "" || o.Role == base.RoleClient {
+		return nil
+	}
+	if names := set.Durable(); len(names) > 0 {
+		return fmt.Errorf("limit %s is durable, which needs DataDir: set it, or Durable to false if the counter may be lost with the node",
+			strings.Join(names, ", "))
+	}
+	return nil
+}

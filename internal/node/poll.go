@@ -1,0 +1,48 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+)
+
+// pollInterval is how often a node in the client role asks an owner for changes. Its sessions
+// send no heartbeats while they are idle.
+const pollInterval = 500 * time.Millisecond
+
+// pollOwners exchanges overrides and placement with one owner after another, at intervals and
+// whenever overridesChanged delivers. It runs until the returned function is called.
+func pollOwners(view func() *base.View, overridesChanged <-chan struct{}) func(context.Context) error {
+	stop, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		ticker := time.NewTicker(pollInterval)
+		defer ticker.Stop()
+		for turn := 0; ; turn++ {
+			pollOwner(view(), turn)
+			select {
+			case <-stop:
+				return
+			case <-ticker.C:
+			case <-overridesChanged:
+			}
+		}
+	}()
+	return func(context.Context) error {
+		close(stop)
+		<-done
+		return nil
+	}
+}
+
+// pollOwner contacts one reachable owner, a different one for each turn.
+func pollOwner(v *base.View, turn int) {
+	peers := v.Peers()
+	for i := range peers {
+		if s, ok := peers[(turn+i)%len(peers)].(session); ok && s.Reachable() {
+			s.client.Refresh()
+			return
+		}
+	}
+}

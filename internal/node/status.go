@@ -1,0 +1,144 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/membership"
+
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/latecall"
+)
+
+// Status has the fields of murmurate.Status, which documents them.
+type Status struct {
+	Ready, Majority                                           bool
+	UnreachableMembers                                        int
+	MembersLost                                               uint64
+	ConfigMismatches                                          int
+	ClockSkew                                                 time.Duration
+	OnShare                                                   bool
+	PendingUsage                                              int
+	ReplicationLag                                            time.Duration
+	UnsyncedPartitions                                        int
+	HandoffsIn, HandoffsOut                                   uint64
+	PendingIn, PendingOut                                     int
+	DiskErrors                                                uint64
+	DiskFailing                                               bool
+	OwnedKeys, ReplicaKeys, ShareKeys, MaxKeys, NonPolicyRoom int
+	PeerCertificateExpiry, PeerCAExpiry                       time.Time
+}
+
+// Status returns a snapshot of the node's health.
+func (n *Node) Status() Status {
+	s := Status{
+		Ready: true, Majority: true,
+		OwnedKeys: n.tables.Owned.Len(), ShareKeys: n.tables.Shares.Len(), MaxKeys: n.tables.MaxKeys,
+		NonPolicyRoom: n.tables.NonPolicyRoom(),
+	}
+	if n.tables.Replicas != nil {
+		s.ReplicaKeys = n.tables.Replicas.Len()
+	}
+	share := n.share.Status()
+	s.OnShare, s.PendingUsage = share.InUse, share.Pending+n.durableShare.Pending()
+	s.DiskErrors, s.DiskFailing = n.data.DiskStatus()
+	if n.certificates != nil {
+		s.PeerCertificateExpiry, s.PeerCAExpiry = n.certificates.Expiry()
+	}
+	if n.members == nil {
+		return s
+	}
+	m, c := n.members.Status(), n.driver.Stats()
+	s.Ready, s.Majority = m.Ready, m.Majority
+	if c.Leasing { // the lease is what limits depend on, and it follows its own quorum rules
+		s.Majority, s.OnShare = !c.CutOff, s.OnShare || c.CutOff
+	}
+	s.UnreachableMembers, s.MembersLost, s.ConfigMismatches = m.Unreachable, m.Lost, m.ConfigMismatches
+	s.ClockSkew, s.ReplicationLag, s.UnsyncedPartitions = c.ClockSkew, c.ReplicationLag, c.Unsynced
+	s.HandoffsIn, s.HandoffsOut, s.PendingIn, s.PendingOut = c.HandoffsIn, c.HandoffsOut, c.PendingIn, c.PendingOut
+	return s
+}
+
+// Members lists the members that this node knows, including itself, by name.
+func (n *Node) Members() []membership.MemberStatus {
+	if n.members == nil {
+		return []membership.MemberStatus{{
+			Member:    base.Member{ID: n.options.Name, Role: base.RoleOwner, State: base.StateActive, Version: n.options.Version},
+			Reachable: true,
+			Owned:     1,
+		}}
+	}
+	return n.members.Members()
+}
+
+// Readiness returns the membership's readiness, with the node's own conditions added.
+func (n *Node) Readiness() membership.Readiness {
+	r := membership.Readiness{Ready: true}
+	if n.members != nil {
+		r = n.members.Readiness()
+	}
+	if slow := n.engine.SlowOwners(); len(slow) > 0 {
+		bound := latecall.Wait.String()
+		if n.options.Deadline > 0 {
+			bound = fmt.Sprintf("cluster.deadline (%v)", n.options.Deadline)
+		}
+		r.Conditions = append(r.Conditions, membership.Condition{Name: "deadline", Detail: fmt.Sprintf(
+			"checks forwarded to %s take longer than %s: give those nodes more CPU, or fix the network",
+			strings.Join(slow, ", "), bound)})
+	}
+	if n.driver != nil {
+		if skew := n.driver.ClockSkew(); skew != "" {
+			r.Conditions = append(r.Conditions, membership.Condition{Name: "clock", Detail: skew})
+		}
+	}
+	if full := n.tables.Full(); full != "" {
+		r.Conditions = append(r.Conditions, membership.Condition{Name: "table", Detail: full})
+	}
+	if n.options.DataDir == "" {
+		return r
+	}
+	c := membership.Condition{Name: "data_dir", OK: true}
+	if err := n.data.Trouble(); err != nil {
+		c.OK, c.Detail = false, err.Error()
+	}
+	r.Conditions = append(r.Conditions, c)
+	return r
+}
+
+// Decides reports whether this node decides for the partition with whole limits at the moment.
+func (n *Node) Decides(partition int) bool { return n.driver == nil || n.driver.Rules(partition) }
+
+// Keys returns the number of counters that this node owns or has a share of.
+func (n *Node) Keys() int { return n.tables.Keys() }
+
+// Failed delivers the error that keeps the node from staying in the cluster.
+func (n *Node) Failed() <-chan error {
+	if n.members == nil {
+		return nil
+	}
+	return n.members.Failed()
+}
+
+// Evict removes a member that is down from the cluster.
+func (n *Node) Evict(id string, force bool) error {
+	if n.members == nil {
+		return fmt.Errorf("%w: %q", cluster.ErrNoMember, id)
+	}
+	return n.members.Evict(id, force)
+}
+
+// Drain hands the node's counters to the others, after charging its pending usage.
+func (n *Node) Drain(ctx context.Context) error {
+	if n.members == nil {
+		return nil
+	}
+	n.awaitReconciled(ctx)
+	// Telling the members can take a second, which the handoff should not lose.
+	announced := make(chan error, 1)
+	go func() { announced <- n.members.Drain(ctx) }()
+	return cmp.Or(n.driver.Drain(ctx), <-announced)
+}
