@@ -28,7 +28,7 @@ const layers = `
 internal/base/codec internal/base/socket internal/base/race internal/counter internal/web/httpsyntax internal/web/denial
 limiter ring internal/counter/countercall internal/base/listenerlabel
 policy
-internal/base internal/backupfile internal/web internal/monitor/topkeys internal/serve/budget internal/serve/demohook
+internal/base internal/backupfile internal/web internal/monitor/topkeys internal/serve/budget
 internal/cluster transport journal
 cluster
 internal/node client httpapi
@@ -69,7 +69,7 @@ internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/ot
 internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf
 internal/testkit/memnet < github.com/hashicorp/memberlist
 httpapi       < github.com/dunglas/httpsfv
-observe       < github.com/prometheus/client_golang
+internal/monitor/metrics < github.com/prometheus/client_golang
 config        < github.com/spf13/viper github.com/go-viper/mapstructure/v2 go.yaml.in/yaml/v3
 internal/base/configfile < go.yaml.in/yaml/v3 github.com/pelletier/go-toml/v2
 cmd/murmurate < github.com/spf13/cobra github.com/spf13/pflag github.com/KimMachineGun/automemlimit github.com/schollz/progressbar/v3 golang.org/x/term go.yaml.in/yaml/v3

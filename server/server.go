@@ -5,21 +5,11 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/httpapi/jwtclaims"
-	"github.com/murmurate/murmurate/internal/monitor/dashboard"
-	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/monitor/tracing"
-	"github.com/murmurate/murmurate/internal/serve/fromconfig"
-	"github.com/murmurate/murmurate/internal/serve/listeners"
-	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -62,45 +52,9 @@ type Options struct {
 
 // Server is a node with its configuration, HTTP API and metrics. Its methods are safe
 // for concurrent use.
-type Server struct {
-	options Options
-	cfg     *config.Config // at the start; some settings change only with a restart
-	log     *slog.Logger
-	level   slog.LevelVar
+type Server daemon.Server
 
-	node    *murmurate.Node
-	metrics *observe.Metrics
-	top     *topkeys.Recorder
-	tracer  *tracing.Tracer // nil: tracing is off
-	client  *httpapi.ClientAddress
-	jwt     jwtclaims.Verifier
-	apis    []*httpapi.API
-	handler http.Handler
-
-	activity     *dashboard.Service
-	demoControls atomic.Pointer[http.Handler] // nil outside the demo
-
-	certificates *certificates // nil: plain HTTP
-	front        *front
-	http         *endpoint // nil with NoListen
-	admin        *endpoint // the same as http without http.admin_listen
-	services     []*service
-	rules        listeners.RuleService // the service that has rules, or nil
-
-	reloads        reloads
-	reloadRequests chan reloadRequest
-	reloaderDone   chan struct{}
-
-	failed   chan error
-	broken   atomic.Bool   // failed has delivered
-	draining atomic.Bool   // stopping is closed; requests read this
-	stopping chan struct{} // closed when Drain begins
-	arrived  chan struct{} // signals that a request came while draining
-	drain    func() error
-	close    func() error
-	// drainTook is how much of node.shutdown_timeout Drain has used.
-	drainTook time.Duration
-}
+func (s *Server) impl() *daemon.Server { return (*daemon.Server)(s) }
 
 // Start loads the configuration, starts the node and serves the HTTP API on
 // http.listen. It returns when the node can decide, as [murmurate.Start] does; /livez
@@ -110,112 +64,73 @@ type Server struct {
 // If the configuration is invalid, the error is a [*config.Faults] that lists every
 // problem.
 func Start(ctx context.Context, o Options) (*Server, error) {
-	r, err := start(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	go r.run()
-	go r.reportFailure()
-	go r.top.Run(r.stopping)
-	return r.Server, nil
-}
-
-// start is Start without the background goroutines.
-func start(ctx context.Context, o Options) (*reloader, error) {
-	if o.Env == nil {
-		o.Env = os.Environ()
-	}
-	if o.LogOutput == nil {
-		o.LogOutput = os.Stderr
-	}
-	watch := config.NewWatch(config.Source{File: o.File, Env: o.Env, Flags: o.Settings, ExpandEnv: o.ExpandEnv})
-	cfg, err := watch.Load()
-	if err != nil {
-		return nil, err
-	}
-	s := &Server{
-		options: o, cfg: cfg, log: o.Logger,
-		reloadRequests: make(chan reloadRequest), reloaderDone: make(chan struct{}),
-		failed: make(chan error, 1), stopping: make(chan struct{}), arrived: make(chan struct{}, 1),
-	}
-	s.drain, s.close = sync.OnceValue(s.runDrain), sync.OnceValue(s.runClose)
-	s.level.Set(logLevel(cfg.Log))
-	if s.log == nil {
-		s.log = newLogger(o.LogOutput, cfg.Log, &s.level)
-	}
-	s.top = topkeys.NewRecorder(topSettings(cfg), time.Now())
-	s.reloads.succeeded(time.Now())
-	s.loaded(cfg)
-	if err := s.openServices(); err != nil {
-		return nil, err
-	}
-	s.front = newFront(s.log, len(s.services))
-	s.front.deadline = s.cfg.Cluster.Deadline
-	if err := s.open(ctx); err != nil {
-		s.abortListeners()
-		s.jwt.Close()
-		return nil, err
-	}
-	return &reloader{Server: s, watch: watch, inForce: cfg}, nil
-}
-
-// open starts the parts. Listeners come before the node, so that an address in use is found
-// before other nodes hear of this one, and so that /livez answers while it joins.
-func (s *Server) open(ctx context.Context) (err error) {
-	if s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP); err != nil {
-		return err
-	}
-	policies, err := s.policies(s.cfg)
-	if err != nil {
-		return err
-	}
-	if err := s.setJWT(s.cfg); err != nil {
-		return err
-	}
-	if err := s.listen(ctx); err != nil {
-		return err
-	}
-	if err := s.startNode(ctx, fromconfig.Node(s.cfg, policies, s.log)); err != nil {
-		return err
-	}
-	s.serveTop()
-	s.startTracing(ctx)
-	s.startServices()
-	s.serveAPI()
-	return nil
-}
-
-func (s *Server) policies(cfg *config.Config) (*policy.Set, error) {
-	if s.options.Policies != nil {
-		return s.options.Policies, nil
-	}
-	return cfg.PolicySet()
-}
-
-// loaded reports a configuration that takes effect.
-func (s *Server) loaded(cfg *config.Config) {
-	if s.options.OnLoad != nil {
-		s.options.OnLoad(cfg, s.log)
-	}
-	logFaults(s.log, slog.LevelWarn, "configuration warning", cfg.Warnings())
-	logCertificates(s.log, cfg, time.Now())
+	s, err := daemon.Start(ctx, daemon.Options(o))
+	return (*Server)(s), err
 }
 
 // Node returns the node, for checks from Go code. Close the server, not the node.
-func (s *Server) Node() *murmurate.Node { return s.node }
+func (s *Server) Node() *murmurate.Node { return s.impl().Node() }
+
+// Middleware limits the requests to a handler by the configured policies. A policy
+// without a key counts by the client's address. opts are applied after
+// [Server.MiddlewareOptions].
+func (s *Server) Middleware(opts ...httpapi.Option) func(http.Handler) http.Handler {
+	return s.impl().Middleware(opts...)
+}
+
+// MiddlewareOptions returns the configured trusted proxies, rate limit headers, CORS
+// origins and JWT verification, as options for [httpapi.Middleware] and its adapters.
+func (s *Server) MiddlewareOptions() []httpapi.Option { return s.impl().MiddlewareOptions() }
+
+// Handler returns the whole HTTP API, with /metrics, /livez and /readyz, for a program
+// that serves it on its own listener. Use [http.StripPrefix] to mount it below a path.
+//
+// The server cannot know who reaches that listener, so administration always requires
+// one of http.auth_tokens. The other routes are open unless http.check_tokens is set.
+// http.tls does not apply.
+func (s *Server) Handler() http.Handler { return s.impl().Handler() }
+
+// URL returns the base URL of the HTTP API, such as http://127.0.0.1:7380. It is empty
+// with Options.NoListen.
+func (s *Server) URL() string { return s.impl().URL() }
+
+// AdminURL returns the base URL for administration. Without http.admin_listen it equals URL.
+func (s *Server) AdminURL() string { return s.impl().AdminURL() }
+
+// RedisAddr returns the HOST:PORT of the Redis listener. It is empty without redis.listen.
+func (s *Server) RedisAddr() string { return s.impl().RedisAddr() }
+
+// GRPCAddr returns the HOST:PORT of Envoy's rate limit service. It is empty without grpc.listen.
+func (s *Server) GRPCAddr() string { return s.impl().GRPCAddr() }
+
+// Readiness reports whether the node should be sent requests, as GET /readyz does. It is
+// false from the start of Drain. A failed reload does not affect it, because the previous
+// configuration stays in effect.
+func (s *Server) Readiness() httpapi.Readiness { return s.impl().Readiness() }
+
+// Reload reads the configuration now, without waiting for the server to notice a change.
+// After an error the previous configuration stays in effect. The result is also logged,
+// with cause, such as "SIGHUP".
+func (s *Server) Reload(ctx context.Context, cause string) error { return s.impl().Reload(ctx, cause) }
 
 // Failed delivers one error if the server cannot continue: a listener broke, or another
 // node has taken this node's name. Close the server then.
-func (s *Server) Failed() <-chan error { return s.failed }
+func (s *Server) Failed() <-chan error { return s.impl().Failed() }
 
-func (s *Server) reportFailure() {
-	var err error
-	select {
-	case err = <-s.node.Failed():
-	case err = <-s.front.failed:
-	case <-s.stopping:
-		return
-	}
-	s.broken.Store(true)
-	s.failed <- err
-}
+// Drain reports the node as not ready, waits for http.shutdown_delay, and hands its
+// counters to the other nodes. The node still decides checks afterwards. A program with
+// its own HTTP server calls Drain, shuts that server down, and then calls Close.
+//
+// Drain waits for the handoff for at most two seconds, and returns an error if it is not
+// finished by then. It continues, and Close waits for the rest.
+//
+// Later calls wait for the first and return its result.
+func (s *Server) Drain() error { return s.impl().Drain() }
+
+// Close drains the node if that has not been done, finishes the requests in flight on
+// its listeners, saves its counters and leaves the cluster. Together with Drain it takes at
+// most node.shutdown_timeout more than http.shutdown_delay. A step that fails or takes too
+// long is logged and returned, and the remaining steps still run.
+//
+// Later calls wait for the first and return its result.
+func (s *Server) Close() error { return s.impl().Close() }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/serve/demohook"
+	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/server"
 )
@@ -125,7 +125,7 @@ func (c *demoCluster) addControls(ctx context.Context) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	for _, m := range c.members {
-		demohook.SetControls(m.server.Load(), c.controls(ctx, m))
+		(*daemon.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/monitor/dashboard"
-	"github.com/murmurate/murmurate/internal/serve/demohook"
+	"github.com/murmurate/murmurate/internal/serve/daemon"
 )
 
 // demoNode is a node in the answers of /ui/api/demo.
@@ -60,7 +60,7 @@ func (c *demoCluster) kill(m *demoMember) {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	if srv := m.server.Swap(nil); srv != nil {
-		demohook.CrashServer(srv)
+		(*daemon.Server)(srv).Crash()
 	}
 }
 
@@ -74,6 +74,6 @@ func (c *demoCluster) restart(ctx context.Context, m *demoMember) error {
 	if err := c.start(ctx, m, *m.address.Load(), anyPort); err != nil {
 		return err
 	}
-	demohook.SetControls(m.server.Load(), c.controls(ctx, m))
+	(*daemon.Server)(m.server.Load()).SetDemoControls(c.controls(ctx, m))
 	return nil
 }

@@ -80,7 +80,7 @@ the new configuration has errors, the node logs them and keeps the previous one.
 			hangups := make(chan os.Signal, 1) // those that come meanwhile ask for the same
 			signal.Notify(hangups, syscall.SIGHUP)
 			defer signal.Stop(hangups)
-			d := &daemon{shell: sh, signals: signals, hangups: hangups}
+			d := &foreground{shell: sh, signals: signals, hangups: hangups}
 			return d.serve(cmd.Context(), server.Options{
 				File: source.File, Env: append([]string{}, source.Env...), Settings: settingsFrom(cmd, join), ExpandEnv: source.ExpandEnv,
 			})

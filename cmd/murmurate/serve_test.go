@@ -25,7 +25,7 @@ func TestSignalWhileStarting(t *testing.T) {
 	signals := make(chan os.Signal, 1)
 	signals <- syscall.SIGTERM
 	done := make(chan error, 1)
-	go func() { done <- (&daemon{shell: sh, signals: signals}).serve(t.Context(), o) }()
+	go func() { done <- (&foreground{shell: sh, signals: signals}).serve(t.Context(), o) }()
 	select {
 	case err := <-done:
 		if err != nil {
@@ -47,7 +47,7 @@ func TestDaemonWarnsOfBodyFields(t *testing.T) {
 	for key, want := range map[string]bool{"attr:body:x": false, "ip | lower( body: user )": true} {
 		var text strings.Builder
 		log := slog.New(slog.NewTextHandler(&text, nil))
-		d := &daemon{log: log}
+		d := &foreground{log: log}
 		d.loaded(&config.Config{Policies: []config.Policy{{Key: []string{key}}}}, log)
 		if strings.Contains(text.String(), "always empty") != want {
 			t.Errorf("%s: %s", key, &text)

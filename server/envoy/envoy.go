@@ -13,7 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
@@ -135,9 +135,9 @@ func (s *service) Readiness() (c httpapi.Condition, ready bool) {
 	return c, !s.requireRules.Load() || set != nil && !set.Empty()
 }
 
-func (s *service) Samples() []metrictap.Sample {
+func (s *service) Samples() []metrics.Sample {
 	loaded := s.Rules()
-	samples := []metrictap.Sample{
+	samples := []metrics.Sample{
 		{Name: "murmurate_envoy_domains", Help: "Domains of the Envoy service.", Value: float64(loaded.Domains)},
 		{Name: "murmurate_envoy_rules", Help: "Rules of the Envoy service, in all domains.", Value: float64(loaded.Rules)},
 		{Name: "murmurate_grpc_failed_calls_total", Help: "gRPC calls that the node ended without a response.", Counter: true, Value: float64(s.server.FailedCalls())},

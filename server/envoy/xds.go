@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/serve/envoy/xds"
 )
 
@@ -61,16 +61,16 @@ func (s *service) xdsTLS() *tls.Config {
 	return c
 }
 
-func xdsSamples(status xds.Status) []metrictap.Sample {
-	connected := metrictap.Sample{Name: "murmurate_xds_connected", Help: "1 if a stream to the xDS server is open."}
+func xdsSamples(status xds.Status) []metrics.Sample {
+	connected := metrics.Sample{Name: "murmurate_xds_connected", Help: "1 if a stream to the xDS server is open."}
 	if status.Connected {
 		connected.Value = 1
 	}
-	updates := func(result string, n uint64) metrictap.Sample {
-		return metrictap.Sample{
+	updates := func(result string, n uint64) metrics.Sample {
+		return metrics.Sample{
 			Name: "murmurate_xds_updates_total", Help: "Sets of rules from the xDS server, by result (accepted or rejected).",
 			Counter: true, Label: "result", LabelValue: result, Value: float64(n),
 		}
 	}
-	return []metrictap.Sample{connected, updates("accepted", status.Accepted), updates("rejected", status.Rejected)}
+	return []metrics.Sample{connected, updates("accepted", status.Accepted), updates("rejected", status.Rejected)}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 	"github.com/murmurate/murmurate/internal/serve/resp"
 )
@@ -71,16 +71,16 @@ func (s *service) count(name, n, failed int) {
 }
 
 // Samples leaves out the commands that no client has sent.
-func (s *service) Samples() (samples []metrictap.Sample) {
+func (s *service) Samples() (samples []metrics.Sample) {
 	for i, name := range resp.CommandNames() {
 		failed, answered := s.commands[i].failed.Load(), s.commands[i].answered.Load()
 		if answered == 0 {
 			continue
 		}
-		samples = append(samples, metrictap.Sample{
+		samples = append(samples, metrics.Sample{
 			Name: "murmurate_redis_commands_total", Help: "Redis commands answered, by name.",
 			Counter: true, Label: "command", LabelValue: name, Value: float64(answered),
-		}, metrictap.Sample{
+		}, metrics.Sample{
 			Name: "murmurate_redis_errors_total", Help: "Redis commands answered with an error, by name.",
 			Counter: true, Label: "command", LabelValue: name, Value: float64(failed),
 		})

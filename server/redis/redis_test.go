@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/serve/demohook"
+	"github.com/murmurate/murmurate/internal/serve/daemon"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
 	"github.com/murmurate/murmurate/server"
@@ -155,7 +155,7 @@ func TestCrashClosesConnections(t *testing.T) {
 	}
 	c := dial(t, s, nil)
 	c.expect("PING", "+PONG")
-	demohook.CrashServer(s.Server)
+	(*daemon.Server)(s.Server).Crash()
 	if got, err := c.do("PING"); err == nil {
 		t.Errorf("got %q after the crash", got)
 	}

@@ -7,12 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
-	"github.com/murmurate/murmurate/observe"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/policy"
 )
 
-var outcomes = []string{observe.ResultAllowed, observe.ResultDenied, observe.ResultShadowDenied, observe.ResultError}
+var outcomes = []string{metrics.ResultAllowed, metrics.ResultDenied, metrics.ResultShadowDenied, metrics.ResultError}
 
 // chart reads the steps of a window from a table.
 type chart struct {
@@ -29,7 +28,7 @@ func (c *chart) findGaps() {
 }
 
 // counts returns the growth of a counter in each step.
-func (c *chart) counts(key metrictap.Key) []uint64 {
+func (c *chart) counts(key metrics.Key) []uint64 {
 	counts := make([]uint64, c.steps)
 	if column := c.table.columns[key]; column != nil {
 		for i := range counts {
@@ -40,19 +39,19 @@ func (c *chart) counts(key metrictap.Key) []uint64 {
 	return counts
 }
 
-func (c *chart) total() Series { return c.series(metrictap.Checks, "") }
+func (c *chart) total() Series { return c.series(metrics.Checks, "") }
 
-func (c *chart) series(kind metrictap.Kind, policyName string) Series {
+func (c *chart) series(kind metrics.Kind, policyName string) Series {
 	of := func(outcome string) []uint64 {
-		return c.counts(metrictap.Key{Kind: kind, Policy: policyName, Name: outcome})
+		return c.counts(metrics.Key{Kind: kind, Policy: policyName, Name: outcome})
 	}
-	admitted, shadow := of(observe.ResultAllowed), of(observe.ResultShadowDenied)
+	admitted, shadow := of(metrics.ResultAllowed), of(metrics.ResultShadowDenied)
 	for i, n := range shadow {
 		admitted[i] += n
 	}
 	return Series{
 		Admitted: c.withGaps(admitted), ShadowDenied: c.withGaps(shadow),
-		Denied: c.withGaps(of(observe.ResultDenied)), Errors: c.withGaps(of(observe.ResultError)),
+		Denied: c.withGaps(of(metrics.ResultDenied)), Errors: c.withGaps(of(metrics.ResultError)),
 	}
 }
 
@@ -78,7 +77,7 @@ func (c *chart) policies(configured []policy.Policy) []Policy {
 		if denials[key.Policy] == nil {
 			denials[key.Policy] = make(map[string]uint64)
 		}
-		if key.Kind == metrictap.Denials {
+		if key.Kind == metrics.Denials {
 			denials[key.Policy][key.Name] = n
 		}
 	}
@@ -104,7 +103,7 @@ func (c *chart) policy(p *policy.Policy, denials map[string]uint64) Policy {
 	for _, name := range slices.Sorted(maps.Keys(denials)) {
 		limits = append(limits, Limit{name, denials[name]})
 	}
-	return Policy{Name: p.Name, Shadow: p.Shadow, Series: c.series(metrictap.Decisions, p.Name), Limits: limits}
+	return Policy{Name: p.Name, Shadow: p.Shadow, Series: c.series(metrics.Decisions, p.Name), Limits: limits}
 }
 
 // bucket is one bucket of the latency histogram, in each step.
@@ -116,7 +115,7 @@ type bucket struct {
 func (c *chart) latency() Latency {
 	var buckets []bucket
 	for key := range c.table.columns {
-		if key.Kind == metrictap.Latency {
+		if key.Kind == metrics.Latency {
 			buckets = append(buckets, bucket{key.Above, key.UpTo, c.counts(key)})
 		}
 	}

@@ -13,10 +13,9 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -25,7 +24,7 @@ import (
 type fleet struct {
 	*testcluster.Cluster
 	t        *testing.T
-	taps     map[string]metrictap.Tap
+	taps     map[string]*metrics.Tap
 	services map[string]*Service
 	starts   int
 	sent     uint64
@@ -33,16 +32,16 @@ type fleet struct {
 
 func runFleet(t *testing.T, names string, test func(t *testing.T, f *fleet)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, taps: make(map[string]metrictap.Tap), services: make(map[string]*Service)}
+		f := &fleet{t: t, taps: make(map[string]*metrics.Tap), services: make(map[string]*Service)}
 		f.Cluster = testcluster.New(t, testcluster.Options{
 			Policies:   []policy.Policy{{Name: "api", Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Second}}}},
 			EvictAfter: 20 * time.Second,
 			Observer: func(name string) murmurate.Observer {
-				m := observe.New(observe.Options{Policies: []string{"api"}})
-				f.taps[name] = metrictap.New(m)
+				m := metrics.New(metrics.Options{Policies: []string{"api"}})
+				f.taps[name] = m.NewTap()
 				return struct {
-					*observe.Metrics
-					metrictap.Tap
+					*metrics.Metrics
+					*metrics.Tap
 				}{m, f.taps[name]}
 			},
 		})

@@ -14,23 +14,22 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-var allowed = metrictap.Key{Kind: metrictap.Checks, Name: observe.ResultAllowed}
+var allowed = metrics.Key{Kind: metrics.Checks, Name: metrics.ResultAllowed}
 
 func noReloads() Reloads { return Reloads{} }
 
 func TestWindowsCoverTheLastHour(t *testing.T) {
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
-		m := observe.New(observe.Options{Policies: []string{"removed"}})
-		tap := metrictap.New(m)
+		m := metrics.New(metrics.Options{Policies: []string{"removed"}})
+		tap := m.NewTap()
 		s := Start(Options{Node: n, Tap: tap, Reloads: noReloads})
 		defer s.Stop(t.Context())
-		m.Decision("removed", observe.ResultDenied, limiter.SourceOwner)
+		m.Decision("removed", metrics.ResultDenied, limiter.SourceOwner)
 		m.Denied("removed", "minute")
 		time.Sleep(61 * time.Second)
 		r := s.Report(t.Context(), Windows["1h"])
@@ -38,7 +37,7 @@ func TestWindowsCoverTheLastHour(t *testing.T) {
 			t.Errorf("got %+v", p)
 		}
 		for range 70 * 60 / 2 {
-			tap.CheckOutcome(observe.ResultShadowDenied)
+			tap.CheckOutcome(metrics.ResultShadowDenied)
 			m.CheckDuration(30*time.Microsecond, 1)
 			time.Sleep(tickLength)
 		}
@@ -58,11 +57,11 @@ func TestWindowsCoverTheLastHour(t *testing.T) {
 }
 
 func TestLatencyOfTheWindowWeighsEachCheck(t *testing.T) {
-	fast := metrictap.Key{Kind: metrictap.Latency, UpTo: 100 * time.Microsecond}
-	slow := metrictap.Key{Kind: metrictap.Latency, Above: fast.UpTo, UpTo: 200 * time.Microsecond}
+	fast := metrics.Key{Kind: metrics.Latency, UpTo: 100 * time.Microsecond}
+	slow := metrics.Key{Kind: metrics.Latency, Above: fast.UpTo, UpTo: 200 * time.Microsecond}
 	own, h := newRecorder(0), newHistory(0)
-	own.record(1, map[metrictap.Key]uint64{fast: 980})
-	own.record(2, map[metrictap.Key]uint64{fast: 980, slow: 20})
+	own.record(1, map[metrics.Key]uint64{fast: 980})
+	own.record(2, map[metrics.Key]uint64{fast: 980, slow: 20})
 	u := own.update(0)
 	u.Process, u.Now = 1, 2*tickLength
 	h.add(&u, u.Now)
@@ -81,7 +80,7 @@ func TestEachRecordIsAddedOnce(t *testing.T) {
 		var total uint64
 		for end := tick(1); end <= 200; end++ {
 			total += random.Uint64N(1000)
-			own.record(end, map[metrictap.Key]uint64{allowed: total})
+			own.record(end, map[metrics.Key]uint64{allowed: total})
 			if random.IntN(3) > 0 && end < 200 {
 				continue
 			}
@@ -105,7 +104,7 @@ func TestEachRecordIsAddedOnce(t *testing.T) {
 func TestCounterThatRestarts(t *testing.T) {
 	r := newRecorder(0)
 	for i, total := range []uint64{10, 15, 3} {
-		r.record(tick(i+1), map[metrictap.Key]uint64{allowed: total})
+		r.record(tick(i+1), map[metrics.Key]uint64{allowed: total})
 	}
 	if got := r.table.sum(r.table.columns[allowed], 0, 3); got != 18 {
 		t.Errorf("got %d", got)
@@ -115,7 +114,7 @@ func TestCounterThatRestarts(t *testing.T) {
 func TestBounds(t *testing.T) {
 	h := newHistory(0)
 	for i := range maxColumns + 10 {
-		h.table.add(metrictap.Key{Kind: metrictap.Decisions, Policy: fmt.Sprint(i)}, 0, 1)
+		h.table.add(metrics.Key{Kind: metrics.Decisions, Policy: fmt.Sprint(i)}, 0, 1)
 	}
 	h.table.add(allowed, 0, math.MaxUint64)
 	if got := h.table.sum(h.table.columns[allowed], 0, 1); len(h.table.columns) != maxColumns+1 || got != math.MaxUint32 {
@@ -160,7 +159,7 @@ func busyService(b *testing.B) (_ *Service, megabytes float64) {
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	s := start(Options{Node: node, Tap: metrictap.New(observe.New(observe.Options{})), Reloads: noReloads}, time.Now(), kept)
+	s := start(Options{Node: node, Tap: metrics.New(metrics.Options{}).NewTap(), Reloads: noReloads}, time.Now(), kept)
 	s.stop()
 	s.running.Wait()
 	for at := range ticks(kept) {
@@ -168,9 +167,9 @@ func busyService(b *testing.B) (_ *Service, megabytes float64) {
 			t.add(recorded, at, 1)
 			for i := range 100 {
 				name := fmt.Sprint("policy-", i)
-				t.add(metrictap.Key{Kind: metrictap.Decisions, Policy: name, Name: observe.ResultAllowed}, at, 1000)
-				t.add(metrictap.Key{Kind: metrictap.Decisions, Policy: name, Name: observe.ResultDenied}, at, 10)
-				t.add(metrictap.Key{Kind: metrictap.Denials, Policy: name, Name: "minute"}, at, 10)
+				t.add(metrics.Key{Kind: metrics.Decisions, Policy: name, Name: metrics.ResultAllowed}, at, 1000)
+				t.add(metrics.Key{Kind: metrics.Decisions, Policy: name, Name: metrics.ResultDenied}, at, 10)
+				t.add(metrics.Key{Kind: metrics.Denials, Policy: name, Name: "minute"}, at, 10)
 			}
 		}
 	}
@@ -200,8 +199,8 @@ func BenchmarkHundredPolicies(b *testing.B) {
 
 // BenchmarkCheckOutcome is all that a check pays for the dashboard.
 func BenchmarkCheckOutcome(b *testing.B) {
-	tap := metrictap.New(observe.New(observe.Options{}))
+	tap := metrics.New(metrics.Options{}).NewTap()
 	for b.Loop() {
-		tap.CheckOutcome(observe.ResultAllowed)
+		tap.CheckOutcome(metrics.ResultAllowed)
 	}
 }

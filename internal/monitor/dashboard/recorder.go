@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 )
 
 // backlog is how long a node keeps its own records for members that have not fetched them.
@@ -15,7 +15,7 @@ const backlog = 10 * time.Minute
 type recorder struct {
 	mu      sync.Mutex
 	table   *table
-	totals  map[metrictap.Key]uint64 // at the end of the last tick
+	totals  map[metrics.Key]uint64 // at the end of the last tick
 	health  health
 	lineage lineage
 }
@@ -27,7 +27,7 @@ func newRecorder(first tick) *recorder {
 }
 
 // record closes the ticks before end. If the process was paused for some, the first gets the counts.
-func (r *recorder) record(end tick, totals map[metrictap.Key]uint64) {
+func (r *recorder) record(end tick, totals map[metrics.Key]uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first := r.table.end
@@ -60,7 +60,7 @@ func (r *recorder) setHealth(h health) {
 	t := r.table
 	var checks uint64
 	for _, outcome := range outcomes {
-		checks += t.sum(t.columns[metrictap.Key{Kind: metrictap.Checks, Name: outcome}], t.end-2, t.end)
+		checks += t.sum(t.columns[metrics.Key{Kind: metrics.Checks, Name: outcome}], t.end-2, t.end)
 	}
 	if n := t.sum(t.columns[recorded], t.end-2, t.end); n > 0 {
 		h.ChecksPerSecond = float64(checks) / (float64(n) * tickLength.Seconds())

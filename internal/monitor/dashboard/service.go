@@ -9,7 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/node/peercall"
 )
 
@@ -18,7 +18,7 @@ type Options struct {
 	Node    *murmurate.Node
 	Zone    string
 	Role    cluster.Role
-	Tap     metrictap.Tap
+	Tap     *metrics.Tap
 	Reloads func() Reloads
 	// Listeners names the optional listeners that are on.
 	Listeners []string

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 )
 
 // recorded counts the nodes that recorded a tick. It tells no traffic from no data.
-var recorded = metrictap.Key{Kind: "recorded"}
+var recorded = metrics.Key{Kind: "recorded"}
 
 // tick numbers the intervals of tickLength on one node's timeline. It can be negative.
 type tick int64
@@ -29,7 +29,7 @@ func (t tick) duration() time.Duration { return time.Duration(t) * tickLength }
 type table struct {
 	length  tick
 	end     tick
-	columns map[metrictap.Key]*column
+	columns map[metrics.Key]*column
 }
 
 type column struct {
@@ -38,7 +38,7 @@ type column struct {
 }
 
 func newTable(length tick) *table {
-	return &table{length: length, columns: make(map[metrictap.Key]*column)}
+	return &table{length: length, columns: make(map[metrics.Key]*column)}
 }
 
 func (t *table) index(at tick) tick { return (at%t.length + t.length) % t.length }
@@ -60,7 +60,7 @@ func (t *table) advance(end tick) {
 	t.end = end
 }
 
-func (t *table) add(key metrictap.Key, at tick, n uint64) {
+func (t *table) add(key metrics.Key, at tick, n uint64) {
 	t.advance(at + 1)
 	if n == 0 || at < t.end-t.length {
 		return
@@ -101,7 +101,7 @@ type block struct {
 }
 
 type blockColumn struct {
-	metrictap.Key
+	metrics.Key
 	// Counts has a varint for each tick from First on. Trailing zeros are left out.
 	Counts []byte `json:"counts"`
 }

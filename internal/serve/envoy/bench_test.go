@@ -16,11 +16,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/murmurate/murmurate"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/internal/serve/envoy"
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
-	"github.com/murmurate/murmurate/observe"
 )
 
 type emptyHandler struct{}
@@ -31,8 +30,8 @@ func (emptyHandler) ShouldRateLimit(context.Context, *rls.RateLimitRequest) (*rl
 
 // daemonObserver is the metrics and top keys of a daemon.
 type daemonObserver struct {
-	*observe.Metrics
-	metrictap.Tap
+	*metrics.Metrics
+	*metrics.Tap
 	*topkeys.Recorder
 }
 
@@ -41,9 +40,9 @@ type daemonObserver struct {
 // client runs in the same process and sets a deadline, as Envoy does.
 func BenchmarkShouldRateLimit(b *testing.B) {
 	const callers, turn, keys = 64, 2048, 10_000
-	metrics := observe.New(observe.Options{})
+	m := metrics.New(metrics.Options{})
 	n := testnode.Start(b, murmurate.Options{Observer: &daemonObserver{
-		metrics, metrictap.New(metrics), topkeys.NewRecorder(topkeys.Settings{Enabled: true}, time.Now()),
+		m, m.NewTap(), topkeys.NewRecorder(topkeys.Settings{Enabled: true}, time.Now()),
 	}})
 	set, err := compile(rules.Options{}, fileOf(`- {key: user, rate_limit: {unit: minute, requests_per_unit: 100}}`))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
-	"github.com/murmurate/murmurate/internal/monitor/metrictap"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 )
@@ -71,7 +71,7 @@ type Service interface {
 	// Configure applies the settings that can change while the service runs.
 	Configure(next *config.Config)
 	// Samples returns the service's metrics.
-	Samples() []metrictap.Sample
+	Samples() []metrics.Sample
 	// Drain asks clients to move to another node. It does not wait.
 	Drain()
 	// Shutdown waits for requests in flight until ctx ends, and closes all connections.

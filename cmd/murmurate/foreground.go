@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/server"
+)
+
+// readyPoll is how often a starting node is asked whether it is ready.
+const readyPoll = 20 * time.Millisecond
+
+// echoWithin is how soon after the first signal another one counts as a duplicate. When a
+// process group is stopped, as by timeout(1), a signal may be delivered twice.
+const echoWithin = 200 * time.Millisecond
+
+var errSecondSignal = errors.New("ended at once by a second signal")
+
+// foreground runs a server as the process: it tunes the runtime, prints the server's state and
+// translates signals.
+type foreground struct {
+	*shell
+	signals <-chan os.Signal // to stop
+	hangups <-chan os.Signal // to reload
+	log     *slog.Logger     // nil until the configuration has been loaded
+}
+
+// serve runs a server until a signal stops it or it fails.
+func (fg *foreground) serve(ctx context.Context, o server.Options) error {
+	limitMemory(slog.New(slog.DiscardHandler)) // the default of limiter.max_keys follows it
+	o.LogOutput, o.Profiler, o.OnLoad = fg.stderr, profiler(), fg.loaded
+	srv, err := fg.start(ctx, o)
+	if srv == nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go fg.reloadOnHangup(ctx, srv)
+	for _, l := range listenersOf(srv) {
+		fg.announce(l)
+	}
+	poll := time.NewTicker(readyPoll)
+	defer poll.Stop()
+	for {
+		select {
+		case <-poll.C:
+			if line := newReadyLine(srv.Readiness()); line.Ready {
+				poll.Stop()
+				if o.File == "" { // the built-in policy exists
+					line.Try = curlHint(srv.URL())
+				}
+				fg.announce(line)
+			}
+		case s := <-fg.signals:
+			fg.log.Info("draining", "signal", s.String())
+			return fg.stop(srv)
+		case err := <-srv.Failed():
+			return errors.Join(err, fg.stop(srv))
+		}
+	}
+}
+
+// start is server.Start, which may wait for other nodes. If a signal ends the wait, it
+// returns neither a server nor an error.
+func (fg *foreground) start(ctx context.Context, o server.Options) (*server.Server, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var srv *server.Server
+	var err error
+	started := make(chan struct{})
+	go func() {
+		defer close(started)
+		srv, err = server.Start(ctx, o)
+	}()
+	var signal os.Signal
+	select {
+	case <-started:
+		return srv, err
+	case signal = <-fg.signals:
+	}
+	cancel()
+	if err := fg.unlessSignalled(started); err != nil {
+		return nil, err
+	}
+	if fg.log == nil { // the configuration is invalid
+		return nil, err
+	}
+	fg.log.Info("stopped during startup", "signal", signal.String())
+	if srv == nil {
+		return nil, nil
+	}
+	return nil, fg.stop(srv)
+}
+
+// bodySource finds body:FIELD among the sources of a key.
+var bodySource = regexp.MustCompile(`(^|[|(])\s*body:`)
+
+func (fg *foreground) loaded(cfg *config.Config, log *slog.Logger) {
+	if fg.log == nil {
+		fg.log = log
+		runtime.GC() // let the node reuse the memory in which a large file was parsed
+		limitMemory(log)
+		if fg.getenv("GOGC") == "" {
+			paceCollector()
+		}
+	}
+	// The file is valid for a program with the middleware, so this is not one of its warnings.
+	if slices.ContainsFunc(cfg.Policies, func(p config.Policy) bool { return bodySource.MatchString(strings.Join(p.Key, "|")) }) {
+		log.Warn("a policy uses body:FIELD, which is always empty in JSON checks and behind gateways: only the Go middleware reads bodies; from other callers, pass the value as an attribute and use attr:NAME")
+	}
+}
+
+func (fg *foreground) announce(f finding) {
+	if err := fg.print(f); err != nil {
+		fg.log.Warn("cannot write to standard output", "error", err)
+	}
+}
+
+func (fg *foreground) reloadOnHangup(ctx context.Context, srv *server.Server) {
+	for {
+		select {
+		case <-fg.hangups:
+			_ = srv.Reload(ctx, "SIGHUP") // the server logs the result
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// stop closes the server, unless another signal comes first.
+func (fg *foreground) stop(srv *server.Server) error {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = srv.Close() // the server logs the steps that fail
+	}()
+	return fg.unlessSignalled(done)
+}
+
+// unlessSignalled waits for done, or returns an error on a second signal.
+func (fg *foreground) unlessSignalled(done <-chan struct{}) error {
+	began := time.Now()
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-fg.signals:
+			if time.Since(began) > echoWithin {
+				return errSecondSignal
+			}
+		}
+	}
+}

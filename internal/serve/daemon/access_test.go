@@ -1,0 +1,118 @@
+package daemon
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/murmurate/murmurate/config"
+)
+
+func TestOpenListenerWarning(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		ip   string
+		http config.HTTP
+		want bool
+	}{
+		{"127.0.0.1", config.HTTP{}, false},
+		{"::", config.HTTP{}, true},
+		{"192.0.2.1", config.HTTP{AuthTokens: []string{"t"}}, true},
+		{"::", config.HTTP{CheckTokens: []string{"t"}}, false},
+		{"::", config.HTTP{TLS: config.ServerTLS{ClientCA: "ca.pem"}}, false},
+	} {
+		var log strings.Builder
+		warnIfOpen(slog.New(slog.NewTextHandler(&log, nil)), &c.http, &net.TCPAddr{IP: net.ParseIP(c.ip)})
+		if strings.Contains(log.String(), "http.check_tokens") != c.want {
+			t.Errorf("%+v: logged %q", c, &log)
+		}
+	}
+}
+
+func TestAccessSettingsReload(t *testing.T) {
+	t.Parallel()
+	f, log, put := followed(t, "http: {inline_limits: false}")
+	h := f.apis[1].Handler()
+	for _, step := range []struct {
+		config string
+		want   int
+	}{
+		{"", 400}, // as started
+		{"http: {check_tokens: [a-long-enough-token], inline_limits: true}", 401},
+		{"http: {check_tokens: [], typo: 1}", 401},
+		{"http: {check_tokens: []}", 200},
+		{"http: {inline_limits: false}", 400},
+	} {
+		if step.config != "" {
+			put(step.config)
+			f.reload("test")
+		}
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/check", strings.NewReader(`{"key":"a","limit":{"algorithm":"token_bucket","rate":"5/s"}}`)))
+		if w.Code != step.want {
+			t.Errorf("%q: status %d, want %d", step.config, w.Code, step.want)
+		}
+	}
+	if got := log.String(); strings.Count(got, "http.check_tokens is now empty") != 1 || strings.Contains(got, "restart") {
+		t.Errorf("log: %s", got)
+	}
+}
+
+func TestTruncatedFileKeepsProtection(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, on, off, method, path string
+		refused                     int
+	}{
+		{"check_tokens", "[a-long-enough-token]", "[]", http.MethodPost, "/v1/check", 401},
+		{"auth_tokens", "[a-long-enough-token]", "[]", http.MethodGet, "/v1/overrides", 401},
+		{"inline_limits", "false", "true", http.MethodPost, "/v1/check", 400},
+	} {
+		head := "http:\n  " + c.name + ": "
+		f, log, put := followed(t, head+c.on)
+		reload := func(text string, want int) {
+			put(text)
+			f.reload("test")
+			w := httptest.NewRecorder()
+			f.apis[1].Handler().ServeHTTP(w, httptest.NewRequest(c.method, c.path, strings.NewReader(`{"key":"a","limit":{"algorithm":"token_bucket","rate":"5/s"}}`)))
+			if w.Code != want {
+				t.Errorf("%s, reloaded as %q: status %d, want %d", c.name, text, w.Code, want)
+			}
+		}
+		for _, text := range []string{"", "", "http:\n", head, "log: {level: info}"} {
+			reload(text, c.refused)
+		}
+		if want := "write " + c.name + ": " + c.off; !strings.Contains(log.String(), want) || f.reloads.condition().OK {
+			t.Errorf("want a failed reload and %q in %s", want, log)
+		}
+		reload(head+c.off, 200)
+		reload("", 200)
+	}
+}
+
+func TestServerWarnsOfAnOpenListener(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		listen, admin string
+		checkTokens   []string
+		want          int
+	}{
+		{anyPort, "", nil, 0},
+		{"0.0.0.0:0", "", nil, 1},
+		{anyPort, "0.0.0.0:0", nil, 1},
+		{"0.0.0.0:0", "", []string{"a-long-enough-token"}, 0},
+	} {
+		o := testOptions(t, "")
+		o.Settings["http.listen"], o.Settings["http.admin_listen"], o.Settings["http.check_tokens"] = c.listen, c.admin, c.checkTokens
+		o.Settings["http.auth_tokens"] = "the-long-admin-token"
+		var log strings.Builder
+		o.LogOutput = &log
+		startWith(t, o).Close()
+		if got := strings.Count(log.String(), `level=WARN msg="listener is not on loopback`); got != c.want {
+			t.Errorf("%+v: %d warnings in %s", c, got, &log)
+		}
+	}
+}

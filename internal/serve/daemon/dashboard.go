@@ -1,0 +1,44 @@
+package daemon
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
+)
+
+// dashboardHandler serves /ui/. Package httpapi has checked the token.
+func (s *Server) dashboardHandler() http.Handler {
+	files := dashboard.Files()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name, isData := strings.CutPrefix(r.URL.Path, "/ui/api/")
+		if !isData {
+			files.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		switch controls := s.demoControls.Load(); {
+		case name == "activity" && r.Method != http.MethodPost:
+			s.serveActivity(w, r)
+		case controls != nil && strings.HasPrefix(name+"/", "demo/"):
+			(*controls).ServeHTTP(w, r)
+		default:
+			dashboard.WriteError(w, http.StatusNotFound, "there is no such path")
+		}
+	})
+}
+
+func (s *Server) serveActivity(w http.ResponseWriter, r *http.Request) {
+	window, ok := dashboard.Windows[cmp.Or(r.URL.Query().Get("window"), "5m")]
+	if !ok {
+		dashboard.WriteError(w, http.StatusBadRequest, "window must be 5m, 15m or 1h")
+		return
+	}
+	report := s.activity.Report(r.Context(), window)
+	report.Demo = s.demoControls.Load() != nil
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(report) // the browser has gone
+}

@@ -1,0 +1,13 @@
+package daemon
+
+import (
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+)
+
+// observer receives the node's decisions. The node finds its optional interfaces by type assertion.
+type observer struct {
+	*metrics.Metrics
+	*metrics.Tap
+	*topkeys.Recorder
+}

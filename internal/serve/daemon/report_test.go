@@ -1,0 +1,22 @@
+package daemon
+
+import (
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/node"
+
+	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/node/decide"
+)
+
+func TestReportDoesNotAllocate(t *testing.T) {
+	if race.Enabled {
+		t.Skip("the race detector allocates")
+	}
+	engine := (*node.Node)(startWith(t, testOptions(t, "top: {reveal_keys: true}")).Node()).Engine()
+	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key("envoy", "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
+	if n := testing.AllocsPerRun(1000, func() { engine.Report(engine.Stopwatch(), decide.Denied, d, d) }); n != 0 {
+		t.Errorf("Report allocates %v times", n)
+	}
+}

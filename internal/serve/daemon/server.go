@@ -1,0 +1,194 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/httpapi/jwtclaims"
+	"github.com/murmurate/murmurate/internal/monitor/dashboard"
+	"github.com/murmurate/murmurate/internal/monitor/metrics"
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/monitor/tracing"
+	"github.com/murmurate/murmurate/internal/serve/fromconfig"
+	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Options has the fields of server.Options, which documents them.
+type Options struct {
+	File      string
+	Env       []string
+	Settings  map[string]any
+	ExpandEnv bool
+	Policies  *policy.Set
+
+	NoListen bool
+	Profiler http.Handler
+
+	Logger    *slog.Logger
+	LogOutput io.Writer
+	OnLoad    func(cfg *config.Config, log *slog.Logger)
+}
+
+// Server is a node with its configuration, HTTP API and metrics. Its methods are safe
+// for concurrent use.
+type Server struct {
+	options Options
+	cfg     *config.Config // at the start; some settings change only with a restart
+	log     *slog.Logger
+	level   slog.LevelVar
+
+	node    *murmurate.Node
+	metrics *metrics.Metrics
+	top     *topkeys.Recorder
+	tracer  *tracing.Tracer // nil: tracing is off
+	client  *httpapi.ClientAddress
+	jwt     jwtclaims.Verifier
+	apis    []*httpapi.API
+	handler http.Handler
+
+	activity     *dashboard.Service
+	demoControls atomic.Pointer[http.Handler] // nil outside the demo
+
+	certificates *certificates // nil: plain HTTP
+	front        *front
+	http         *endpoint // nil with NoListen
+	admin        *endpoint // the same as http without http.admin_listen
+	services     []*service
+	rules        listeners.RuleService // the service that has rules, or nil
+
+	reloads        reloads
+	reloadRequests chan reloadRequest
+	reloaderDone   chan struct{}
+
+	failed   chan error
+	broken   atomic.Bool   // failed has delivered
+	draining atomic.Bool   // stopping is closed; requests read this
+	stopping chan struct{} // closed when Drain begins
+	arrived  chan struct{} // signals that a request came while draining
+	drain    func() error
+	close    func() error
+	// drainTook is how much of node.shutdown_timeout Drain has used.
+	drainTook time.Duration
+}
+
+// Start loads the configuration, starts the node and opens the listeners.
+func Start(ctx context.Context, o Options) (*Server, error) {
+	r, err := start(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	go r.run()
+	go r.reportFailure()
+	go r.top.Run(r.stopping)
+	return r.Server, nil
+}
+
+// start is Start without the background goroutines.
+func start(ctx context.Context, o Options) (*reloader, error) {
+	if o.Env == nil {
+		o.Env = os.Environ()
+	}
+	if o.LogOutput == nil {
+		o.LogOutput = os.Stderr
+	}
+	watch := config.NewWatch(config.Source{File: o.File, Env: o.Env, Flags: o.Settings, ExpandEnv: o.ExpandEnv})
+	cfg, err := watch.Load()
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{
+		options: o, cfg: cfg, log: o.Logger,
+		reloadRequests: make(chan reloadRequest), reloaderDone: make(chan struct{}),
+		failed: make(chan error, 1), stopping: make(chan struct{}), arrived: make(chan struct{}, 1),
+	}
+	s.drain, s.close = sync.OnceValue(s.runDrain), sync.OnceValue(s.runClose)
+	s.level.Set(logLevel(cfg.Log))
+	if s.log == nil {
+		s.log = newLogger(o.LogOutput, cfg.Log, &s.level)
+	}
+	s.top = topkeys.NewRecorder(topSettings(cfg), time.Now())
+	s.reloads.succeeded(time.Now())
+	s.loaded(cfg)
+	if err := s.openServices(); err != nil {
+		return nil, err
+	}
+	s.front = newFront(s.log, len(s.services))
+	s.front.deadline = s.cfg.Cluster.Deadline
+	if err := s.open(ctx); err != nil {
+		s.abortListeners()
+		s.jwt.Close()
+		return nil, err
+	}
+	return &reloader{Server: s, watch: watch, inForce: cfg}, nil
+}
+
+// open starts the parts. Listeners come before the node, so that an address in use is found
+// before other nodes hear of this one, and so that /livez answers while it joins.
+func (s *Server) open(ctx context.Context) (err error) {
+	if s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP); err != nil {
+		return err
+	}
+	policies, err := s.policies(s.cfg)
+	if err != nil {
+		return err
+	}
+	if err := s.setJWT(s.cfg); err != nil {
+		return err
+	}
+	if err := s.listen(ctx); err != nil {
+		return err
+	}
+	if err := s.startNode(ctx, fromconfig.Node(s.cfg, policies, s.log)); err != nil {
+		return err
+	}
+	s.serveTop()
+	s.startTracing(ctx)
+	s.startServices()
+	s.serveAPI()
+	return nil
+}
+
+func (s *Server) policies(cfg *config.Config) (*policy.Set, error) {
+	if s.options.Policies != nil {
+		return s.options.Policies, nil
+	}
+	return cfg.PolicySet()
+}
+
+// loaded reports a configuration that takes effect.
+func (s *Server) loaded(cfg *config.Config) {
+	if s.options.OnLoad != nil {
+		s.options.OnLoad(cfg, s.log)
+	}
+	logFaults(s.log, slog.LevelWarn, "configuration warning", cfg.Warnings())
+	logCertificates(s.log, cfg, time.Now())
+}
+
+// Node returns the node, for checks from Go code.
+func (s *Server) Node() *murmurate.Node { return s.node }
+
+// Failed delivers one error if the server cannot continue: a listener broke, or another
+// node has taken this node's name.
+func (s *Server) Failed() <-chan error { return s.failed }
+
+func (s *Server) reportFailure() {
+	var err error
+	select {
+	case err = <-s.node.Failed():
+	case err = <-s.front.failed:
+	case <-s.stopping:
+		return
+	}
+	s.broken.Store(true)
+	s.failed <- err
+}
