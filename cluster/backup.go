@@ -7,8 +7,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// QuotaPartitions lists the partitions for which this node has every count and is the only
-// one to decide. The error says why it cannot vouch for others that may be its own.
+// QuotaPartitions lists the partitions that only this node decides, and for which it has every
+// count. The error says why other partitions that it may own are left out.
 func (o *Owner) QuotaPartitions() (partitions []int, trouble error) { return o.impl.QuotaPartitions() }
 
 // Quotas lists the quota counters and durable counters that are in use in one of the
@@ -32,7 +32,7 @@ func (m *Overrides) SetAll(list []Override) error {
 	return m.impl().SetAll(converted)
 }
 
-// Flush returns once everything that this node has heard is in the store, if it has one.
+// Flush returns once every change that this node has received is in the store, if it has one.
 func (m *Overrides) Flush() error { return m.impl().Flush() }
 
 // Sessions returns the session of each other live owner by its name. Unlike Peers, it

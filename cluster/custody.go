@@ -26,19 +26,25 @@ type CustodyOptions struct {
 	// Zone is the node's failure domain. Owner and standby are in different zones where
 	// possible.
 	Zone string
-	// Logger receives what goes wrong. Nil discards it.
+	// Logger receives changes of the cluster and errors. Nil discards them.
 	Logger *slog.Logger
 }
 
 // StandbyOptions configure replication. All members must have them, or none.
 type StandbyOptions struct {
-	// Copies is a table as Table is, for the replicas. Required.
+	// Copies holds the replicas. It is set up like CustodyOptions.Table. Required.
 	Copies *limiter.Table
-	// Heard is not used: members detect failures by their own heartbeats.
+	// Heard is ignored.
+	//
+	// Deprecated: Leave it nil. Members detect failures by their own heartbeats.
 	Heard func(id string, latest uint64) bool
-	// Debts is not used: the Custody asks the Share of its [Owner].
+	// Debts is ignored.
+	//
+	// Deprecated: Set OwnerOptions.Share, from which the Custody reads pending usage.
 	Debts iter.Seq2[int, bool]
-	// Renew is not used.
+	// Renew is ignored.
+	//
+	// Deprecated: Leave it nil. Members recover their partitions by themselves.
 	Renew func()
 }
 
@@ -66,20 +72,19 @@ func NewCustody(o CustodyOptions) *Custody {
 // depends on the deadline and the size of the cluster, and suits transport.ClientOptions.Timeout.
 func (c *Custody) Timeout() time.Duration { return c.impl().Timeout() }
 
-// Remains says that the table has counters of these partitions from the last run
-// of this node. It is called before the first Follow.
+// Remains declares that the table has counters of these partitions from the node's last run.
+// Call it before the first Follow.
 func (c *Custody) Remains(partitions []int) { c.impl().Remains(partitions) }
 
-// Follow takes in what the membership knows. It does not wait: a new node that knows no
-// other has all its partitions when Follow returns, and the rest happens in the background.
+// Follow passes a new view of the membership to the protocol. It does not wait: a new node that
+// knows no other has all its partitions when Follow returns, and the rest happens in the background.
 func (c *Custody) Follow(v *View) { c.impl().Follow(v.impl()) }
 
-// Receive takes in what a member brings, and returns the answer. It does not
-// block.
+// Receive handles a protocol message from a member, and returns the reply. It does not block.
 func (c *Custody) Receive(from string, b []byte) (answer []byte) { return c.impl().Receive(from, b) }
 
-// Rules reports whether this node decides for a partition by the whole limit at the
-// moment, as far as it knows without a look at the members. No two nodes do.
+// Rules reports whether this node currently decides for a partition with whole limits. It is
+// never true on two nodes at once.
 func (c *Custody) Rules(partition int) bool { return c.impl().Rules(partition) }
 
 // Settled reports whether this node has all its partitions.
@@ -88,21 +93,21 @@ func (c *Custody) Settled() bool { return c.impl().Settled() }
 // Settle waits until this node has all its partitions. The error is ctx's.
 func (c *Custody) Settle(ctx context.Context) error { return c.impl().Settle(ctx) }
 
-// Trouble says why not every key is counted where it should be and by its whole
-// limit, as far as this node has a part in that; empty if all is well.
+// Trouble describes why some keys are not counted at their owner or with their whole limit, as
+// far as this node is involved. It is empty if there is no problem.
 func (c *Custody) Trouble() string { return c.impl().Trouble() }
 
 // ClockSkew says which wall clocks are more than a second off, and what to do about it.
 // It is empty if none is known to be.
 func (c *Custody) ClockSkew() string { return c.impl().ClockSkew() }
 
-// Keeps reports whether this node has durable counters on its disk that, for all it
-// knows, no other node has. It also reports true once the node has resigned.
+// Keeps reports whether this node has durable counters on its disk that no other node is known
+// to have. It also reports true once the node has resigned.
 func (c *Custody) Keeps() bool { return c.impl().Keeps() }
 
-// Repay gives a node that is to leave the time to pay what it has spent as shares, 4 s at most,
-// and half of what ctx leaves. One that is cut off from most members waits only for the sake of
-// limits that all sides together must not exceed. What it owes after that is forgiven.
+// Repay waits until the pending usage of a leaving node has been charged to the owners, for at
+// most 4 s and half the time that ctx leaves. A node without a majority waits only for conserved
+// limits. Usage that is still pending afterwards is dropped.
 func (c *Custody) Repay(ctx context.Context) { c.impl().Repay(ctx) }
 
 // Drain hands this node's partitions to the other members. It returns nil once they have
@@ -114,5 +119,5 @@ func (c *Custody) Drain(ctx context.Context) error { return c.impl().Drain(ctx) 
 // that finished, Resign does nothing.
 func (c *Custody) Resign(ctx context.Context) error { return c.impl().Resign(ctx) }
 
-// Close ends what goes on in the background. What is here stays here.
+// Close stops the background work. It hands nothing off.
 func (c *Custody) Close() { c.impl().Close() }

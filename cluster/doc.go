@@ -1,4 +1,6 @@
-// Package cluster decides which node counts a key, and asks it.
+// Package cluster has the low-level parts that decide which node counts a key, and ask that node.
+// Applications use murmurate.Start, which assembles them, and need only the errors, [Role] and
+// the status types of this package.
 //
 // A call enters at [Router.Do]. If this node owns the call's subject, the [Owner]
 // decides it from its table. Otherwise a [Peer] carries it to the owner, which decides
@@ -14,6 +16,6 @@
 // through joins and leaves. A crash can lose what the owner admitted in its last 20 ms,
 // and a network split can admit more than the limit; docs/guarantees.md has the bounds.
 //
-// This package declares the released API. Its types are thin wrappers around the
-// packages in internal/cluster.
+// The types are thin wrappers around the packages in internal/cluster, which a node uses
+// directly.
 package cluster

@@ -2,8 +2,8 @@ package cluster
 
 import "github.com/murmurate/murmurate/internal/cluster/base"
 
-// ErrUnreachable is every failure to have a call decided by the owner of its
-// key. The caller applies the policy's failure mode.
+// ErrUnreachable matches every error that means that a key's owner did not decide a call. The
+// caller applies the policy's failure mode.
 var ErrUnreachable = base.ErrUnreachable
 
 // ErrNoOwner is the UnreachableError.Err of a client that knows no owner yet.
@@ -13,19 +13,19 @@ var ErrNoOwner = base.ErrNoOwner
 // down, so that nothing was sent.
 var ErrNoSession = base.ErrNoSession
 
-// ErrNotSent means that the peer did not take a parcel or a call.
+// ErrNotSent means that the peer did not accept a message or a call.
 var ErrNotSent = base.ErrNotSent
 
-// ErrNotKept means that a counter could not be kept where it is to outlive its owner,
-// in time or at all: a durable one on disk, or one of a limit that cuts must not exceed
-// on the standby. A call with a durable limit was not charged; any other may have been.
+// ErrNotKept means that a counter could not be stored safely in time: on disk for a durable
+// limit, or on the standby for a conserved one. A call with a durable limit was not charged; any
+// other may have been.
 var ErrNotKept = base.ErrNotKept
 
-// ElsewhereError is what a node answers that has not got the counters of a call.
-// Nothing was charged.
+// ElsewhereError is the redirect from a node that does not have the counters of a call. Nothing
+// was charged.
 type ElsewhereError struct {
-	// Holder is the id of the member that has them, or is about to, as far as this
-	// node knows; empty if it knows nobody.
+	// Holder names the member that has or will get the counters, as far as that node knows.
+	// It may be empty.
 	Holder string
 }
 
@@ -36,12 +36,12 @@ func (e *ElsewhereError) Error() string { return (*base.ElsewhereError)(e).Error
 // [Peer] can return an ElsewhereError, wrapped or not.
 func (e *ElsewhereError) Unwrap() error { return (*base.ElsewhereError)(e) }
 
-// UnreachableError is the ErrUnreachable with its details.
+// UnreachableError is an [ErrUnreachable] with details.
 type UnreachableError struct {
 	// Member is the id of the owner, empty if none is known.
 	Member string
-	// Err is the cause: ErrNoOwner, ErrNoSession, an *ElsewhereError (the members
-	// did not agree in time on who has the counters) or the Peer's error.
+	// Err is the cause: ErrNoOwner, ErrNoSession, the error of the Peer, or an
+	// *ElsewhereError if the members did not agree in time on the owner.
 	Err error
 }
 

@@ -19,7 +19,7 @@ var errIdentityKey = errors.New("an identity key has 16 bytes")
 // Without that key nobody can craft a key that spends another one's limit.
 type Identity struct{ k0, k1 uint64 }
 
-// NewIdentity uses the first IdentityKeyBytes of key.
+// NewIdentity returns the Identity of the first IdentityKeyBytes of key.
 func NewIdentity(key []byte) (Identity, error) {
 	if len(key) < IdentityKeyBytes {
 		return Identity{}, errIdentityKey
@@ -30,8 +30,8 @@ func NewIdentity(key []byte) (Identity, error) {
 	}, nil
 }
 
-// Subject is the fingerprint of key in namespace. The namespace's length
-// goes first, so that no two pairs run together.
+// Subject returns the fingerprint of key in namespace. The namespace's length is hashed first,
+// so different pairs never give the same input.
 func (id Identity) Subject(namespace, key string) limiter.Subject {
 	var b [256]byte
 	buf := binary.LittleEndian.AppendUint16(b[:0], uint16(len(namespace)))
@@ -41,8 +41,7 @@ func (id Identity) Subject(namespace, key string) limiter.Subject {
 	return limiter.Subject{Hi: hi, Lo: lo}
 }
 
-// Check is a number that equals another node's only if both have the same
-// key, and tells nothing of the key.
+// Check returns a value by which nodes can compare their identity keys without revealing them.
 func (id Identity) Check() uint64 {
 	return siphash.Hash(id.k0, id.k1, []byte("murmurate identity check"))
 }

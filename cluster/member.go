@@ -12,10 +12,9 @@ const (
 	RoleClient Role = "client"
 )
 
-// State is where a member is in its life. At one incarnation it only moves
-// forward: of two words on one boot of a node, the later state is the newer.
-// The numbers travel between nodes: the list is closed and only appended to.
-// The zero value is not a state.
+// State is a stage in a member's life. Within one incarnation it only increases, so the higher of
+// two reports is the newer. The values are sent between nodes, and never change. The zero value is
+// not a state.
 type State uint8
 
 const (
@@ -39,7 +38,7 @@ func States() []State {
 // String returns the name used in JSON and in logs, such as "active".
 func (s State) String() string { return base.State(s).String() }
 
-// Member is what gossip says of one node.
+// Member describes one node, as gossip reports it.
 type Member struct {
 	// ID is the stable name of the node, unique in the cluster.
 	ID string
@@ -49,7 +48,7 @@ type Member struct {
 	Address string
 	// Role says whether it owns partitions.
 	Role Role
-	// State is the member's own word on its life.
+	// State is the state that the member last announced.
 	State State
 	// Version is the product version it runs.
 	Version string
@@ -62,9 +61,8 @@ func exportMember(m base.Member) Member {
 // MemberStatus is what this node knows of one member.
 type MemberStatus struct {
 	Member
-	// Reachable is set when this node's session to the member is up. It is
-	// always set for this node itself, and never for other clients: they
-	// call, and are not called.
+	// Reachable is set while this node's session to the member is up. It is always set for
+	// this node, and never for other members in the client role, to which no sessions are kept.
 	Reachable bool
 	// Placed is set when the member owns partitions.
 	Placed bool
@@ -72,29 +70,27 @@ type MemberStatus struct {
 	Owned float64
 }
 
-// Readiness says whether this node should be sent traffic, and why not. Once
-// ready it stays so until it leaves: peers that are slow or gone are a
-// detail, not a reason to take more nodes away.
+// Readiness reports whether a node should receive traffic, and if not, why. A ready node stays
+// ready until it leaves, so that slow or lost peers do not take more nodes out of service.
 type Readiness struct {
 	// Ready is set when the node has taken its place and its view of the
 	// cluster has settled, or when it serves alone.
 	Ready bool
-	// Alone is set when the node serves and has seeds, and knows no owner
-	// but itself.
+	// Alone is set if the node serves although it has seeds and knows no other owner.
 	Alone bool
 	// Conditions are in a fixed order.
 	Conditions []Condition
 }
 
-// Condition is one thing that was looked at.
+// Condition is one health check of a Readiness.
 type Condition struct {
 	// Name is "joined", "settled" or "peers", or of a node with a data directory
 	// "data_dir". A node whose forwarded checks are late also has "deadline", and
 	// one that knows of a wrong wall clock has "clock".
 	Name string
-	// OK is set when all is well. The conditions "peers", "deadline", "clock" and
-	// "data_dir" do not bear on Ready, nor does "settled" once the node was ready.
+	// OK is set if the check passed. The conditions "peers", "deadline", "clock" and
+	// "data_dir" do not affect Ready, nor does "settled" once the node has been ready.
 	OK bool
-	// Detail is for people; empty when there is nothing to say.
+	// Detail explains the condition to a person. It may be empty.
 	Detail string
 }

@@ -13,29 +13,28 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 )
 
-// DefaultEvictAfter is how long a member may be out of reach before the others
-// take its place away.
+// DefaultEvictAfter is how long a member may be unreachable before the others evict it.
 const DefaultEvictAfter = 5 * time.Minute
 
-// ErrDuplicate is the failure of a node whose id belongs to another live node.
+// ErrDuplicate means that another live node has the same name.
 var ErrDuplicate = membership.ErrDuplicate
 
-// ErrPlacement is every placement that cannot be merged. Nothing was changed.
+// ErrPlacement means that a placement could not be merged. Nothing was changed.
 var ErrPlacement = membership.ErrPlacement
 
-// Why [Membership.Evict] refuses.
+// The errors of [Membership.Evict].
 var (
-	// ErrNoMember: no member with this id has a place.
+	// ErrNoMember means that the ring has no member of that name.
 	ErrNoMember = membership.ErrNoMember
-	// ErrMemberAlive: the member is within reach, and would be back at once.
+	// ErrMemberAlive means that the member is reachable, and would rejoin at once.
 	ErrMemberAlive = membership.ErrMemberAlive
-	// ErrMinority: this node does not reach a majority of the members, so it
-	// may well be the one that is cut off.
+	// ErrMinority means that this node does not reach a majority, so it may be the one
+	// that is cut off.
 	ErrMinority = membership.ErrMinority
 )
 
-// GossipTransport carries gossip: packets that may get lost, and streams. It
-// serves one membership, which shuts it down.
+// GossipTransport carries the packets and streams of gossip. It serves one Membership, which
+// shuts it down.
 type GossipTransport = memberlist.Transport
 
 // MembershipOptions configures a Membership.
@@ -82,30 +81,26 @@ type MembershipOptions struct {
 	// Connect opens the session to a member. It must not call the Membership
 	// before it returns. Required.
 	Connect Connect
-	// Follow is given every new View, one after the other. It must neither block
-	// nor call the Membership. Nil: nobody is.
+	// Follow is called with each new View, in order. It must neither block nor call the
+	// Membership. It may be nil.
 	Follow func(*View)
-	// Settled reports whether this node has the counters of its keys, which it
-	// must before it is ready. Nil: it has.
+	// Settled reports whether this node has the counters of its keys, which readiness
+	// requires. Nil: always true.
 	Settled func() bool
-	// Trouble says why not every key is counted where it should be, empty if all is
-	// well. Nil: it always is.
+	// Trouble is [Custody.Trouble], for Readiness. Nil: never a problem.
 	Trouble func() string
-	// Keeps reports whether this node has durable counters that no other one has. Nil:
-	// it has none.
+	// Keeps reports whether this node has durable counters that no other has. Nil: never.
 	Keeps func() bool
-	// Placement is the State that Save was given last by an earlier run of this
-	// node: whose places it then knew. So the members of a cluster that is
-	// restarted as a whole do not take over each other's keys while they find
-	// each other. Nil: nothing is known. One that cannot be read is left out.
+	// Placement is the last state that an earlier run of this node passed to Save. It keeps
+	// the members of a cluster that restarts as a whole from taking over each other's keys
+	// while they find each other. It is ignored if it is nil or unreadable.
 	Placement []byte
-	// Save is given the State whenever it has changed, by one goroutine. Nil:
-	// nobody keeps it.
+	// Save is called with the State after each change, by one goroutine. It may be nil.
 	Save func(state []byte)
-	// EvictAfter is how long a member may be out of reach of the majority
-	// before its place is taken away: from a second on. 0 is DefaultEvictAfter.
+	// EvictAfter is how long the majority waits for an unreachable member before evicting
+	// it, at least a second. 0: DefaultEvictAfter.
 	EvictAfter time.Duration
-	// Logger receives what happens to the membership. Nil discards it.
+	// Logger receives membership changes and errors. Nil discards them.
 	Logger *slog.Logger
 	// Transport carries gossip. Nil is TCP and UDP on GossipAddress.
 	Transport GossipTransport
@@ -113,22 +108,20 @@ type MembershipOptions struct {
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 }
 
-// Membership knows who is in the cluster and keeps this node in it. It is
+// Membership tracks the members of the cluster by gossip, and keeps this node among them. It is
 // safe for concurrent use.
 type Membership struct {
 	impl *membership.Membership
 	view atomic.Pointer[View]
 }
 
-// StartMembership listens for gossip, and joins the cluster in the
-// background. A node without anybody to join is a cluster of one at once;
-// a node whose seeds are out of reach becomes one after a moment, and joins
-// later by itself.
+// StartMembership listens for gossip, and joins the cluster in the background. A node without
+// seeds is a cluster of one at once. A node whose seeds are unreachable becomes one after a moment,
+// and keeps trying to join.
 //
-// The error says which setting is at fault; a port that cannot be bound
-// wraps a *net.OpError. What goes wrong later is reported by
-// [Membership.Failed]. ctx bounds the start only: the caller ends the
-// membership with Leave or Close.
+// The error names the invalid option, or wraps the *net.OpError of a port that cannot be bound.
+// [Membership.Failed] reports later failures. ctx bounds only the start: end the membership with
+// Leave or Close.
 func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, error) {
 	m := new(Membership)
 	options := membership.Options{
@@ -156,17 +149,16 @@ func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, err
 	return m, nil
 }
 
-// View returns the current picture of the cluster, never nil.
+// View returns the current view of the cluster, never nil.
 func (m *Membership) View() *View { return m.view.Load() }
 
-// Digest identifies the placement: nodes with equal digests have heard of the
-// same boots, and so agree on who owns what.
+// Digest identifies the placement. Nodes with equal digests know the same incarnations of the
+// same members, and so agree on every owner.
 func (m *Membership) Digest() uint64 { return m.View().Epoch }
 
-// Members returns the members that live or have a place, this node among
-// them, in the order of their ids. Of a placed member that gossip has not
-// known since this node started, only ID, Incarnation, Role and State are
-// known.
+// Members returns the members that are alive or in the ring, including this node, sorted by ID.
+// For a member of the ring that gossip has not reported since this node started, only ID,
+// Incarnation, Role and State are set.
 func (m *Membership) Members() []MemberStatus {
 	members := m.impl.Members()
 	statuses := make([]MemberStatus, len(members))
@@ -189,49 +181,42 @@ func (m *Membership) Readiness() Readiness {
 // GossipAddress is where others reach this node's gossip.
 func (m *Membership) GossipAddress() netip.AddrPort { return m.impl.GossipAddress() }
 
-// OwnersKnown is closed once this node knows an owner, perhaps itself: from
-// then on its View decides. That takes a moment for the first contact, or
-// three seconds if no seed answers; a client does not wait for longer. It
-// stays open if the membership fails or leaves before.
+// OwnersKnown returns a channel that is closed once this node knows an owner, which may be itself.
+// That happens at the first contact, or after three seconds if no seed answers. It stays open if
+// the membership fails or leaves before that.
 func (m *Membership) OwnersKnown() <-chan struct{} { return m.impl.OwnersKnown() }
 
-// Failed receives at most one error: the reason why this node cannot stay in
-// the cluster ([ErrDuplicate]). It serves nobody's keys any more and is to
-// be closed.
+// Failed delivers at most one error: why this node cannot stay in the cluster ([ErrDuplicate]).
+// The node then owns no keys, and should be closed.
 func (m *Membership) Failed() <-chan error { return m.impl.Failed() }
 
-// State is the placement as this node knows it, for [Membership.Merge] on
-// another.
+// State encodes the placement that this node knows, for [Membership.Merge] on another.
 func (m *Membership) State() []byte { return m.impl.State() }
 
-// Merge takes over what another node's State knows better. When it returns,
-// the View shows it. The error is an ErrPlacement, or says why no ring can be
-// built of what came; nothing has changed then.
+// Merge applies the newer parts of another node's State, and updates the View. The error is an
+// ErrPlacement, or says why no ring could be built; nothing has changed then.
 func (m *Membership) Merge(state []byte) error { return m.impl.Merge(state) }
 
-// Renew takes this node's place anew, at a higher incarnation: the others tell it
-// again which of its counters they have.
+// Renew announces this node again with a higher incarnation.
 func (m *Membership) Renew() { m.impl.Renew() }
 
-// Evict takes the place of a member away that is gone for good, without waiting
-// until it has been out of reach for EvictAfter. If it comes back all the same,
-// it claims its place anew.
+// Evict removes a member that is gone for good, without waiting for EvictAfter. If the member
+// returns after all, it joins again.
 //
-// [ErrNoMember], [ErrMemberAlive] and [ErrMinority] say why not. The last one
-// force overrules: it is for the survivors of a cluster most of which is lost.
-// If the others live on elsewhere, both sides then admit every limit in full.
+// The errors are [ErrNoMember], [ErrMemberAlive] and [ErrMinority]. force overrides the last, for
+// the survivors of a cluster that has lost its majority. If the others are still running elsewhere,
+// both sides then admit every limit in full.
 func (m *Membership) Evict(id string, force bool) error { return m.impl.Evict(id, force) }
 
-// Drain gives this node's partitions to the others. The node is not ready any
-// more, owns nothing, and still reaches the others. Drain returns when those
-// that can be reached know, or with ctx's error. It is idempotent.
+// Drain takes this node out of the ring. It is then not ready and owns nothing, but still reaches
+// the others. Drain returns when the reachable members know, or with ctx's error. It is idempotent.
 func (m *Membership) Drain(ctx context.Context) error { return m.impl.Drain(ctx) }
 
-// Leave drains, says farewell and ends the membership. It returns when the others that can be reached know; when
-// ctx ends, it stops waiting for them and ends the membership all the same.
-// The error is then ctx's. Leave is idempotent.
+// Leave drains, announces that this node has left, and ends the membership. It waits until the
+// reachable members know. If ctx ends first, it still ends the membership, and returns ctx's
+// error. It is idempotent.
 func (m *Membership) Leave(ctx context.Context) error { return m.impl.Leave(ctx) }
 
-// Close ends the membership without a word, as a crash would: the others
-// keep this node's place for it. It is idempotent, and safe after Leave.
+// Close ends the membership without telling the others, as a crash would, so they keep this node
+// in the ring. It is idempotent, and safe after Leave.
 func (m *Membership) Close() { m.impl.Close() }

@@ -9,48 +9,46 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// MaxOverrides is how many overrides can be in force. What two sides of a cut
-// have set can be more together.
+// MaxOverrides is how many overrides can be in force. There can be more after a network split in
+// which both sides set some.
 const MaxOverrides = 10_000
 
 // MaxOverrideBytes bounds the value of an override.
 const MaxOverrideBytes = 8 << 10
 
-// Errors of an override that is not set.
+// The errors of [Overrides.Set].
 var (
-	// ErrOverridesFull means that as many are in force as there can be.
+	// ErrOverridesFull means that MaxOverrides are in force.
 	ErrOverridesFull = overrides.ErrOverridesFull
-	// ErrOverridesClosed means that they are closed.
+	// ErrOverridesClosed means that Close has been called.
 	ErrOverridesClosed = overrides.ErrOverridesClosed
 )
 
-// Override is one that is in force.
+// Override is one record of [Overrides].
 type Override struct {
-	// Subject is whom it is for.
+	// Subject is the key that it applies to.
 	Subject limiter.Subject
-	// Value is what was set; only read.
+	// Value is the encoded override. It must not be modified.
 	Value []byte
 	// Node is where it was set.
 	Node string
-	// Expires is when it ends; zero: at no time.
+	// Expires is when it ends. Zero: never.
 	Expires time.Time
-	// Counter tells what was set for one subject on one node apart.
+	// Counter tells apart the versions that one node has set for one subject.
 	Counter uint64
 }
 
-// Over reports whether o was said after other, by the order of all that is
-// said.
+// Over reports whether o is a later version than other.
 func (o *Override) Over(other *Override) bool {
 	return (*overrides.Override)(o).Over((*overrides.Override)(other))
 }
 
-// Left is how long o stays in force, at least 1 ns; 0: for good.
+// Left returns how long o stays in force, at least 1 ns, or 0 if it never expires.
 func (o *Override) Left() time.Duration { return (*overrides.Override)(o).Left() }
 
 // OverrideStore keeps overrides on disk.
 type OverrideStore interface {
-	// Put has made records durable when it returns nil: all of them, or none. A
-	// nil value takes a record away.
+	// Put stores all of records durably, or none. A nil value deletes a record.
 	Put(records map[string][]byte) error
 }
 
@@ -58,66 +56,62 @@ type OverrideStore interface {
 type OverridesOptions struct {
 	// Node is this node's id. Required.
 	Node string
-	// Store keeps the overrides over a restart. Nil: the other nodes do.
+	// Store keeps the overrides across a restart. Nil: a restarted node gets them from the others.
 	Store OverrideStore
-	// Saved is what Store has been given before.
+	// Saved holds the records that Store had at the start.
 	Saved map[string][]byte
-	// Changed is called with those for whom something else is in force now, or
-	// nothing, and before the change is acknowledged to anybody. Calls may
-	// overtake each other: Get says what holds. Nil: nobody needs to know.
+	// Changed is called with the subjects whose override was set or removed, before the change
+	// is acknowledged. Calls can arrive out of order, so use Get for the current value. It may be nil.
 	Changed func(subjects []limiter.Subject)
-	// Logger hears of what cannot be read or written. Nil: nobody does.
+	// Logger receives read and write errors. Nil discards them.
 	Logger *slog.Logger
 }
 
-// Overrides are the overrides that were set at run time: a map from subjects
-// to values that every node holds whole, and that becomes equal everywhere by
-// telling the others every change. The last word wins. See RUNTIME.md.
+// Overrides is the replicated map of run-time overrides, from subjects to values. Every node holds
+// all of it and sends its changes to the others. The last write wins. See RUNTIME.md.
 //
 // It is safe for concurrent use.
 type Overrides overrides.Overrides
 
 func (m *Overrides) impl() *overrides.Overrides { return (*overrides.Overrides)(m) }
 
-// NewOverrides takes up what was saved.
+// NewOverrides returns the map, loaded from o.Saved.
 func NewOverrides(o OverridesOptions) *Overrides {
 	return (*Overrides)(overrides.New(overrides.Options{
 		Node: o.Node, Store: o.Store, Saved: o.Saved, Changed: o.Changed, Logger: o.Logger,
 	}))
 }
 
-// Start begins what goes on in the background: what has expired ends, and what
-// others say is saved. The caller ends it with Close.
+// Start begins expiring overrides and storing other nodes' changes in the background, until Close.
 func (m *Overrides) Start() { m.impl().Start() }
 
-// Close ends what goes on in the background. Until ctx ends, it saves what was
-// heard from others last. It is not idempotent.
+// Close stops the background work, and stores the latest changes unless ctx ends first. It is not
+// idempotent.
 func (m *Overrides) Close(ctx context.Context) error { return m.impl().Close(ctx) }
 
-// Set puts value in force for subject on this node, and ends what is in force
-// for others that it takes the place of. It is durable when Set returns. The
-// other nodes follow when they are next told something. expiresIn 0: until it
-// is removed.
+// Set stores value for subject, and removes the overrides of the subjects in instead. An expiresIn
+// of 0 means never. The change is durable when Set returns, and goes to the other nodes with the
+// next message to each.
 //
-// ErrOverridesFull, or the store's error: nothing has changed.
+// The error is ErrOverridesFull or the store's, and nothing has changed then.
 func (m *Overrides) Set(subject limiter.Subject, value []byte, expiresIn time.Duration, instead ...limiter.Subject) (Override, error) {
 	o, err := m.impl().Set(subject, value, expiresIn, instead...)
 	return Override(o), err
 }
 
-// Remove ends what is in force for the subjects, and reports whether anything
-// was. It is durable when Remove returns. With an error nothing has changed.
+// Remove deletes the overrides of the subjects, and reports whether there were any. The change is
+// durable when Remove returns. After an error nothing has changed.
 func (m *Overrides) Remove(subjects ...limiter.Subject) (bool, error) {
 	return m.impl().Remove(subjects...)
 }
 
-// Get returns what is in force for subject.
+// Get returns the override in force for subject.
 func (m *Overrides) Get(subject limiter.Subject) (Override, bool) {
 	o, ok := m.impl().Get(subject)
 	return Override(o), ok
 }
 
-// All returns what is in force, by subject.
+// All returns the overrides in force, sorted by subject.
 func (m *Overrides) All() []Override {
 	inForce := m.impl().All()
 	all := make([]Override, len(inForce))
@@ -130,17 +124,15 @@ func (m *Overrides) All() []Override {
 // Len is the number of overrides in force.
 func (m *Overrides) Len() int { return m.impl().Len() }
 
-// Head is the number of the newest change, 0 before the first. Saved overrides
-// are changes too: peers are told of them.
+// Head returns the sequence number of the newest change, or 0 before the first. Overrides that
+// were loaded from the store count as changes, so peers receive them too.
 func (m *Overrides) Head() uint64 { return m.impl().Head() }
 
-// Since appends to b the records that changed after the given number, in that
-// order, as far as limit bytes go, and at least one. upTo is the number up to
-// which whoever reads it then knows everything.
+// Since appends to b the records that changed after the given sequence number, in order. It stops
+// at limit bytes, but appends at least one. upTo is the sequence number that the result covers.
 func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo uint64) {
 	return m.impl().Since(b, after, limit)
 }
 
-// Merge takes in what another node's Since gave. With an error nothing was
-// taken in.
+// Merge applies the records from another node's Since. After an error none was applied.
 func (m *Overrides) Merge(records []byte) error { return m.impl().Merge(records) }

@@ -9,33 +9,32 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Journal keeps what the durable counters of an [Owner] have counted, so that
-// it outlives the process. It is safe for concurrent use.
+// Journal stores the durable counters of an [Owner] on disk. It must be safe for concurrent use.
 type Journal interface {
-	// Keep sees to it that at least w.Used of the counter is on disk. Nil: it
-	// is there already. Otherwise kept waits until it is, at most that long.
-	// count is the limit's, which says how much may be reserved ahead.
+	// Keep ensures that the count on disk is at least w.Used. It returns nil if that is so
+	// already, and otherwise a function that waits for the write. count is the limit's, which
+	// bounds how much may be reserved in advance.
 	Keep(id limiter.CounterID, w limiter.Window, count int64) (kept Kept)
-	// Lower makes less of the counter, after a reset or an unused reservation: what
-	// is on disk becomes what read returns. No Keep comes in between.
+	// Lower replaces the count on disk with the result of read, after a reset or a refund. No
+	// Keep runs between the read and the write.
 	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept Kept)
 	// LowerSoon is Lower without a wait, and may write later. An Owner does not call it.
 	LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64)
 	// In lists the counters of a partition that are on disk.
 	In(partition int) []limiter.CounterID
-	// Forget takes counters off the disk by and by, which another node keeps now.
+	// Forget deletes counters that another node now stores. It may do so later.
 	Forget(ids []limiter.CounterID)
 }
 
-// Kept waits until something is on disk. Its error says why it is not.
+// Kept waits at most the given time for a write to reach the disk, and returns why it did not.
 type Kept = func(within time.Duration) error
 
-// HotKeys says how a node spares owners the keys that it asks for again and again. The
-// zero value does not.
+// HotKeys turns on the caches that answer frequent checks without asking the key's owner. The
+// zero value has both off.
 type HotKeys struct {
-	// Leases has it borrow from token buckets ([limiter.SourceLease]).
+	// Leases borrows tokens from token buckets ([limiter.SourceLease]).
 	Leases bool
-	// Denials has it remember denials ([limiter.SourceDeniedCache]).
+	// Denials repeats recent denials ([limiter.SourceDeniedCache]).
 	Denials bool
 }
 
@@ -50,22 +49,19 @@ func (h HotKeys) cache() *hotkey.Cache {
 type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
-	// Clock is the time by which they count. Required.
+	// Clock is the node's clock. Required.
 	Clock *Clock
-	// Custody says who has the counters that are not in Table. Nil: Table has them
-	// all, for good.
+	// Custody knows the owners of the counters that are not in Table. Nil: Table has all counters.
 	Custody *Custody
 	// Journal keeps durable counters. Nil: durable limits are not decided.
 	Journal Journal
-	// Share decides while this node may only spend a part of the limits. Nil: it
-	// never may.
+	// Share decides while this node may spend only a fraction of the limits. Nil: such calls fail.
 	Share *Share
-	// HotKeys is for the Routers of this Owner, which tells them what others are short of.
+	// HotKeys configures the caches that this Owner shares with its Routers.
 	HotKeys HotKeys
 }
 
-// Owner decides the calls whose counters this node has. It knows no router: a
-// call that reaches an Owner is never forwarded.
+// Owner decides the calls whose counters this node has. It has no router, so it never forwards a call.
 type Owner struct {
 	impl *driver.Owner
 	// clock, hot and share are shared with this Owner's Routers.
@@ -83,9 +79,9 @@ func NewOwner(o OwnerOptions) *Owner {
 	return &Owner{impl: impl, clock: clock, hot: hot, share: o.Share}
 }
 
-// Do decides a call. It returns an *[ElsewhereError] if this node has not got the
-// counters of its subject, or the table's error, or [ErrNotKept] for want of a
-// journal; nothing is charged then.
+// Do decides a call. It returns an *[ElsewhereError] if this node does not have the
+// counters of its subject, the table's error, or [ErrNotKept] if it needs a journal and has
+// none; nothing is charged then.
 //
 // Do does not wait. If kept is not nil, the caller must call it and leave results
 // alone until it returns; they are the answer if it returns nil. A call with a

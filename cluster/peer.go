@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Peer is this node's conversation with one other member.
+// Peer is this node's session to one other member.
 //
 // A Peer may also have a method Refused() bool, like transport.Client's. With it, nodes
 // that have lost their majority tell dead members from silent ones, and recover sooner.
@@ -18,21 +18,21 @@ type Peer interface {
 	//
 	// *ElsewhereError: answered, nothing charged. limiter.ErrFull: answered,
 	// nothing charged. ErrNotSent: not taken, nothing charged. Every other error
-	// means that the peer is out of reach for this call; the call may have been
+	// means that the peer is unreachable for this call; the call may have been
 	// charged if its bytes were sent. Do never sends a call twice.
 	Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error
-	// DoEach is Do for many calls at one time. Each is given the Err that Do would return.
+	// DoEach is Do for many calls at once. It sets the Err of each job.
 	DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job)
-	// Post brings the peer a parcel for its Custody, and returns the answer by the
-	// deadline or when ctx ends. ErrNotSent: it was not taken. With every other
-	// error it may have been. Post never sends a parcel twice.
+	// Post sends the peer a message for its Custody, and returns the reply by the deadline or
+	// when ctx ends. After ErrNotSent the peer has not received it; after any other error it
+	// may have. Post never sends a message twice.
 	Post(ctx context.Context, deadline time.Time, parcel []byte) (answer []byte, err error)
 	// Reachable reports whether the session is up now.
 	Reachable() bool
-	// Fresh reports whether the session is up, and the peer has answered what was
-	// sent less than that long ago.
+	// Fresh reports whether the session is up, and the peer has answered something that was
+	// sent within the given time.
 	Fresh(within time.Duration) bool
-	// Lasts is how long the session has been up without a break, 0 if it is not up.
+	// Lasts returns how long the session has been up without a break, or 0 if it is down.
 	Lasts() time.Duration
 	// Close ends the session; calls in flight fail. It does not block for
 	// longer than a moment, and is idempotent.

@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Forwarded is what became of one call that went to another node.
+// Forwarded is the outcome of a call that was sent to another node.
 type Forwarded string
 
 // The outcomes of a forward, used as metric labels.
@@ -20,7 +20,7 @@ const (
 	ForwardFull        Forwarded = "full"
 	ForwardUnreachable Forwarded = "unreachable"
 	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
-	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
+	ForwardReturned    Forwarded = "returned"  // not a check: unused tokens of a loan were returned
 )
 
 // Forwards lists every outcome.
@@ -37,11 +37,11 @@ type RouterOptions struct {
 	// Deadline bounds a call that leaves the node or waits for a disk. 0: the call waits up
 	// to 800 ms for an owner that is alive.
 	Deadline time.Duration
-	// Observe hears of every forward, of several at once. Nil: nobody does.
+	// Observe is called with the outcome of each forwarded call, concurrently. It may be nil.
 	Observe func(Forwarded)
 }
 
-// Router has each call decided by the owner of its subject.
+// Router sends each call to the owner of its subject, which may be this node.
 type Router struct {
 	impl *route.Router
 }
@@ -72,11 +72,10 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 	return r.impl.Do(ctx, call, results)
 }
 
-// DoEach is [Router.Do] for many calls, each by itself and all within one deadline. Each is
-// given the Err that Do would return.
+// DoEach is [Router.Do] for many independent calls, within one deadline. It sets the Err of each job.
 //
-// This node's own are decided in passing, and those of one member travel together. Only a
-// call that has something else to wait for, a disk or counters on their way, has a goroutine.
+// Local calls are decided inline, and the calls for one member are sent together. Only a call that
+// waits for a disk or a handoff gets a goroutine.
 func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) { r.impl.DoEach(ctx, jobs) }
 
 // DoEachBy is DoEach with a deadline in place of the router's. Zero: the router's.
@@ -84,21 +83,18 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 	r.impl.DoEachBy(ctx, deadline, jobs)
 }
 
-// DoAll has the asks decided by the owners of their subjects: Takes, or
-// Acquires, all or nothing, other calls each by itself. All must have the same
-// Op. It returns within the deadline, and every ask has its answer then.
+// DoAll has several calls decided by the owners of their subjects. All must have the same Op. Takes
+// and Acquires are all or nothing, and other calls are independent. It returns within the deadline,
+// with the results of every ask filled in.
 //
-// Takes are held one after the other, the smallest capacity first. The last
-// is taken, and then the others are confirmed at one time; an Acquire is held,
-// acquired and occupied alike. At the first
-// denial all are cancelled, and the answers say what the counters then hold.
-// A denial that only the open holds of others cause is asked once more. A
-// single Take is just taken. What is in shadow is asked for after that.
+// Takes are held one after another, the smallest capacity first. The last is taken, and then the
+// others are confirmed together; Acquires work the same way. The first denial cancels all holds, and
+// the results show the counters after that. A denial that is caused only by other callers' open
+// holds is retried once. A single Take needs no hold. Shadow asks are decided last.
 //
-// When an owner does not decide a call, for whatever reason, Err is set and
-// instead(i) must fill the Results of asks[i] as the call's Op says, or deny:
-// it is the policy's failure mode. If it admits a hold it is called again to
-// confirm or cancel it. Calls of instead do not overlap.
+// If an owner does not decide a call, Err is set, and instead(i) must apply the policy's failure
+// mode: it fills the Results of asks[i] according to the call's Op, or denies. If it admits a hold,
+// it is called again to confirm or cancel it. Calls of instead do not overlap.
 //
 // Each subject is charged at most once, and none if a hold is denied. If a last Take or a
 // confirmation gets no answer, instead is asked for a Take. If that denies, the units that
@@ -108,25 +104,23 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	r.impl.DoAll(ctx, internalAsks(asks), instead)
 }
 
-// Immediate reports whether DoAll would, as things are, take or look for asks without waiting
-// for another member or for a disk.
+// Immediate reports whether DoAll could now decide asks without waiting for another member or a disk.
 func (r *Router) Immediate(asks []Ask) bool { return r.impl.Immediate(internalAsks(asks)) }
 
 // Ask is one of several calls that are decided together.
 type Ask struct {
-	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll
-	// runs its Op, Hold and Lapse say what is asked for at the moment.
+	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll runs, its
+	// Op, Hold and Lapse describe the current step.
 	Call *limiter.Call
 	// Results receives the answer, one element for each charge.
 	Results []limiter.Result
-	// Shadow keeps the call out of the decision: it is taken by itself if the
-	// others are admitted, and looked at if they are denied.
+	// Shadow keeps the call out of the decision. It is taken separately if the others are
+	// admitted, and only read if they are denied.
 	Shadow bool
-	// Err is why the owner did not decide, as [Router.Do] returns it. Results
-	// are then what DoAll's instead made of it.
+	// Err is why the owner did not decide, as [Router.Do] returns it. Results then come from
+	// DoAll's instead.
 	Err error
-	// Taken is set if the call of a Take or an Acquire has been charged, or may
-	// have been, for all that is known.
+	// Taken is set if a Take or an Acquire was charged, or may have been.
 	Taken bool
 }
 

@@ -4,7 +4,7 @@ import "time"
 
 // MembershipStatus is a snapshot of a Membership.
 type MembershipStatus struct {
-	// Ready is that of Readiness.
+	// Ready is the Ready field of [Membership.Readiness].
 	Ready bool
 	// Majority is set if fewer than half of the owners are Unreachable.
 	Majority bool

@@ -7,20 +7,19 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// View is one immutable picture of the cluster. It is swapped whole; a check
-// holds one View from start to finish.
+// View is an immutable snapshot of the cluster. A check uses one View from start to finish.
 type View struct {
 	// Self is this node's id.
 	Self string
-	// Role is this node's.
+	// Role is this node's role.
 	Role Role
 	// Ring assigns partitions to the placed members. A client that knows no
 	// owner yet has a ring without members.
 	Ring *ring.Ring
 	// Digest identifies the placement: equal digests, equal owners.
 	Digest uint64
-	// Epoch identifies the placement with the boots that it is made of: a member
-	// that restarts begins a new one. Never 0.
+	// Epoch identifies the placement and the incarnations of its members, so it also changes
+	// when a member restarts. It is never 0.
 	Epoch uint64
 	// Clients is the number of live members in the client role.
 	Clients int
@@ -29,7 +28,7 @@ type View struct {
 	source *base.View
 }
 
-// AloneView is the View of a node without any network: it owns everything.
+// AloneView returns the View of a node without a network, which owns every key.
 func AloneView(self string) (*View, error) {
 	v, err := base.AloneView(self)
 	if err != nil {
@@ -38,7 +37,7 @@ func AloneView(self string) (*View, error) {
 	return exportView(v), nil
 }
 
-// Peers are the sessions to the other owners, as far as gossip knows them.
+// Peers returns the sessions to the other owners that gossip knows.
 func (v *View) Peers() []Peer {
 	sessions := v.impl().Peers()
 	peers := make([]Peer, len(sessions))
@@ -48,7 +47,7 @@ func (v *View) Peers() []Peer {
 	return peers
 }
 
-// OwnerID is the id of the member that owns subject, empty for none.
+// OwnerID returns the name of the member that owns subject, or "" if there is none.
 func (v *View) OwnerID(subject limiter.Subject) string { return v.impl().OwnerID(subject) }
 
 func exportView(v *base.View) *View {
