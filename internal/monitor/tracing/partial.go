@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
+
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -86,20 +88,23 @@ const partialInterval = time.Minute
 type partialLog struct {
 	mu sync.Mutex
 	// rejected counts the rejected spans since the start.
-	rejected                   int64
-	nextRejection, nextWarning time.Time
+	rejected int64
+	// lines is keyed by whether spans were rejected.
+	lines logsample.Sampler[bool]
 }
 
 func (l *partialLog) add(log *slog.Logger, collector string, p partialSuccess, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rejected += p.rejected
-	switch {
-	case p.rejected > 0 && !now.Before(l.nextRejection):
-		l.nextRejection = now.Add(partialInterval)
+	if p.rejected <= 0 && p.message == "" {
+		return
+	}
+	l.lines.Interval = partialInterval
+	switch _, due := l.lines.Due(p.rejected > 0, now); {
+	case due && p.rejected > 0:
 		log.Warn("the collector rejected spans", "collector", collector, "rejected", p.rejected, "rejected_total", l.rejected, "reason", p.message)
-	case p.rejected == 0 && p.message != "" && !now.Before(l.nextWarning):
-		l.nextWarning = now.Add(partialInterval)
+	case due:
 		log.Warn("the collector accepted spans with a warning", "collector", collector, "warning", p.message)
 	}
 }
