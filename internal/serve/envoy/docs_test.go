@@ -1,3 +1,5 @@
+//go:build full
+
 package envoy_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build full
+
 package xds
 
 import (
@@ -28,8 +30,6 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
-
-func TestMain(m *testing.M) { testkit.Main(m) }
 
 const nodeID = "envoy-ratelimit"
 
@@ -171,12 +171,6 @@ func (s *subscriber) amount() uint32 {
 		return set.Domain("edge").Rules()[0].RequestsPerUnit
 	}
 	return 0
-}
-
-func config(name string, unit confv3.RateLimitUnit, amount uint32) *confv3.RateLimitConfig {
-	return &confv3.RateLimitConfig{Name: name, Domain: "edge", Descriptors: []*confv3.RateLimitDescriptor{
-		{Key: name, RateLimit: &confv3.RateLimitPolicy{Unit: unit, RequestsPerUnit: amount}},
-	}}
 }
 
 func TestAcceptRejectAndWithdraw(t *testing.T) {

@@ -17,6 +17,14 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/envoy/rules"
 )
 
+func config(name string, unit confv3.RateLimitUnit, amount uint32) *confv3.RateLimitConfig {
+	return &confv3.RateLimitConfig{Name: name, Domain: "edge", Descriptors: []*confv3.RateLimitDescriptor{
+		{Key: name, RateLimit: &confv3.RateLimitPolicy{Unit: unit, RequestsPerUnit: amount}},
+	}}
+}
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
 func pack(t testing.TB, messages ...proto.Message) []*anypb.Any {
 	resources := make([]*anypb.Any, len(messages))
 	for i, m := range messages {
