@@ -5,9 +5,8 @@ import (
 	"net/netip"
 )
 
-// ParseAddressRange reads an address, which is a range of one, or a CIDR. A
-// range of IPv4 addresses mapped into IPv6 becomes that of the IPv4
-// addresses. The error says what would be right, without naming a field.
+// ParseAddressRange parses a CIDR, or a single address as a range of one. An IPv4-mapped
+// IPv6 range is converted to IPv4. The error does not name a field.
 func ParseAddressRange(written string) (netip.Prefix, error) {
 	if addr, err := netip.ParseAddr(written); err == nil && addr.Zone() == "" {
 		addr = addr.Unmap()

@@ -7,28 +7,26 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// MatchOptions is what a check says besides its request's attributes. The
-// zero value says nothing.
+// MatchOptions holds the inputs of a check other than the request's attributes. All
+// fields are optional.
 type MatchOptions struct {
-	// Key, if not empty, takes the place of the keys that policies make. A
-	// policy keyed by global alone keeps its one counter.
+	// Key, if not empty, replaces the keys that policies build. A policy whose only key
+	// is global keeps its single counter.
 	Key string
-	// DefaultKey, if not empty, is the key of policies that have none of their
-	// own, where Key is empty.
+	// DefaultKey is the key for policies that define none, if Key is empty.
 	DefaultKey string
-	// FormerKey is that of [Request].
+	// FormerKey is an earlier spelling of DefaultKey; see [Request.FormerKey].
 	FormerKey string
-	// Cost, if not 0, takes the place of the policies' costs.
+	// Cost, if not 0, replaces the policies' costs.
 	Cost int64
-	// Costs take the place of the costs of the limits that they name. Cost must be 0 then.
+	// Costs replace the costs of the limits that they name. If set, Cost must be 0.
 	Costs Costs
-	// Override, if not nil, returns the override that was set at run time for
-	// a policy's exact key, or nil; see [Set.CompileOverride]. It wins over
-	// those of the configuration.
+	// Override, if not nil, returns the run-time override for a policy's exact key, or
+	// nil; see [Set.CompileOverride]. It takes precedence over configured overrides.
 	Override func(policy, key string) *CompiledOverride
-	// NetworkOverride, if not nil, returns the override that was set at run time
-	// for the smallest network that contains a client's address, or nil. One for
-	// the exact key wins over it, whether set at run time or configured.
+	// NetworkOverride, if not nil, returns the run-time override for the smallest network
+	// that contains a client's address, or nil. An override for the exact key takes
+	// precedence, whether it is configured or set at run time.
 	NetworkOverride func(policy string, client netip.Addr) *CompiledOverride
 }
 
@@ -36,48 +34,50 @@ type MatchOptions struct {
 type Applied struct {
 	// Plan is the policy with the limits in force, after tier and override.
 	Plan *Plan
-	// Key is who is limited. Empty if Exempt.
+	// Key identifies the client that is limited. It is empty if Exempt is set.
 	Key string
 	// FormerKey is how the first release spelled Key, if it did so differently: with
 	// "bearer k" for "Bearer k", for example. Overrides and quotas may be stored under it.
 	FormerKey string
-	// Cost is the units to charge, at least 1. 0 if Exempt.
+	// Cost is the number of units to charge: at least 1, or 0 if Exempt is set.
 	Cost int64
-	// Exempt: the policy charges such requests nothing.
+	// Exempt is set if the request matches one of the policy's exemptions.
 	Exempt bool
-	// Unlimited: the key may spend what it likes. Nothing is counted.
+	// Unlimited is set if an override admits the key without counting.
 	Unlimited bool
-	// Blocked: the key is denied.
+	// Blocked is set if an override denies the key.
 	Blocked bool
 	// Tier is the request's tier, if it is one of the policy's.
 	Tier string
-	// UnknownTier: the request names a tier that the policy does not have,
-	// and has the policy's own limits.
+	// UnknownTier is set if the request names a tier that the policy does not have. The
+	// policy's own limits then apply.
 	UnknownTier bool
 
-	missingCost uint8 // see MissingCost; counts the limits from 1, and 0 is none
-	missingKey  int32 // see MissingKey; counts the parts of the key likewise
+	missingCost uint8 // see MissingCost; 1-based index of the limit, or 0
+	missingKey  int32 // see MissingKey; 1-based index of the key part, or 0
 
 	costs *[]LimitCost // see LimitCosts; a pointer keeps Applied comparable
 	// expiring is the override in force if it expires; see AdjustWaits.
 	expiring *CompiledOverride
 }
 
-// Match finds every policy that applies to a request, in configured order,
-// and appends it to buf. A request without what a policy keys by shares one
-// counter with all such requests, unless the policy has RequireKey. The errors
-// are InputErrors: o is wrong, an attribute is no cost, a required key is missing,
-// or neither the policy nor the check says what the key is. Nothing is appended then.
+// Match appends to buf every policy that applies to a request, in configured order.
+// Requests that lack a value for a policy's key share one counter, unless the policy has
+// RequireKey.
+//
+// It returns buf unchanged and an [InputError] if o is invalid, an attribute is not a
+// valid cost or count, the token is invalid, a required key is missing, or neither the
+// policy nor the check provides a key.
 func (s *Set) Match(buf []Applied, a Attributes, o MatchOptions) ([]Applied, error) {
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return buf, err
 	}
-	v := see(a)
+	v := newView(a)
 	found := buf
 	var err error
-	s.index.each(&v, func(i int) bool {
+	s.index.eachCandidate(&v, func(i int) bool {
 		r := s.rules[i]
-		if r.match.fails(&v) != "" {
+		if r.match.mismatch(&v) != "" {
 			return true
 		}
 		var applied Applied
@@ -95,12 +95,13 @@ func (s *Set) Match(buf []Applied, a Attributes, o MatchOptions) ([]Applied, err
 	return found, nil
 }
 
-func (o *MatchOptions) check() error {
+// validate returns an InputError if a cost or a key of o is invalid.
+func (o *MatchOptions) validate() error {
 	if o.Cost < 0 {
 		return &InputError{Field: "cost", Detail: "must not be negative"}
 	}
 	if len(o.Costs) > 0 {
-		if err := o.checkCosts(); err != nil {
+		if err := o.validateCosts(); err != nil {
 			return err
 		}
 	}
@@ -115,12 +116,12 @@ func (o *MatchOptions) check() error {
 	return nil
 }
 
-// apply says what v, which matches, is charged.
+// apply resolves the key, cost, tier and overrides of a request that matches the policy.
 func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
-	if r.exempts(v) >= 0 {
+	if r.findExemption(v) >= 0 {
 		return Applied{Plan: r.plans[0], Exempt: true}, nil
 	}
-	p := r.plans[0].policy
+	p := r.policy()
 	key, former, err := r.keyOf(v, o)
 	if err != nil {
 		return Applied{}, err
@@ -130,16 +131,16 @@ func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
 		return Applied{}, missingKeyError(p.Name, a.MissingKey())
 	}
 	if a.Cost == 0 {
-		if a.Cost, err = p.Cost.of(v); err != nil {
+		if a.Cost, err = p.Cost.forRequest(v); err != nil {
 			return Applied{}, err
 		}
 	}
 	var tier int
-	tier, a.Tier, a.UnknownTier = r.tier(v)
+	tier, a.Tier, a.UnknownTier = r.tierOf(v)
 	a.Plan = r.plans[tier]
-	overridden := r.override(&a, tier, o, v.addr)
+	overridden := r.applyOverrides(&a, tier, o, v.addr)
 	if v.ambiguous && o.Key == "" {
-		r.blockAnyReading(&a, *v, o)
+		r.blockIfAnyReadingBlocked(&a, *v, o)
 	}
 	// A layer on an unlimited key leaves only overridden limits in the plan.
 	if len(r.counts) > 0 && len(a.Plan.policy.Limits) == len(p.Limits) {
@@ -154,9 +155,9 @@ func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
 	return a, err
 }
 
-// Uncounted is the decision on a request that no counter is asked for: the
-// policy is exempt or unlimited, and admits, or the key is blocked. ok is
-// false if there is something to count.
+// Uncounted returns the decision for a request that needs no counter: an admission if it
+// is exempt or unlimited, or a denial if its key is blocked. ok is false if the request
+// must be counted.
 func (a *Applied) Uncounted() (d Decision, ok bool) {
 	p := a.Plan.policy
 	switch {
@@ -178,17 +179,17 @@ func (a *Applied) Uncounted() (d Decision, ok bool) {
 // keyOf returns the key of v for this policy, and its former spelling if that differs.
 // It sets v.missing.
 func (r *rules) keyOf(v *view, o *MatchOptions) (key, former string, err error) {
-	p := r.plans[0].policy
+	p := r.policy()
 	v.missing = 0
 	switch {
-	case o.Key != "" && !r.key.shared():
+	case o.Key != "" && !r.key.isGlobal():
 		return o.Key, "", nil
 	case len(r.key) > 0:
-		return r.key.of(v, p.Shadow)
+		return r.key.build(v, p.Shadow)
 	case o.DefaultKey == "":
 		return "", "", &InputError{Field: "key", Detail: fmt.Sprintf(
 			"is required: policy %q applies and has no key of its own; give the check a key, or the policy one such as [ip]", p.Name)}
-	case v.preflight() && lacksPart(o.DefaultKey):
+	case v.isPreflight() && lacksPart(o.DefaultKey):
 		return preflightKey(v), "", nil
 	}
 	v.missing = missingPart(o.DefaultKey)

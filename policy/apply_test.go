@@ -36,12 +36,12 @@ func TestKeys(t *testing.T) {
 		{[]string{"header:X-Other|ip", "path:id"}, full, "", "ip=203.0.113.9/32&path:id=7"},
 		{[]string{"attr:none | global"}, full, "", "global"},
 		{[]string{"attr:user | global"}, full, "", "attr:user=u"},
-		// Who lacks the key shares one counter with all others who do.
+		// Requests without the key share one counter.
 		{[]string{"header:X-Api-Key"}, request{path: "/a/orders/b"}, "", "header:x-api-key"},
 		{[]string{"header:X-Api-Key | cookie:session"}, request{path: "/a/orders/b"}, "", "cookie:session"},
 		{[]string{"header:X-Api-Key", "path:id"}, request{path: "/a/orders/b"}, "", "header:x-api-key&path:id=b"},
 		{[]string{"ip"}, request{path: "/a/orders/b"}, "", "ip=unknown"},
-		// A given key takes the place of all that but of everybody's counter.
+		// A given key replaces every policy key except global.
 		{[]string{"ip", "path:id"}, full, "user:42", "user:42"},
 		{nil, full, "user:42", "user:42"},
 		{[]string{"global"}, full, "user:42", "global"},
@@ -79,7 +79,7 @@ func TestDefaultKey(t *testing.T) {
 }
 
 // An address in a header is not that address.
-func TestAKeyCannotBeHadByOtherMeans(t *testing.T) {
+func TestKeyCannotBeForgedFromAnotherSource(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, Policy{Name: "p", Key: []string{"header:X-Api-Key | ip"}, Limits: []limiter.Limit{perMinute("", 1)}})
 	victim := apply(t, s, request{ip: "203.0.113.9"}, MatchOptions{}).Key
@@ -145,7 +145,7 @@ func TestCosts(t *testing.T) {
 	}
 }
 
-// scenario 63: who is exempt is reported as such.
+// scenario 63: an exempt request is reported as exempt.
 func TestExemptions(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, Policy{

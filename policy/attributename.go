@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// attributeNames are the names of the attributes that rules look at.
+// attributeNames returns the names of the attributes that the policies read.
 func attributeNames(all []*rules) map[string]bool {
 	names := make(map[string]bool)
 	for _, r := range all {
-		names[r.plans[0].policy.Cost.Attr] = true // empty is no attribute's name
-		for _, n := range r.plans[0].policy.Cost.Named {
+		names[r.policy().Cost.Attr] = true // may be "", which matches no attribute
+		for _, n := range r.policy().Cost.Named {
 			names[n.Attr] = true
 		}
 		for _, s := range r.sources() {
@@ -22,7 +22,7 @@ func attributeNames(all []*rules) map[string]bool {
 	return names
 }
 
-// sources returns the places of a request that r reads, except for costs.
+// sources returns the request sources that the policy reads, except those of costs.
 func (r *rules) sources() []source {
 	all := slices.Concat(append(slices.Clone(r.key), r.tierBy)...)
 	for _, c := range r.counts {
@@ -46,31 +46,31 @@ func (r *rules) sources() []source {
 // field condition or, for KeyIP, a network.
 func (s *Set) Uses(kind KeyKind) bool { return s.kinds[kind] }
 
-// MisspeltAttribute is what requests say of themselves that the name of an
-// attribute was likely meant for, such as "path" for "pth": it is one letter
-// off, and no policy looks at an attribute of that name. Empty: nothing is.
+// MisspeltAttribute returns the built-in request field that an attribute name is probably
+// a misspelling of, such as "path" for "pth", or "" if there is none. A name counts as
+// misspelled if it is one edit away and no policy reads it.
 //
-// Short words have other words around them. What is near to ip (id, vip), or
-// differs from host or path in a letter (cost, math), is left alone.
+// Many real words are close to the short fields, so names close to ip (id, vip) and names
+// that replace one letter of host or path (cost, math) are not reported.
 func (s *Set) MisspeltAttribute(name string) string {
 	if s.attributes[name] {
 		return ""
 	}
 	folded := strings.ToLower(name)
-	for _, meant := range ownMembers {
+	for _, meant := range builtinFields {
 		longer := len(folded) - len(meant)
-		if meant == "ip" || longer < -1 || longer > 1 || distance(folded, meant) != 1 {
+		if meant == "ip" || longer < -1 || longer > 1 || editDistance(folded, meant) != 1 {
 			continue
 		}
-		if short := len(meant) == len("path"); !short || longer != 0 || sameLetters(folded, meant) {
+		if short := len(meant) == len("path"); !short || longer != 0 || isAnagram(folded, meant) {
 			return meant
 		}
 	}
 	return ""
 }
 
-// sameLetters reports whether a and b differ in the order of their bytes alone.
-func sameLetters(a, b string) bool {
+// isAnagram reports whether a and b have the same bytes, in any order.
+func isAnagram(a, b string) bool {
 	x, y := []byte(a), []byte(b)
 	slices.Sort(x)
 	slices.Sort(y)

@@ -23,7 +23,7 @@ func TestMisspeltAttributes(t *testing.T) {
 	}
 }
 
-// What a policy looks at, in whichever place, is not misspelt.
+// An attribute that any policy reads is not reported as misspelled.
 func TestAttributesInUse(t *testing.T) {
 	t.Parallel()
 	limits := []limiter.Limit{perMinute("", 10)}

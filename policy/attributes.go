@@ -2,37 +2,35 @@ package policy
 
 import "net/netip"
 
-// Attributes is what a request says of itself, and what policies match and
-// key by. What a request does not have is empty. The methods are called from
-// one goroutine at a time, and the strings that they return are kept.
+// Attributes describes a request. Policies match on it and build keys from it. A method
+// returns the zero value for anything that the request lacks. The methods are called from
+// one goroutine at a time, and the caller may retain the returned strings.
 //
-// An implementation may also implement [Claims] and [Body], and have a method
-// RawQuery() string, so that parameters that net/url refuses still count.
+// An implementation may also implement [Claims] and [Body]. If it has a method RawQuery()
+// string, parameters that net/url rejects are read too.
 type Attributes interface {
-	// Method is the request's method, such as "GET".
+	// Method returns the request's method, such as "GET".
 	Method() string
-	// Host is the host asked for, with or without port, in any case.
+	// Host returns the requested host, with or without a port, in any letter case.
 	Host() string
-	// Path is the path as it came: percent-encoded, not cleaned. Empty is the
-	// root. It may include a query, or be a whole URL.
+	// Path returns the path as it was sent: percent-encoded and not cleaned. Empty means
+	// the root. It may include a query, or be a whole URL.
 	Path() string
-	// Addr is the client's address. The zero Addr: there is none.
+	// Addr returns the client's address, or the zero Addr if it is unknown.
 	Addr() netip.Addr
-	// IPKey is what the client's address is keyed by: its prefix, or one word
-	// for all clients without one.
+	// IPKey returns the key value for the client's address: its network prefix, or a
+	// fixed word for all clients without an address.
 	IPKey() string
-	// Header is the first field of the given name, which is in canonical form
-	// such as "X-Api-Key".
+	// Header returns the first value of a header. The name is in canonical form, such as
+	// "X-Api-Key".
 	Header(name string) string
-	// Cookie is the value of the first cookie of the given name.
+	// Cookie returns the value of the first cookie with the given name.
 	Cookie(name string) string
-	// Query is the first value, decoded, of the query's parameter of the
-	// given name.
+	// Query returns the first value of a query parameter, decoded.
 	Query(name string) string
-	// Repeats are the other values, in their order, of a header field
-	// (KeyHeader), cookie (KeyCookie) or parameter (KeyQuery) that is there
-	// several times. Usually there are none.
+	// Repeats returns the values after the first, in order, of a repeated header
+	// (KeyHeader), cookie (KeyCookie) or query parameter (KeyQuery).
 	Repeats(kind KeyKind, name string) []string
-	// Attr is what the caller says of the request besides, by name.
+	// Attr returns the value of a custom attribute that the caller supplied.
 	Attr(name string) string
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// request is a request for tests, and its zero value is one from nowhere.
+// request implements Attributes for tests. The zero value has no attributes.
 type request struct {
 	method, host, path, ip       string
 	header, cookie, query, attrs map[string]string
@@ -36,7 +36,7 @@ func (r request) IPKey() string {
 	return r.ip + "/32"
 }
 
-// names says which policies apply.
+// names returns the names of the applied policies.
 func names(found []Applied) []string {
 	var list []string
 	for i := range found {
@@ -45,7 +45,7 @@ func names(found []Applied) []string {
 	return list
 }
 
-// apply is what the only policy that applies to r says.
+// apply returns the only policy that applies to r.
 func apply(t *testing.T, s *Set, r request, o MatchOptions) Applied {
 	t.Helper()
 	found, err := s.Match(nil, r, o)
@@ -59,8 +59,8 @@ type fields = map[string]string
 
 type several = map[string][]string
 
-// What is there several times, with different values, makes no key and no tier,
-// and an exemption goes by all of them.
+// A field with several different values gives no key and no tier, and an exemption must
+// match all of its values.
 func TestRepeatedFields(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, Policy{

@@ -2,7 +2,7 @@ package policy
 
 import "slices"
 
-// clone is a copy of p that shares nothing with it that could be changed.
+// clone returns a deep copy of p, except for Cost.Named, which NewPlan copies.
 func (p *Policy) clone() Policy {
 	c := *p
 	c.Match = p.Match.clone()

@@ -1,12 +1,12 @@
 package policy
 
-// Combine makes one decision of those that several policies came to on one
-// request. It is that of the policy closest to denying: a denial, and among
-// denials the one with the longest wait, before an admission with the fewest
-// remaining. A policy in shadow stands back behind one that is not. Policy,
-// Cost, Shadow, OnUnreachable and DenyStatus are that policy's. Limits are those of all,
-// in order. An admission waits for the slowest (Delay), and its Source is the
-// weakest of all. It has no Receipt: each of them has its own.
+// Combine merges the decisions of several policies on one request.
+//
+// The result is based on the decision closest to denying (see [Closer]), and takes its
+// Policy, Cost, Shadow, OnUnreachable and DenyStatus. A shadow policy is chosen only if
+// all are in shadow mode. Limits holds the limits of all decisions, in order. An
+// admission has the longest Delay and the weakest Source of all. Receipt is empty,
+// because each decision has its own.
 func Combine(first Decision, others ...Decision) Decision {
 	d, delay, source := first, first.Delay, first.Source
 	limits := first.Limits[:len(first.Limits):len(first.Limits)] // appending copies

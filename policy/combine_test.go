@@ -61,7 +61,7 @@ func TestCombine(t *testing.T) {
 	}
 }
 
-func TestCombineLeavesItsArguments(t *testing.T) {
+func TestCombineDoesNotModifyArguments(t *testing.T) {
 	t.Parallel()
 	room := make([]LimitResult, 1, 4)
 	first := Decision{Limits: room}

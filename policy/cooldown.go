@@ -7,28 +7,26 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Cooldown is for how long a limit that has denied goes on denying: a
-// temporary slow-down for whoever guesses or floods, and no ban. Each limit of
-// the policy has its own, which only its own denials begin. The zero value is
-// none.
+// Cooldown keeps a limit denying for some time after a denial, to slow down clients that
+// guess or flood. Each limit of a policy has its own cooldown, which only its own denials
+// start. The zero value disables it.
 type Cooldown struct {
-	// For is how long, at most limiter.MaxCooldown. 0: not at all.
+	// For is the length of the cooldown, at most [limiter.MaxCooldown]. 0 disables it.
 	For time.Duration `yaml:"for,omitempty"`
-	// Extend begins it anew with each attempt meanwhile. It needs For.
+	// Extend restarts the cooldown on each attempt during it. It requires For.
 	Extend bool `yaml:"extend,omitempty"`
 }
 
-func (c Cooldown) faults(fault faultFunc) {
+func (c Cooldown) validate(report reportFunc) {
 	switch {
 	case c.For < 0 || c.For > limiter.MaxCooldown:
-		fault("for", "must be from 0s (off) to %v (%d days), got %v", limiter.MaxCooldown, limiter.MaxCooldown/(24*time.Hour), c.For)
+		report("for", "must be from 0s (off) to %v (%d days), got %v", limiter.MaxCooldown, limiter.MaxCooldown/(24*time.Hour), c.For)
 	case c.Extend && c.For == 0:
-		fault("for", "is required with extend: how long the key stays denied, such as 5m")
+		report("for", "is required with extend: how long the key stays denied, such as 5m")
 	}
 }
 
-// coolsEverybody reports whether the denial of one client keeps all others
-// out.
-func (p *Policy) coolsEverybody() bool {
+// hasGlobalCooldown reports whether one client's denial starts a cooldown for all.
+func (p *Policy) hasGlobalCooldown() bool {
 	return p.Cooldown.For > 0 && slices.Equal(p.Key, []string{string(KeyGlobal)})
 }

@@ -8,21 +8,21 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Cost is what a request costs that is not given a cost: its attribute's
-// value if it has one, or else what its method costs, or else the default.
+// Cost sets the cost of a request whose check gives none. The first that applies is used:
+// Attr, ByMethod, Default.
 type Cost struct {
-	// Default is at least 1. 0 is 1.
+	// Default must not be negative. 0 means 1.
 	Default int64
-	// ByMethod is what requests of some methods cost.
+	// ByMethod sets the cost for some HTTP methods.
 	ByMethod []MethodCost
-	// Attr is the name of the attribute that holds the cost, a whole number
-	// from 1 on. Empty: none.
+	// Attr, if not empty, names the attribute that holds the cost, a whole number of at
+	// least 1.
 	Attr string
 	// Named configures the costs that some limits take instead.
 	Named []NamedCost
 }
 
-// MethodCost is what requests of one method cost.
+// MethodCost is the cost of requests with one method.
 type MethodCost struct {
 	// Method is in upper case.
 	Method string `json:"method" yaml:"method"`
@@ -30,42 +30,43 @@ type MethodCost struct {
 	Cost int64 `json:"cost" yaml:"cost"`
 }
 
-// faults judges c. A cost that one of limits can never hold never passes,
-// except that a count of 0 is there to deny all.
-func (c *Cost) faults(limits []limiter.Limit, policy string, fault faultFunc) {
+// validate reports the errors in c, including costs that limits could never admit.
+func (c *Cost) validate(limits []limiter.Limit, policy string, report reportFunc) {
 	if c.Default < 0 {
-		fault("default", "must not be negative")
+		report("default", "must not be negative")
 	}
-	fitsAll(c.Default, limits, policy, "default", fault)
+	checkCostFits(c.Default, limits, policy, "default", report)
 	seen := make(map[string]bool)
 	for i, m := range c.ByMethod {
 		path := indexed("by_method", i)
-		checkMethod(m.Method, seen, path+".method", fault)
+		checkMethod(m.Method, seen, path+".method", report)
 		if m.Cost < 1 {
-			fault(path+".cost", "must be at least 1, got %d; list free requests under exempt", m.Cost)
+			report(path+".cost", "must be at least 1, got %d; list free requests under exempt", m.Cost)
 		}
-		fitsAll(m.Cost, limits, policy, path+".cost", fault)
+		checkCostFits(m.Cost, limits, policy, path+".cost", report)
 	}
 	if c.Attr != "" {
 		if _, err := namedSource(KeyAttr, c.Attr); err != nil {
-			fault("attr", "%v", err)
+			report("attr", "%v", err)
 		}
 	}
-	(&Policy{Name: policy, Limits: limits, Cost: *c}).namedCostFaults(fault)
+	(&Policy{Name: policy, Limits: limits, Cost: *c}).validateNamedCosts(report)
 }
 
-// fitsAll reports a cost that one of limits can never hold. Slots have none.
-func fitsAll(cost int64, limits []limiter.Limit, policy, field string, fault faultFunc) {
+// checkCostFits reports an error for each limit whose capacity is below cost. It skips
+// concurrency limits, which take no cost, and limits with a count of 0, which are meant
+// to deny everything.
+func checkCostFits(cost int64, limits []limiter.Limit, policy, field string, report reportFunc) {
 	for i := range limits {
 		l := &limits[i]
-		if most := l.Capacity(); !hasSlots(*l) && most > 0 && cost > most && l.Validate() == nil {
-			fault(field, "%d is more than limit %q can ever hold (%d)", cost, clip(cmp.Or(l.Name, policy)), most)
+		if most := l.Capacity(); !isConcurrency(*l) && most > 0 && cost > most && l.Validate() == nil {
+			report(field, "%d is more than limit %q can ever hold (%d)", cost, clip(cmp.Or(l.Name, policy)), most)
 		}
 	}
 }
 
-// of is what v costs, at least 1.
-func (c *Cost) of(v *view) (int64, error) {
+// forRequest returns the cost of v, which is at least 1.
+func (c *Cost) forRequest(v *view) (int64, error) {
 	if c.Attr != "" {
 		if written := v.Attr(c.Attr); written != "" {
 			return attributeCost(c.Attr, written, 1)
@@ -81,6 +82,7 @@ func (c *Cost) of(v *view) (int64, error) {
 	return max(c.Default, 1), nil
 }
 
+// attributeCost parses the value of the named attribute as a cost of least or more.
 func attributeCost(name, written string, least int64) (int64, error) {
 	cost, err := ParseSize(written)
 	if err == nil && cost < least {

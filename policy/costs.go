@@ -36,17 +36,17 @@ func (r *Request) costs() Costs {
 	return *r.Costs
 }
 
-// checkCosts validates o.Costs, which is not empty.
-func (o *MatchOptions) checkCosts() error {
+// validateCosts validates o.Costs, which is not empty.
+func (o *MatchOptions) validateCosts() error {
 	if o.Cost != 0 {
 		return &InputError{Field: "costs", Detail: "give either cost or costs, not both"}
 	}
-	return o.Costs.check()
+	return o.Costs.validate()
 }
 
-// check returns an InputError if a cost is out of range.
-func (c Costs) check() error {
-	name, found := c.first(func(_ string, units int64) bool { return units < 0 || units > limiter.MaxCount })
+// validate returns an InputError if a cost is out of range.
+func (c Costs) validate() error {
+	name, found := c.firstInvalid(func(_ string, units int64) bool { return units < 0 || units > limiter.MaxCount })
 	if !found {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (c Costs) check() error {
 
 // checkNames returns an InputError if c has a cost that none of limits takes.
 func (c Costs) checkNames(limits iter.Seq[LimitCost]) error {
-	name, found := c.first(func(name string, _ int64) bool {
+	name, found := c.firstInvalid(func(name string, _ int64) bool {
 		for l := range limits {
 			if name != "" && (l.Name == name || l.Unit == name) {
 				return false
@@ -82,15 +82,15 @@ func (c Costs) checkNames(limits iter.Seq[LimitCost]) error {
 		"no limit takes this cost; valid names are %s%s", listNames(names), didYouMean(name, names))}
 }
 
-// first returns the alphabetically first name for which wrong is true, so that
-// an error does not depend on the order of the map.
-func (c Costs) first(wrong func(name string, units int64) bool) (first string, found bool) {
+// firstInvalid returns the alphabetically first name for which wrong is true, so that an
+// error does not depend on the order of the map.
+func (c Costs) firstInvalid(wrong func(name string, units int64) bool) (firstInvalid string, found bool) {
 	for name, units := range c {
-		if (!found || name < first) && wrong(name, units) {
-			first, found = name, true
+		if (!found || name < firstInvalid) && wrong(name, units) {
+			firstInvalid, found = name, true
 		}
 	}
-	return first, found
+	return firstInvalid, found
 }
 
 // costField is the path of a cost in errors. A name that no limit can have is quoted.
@@ -114,7 +114,7 @@ func listNames(names []string) string {
 // of limits nor any policy of s takes it. A caller cannot know which policies
 // match a request, so the cost of another policy is not an error.
 func (s *Set) CheckCosts(c Costs, limits []LimitCost) error {
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return err
 	}
 	return c.checkNames(limitCostsOf(limits, s.rules))
@@ -154,7 +154,7 @@ func limitCostsOf(first []LimitCost, policies []*rules) iter.Seq[LimitCost] {
 		for _, r := range policies {
 			for _, plan := range r.plans {
 				for i := range plan.policy.Limits {
-					if !yield(r.plans[0].policy.limitCost(&plan.policy.Limits[i])) {
+					if !yield(r.policy().limitCost(&plan.policy.Limits[i])) {
 						return
 					}
 				}

@@ -17,7 +17,7 @@ func counting(name string, count int64, unit limiter.Unit) limiter.Limit {
 
 // costed is a request for a path, with attributes.
 type costed struct {
-	nothing
+	emptyAttributes
 	path  string
 	attrs map[string]string
 }
@@ -208,7 +208,7 @@ func TestCostWarnings(t *testing.T) {
 }
 
 // A higher count does not make a limit idle if it takes another cost.
-func TestLimitsWithDifferentCostsAreNotIdle(t *testing.T) {
+func TestLimitsWithDifferentCostsAreNotRedundant(t *testing.T) {
 	t.Parallel()
 	hourly := counting("b", 15, limiter.Tokens)
 	hourly.Period *= 60

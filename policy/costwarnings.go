@@ -9,23 +9,23 @@ import (
 // costWarnings reports one cost that is charged in several units, and a named
 // default that a tier or an override can never admit.
 func (p *Policy) costWarnings() []Warning {
-	warnings := p.mixedUnits()
+	warnings := p.mixedUnitWarnings()
 	for i := range p.Tiers.Sets {
-		warnings = append(warnings, p.unfitDefaults(p.Tiers.Sets[i].Limits, indexed("tiers.sets", i))...)
+		warnings = append(warnings, p.defaultCostWarnings(p.Tiers.Sets[i].Limits, indexed("tiers.sets", i))...)
 	}
 	for i := range p.Overrides {
-		warnings = append(warnings, p.unfitDefaults(p.Overrides[i].Limits, indexed("overrides", i))...)
+		warnings = append(warnings, p.defaultCostWarnings(p.Overrides[i].Limits, indexed("overrides", i))...)
 	}
 	return warnings
 }
 
-// mixedUnits warns if the limits without a named cost count different units.
-func (p *Policy) mixedUnits() []Warning {
+// mixedUnitWarnings warns if the limits without a named cost count different units.
+func (p *Policy) mixedUnitWarnings() []Warning {
 	var first *limiter.Limit
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		switch {
-		case hasSlots(*l) || p.Cost.named(p.limitCost(l)) != nil:
+		case isConcurrency(*l) || p.Cost.named(p.limitCost(l)) != nil:
 		case first == nil:
 			first = l
 		case p.unitOf(l) != p.unitOf(first):
@@ -39,15 +39,15 @@ func (p *Policy) mixedUnits() []Warning {
 	return nil
 }
 
-// unfitDefaults warns about each of limits that holds less than the default of its named cost.
-func (p *Policy) unfitDefaults(limits []limiter.Limit, path string) []Warning {
+// defaultCostWarnings warns about each of limits that holds less than the default of its named cost.
+func (p *Policy) defaultCostWarnings(limits []limiter.Limit, path string) []Warning {
 	var warnings []Warning
 	for i := range limits {
 		l := &limits[i]
-		if n := p.Cost.named(p.limitCost(l)); n != nil && l.Capacity() > 0 && n.fallback() > l.Capacity() {
+		if n := p.Cost.named(p.limitCost(l)); n != nil && l.Capacity() > 0 && n.defaultCost() > l.Capacity() {
 			warnings = append(warnings, Warning{indexed(path+".limits", i), fmt.Sprintf(
 				"holds %d, so it denies every request with the default of %d for cost %q: raise the limit or lower the default",
-				l.Capacity(), n.fallback(), n.Name)})
+				l.Capacity(), n.defaultCost(), n.Name)})
 		}
 	}
 	return warnings

@@ -8,16 +8,16 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// CountFrom lets a request bring the count of a limit, so that each customer's plan can stay
-// in the application's database. The limit's own count, or that of the request's tier, is
-// the default. An override of the limit wins. A changed count keeps what was spent.
+// CountFrom lets a request supply the count of a limit, so that each customer's plan can
+// stay in the application's database. The limit's own count, or that of the request's
+// tier, is the default. An override of the limit wins. A change of count keeps the usage.
 type CountFrom struct {
 	// Limit names one of the policy's limits. It may be empty if that has no name.
 	Limit string
 	// From is attr:NAME or jwt:CLAIM, or several with "|" between them, of which the first
 	// that a request has is taken. The claims of an unverified token are ignored.
 	From string
-	// Max is the highest count. A request that brings a higher one gets Max. Required.
+	// Max caps the count that a request supplies. Required.
 	Max int64
 }
 
@@ -46,40 +46,41 @@ type countSource struct {
 	max   int64
 }
 
-// compileCounts compiles p.Counts. The tiers are compiled already. Errors have the
-// field names of the configuration file.
-func (r *rules) compileCounts(p *Policy, fault faultFunc) {
+// compileCounts compiles p.Counts. The tiers must be compiled first. Errors use the field
+// names of the configuration file.
+func (r *rules) compileCounts(p *Policy, report reportFunc) {
 	for i, c := range p.Counts {
 		own := p.LimitNamed(c.Limit)
 		if len(p.Limits) == 1 && c.Limit == "" {
 			own = &p.Limits[0]
 		}
 		if own == nil {
-			fault(indexed("counts", i)+".limit", "must name one of the policy's limits, got %q", clip(c.Limit))
+			report(indexed("counts", i)+".limit", "must name one of the policy's limits, got %q", clip(c.Limit))
 			continue
 		}
 		s := countSource{limit: slices.IndexFunc(p.Limits, func(l limiter.Limit) bool { return l.Name == own.Name }), max: c.Max}
-		fault := fault.under(indexed("limits", s.limit))
+		report := report.under(indexed("limits", s.limit))
 		if slices.ContainsFunc(r.counts, func(other countSource) bool { return other.limit == s.limit }) {
-			fault("count_from", "is given twice")
+			report("count_from", "is given twice")
 		}
-		s.from = parseCountFrom(c.From, fault)
-		r.checkMaxCount(&s, own, fault)
+		s.from = parseCountFrom(c.From, report)
+		r.checkMaxCount(&s, own, report)
 		r.counts = append(r.counts, s)
 	}
 }
 
-func parseCountFrom(written string, fault faultFunc) (from keyEntry) {
+// parseCountFrom parses CountFrom.From.
+func parseCountFrom(written string, report reportFunc) (from keyEntry) {
 	if written == "" {
-		fault("count_from", "is required with max_count: attr:NAME or jwt:CLAIM")
+		report("count_from", "is required with max_count: attr:NAME or jwt:CLAIM")
 		return nil
 	}
 	for alternative := range strings.SplitSeq(written, "|") {
 		switch s, err := parseSource(strings.TrimSpace(alternative), nil); {
 		case s.kind != KeyAttr && s.kind != KeyJWT:
-			fault("count_from", "must be attr:NAME or jwt:CLAIM, so that clients cannot choose their own limit, got %q", clip(strings.TrimSpace(alternative)))
+			report("count_from", "must be attr:NAME or jwt:CLAIM, so that clients cannot choose their own limit, got %q", clip(strings.TrimSpace(alternative)))
 		case err != nil:
-			fault("count_from", "%v", err)
+			report("count_from", "%v", err)
 		default:
 			from = append(from, s)
 		}
@@ -87,13 +88,14 @@ func parseCountFrom(written string, fault faultFunc) (from keyEntry) {
 	return from
 }
 
-func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, fault faultFunc) {
+// checkMaxCount checks that s.max is at least the default count, and valid in every tier.
+func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, report reportFunc) {
 	switch {
 	case s.max <= 0:
-		fault("max_count", "is required with count_from: the highest count that a request may bring, at least 1")
+		report("max_count", "is required with count_from: the highest count that a request may bring, at least 1")
 		return
 	case s.max < own.Count:
-		fault("max_count", "must be at least the default count of %d, got %d", own.Count, s.max)
+		report("max_count", "must be at least the default count of %d, got %d", own.Count, s.max)
 		return
 	}
 	for _, plan := range r.plans {
@@ -102,19 +104,19 @@ func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, fault faultFun
 			continue // reported with the limit
 		}
 		largest.Count = s.max
-		if errs := split(largest.Validate()); len(errs) > 0 {
-			fault("max_count", "is too high for this limit: %v", errs[0])
+		if errs := splitErrors(largest.Validate()); len(errs) > 0 {
+			report("max_count", "is too high for this limit: %v", errs[0])
 			return
 		}
 	}
 }
 
-// withCounts returns plan with the counts that v brings, except for overridden limits.
+// withCounts returns plan with the counts that v supplies, except for overridden limits.
 func (r *rules) withCounts(plan *Plan, v *view, overridden []limiter.Limit) (*Plan, error) {
 	shared, p := plan, plan.policy
 	for i := range r.counts {
 		s := &r.counts[i]
-		count, given, err := s.of(v)
+		count, given, err := s.forRequest(v)
 		if err != nil && !p.Shadow {
 			return nil, err
 		}
@@ -126,9 +128,7 @@ func (r *rules) withCounts(plan *Plan, v *view, overridden []limiter.Limit) (*Pl
 			plan = shared.clone()
 		}
 		l := &plan.policy.Limits[s.limit]
-		if l.Count = count; count == 0 {
-			l.Burst = 0 // a bucket that never refills must not begin full
-		}
+		*l = withCount(*l, count)
 	}
 	return plan, nil
 }
@@ -147,9 +147,9 @@ func (p *Plan) clone() *Plan {
 	return &c.Plan
 }
 
-// of returns the count that v brings. A bad attribute is the caller's error. A bad claim is
-// ignored, because the client cannot correct it.
-func (s *countSource) of(v *view) (count int64, given bool, err error) {
+// forRequest returns the count that v supplies. An invalid attribute is the caller's
+// error. An invalid claim is ignored, because the client cannot correct it.
+func (s *countSource) forRequest(v *view) (count int64, given bool, err error) {
 	for i := range s.from {
 		from, written := &s.from[i], ""
 		if from.kind == KeyAttr {

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// exemptsAll says that e leaves nothing that selected takes to be charged, or
-// is empty: it may.
-func (e *exemption) exemptsAll(selected *matcher) string {
+// tooBroadWarning returns a warning if e exempts every request that selected matches, or
+// a whole address family. Otherwise it returns "".
+func (e *exemption) tooBroadWarning(selected *matcher) string {
 	switch {
 	case !e.matcher.covers(selected):
 		return ""
@@ -26,9 +26,8 @@ func (e *exemption) exemptsAll(selected *matcher) string {
 	return ""
 }
 
-// covers reports whether every request that m's other takes is also taken by
-// m, as far as that can be told: false where it is not known. That paths can
-// be ambiguous or in another case makes no difference here, nor do HEAD and networks.
+// covers reports whether m matches every request that other matches. It returns false if
+// it cannot tell. It ignores ambiguous paths, letter case, HEAD and networks.
 func (m *matcher) covers(other *matcher) bool {
 	if len(m.methods) > 0 && (len(other.methods) == 0 || slices.ContainsFunc(other.methods, func(method string) bool {
 		return !slices.Contains(m.methods, method) && (method != methodHead || !slices.Contains(other.methods, methodGet))
@@ -49,16 +48,16 @@ func coverAll[T any](patterns, others []T, covers func(pattern, other T) bool) b
 	})
 }
 
-// covers reports whether h takes every host that other takes.
+// covers reports whether h matches every host that other matches.
 func (h *hostPattern) covers(other *hostPattern) bool {
-	if other.suffix != "" { // as are all below it
+	if other.suffix != "" { // only a wildcard covers a wildcard
 		return strings.HasSuffix(other.suffix, h.suffix) && h.suffix != ""
 	}
 	return h.match(other.name)
 }
 
-// covers reports whether p takes every path that other takes, false where it
-// is not known. A nil other takes all.
+// covers reports whether p matches every path that other matches. It returns false if it
+// cannot tell. A nil other matches every path.
 func (p *pathPattern) covers(other *pathPattern) bool {
 	if other == nil {
 		other = &pathPattern{segments: []patternSegment{{kind: anySegments}}}

@@ -49,7 +49,7 @@ func TestExemptionsOfEverything(t *testing.T) {
 		{Match{}, Exemption{CIDR: "0.0.0.0/1"}, ""},
 		{Match{}, Exemption{CIDR: "10.0.0.0/8", Match: Match{Path: "/**"}}, ""},
 
-		// Of several values, all must do for an exemption, and one for a match.
+		// Of several values, all must match for an exemption, and one for a match.
 		{Match{Header: []Field{{"X-A", "1"}}}, exempt(Match{Header: []Field{{"X-A", "1"}}}), ""},
 		{Match{Header: []Field{{"X-A", "1"}}, Path: "/x"}, exempt(Match{Path: "/x"}), all},
 	} {
@@ -71,9 +71,8 @@ func TestExemptionsOfEverything(t *testing.T) {
 	}
 }
 
-// Where one pattern is said to cover another, no path is taken by the other
-// alone.
-func TestWhatIsCoveredIsTaken(t *testing.T) {
+// If one pattern covers another, it matches every path that the other matches.
+func TestCoveringPatternMatchesCoveredPaths(t *testing.T) {
 	t.Parallel()
 	segments := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "*", "**", "{x}"}), 0, 4)
 	claims := 0

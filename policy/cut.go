@@ -5,18 +5,17 @@ import (
 	"slices"
 )
 
-// Cut is what holds while the network is cut and the members of the cluster are
-// on several sides. The zero value is Available.
+// Cut selects how a limit is enforced during a network split. The zero value is
+// Available.
 type Cut uint8
 
 const (
-	// Available lets the side with more than half of the members go on with the
-	// whole limit. Every other side spends its members' part of it. Together they
-	// admit at most 1.5 times the limit, while no member changes sides.
+	// Available lets the majority side use the whole limit, and each minority side its
+	// members' share. Together they admit at most 1.5 times the limit, as long as no
+	// member changes sides.
 	Available Cut = iota
-	// Conserve lets every side spend its members' part only, so that together they
-	// never admit more than the limit. The part of a member that is gone is
-	// missing until it is evicted.
+	// Conserve lets every side use only its members' share, so together they never exceed
+	// the limit. The share of a failed member is unavailable until it is evicted.
 	Conserve
 )
 

@@ -6,51 +6,50 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Decision is the answer to one Request over all its limits. The embedded
-// Result is that of the limit closest to denying: the fewest remaining, or
-// on a denial the longest wait. Its Allowed says whether the request may
-// proceed, and its Source is the weakest among the limits.
+// Decision is the answer to one [Request] across all its limits. The embedded Result is
+// that of the limit closest to denying (see [Closer]), except that Allowed reports
+// whether the request may proceed and Source is the weakest among the limits.
 type Decision struct {
 	limiter.Result
 	// Policy is the policy that applied, or the name of the inline limit.
 	Policy string
-	// Cost is the units that were asked for.
+	// Cost is the number of units requested.
 	Cost int64
-	// Shadow is set when the policy only observes: Allowed is then true,
-	// RetryAfter and Delay are 0, whatever Limits say.
+	// Shadow is set if the policy is in shadow mode. Allowed is then true, and RetryAfter
+	// and Delay are 0, regardless of Limits.
 	Shadow bool
 	// OnUnreachable is the failure mode that was in force.
 	OnUnreachable Unreachable
-	// DenyStatus is the HTTP status of a denial, as [Policy.DenyStatus] says. 0:
+	// DenyStatus is the HTTP status of a denial; see [Policy.DenyStatus]. 0 means
 	// DefaultDenyStatus.
 	DenyStatus int
-	// Limits are the answers of the limits in configured order.
+	// Limits holds the result of each limit, in configured order.
 	Limits []LimitResult
-	// Receipt is what the request's real cost is settled with. Empty: the
-	// request asked for none, or was denied.
+	// Receipt is used to settle the request's actual cost later. It is empty if the
+	// request asked for none or was denied.
 	Receipt string
 }
 
-// LimitResult is one limit's part in a Decision.
+// LimitResult is the result of one limit in a [Decision].
 type LimitResult struct {
 	limiter.Result
 	// Name is policy/limit, or the policy's name for its unnamed limit.
 	Name string
-	// Capacity is what the limit holds while nothing is used; see
+	// Capacity is the number of units available when none is used; see
 	// [limiter.Limit.Capacity].
 	Capacity int64
-	// Window is the limit's period. 0: it is one of concurrency, which has none.
+	// Window is the limit's period, or 0 for a concurrency limit.
 	Window time.Duration
 	// Algorithm is how the limit counts.
 	Algorithm limiter.Algorithm
 	// Unit is what it counts.
 	Unit limiter.Unit
-	// Zone is where the limit's calendar windows begin. Nil is UTC.
+	// Zone is the time zone of the limit's calendar windows. Nil means UTC.
 	Zone *time.Location
-	// Shadow is set when the limit's policy only observes.
+	// Shadow is set if the limit's policy is in shadow mode.
 	Shadow bool
 	// Excess is the units used beyond Capacity, after a settlement or because the limit was
-	// lowered. Only the look-up of a [Target] sets it; a check leaves it 0.
+	// lowered. Only the lookup of a [Target] sets it; a check leaves it 0.
 	Excess int64
 
 	limit *limiter.Limit // nil: not known
@@ -64,9 +63,9 @@ func (l *LimitResult) Definition() (limit limiter.Limit, ok bool) {
 	return *l.limit, true
 }
 
-// Resets is when the window ends in which l counts at now. That of a counter that
-// is unused follows from the calendar, or from the period. ok is false if l counts
-// in no window, or in one that the next call opens.
+// Resets returns the end of the window that contains now. For an unused counter it is
+// computed from the calendar or the period. ok is false if the limit has no windows, or
+// if its window starts only with the next request.
 func (l *LimitResult) Resets(now time.Time) (at time.Time, ok bool) {
 	switch {
 	case !l.Algorithm.Windowed():
@@ -78,16 +77,15 @@ func (l *LimitResult) Resets(now time.Time) (at time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// Aligned reports whether l counts in windows that the clock or the calendar places,
-// and not the first call.
+// Aligned reports whether l's windows are aligned to the clock or the calendar, rather
+// than to the first request.
 func (l *LimitResult) Aligned() bool {
 	return l.Algorithm.Windowed() && l.limit != nil && l.limit.Align != limiter.AlignFirst
 }
 
-// Used is the units that are spent and do not count as unused yet, at most the
-// Capacity: Excess has the rest. ok is false if the
-// result does not tell: the owner was not asked or counts the key together with
-// others, the key is blocked, or in a cool-down.
+// Used returns the number of units in use, at most Capacity; Excess holds the rest. ok is
+// false if the usage is unknown: the key's own counter was not read, the key is counted
+// in a sketch, or it is blocked or in a cooldown.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
 	if !l.Source.Whole() || l.Source == limiter.SourceSketch || l.Cooling || blocked {
@@ -96,17 +94,16 @@ func (l *LimitResult) Used() (units int64, ok bool) {
 	return max(l.Capacity-l.Remaining, 0), true
 }
 
-// Outcome is what one Request of several came to.
+// Outcome is the result of one [Request] in a batch.
 type Outcome struct {
-	// Decision is empty if Err is an ErrInput, and otherwise valid whatever
-	// Err says.
+	// Decision is empty if Err is an ErrInput, and valid with any other error.
 	Decision Decision
-	// Err is nil, or as a single check would have returned it.
+	// Err is the error that a single check would have returned.
 	Err error
 }
 
-// DeniedBy names every limit that denied, in configured order. Those in shadow
-// are left out of a denial, which is not theirs.
+// DeniedBy returns the names of the limits that denied, in configured order. If the
+// request was denied, it omits shadow limits, which did not cause the denial.
 func (d *Decision) DeniedBy() []string {
 	var names []string
 	for i := range d.Limits {
@@ -117,8 +114,8 @@ func (d *Decision) DeniedBy() []string {
 	return names
 }
 
-// Denied reports whether any limit denied. In shadow that is not what
-// Allowed says.
+// Denied reports whether any limit denied. In shadow mode it can be true while Allowed is
+// true.
 func (d *Decision) Denied() bool {
 	for i := range d.Limits {
 		if d.denied(&d.Limits[i]) {
@@ -128,6 +125,7 @@ func (d *Decision) Denied() bool {
 	return false
 }
 
+// denied reports whether l counts as denying. A shadow limit does only if d is allowed.
 func (d *Decision) denied(l *LimitResult) bool { return !l.Allowed && (d.Allowed || !l.Shadow) }
 
 // Decide folds the results of one call, in the order of [Plan.Charges], into
@@ -137,14 +135,15 @@ func (p *Plan) Decide(cost int64, results []limiter.Result) (d Decision) {
 	return d
 }
 
-// DecideInto is Decide that writes over d, and uses the memory of d.Limits if that is enough.
+// DecideInto is like [Plan.Decide], but overwrites d and reuses d.Limits if it is large
+// enough.
 func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	limits := d.Limits
 	if cap(limits) < len(results) {
 		limits = make([]LimitResult, len(results))
 	}
 	if cost == 0 {
-		cost = p.policy.cost()
+		cost = p.policy.defaultCost()
 	}
 	*d = Decision{
 		Policy:        p.policy.Name,
@@ -161,19 +160,19 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 			Algorithm: l.Algorithm, Unit: l.Counts(), Zone: l.Zone, Shadow: d.Shadow, limit: l,
 		}
 	}
-	if closest := d.conclude(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
+	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
 		d.DenyStatus = QuotaDenyStatus
 	}
 }
 
-// conclude makes the top of one policy's decision of its limits. It returns the
-// limit closest to denying.
-func (d *Decision) conclude() (closest *LimitResult) {
-	closest = d.fold()
+// summarize sets d.Result from the limits of one policy, applying shadow mode and the
+// longest delay. It returns the limit closest to denying.
+func (d *Decision) summarize() (closest *LimitResult) {
+	closest = d.takeClosest()
 	switch {
-	case d.Shadow: // nobody is told to wait
+	case d.Shadow: // never denies or delays
 		d.Allowed, d.RetryAfter, d.Delay = true, 0, 0
-	case d.Allowed: // every limit takes the call, so it waits for the slowest
+	case d.Allowed: // the request waits for the slowest limit
 		for i := range d.Limits {
 			d.Delay = max(d.Delay, d.Limits[i].Delay)
 		}
@@ -181,20 +180,20 @@ func (d *Decision) conclude() (closest *LimitResult) {
 	return closest
 }
 
-// Held is the decision on the slots that a lease has under the named policy:
-// one result for each limit name.
+// Held returns the decision for the slots that a lease holds under the named policy.
+// results has one element for each limit in names.
 func Held(policyName string, names []string, results []limiter.Result) Decision {
 	d := Decision{Policy: policyName, Cost: 1, Limits: make([]LimitResult, len(results))}
 	for i := range results {
 		d.Limits[i] = LimitResult{Result: results[i], Name: names[i], Algorithm: limiter.Concurrency, Unit: limiter.ConcurrentRequests}
 	}
-	d.fold()
+	d.takeClosest()
 	return d
 }
 
-// fold makes the numbers at the top those of the limit closest to denying,
-// which it returns, and the source the weakest.
-func (d *Decision) fold() (closest *LimitResult) {
+// takeClosest sets d.Result to that of the limit closest to denying, with the weakest
+// Source of all limits, and returns that limit.
+func (d *Decision) takeClosest() (closest *LimitResult) {
 	closest, source := &d.Limits[0], limiter.SourceOwner
 	for i := range d.Limits {
 		l := &d.Limits[i]
@@ -208,18 +207,17 @@ func (d *Decision) fold() (closest *LimitResult) {
 	return closest
 }
 
-// WindowOf is the time over which l counts. 0: over none, as it is one of
-// concurrency.
+// WindowOf returns the period of l, or 0 for a concurrency limit.
 func WindowOf(l *limiter.Limit) time.Duration {
-	if hasSlots(*l) {
+	if isConcurrency(*l) {
 		return 0
 	}
 	return l.Period
 }
 
-// Closer reports whether a is closer to denying than b: a denial before an
-// admission, the longer wait among denials (never is the longest), otherwise
-// the fewer remaining.
+// Closer reports whether a is closer to denying than b. A denial is closer than an
+// admission. Of two denials, the one with the longer wait is closer, and [limiter.Never]
+// is the longest. Otherwise the one with fewer remaining units is closer.
 func Closer(a, b *limiter.Result) bool {
 	if a.Allowed != b.Allowed {
 		return b.Allowed

@@ -35,7 +35,7 @@ func planOf(n int, p Policy) *Plan {
 	for i := range n {
 		p.Limits = append(p.Limits, perMinute(string(rune('a'+i)), 10))
 	}
-	return newPlan(&p)
+	return NewPlan(&p)
 }
 
 func TestDecide(t *testing.T) {

@@ -1,6 +1,9 @@
 package policy
 
-import "github.com/murmurate/murmurate/internal/web/denial"
+import (
+	"github.com/murmurate/murmurate/internal/web/denial"
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+)
 
 // Denial is the response to a request that a policy denies, in the middleware and behind a
 // gateway. The zero value is a problem document (RFC 9457). It is not used when the limiter
@@ -23,13 +26,13 @@ type Denial struct {
 	Headers []Field `json:"headers,omitempty" yaml:"headers,omitempty"`
 }
 
-func (d *Denial) faults(fault faultFunc) {
+func (d *Denial) validate(report reportFunc) {
 	headers := make([]denial.Header, len(d.Headers))
 	for i, h := range d.Headers {
-		if !isToken(h.Name) {
-			fault(indexed("headers", i)+".name", "must be a header name, got %q", clip(h.Name))
+		if !httpsyntax.IsToken(h.Name) {
+			report(indexed("headers", i)+".name", "must be a header name, got %q", clip(h.Name))
 		}
 		headers[i] = denial.Header(h)
 	}
-	denial.Compile(d.Body, d.ContentType, headers, fault)
+	denial.Compile(d.Body, d.ContentType, headers, report)
 }

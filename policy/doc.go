@@ -1,20 +1,21 @@
-// Package policy says which limits apply to a request and what the answer
-// was.
+// Package policy decides which limits apply to a request, and builds the decision from
+// their results.
 //
-// A [Request] names a policy, or brings its own limit, and a key. [Set.Apply]
-// turns it into an [Applied], with a [Plan]: the namespace that identifies the
-// subject, the limits to charge and how to fail when they cannot be asked.
-// [Plan.Decide] folds the per-limit results into one [Decision], and
-// [Combine] those of several policies.
+// A [Policy] selects requests, builds a key for each, and lists limits. [NewSet]
+// validates policies and compiles them into a [Set]. A check then has three steps:
 //
-// A request that names no policy has [Attributes]. [Set.Match] finds every
-// policy that selects it: an index leaves the few that could, their
-// conditions are compared with the request's normal forms ([NormalPath]), and
-// of each that holds comes an [Applied]: the plan with the limits of the
-// request's tier and of the key's override, the key, and the cost.
-// [Set.Explain] tells the same of every policy, and why the others do not
-// apply. The key is made of its parts by [JoinKey].
+//   - [Set.Apply] turns a [Request] into one [Applied] for each policy that applies. It
+//     holds the key, the cost, and a [Plan] with the limits in force after tiers and
+//     overrides.
+//   - The caller charges [Applied.Charges] to its counters.
+//   - [Plan.Decide] folds the results into a [Decision], and [Combine] merges the
+//     decisions of several policies.
 //
-// A Set is immutable: a changed configuration is a new Set. Nothing here
-// reads a clock, counts, or knows of other nodes.
+// A Request names a policy, brings its own limit, or has only [Attributes]. In the last
+// case [Set.Match] finds every policy whose conditions hold. It compares normalized
+// values (see [NormalPath]), and builds each key with [JoinKey]. [Set.Explain] also
+// reports why the other policies do not apply.
+//
+// A Set is immutable: a changed configuration is a new Set. This package reads no clock,
+// keeps no counters, and knows nothing of other nodes.
 package policy

@@ -6,8 +6,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Durable names the limits of the set, of tiers and overrides too, whose
-// counters are kept on disk: policy/limit, in order, each once.
+// Durable returns the names (policy/limit) of the limits whose counters are kept on disk,
+// including those of tiers and overrides, in order and without duplicates.
 func (s *Set) Durable() []string {
 	var names []string
 	note := func(p *Plan) {
@@ -21,10 +21,10 @@ func (s *Set) Durable() []string {
 		for _, plan := range r.plans {
 			note(plan)
 		}
-		for i := range r.plans[0].policy.Overrides {
-			o := &r.plans[0].policy.Overrides[i]
+		for i := range r.policy().Overrides {
+			o := &r.policy().Overrides[i]
 			if slices.ContainsFunc(o.Limits, func(l limiter.Limit) bool { return l.Durable }) {
-				note(newPlan(r.plans[0].policy.with(replaced(r.plans[0].policy, o.Limits))))
+				note(NewPlan(r.policy().withLimits(replaceLimits(r.policy(), o.Limits))))
 			}
 		}
 	}

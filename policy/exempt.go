@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// Exemption selects requests that a policy never charges: all of it must
-// hold. At least one of its fields is set.
+// Exemption selects requests that a policy never charges. All of its conditions must
+// hold, and at least one must be set.
 type Exemption struct {
-	// CIDR is a network, such as 10.0.0.0/8, that the client's address is in.
-	// Empty: any.
+	// CIDR, if not empty, is a network such as 10.0.0.0/8 that must contain the client's
+	// address.
 	CIDR string `json:"cidr,omitempty" yaml:"cidr,omitempty"`
 	// Match is as a policy's, but strict: it holds only where no server could read
 	// the request otherwise. Letter case matters in paths, and GET does not include
@@ -27,23 +27,26 @@ type Exemption struct {
 // exemption is a compiled Exemption.
 type exemption struct{ matcher *matcher }
 
-func (e *Exemption) compile(fault faultFunc) exemption {
-	m := e.Match.compile(true, fault)
+func (e *Exemption) compile(report reportFunc) exemption {
+	m := e.Match.compile(true, report)
 	if e.CIDR != "" {
 		network, err := parseNetwork(e.CIDR)
 		if err != nil {
-			fault("cidr", "%v", err)
+			report("cidr", "%v", err)
 		}
 		m.networks = append(m.networks, network)
 	}
-	// An empty list is no condition. One of methods or fields alone has always loaded, with a warning.
-	if len(m.hosts)+len(m.networks) == 0 && m.path.any() && e.PathRegex == "" && len(m.fields) == 0 &&
+	// An empty list is not a condition. For compatibility, an exemption with only an empty
+	// list of methods or fields is a warning and not an error.
+	if len(m.hosts)+len(m.networks) == 0 && m.path.matchesAll() && e.PathRegex == "" && len(m.fields) == 0 &&
 		e.Method == nil && e.Header == nil && e.Query == nil && e.Attribute == nil {
-		fault("", "would exempt every request: give it a path, cidr, method, host, header, query or attribute")
+		report("", "would exempt every request: give it a path, cidr, method, host, header, query or attribute")
 	}
 	return exemption{m}
 }
 
+// parseNetwork parses a CIDR. Unlike ParseAddressRange, it rejects a bare address and
+// IPv4-mapped IPv6.
 func parseNetwork(written string) (netip.Prefix, error) {
 	network, err := netip.ParsePrefix(written)
 	switch addr, addrErr := netip.ParseAddr(written); {
@@ -59,18 +62,18 @@ func parseNetwork(written string) (netip.Prefix, error) {
 	return network, nil
 }
 
-// holds reports whether e exempts v. A request that see has respelled must match both
-// as it is and normalized.
-func (e *exemption) holds(v *view) bool {
-	if e.matcher.fails(v) != "" {
+// matches reports whether e exempts v. A request that newView has rewritten must match
+// both as sent and as normalized.
+func (e *exemption) matches(v *view) bool {
+	if e.matcher.mismatch(v) != "" {
 		return false
 	}
-	return !v.respelled || e.matcher.fails(new(v.literally())) == ""
+	return !v.respelled || e.matcher.mismatch(new(v.asSent())) == ""
 }
 
-// ambiguous reports whether servers may differ in what the segments of path
-// are, which is in normal form.
-func ambiguous(path string) bool {
+// isAmbiguousPath reports whether servers may split a normalized path into different
+// segments.
+func isAmbiguousPath(path string) bool {
 	return strings.Contains(path, "/..") || !utf8.ValidString(path) || strings.ContainsFunc(path, func(c rune) bool {
 		return c == '%' || c == '\\' || unicode.IsControl(c)
 	})

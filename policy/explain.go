@@ -4,8 +4,8 @@ package policy
 type Explanation struct {
 	// Policy is the policy's name.
 	Policy string
-	// NoMatch is the first of the policy's conditions that does not hold. It
-	// repeats nothing of the request. Empty: the policy matches.
+	// NoMatch describes the first condition that does not hold, without quoting the
+	// request. It is empty if the policy matches.
 	NoMatch string
 	// KeyFrom names what each part of the key was taken from, such as
 	// "header:X-Api-Key". Empty if the key was given with the check.
@@ -13,16 +13,17 @@ type Explanation struct {
 	// Rule is the exemption or override that decided, such as "exempt[0]" or
 	// "overrides[2]", or "override" for one that was set at run time.
 	Rule string
-	// Applied is what Match would find. Zero after NoMatch and Err.
+	// Applied is what [Set.Match] would return. It is zero if NoMatch is set, and not
+	// valid if Err is set.
 	Applied Applied
-	// Err is what Match would return.
+	// Err is the error that [Set.Match] would return.
 	Err error
 }
 
-// Explain says of every policy, in configured order, whether and how it
-// applies to a request. It tries them all, and is not meant for every call.
+// Explain reports for every policy, in configured order, whether and how it applies to a
+// request. It bypasses the index, so it is meant for diagnosis and not for every check.
 func (s *Set) Explain(a Attributes, o MatchOptions) []Explanation {
-	v := see(a)
+	v := newView(a)
 	all := make([]Explanation, len(s.rules))
 	for i, r := range s.rules {
 		all[i] = r.explain(&v, &o)
@@ -31,19 +32,19 @@ func (s *Set) Explain(a Attributes, o MatchOptions) []Explanation {
 }
 
 func (r *rules) explain(v *view, o *MatchOptions) Explanation {
-	e := Explanation{Policy: r.plans[0].policy.Name, NoMatch: r.match.fails(v)}
+	e := Explanation{Policy: r.policy().Name, NoMatch: r.match.mismatch(v)}
 	if e.NoMatch != "" {
 		return e
 	}
-	if e.Err = o.check(); e.Err != nil {
+	if e.Err = o.validate(); e.Err != nil {
 		return e
 	}
-	if i := r.exempts(v); i >= 0 {
+	if i := r.findExemption(v); i >= 0 {
 		e.Rule = indexed("exempt", i)
 	}
-	if e.Rule == "" && (o.Key == "" || r.key.shared()) {
+	if e.Rule == "" && (o.Key == "" || r.key.isGlobal()) {
 		for _, entry := range r.key {
-			taken, _, _ := entry.take(v)
+			taken, _, _ := entry.firstValue(v)
 			e.KeyFrom = append(e.KeyFrom, taken.String())
 		}
 	}

@@ -4,10 +4,9 @@ import "regexp"
 
 // Field is a named value that a request must have.
 type Field struct {
-	// Name is that of a header, whose case makes no difference, of a
-	// parameter or of an attribute.
+	// Name names a header (in any letter case), a query parameter or an attribute.
 	Name string `json:"name,omitempty" yaml:"name,omitempty"`
-	// Value is the value to have, exactly. Empty: any that is not empty.
+	// Value must equal the request's value. If empty, any non-empty value matches.
 	Value string `json:"value,omitempty" yaml:"value,omitempty"`
 }
 
@@ -24,14 +23,15 @@ type fieldMatcher struct {
 	source        source
 	value         string
 	regex         *regexp.Regexp
-	absent, other string // the reasons that fails returns
+	absent, other string // the reasons that mismatch returns
 }
 
-func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes []RegexField, fault faultFunc) {
+// addFields compiles the field conditions of one kind. list is their name in errors.
+func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes []RegexField, report reportFunc) {
 	add := func(field, name string) *fieldMatcher {
 		s, err := namedSource(kind, name)
 		if err != nil {
-			fault(field+".name", "%v", err)
+			report(field+".name", "%v", err)
 		}
 		c.fields = append(c.fields, fieldMatcher{
 			source: s, absent: list + ": there is no " + name, other: list + ": " + name + " has another value",
@@ -49,31 +49,31 @@ func (c *matcher) addFields(list string, kind KeyKind, fields []Field, regexes [
 		m := add(field, f.Name)
 		var err error
 		if m.regex, err = compileRegex(f.Regex); err != nil {
-			fault(field+".regex", "%v", err)
+			report(field+".regex", "%v", err)
 		}
 	}
 }
 
-// fails says why v does not have the field, or is empty. Of several values any may
-// match. If strict, all must, as they were sent.
-func (f *fieldMatcher) fails(v *view, strict bool) string {
+// mismatch returns the reason why v does not match, or "" if it does. A repeated field
+// matches if any value does. If strict is set, every value must match as it was sent.
+func (f *fieldMatcher) mismatch(v *view, strict bool) string {
 	read := v.values
 	if strict {
-		read = v.sent
+		read = v.rawValues
 	}
 	first, others := read(&f.source)
-	why := f.refuses(first, strict)
+	why := f.valueMismatch(first, strict)
 	for _, value := range others {
 		if strict == (why != "") {
 			return why
 		}
-		why = f.refuses(value, strict)
+		why = f.valueMismatch(value, strict)
 	}
 	return why
 }
 
-// refuses says why a value does not match, or is empty.
-func (f *fieldMatcher) refuses(value string, strict bool) string {
+// valueMismatch returns the reason why one value does not match, or "" if it does.
+func (f *fieldMatcher) valueMismatch(value string, strict bool) string {
 	value = f.source.trim(value)
 	normal := value
 	if !strict {

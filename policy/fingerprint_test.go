@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func TestKeysToLookUp(t *testing.T) {
+func TestCheckLookup(t *testing.T) {
 	t.Parallel()
 	whole := limiter.Subject{Hi: 1, Lo: 2}.String()
 	for _, key := range []string{whole, strings.ToUpper(whole[3:]), "FP:zz", "fp", " fp:", "user:fp:zz", "fp=1"} {
@@ -30,7 +30,7 @@ func TestKeysToLookUp(t *testing.T) {
 	}
 }
 
-// The configuration has keys, of which it cannot tell the fingerprints apart.
+// Configured overrides take keys, not fingerprints.
 func TestFingerprintsInTheConfiguration(t *testing.T) {
 	t.Parallel()
 	whole := limiter.Subject{Hi: 1, Lo: 2}.String()

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// normalHost is a host as policies see it: in lower case, without port, final
-// dot and the brackets of an IPv6 address.
+// normalHost returns host in lower case, without port, trailing dot or IPv6 brackets.
 func normalHost(host string) string {
 	if end := strings.LastIndexByte(host, ']'); end > 0 && host[0] == '[' {
 		host = host[1:end]
@@ -23,14 +22,13 @@ func isIPv6(host string) bool {
 	return err == nil && addr.Is6()
 }
 
-// hostPattern is a host, or every one below it.
+// hostPattern matches one host, or all subdomains of one.
 type hostPattern struct {
 	name   string // in normal form
-	suffix string // of *.example.com it is .example.com, and name is empty
+	suffix string // ".example.com" for *.example.com; name is then empty
 }
 
-// parseHostPattern reads a host, or *.example.com for those that end in
-// .example.com. The error says what would be right.
+// parseHostPattern parses a host name, or a wildcard such as *.example.com.
 func parseHostPattern(written string) (hostPattern, error) {
 	name, below := strings.CutPrefix(written, "*.")
 	normal := normalHost(name)

@@ -2,10 +2,9 @@ package policy
 
 import "math/bits"
 
-// index narrows down which policies a request can match, by what policies
-// differ in: the method, the host, the first segments of the path and the
-// fields that several of them look at. For each value there is a set of
-// policies, one bit each; what all sets hold remains to be tried.
+// index narrows down the policies that a request can match. It maps each method, host,
+// leading path segment and commonly tested field value to a bitset of policies. Only the
+// policies in the intersection need a full match.
 type index struct {
 	method, host dimension
 	segments     [indexedSegments]dimension
@@ -15,23 +14,23 @@ type index struct {
 const (
 	indexedSegments = 4
 	indexedFields   = 8
-	// worthField is how many policies want a field to have a value before it
-	// is looked at for all of them.
-	worthField = 4
+	// minPoliciesPerField is how many policies must test a field's value before the field
+	// is indexed.
+	minPoliciesPerField = 4
 )
 
-// fieldDimension tells policies apart by the value that they want of a field.
+// fieldDimension indexes policies by the value that they require of a field.
 type fieldDimension struct {
 	dimension
 	source source
 }
 
-// bitset holds numbers.
+// bitset is a set of policy indexes.
 type bitset []uint64
 
 func (b bitset) add(i int) { b[i/64] |= 1 << (i % 64) }
 
-// dimension is the sets of policies by one property of requests.
+// dimension maps the values of one request property to the policies that accept them.
 type dimension struct {
 	byValue map[string]bitset
 	any     bitset // the policies that take any value
@@ -41,7 +40,7 @@ func newDimension(policies int) dimension {
 	return dimension{byValue: make(map[string]bitset), any: make(bitset, (policies+63)/64)}
 }
 
-// add enters a policy that takes only some values, or without values any.
+// add records that a policy accepts the given values, or any value if none is given.
 func (d *dimension) add(policy int, values ...string) {
 	if len(values) == 0 {
 		d.any.add(policy)
@@ -54,7 +53,7 @@ func (d *dimension) add(policy int, values ...string) {
 	}
 }
 
-// finish makes every value's set whole.
+// finish adds the policies that accept any value to the set of every value.
 func (d *dimension) finish() {
 	for _, set := range d.byValue {
 		for i := range set {
@@ -63,15 +62,17 @@ func (d *dimension) finish() {
 	}
 }
 
-func (d *dimension) of(value string) bitset {
+// lookup returns the policies that accept value.
+func (d *dimension) lookup(value string) bitset {
 	if set, ok := d.byValue[value]; ok {
 		return set
 	}
 	return d.any
 }
 
-// ofFolded is of for a dimension whose values are case-folded.
-func (d *dimension) ofFolded(value string) bitset {
+// lookupFolded is the fallback for a value that is not in byValue: it looks up the
+// case-folded value.
+func (d *dimension) lookupFolded(value string) bitset {
 	var room [64]byte
 	if folded := appendFolded(room[:0], value); string(folded) != value && d.byValue[string(folded)] != nil {
 		return d.byValue[string(folded)]
@@ -89,7 +90,7 @@ func newIndex(all []*rules) index {
 		x.method.add(i, m.methods...)
 		x.host.add(i, hostNames(m.hosts)...)
 		for at := range x.segments {
-			x.segments[at].add(i, m.path.fixed(at)...)
+			x.segments[at].add(i, m.path.segmentsAt(at)...)
 		}
 	}
 	x.addFields(all)
@@ -112,7 +113,7 @@ func hostNames(patterns []hostPattern) (names []string) {
 	return names
 }
 
-// addFields makes dimensions of the fields that enough policies look at.
+// addFields adds a dimension for each field that enough policies test.
 func (x *index) addFields(all []*rules) {
 	wanted := make(map[source]map[int]string) // by policy
 	for i, r := range all {
@@ -123,11 +124,11 @@ func (x *index) addFields(all []*rules) {
 			if wanted[f.source] == nil {
 				wanted[f.source] = make(map[int]string)
 			}
-			wanted[f.source][i] = f.value // of two values, which no single one is, either will do
+			wanted[f.source][i] = f.value // if a policy requires two values, indexing either is enough
 		}
 	}
 	for s, byPolicy := range wanted {
-		if len(byPolicy) < worthField || len(x.fields) == indexedFields {
+		if len(byPolicy) < minPoliciesPerField || len(x.fields) == indexedFields {
 			continue
 		}
 		d := fieldDimension{newDimension(len(all)), s}
@@ -143,28 +144,28 @@ func (x *index) addFields(all []*rules) {
 	}
 }
 
-// each calls f with every policy that v may match, in their order, until it
-// returns false.
-func (x *index) each(v *view, f func(policy int) bool) {
+// eachCandidate calls f with every policy that v may match, in order, until f returns
+// false.
+func (x *index) eachCandidate(v *view, f func(policy int) bool) {
 	var room [2 + indexedFields]bitset
-	sets := append(room[:0], x.method.of(v.method), x.host.of(v.host))
+	sets := append(room[:0], x.method.lookup(v.method), x.host.lookup(v.host))
 	for i := range x.fields {
 		s := &x.fields[i].source
-		if value, others := v.values(s); len(others) == 0 { // of several values any may be wanted
-			sets = append(sets, x.fields[i].of(s.normalize(s.trim(value))))
+		if value, others := v.values(s); len(others) == 0 { // any value of a repeated field may match
+			sets = append(sets, x.fields[i].lookup(s.normalize(s.trim(value))))
 		}
 	}
-	first := x.ofPath(v.paths.all()[0])
+	first := x.lookupPath(v.paths.all()[0])
 	var others [][indexedSegments]bitset
 	for _, path := range v.paths.all()[1:] {
-		others = append(others, x.ofPath(path))
+		others = append(others, x.lookupPath(path))
 	}
 	for word := range sets[0] {
-		left := common(first[:], word)
-		for i := range others { // any reading may be wanted
-			left |= common(others[i][:], word)
+		left := intersect(first[:], word)
+		for i := range others { // any reading may match
+			left |= intersect(others[i][:], word)
 		}
-		left &= common(sets, word)
+		left &= intersect(sets, word)
 		for ; left != 0; left &= left - 1 {
 			if !f(word*64 + bits.TrailingZeros64(left)) {
 				return
@@ -173,20 +174,20 @@ func (x *index) each(v *view, f func(policy int) bool) {
 	}
 }
 
-// ofPath is the sets of the first segments of path.
-func (x *index) ofPath(path string) (sets [indexedSegments]bitset) {
+// lookupPath returns the set of policies for each leading segment of path.
+func (x *index) lookupPath(path string) (sets [indexedSegments]bitset) {
 	for i := range sets {
 		var segment string
 		segment, path = nextSegment(path)
 		if sets[i] = x.segments[i].byValue[segment]; sets[i] == nil {
-			sets[i] = x.segments[i].ofFolded(segment)
+			sets[i] = x.segments[i].lookupFolded(segment)
 		}
 	}
 	return sets
 }
 
-// common is one word of what all of sets hold.
-func common(sets []bitset, word int) uint64 {
+// intersect returns one word of the intersection of sets.
+func intersect(sets []bitset, word int) uint64 {
 	all := ^uint64(0)
 	for _, set := range sets {
 		all &= set[word]

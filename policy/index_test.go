@@ -57,9 +57,9 @@ func TestIndexAgreesWithTryingAll(t *testing.T) {
 	})
 }
 
-// hundred are 100 policies of an API as it could be, and a request to which
-// three apply: one for the route, one for the address and one for all.
-func hundred(tb testing.TB) (*Set, request) {
+// hundredPolicies returns 100 realistic policies, and a request that matches three: one
+// by route, one by address and one that matches all.
+func hundredPolicies(tb testing.TB) (*Set, request) {
 	tb.Helper()
 	limits := []limiter.Limit{perMinute("burst", 100), perMinute("month", 1000)}
 	var policies []Policy
@@ -87,7 +87,7 @@ func hundred(tb testing.TB) (*Set, request) {
 }
 
 func TestMatchAllocates(t *testing.T) {
-	s, r := hundred(t)
+	s, r := hundredPolicies(t)
 	var a Attributes = &constant{r, r.Addr(), r.IPKey()}
 	buf := make([]Applied, 0, 4)
 	if found, err := s.Match(buf, a, MatchOptions{}); err != nil || !slices.Equal(names(found), []string{"route97", "address", "site"}) {
@@ -111,7 +111,7 @@ func (c *constant) IPKey() string    { return c.key }
 // BenchmarkMatch100 resolves one request among 100 policies, each with key,
 // tiers, overrides, exemption and cost, of which three apply.
 func BenchmarkMatch100(b *testing.B) {
-	s, r := hundred(b)
+	s, r := hundredPolicies(b)
 	benchmarkMatch(b, s, &constant{r, r.Addr(), r.IPKey()}, 3)
 }
 

@@ -83,8 +83,7 @@ func TestPlainKey(t *testing.T) {
 	}
 }
 
-// What is too long for a key is told apart all the same, keeps its beginning and
-// stays a key.
+// Overlong keys stay distinct and valid, and keep their prefix.
 func TestLongKeys(t *testing.T) {
 	t.Parallel()
 	const most = MaxKeyBytes - len("header:x-api-key=")
@@ -103,7 +102,7 @@ func TestLongKeys(t *testing.T) {
 			t.Errorf("%.20q: %d bytes, %v", long, len(key), err)
 		}
 		beginning, _, _ := strings.Cut(key, hashMark)
-		if !strings.HasPrefix(JoinKey(KeyPart{KeyHeader, "x-api-key", long[:900]}), beginning[:200]) || len(beginning) < uncutBytes {
+		if !strings.HasPrefix(JoinKey(KeyPart{KeyHeader, "x-api-key", long[:900]}), beginning[:200]) || len(beginning) < keptPrefixBytes {
 			t.Errorf("%.20q begins with %q", long, beginning)
 		}
 		for _, other := range []string{key, strings.TrimPrefix(key, "header:x-api-key="), strings.Replace(key, hashMark, "%25sha256=", 1)} {
@@ -118,8 +117,8 @@ func TestLongKeys(t *testing.T) {
 	}
 }
 
-// taken takes a joined key apart again.
-func taken(t *testing.T, key string) (parts []KeyPart) {
+// splitKey parses a joined key into its parts.
+func splitKey(t *testing.T, key string) (parts []KeyPart) {
 	for text := range strings.SplitSeq(key, "&") {
 		var p KeyPart
 		head, value, _ := strings.Cut(text, "=")
@@ -136,9 +135,8 @@ func taken(t *testing.T, key string) (parts []KeyPart) {
 	return parts
 }
 
-// FuzzJoinKey: a key says which parts it is made of, so no two lists of
-// parts share one, unless it is too long for that; and no plain key is a joined
-// one.
+// FuzzJoinKey checks that the parts can be recovered from a key unless it was shortened,
+// and that no plain key is a joined one.
 func FuzzJoinKey(f *testing.F) {
 	f.Add("x-api-key", "secret", "tenant", "acme")
 	f.Add("a=b", "&cookie:c=", "%", "\xff\x00")
@@ -158,18 +156,18 @@ func FuzzJoinKey(f *testing.F) {
 		if strings.Contains(key, hashMark) {
 			return
 		}
-		if got := taken(t, key); !slices.Equal(got, parts) {
+		if got := splitKey(t, key); !slices.Equal(got, parts) {
 			t.Fatalf("%q means %q, not %q", key, got, parts)
 		}
 		for _, value := range []string{key, value1} {
 			plain := PlainKey(value)
-			if CheckKey(plain) != nil || plain == value && joined(value) {
+			if CheckKey(plain) != nil || plain == value && isJoinedKey(value) {
 				t.Fatalf("%q as a plain key is %q", value, plain)
 			}
 			if strings.Contains(plain, hashMark) {
 				continue
 			}
-			if plain != value && !slices.Equal(taken(t, plain), []KeyPart{{KeyFunc, "", value}}) {
+			if plain != value && !slices.Equal(splitKey(t, plain), []KeyPart{{KeyFunc, "", value}}) {
 				t.Fatalf("%q as a plain key is %q", value, plain)
 			}
 		}

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// keyMaker makes the key of a request: one part of each entry.
-type keyMaker []keyEntry
+// keyBuilder is a compiled Policy.Key. Each entry gives one part of a request's key.
+type keyBuilder []keyEntry
 
-// keyEntry holds sources of which the first that a request has is taken.
+// keyEntry lists alternative sources. The first that has a value is used.
 type keyEntry []source
 
-// parseKey reads the key of a policy as written, one entry of alternatives
-// such as "header:X-Api-Key | ip" for each part.
-func parseKey(written []string, captured []string, fault faultFunc) keyMaker {
-	var made keyMaker
+// parseKey parses Policy.Key, whose entries look like "header:X-Api-Key | ip". captured
+// holds the names that the policy's path patterns capture.
+func parseKey(written []string, captured []string, report reportFunc) keyBuilder {
+	var made keyBuilder
 	for i, text := range written {
 		field := indexed("key", i)
 		var entry keyEntry
@@ -23,51 +23,51 @@ func parseKey(written []string, captured []string, fault faultFunc) keyMaker {
 			s, err := parseSource(strings.TrimSpace(alternative), captured)
 			switch {
 			case err != nil:
-				fault(field, "%v", err)
+				report(field, "%v", err)
 			case slices.Contains(entry, s):
-				fault(field, "%s is listed twice", clip(s.String()))
+				report(field, "%s is listed twice", clip(s.String()))
 			case len(entry) > 0 && entry[len(entry)-1].kind == KeyGlobal:
-				fault(field, "sources after global are never used: put global last")
+				report(field, "sources after global are never used: put global last")
 			}
 			entry = append(entry, s)
 		}
 		if len(written) > 1 && len(entry) == 1 && entry[0].kind == KeyGlobal {
-			fault(field, "global has no effect when the key has other parts: remove it")
+			report(field, "global has no effect when the key has other parts: remove it")
 		}
 		made = append(made, entry)
 	}
 	return made
 }
 
-// shared reports whether the key is the same whatever the request.
-func (k keyMaker) shared() bool { return len(k) == 1 && k[0][0].kind == KeyGlobal }
+// isGlobal reports whether all requests have the same key.
+func (k keyBuilder) isGlobal() bool { return len(k) == 1 && k[0][0].kind == KeyGlobal }
 
-// joined reports whether key is written as k makes keys, and not as a bare value.
-func (k keyMaker) joined(key string) bool {
-	return joined(key) || len(k) > 0 && slices.ContainsFunc(k[0], func(s source) bool {
+// isJoined reports whether key is in joined form, rather than a bare value.
+func (k keyBuilder) isJoined(key string) bool {
+	return isJoinedKey(key) || len(k) > 0 && slices.ContainsFunc(k[0], func(s source) bool {
 		return s.kind == firstKind(key) && strings.HasPrefix(key, JoinKey(KeyPart{Kind: s.kind, Name: s.name}))
 	})
 }
 
-// of returns the key of v, and its former spelling if that differs.
+// build returns the key of v, and its former spelling if that differs.
 //
 // Requests that have none of an entry's sources share one counter, and v.missing names the
 // entry. A preflight that lacks an entry's first source has a key of its own. A bad token is
 // an error unless a later source has a value, or lenient is set: the client's address then
 // takes its place.
-func (k keyMaker) of(v *view, lenient bool) (key, former string, err error) {
+func (k keyBuilder) build(v *view, lenient bool) (key, former string, err error) {
 	var room [4]KeyPart
 	parts := room[:0]
 	var formerParts []KeyPart // nil while they are the same
 	for i, entry := range k {
-		s, value, err := entry.take(v)
+		s, value, err := entry.firstValue(v)
 		part, formerValue := KeyPart{Kind: s.kind, Name: s.name, Value: value}, ""
 		switch {
-		case (value == "" || s != &entry[0]) && entry[0].kind != KeyGlobal && v.choice == chooseNone && v.preflight():
+		case (value == "" || s != &entry[0]) && entry[0].kind != KeyGlobal && v.choice == chooseNone && v.isPreflight():
 			v.ambiguous, v.missing = true, 0 // ambiguous, so that a block of its address still holds
 			return preflightKey(v), "", nil
 		case value != "":
-			formerValue = v.former(s, value)
+			formerValue = v.formerValue(s, value)
 		case err != nil && (lenient || errors.Is(err, ErrCannotVerify)):
 			part = KeyPart{Kind: KeyIP, Value: v.clientKey()}
 			formerValue = part.Value
@@ -100,18 +100,18 @@ func preflightKey(v *view) string {
 func lacksPart(key string) bool {
 	for part := range strings.SplitSeq(key, "&") {
 		if !strings.Contains(part, "=") && part != string(KeyGlobal) {
-			return joined(key)
+			return isJoinedKey(key)
 		}
 	}
 	return false
 }
 
-// take returns the source that v's part is made of, and its value. If there is no value,
-// the error says why a token could not be used.
-func (e keyEntry) take(v *view) (taken *source, value string, err error) {
+// firstValue returns the first source that has a value in v, and that value. If none has,
+// it returns the last source, and the error of an unusable token if there is one.
+func (e keyEntry) firstValue(v *view) (taken *source, value string, err error) {
 	for i := range e {
 		taken = &e[i]
-		value, failed := v.only(taken)
+		value, failed := v.singleValue(taken)
 		if value != "" || taken.kind == KeyGlobal {
 			return taken, value, nil
 		}

@@ -9,60 +9,62 @@ import (
 	"strings"
 )
 
-// AddressBits is how many bits of an address make its key. 0: not known.
+// AddressBits holds the prefix lengths by which addresses are grouped in keys. 0 means
+// unknown.
 type AddressBits struct{ IPv4, IPv6 int }
 
-// of are those of addr.
-func (b AddressBits) of(addr netip.Addr) int {
+// forAddr returns the prefix length for addr's family.
+func (b AddressBits) forAddr(addr netip.Addr) int {
 	if addr.Is4() {
 		return b.IPv4
 	}
 	return b.IPv6
 }
 
-// or returns b with the lengths of others where it has none.
-func (b AddressBits) or(others AddressBits) AddressBits {
+// withDefaults returns b with its zero lengths taken from others.
+func (b AddressBits) withDefaults(others AddressBits) AddressBits {
 	return AddressBits{cmp.Or(b.IPv4, others.IPv4), cmp.Or(b.IPv6, others.IPv6)}
 }
 
-// misses says why o is for keys that r never makes, or is empty: it may have
-// an effect. Without a key of the policy's own, any key can come with a check.
-func (r *rules) misses(o *Override, bits AddressBits) string {
+// overrideKeyWarning returns a warning if o is for a key that the policy never builds, or
+// "" if o may take effect. A policy without a key accepts any key from a check, so it
+// gets no warning.
+func (r *rules) overrideKeyWarning(o *Override, bits AddressBits) string {
 	k := r.key
 	written, whole := o.Key, o.Key != ""
 	if !whole {
 		written = o.KeyPrefix
 	}
-	if len(k) == 0 || o.CIDR != "" || fingerprint(written) {
+	if len(k) == 0 || o.CIDR != "" || isFingerprint(written) {
 		return ""
 	}
-	if kind := k[0][0].kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !k.joined(written) {
-		return k.mistaken(written, bits) // the source can have any value
+	if kind := k[0][0].kind; len(k) == 1 && kind != KeyIP && kind != KeyGlobal && written != "" && !k.isJoined(written) {
+		return k.bareValueWarning(written, bits) // the source can have any value
 	}
-	for _, key := range r.meant(written, whole) {
-		if k.makes(key, whole, bits) {
-			return k.mistaken(written, bits)
+	for _, key := range r.equivalentKeys(written, whole) {
+		if k.canBuild(key, whole, bits) {
+			return k.bareValueWarning(written, bits)
 		}
 	}
 	const others = "; as written it only applies to checks that pass this key explicitly"
 	switch {
-	case k.shared():
+	case k.isGlobal():
 		return "matches nothing, because the only key is global: write that, or give the policy another key"
-	case len(k) > 1 && !k.joined(written):
+	case len(k) > 1 && !k.isJoined(written):
 		return fmt.Sprintf("never matches the policy key, which has %d parts: write %s, or in the configuration the beginning of it as key_prefix%s",
 			len(k), k.example(bits), others)
 	case len(k) == 1 && k[0][0].kind == KeyIP && !strings.Contains(written, "&"):
 		return fmt.Sprintf("never matches an address key, which looks like %s, compared as text: "+
-			"write an address or a network of that size, or use cidr for any network%s", k[0][0].bits.or(bits).examples(), others)
+			"write an address or a network of that size, or use cidr for any network%s", k[0][0].bits.withDefaults(bits).examples(), others)
 	}
 	return fmt.Sprintf("never matches the policy key, which looks like %s%s", k.example(bits), others)
 }
 
-// mistaken says why a value alone, which is the first source's, does not mean
-// what it seems to, or is empty: it reads like an address, which is only the
-// second choice for a key, or begins with the name of a source.
-func (k keyMaker) mistaken(written string, bits AddressBits) string {
-	if len(k) != 1 || k.joined(written) {
+// bareValueWarning returns a warning if a bare value is probably not meant as a value of
+// the key's first source: it is an address and ip is a later alternative, or it begins
+// with the name of a source. Otherwise it returns "".
+func (k keyBuilder) bareValueWarning(written string, bits AddressBits) string {
+	if len(k) != 1 || k.isJoined(written) {
 		return ""
 	}
 	first := &k[0][0]
@@ -70,7 +72,7 @@ func (k keyMaker) mistaken(written string, bits AddressBits) string {
 		switch {
 		case i > 0 && s.kind == KeyIP && isAddress(written):
 			return fmt.Sprintf("is for a request whose %s reads like an address, not for the address: write it like %s", first, bits.examples())
-		case s.kind != KeyGlobal && (named(written, s.name) || named(written, s.String())):
+		case s.kind != KeyGlobal && (hasNamePrefix(written, s.name) || hasNamePrefix(written, s.String())):
 			return fmt.Sprintf("is for a request whose %s begins with the name %s: write %s=VALUE", first, s.String(), JoinKey(KeyPart{Kind: s.kind, Name: s.name}))
 		}
 	}
@@ -83,14 +85,14 @@ func isAddress(written string) bool {
 	return err == nil
 }
 
-// named reports whether written begins with a name, in any case, and the mark
-// that would set a value off.
-func named(written, name string) bool {
+// hasNamePrefix reports whether written begins with name, in any letter case, followed by
+// ':' or '='.
+func hasNamePrefix(written, name string) bool {
 	return name != "" && len(written) > len(name) && strings.EqualFold(written[:len(name)], name) && strings.ContainsRune(":=", rune(written[len(name)]))
 }
 
-// example is a key of k with words for values, and what an address is in it.
-func (k keyMaker) example(bits AddressBits) string {
+// example returns a key of k with placeholders for values, for use in messages.
+func (k keyBuilder) example(bits AddressBits) string {
 	var parts []string
 	address := false
 	for _, entry := range k {
@@ -109,36 +111,36 @@ func (k keyMaker) example(bits AddressBits) string {
 	return example
 }
 
-// examples are the parts that two addresses make.
+// examples returns the key parts of a sample IPv4 and IPv6 address, for use in messages.
 func (b AddressBits) examples() string {
 	ipv4 := netip.PrefixFrom(netip.AddrFrom4([4]byte{203, 0, 113, 9}), cmp.Or(b.IPv4, 32))
 	ipv6 := netip.PrefixFrom(netip.MustParseAddr("2001:db8:1:2::"), cmp.Or(b.IPv6, 64))
 	return fmt.Sprintf("ip=%v or ip=%v", ipv4.Masked(), ipv6.Masked())
 }
 
-// makes reports whether k can make the joined key, or, if it is not whole,
-// one that begins with it. True where it is not known.
-func (k keyMaker) makes(key string, whole bool, bits AddressBits) bool {
+// canBuild reports whether k can build the joined key or, if whole is false, a key with
+// that prefix. It returns true if it cannot tell.
+func (k keyBuilder) canBuild(key string, whole bool, bits AddressBits) bool {
 	parts := strings.Split(key, "&")
 	if len(parts) > len(k) || whole && len(parts) < len(k) {
 		return false
 	}
 	for i, part := range parts {
-		if !k[i].makes(part, whole || i < len(parts)-1, bits) {
+		if !k[i].canBuild(part, whole || i < len(parts)-1, bits) {
 			return false
 		}
 	}
 	return true
 }
 
-// makes is that of one part.
-func (e keyEntry) makes(part string, whole bool, bits AddressBits) bool {
+// canBuild is keyBuilder.canBuild for one part of a key.
+func (e keyEntry) canBuild(part string, whole bool, bits AddressBits) bool {
 	for i := range e {
 		s := &e[i]
 		name := JoinKey(KeyPart{Kind: s.kind, Name: s.name})
 		value, valued := strings.CutPrefix(part, name+"=")
 		switch {
-		case part == name && i == len(e)-1: // what a request makes that has nothing
+		case part == name && i == len(e)-1: // the part of a request without a value
 			return true
 		case s.kind == KeyGlobal:
 			if !whole && strings.HasPrefix(name, part) {
@@ -146,25 +148,25 @@ func (e keyEntry) makes(part string, whole bool, bits AddressBits) bool {
 			}
 		case !whole && strings.HasPrefix(name+"=", part):
 			return true
-		case valued && value != "" && (s.kind != KeyIP || s.bits.or(bits).make(value, whole)):
+		case valued && value != "" && (s.kind != KeyIP || s.bits.withDefaults(bits).canBuild(value, whole)):
 			return true
 		}
 	}
 	return false
 }
 
-// make reports whether an address can have the key value, or one that begins
-// with it. True for words, of which one stands for no address.
-func (b AddressBits) make(value string, whole bool) bool {
+// canBuild reports whether value can be an address's key value or, if whole is false, a
+// prefix of one. It accepts lower-case words, because one stands for an unknown address.
+func (b AddressBits) canBuild(value string, whole bool) bool {
 	written, size, sized := strings.Cut(value, "/")
 	addr, err := netip.ParseAddr(written)
 	switch {
 	case err != nil:
-		return !sized && value == strings.ToLower(value) // as all letters of an address are
+		return !sized && value == strings.ToLower(value) // addresses in keys are in lower case
 	case !sized:
 		return !whole && addr.Unmap() == addr && addr.String() == written
 	}
-	bits := b.of(addr)
+	bits := b.forAddr(addr)
 	network := netip.PrefixFrom(addr, bits).Masked()
 	switch {
 	case bits == 0:

@@ -102,7 +102,7 @@ func TestOverridesThatMatchNothing(t *testing.T) {
 	}
 }
 
-// An address without its size is the key that it makes.
+// A bare address stands for its single-address network.
 func TestOverrideOfAnAddress(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, Policy{Name: "p", Key: []string{"ip"}, Limits: []limiter.Limit{perMinute("", 1)}, Overrides: []Override{
@@ -120,9 +120,9 @@ func TestOverrideOfAnAddress(t *testing.T) {
 	}
 }
 
-// What a policy makes of any request is a key that it makes, and so is every
-// beginning of it: nobody is warned of an override that has an effect.
-func TestKeysThatAreMade(t *testing.T) {
+// canBuild accepts every key that a policy builds and every prefix of one, so an
+// effective override never causes a warning.
+func TestCanBuildAcceptsBuiltKeys(t *testing.T) {
 	t.Parallel()
 	entry := rapid.SampledFrom([]string{"ip", "header:X-A", "header:X-A | ip", "ip | cookie:c", "query:q | header:x-b | method", "path", "path:x", "host", "attr:=", "attr:a | global"})
 	text := rapid.SampledFrom([]string{"", "a", "a&b", "header:x-a=", "%", "10.0.0.1", "ü", "\xff", "a=b"})
@@ -139,18 +139,18 @@ func TestKeysThatAreMade(t *testing.T) {
 		if rapid.Bool().Draw(t, "nowhere") {
 			key = "unknown"
 		}
-		v := see(&constant{request{
+		v := newView(&constant{request{
 			method: "GET", host: text.Draw(t, "host"), path: "/" + text.Draw(t, "path") + "/y",
 			header: fields{"X-A": text.Draw(t, "a"), "X-B": text.Draw(t, "b")}, cookie: fields{"c": text.Draw(t, "c")},
 			query: fields{"q": text.Draw(t, "q")}, attrs: fields{"=": text.Draw(t, "="), "a": text.Draw(t, "attr")},
 		}, addr, key})
-		_ = r.match.fails(&v)
-		made, _, _ := r.key.of(&v, false)
-		if !r.key.makes(made, true, bits) {
+		_ = r.match.mismatch(&v)
+		made, _, _ := r.key.build(&v, false)
+		if !r.key.canBuild(made, true, bits) {
 			t.Fatalf("%q is made by %q", made, p.Key)
 		}
 		for n := range made {
-			if !r.key.makes(made[:n], false, bits) {
+			if !r.key.canBuild(made[:n], false, bits) {
 				t.Fatalf("%q begins with %q", made, made[:n])
 			}
 		}

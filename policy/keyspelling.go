@@ -8,27 +8,26 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
-// spellings are the keys that somebody means who writes key in an override,
-// or, if it is not whole, a prefix of one: it, and what k would make of a
-// value that reads so.
-func (k keyMaker) spellings(key string, whole bool) []string {
+// spellings returns the keys that an override's key stands for: the key itself and, for a
+// bare value, its joined form. If whole is false, key and the results are prefixes.
+func (k keyBuilder) spellings(key string, whole bool) []string {
 	switch {
-	case k.joined(key):
-		return []string{bounded(canonical(key, whole))}
+	case k.isJoined(key):
+		return []string{shortenKey(canonicalKey(key, whole))}
 	case len(k) != 1 || k[0][0].kind == KeyGlobal:
 		return []string{key}
 	}
 	first := &k[0][0]
 	made := JoinKey(KeyPart{Kind: first.kind, Name: first.name, Value: key})
 	if first.kind == KeyIP { // other values have only one spelling
-		made = canonical(made, whole)
+		made = canonicalKey(made, whole)
 	}
 	return []string{key, made}
 }
 
-// canonical is a joined key, or a prefix of one, with the names of header
-// fields in lower case and whole addresses as keys have them.
-func canonical(key string, whole bool) string {
+// canonicalKey returns a joined key, or a prefix of one, with header names in lower case
+// and complete addresses written as networks.
+func canonicalKey(key string, whole bool) string {
 	parts := strings.Split(key, "&")
 	for i, part := range parts {
 		name, value, found := strings.Cut(part, "=")
@@ -45,8 +44,8 @@ func canonical(key string, whole bool) string {
 	return strings.Join(parts, "&")
 }
 
-// addressKey is an address or a network as keys have them, which is as a
-// network. What is neither stays as it is.
+// addressKey returns an address or a network in the CIDR form that keys use. It returns
+// other text unchanged.
 func addressKey(written string) string {
 	if addr, err := netip.ParseAddr(written); err == nil && addr.Zone() == "" {
 		return netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()).String()
@@ -57,14 +56,14 @@ func addressKey(written string) string {
 	return written
 }
 
-// meant returns the spellings of a key that somebody wrote, and then the key of a request
-// that has the same values, if that differs.
-func (r *rules) meant(written string, whole bool) []string {
+// equivalentKeys returns the spellings of a user-supplied key, followed by the normalized
+// key of a request with the same values, if that differs.
+func (r *rules) equivalentKeys(written string, whole bool) []string {
 	keys := r.key.spellings(written, whole)
 	normal := ""
 	switch {
-	case r.key.joined(written):
-		normal = r.normalizeKey(canonical(written, whole), whole)
+	case r.key.isJoined(written):
+		normal = r.normalizeKey(canonicalKey(written, whole), whole)
 	case len(keys) > 1:
 		s := &r.key[0][0]
 		normal = JoinKey(KeyPart{Kind: s.kind, Name: s.name, Value: r.normalizeValue(s, written, whole)})
@@ -91,7 +90,7 @@ func (r *rules) normalizeKey(key string, whole bool) string {
 	if !changed {
 		return ""
 	}
-	return bounded(strings.Join(parts, "&"))
+	return shortenKey(strings.Join(parts, "&"))
 }
 
 // sourceOf returns the source of the i-th part of a key, which begins with label.
@@ -105,21 +104,21 @@ func (r *rules) sourceOf(i int, label string) *source {
 	return &source{kind: KeyKind(kind), name: name}
 }
 
-// normalizeValue returns what a key has of a request with this value at s. Unless whole,
-// value is only a prefix.
+// normalizeValue returns value as it would appear in a key built from source s. If whole
+// is false, value is only a prefix.
 func (r *rules) normalizeValue(s *source, value string, whole bool) string {
 	switch {
 	case value == "":
 		return ""
 	case !whole && s.lower:
 		return lower(value)
-	case !whole && s.credentials():
+	case !whole && s.isCredential():
 		return httpsyntax.NormalScheme(value)
 	case !whole:
 		return value
 	case s.kind == KeyIP:
 		network, err := netip.ParsePrefix(addressKey(value))
-		if bits := s.bits.of(network.Addr()); err == nil && bits > 0 && bits < network.Bits() {
+		if bits := s.bits.forAddr(network.Addr()); err == nil && bits > 0 && bits < network.Bits() {
 			return netip.PrefixFrom(network.Addr(), bits).Masked().String()
 		}
 		return addressKey(value)
@@ -128,7 +127,7 @@ func (r *rules) normalizeValue(s *source, value string, whole bool) string {
 	case s.kind == KeyMethod && value != "preflight":
 		value = strings.ToUpper(value)
 	case s.kind == KeyPath && s.name == "" && strings.HasPrefix(value, "/"):
-		value = r.match.path.spell(NormalPath(value))
+		value = r.match.path.keySpelling(NormalPath(value))
 	}
 	return s.normalize(s.trim(value))
 }

@@ -26,7 +26,7 @@ const beyondCapacity = 2 * limiter.MaxCount
 // limitCost returns the names of the costs that l takes. l is a limit of p, or
 // replaces one in a tier or an override.
 func (p *Policy) limitCost(l *limiter.Limit) LimitCost {
-	if hasSlots(*l) {
+	if isConcurrency(*l) {
 		return LimitCost{}
 	}
 	name := p.limitName(l)
@@ -55,7 +55,7 @@ func (p *Policy) unitOf(l *limiter.Limit) limiter.Unit {
 // which s need not hold. Units is 0.
 func (s *Set) LimitCost(policyName string, l *limiter.Limit) LimitCost {
 	if r, ok := s.byName[policyName]; ok {
-		return r.plans[0].policy.limitCost(l)
+		return r.policy().limitCost(l)
 	}
 	return (&Policy{Name: policyName}).limitCost(l)
 }
@@ -101,14 +101,14 @@ func (a *Applied) resolveCosts(p *Policy, v *view, o *MatchOptions) (err error) 
 		*c = p.limitCost(&limits[i])
 		named := p.Cost.named(*c)
 		switch units, given := o.Costs.Of(*c); {
-		case hasSlots(limits[i]):
+		case isConcurrency(limits[i]):
 			c.Units = 1
 		case given:
 			c.Units = units
 		case named == nil || o.Cost != 0:
 			c.Units = a.Cost
 		default:
-			if c.Units, err = named.of(v); err != nil {
+			if c.Units, err = named.forRequest(v); err != nil {
 				return err
 			}
 		}

@@ -24,16 +24,17 @@ type ConditionalResult struct {
 	Override bool
 }
 
-// Lookup reads the counters of t under every limit that can apply to it. A key does not
-// always tell its tier, its counts or its override, because requests bring those.
+// Lookup reads the counters of t under every limit that can apply to it. There may be
+// several, because the tier, counts and override can depend on the request and not only
+// on the key.
 //
-// checks has a request for each key of t; see [Set.TargetKeys]. networks are the limits of
-// the policy's run-time overrides for networks. peek is called once, and returns a decision
-// for each element without charging it. The error is an [InputError].
+// checks has a request for each key of t; see [Set.TargetKeys]. networks are the limits
+// of the policy's run-time overrides for networks. peek is called once, and returns a
+// decision for each element without charging it. The error is an [InputError].
 func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []limiter.Limit, peek func([]Applied) []Decision) (Counters, error) {
 	r, ok := s.byName[t.Policy]
 	if !ok {
-		return Counters{}, s.unknown(t.Policy)
+		return Counters{}, s.unknownPolicyError(t.Policy)
 	}
 	if len(checks) == 0 { // an exempt request
 		return Counters{Decision: Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy}}, nil
@@ -60,10 +61,10 @@ func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []lim
 	var c Counters
 	var each []Decision
 	for i := range keys {
-		n := keys[i].peeks()
-		one := keys[i].conclude(decisions[:n])
+		n := keys[i].numPeeks()
+		one := keys[i].counters(decisions[:n])
 		decisions, each = decisions[n:], append(each, one.Decision)
-		if usedIn(&one) >= usedIn(&c) {
+		if totalUsed(&one) >= totalUsed(&c) {
 			c = one
 		}
 	}
@@ -74,8 +75,8 @@ func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []lim
 	return c, nil
 }
 
-// usedIn ranks the keys of one target by their usage.
-func usedIn(c *Counters) (units int64) {
+// totalUsed returns the units used across all limits of c. It ranks the keys of a target.
+func totalUsed(c *Counters) (units int64) {
 	for i := range c.Decision.Limits {
 		used, _ := c.Decision.Limits[i].Used()
 		units += used + c.Decision.Limits[i].Excess
@@ -94,8 +95,8 @@ type variant struct {
 // keyLookup is the lookup of one key.
 type keyLookup struct {
 	applied Applied
-	// variants has those of each limit. The first is that of a request that brings only
-	// what is known. It is empty if the key is blocked or unlimited.
+	// variants holds the variants of each limit. The first applies to a request with only
+	// the known facts. It is empty if the key is blocked or unlimited.
 	variants [][]variant
 	// dependsOn lists what selects among the variants, and overrideDependsOn what selects
 	// those of overrides.
@@ -105,11 +106,13 @@ type keyLookup struct {
 // maxOverrideVariants bounds the peeks that a policy with very many overrides causes.
 const maxOverrideVariants = 100
 
-func (k *keyLookup) findVariants(r *rules, known *facts, o *MatchOptions, networks []limiter.Limit) {
+// findVariants sets k.variants to the forms that each limit can have under the tiers,
+// counts and overrides that the known facts do not rule out.
+func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, networks []limiter.Limit) {
 	if k.applied.Blocked || k.applied.Unlimited {
 		return
 	}
-	p := r.plans[0].policy
+	p := r.policy()
 	tiers := map[int]string{known.tier: ""}
 	if !known.hasTier {
 		tiers[0] = NoTier
@@ -122,7 +125,7 @@ func (k *keyLookup) findVariants(r *rules, known *facts, o *MatchOptions, networ
 	for _, tier := range slices.Sorted(maps.Keys(tiers)) {
 		a := k.applied
 		a.Plan = r.plans[tier]
-		overridden = r.override(&a, tier, o, known.addr)
+		overridden = r.applyOverrides(&a, tier, o, known.addr)
 		for i, form := range a.Plan.policy.Limits {
 			j := slices.IndexFunc(r.counts, func(s countSource) bool { return p.Limits[s.limit].Name == form.Name })
 			count, hasCount := known.counts[i] // i is an index of p's limits unless form is overridden
@@ -149,30 +152,31 @@ func (k *keyLookup) findVariants(r *rules, known *facts, o *MatchOptions, networ
 		}
 	}
 	if len(overridden) == 0 {
-		k.findOverrides(r, known, networks)
+		k.addOverrideVariants(r, known, networks)
 	}
 }
 
-// withCount returns l with the count that a request brings.
+// withCount returns l with the count that a request supplies.
 func withCount(l limiter.Limit, count int64) limiter.Limit {
 	if count == defaultCount {
 		return l
 	}
 	if l.Count = count; count == 0 {
-		l.Burst = 0 // as in withCounts
+		l.Burst = 0 // a bucket that never refills must not start full
 	}
 	return l
 }
 
-// findOverrides adds the limits of the overrides that cannot be ruled out for the key.
-func (k *keyLookup) findOverrides(r *rules, known *facts, networks []limiter.Limit) {
-	p := r.plans[0].policy
+// addOverrideVariants adds the limits of the overrides that cannot be ruled out for the
+// key.
+func (k *keyLookup) addOverrideVariants(r *rules, known *targetFacts, networks []limiter.Limit) {
+	p := r.policy()
 	hasAddress := known.addr.IsValid() || r.addressIn(k.applied.Key).IsValid()
 	add := func(limits []limiter.Limit, field string, inheritDurable bool) {
 		for _, form := range limits {
 			replaced := p.LimitNamed(form.Name)
 			i := slices.IndexFunc(p.Limits, func(own limiter.Limit) bool {
-				return replaced != nil && own.Name == replaced.Name && hasSlots(own) == hasSlots(form)
+				return replaced != nil && own.Name == replaced.Name && isConcurrency(own) == isConcurrency(form)
 			})
 			if i < 0 || len(k.variants[i]) > len(r.plans)+maxOverrideVariants {
 				continue
@@ -188,7 +192,7 @@ func (k *keyLookup) findOverrides(r *rules, known *facts, networks []limiter.Lim
 	}
 	for i := range p.Overrides {
 		switch o := &p.Overrides[i]; {
-		case o.KeyPrefix != "" && fingerprint(k.applied.Key):
+		case o.KeyPrefix != "" && isFingerprint(k.applied.Key):
 			add(o.Limits, "key", false)
 		case o.CIDR != "" && !hasAddress:
 			add(o.Limits, "attributes.ip", false)
@@ -214,20 +218,22 @@ func (k *keyLookup) add(limit int, v variant, tier string) {
 	k.variants[limit] = variants
 }
 
+// sameLimit reports whether a and b are equal, comparing time zones by name.
 func sameLimit(a, b limiter.Limit) bool {
 	sameZone := a.Zone.String() == b.Zone.String()
 	a.Zone, b.Zone = nil, nil
 	return sameZone && a == b
 }
 
+// dependOn adds field to k.dependsOn, unless it is there already.
 func (k *keyLookup) dependOn(field string) {
 	if !slices.Contains(k.dependsOn, field) {
 		k.dependsOn = append(k.dependsOn, field)
 	}
 }
 
-// peeks returns how many peeks cover all variants.
-func (k *keyLookup) peeks() int {
+// numPeeks returns the number of peeks needed to cover all variants.
+func (k *keyLookup) numPeeks() int {
 	n := 1
 	for _, variants := range k.variants {
 		n = max(n, len(variants))
@@ -237,31 +243,31 @@ func (k *keyLookup) peeks() int {
 
 // appendPeeks appends the peeks. Peek n has variant n of each limit that has so many.
 func (k *keyLookup) appendPeeks(all []Applied) []Applied {
-	for n := range k.peeks() {
+	for n := range k.numPeeks() {
 		a := k.applied
 		if len(k.variants) > 0 {
 			limits := make([]limiter.Limit, len(k.variants))
 			for i, variants := range k.variants {
 				limits[i] = variants[n%len(variants)].form
 			}
-			a.Plan = newPlan(a.Plan.policy.with(limits))
+			a.Plan = NewPlan(a.Plan.policy.withLimits(limits))
 		}
 		all = append(all, a)
 	}
 	return all
 }
 
-// conclude returns the counters of the key, given the decisions of its peeks.
-func (k *keyLookup) conclude(decisions []Decision) Counters {
+// counters returns the counters of the key, given the decisions of its peeks.
+func (k *keyLookup) counters(decisions []Decision) Counters {
 	c := Counters{Decision: decisions[0], DependsOn: k.dependsOn}
 	var hasOtherLimits, hasOverride bool
 	for i, variants := range k.variants {
 		for n := range variants {
 			variants[n].LimitResult = decisions[n].Limits[i]
 		}
-		fit := fitting(variants)
+		fit := fittingVariants(variants)
 		hasOtherLimits = hasOtherLimits || len(fit) == 0 || fit[0] != &variants[0]
-		hasOverride = hasOverride || len(fit) > 0 && fit[0].Override // those come last
+		hasOverride = hasOverride || len(fit) > 0 && fit[0].Override // overrides are listed last
 	}
 	if hasOverride {
 		c.DependsOn = slices.Concat(c.DependsOn, k.overrideDependsOn)
@@ -274,7 +280,7 @@ func (k *keyLookup) conclude(decisions []Decision) Counters {
 			variants = slices.DeleteFunc(variants, func(v variant) bool { return v.Override })
 		}
 		if hasOtherLimits {
-			c.Decision.Limits[i] = likeliest(variants).LimitResult
+			c.Decision.Limits[i] = likeliestVariant(variants).LimitResult
 		}
 		for _, v := range variants {
 			// The highest count shows all usage, except that of a bucket which it has refilled.
@@ -289,11 +295,12 @@ func (k *keyLookup) conclude(decisions []Decision) Counters {
 	return c
 }
 
+// inUse reports whether v's counter has usage or is in a cooldown.
 func (v *variant) inUse() bool { return v.ResetAfter > 0 || v.Cooling }
 
-// fitting returns the variants that explain the usage of a limit: no other counter is in
-// use, and theirs holds no more than they admit.
-func fitting(variants []variant) (fit []*variant) {
+// fittingVariants returns the variants that are consistent with a limit's usage: no other
+// counter is in use, and the usage does not exceed their capacity.
+func fittingVariants(variants []variant) (fit []*variant) {
 	var tag uint64
 	var most int64
 	for i := range variants {
@@ -315,10 +322,10 @@ func fitting(variants []variant) (fit []*variant) {
 	return fit
 }
 
-// likeliest returns the first variant that admits a request, or else the one that does so
-// soonest. It prefers those that explain the usage.
-func likeliest(variants []variant) *variant {
-	candidates := fitting(variants)
+// likeliestVariant returns the first variant that admits a request, or else the one that
+// does so soonest. It prefers variants that are consistent with the usage.
+func likeliestVariant(variants []variant) *variant {
+	candidates := fittingVariants(variants)
 	if len(candidates) == 0 {
 		for i := range variants {
 			candidates = append(candidates, &variants[i])

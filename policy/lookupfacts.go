@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// facts are what a [Target] tells about the requests of its key.
-type facts struct {
+// targetFacts holds what a [Target] reveals about the requests with its key.
+type targetFacts struct {
 	// tier is the index of the plan, and tierName its name or NoTier. Both need hasTier.
 	tier     int
 	tierName string
@@ -19,23 +19,23 @@ type facts struct {
 	addr   netip.Addr
 }
 
-// defaultCount is the count of requests that are known to bring none.
+// defaultCount marks a count that requests are known not to supply.
 const defaultCount = -1
 
 // factsOf collects the facts of t, whose normalized key is given. A described request need
 // not be complete, so a source that it lacks is unknown.
-func (r *rules) factsOf(t *Target, key string) (facts, error) {
-	f := facts{counts: make(map[int]int64)}
+func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
+	f := targetFacts{counts: make(map[int]int64)}
 	var tier string
 	if t.Attributes == nil {
 		tier, f.hasTier = r.key.valueIn(key, r.tierBy)
-		r.countsInKey(key, f.counts)
+		r.addCountsFromKey(key, f.counts)
 	} else {
-		v := see(t.Attributes)
-		_, tier, _ = r.tierBy.take(&v)
+		v := newView(t.Attributes)
+		_, tier, _ = r.tierBy.firstValue(&v)
 		f.hasTier, f.addr = tier != "", v.addr
 		for i := range r.counts {
-			if count, given, _ := r.counts[i].of(&v); given { // Apply has reported an error
+			if count, given, _ := r.counts[i].forRequest(&v); given { // Apply has reported an error
 				f.counts[r.counts[i].limit] = count
 			}
 		}
@@ -52,12 +52,12 @@ func (r *rules) factsOf(t *Target, key string) (facts, error) {
 	if t.Counts == nil {
 		return f, nil
 	}
-	return f, r.givenCounts(*t.Counts, f.counts)
+	return f, r.addGivenCounts(*t.Counts, f.counts)
 }
 
-// countsInKey adds the counts that are parts of key. A key does not tell whether its claims
-// were verified, so only attributes count.
-func (r *rules) countsInKey(key string, counts map[int]int64) {
+// addCountsFromKey adds the counts that are parts of key. A key does not show whether its
+// claims were verified, so only attributes are used.
+func (r *rules) addCountsFromKey(key string, counts map[int]int64) {
 	for _, s := range r.counts {
 		written, ok := r.key.valueIn(key, s.from)
 		if !ok || slices.ContainsFunc(s.from, func(from source) bool { return from.kind != KeyAttr }) {
@@ -71,9 +71,9 @@ func (r *rules) countsInKey(key string, counts map[int]int64) {
 	}
 }
 
-// givenCounts adds the counts of [Target.Counts].
-func (r *rules) givenCounts(given map[string]int64, counts map[int]int64) error {
-	p := r.plans[0].policy
+// addGivenCounts validates and adds the counts of [Target.Counts].
+func (r *rules) addGivenCounts(given map[string]int64, counts map[int]int64) error {
+	p := r.policy()
 	var names []string
 	for _, s := range r.counts {
 		names = append(names, p.Limits[s.limit].Name)
@@ -93,9 +93,9 @@ func (r *rules) givenCounts(given map[string]int64, counts map[int]int64) error 
 	return nil
 }
 
-// valueIn returns the value that wanted takes from every request with the given key, which
-// may be empty. ok is false if the key does not tell.
-func (k keyMaker) valueIn(key string, wanted keyEntry) (value string, ok bool) {
+// valueIn returns the value, possibly empty, that wanted has in every request with the
+// given key. ok is false if the key does not determine it.
+func (k keyBuilder) valueIn(key string, wanted keyEntry) (value string, ok bool) {
 	parts := strings.Split(key, "&")
 	if len(parts) != len(k) || strings.Contains(key, hashMark) {
 		return "", false
@@ -112,7 +112,7 @@ func (k keyMaker) valueIn(key string, wanted keyEntry) (value string, ok bool) {
 	return value, ok
 }
 
-// valueIn is [keyMaker.valueIn] for one part of a key and one source.
+// valueIn is [keyBuilder.valueIn] for one part of a key and one source.
 func (e keyEntry) valueIn(part string, s *source) (value string, ok bool) {
 	name, value, _ := strings.Cut(part, "=")
 	taken := slices.IndexFunc(e, func(own source) bool { return JoinKey(KeyPart{Kind: own.kind, Name: own.name}) == name })
@@ -135,9 +135,9 @@ func (e keyEntry) String() string {
 	return strings.Join(texts, " | ")
 }
 
-// lookupHint says how to give what the limits of t depend on.
+// lookupHint returns advice on how to supply the fields in dependsOn.
 func (r *rules) lookupHint(t *Target, dependsOn []string) string {
-	p := r.plans[0].policy
+	p := r.policy()
 	var advice []string
 	for _, field := range dependsOn {
 		switch name, isCount := strings.CutPrefix(field, "counts."); {

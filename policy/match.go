@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
 // Match selects requests: all of its conditions must hold. The zero value selects every
@@ -20,8 +22,8 @@ type Match struct {
 	Path string `json:"path,omitempty" yaml:"path,omitempty"`
 	// Method lists methods, in upper case. GET includes HEAD. Empty: any.
 	Method []string `json:"method,omitempty" yaml:"method,omitempty"`
-	// Header, Query and Attribute are fields that must be there. Of several
-	// values of one header or parameter, any will do.
+	// Header, Query and Attribute list fields that the request must have. A repeated
+	// header or parameter matches if any of its values does.
 	Header    []Field `json:"header,omitempty" yaml:"header,omitempty"`
 	Query     []Field `json:"query,omitempty" yaml:"query,omitempty"`
 	Attribute []Field `json:"attribute,omitempty" yaml:"attribute,omitempty"`
@@ -52,20 +54,20 @@ type matcher struct {
 	// strict is set in exemptions: letter case matters, GET does not include HEAD, and every
 	// value of a field and every reading of the path must match.
 	strict bool
-	// The reasons that fails returns.
+	// The reasons that mismatch returns.
 	notMethod, notHost, notNetwork, notPath string
 }
 
-// faultFunc takes a fault in the field at a path.
-type faultFunc func(field, format string, args ...any)
+// reportFunc records a validation error or a warning for the field at a path.
+type reportFunc func(field, format string, args ...any)
 
-// under is fault for the fields below path. No field is path itself.
-func (fault faultFunc) under(path string) faultFunc {
+// under returns a reportFunc for fields relative to path. An empty field is path itself.
+func (report reportFunc) under(path string) reportFunc {
 	return func(field, format string, args ...any) {
 		if field != "" {
 			field = "." + field
 		}
-		fault(path+field, format, args...)
+		report(path+field, format, args...)
 	}
 }
 
@@ -83,32 +85,32 @@ func alternatives(name, one string, more []string) iter.Seq2[string, string] {
 	}
 }
 
-// either lists a setting and its plural for a message.
-func either(one string, more []string) string {
+// joinAlternatives joins a setting and the elements of its plural with "or".
+func joinAlternatives(one string, more []string) string {
 	if one != "" {
 		more = append([]string{one}, more...)
 	}
 	return strings.Join(more, " or ")
 }
 
-// compile makes m ready. After a fault the matcher is not usable.
-func (m *Match) compile(strict bool, fault faultFunc) *matcher {
+// compile compiles m. The matcher is unusable if an error was reported.
+func (m *Match) compile(strict bool, report reportFunc) *matcher {
 	c := &matcher{
 		methods:    slices.Clone(m.Method),
 		strict:     strict,
-		notMethod:  "method: is not " + either("", m.Method),
-		notHost:    "host: is not " + either(m.Host, m.Hosts),
-		notNetwork: "cidr: the client's address is not in " + either("", m.CIDRs),
-		notPath:    "path: is not " + either(m.Path, m.Paths),
+		notMethod:  "method: is not " + joinAlternatives("", m.Method),
+		notHost:    "host: is not " + joinAlternatives(m.Host, m.Hosts),
+		notNetwork: "cidr: the client's address is not in " + joinAlternatives("", m.CIDRs),
+		notPath:    "path: is not " + joinAlternatives(m.Path, m.Paths),
 	}
 	for i, list := range [][]string{m.Hosts, m.Paths, m.CIDRs} {
 		if list != nil && len(list) == 0 {
-			fault([]string{"hosts", "paths", "cidrs"}[i], "is an empty list: give it an entry, or remove it to match any")
+			report([]string{"hosts", "paths", "cidrs"}[i], "is an empty list: give it an entry, or remove it to match any")
 		}
 	}
 	seen := make(map[string]bool)
 	for i, method := range m.Method {
-		checkMethod(method, seen, indexed("method", i), fault)
+		checkMethod(method, seen, indexed("method", i), report)
 	}
 	if !strict && seen[methodGet] && !seen[methodHead] {
 		c.methods = append(c.methods, methodHead)
@@ -116,44 +118,46 @@ func (m *Match) compile(strict bool, fault faultFunc) *matcher {
 	for field, written := range alternatives("host", m.Host, m.Hosts) {
 		host, err := parseHostPattern(written)
 		if err != nil {
-			fault(field, "%v", err)
+			report(field, "%v", err)
 		}
 		c.hosts = append(c.hosts, host)
 	}
 	for field, written := range alternatives("cidr", "", m.CIDRs) {
 		network, err := parseNetwork(written)
 		if err != nil {
-			fault(field, "%v", err)
+			report(field, "%v", err)
 		}
 		c.networks = append(c.networks, network)
 	}
-	switch c.path = m.compilePaths(!strict && !m.CaseSensitive, fault); {
+	switch c.path = m.compilePaths(!strict && !m.CaseSensitive, report); {
 	case m.PathRegex != "" && len(c.path.patterns) > 0:
 		c.notPath += ", or does not match " + m.PathRegex
 	case m.PathRegex != "":
 		c.notPath = "path: does not match " + m.PathRegex
 	}
-	c.addFields("header", KeyHeader, m.Header, m.HeaderRegex, fault)
-	c.addFields("query", KeyQuery, m.Query, m.QueryRegex, fault)
-	c.addFields("attribute", KeyAttr, m.Attribute, m.AttributeRegex, fault)
+	c.addFields("header", KeyHeader, m.Header, m.HeaderRegex, report)
+	c.addFields("query", KeyQuery, m.Query, m.QueryRegex, report)
+	c.addFields("attribute", KeyAttr, m.Attribute, m.AttributeRegex, report)
 	return c
 }
 
-func checkMethod(method string, seen map[string]bool, field string, fault faultFunc) {
+// checkMethod validates one element of a list of methods, and adds it to seen.
+func checkMethod(method string, seen map[string]bool, field string, report reportFunc) {
 	switch {
-	case !isToken(method):
-		fault(field, "must be a method such as GET, got %q", clip(method))
+	case !httpsyntax.IsToken(method):
+		report(field, "must be a method such as GET, got %q", clip(method))
 	case method != strings.ToUpper(method):
-		fault(field, "methods are compared exactly, in upper case: write %q, not %q", clip(strings.ToUpper(method)), clip(method))
+		report(field, "methods are compared exactly, in upper case: write %q, not %q", clip(strings.ToUpper(method)), clip(method))
 	case seen[method]:
-		fault(field, "%q is listed twice", clip(method))
+		report(field, "%q is listed twice", clip(method))
 	}
 	seen[method] = true
 }
 
-// fails says why v does not match, or is empty. It repeats nothing of the request.
-// Unless c is strict, it leaves in v what keys need of the path.
-func (c *matcher) fails(v *view) string {
+// mismatch returns the reason why v does not match, or "" if it does. The reason never
+// quotes the request. Unless c is strict, it stores the matched path and its captures in
+// v, for building keys.
+func (c *matcher) mismatch(v *view) string {
 	if !c.strict {
 		v.route, v.routed, v.ambiguous = nil, "", false
 	}
@@ -162,13 +166,13 @@ func (c *matcher) fails(v *view) string {
 		return c.notMethod
 	case len(c.hosts) > 0 && !slices.ContainsFunc(c.hosts, func(h hostPattern) bool { return h.match(v.host) }):
 		return c.notHost
-	case !c.path.any() && !c.matchesPath(v):
+	case !c.path.matchesAll() && !c.matchesPath(v):
 		return c.notPath
 	case len(c.networks) > 0 && !slices.ContainsFunc(c.networks, func(n netip.Prefix) bool { return n.Contains(v.addr) }):
 		return c.notNetwork
 	}
 	for i := range c.fields {
-		if why := c.fields[i].fails(v, c.strict); why != "" {
+		if why := c.fields[i].mismatch(v, c.strict); why != "" {
 			return why
 		}
 	}
@@ -185,7 +189,7 @@ func (c *matcher) matchesPath(v *view) bool {
 		return v.routed != ""
 	}
 	for _, path := range v.paths.unsplit() {
-		if !c.path.literal() && ambiguous(path) && !hasDotSegment(path) || !c.path.match(path, new(captures)) {
+		if !c.path.isLiteral() && isAmbiguousPath(path) && !hasDotSegment(path) || !c.path.match(path, new(captures)) {
 			return false
 		}
 	}

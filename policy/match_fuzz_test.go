@@ -7,9 +7,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// FuzzMatch: whatever a request says of itself, each policy that applies has
-// a key that can be limited and a cost, or the check is refused; and the
-// explanation says the same.
+// FuzzMatch checks that for any request, either each applied policy has a valid key and
+// cost or Match returns an error, and that Explain agrees.
 func FuzzMatch(f *testing.F) {
 	tiered := tiered()
 	tiered.Match = Match{Host: "*.example.com", Path: "/{tenant}/**", Query: []Field{{"q", ""}}}

@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Each condition by itself: whom it takes, and what it tells whom it does not.
+// Each condition alone: which requests it matches, and the reason for the others.
 func TestMatch(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -81,7 +81,7 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-func TestMatchFaults(t *testing.T) {
+func TestInvalidMatch(t *testing.T) {
 	t.Parallel()
 	limits := []limiter.Limit{perMinute("", 1)}
 	for _, c := range []struct {
@@ -152,7 +152,7 @@ func TestMatchFaults(t *testing.T) {
 			"deny_status: must be an HTTP status from 400 to 599, got 600"}},
 	} {
 		c.policy.Name, c.policy.Limits = "p", limits
-		got := strings.Join(faultLines(t, c.policy.Validate()), "\n")
+		got := strings.Join(errorLines(t, c.policy.Validate()), "\n")
 		if want := strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.why, got, want)
 		}

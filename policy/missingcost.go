@@ -15,10 +15,11 @@ type meteredLimit struct {
 	attr  string // holds the cost; empty: none
 }
 
+// meteredLimits returns the limits of tokens or bytes that have no fixed cost.
 func (p *Policy) meteredLimits() (metered []meteredLimit) {
 	for i := range p.Limits {
 		l := &p.Limits[i]
-		if hasSlots(*l) || p.unitOf(l) == limiter.Requests {
+		if isConcurrency(*l) || p.unitOf(l) == limiter.Requests {
 			continue
 		}
 		m := meteredLimit{index: i, cost: p.limitCost(l), attr: p.Cost.Attr}
@@ -33,8 +34,8 @@ func (p *Policy) meteredLimits() (metered []meteredLimit) {
 	return metered
 }
 
-// missingCost returns the first metered limit that neither o nor v gives a cost, counting
-// the policy's limits from 1, or 0. v is nil for a check without attributes.
+// missingCost returns the 1-based index of the first metered limit for which neither o
+// nor v gives a cost, or 0. v is nil for a check without attributes.
 func (r *rules) missingCost(v *view, o *MatchOptions) uint8 {
 	if o.Cost != 0 {
 		return 0
@@ -58,15 +59,15 @@ func (a *Applied) MissingCost() string {
 	return a.Plan.policy.Limits[a.missingCost-1].Name
 }
 
-// unpricedLimits warns of a metered limit without any cost rule, in a policy that looks like
+// missingCostWarnings warns of a metered limit without any cost rule, in a policy that looks like
 // one for a gateway: it reads HTTP requests, and no attribute. Whether the callers of other
 // policies give a cost shows only at run time.
-func (r *rules) unpricedLimits() []Warning {
-	p := r.plans[0].policy
+func (r *rules) missingCostWarnings() []Warning {
+	p := r.policy()
 	sources := r.sources()
-	readsRequests := len(r.match.methods)+len(r.match.hosts) > 0 || !r.match.path.any() ||
+	readsRequests := len(r.match.methods)+len(r.match.hosts) > 0 || !r.match.path.matchesAll() ||
 		slices.ContainsFunc(sources, func(s source) bool { return s.kind != KeyGlobal })
-	if !readsRequests || slices.ContainsFunc(sources, func(s source) bool { return s.kind == KeyAttr }) || p.mixedUnits() != nil {
+	if !readsRequests || slices.ContainsFunc(sources, func(s source) bool { return s.kind == KeyAttr }) || p.mixedUnitWarnings() != nil {
 		return nil
 	}
 	var warnings []Warning

@@ -16,7 +16,7 @@ func (a *Applied) MissingKey() string {
 		return entries[a.missingKey-1]
 	}
 	parts := strings.Split(a.Key, "&")
-	if !joined(a.Key) || len(parts) < int(a.missingKey) { // the key has been replaced, as by its fingerprint
+	if !isJoinedKey(a.Key) || len(parts) < int(a.missingKey) { // the key has been replaced, as by its fingerprint
 		return "key"
 	}
 	source, _, _ := strings.Cut(parts[a.missingKey-1], "=")
@@ -30,7 +30,7 @@ func missingPart(key string) (n int32) {
 		n++
 		source, value, _ := strings.Cut(part, "=")
 		noAddress := source == string(KeyIP) && value == unknownAddress
-		if (value == "" || noAddress) && source != string(KeyGlobal) && slices.Contains(keyKinds, firstKind(part)) && joined(key) {
+		if (value == "" || noAddress) && source != string(KeyGlobal) && slices.Contains(keyKinds, firstKind(part)) && isJoinedKey(key) {
 			return n
 		}
 	}
@@ -40,8 +40,8 @@ func missingPart(key string) (n int32) {
 // unknownAddress is the IPKey that package httpapi gives a client without an address.
 const unknownAddress = "unknown"
 
-// missingKeyError is the refusal of a request that lacks source. Clients see it. Its field
-// begins with "attributes.", for which every version of the middleware answers 400.
+// missingKeyError returns the error for a request that lacks source. Clients see it. Its
+// field begins with "attributes.", for which every version of the middleware answers 400.
 func missingKeyError(policyName, source string) error {
 	return &InputError{
 		Field:      "attributes." + attributeField(source),

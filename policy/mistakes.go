@@ -31,17 +31,17 @@ var (
 
 const noDelimiters = "the slashes around it are matched literally: remove them, and begin with (?i) to ignore letter case"
 
-// mistakenSyntax warns of conditions in the syntax of another product. They are valid,
-// but taken literally they match nothing.
-func (p *Policy) mistakenSyntax() []Warning {
+// syntaxWarnings warns of conditions in the syntax of another product, which are valid
+// but match nothing, and of exemption patterns that match too much.
+func (p *Policy) syntaxWarnings() []Warning {
 	var warnings []Warning
-	warn := faultFunc(func(field, format string, args ...any) {
+	warn := reportFunc(func(field, format string, args ...any) {
 		warnings = append(warnings, Warning{field, fmt.Sprintf(format, args...)})
 	})
-	p.Match.mistakes(false, warn.under("match"))
+	p.Match.warnSyntax(false, warn.under("match"))
 	for i := range p.Exempt {
 		e, warn := &p.Exempt[i], warn.under(indexed("exempt", i))
-		e.mistakes(true, warn)
+		e.warnSyntax(true, warn)
 		if e.PathRegex != "" && !strings.HasPrefix(strings.TrimPrefix(e.PathRegex, "(?i)"), "^") && !strings.HasSuffix(e.PathRegex, "$") {
 			warn("path_regex", "exempts every path that contains a match anywhere: anchor it with ^ or $")
 		} else if matchesAnything(e.PathRegex) {
@@ -59,15 +59,16 @@ func (p *Policy) mistakenSyntax() []Warning {
 		}
 	}
 	for i, m := range p.Cost.ByMethod {
-		mistakenMethod(m.Method, indexed("cost.by_method", i)+".method", "use cost.default", warn)
+		warnMethod(m.Method, indexed("cost.by_method", i)+".method", "use cost.default", warn)
 	}
 	return warnings
 }
 
-// mistakes reports those of m. If secret, the warnings do not quote values.
-func (m *Match) mistakes(secret bool, warn faultFunc) {
+// warnSyntax warns of the syntax mistakes in m. If secret is set, the warnings do not
+// quote field values.
+func (m *Match) warnSyntax(secret bool, warn reportFunc) {
 	for i, method := range m.Method {
-		mistakenMethod(method, indexed("method", i), "leave method out", warn)
+		warnMethod(method, indexed("method", i), "leave method out", warn)
 	}
 	for field, host := range alternatives("host", m.Host, m.Hosts) {
 		if strings.ContainsAny(host, `,|^$\{}()`) || strings.HasPrefix(host, ".") {
@@ -85,12 +86,12 @@ func (m *Match) mistakes(secret bool, warn faultFunc) {
 		warn("path_regex", noDelimiters)
 	}
 	for field, path := range alternatives("path", m.Path, m.Paths) {
-		mistakenPath(path, field, warn)
+		warnPath(path, field, warn)
 	}
 	names := []string{"header", "query", "attribute"}
 	for k, fields := range [][]Field{m.Header, m.Query, m.Attribute} {
 		for i, f := range fields {
-			mistakenValue(f, indexed(names[k], i)+".value", secret, warn)
+			warnValue(f, indexed(names[k], i)+".value", secret, warn)
 		}
 	}
 	for k, fields := range [][]RegexField{m.HeaderRegex, m.QueryRegex, m.AttributeRegex} {
@@ -102,7 +103,9 @@ func (m *Match) mistakes(secret bool, warn faultFunc) {
 	}
 }
 
-func mistakenMethod(method, field, forAll string, warn faultFunc) {
+// warnMethod warns of a nonstandard method. forAll is the advice for matching all
+// methods.
+func warnMethod(method, field, forAll string, warn reportFunc) {
 	switch {
 	case slices.Contains(knownMethods, method):
 	case method == "*" || method == "ANY" || method == "ALL":
@@ -114,7 +117,9 @@ func mistakenMethod(method, field, forAll string, warn faultFunc) {
 	}
 }
 
-func mistakenPath(path, field string, warn faultFunc) {
+// warnPath warns of a path written as another router's pattern, a regular expression or a
+// list.
+func warnPath(path, field string, warn reportFunc) {
 	segments, parameters := strings.Split(path, "/"), false
 	for i, segment := range segments {
 		if m := routeParameter.FindStringSubmatch(segment); m != nil {
@@ -132,7 +137,8 @@ func mistakenPath(path, field string, warn faultFunc) {
 	}
 }
 
-func mistakenValue(f Field, field string, secret bool, warn faultFunc) {
+// warnValue warns of a literal value that looks like a glob or a regular expression.
+func warnValue(f Field, field string, secret bool, warn reportFunc) {
 	isRegex := regexSyntax.MatchString(f.Value) || strings.Contains(f.Value, ".*")
 	isGlob := (strings.HasPrefix(f.Value, "*") || strings.HasSuffix(f.Value, "*")) && !mediaRange.MatchString(f.Value)
 	switch {

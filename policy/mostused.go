@@ -2,10 +2,10 @@ package policy
 
 import "slices"
 
-// MostUsed makes one decision of looks at several counters that one name may
-// mean, in the same policy: of each limit the counter of which most is used. One
-// whose owner did not tell stands before those of others, as it may be that. A
-// look at nothing, such as that of an unlimited key, stands back.
+// MostUsed merges peeks at several keys of one policy that may belong to the same client.
+// For each limit it picks the counter with the highest usage. A result with a weaker
+// Source is preferred, because the unread counter may be the most used. A decision
+// without limits, such as that of an unlimited key, is used only if all are like that.
 func MostUsed(first Decision, others ...Decision) Decision {
 	d := first
 	d.Limits = slices.Clone(first.Limits)
@@ -23,12 +23,12 @@ func MostUsed(first Decision, others ...Decision) Decision {
 		}
 	}
 	if len(d.Limits) > 0 {
-		d.conclude()
+		d.summarize()
 	}
 	return d
 }
 
-// moreUsed reports whether l is to be shown, and not other.
+// moreUsed reports whether MostUsed prefers l to other.
 func (l *LimitResult) moreUsed(other *LimitResult) bool {
 	if l.Source != other.Source {
 		return l.Source > other.Source

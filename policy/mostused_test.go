@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Of two counters that one name may mean, each limit shows the one that tells
-// more: a bucket that is full again hides no used quota.
+// Each limit shows the counter with more usage, so a refilled bucket does not hide a used
+// quota.
 func TestMostUsed(t *testing.T) {
 	t.Parallel()
 	plan := NewPlan(&Policy{Name: "p", Limits: []limiter.Limit{
@@ -33,7 +33,7 @@ func TestMostUsed(t *testing.T) {
 		for i := range d.Limits {
 			d.Limits[i].Source = source
 		}
-		d.conclude()
+		d.summarize()
 		return d
 	}
 	blocked, _ := (&Applied{Plan: plan, Blocked: true}).Uncounted()

@@ -24,22 +24,22 @@ type NamedCost struct {
 	Max *int64 `json:"max,omitempty" yaml:"max,omitempty"`
 }
 
-// fallback is the cost of a request that gives none.
-func (n *NamedCost) fallback() int64 {
+// defaultCost returns the cost of a request that gives none.
+func (n *NamedCost) defaultCost() int64 {
 	if n.Default == nil {
 		return 1
 	}
 	return *n.Default
 }
 
-// of returns the cost of v, which is nil for a check without attributes.
-func (n *NamedCost) of(v *view) (int64, error) {
+// forRequest returns the cost of v, which is nil for a check without attributes.
+func (n *NamedCost) forRequest(v *view) (int64, error) {
 	if n.Attr != "" && v != nil {
 		if written := v.Attr(n.Attr); written != "" {
 			return attributeCost(n.Attr, written, 0)
 		}
 	}
-	return n.fallback(), nil
+	return n.defaultCost(), nil
 }
 
 // named returns the entry of c.Named that applies to a limit, or nil.
@@ -70,14 +70,14 @@ func cloneNamed(costs []NamedCost) []NamedCost {
 	return costs
 }
 
-// namedCostFaults validates p.Cost.Named. The fields are relative to p.Cost.
-func (p *Policy) namedCostFaults(fault faultFunc) {
+// validateNamedCosts validates p.Cost.Named. The fields are relative to p.Cost.
+func (p *Policy) validateNamedCosts(report reportFunc) {
 	assigned := make(map[string]bool)
 	for i := range p.Cost.Named {
-		n, fault := &p.Cost.Named[i], fault.under(indexed("named", i))
-		n.faults(fault)
+		n, report := &p.Cost.Named[i], report.under(indexed("named", i))
+		n.validate(report)
 		for j, name := range n.Limits {
-			p.checkAssigned(name, assigned, indexed("limits", j), fault)
+			p.checkAssigned(name, assigned, indexed("limits", j), report)
 		}
 		var takers []limiter.Limit
 		for j := range p.Limits {
@@ -85,50 +85,50 @@ func (p *Policy) namedCostFaults(fault faultFunc) {
 				takers = append(takers, *l)
 			}
 		}
-		fitsAll(n.fallback(), takers, p.Name, "default", fault)
+		checkCostFits(n.defaultCost(), takers, p.Name, "default", report)
 		switch {
 		case !ValidName(n.Name):
-			fault("name", "%s, got %q", NameRule, clip(n.Name))
+			report("name", "%s, got %q", NameRule, clip(n.Name))
 		case p.Cost.named(LimitCost{Name: n.Name}) != n:
-			fault("name", "%q is already the name of another cost of this policy", n.Name)
+			report("name", "%q is already the name of another cost of this policy", n.Name)
 		case len(takers) == 0 && len(n.Limits) == 0:
-			fault("name", "no limit takes the cost %q: use the name or unit of a limit, or list the limits that take it under limits", n.Name)
+			report("name", "no limit takes the cost %q: use the name or unit of a limit, or list the limits that take it under limits", n.Name)
 		}
 	}
 }
 
-// faults validates the settings of n that do not depend on the limits.
-func (n *NamedCost) faults(fault faultFunc) {
+// validate validates the settings of n that do not depend on the limits.
+func (n *NamedCost) validate(report reportFunc) {
 	if n.Attr != "" {
 		if _, err := namedSource(KeyAttr, n.Attr); err != nil {
-			fault("attr", "%v", err)
+			report("attr", "%v", err)
 		}
 	}
-	if d := n.fallback(); d < 0 || d > limiter.MaxCount {
-		fault("default", "must be 0 to %d, got %d", int64(limiter.MaxCount), d)
+	if d := n.defaultCost(); d < 0 || d > limiter.MaxCount {
+		report("default", "must be 0 to %d, got %d", int64(limiter.MaxCount), d)
 	}
 	switch {
 	case n.Max == nil:
 	case *n.Max < 1 || *n.Max > limiter.MaxCount:
-		fault("max", "must be 1 to %d, got %d", int64(limiter.MaxCount), *n.Max)
-	case *n.Max < n.fallback():
-		fault("max", "must be at least the default of %d, got %d", n.fallback(), *n.Max)
+		report("max", "must be 1 to %d, got %d", int64(limiter.MaxCount), *n.Max)
+	case *n.Max < n.defaultCost():
+		report("max", "must be at least the default of %d, got %d", n.defaultCost(), *n.Max)
 	}
 }
 
 // checkAssigned validates one entry of NamedCost.Limits, and adds it to assigned.
-func (p *Policy) checkAssigned(name string, assigned map[string]bool, field string, fault faultFunc) {
+func (p *Policy) checkAssigned(name string, assigned map[string]bool, field string, report reportFunc) {
 	switch l := p.LimitNamed(name); {
 	case l == nil || name == "":
 		var names []string
 		for i := range p.Limits {
 			names = append(names, p.limitName(&p.Limits[i]))
 		}
-		fault(field, "must name one of the policy's limits (%s), got %q%s", listNames(names), clip(name), didYouMean(name, names))
-	case hasSlots(*l):
-		fault(field, "%q is a concurrency limit, which takes one slot and no cost", clip(name))
+		report(field, "must name one of the policy's limits (%s), got %q%s", listNames(names), clip(name), didYouMean(name, names))
+	case isConcurrency(*l):
+		report(field, "%q is a concurrency limit, which takes one slot and no cost", clip(name))
 	case assigned[name]:
-		fault(field, "%q is listed twice: a limit takes one cost", clip(name))
+		report(field, "%q is listed twice: a limit takes one cost", clip(name))
 	}
 	assigned[name] = true
 }

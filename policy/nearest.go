@@ -2,27 +2,26 @@ package policy
 
 import "strings"
 
-// Nearest returns the candidate that name was most likely meant to be: the
-// one at the smallest edit distance, if that is at most a third of the
-// name's length (but at least 1 for two letters and more). Empty: none is
-// near. Case makes no difference.
+// Nearest returns the candidate with the smallest edit distance to name, ignoring letter
+// case. It returns "" if that distance exceeds a third of the name's length; one edit is
+// always allowed in a name of two or more letters.
 func Nearest(name string, candidates []string) string {
 	best, bestDistance := "", max(len(name)/3, min(len(name)-1, 1))+1
 	folded := strings.ToLower(name)
 	for _, c := range candidates {
 		if max(len(name)-len(c), len(c)-len(name)) >= bestDistance {
-			continue // not worth the table: callers choose the length of name
+			continue // cannot be closer; this also bounds the work for a very long name
 		}
-		if d := distance(folded, strings.ToLower(c)); d < bestDistance {
+		if d := editDistance(folded, strings.ToLower(c)); d < bestDistance {
 			best, bestDistance = c, d
 		}
 	}
 	return best
 }
 
-// distance is the optimal string alignment distance: insertions, deletions,
-// substitutions and swaps of neighbours, each of which costs 1.
-func distance(a, b string) int {
+// editDistance returns the optimal string alignment distance: the number of insertions,
+// deletions, substitutions and swaps of adjacent bytes that turn a into b.
+func editDistance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j

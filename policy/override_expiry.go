@@ -30,10 +30,10 @@ func (a *Applied) adjustWaits(d *Decision, now time.Time) {
 			if r.Remaining == 0 {
 				unit := [1]limiter.Charge{charges[i]}
 				unit[0].Cost = 1
-				r.NextUnit = a.wait(r.NextUnit, &unit[0], &r, unit[:], now)
+				r.NextUnit = a.waitAcrossExpiries(r.NextUnit, &unit[0], &r, unit[:], now)
 			}
 			if !r.Allowed {
-				r.RetryAfter = a.wait(r.RetryAfter, &charges[i], &r, charges, now)
+				r.RetryAfter = a.waitAcrossExpiries(r.RetryAfter, &charges[i], &r, charges, now)
 			}
 		}
 		results = append(results, r)
@@ -41,14 +41,15 @@ func (a *Applied) adjustWaits(d *Decision, now time.Time) {
 	a.Plan.DecideInto(d, d.Cost, results)
 }
 
-// wait returns when the limit of charge admits it, as overrides expire one after another.
-// That takes current under the limit in force, whose result is r. all are the charges of the request.
-func (a *Applied) wait(current time.Duration, charge *limiter.Charge, r *limiter.Result, all []limiter.Charge, now time.Time) time.Duration {
+// waitAcrossExpiries returns the time until charge is admitted, as overrides expire one
+// after another. current and r are the wait and the result under the limit in force. all
+// holds every charge of the request.
+func (a *Applied) waitAcrossExpiries(current time.Duration, charge *limiter.Charge, r *limiter.Result, all []limiter.Charge, now time.Time) time.Duration {
 	if current == limiter.Never {
 		current = forever
 	}
 	for c, wait := a.expiring, current; ; {
-		end := c.left(now)
+		end := c.timeLeft(now)
 		switch {
 		case wait < end:
 			return wait
@@ -63,9 +64,9 @@ func (a *Applied) wait(current time.Duration, charge *limiter.Charge, r *limiter
 	}
 }
 
-// left returns how long c applies. c may be nil, for no override. An override applies for a
+// timeLeft returns how long c applies. c may be nil, for no override. An override applies for a
 // moment beyond its expiry, until its node has removed it.
-func (c *CompiledOverride) left(now time.Time) time.Duration {
+func (c *CompiledOverride) timeLeft(now time.Time) time.Duration {
 	if c == nil || c.expires.IsZero() {
 		return forever
 	}
@@ -74,7 +75,7 @@ func (c *CompiledOverride) left(now time.Time) time.Duration {
 
 // canPass reports whether unused counters would admit the charges under c, which may be nil.
 func (a *Applied) canPass(c *CompiledOverride, charges []limiter.Charge) bool {
-	if c != nil && c.set.Blocked {
+	if c != nil && c.effect.Blocked {
 		return false
 	}
 	for i := range charges {
@@ -107,19 +108,19 @@ func (a *Applied) carriedWait(c *CompiledOverride, current time.Duration, charge
 // limitUnder returns the limit that takes the place of l, a limit of a.Plan, under c, which
 // may be nil. It returns nil if there is none, or if the request decides a count that is not known.
 func (a *Applied) limitUnder(c *CompiledOverride, l *limiter.Limit) *limiter.Limit {
-	r := a.expiring.of
+	r := a.expiring.rules
 	tier := r.tiers[a.Tier]
 	p := r.plans[tier].policy
 	own := p.LimitNamed(l.Name)
 	switch {
-	case c != nil && (c.set.Unlimited || c.replaces(p, own)):
+	case c != nil && (c.effect.Unlimited || c.replaces(p, own)):
 		if c.plans == nil {
 			return nil
 		}
 		return c.plans[tier].policy.LimitNamed(l.Name)
 	case !slices.ContainsFunc(r.counts, func(s countSource) bool { return own == &p.Limits[s.limit] }):
 		return own
-	case a.expiring.set.Unlimited || a.expiring.replaces(p, own):
+	case a.expiring.effect.Unlimited || a.expiring.replaces(p, own):
 		return nil
 	}
 	return l // it has the request's count

@@ -8,82 +8,82 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// override applies the overrides of the key, or of the client's network, to a. It returns
+// applyOverrides applies the overrides of the key, or of the client's network, to a. It returns
 // their limits.
-func (r *rules) override(a *Applied, tier int, o *MatchOptions, client netip.Addr) []limiter.Limit {
+func (r *rules) applyOverrides(a *Applied, tier int, o *MatchOptions, client netip.Addr) []limiter.Limit {
 	found := r.findOverrides(make([]*CompiledOverride, 0, 4), o, a, client)
 	if len(found) == 0 {
 		return nil
 	}
-	c := combine(found)
-	a.Unlimited, a.Blocked = c.set.Unlimited && c.plans == nil, c.set.Blocked
+	c := combineOverrides(found)
+	a.Unlimited, a.Blocked = c.effect.Unlimited && c.plans == nil, c.effect.Blocked
 	if c.plans != nil {
 		a.Plan = c.plans[tier]
 	}
 	if !c.expires.IsZero() {
 		a.expiring = c
 	}
-	return c.set.Limits
+	return c.effect.Limits
 }
 
 // findOverrides appends the overrides of a request to found in order of precedence, up to
 // the first that is neither temporary nor a layer.
 func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *Applied, client netip.Addr) []*CompiledOverride {
-	t, name := &r.overrides, r.plans[0].policy.Name
+	t, name := &r.overrides, r.policy().Name
 	var complete bool
 	if o.Override != nil {
 		if live := o.Override(name, a.Key); live != nil {
-			found, complete = r.appendLive(found, live, client)
+			found, complete = r.appendRuntime(found, live, client)
 		}
 		if !complete && a.FormerKey != "" {
-			found, complete = r.appendLive(found, o.Override(name, a.FormerKey), client)
+			found, complete = r.appendRuntime(found, o.Override(name, a.FormerKey), client)
 		}
 		if complete {
 			return found
 		}
 	}
-	if exact := t.ofKey(a.FormerKey, a.Key); exact != nil {
+	if exact := t.findKey(a.FormerKey, a.Key); exact != nil {
 		return append(found, exact.compile(r))
 	}
 	if !client.IsValid() && (o.NetworkOverride != nil || len(t.bits) > 0) {
 		client = r.addressIn(a.Key)
 	}
 	if o.NetworkOverride != nil && client.IsValid() {
-		if found, complete = r.appendLive(found, o.NetworkOverride(name, client), client); complete {
+		if found, complete = r.appendRuntime(found, o.NetworkOverride(name, client), client); complete {
 			return found
 		}
 	}
-	if prefix := t.ofPrefix(a.FormerKey, a.Key); prefix != nil {
+	if prefix := t.findPrefix(a.FormerKey, a.Key); prefix != nil {
 		return append(found, prefix.compile(r))
 	}
-	if network := t.ofNetwork(client, client.BitLen()); network != nil {
+	if network := t.findNetwork(client, client.BitLen()); network != nil {
 		return append(found, network.compile(r))
 	}
 	return found
 }
 
-// appendLive appends a run-time override, which may be nil, and those beneath it. It reports
-// whether the last hides all others for good.
-func (r *rules) appendLive(found []*CompiledOverride, live *CompiledOverride, client netip.Addr) (_ []*CompiledOverride, complete bool) {
+// appendRuntime appends a run-time override, which may be nil, and those beneath it.
+// complete is true if the last one permanently hides all others.
+func (r *rules) appendRuntime(found []*CompiledOverride, live *CompiledOverride, client netip.Addr) (_ []*CompiledOverride, complete bool) {
 	for ; live != nil; live = live.beneath(client) {
-		found = append(found, r.own(live))
+		found = append(found, r.recompiled(live))
 		if live.beneath == nil {
-			return found, !live.set.Layer
+			return found, !live.effect.Layer
 		}
 	}
 	return found, false
 }
 
-// ofKey returns the configured override of either key, or nil. former may be empty.
-func (t *overrides) ofKey(former, key string) *override {
+// findKey returns the configured override of either key, or nil. former may be empty.
+func (t *overrideTable) findKey(former, key string) *configuredOverride {
 	if former != "" && t.exact[former] != nil {
 		return t.exact[former]
 	}
 	return t.exact[key]
 }
 
-// ofPrefix returns the configured override with the longest prefix of any of the keys, or nil.
-func (t *overrides) ofPrefix(keys ...string) *override {
+// findPrefix returns the configured override with the longest prefix of any of the keys, or nil.
+func (t *overrideTable) findPrefix(keys ...string) *configuredOverride {
 	for _, length := range t.lengths {
 		for _, key := range keys {
 			if length <= len(key) && t.prefixes[key[:length]] != nil {
@@ -94,9 +94,9 @@ func (t *overrides) ofPrefix(keys ...string) *override {
 	return nil
 }
 
-// ofNetwork returns the configured override of the smallest network that contains addr and
+// findNetwork returns the configured override of the smallest network that contains addr and
 // has a prefix of at most maxBits, or nil.
-func (t *overrides) ofNetwork(addr netip.Addr, maxBits int) *override {
+func (t *overrideTable) findNetwork(addr netip.Addr, maxBits int) *configuredOverride {
 	for _, bits := range t.bits {
 		if network, err := addr.Prefix(bits); err == nil && bits <= maxBits && t.networks[network] != nil {
 			return t.networks[network]
@@ -113,16 +113,16 @@ func (s *Set) ConfiguredOverride(t *Target) (o Override, ok bool) {
 		return o, false
 	}
 	r := s.byName[t.Policy]
-	var found *override
+	var found *configuredOverride
 	var client netip.Addr
 	if t.Attributes != nil {
-		client = see(t.Attributes).addr
+		client = newView(t.Attributes).addr
 	}
 	for _, key := range keys {
 		found, client = cmp.Or(r.overrides.exact[key], found), cmp.Or(client, r.addressIn(key))
 	}
-	found = cmp.Or(found, r.overrides.ofPrefix(keys...), r.overrides.ofNetwork(client, client.BitLen()),
-		r.overrides.ofNetwork(t.Network.Addr(), t.Network.Bits()))
+	found = cmp.Or(found, r.overrides.findPrefix(keys...), r.overrides.findNetwork(client, client.BitLen()),
+		r.overrides.findNetwork(t.Network.Addr(), t.Network.Bits()))
 	if found == nil {
 		return o, false
 	}
@@ -140,17 +140,18 @@ func (r *rules) addressIn(key string) netip.Addr {
 	return network.Addr()
 }
 
-// blockAnyReading blocks a if a server could take its ambiguous request for that of a
-// blocked key. Servers use the first or the last of a field's values. The longest block counts.
-func (r *rules) blockAnyReading(a *Applied, v view, o *MatchOptions) {
+// blockIfAnyReadingBlocked blocks a if a server could read its ambiguous request as that
+// of a blocked key. Servers use the first or the last value of a repeated field. Of
+// several blocks, the longest applies.
+func (r *rules) blockIfAnyReadingBlocked(a *Applied, v view, o *MatchOptions) {
 	for _, path := range v.paths.all() {
-		if v.route != nil && !v.route.routes(path, &v.captures) {
+		if v.route != nil && !v.route.matchWithSlash(path, &v.captures) {
 			continue
 		}
 		for _, v.choice = range []choice{chooseFirst, chooseLast} {
 			var reading Applied
-			if reading.Key, reading.FormerKey, _ = r.key.of(&v, true); reading.Key != "" {
-				r.override(&reading, 0, o, v.addr)
+			if reading.Key, reading.FormerKey, _ = r.key.build(&v, true); reading.Key != "" {
+				r.applyOverrides(&reading, 0, o, v.addr)
 			}
 			longer := reading.expiring == nil || a.expiring != nil && reading.expiring.expires.After(a.expiring.expires)
 			if reading.Blocked && (!a.Blocked || longer) {

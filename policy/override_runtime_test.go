@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// compiled makes overrides by key ready for policy "api" of s.
+// compiled compiles overrides, by key, for policy "api" of s.
 func compiled(t *testing.T, s *Set, overrides map[string]Override) map[string]*CompiledOverride {
 	t.Helper()
 	all := make(map[string]*CompiledOverride)
@@ -40,7 +40,7 @@ func TestOverrideAtRunTime(t *testing.T) {
 	o := MatchOptions{Override: byKey(t, compiled(t, s, map[string]Override{
 		"k":         {Limits: []limiter.Limit{perMinute("burst", 7), perMinute("gone", 1)}},
 		"gone":      {Limits: []limiter.Limit{perMinute("gone", 1)}},
-		"slots":     {Limits: []limiter.Limit{{Name: "burst", Algorithm: limiter.Concurrency, Count: 1, Period: time.Minute}}}, // of before it was a rate
+		"slots":     {Limits: []limiter.Limit{{Name: "burst", Algorithm: limiter.Concurrency, Count: 1, Period: time.Minute}}}, // set when "burst" was a concurrency limit
 		"partner-1": {Blocked: true},
 		"free":      {Unlimited: true},
 	}))}
@@ -75,9 +75,8 @@ func TestOverrideAtRunTime(t *testing.T) {
 	}
 }
 
-// An override outlives the policies that it was made ready for: whoever still
-// has it from before a reload gets what it says under those of today.
-func TestOverrideOfPoliciesBefore(t *testing.T) {
+// An override compiled before a reload still applies correctly to the new policies.
+func TestOverrideCompiledForEarlierSet(t *testing.T) {
 	t.Parallel()
 	set := map[string]Override{"k": {Limits: []limiter.Limit{perMinute("burst", 7), perMinute("month", 70)}}}
 	old := compiled(t, mustSet(t, tiered()), set)
@@ -110,7 +109,7 @@ func TestOverrideOfPoliciesBefore(t *testing.T) {
 	}
 }
 
-// The caller may go on to use what it gave.
+// The caller may modify an Override after compiling it.
 func TestCompiledOverrideIsACopy(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, tiered())

@@ -5,27 +5,28 @@ import (
 	"strings"
 )
 
-// NormalPath is the one form of a path that policies match and key by, so
-// that no other way of writing it escapes a limit: /login, /login/, //login,
-// /%6Cogin, /x/../login and /login;a=b are all /login.
+// NormalPath returns the form of a path that policies match and use in keys, so that
+// another spelling cannot evade a limit: /login, /login/, //login, /%6Cogin, /x/../login
+// and /login;a=b are all /login.
 //
-// Percent-encodings are decoded (RFC 3986, section 6.2.2.2, and beyond it the
-// reserved characters too, as servers do), except those of '/', '%', '?' and
-// '#', which would mean something else: an encoded slash stays "%2F". A '%'
-// that encodes nothing is written "%25". The parameters of a segment are cut
-// off, which begin with a semicolon (section 3.3), encoded or not. Empty
-// segments are dropped, and then dot segments resolved (section 5.2.4, as
-// path.Clean). A query or fragment that came along is cut off. No path at all
-// is "/", and the case of letters is kept. The result always begins with '/',
-// ends with one only if it is "/", and is its own normal form.
+//   - Percent-encodings are decoded (RFC 3986, section 6.2.2.2), including reserved
+//     characters, as servers do. Those of '/', '%', '?' and '#' are kept, because
+//     decoding would change the meaning. A '%' that encodes nothing becomes "%25".
+//   - Segment parameters (section 3.3) are removed, from a plain or encoded semicolon
+//     on.
+//   - Empty segments are dropped, and then dot segments are resolved (section 5.2.4).
+//   - A query or fragment is removed. Letter case is kept.
+//
+// The result begins with '/', ends with '/' only if it is "/", and is its own normal
+// form. The empty path is "/".
 func NormalPath(path string) string {
-	if isNormal(path) {
+	if isPlainlyNormal(path) {
 		return path
 	}
-	return normalized(path, resolveAll)
+	return normalizePath(path, resolveAll)
 }
 
-// pathForm says how much of a path normalized resolves.
+// pathForm selects which parts of a path normalizePath resolves.
 type pathForm uint8
 
 const (
@@ -35,7 +36,8 @@ const (
 	keepDots                       // as routers that know no dot segments either: /a/../b is below /a
 )
 
-func normalized(path string, form pathForm) string {
+// normalizePath returns path in the given form.
+func normalizePath(path string, form pathForm) string {
 	normal := make([]byte, 0, len(path)+3)
 	for rest := path; rest != ""; {
 		begin := len(normal)
@@ -53,9 +55,9 @@ func normalized(path string, form pathForm) string {
 	return string(normal)
 }
 
-// isNormal reports whether path is plainly in normal form. False: it may be
-// or not.
-func isNormal(path string) bool {
+// isPlainlyNormal is a fast, conservative test that path is in normal form. It returns
+// false for some normal paths.
+func isPlainlyNormal(path string) bool {
 	if len(path) < 2 || path[0] != '/' {
 		return path == "/"
 	}
@@ -63,7 +65,7 @@ func isNormal(path string) bool {
 		switch path[i] {
 		case '%', '?', '#', ';', '\\':
 			return false
-		case '/', '.': // after a slash, either may be the beginning of what is dropped
+		case '/', '.': // may begin an empty segment or a dot segment
 			if path[i-1] == '/' {
 				return false
 			}
@@ -72,8 +74,8 @@ func isNormal(path string) bool {
 	return path[len(path)-1] != '/'
 }
 
-// appendSegment appends the first segment of path, decoded, and returns what
-// follows its slash; nothing follows a query.
+// appendSegment appends the first segment of path, decoded, to b. rest is the text after
+// the next slash, or "" if a query or fragment comes first.
 func appendSegment(b []byte, path string, form pathForm) (segment []byte, rest string) {
 	for i := 0; i < len(path); i++ {
 		c, encoded := path[i], false
@@ -98,8 +100,8 @@ func appendSegment(b []byte, path string, form pathForm) (segment []byte, rest s
 	return b, ""
 }
 
-// afterSegment is what follows the first slash of path; nothing follows a
-// query.
+// afterSegment returns the text after the first slash, or "" if a query or fragment comes
+// first.
 func afterSegment(path string) string {
 	end := strings.IndexAny(path, "/?#")
 	if end < 0 || path[end] != '/' {
@@ -108,7 +110,7 @@ func afterSegment(path string) string {
 	return path[end+1:]
 }
 
-// appendDecoded appends what c, which came encoded, is in normal form.
+// appendDecoded appends the normal form of a byte that was percent-encoded.
 func appendDecoded(b []byte, c byte) []byte {
 	switch c {
 	case '/':
@@ -132,7 +134,7 @@ func unhex(s string) (c byte, ok bool) {
 	return high<<4 | low, high < 16 && low < 16
 }
 
-// hexDigit is the value of a hexadecimal digit, and 255 of anything else.
+// hexDigit returns the value of a hexadecimal digit, or 255 for any other byte.
 func hexDigit(c byte) byte {
 	switch {
 	case '0' <= c && c <= '9':
@@ -145,8 +147,8 @@ func hexDigit(c byte) byte {
 	return 255
 }
 
-// nextSegment cuts the first segment off a path in normal form. path is empty
-// at the end.
+// nextSegment splits a normalized path after its first segment. Both results are empty at
+// the end of the path.
 func nextSegment(path string) (segment, rest string) {
 	if path == "/" || path == "" {
 		return "", ""

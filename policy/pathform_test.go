@@ -57,8 +57,7 @@ func TestNormalPath(t *testing.T) {
 	}
 }
 
-// Where servers differ, a policy applies by whichever reading it matches, and
-// nobody is exempt who would not be by every one.
+// A policy applies if any reading of a path matches, and an exemption only if all do.
 func TestPathsThatServersReadDifferently(t *testing.T) {
 	t.Parallel()
 	limits := []limiter.Limit{perMinute("", 1)}
@@ -146,9 +145,8 @@ func TestPathsThatServersReadDifferently(t *testing.T) {
 	}
 }
 
-// FuzzNormalPath: a normal form is its own, has no way left to be written
-// otherwise, and is what the standard library makes of a path without
-// encodings.
+// FuzzNormalPath checks that NormalPath is idempotent, ignores spelling, and agrees with
+// the standard library on paths without percent-encodings.
 func FuzzNormalPath(f *testing.F) {
 	for _, seed := range []string{"/login/", "//login", "/%6Cogin", "/x/../login", "/a%2Fb%25%3f", "%", "/%2e%2e//./..", "?", "a/..", "/a/..;x/b%3By/"} {
 		f.Add(seed)

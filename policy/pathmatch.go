@@ -23,12 +23,12 @@ type pathMatcher struct {
 	names []string
 }
 
-func (m *Match) compilePaths(anyCase bool, fault faultFunc) pathMatcher {
+func (m *Match) compilePaths(anyCase bool, report reportFunc) pathMatcher {
 	c := pathMatcher{anyCase: anyCase}
 	for field, written := range alternatives("path", m.Path, m.Paths) {
 		p, err := parsePathPattern(written)
 		if err != nil {
-			fault(field, "%v", err)
+			report(field, "%v", err)
 			p = &pathPattern{names: capturesIn(written)}
 		}
 		if p.anyCase = anyCase; len(c.patterns) == 0 {
@@ -42,12 +42,13 @@ func (m *Match) compilePaths(anyCase bool, fault faultFunc) pathMatcher {
 	}
 	if m.PathRegex != "" {
 		if err := c.addRegex(m.PathRegex); err != nil {
-			fault("path_regex", "%v", err)
+			report("path_regex", "%v", err)
 		}
 	}
 	return c
 }
 
+// addRegex compiles Match.PathRegex, and adds its named groups to c.names.
 func (c *pathMatcher) addRegex(written string) (err error) {
 	if c.regex, err = compileRegex(written); err != nil {
 		return err
@@ -89,36 +90,37 @@ func compileRegex(written string) (*regexp.Regexp, error) {
 	return nil, fmt.Errorf("invalid regular expression: %s%s", bad.Code, hint)
 }
 
-// any reports whether c has no condition.
-func (c *pathMatcher) any() bool { return len(c.patterns) == 0 && c.regex == nil }
+// matchesAll reports whether c has no condition.
+func (c *pathMatcher) matchesAll() bool { return len(c.patterns) == 0 && c.regex == nil }
 
-// literal reports whether c is a list of paths without wildcards.
-func (c *pathMatcher) literal() bool {
-	return c.regex == nil && !slices.ContainsFunc(c.patterns, func(p *pathPattern) bool { return !p.literal() })
+// isLiteral reports whether c is a list of paths without wildcards.
+func (c *pathMatcher) isLiteral() bool {
+	return c.regex == nil && !slices.ContainsFunc(c.patterns, func(p *pathPattern) bool { return !p.isLiteral() })
 }
 
 // find returns the first reading of a request's path that c matches, or "".
-func (c *pathMatcher) find(paths *readings, kept *captures) string {
+func (c *pathMatcher) find(paths *pathReadings, kept *captures) string {
 	for _, path := range paths.all() {
-		if c.routes(path, kept) {
+		if c.matchWithSlash(path, kept) {
 			return path
 		}
 	}
 	return ""
 }
 
-// routes is match that also tries an expression with the final slash that normalizing removes.
-func (c *pathMatcher) routes(path string, kept *captures) bool {
-	return c.match(path, kept) || c.regex != nil && c.pattern(path, kept) && path != "/" && c.search(path+"/", kept)
+// matchWithSlash is like match, but also tries the regular expression on the path with a
+// trailing slash, which normalization removes.
+func (c *pathMatcher) matchWithSlash(path string, kept *captures) bool {
+	return c.match(path, kept) || c.regex != nil && c.matchPatterns(path, kept) && path != "/" && c.matchRegex(path+"/", kept)
 }
 
-// dropConflicts empties the captures on which the readings of a path disagree, and reports
-// whether there were any. /t/eve/../acme is for acme on one server and for eve on another,
-// so neither may be charged. A reading that captures a dot segment names nobody.
-func (c *pathMatcher) dropConflicts(paths *readings, kept *captures) (dropped bool) {
+// dropConflicts empties the captures on which the readings of a path disagree, and
+// reports whether there were any. /t/eve/../acme is for acme on one server and for eve on
+// another, so neither may be charged. Readings that capture a dot segment are ignored.
+func (c *pathMatcher) dropConflicts(paths *pathReadings, kept *captures) (dropped bool) {
 	for _, path := range paths.all() {
 		var other captures
-		if !c.routes(path, &other) || slices.ContainsFunc(other[:], resolvesAway) {
+		if !c.matchWithSlash(path, &other) || slices.ContainsFunc(other[:], mayBeDotSegment) {
 			continue
 		}
 		for i := range kept {
@@ -132,10 +134,11 @@ func (c *pathMatcher) dropConflicts(paths *readings, kept *captures) (dropped bo
 
 // match reports whether c matches one normalized path.
 func (c *pathMatcher) match(path string, kept *captures) bool {
-	return c.pattern(path, kept) && (c.regex == nil || c.search(path, kept))
+	return c.matchPatterns(path, kept) && (c.regex == nil || c.matchRegex(path, kept))
 }
 
-func (c *pathMatcher) pattern(path string, kept *captures) bool {
+// matchPatterns reports whether c has no patterns, or path matches one of them.
+func (c *pathMatcher) matchPatterns(path string, kept *captures) bool {
 	for _, p := range c.patterns {
 		if p.match(path, kept) {
 			return true
@@ -144,7 +147,8 @@ func (c *pathMatcher) pattern(path string, kept *captures) bool {
 	return len(c.patterns) == 0
 }
 
-func (c *pathMatcher) search(path string, kept *captures) bool {
+// matchRegex reports whether path matches c.regex, and stores its named groups in kept.
+func (c *pathMatcher) matchRegex(path string, kept *captures) bool {
 	if len(c.names) == 0 {
 		return c.regex.MatchString(path)
 	}
@@ -163,12 +167,12 @@ func (c *pathMatcher) search(path string, kept *captures) bool {
 	return groups != nil
 }
 
-// spell returns the spelling that a path has in keys. An expression has no spelling of its
-// own, so all but its named groups is in lower case.
-func (c *pathMatcher) spell(path string) string {
+// keySpelling returns path in the letter case that keys use. A regular expression has no
+// spelling of its own, so everything outside its named groups is put in lower case.
+func (c *pathMatcher) keySpelling(path string) string {
 	for _, p := range c.patterns {
 		if c.regex == nil && p.match(path, new(captures)) {
-			return p.spell(path)
+			return p.keySpelling(path)
 		}
 	}
 	if c.regex == nil || !c.anyCase {
@@ -186,10 +190,10 @@ func (c *pathMatcher) spell(path string) string {
 	return b.String() + lower(path[done:])
 }
 
-// fixed returns the segments that a matching path can have at position i, or nil for any.
-func (c *pathMatcher) fixed(i int) (segments []string) {
+// segmentsAt returns the segments that a matching path can have at position i, or nil for any.
+func (c *pathMatcher) segmentsAt(i int) (segments []string) {
 	for _, p := range c.patterns {
-		segment, ok := p.fixed(i)
+		segment, ok := p.segmentAt(i)
 		if !ok {
 			return nil
 		}

@@ -37,8 +37,8 @@ const (
 	globSegment                // text with * in it: one
 )
 
-// parsePathPattern reads a pattern such as /v1/*/{tenant}/**/*.css. Its literal
-// text may be written in any form that a path may. The error says what would be right.
+// parsePathPattern parses a pattern such as /v1/*/{tenant}/**/*.css. Its literal text is
+// normalized like a path.
 func parsePathPattern(pattern string) (*pathPattern, error) {
 	switch {
 	case !strings.HasPrefix(pattern, "/"):
@@ -48,26 +48,26 @@ func parsePathPattern(pattern string) (*pathPattern, error) {
 	}
 	p := &pathPattern{}
 	for segment := range strings.SplitSeq(pattern[1:], "/") {
-		if err := p.add(segment); err != nil {
+		if err := p.addSegment(segment); err != nil {
 			return nil, err
 		}
 	}
 	return p, nil
 }
 
-// add appends a segment as written.
-func (p *pathPattern) add(written string) error {
+// addSegment parses one segment and appends it to p.
+func (p *pathPattern) addSegment(written string) error {
 	last := len(p.segments) - 1
 	switch {
 	case written == "*":
 		p.segments = append(p.segments, patternSegment{kind: anySegment})
 	case written == "**":
-		if last < 0 || p.segments[last].kind != anySegments { // twice is as good as once
+		if last < 0 || p.segments[last].kind != anySegments { // **/** is the same as **
 			p.segments = append(p.segments, patternSegment{kind: anySegments})
 		}
 	case strings.HasPrefix(written, "{") && strings.HasSuffix(written, "}"): // as in capturesIn
 		return p.addCapture(written[1 : len(written)-1])
-	case strings.Contains(normalized(written, keepParameters), ";"):
+	case strings.Contains(normalizePath(written, keepParameters), ";"):
 		return fmt.Errorf("path parameters are removed before matching: delete the semicolon and what follows it in %q", clip(written))
 	case strings.ContainsAny(written, "{}"):
 		return fmt.Errorf("{name} stands for a whole segment, not for a part of %q: use * or path_regex, or write %%7B and %%7D for the characters", clip(written))
@@ -109,8 +109,8 @@ func (p *pathPattern) addCapture(name string) error {
 	return nil
 }
 
-// capturesIn are the names in a pattern that has a fault, so that what refers
-// to them can be judged.
+// capturesIn returns the capture names in an invalid pattern, so that references to them
+// can still be validated.
 func capturesIn(pattern string) []string {
 	var names []string
 	for segment := range strings.SplitSeq(pattern, "/") {
@@ -133,9 +133,10 @@ func (p *pathPattern) keepCaptures(names []string) {
 	p.names = names
 }
 
-// fixed is the only segment, or "" for none, that a path matched by p can have
-// at position i, letter case aside. ok is false if there can be several.
-func (p *pathPattern) fixed(i int) (segment string, ok bool) {
+// segmentAt returns the only segment that a matching path can have at position i,
+// ignoring letter case, or "" if the path must end earlier. ok is false if several are
+// possible.
+func (p *pathPattern) segmentAt(i int) (segment string, ok bool) {
 	if slices.ContainsFunc(p.segments[:min(i+1, len(p.segments))], func(s patternSegment) bool { return s.kind == anySegments }) {
 		return "", false
 	}
@@ -145,20 +146,21 @@ func (p *pathPattern) fixed(i int) (segment string, ok bool) {
 	return p.segments[i].literal, p.segments[i].kind == literalSegment
 }
 
-// literal reports whether p is one path and no more.
-func (p *pathPattern) literal() bool {
+// isLiteral reports whether p has no wildcards.
+func (p *pathPattern) isLiteral() bool {
 	return !slices.ContainsFunc(p.segments, func(s patternSegment) bool { return s.kind != literalSegment })
 }
 
 // match reports whether p matches a normalized path, and keeps the captures.
-func (p *pathPattern) match(path string, kept *captures) bool { return p.align(path, kept, nil) }
+func (p *pathPattern) match(path string, kept *captures) bool { return p.matchOffsets(path, kept, nil) }
 
-// align is match that also notes in starts, unless that is nil, where in path each
-// segment of p has matched. ** stands for as few segments as possible. The work is at most
-// the segments of p times those of path, because only the last ** is ever extended.
-func (p *pathPattern) align(path string, kept *captures, starts []int) bool {
+// matchOffsets is like match, but if starts is not nil it also records the offset in path
+// at which each segment of p matched. ** matches as few segments as possible. The work is
+// at most the segments of p times those of path, because only the last ** is ever
+// extended.
+func (p *pathPattern) matchOffsets(path string, kept *captures, starts []int) bool {
 	i, again := 0, -1 // again: the segment after the last **
-	var retry string  // where it was tried to match
+	var retry string  // the rest of the path at which that segment was last tried
 	for rest := path; ; {
 		segment, after := nextSegment(rest)
 		switch {
@@ -167,7 +169,7 @@ func (p *pathPattern) align(path string, kept *captures, starts []int) bool {
 				return true
 			}
 			again, retry = i, rest
-		case segment != "" && i < len(p.segments) && p.segments[i].take(segment, p.anyCase, kept):
+		case segment != "" && i < len(p.segments) && p.segments[i].match(segment, p.anyCase, kept):
 			if starts != nil {
 				starts[i] = len(path) - len(rest)
 			}
@@ -183,8 +185,8 @@ func (p *pathPattern) align(path string, kept *captures, starts []int) bool {
 	}
 }
 
-// take reports whether s, which stands for one segment, stands for segment.
-func (s *patternSegment) take(segment string, anyCase bool, kept *captures) bool {
+// match reports whether s, which is not **, matches segment. It stores a capture in kept.
+func (s *patternSegment) match(segment string, anyCase bool, kept *captures) bool {
 	switch s.kind {
 	case captureSegment:
 		kept[s.capture] = segment
@@ -198,12 +200,12 @@ func (s *patternSegment) take(segment string, anyCase bool, kept *captures) bool
 	}
 }
 
-// spell returns a path that p matches with p's spelling of the literal text, so that a
+// keySpelling returns a path that p matches with p's spelling of the literal text, so that a
 // change of letter case does not make another key. What wildcards match stays as it is.
-func (p *pathPattern) spell(path string) string {
+func (p *pathPattern) keySpelling(path string) string {
 	var room [16]int
 	starts := append(room[:0], make([]int, len(p.segments))...)
-	if !p.anyCase || !p.align(path, new(captures), starts) {
+	if !p.anyCase || !p.matchOffsets(path, new(captures), starts) {
 		return path
 	}
 	for i := len(p.segments) - 1; i >= 0; i-- { // backwards, because a letter's case can change its length

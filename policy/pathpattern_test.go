@@ -52,7 +52,7 @@ func TestPathPatterns(t *testing.T) {
 	}
 }
 
-func TestPathPatternFaults(t *testing.T) {
+func TestInvalidPathPatterns(t *testing.T) {
 	t.Parallel()
 	for pattern, want := range map[string]string{
 		"login":                                `must begin with /, got "login"`,

@@ -7,20 +7,19 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Plan is a policy made ready for charging. It is immutable and shared.
+// Plan holds the limits in force for a request, prepared for charging. It is immutable
+// and may be shared.
 type Plan struct {
 	policy  *Policy
-	names   []string         // of the limits, as seen outside: policy/limit
+	names   []string         // the limits' names in decisions: policy/limit
 	charge  []limiter.Charge // costs are the policy's default
-	durable bool             // one of the limits is
+	durable bool             // some limit is durable
 }
 
-// NewPlan makes p ready as it is, without judging it: for one that was judged
-// elsewhere. Only its limits, names and mode count.
-func NewPlan(p *Policy) *Plan { return newPlan(p) }
-
-// newPlan copies p, so that the caller's later changes do not show.
-func newPlan(p *Policy) *Plan {
+// NewPlan returns the plan for p's own limits, without validating p. It ignores
+// conditions, tiers and overrides. It copies the limits, so the caller may change them
+// later.
+func NewPlan(p *Policy) *Plan {
 	own := *p
 	own.Limits = append([]limiter.Limit(nil), p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
@@ -30,14 +29,14 @@ func newPlan(p *Policy) *Plan {
 		name := own.Name
 		if l.Name == "" {
 			if l.Name = own.Name; len(own.Limits) > 1 {
-				l.Counter = cmp.Or(l.Counter, own.Name) // so that plans made from this one call it the same
+				l.Counter = cmp.Or(l.Counter, own.Name) // so that derived plans give it the same name
 			}
 		} else if l.Name != own.Name || len(own.Limits) > 1 && l.Counter == "" {
 			name = own.Name + "/" + l.Name
 		}
 		plan.names = append(plan.names, name)
 		plan.durable = plan.durable || l.Durable
-		cost := own.cost()
+		cost := own.defaultCost()
 		if l.Algorithm == limiter.Concurrency {
 			cost = 1
 		}
@@ -49,34 +48,36 @@ func newPlan(p *Policy) *Plan {
 	return plan
 }
 
-// Policy is the policy that p was made of, with the limits in force, each of
-// them named. For reading only.
+// Policy returns the plan's policy with the limits in force, all of them named. The
+// caller must not modify it.
 func (p *Plan) Policy() *Policy { return p.policy }
 
-// Namespace separates the policy's counters from others with the same key.
+// Namespace returns the name that separates the policy's counters from others with the
+// same key.
 func (p *Plan) Namespace() string { return p.policy.Name }
 
-// OnUnreachable is the policy's failure mode.
+// OnUnreachable returns the policy's failure mode.
 func (p *Plan) OnUnreachable() Unreachable { return p.policy.OnUnreachable }
 
 // Durable reports whether one of the policy's limits is kept on disk.
 func (p *Plan) Durable() bool { return p.durable }
 
-// Delays is that of the policy.
+// Delays reports whether an admitted request may have to wait; see [Policy.Delays].
 func (p *Plan) Delays() bool {
 	return p.policy.Delays()
 }
 
-// LimitName is the name of the policy's i-th limit in decisions.
+// LimitName returns the name that the i-th limit has in decisions.
 func (p *Plan) LimitName(i int) string { return p.names[i] }
 
-// Concurrency reports whether one of the policy's limits has slots for leases.
-func (p *Plan) Concurrency() bool { return slices.ContainsFunc(p.policy.Limits, hasSlots) }
+// Concurrency reports whether the plan has a concurrency limit.
+func (p *Plan) Concurrency() bool { return slices.ContainsFunc(p.policy.Limits, isConcurrency) }
 
-func hasSlots(l limiter.Limit) bool { return l.Algorithm == limiter.Concurrency }
+// isConcurrency reports whether l is a concurrency limit.
+func isConcurrency(l limiter.Limit) bool { return l.Algorithm == limiter.Concurrency }
 
-// Charges appends to buf what a request of the given cost is charged. Cost 0
-// is the policy's default. Of a concurrency limit it is one slot.
+// Charges appends to buf one charge for each limit. A cost of 0 means the policy's
+// default. A concurrency limit is always charged one slot.
 func (p *Plan) Charges(buf []limiter.Charge, cost int64) []limiter.Charge {
 	start := len(buf)
 	buf = append(buf, p.charge...)

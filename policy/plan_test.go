@@ -20,7 +20,7 @@ func TestLimitNames(t *testing.T) {
 		{"a lone limit with a name", []limiter.Limit{perMinute("minute", 1)}, []string{"api/minute"}},
 		{"several", []limiter.Limit{perMinute("api", 1), perMinute("b", 1)}, []string{"api/api", "api/b"}},
 	} {
-		if got := newPlan(&Policy{Name: "api", Limits: c.limits}).names; !slices.Equal(got, c.want) {
+		if got := NewPlan(&Policy{Name: "api", Limits: c.limits}).names; !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -36,7 +36,7 @@ func TestCharges(t *testing.T) {
 		{0, 3, 3},
 		{5, 3, 3},
 	} {
-		plan := newPlan(&Policy{Name: "api", Cost: Cost{Default: c.policyCost}, Limits: []limiter.Limit{perMinute("a", 1), perMinute("b", 2)}})
+		plan := NewPlan(&Policy{Name: "api", Cost: Cost{Default: c.policyCost}, Limits: []limiter.Limit{perMinute("a", 1), perMinute("b", 2)}})
 		before := []limiter.Charge{{Cost: 99}}
 		got := plan.Charges(before, c.cost)
 		if len(got) != 3 || got[0].Cost != 99 {
@@ -47,7 +47,7 @@ func TestCharges(t *testing.T) {
 				t.Errorf("policy's cost %d, asked %d: charge %+v, want cost %d", c.policyCost, c.cost, charge, c.want)
 			}
 		}
-		if again := plan.Charges(nil, 0)[0].Cost; again != plan.policy.cost() {
+		if again := plan.Charges(nil, 0)[0].Cost; again != plan.policy.defaultCost() {
 			t.Errorf("one request's cost stayed in the plan: %d", again)
 		}
 	}
@@ -97,7 +97,7 @@ func TestChargesOfACooldown(t *testing.T) {
 func TestLoneLimitIsOneCounter(t *testing.T) {
 	t.Parallel()
 	tag := func(name string) uint64 {
-		return newPlan(&Policy{Name: "api", Limits: []limiter.Limit{perMinute(name, 1)}}).Charges(nil, 0)[0].Tag
+		return NewPlan(&Policy{Name: "api", Limits: []limiter.Limit{perMinute(name, 1)}}).Charges(nil, 0)[0].Tag
 	}
 	if tag("") != tag("api") || tag("") == tag("other") {
 		t.Errorf("tags: unnamed %x, named as the policy %x, named otherwise %x", tag(""), tag("api"), tag("other"))
@@ -108,7 +108,7 @@ func TestLoneLimitIsOneCounter(t *testing.T) {
 func TestSlotsCostOne(t *testing.T) {
 	t.Parallel()
 	slots := limiter.Limit{Name: "slots", Algorithm: limiter.Concurrency, Count: 5, Period: limiter.DefaultTTL}
-	plan := newPlan(&Policy{Name: "api", Cost: Cost{Default: 3}, Limits: []limiter.Limit{perMinute("a", 10), slots}})
+	plan := NewPlan(&Policy{Name: "api", Cost: Cost{Default: 3}, Limits: []limiter.Limit{perMinute("a", 10), slots}})
 	for cost, want := range map[int64]int64{0: 3, 7: 7} {
 		if got := plan.Charges(nil, cost); got[0].Cost != want || got[1].Cost != 1 {
 			t.Errorf("cost %d: charges %d and %d, want %d and 1", cost, got[0].Cost, got[1].Cost, want)
@@ -118,7 +118,7 @@ func TestSlotsCostOne(t *testing.T) {
 	if l := &d.Limits[1]; l.Unit != limiter.ConcurrentRequests || l.Window != 0 || d.Limits[0].Unit != limiter.Requests || d.Limits[0].Window == 0 {
 		t.Errorf("limits %+v", d.Limits)
 	}
-	if !plan.Concurrency() || newPlan(&Policy{Name: "api", Limits: []limiter.Limit{perMinute("a", 1)}}).Concurrency() {
+	if !plan.Concurrency() || NewPlan(&Policy{Name: "api", Limits: []limiter.Limit{perMinute("a", 1)}}).Concurrency() {
 		t.Error("a plan does not know whether it has slots")
 	}
 }

@@ -104,7 +104,7 @@ func TestPolicyValidate(t *testing.T) {
 			"cost.default: must not be negative",
 		}},
 	} {
-		got := strings.Join(faultLines(t, c.policy.Validate()), "\n")
+		got := strings.Join(errorLines(t, c.policy.Validate()), "\n")
 		if want := strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)
 		}

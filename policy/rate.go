@@ -14,17 +14,17 @@ import (
 
 // Rate is a count of units per period.
 type Rate struct {
-	// Count is not negative. It may be more than a limit can have.
+	// Count is not negative. It may exceed the maximum count of a limit.
 	Count int64
 	Period
 }
 
 // Period is the length of time that a limit counts over.
 type Period struct {
-	// Length is more than 0. Of a month it is 30 days, of a year 365.
+	// Length is positive. It is 30 days for a month, and 365 days for a year.
 	Length time.Duration
-	// Calendar is the unit of the calendar that the period was named after.
-	// 0: it was written as a duration, or is a second.
+	// Calendar is the calendar unit that the period was written as. It is 0 for a
+	// duration or a second.
 	Calendar limiter.Calendar
 }
 
@@ -62,11 +62,13 @@ var unitSpellings = map[string]string{
 	"y": "year", "yr": "year", "yrs": "year", "years": "year", "yearly": "year",
 }
 
+// unitName returns the standard name of a unit of time, in lower case.
 func unitName(s string) string {
 	s = strings.ToLower(s)
 	return cmp.Or(unitSpellings[s], s)
 }
 
+// namedPeriod returns the period for the name of a unit, such as "hours".
 func namedPeriod(s string) (Period, bool) {
 	s = unitName(s)
 	for _, n := range periodNames {
@@ -260,8 +262,7 @@ func allPeriodNames() []string {
 	return names
 }
 
-// didYouMean ends a message with the candidate that name was likely meant to
-// be, or is empty.
+// didYouMean returns a message suffix that suggests the nearest candidate, or "".
 func didYouMean(name string, candidates []string) string {
 	if near := Nearest(name, candidates); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)

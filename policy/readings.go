@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// readings are the normalized paths that servers may take one path for. A policy applies if
-// it matches any of them, and an exemption only if it matches all that are unsplit.
-type readings struct {
+// pathReadings holds the normalized paths that different servers may read one path as. A
+// policy applies if it matches any reading. An exemption must match all unsplit readings.
+type pathReadings struct {
 	plain [1]string // the NormalPath
-	// several are all readings, unless the path is plainly normal. Keys are taken from the
-	// first that matches.
+	// several holds all readings, or is nil if the path is plainly normal. Keys are built
+	// from the first that matches.
 	several []string
-	split   int // how many at the end take other characters for slashes
+	split   int // number of readings, at the end, that treat %2F or a backslash as a slash
 	// dotted is set if some server sees a dot segment. No ordinary client sends one.
 	dotted bool
 }
@@ -24,9 +24,9 @@ var (
 	backslashes    = strings.NewReplacer("%5C", "/", "%5c", "/", `\`, "/")
 )
 
-// read finds the readings of path. It reports false if path is plainly normal.
-func (r *readings) read(path string) (unusual bool) {
-	if path = cmp.Or(path, "/"); isNormal(path) {
+// parse sets r to the readings of path. It returns false if path is plainly normal.
+func (r *pathReadings) parse(path string) (unusual bool) {
+	if path = cmp.Or(path, "/"); isPlainlyNormal(path) {
 		r.plain[0] = path
 		return false
 	}
@@ -42,45 +42,46 @@ func (r *readings) read(path string) (unusual bool) {
 }
 
 // addForms adds the readings that differ in parameters and dot segments, and returns the normal one.
-func (r *readings) addForms(path string) (normal string) {
+func (r *pathReadings) addForms(path string) (normal string) {
 	encodedSemicolon := strings.Contains(path, "%3B") || strings.Contains(path, "%3b")
 	if encodedSemicolon {
-		r.add(normalized(path, keepEncoded))
+		r.add(normalizePath(path, keepEncoded))
 	}
-	normal = normalized(path, resolveAll)
+	normal = normalizePath(path, resolveAll)
 	r.add(normal)
 	if encodedSemicolon || strings.Contains(path, ";") {
-		r.add(normalized(path, keepParameters))
+		r.add(normalizePath(path, keepParameters))
 	}
 	if strings.Contains(path, "/.") || strings.Contains(path, "%2E") || strings.Contains(path, "%2e") {
-		unresolved := normalized(path, keepDots)
+		unresolved := normalizePath(path, keepDots)
 		r.add(unresolved)
-		r.dotted = r.dotted || slices.ContainsFunc(strings.Split(unresolved, "/"), resolvesAway)
+		r.dotted = r.dotted || slices.ContainsFunc(strings.Split(unresolved, "/"), mayBeDotSegment)
 	}
 	return normal
 }
 
-func (r *readings) add(path string) {
+func (r *pathReadings) add(path string) {
 	if !slices.Contains(r.several, path) {
 		r.several = append(r.several, path)
 	}
 }
 
-func (r *readings) all() []string {
+func (r *pathReadings) all() []string {
 	if r.several != nil {
 		return r.several
 	}
 	return r.plain[:]
 }
 
-// unsplit returns the readings in which only a slash separates segments. Exemptions need no
-// others: their wildcards match no such character, and a literal one is meant.
-func (r *readings) unsplit() []string {
+// unsplit returns the readings in which only a slash separates segments. Exemptions need
+// no others: their wildcards never match %2F or a backslash, and a literal one is
+// deliberate.
+func (r *pathReadings) unsplit() []string {
 	all := r.all()
 	return all[:len(all)-r.split]
 }
 
-func (r *readings) normal() string { return r.plain[0] }
+func (r *pathReadings) normal() string { return r.plain[0] }
 
 // hasDotSegment reports whether a reading has unresolved dot segments. Another reading then
 // has them resolved.
@@ -93,8 +94,8 @@ func hasDotSegment(path string) bool {
 	return false
 }
 
-// resolvesAway reports whether some server takes a segment for a dot segment.
-func resolvesAway(segment string) bool {
+// mayBeDotSegment reports whether some server treats segment as "." or "..".
+func mayBeDotSegment(segment string) bool {
 	segment, _, _ = strings.Cut(segment, ";")
 	return segment == "." || segment == ".."
 }

@@ -22,51 +22,46 @@ const InlineName = "inline"
 
 // Request is one check.
 type Request struct {
-	// Policy names the policy to apply. Empty with Limit set; empty with
-	// Attributes, every policy that they match applies.
+	// Policy names the policy to apply. It must be empty if Limit is set. If it is empty
+	// and Attributes is set, every matching policy applies.
 	Policy string
-	// Attributes is what the request says of itself, for policies to match and
-	// to make keys of. Nil: nothing.
+	// Attributes describes the request, for policies to match and build keys from. It may
+	// be nil.
 	Attributes Attributes
-	// Key is who is limited, 1 to MaxKeyBytes bytes of UTF-8. With Attributes
-	// it may be empty: then each policy makes its own.
+	// Key identifies the client that is limited: 1 to MaxKeyBytes bytes of UTF-8. With
+	// Attributes it may be empty, and each policy then builds its own.
 	Key string
-	// DefaultKey, if not empty, is the key in policies that have none of their
-	// own. It is for those who call without a Key for all policies.
+	// DefaultKey is the key for policies that define none, if Key is empty.
 	DefaultKey string
 	// FormerKey, if not empty, is an earlier spelling of DefaultKey under which
 	// overrides and quotas may be stored. See [Applied].
 	FormerKey string
-	// Tier is which of the named policy's tiers the key is in, for those who look
-	// at counters and have no Attributes, which say it otherwise. Empty: none.
+	// Tier selects a tier of the named policy, for reading counters by key. It must be
+	// empty if Attributes is set, because they determine the tier.
 	Tier string
-	// Limit, when not nil, is a limit made by the caller instead of a
-	// policy's. Its Name is the namespace of its counter; empty is InlineName.
-	// With a policy's name, algorithm and period it shares that policy's
-	// counter: name it otherwise unless that is meant.
+	// Limit, if not nil, is an inline limit to apply instead of a policy. Its Name is the
+	// namespace of its counter, and defaults to InlineName. If it has a policy's name,
+	// algorithm and period, it shares that policy's counter; see Isolated.
 	Limit *limiter.Limit
 	// Isolated keeps the counter of Limit apart from those of all policies,
 	// whatever its name. Set it when Limit comes from an untrusted caller, as
 	// the HTTP API does. A named limit then shares its counter only with other
 	// isolated requests. Without Limit it has no effect.
 	Isolated bool
-	// Cost is the units to charge. 0 is what the policy says, which is 1
-	// unless it says otherwise.
+	// Cost is the number of units to charge. 0 means the policy's cost, by default 1.
 	Cost int64
 	// Costs, when not nil, gives limits costs of their own, in place of Cost:
 	// &policy.Costs{"tokens": 700}. The other limits are charged what the policy
 	// says. The map is only read, and only during the call.
 	Costs *Costs
-	// Peek asks without charging.
+	// Peek returns the decision without charging.
 	Peek bool
-	// TTL is how long an acquired lease holds without a renewal, at most the
-	// ttl of each of its concurrency limits. 0 is the shortest of those. It says
-	// nothing in a check.
+	// TTL is how long an acquired lease lasts without a renewal, at most the ttl of each
+	// of its concurrency limits. 0 means the shortest of those. Checks ignore it.
 	TTL time.Duration
-	// Receipt takes the cost for an estimate: a request that is admitted is
-	// given a receipt, with which the real cost is settled within
-	// limiter.ReceiptLife. With Peek nothing is charged before that. Concurrency
-	// limits have no part in it.
+	// Receipt treats the cost as an estimate. An admitted request gets a receipt, with
+	// which to settle the actual cost within [limiter.ReceiptLife]. With Peek, nothing is
+	// charged until then. It does not affect concurrency limits.
 	Receipt bool
 	// ID, if not empty, makes the request safe to repeat. For ten minutes, a request with
 	// the same ID, policies and key as an admitted one is admitted again at any node, with
@@ -74,37 +69,35 @@ type Request struct {
 	// repeat with another cost is an ErrInput. A denial is not remembered. An ID has at most
 	// MaxIDBytes bytes of UTF-8. Repeats are free, so never let the limited party choose it.
 	ID string
-	// OnUnreachable, when not nil, is the failure mode in place of the
-	// policy's.
+	// OnUnreachable, if not nil, replaces the policy's failure mode.
 	OnUnreachable *Unreachable
-	// OnCut, when not nil, takes the place of the policy's.
+	// OnCut, if not nil, replaces the policy's behavior during a network split.
 	OnCut *Cut
 }
 
 // Errors of a Request, matched with errors.Is.
 var (
-	// ErrInput is every error that the caller can mend by asking otherwise.
+	// ErrInput matches every error that the caller can fix by changing the request.
 	ErrInput = errors.New("invalid request")
-	// ErrUnknownPolicy is the ErrInput of a policy that the set does not hold.
+	// ErrUnknownPolicy is the ErrInput for a policy that does not exist.
 	ErrUnknownPolicy = errors.New("unknown policy")
-	// ErrReceiptExpired is the ErrInput of a receipt that can be settled no
-	// more.
+	// ErrReceiptExpired is the ErrInput for a receipt that is too old to settle.
 	ErrReceiptExpired = errors.New("expired receipt")
 	// ErrMissingKey is the ErrInput of a request that [Policy.RequireKey] refuses.
 	ErrMissingKey = errors.New("missing key")
 )
 
-// InputError is the ErrInput with its details.
+// InputError describes an invalid request or policy. It matches [ErrInput].
 type InputError struct {
-	// Field is the JSON path of the field at fault, such as "key".
+	// Field is the JSON path of the invalid field, such as "key".
 	Field string
-	// Detail says what is wrong and what would be right.
+	// Detail says what is wrong and how to fix it.
 	Detail string
 	// Unknown is set when the policy does not exist.
 	Unknown bool
-	// Other is the path of the field that this one clashes with, if it is one.
+	// Other is the path of the field that this one conflicts with, if any.
 	Other string
-	// Expired is set when the receipt was good once.
+	// Expired is set when the receipt was valid but has expired.
 	Expired bool
 	// Token is set when the request's JSON Web Token is invalid.
 	Token bool
@@ -125,19 +118,20 @@ func (e *InputError) Is(target error) bool {
 		e.Token && target == ErrToken || e.MissingKey && target == ErrMissingKey
 }
 
-// InputErrors takes err, nil or joined by this package, apart.
+// InputErrors returns the InputErrors in err, which may be nil, a single error or a
+// joined one.
 func InputErrors(err error) []*InputError {
-	var faults []*InputError
-	for _, e := range split(err) {
+	var errs []*InputError
+	for _, e := range splitErrors(err) {
 		var input *InputError
 		if errors.As(e, &input) {
-			faults = append(faults, input)
+			errs = append(errs, input)
 		}
 	}
-	return faults
+	return errs
 }
 
-// CheckKey returns an InputError unless key can be limited.
+// CheckKey returns an [InputError] unless key is 1 to MaxKeyBytes bytes of UTF-8.
 func CheckKey(key string) error {
 	switch {
 	case key == "":
@@ -150,7 +144,7 @@ func CheckKey(key string) error {
 	return nil
 }
 
-// checkID returns an InputError unless id can be that of a request.
+// checkID returns an InputError unless id is a valid Request.ID.
 func checkID(id string) error {
 	switch {
 	case len(id) > MaxIDBytes:
@@ -161,8 +155,8 @@ func checkID(id string) error {
 	return nil
 }
 
-// unknown is the error of a policy that s does not hold.
-func (s *Set) unknown(name string) error {
+// unknownPolicyError returns the error for a name that is not a policy of s.
+func (s *Set) unknownPolicyError(name string) error {
 	if name == "" {
 		return &InputError{Field: "policy", Detail: "must name a policy, or the check must bring attributes that policies match, or a limit"}
 	}
@@ -173,6 +167,7 @@ func (s *Set) unknown(name string) error {
 	return &InputError{Field: "policy", Detail: detail, Unknown: true}
 }
 
+// inlinePlan validates an inline limit and returns its plan.
 func inlinePlan(l limiter.Limit) (*Plan, error) {
 	if l.Name == "" {
 		l.Name = InlineName
@@ -181,7 +176,7 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 		return nil, &InputError{Field: "limit.name", Detail: fmt.Sprintf("%s, got %q", NameRule, clip(l.Name))}
 	}
 	if err := l.Validate(); err != nil {
-		field, detail, _ := strings.Cut(split(err)[0].Error(), ": ")
+		field, detail, _ := strings.Cut(splitErrors(err)[0].Error(), ": ")
 		return nil, &InputError{Field: "limit." + field, Detail: detail}
 	}
 	if l.Durable {
@@ -190,7 +185,7 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	if l.Counter != "" {
 		return nil, &InputError{Field: "limit.counter", Detail: "only the limits of policies can have one: use it as the name"}
 	}
-	plan := newPlan(&Policy{Name: l.Name, Limits: []limiter.Limit{l}})
+	plan := NewPlan(&Policy{Name: l.Name, Limits: []limiter.Limit{l}})
 	plan.charge[0].Origin = limiter.OriginInline
 	return plan, nil
 }

@@ -1,42 +1,44 @@
 package policy
 
-// rules are a policy made ready: whom it applies to and what they are
-// charged. They are immutable.
+// rules is a compiled Policy. It is immutable.
 type rules struct {
-	// plans are the policy's own limits, and then those of its tiers.
+	// plans holds the plan of the policy's own limits, followed by that of each tier.
 	plans     []*Plan
 	match     *matcher
 	exempt    []exemption
-	key       keyMaker // none: the key is the check's
+	key       keyBuilder // empty if the check supplies the key
 	tierBy    keyEntry
 	tiers     map[string]int // index into plans
-	overrides overrides
+	overrides overrideTable
 	counts    []countSource
 	metered   []meteredLimit
 }
 
-// compile makes p ready, which becomes the rules' own, and reports all of its
-// faults. After a fault the rules are not usable.
-func compile(p *Policy, fault faultFunc) *rules {
-	p.baseFaults(fault)
-	p.Cost.faults(p.Limits, p.Name, fault.under("cost"))
-	r := &rules{plans: []*Plan{newPlan(p)}}
-	r.match = p.Match.compile(false, fault.under("match"))
-	r.key = parseKey(p.Key, r.match.path.names, fault)
+// compile compiles p and reports all its errors. The result keeps references into p, and
+// is unusable if an error was reported.
+func compile(p *Policy, report reportFunc) *rules {
+	p.validateBase(report)
+	p.Cost.validate(p.Limits, p.Name, report.under("cost"))
+	r := &rules{plans: []*Plan{NewPlan(p)}}
+	r.match = p.Match.compile(false, report.under("match"))
+	r.key = parseKey(p.Key, r.match.path.names, report)
 	for i := range p.Exempt {
-		r.exempt = append(r.exempt, p.Exempt[i].compile(fault.under(indexed("exempt", i))))
+		r.exempt = append(r.exempt, p.Exempt[i].compile(report.under(indexed("exempt", i))))
 	}
-	r.compileTiers(p, fault)
-	r.compileCounts(p, fault)
-	r.compileOverrides(p, fault)
+	r.compileTiers(p, report)
+	r.compileCounts(p, report)
+	r.compileOverrides(p, report)
 	r.metered = p.meteredLimits()
 	return r
 }
 
-// exempts is the index of the exemption that v has, or -1.
-func (r *rules) exempts(v *view) int {
+// policy returns the policy with its own limits, all of them named.
+func (r *rules) policy() *Policy { return r.plans[0].policy }
+
+// findExemption returns the index of the first exemption that v matches, or -1.
+func (r *rules) findExemption(v *view) int {
 	for i := range r.exempt {
-		if r.exempt[i].holds(v) {
+		if r.exempt[i].matches(v) {
 			return i
 		}
 	}

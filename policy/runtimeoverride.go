@@ -14,7 +14,7 @@ type RuntimeOverride struct {
 	Subject limiter.Subject
 	// Override is what applies to the key. Its Key and KeyPrefix are empty.
 	Override Override
-	// Expires is the time that remains. 0: until it is removed.
+	// Expires is the time until the override expires, or 0 if it never does.
 	Expires time.Duration
 	// Node is the name of the node on which it was set.
 	Node string

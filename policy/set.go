@@ -10,8 +10,8 @@ import (
 // DefaultName is the name of the built-in policy.
 const DefaultName = "default"
 
-// Default is the built-in policy, in force when no policy is configured: a
-// sliding window of 100 per minute for each key.
+// Default returns the built-in policy, which applies when none is configured: a sliding
+// window of 100 requests per minute for each key.
 func Default() Policy {
 	return Policy{Name: DefaultName, Limits: []limiter.Limit{
 		{Algorithm: limiter.SlidingWindow, Count: 100, Period: time.Minute},
@@ -22,30 +22,30 @@ func Default() Policy {
 // Set is not usable.
 type Set struct {
 	policies []Policy
-	rules    []*rules // of policies
+	rules    []*rules // parallel to policies
 	byName   map[string]*rules
 	index    index
-	// attributes are the names of those that the policies look at.
-	attributes map[string]bool
-	kinds      map[KeyKind]bool // see Uses
-	slots      bool             // see Concurrency
+	// attributes holds the names of the attributes that the policies read.
+	attributes     map[string]bool
+	kinds          map[KeyKind]bool // see Uses
+	hasConcurrency bool             // see Concurrency
 }
 
-// NewSet checks the policies and prepares them for use. Without any, the set
-// holds [Default]. Names that differ in case are different names. The error
-// joins every fault of every policy, each an [*InputError].
+// NewSet validates and compiles policies. If there are none, the set holds [Default].
+// Names are case-sensitive. The error joins an [*InputError] for each problem in any
+// policy.
 func NewSet(policies ...Policy) (*Set, error) {
 	if len(policies) == 0 {
 		policies = []Policy{Default()}
 	}
 	s := &Set{byName: make(map[string]*rules, len(policies))}
 	first := make(map[string]int, len(policies)) // the first of each name
-	var faults []*InputError
+	var errs []*InputError
 	for i := range policies {
 		p := policies[i].clone()
-		r := compile(&p, appendTo(&faults).under(indexed("policies", i)))
+		r := compile(&p, collectErrors(&errs).under(indexed("policies", i)))
 		if other, taken := first[p.Name]; taken {
-			faults = append(faults, &InputError{
+			errs = append(errs, &InputError{
 				Field:  fmt.Sprintf("policies[%d].name", i),
 				Detail: fmt.Sprintf("%q is already the name of another policy", clip(p.Name)),
 				Other:  fmt.Sprintf("policies[%d].name", other),
@@ -54,17 +54,17 @@ func NewSet(policies ...Policy) (*Set, error) {
 			first[p.Name] = i
 		}
 		if p.Name == InlineName {
-			faults = append(faults, &InputError{
+			errs = append(errs, &InputError{
 				Field:  fmt.Sprintf("policies[%d].name", i),
 				Detail: fmt.Sprintf("%q is reserved for unnamed inline limits: choose another name", InlineName),
 			})
 		}
-		s.policies = append(s.policies, *r.plans[0].policy)
+		s.policies = append(s.policies, *r.policy())
 		s.rules = append(s.rules, r)
 		s.byName[p.Name] = r
-		s.slots = s.slots || r.plans[0].Concurrency()
+		s.hasConcurrency = s.hasConcurrency || r.plans[0].Concurrency()
 	}
-	if err := join(faults); err != nil {
+	if err := joinErrors(errs); err != nil {
 		return nil, err
 	}
 	s.index = newIndex(s.rules)
@@ -85,13 +85,13 @@ func (s *Set) Policies() []Policy { return s.policies }
 func (s *Set) Policy(name string) (*Policy, error) {
 	r, ok := s.byName[name]
 	if !ok {
-		return nil, s.unknown(name)
+		return nil, s.unknownPolicyError(name)
 	}
-	return r.plans[0].policy, nil
+	return r.policy(), nil
 }
 
-// Concurrency reports whether any policy has a limit with slots for leases.
-func (s *Set) Concurrency() bool { return s.slots }
+// Concurrency reports whether any policy has a concurrency limit.
+func (s *Set) Concurrency() bool { return s.hasConcurrency }
 
 // Names returns the policies' names in configured order.
 func (s *Set) Names() []string {

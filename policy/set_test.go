@@ -55,14 +55,14 @@ func TestSetKeepsNamesThatDifferInCaseApart(t *testing.T) {
 	}
 }
 
-func TestNewSetReportsEveryFault(t *testing.T) {
+func TestNewSetReportsEveryError(t *testing.T) {
 	t.Parallel()
 	_, err := NewSet(
 		Policy{Name: "a", Limits: []limiter.Limit{perMinute("", 1)}},
 		Policy{Name: "b"},
 		Policy{Name: "a", Limits: []limiter.Limit{perMinute("", -1)}},
 	)
-	got := strings.Join(faultLines(t, err), "\n")
+	got := strings.Join(errorLines(t, err), "\n")
 	want := `policies[1].limits: a policy needs at least one limit
 policies[2].limits[0].count: must be 0 to 1000000000000000
 policies[2].name: "a" is already the name of another policy`

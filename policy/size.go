@@ -27,7 +27,7 @@ var (
 // caller can report its own bound. The error does not name a field.
 func ParseSize(s string) (int64, error) {
 	if s = strings.TrimSpace(s); isDigits(s) && s[0] != '0' {
-		return saturated(s), nil
+		return parseSaturating(s), nil
 	}
 	parts := sizeForm.FindStringSubmatch(s)
 	switch {
@@ -53,15 +53,15 @@ func ParseSize(s string) (int64, error) {
 	case zeros < 0:
 		return 0, errNotWhole(s)
 	}
-	return saturated(significant + strings.Repeat("0", zeros)), nil
+	return parseSaturating(significant + strings.Repeat("0", zeros)), nil
 }
 
 func errNotWhole(s string) error {
 	return fmt.Errorf("must be a whole number such as 250, 10k, 5M or 1G, got %q", clip(s))
 }
 
-// saturated returns the value of digits, or math.MaxInt64 if it is larger.
-func saturated(digits string) int64 {
+// parseSaturating returns the value of digits, or math.MaxInt64 if it is larger.
+func parseSaturating(digits string) int64 {
 	n, _ := strconv.ParseInt(digits, 10, 64) // a range error comes with the nearest value
 	return n
 }
@@ -76,8 +76,7 @@ func isDigits(s string) bool {
 	return s != ""
 }
 
-// clip shortens what a caller sent, so that an answer never repeats a
-// megabyte of it.
+// clip shortens user input to 80 bytes for an error message.
 func clip(s string) string {
 	const most = 80
 	if len(s) <= most {

@@ -11,9 +11,9 @@ import (
 // so from here on a steady client can use at least 90% of the limit.
 const leastSlidingRequests = 10
 
-// smallWindows warns of sliding windows that hold too few requests. The overrides may be
+// smallWindowWarnings warns of sliding windows that hold too few requests. The overrides may be
 // very many, so they share one warning.
-func (p *Policy) smallWindows() []Warning {
+func (p *Policy) smallWindowWarnings() []Warning {
 	warnings := p.smallWindowsIn(p.Limits, "limits")
 	for i := range p.Tiers.Sets {
 		warnings = append(warnings, p.smallWindowsIn(p.Tiers.Sets[i].Limits, indexed("tiers.sets", i)+".limits")...)
@@ -29,15 +29,17 @@ func (p *Policy) smallWindows() []Warning {
 	return append(warnings, inOverrides...)
 }
 
+// smallWindowsIn returns the warnings of smallWindowWarnings for the list of limits at
+// path.
 func (p *Policy) smallWindowsIn(limits []limiter.Limit, path string) (warnings []Warning) {
 	for i := range limits {
 		l := &limits[i]
 		if l.Algorithm != limiter.SlidingWindow {
 			continue
 		}
-		cost := p.cost()
+		cost := p.defaultCost()
 		if named := p.Cost.named(p.limitCost(l)); named != nil {
-			cost = max(named.fallback(), 1)
+			cost = max(named.defaultCost(), 1)
 		}
 		requests, instead := l.Count/cost, limiter.SlidingLog
 		if requests == 0 || requests >= leastSlidingRequests {

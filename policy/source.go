@@ -12,15 +12,14 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
-// source is a place in a request that has a value: what a part of a key is
-// made of, a condition looks at, or a tier is chosen by.
+// source is a place in a request from which a key part, condition, tier or count is read.
 type source struct {
 	kind    KeyKind
-	name    string      // as it stands in keys: of a header in lower case
-	lookup  string      // of a header: its name in canonical form
-	capture int         // of a path's segment: its index
+	name    string      // as written in keys; lower case for a header
+	lookup  string      // for a header, its canonical name
+	capture int         // for path:NAME, the index into captures
 	lower   bool        // the value is put in lower case
-	bits    AddressBits // of an address: the prefix lengths, where they are not the node's
+	bits    AddressBits // for ip/BITS, the prefix lengths that replace the node's
 }
 
 // sourceForms are the ways to write a source, for messages.
@@ -32,8 +31,8 @@ var (
 	bareKinds  = []string{string(KeyIP), string(KeyPath), string(KeyMethod), string(KeyHost), string(KeyGlobal)}
 )
 
-// parseSource reads a source as written. captured are the names of the
-// policy's path pattern. The error says what would be right.
+// parseSource parses a source such as "header:X-Api-Key". captured holds the names that
+// the policy's path patterns capture.
 func parseSource(written string, captured []string) (source, error) {
 	if inner, ok := strings.CutPrefix(written, "lower("); ok {
 		return parseLower(inner, captured)
@@ -91,18 +90,18 @@ func parseAddressSource(written string) (source, error) {
 	return source{kind: KeyIP, bits: AddressBits{ipv4, ipv6}}, nil
 }
 
-// ownMembers are the attributes of a check that have a meaning of their own.
-var ownMembers = []string{"ip", "method", "host", "path", "query", "headers", "cookies"}
+// builtinFields are the members of a check's attributes that are not custom attributes.
+var builtinFields = []string{"ip", "method", "host", "path", "query", "headers", "cookies"}
 
-// namedSource is the source of a kind that has names, other than KeyPath.
+// namedSource validates name and returns the source kind:name. kind must not be KeyPath.
 func namedSource(kind KeyKind, name string) (source, error) {
 	s := source{kind: kind, name: name}
 	switch {
 	case kind == KeyHeader && strings.EqualFold(name, "host"):
 		return s, errors.New("Host is not available as a header: use host")
-	case (kind == KeyHeader || kind == KeyCookie) && !isToken(name):
+	case (kind == KeyHeader || kind == KeyCookie) && !httpsyntax.IsToken(name):
 		return s, fmt.Errorf("%s needs a valid name, such as X-Api-Key or session, got %q", kind, clip(name))
-	case kind == KeyAttr && slices.Contains(ownMembers, name):
+	case kind == KeyAttr && slices.Contains(builtinFields, name):
 		return s, fmt.Errorf("%q is a built-in request field, not an attribute: write ip, method, host, path, query:NAME, header:NAME or cookie:NAME", name)
 	case name == "" || strings.ContainsAny(name, "| \t\r\n"):
 		return s, fmt.Errorf("%s needs a name without spaces and |, got %q", kind, clip(name))
@@ -113,7 +112,7 @@ func namedSource(kind KeyKind, name string) (source, error) {
 	return s, nil
 }
 
-// String is the source as written, with a header's name in canonical form.
+// String returns the source as it is written in a policy, with a canonical header name.
 func (s *source) String() string {
 	text := string(s.kind)
 	switch {
@@ -144,7 +143,7 @@ func (s *source) trim(value string) string {
 
 // normalize returns the spelling that all equivalent values share.
 func (s *source) normalize(value string) string {
-	if s.credentials() {
+	if s.isCredential() {
 		value = httpsyntax.NormalCredentials(value)
 	}
 	if s.kind == KeyCookie {
@@ -156,22 +155,16 @@ func (s *source) normalize(value string) string {
 	return value
 }
 
-func (s *source) credentials() bool {
+// isCredential reports whether s is a header such as Authorization, whose value has a
+// scheme.
+func (s *source) isCredential() bool {
 	return s.kind == KeyHeader && httpsyntax.IsCredentialHeader(s.name)
 }
 
 // network returns the value of an address source.
 func (s *source) network(v *view) string {
-	if bits := s.bits.of(v.addr); bits > 0 && v.addr.IsValid() {
+	if bits := s.bits.forAddr(v.addr); bits > 0 && v.addr.IsValid() {
 		return netip.PrefixFrom(v.addr, bits).Masked().String()
 	}
 	return v.IPKey()
-}
-
-// isToken reports whether s is a token (RFC 9110, section 5.6.2), as methods
-// and the names of header fields and cookies are.
-func isToken(s string) bool {
-	return s != "" && !strings.ContainsFunc(s, func(c rune) bool {
-		return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, c)
-	})
 }

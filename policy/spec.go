@@ -7,9 +7,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// LimitSpec is a limit as people write it, in a configuration file or in a
-// check that brings its own limit. The zero value of a field is the field
-// left out. Algorithm, Align, Timezone and Unit may be in any letter case.
+// LimitSpec is a limit as it is written in a configuration file or an inline check. A
+// zero field means that the setting is omitted. Algorithm, Align, Timezone and Unit may
+// be in any letter case.
 type LimitSpec struct {
 	// Name tells the limits of one policy apart.
 	Name string `json:"name,omitempty" yaml:"name,omitempty"`
@@ -38,11 +38,11 @@ type LimitSpec struct {
 	Anchor *int64 `json:"anchor,omitempty" yaml:"anchor,omitempty"`
 	// Unit is what is counted: "requests", "bytes" or "tokens". Default: requests.
 	Unit string `json:"unit,omitempty" yaml:"unit,omitempty"`
-	// Durable keeps the counter on disk. Default: in a policy of the
-	// configuration true for a quota; otherwise false.
+	// Durable keeps the counter on disk. Default: true for a quota in a configured
+	// policy, otherwise false.
 	Durable *bool `json:"durable,omitempty" yaml:"durable,omitempty"`
-	// CountFrom and MaxCount are those of [CountFrom]. Only a policy's own limits
-	// may have them; see [SplitCounts].
+	// CountFrom and MaxCount are [CountFrom.From] and [CountFrom.Max]. Only a policy's
+	// own limits may have them; see [SplitCounts].
 	CountFrom string `json:"count_from,omitempty" yaml:"count_from,omitempty"`
 	MaxCount  *int64 `json:"max_count,omitempty" yaml:"max_count,omitempty"`
 	// Counter is the former name of a limit that was renamed. Only a policy's own
@@ -56,38 +56,38 @@ var alignNames = []string{
 	limiter.AlignFirst:    "first",
 }
 
-// Limit is the limit that s describes. Its error joins every fault of s,
-// each an [*InputError] with the name of its field. The name is not judged:
-// whether one is needed depends on the policy around it.
-func (s *LimitSpec) Limit() (limiter.Limit, error) { return s.read(nil) }
+// Limit returns the limit that s describes. The error joins an [*InputError] for each
+// invalid field. The name is not validated, because whether it is required depends on the
+// policy.
+func (s *LimitSpec) Limit() (limiter.Limit, error) { return s.parse(nil) }
 
-// read is Limit, in the place of own if that is not nil.
-func (s *LimitSpec) read(own *limiter.Limit) (limiter.Limit, error) {
-	r := specReader{spec: s, limit: limiter.Limit{Name: s.Name, Counter: s.Counter}}
-	r.algorithm()
+// parse implements Limit and LimitLike. If own is not nil, omitted settings come from it.
+func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
+	r := specParser{spec: s, limit: limiter.Limit{Name: s.Name, Counter: s.Counter}}
+	r.parseAlgorithm()
 	var period Period
 	if r.limit.Algorithm == limiter.Concurrency {
-		r.slots()
+		r.parseConcurrency()
 	} else {
-		period = r.rate()
+		period = r.parseRate()
 	}
-	r.burst()
+	r.parseBurst()
 	if period.Length > 0 {
-		r.align(period)
+		r.parseAlign(period)
 	}
-	r.timezone()
-	r.anchor()
-	r.unit()
+	r.parseTimezone()
+	r.parseAnchor()
+	r.parseUnit()
 	r.limit.Durable = s.Durable != nil && *s.Durable
 	if s.CountFrom != "" || s.MaxCount != nil {
-		r.fault("count_from", "and max_count belong to a policy's own limits, where they apply to its tiers too: remove them here")
+		r.report("count_from", "and max_count belong to a policy's own limits, where they apply to its tiers too: remove them here")
 	}
 	if own != nil {
 		r.inherit(own)
 	}
 	r.validate()
-	if len(r.faults) > 0 {
-		return limiter.Limit{}, join(r.faults)
+	if len(r.errs) > 0 {
+		return limiter.Limit{}, joinErrors(r.errs)
 	}
 	return r.limit, nil
 }
@@ -95,23 +95,23 @@ func (s *LimitSpec) read(own *limiter.Limit) (limiter.Limit, error) {
 // keyword returns the value of an enumeration in its standard spelling.
 func keyword(s string) string { return strings.ToLower(strings.TrimSpace(s)) }
 
-// specReader turns a spec into a limit, field by field, and gathers faults.
-type specReader struct {
-	spec   *LimitSpec
-	limit  limiter.Limit
-	faults []*InputError
-	faulty map[string]bool // fields that have a fault already
+// specParser converts a LimitSpec to a limit, field by field, and collects the errors.
+type specParser struct {
+	spec    *LimitSpec
+	limit   limiter.Limit
+	errs    []*InputError
+	invalid map[string]bool // fields that already have an error
 }
 
-func (r *specReader) fault(field, format string, args ...any) {
-	if r.faulty == nil {
-		r.faulty = make(map[string]bool)
+func (r *specParser) report(field, format string, args ...any) {
+	if r.invalid == nil {
+		r.invalid = make(map[string]bool)
 	}
-	r.faulty[field] = true
-	r.faults = append(r.faults, &InputError{Field: field, Detail: fmt.Sprintf(format, args...)})
+	r.invalid[field] = true
+	r.errs = append(r.errs, &InputError{Field: field, Detail: fmt.Sprintf(format, args...)})
 }
 
-func (r *specReader) algorithm() {
+func (r *specParser) parseAlgorithm() {
 	var ok bool
 	if r.limit.Algorithm, ok = limiter.ParseAlgorithm(keyword(r.spec.Algorithm)); ok {
 		return
@@ -122,42 +122,42 @@ func (r *specReader) algorithm() {
 	}
 	got, choices := r.spec.Algorithm, strings.Join(names, ", ")
 	if got == "" {
-		r.fault("algorithm", "is required: one of %s", choices)
+		r.report("algorithm", "is required: one of %s", choices)
 		return
 	}
-	r.fault("algorithm", "must be one of %s, got %q%s", choices, clip(got), didYouMean(got, names))
+	r.report("algorithm", "must be one of %s, got %q%s", choices, clip(got), didYouMean(got, names))
 }
 
-// rate sets count and period from either way of writing them. The period is
-// zero if it has a fault.
-func (r *specReader) rate() Period {
+// parseRate sets the count and period from Rate, or from Count and Period. It returns the
+// zero Period if the period is invalid.
+func (r *specParser) parseRate() Period {
 	s := r.spec
 	if s.TTL != "" && r.limit.Algorithm != 0 {
-		r.fault("ttl", "only concurrency has a ttl: how long a holder may go without renewing")
+		r.report("ttl", "only concurrency has a ttl: how long a holder may go without renewing")
 	}
 	switch {
 	case s.Rate != "" && (s.Count != nil || s.Period != ""):
-		r.fault("rate", "give either rate, or count and period, not both")
+		r.report("rate", "give either rate, or count and period, not both")
 	case s.Rate != "":
 		rate, err := ParseRate(s.Rate)
 		if err != nil {
-			r.fault("rate", "%v", err)
+			r.report("rate", "%v", err)
 		}
 		r.limit.Count, r.limit.Period = rate.Count, rate.Length
 		return rate.Period
 	case s.Count == nil && s.Period == "":
-		r.fault("rate", "is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day")
+		r.report("rate", "is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day")
 	case s.Count == nil:
-		r.fault("count", "is required with period")
+		r.report("count", "is required with period")
 	case s.Period == "":
-		r.fault("period", "is required with count: a duration such as 1m or 24h, or a name such as day")
+		r.report("period", "is required with count: a duration such as 1m or 24h, or a name such as day")
 	}
 	if s.Rate != "" || s.Period == "" {
 		return Period{}
 	}
 	period, err := ParsePeriod(s.Period)
 	if err != nil {
-		r.fault("period", "%v", err)
+		r.report("period", "%v", err)
 	}
 	if s.Count != nil {
 		r.limit.Count = *s.Count
@@ -166,7 +166,7 @@ func (r *specReader) rate() Period {
 	return period
 }
 
-func (r *specReader) burst() {
+func (r *specParser) parseBurst() {
 	if r.spec.Burst == nil {
 		return
 	}
@@ -177,18 +177,18 @@ func (r *specReader) burst() {
 	switch r.limit.Algorithm {
 	case limiter.LeakyBucket:
 	case limiter.TokenBucket:
-		r.fault("burst", "must not be 0: omit it to use the count as the burst")
+		r.report("burst", "must not be 0: omit it to use the count as the burst")
 	default:
-		r.fault("burst", "only token_bucket and leaky_bucket have a burst: leave it out")
+		r.report("burst", "only token_bucket and leaky_bucket have a burst: leave it out")
 	}
 }
 
-// align places the windows of a fixed window.
-func (r *specReader) align(period Period) {
+// parseAlign sets the window alignment of a fixed window or quota.
+func (r *specParser) parseAlign(period Period) {
 	s, l := r.spec, &r.limit
 	if !l.Algorithm.Windowed() {
 		if s.Align != "" && l.Algorithm != 0 {
-			r.fault("align", "only fixed_window and quota have windows to align")
+			r.report("align", "only fixed_window and quota have windows to align")
 		}
 		return
 	}
@@ -207,11 +207,11 @@ func (r *specReader) align(period Period) {
 			return
 		}
 	}
-	r.fault("align", "must be epoch, calendar or first, got %q%s", clip(s.Align), didYouMean(s.Align, alignNames))
+	r.report("align", "must be epoch, calendar or first, got %q%s", clip(s.Align), didYouMean(s.Align, alignNames))
 }
 
-// calendarOf is the calendar unit as long as period, or 0. Months and years
-// have no fixed length, so only their names mean them.
+// calendarOf returns the calendar unit that equals period, or 0. Months and years have no
+// fixed length, so they must be given by name.
 func calendarOf(period Period) limiter.Calendar {
 	if period.Calendar != 0 {
 		return period.Calendar
@@ -224,63 +224,64 @@ func calendarOf(period Period) limiter.Calendar {
 	return 0
 }
 
-func (r *specReader) timezone() {
+func (r *specParser) parseTimezone() {
 	if r.spec.Timezone == "" {
 		return
 	}
 	zone, err := parseZone(r.spec.Timezone)
 	if err != nil {
-		r.fault("timezone", "%v", err)
+		r.report("timezone", "%v", err)
 	}
 	r.limit.Zone = zone
 }
 
-// anchor keeps a day that is written apart from none, which a limit's 0 means.
-func (r *specReader) anchor() {
+// parseAnchor sets the anchor day. An explicit 0 must be an error, although 0 in a limit
+// means the default.
+func (r *specParser) parseAnchor() {
 	if r.spec.Anchor == nil {
 		return
 	}
-	r.limit.Anchor = -1 // no day, which the limit refuses
+	r.limit.Anchor = -1 // rejected by Limit.Validate
 	if day := *r.spec.Anchor; day >= 1 && day <= 31 {
 		r.limit.Anchor = int(day)
 	}
 }
 
-func (r *specReader) unit() {
+func (r *specParser) parseUnit() {
 	if r.spec.Unit == "" {
 		return
 	}
 	var ok bool
 	if r.limit.Unit, ok = limiter.ParseUnit(keyword(r.spec.Unit)); !ok {
 		names := limiter.UnitNames()
-		r.fault("unit", "must be one of %s, got %q%s", strings.Join(names, ", "), clip(r.spec.Unit), didYouMean(r.spec.Unit, names))
+		r.report("unit", "must be one of %s, got %q%s", strings.Join(names, ", "), clip(r.spec.Unit), didYouMean(r.spec.Unit, names))
 	}
 }
 
-// validate adds what the limit itself finds wrong, except where a field's
-// fault is known already, or follows from another's.
-func (r *specReader) validate() {
-	for _, err := range split(r.limit.Validate()) {
+// validate adds the errors of Limit.Validate, except those that repeat or result from an
+// error already reported.
+func (r *specParser) validate() {
+	for _, err := range splitErrors(r.limit.Validate()) {
 		field, detail, _ := strings.Cut(err.Error(), ": ")
-		if r.faulty[field] || r.follows(field) {
+		if r.invalid[field] || r.causedByEarlierError(field) {
 			continue
 		}
 		if r.spec.Rate != "" && (field == "count" || field == "period") {
 			field, detail = "rate", "the "+field+" "+detail
 		}
-		r.fault(field, "%s", detail)
+		r.report(field, "%s", detail)
 	}
 }
 
-// follows reports whether a fault in field only shows that another field
-// could not be read: the zero value took its place.
-func (r *specReader) follows(field string) bool {
+// causedByEarlierError reports whether an error in field only results from another field
+// that failed to parse and was left zero.
+func (r *specParser) causedByEarlierError(field string) bool {
 	switch field {
 	case "count", "period":
-		return r.faulty["rate"]
+		return r.invalid["rate"]
 	case "durable":
-		return r.faulty["algorithm"]
-	default: // what else a limit may have depends on the algorithm, and on how it is aligned
-		return r.faulty["algorithm"] || field != "burst" && (r.faulty["align"] || r.faulty["rate"] || r.faulty["period"])
+		return r.invalid["algorithm"]
+	default: // the other fields depend on the algorithm and the alignment
+		return r.invalid["algorithm"] || field != "burst" && (r.invalid["align"] || r.invalid["rate"] || r.invalid["period"])
 	}
 }

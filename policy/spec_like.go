@@ -6,27 +6,25 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// LimitLike is the limit that s describes where it takes the place of own.
-// What s does not say is as own has it, where the limit can have it at all:
-// algorithm, ttl, unit, durable, time zone and anchor, and where its windows
-// begin if own's are as long, or begin with the first call. Only the burst is
-// always that of s. So it counts as own does, only more or less. The errors are
-// those of [LimitSpec.Limit].
+// LimitLike is like [LimitSpec.Limit] for a limit that replaces own. Omitted settings are
+// inherited from own where they apply: algorithm, ttl, unit, durable, time zone and
+// anchor. The alignment is inherited if the periods are equal or own's windows start with
+// the first request. The burst is never inherited.
 func (s *LimitSpec) LimitLike(own *limiter.Limit) (limiter.Limit, error) {
 	spec := *s
 	spec.Algorithm = cmp.Or(s.Algorithm, own.Algorithm.String())
-	return spec.read(own)
+	return spec.parse(own)
 }
 
-// inherit has the limit be as own where the spec says nothing.
-func (r *specReader) inherit(own *limiter.Limit) {
+// inherit copies the settings that the spec omits from own.
+func (r *specParser) inherit(own *limiter.Limit) {
 	s, l := r.spec, &r.limit
 	switch {
-	case !hasSlots(*l):
+	case !isConcurrency(*l):
 		if s.Unit == "" {
 			l.Unit = own.Unit
 		}
-	case hasSlots(*own) && s.TTL == "":
+	case isConcurrency(*own) && s.TTL == "":
 		l.Period = own.Period
 	}
 	if !l.Algorithm.Windowed() || !own.Algorithm.Windowed() {

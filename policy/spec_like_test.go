@@ -69,7 +69,7 @@ func TestLimitLike(t *testing.T) {
 		}
 	}
 	bad := spec(t, `{"name":"month","rate":"5000","burst":3}`)
-	if _, err := bad.LimitLike(&monthly); strings.Join(faultLines(t, err), "; ") != `rate: must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "5000"; burst: only token_bucket and leaky_bucket have a burst` {
+	if _, err := bad.LimitLike(&monthly); strings.Join(errorLines(t, err), "; ") != `rate: must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "5000"; burst: only token_bucket and leaky_bucket have a burst` {
 		t.Errorf("%v", err)
 	}
 }

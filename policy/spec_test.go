@@ -20,8 +20,8 @@ func spec(t *testing.T, text string) LimitSpec {
 	return s
 }
 
-// faultLines are the lines of a joined error, each of which must be an InputError.
-func faultLines(t *testing.T, err error) []string {
+// errorLines are the lines of a joined error, each of which must be an InputError.
+func errorLines(t *testing.T, err error) []string {
 	t.Helper()
 	var lines []string
 	for _, e := range InputErrors(err) {
@@ -192,7 +192,7 @@ func TestLimitSpecRefuses(t *testing.T) {
 	} {
 		s := spec(t, c.in)
 		_, err := s.Limit()
-		if got, want := strings.Join(faultLines(t, err), "\n"), strings.Join(c.want, "\n"); got != want {
+		if got, want := strings.Join(errorLines(t, err), "\n"), strings.Join(c.want, "\n"); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.in, got, want)
 		}
 	}

@@ -2,22 +2,22 @@ package policy
 
 import "github.com/murmurate/murmurate/limiter"
 
-// slots sets the count and the TTL of a concurrency limit, which has no rate.
-func (r *specReader) slots() {
+// parseConcurrency sets the count and the TTL of a concurrency limit, which has no rate.
+func (r *specParser) parseConcurrency() {
 	s := r.spec
 	switch {
 	case s.Rate != "":
-		r.fault("rate", "a concurrency limit has no rate: write count, and ttl for how long a holder may go without renewing")
+		r.report("rate", "a concurrency limit has no rate: write count, and ttl for how long a holder may go without renewing")
 	case s.Count == nil:
-		r.fault("count", "is required: the maximum number of requests in flight")
+		r.report("count", "is required: the maximum number of requests in flight")
 	default:
 		r.limit.Count = *s.Count
 	}
 	if s.Period != "" {
-		r.fault("period", "a concurrency limit has no period: write ttl for how long a holder may go without renewing")
+		r.report("period", "a concurrency limit has no period: write ttl for how long a holder may go without renewing")
 	}
 	if s.Align != "" {
-		r.fault("align", "only fixed_window and quota have windows to align")
+		r.report("align", "only fixed_window and quota have windows to align")
 	}
 	r.limit.Period = limiter.DefaultTTL
 	if s.TTL == "" {
@@ -25,7 +25,7 @@ func (r *specReader) slots() {
 	}
 	ttl, err := ParsePeriod(s.TTL)
 	if err != nil {
-		r.fault("ttl", "%v", err)
+		r.report("ttl", "%v", err)
 		return
 	}
 	r.limit.Period = ttl.Length

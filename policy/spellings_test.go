@@ -66,7 +66,7 @@ func TestSpellingsOfAPath(t *testing.T) {
 	}
 }
 
-func TestFurtherConditions(t *testing.T) {
+func TestListRegexAndNetworkConditions(t *testing.T) {
 	t.Parallel()
 	bot := Match{HeaderRegex: []RegexField{{"user-agent", "(?i)bot"}}}
 	for _, c := range []struct {
@@ -165,7 +165,7 @@ func TestGlobsAgreeWithRegexp(t *testing.T) {
 	})
 }
 
-func TestFaultsOfFurtherSettings(t *testing.T) {
+func TestInvalidListsRegexesAndSources(t *testing.T) {
 	t.Parallel()
 	for want, p := range map[string]Policy{
 		`match.path_regex: invalid regular expression: missing closing )`: {Match: Match{PathRegex: "(a"}},

@@ -7,14 +7,14 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// neverDenies reports whether l admits everything that stricter admits, so
-// that beside it l can never deny. False: it may deny, or it is not known.
+// neverDenies reports whether l admits everything that stricter admits, which makes l
+// redundant. It returns false if it cannot tell.
 func neverDenies(l, stricter *limiter.Limit) bool {
-	if stricter.Count == 0 { // is there to deny all, and the other for when it goes
+	if stricter.Count == 0 { // a deliberate block; l applies once it is removed
 		return false
 	}
-	if hasSlots(*l) || hasSlots(*stricter) { // how long somebody takes is not known
-		return hasSlots(*l) && hasSlots(*stricter) && stricter.Count <= l.Count
+	if isConcurrency(*l) || isConcurrency(*stricter) { // request durations are unknown
+		return isConcurrency(*l) && isConcurrency(*stricter) && stricter.Count <= l.Count
 	}
 	if sameWindows(l, stricter) && l.Algorithm != limiter.LeakyBucket {
 		return stricter.Count <= l.Count && stricter.Capacity() <= l.Capacity()
@@ -26,17 +26,17 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 	case limiter.SlidingLog:
 		return e.within(l.Period, l.Count, 0)
 	case limiter.SlidingWindow:
-		// Of what is admitted in the previous window and the part f of the
-		// current one, (1-f) of the first counts and all of the second: at most
+		// At fraction f of the current window, the estimate is (1-f) of the previous
+		// window plus all of the current one, so at most
 		// (1-f)(burst + rate p) + burst + rate f p.
 		return e.within(l.Period, l.Count, e.burst)
 	case limiter.FixedWindow, limiter.Quota:
-		if nested(stricter, l) {
+		if windowsNest(stricter, l) {
 			return product(stricter.Count, int64(l.Period/stricter.Period)).Cmp(big.NewInt(l.Count)) <= 0
 		}
 		_, longest := windowLengths(l)
 		return e.within(longest, l.Count, 0)
-	default: // a leaky bucket also says when each call's turn is
+	default: // a leaky bucket also delays requests, so it is never redundant
 		return false
 	}
 }
@@ -47,14 +47,14 @@ func sameWindows(a, b *limiter.Limit) bool {
 		a.Zone.String() == b.Zone.String() && max(a.Anchor, 1) == max(b.Anchor, 1)
 }
 
-// nested reports whether each window of outer is made of whole windows of
-// inner.
-func nested(inner, outer *limiter.Limit) bool {
+// windowsNest reports whether each window of outer consists of whole windows of inner.
+func windowsNest(inner, outer *limiter.Limit) bool {
 	return inner.Algorithm.Windowed() && inner.Align == limiter.AlignEpoch && outer.Align == limiter.AlignEpoch &&
 		outer.Period%inner.Period == 0
 }
 
-// envelope bounds what a limit admits: in any time t, burst + t x count/period.
+// envelope is an upper bound on what a limit admits: burst + t*count/period in any
+// interval t.
 type envelope struct {
 	burst, count int64
 	period       time.Duration
@@ -69,8 +69,8 @@ func envelopeOf(l *limiter.Limit) envelope {
 	return e
 }
 
-// within reports whether no more than count is admitted in any time t, and
-// extra beside it.
+// within reports whether extra plus the most that e admits in an interval t is at most
+// count.
 func (e *envelope) within(t time.Duration, count, extra int64) bool {
 	return product(count-e.burst-extra, int64(e.period)).Cmp(product(e.count, int64(t))) >= 0
 }
@@ -82,9 +82,8 @@ func (e *envelope) slowerThan(l *limiter.Limit) bool {
 
 func product(a, b int64) *big.Int { return new(big.Int).Mul(big.NewInt(a), big.NewInt(b)) }
 
-// windowLengths bounds the length of a limit's windows. That of the calendar's
-// differs with the month, the year, and the hour that clocks are moved by,
-// here taken for two.
+// windowLengths returns bounds on the length of l's windows. Calendar windows vary with
+// the month, leap years and daylight saving time, for which it allows two hours.
 func windowLengths(l *limiter.Limit) (shortest, longest time.Duration) {
 	const moved = 2 * time.Hour
 	shortest, longest = l.Period, l.Period
@@ -96,7 +95,7 @@ func windowLengths(l *limiter.Limit) (shortest, longest time.Duration) {
 		shortest, longest = 28*day, 31*day
 	case limiter.Year:
 		longest = 366 * day
-	default: // all the same, those of minutes too
+	default: // fixed length, including calendar minutes
 		return shortest, longest
 	}
 	return shortest - moved, longest + moved

@@ -39,11 +39,11 @@ type Counters struct {
 	// Tier is the target's tier or [NoTier], if the policy has tiers and a peek knows which.
 	Tier string
 	// DependsOn lists what the target must also give before its limits are known: "tier",
-	// "counts.LIMIT", "attributes.ip", or "key" in place of a fingerprint. Decision is then an
-	// estimate and no verdict. It has the policy's own limits or, if the counters show that
+	// "counts.LIMIT", "attributes.ip", or "key" in place of a fingerprint. Decision is
+	// then only an estimate. It has the policy's own limits or, if the counters show that
 	// the key has others, the first that fit the usage and admit a request soonest.
 	DependsOn []string
-	// InUse has, with DependsOn, each counter with usage under each limit that may apply.
+	// InUse lists each possible limit whose counter has usage, if DependsOn is set.
 	InUse []ConditionalResult
 	// NotFound reports that the target had no usage and no cooldown under any limit
 	// of the policy. It is false if the owner of the counters did not say.
@@ -63,7 +63,7 @@ func (s *Set) TargetKeys(t *Target) ([]string, error) {
 	r, ok := s.byName[t.Policy]
 	switch {
 	case !ok:
-		return nil, s.unknown(t.Policy)
+		return nil, s.unknownPolicyError(t.Policy)
 	case t.AddressBits.IPv4 < 0 || t.AddressBits.IPv4 > 32 || t.AddressBits.IPv6 < 0 || t.AddressBits.IPv6 > 128:
 		return nil, &InputError{Field: "address_bits", Detail: "must be 0 to 32 for IPv4, and 0 to 128 for IPv6"}
 	case t.Network.IsValid() && (t.Key != "" || t.Attributes != nil):
@@ -113,9 +113,9 @@ func (s *Set) requestKeys(t *Target) ([]string, error) {
 
 // withNetworks returns key with each address replaced by the key part of a request from
 // that address.
-func (k keyMaker) withNetworks(key string, bits AddressBits) string {
+func (k keyBuilder) withNetworks(key string, bits AddressBits) string {
 	if len(k) == 0 {
-		k = keyMaker{{{kind: KeyIP}}} // as gateways do
+		k = keyBuilder{{{kind: KeyIP}}} // as gateways do
 	}
 	parts := strings.Split(key, "&")
 	if len(parts) != len(k) {
@@ -127,9 +127,9 @@ func (k keyMaker) withNetworks(key string, bits AddressBits) string {
 		if err != nil || !named && (len(k) > 1 || k[0][0].kind != KeyIP) {
 			continue
 		}
-		if j := k[i].address(); j >= 0 {
+		if j := k[i].addressIndex(); j >= 0 {
 			addr = addr.Unmap()
-			length := k[i][j].bits.or(bits).or(AddressBits{IPv4: 32, IPv6: 64}).of(addr)
+			length := k[i][j].bits.withDefaults(bits).withDefaults(AddressBits{IPv4: 32, IPv6: 64}).forAddr(addr)
 			parts[i] = JoinKey(KeyPart{Kind: KeyIP, Value: netip.PrefixFrom(addr, length).Masked().String()})
 		}
 	}
@@ -145,7 +145,7 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 		return "", nil
 	}
 	r := s.byName[t.Policy]
-	p := r.plans[0].policy
+	p := r.policy()
 	switch {
 	case len(keys) == 0:
 		return fmt.Sprintf("policy %q exempts this request, so it has no key", p.Name), nil
@@ -155,30 +155,30 @@ func (s *Set) TargetHint(t *Target) (hint string, needs []string) {
 				p.Name, strings.Join(needs, " and "))
 		}
 		return hint, needs
-	case r.key.laterAddress(t.Key):
+	case r.key.isFallbackAddress(t.Key):
 		return fmt.Sprintf("in policy %q a value alone means %s: give the address as the attribute ip, or write ip=ADDRESS",
 			p.Name, &r.key[0][0]), []string{string(KeyIP)}
-	case len(p.Key) < 2 || fingerprint(t.Key) || r.key.joined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1:
+	case len(p.Key) < 2 || isFingerprint(t.Key) || r.key.isJoined(t.Key) && strings.Count(t.Key, "&") == len(p.Key)-1:
 		return "", nil
 	}
 	return fmt.Sprintf("the key of policy %q has %d parts: give %s as the attributes of a request, or the full key %s",
 		p.Name, len(p.Key), strings.Join(p.Key, " and "), r.key.template()), slices.Clone(p.Key)
 }
 
-// laterAddress reports whether value is an address that k uses only if the request
+// isFallbackAddress reports whether value is an address and k uses ip only if the request
 // lacks another source.
-func (k keyMaker) laterAddress(value string) bool {
+func (k keyBuilder) isFallbackAddress(value string) bool {
 	_, err := netip.ParseAddr(value)
-	return err == nil && len(k) == 1 && k[0].address() > 0
+	return err == nil && len(k) == 1 && k[0].addressIndex() > 0
 }
 
-// address returns the index of e's first source that is an address, or -1.
-func (e keyEntry) address() int {
+// addressIndex returns the index of e's first source that is an address, or -1.
+func (e keyEntry) addressIndex() int {
 	return slices.IndexFunc(e, func(s source) bool { return s.kind == KeyIP })
 }
 
 // template returns a key of k with VALUE in place of each value.
-func (k keyMaker) template() string {
+func (k keyBuilder) template() string {
 	parts := make([]KeyPart, len(k))
 	for i, entry := range k {
 		parts[i] = KeyPart{Kind: entry[0].kind, Name: entry[0].name, Value: "VALUE"}

@@ -8,29 +8,29 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Tiers give the requests of some callers other limits. The zero value gives
-// none.
+// Tiers gives classes of requests, such as customer plans, their own limits. The zero
+// value has no tiers.
 type Tiers struct {
-	// By is where a request says its tier: attr:NAME, jwt:CLAIM or header:NAME,
-	// alone or in lower(), or several with "|" between them, of which the first that it has is taken. A header
-	// is as true as whoever sets it: have the gateway in front do so.
+	// By is the source of a request's tier name: attr:NAME, jwt:CLAIM or header:NAME,
+	// optionally in lower(). Of several sources separated by "|", the first that has a
+	// value is used. Clients can forge a header, so have a trusted gateway set it.
 	By string
-	// Sets are the tiers. A request of none of them, or without a tier, gets
-	// the policy's own limits.
+	// Sets are the tiers. A request with no tier or an unknown one gets the policy's own
+	// limits.
 	Sets []TierSet
 }
 
 // TierSet is one tier.
 type TierSet struct {
-	// Name is what requests say, exactly, in the form of a policy's name.
+	// Name must equal the request's value exactly. It must pass [ValidName].
 	Name string
-	// Limits take the place of the policy's limits of the same name, those of
-	// concurrency of such. Those of other names stay. A counter stays the same,
-	// spent as it is, unless algorithm or period differ.
+	// Limits replace the policy's limits of the same name; the others remain. Only a
+	// concurrency limit can replace a concurrency limit. A replaced limit keeps its
+	// counter and usage unless the algorithm or period differs.
 	Limits []limiter.Limit
 }
 
-// TierNames are the names of p's tiers, in configured order.
+// TierNames returns the names of p's tiers, in configured order.
 func (p *Policy) TierNames() []string {
 	names := make([]string, len(p.Tiers.Sets))
 	for i := range names {
@@ -39,54 +39,54 @@ func (p *Policy) TierNames() []string {
 	return names
 }
 
-// compileTiers makes p's tiers ready.
-func (r *rules) compileTiers(p *Policy, fault faultFunc) {
+// compileTiers validates p's tiers and adds a plan for each.
+func (r *rules) compileTiers(p *Policy, report reportFunc) {
 	t := &p.Tiers
 	if t.By == "" && len(t.Sets) == 0 {
 		return
 	}
 	if t.By == "" {
-		fault("tiers.by", "is required with sets: the source of the tier name, such as header:X-Plan or attr:plan")
+		report("tiers.by", "is required with sets: the source of the tier name, such as header:X-Plan or attr:plan")
 	} else {
-		r.tierBy = parseTierBy(t.By, fault)
+		r.tierBy = parseTierBy(t.By, report)
 	}
 	if len(t.Sets) == 0 {
-		fault("tiers.sets", "is required with by: at least one tier with a name and limits")
+		report("tiers.sets", "is required with by: at least one tier with a name and limits")
 	}
 	r.tiers = make(map[string]int, len(t.Sets))
 	for i := range t.Sets {
 		set, path := &t.Sets[i], indexed("tiers.sets", i)
 		if !ValidName(set.Name) {
-			fault(path+".name", "%s, got %q", NameRule, clip(set.Name))
+			report(path+".name", "%s, got %q", NameRule, clip(set.Name))
 		}
 		if r.tiers[set.Name] > 0 {
-			fault(path+".name", "%q is already the name of another tier of this policy", clip(set.Name))
+			report(path+".name", "%q is already the name of another tier of this policy", clip(set.Name))
 		}
 		if len(set.Limits) == 0 {
-			fault(path+".limits", "a tier needs at least one limit that replaces one of the policy's")
+			report(path+".limits", "a tier needs at least one limit that replaces one of the policy's")
 		}
-		replacingFaults(set.Limits, p, fault.under(path))
-		limits := replaced(p, set.Limits)
-		fitsAll(p.Cost.Default, limits, p.Name, "cost.default", func(field, format string, args ...any) {
-			fault(field, format+" in tier %q", append(args, clip(set.Name))...)
+		validateReplacements(set.Limits, p, report.under(path))
+		limits := replaceLimits(p, set.Limits)
+		checkCostFits(p.Cost.Default, limits, p.Name, "cost.default", func(field, format string, args ...any) {
+			report(field, format+" in tier %q", append(args, clip(set.Name))...)
 		})
 		r.tiers[set.Name] = len(r.plans)
-		r.plans = append(r.plans, newPlan(p.with(limits)))
+		r.plans = append(r.plans, NewPlan(p.withLimits(limits)))
 	}
 }
 
-// parseTierBy reads where a request says its tier.
-func parseTierBy(written string, fault faultFunc) keyEntry {
+// parseTierBy parses Tiers.By.
+func parseTierBy(written string, report reportFunc) keyEntry {
 	var by keyEntry
 	for alternative := range strings.SplitSeq(written, "|") {
 		alternative = strings.TrimSpace(alternative)
 		switch s, err := parseSource(alternative, nil); {
 		case s.kind != KeyHeader && s.kind != KeyAttr && s.kind != KeyJWT || !strings.Contains(alternative, ":"):
-			fault("tiers.by", "must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got %q", clip(alternative))
+			report("tiers.by", "must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got %q", clip(alternative))
 		case err != nil:
-			fault("tiers.by", "%v", err)
+			report("tiers.by", "%v", err)
 		case slices.Contains(by, s):
-			fault("tiers.by", "%s is listed twice", clip(s.String()))
+			report("tiers.by", "%s is listed twice", clip(s.String()))
 		default:
 			by = append(by, s)
 		}
@@ -94,8 +94,8 @@ func parseTierBy(written string, fault faultFunc) keyEntry {
 	return by
 }
 
-// replacingFaults judges limits that take the place of p's.
-func replacingFaults(limits []limiter.Limit, p *Policy, fault faultFunc) {
+// validateReplacements validates the limits of a tier or override of p.
+func validateReplacements(limits []limiter.Limit, p *Policy, report reportFunc) {
 	names := make([]string, len(p.Limits))
 	for i := range names {
 		names[i] = p.limitName(&p.Limits[i])
@@ -106,27 +106,27 @@ func replacingFaults(limits []limiter.Limit, p *Policy, fault faultFunc) {
 		name := p.limitName(l)
 		switch {
 		case !slices.Contains(names, name) && l.Name == "":
-			fault(path+".name", "is required: which of the policy's limits it replaces (%s)", strings.Join(names, ", "))
+			report(path+".name", "is required: which of the policy's limits it replaces (%s)", strings.Join(names, ", "))
 		case !slices.Contains(names, name):
-			fault(path+".name", "must name one of the policy's limits (%s), got %q%s", strings.Join(names, ", "), clip(name), didYouMean(name, names))
+			report(path+".name", "must name one of the policy's limits (%s), got %q%s", strings.Join(names, ", "), clip(name), didYouMean(name, names))
 		case seen[name]:
-			fault(path+".name", "%q is listed twice", name)
+			report(path+".name", "%q is listed twice", name)
 		case l.Counter != "":
-			fault(path+".counter", "belongs to the policy's own limit, where it applies to tiers and overrides too: remove it here")
-		case l.Algorithm != 0 && hasSlots(*l) != hasSlots(p.Limits[slices.Index(names, name)]):
-			fault(path+".algorithm", "a concurrency limit can only replace, or be replaced by, another concurrency limit")
+			report(path+".counter", "belongs to the policy's own limit, where it applies to tiers and overrides too: remove it here")
+		case l.Algorithm != 0 && isConcurrency(*l) != isConcurrency(p.Limits[slices.Index(names, name)]):
+			report(path+".algorithm", "a concurrency limit can only replace, or be replaced by, another concurrency limit")
 		}
 		seen[name] = true
-		limitFaults(l, fault.under(path))
+		validateLimit(l, report.under(path))
 	}
 }
 
-// limitName is the name of a limit of p, or of one that takes its place.
+// limitName returns the name of l, or the policy's name if l is unnamed.
 func (p *Policy) limitName(l *limiter.Limit) string { return cmp.Or(l.Name, p.Name) }
 
-// LimitNamed is the limit of p that one of that name would take the place of, or
-// nil. An empty name is p's own. A limit that was renamed also answers to its Counter, because
-// overrides and receipts from before have that name.
+// LimitNamed returns p's limit with the given name, or nil. An empty name means the
+// policy's name. A renamed limit is also found by its Counter, because older overrides
+// and receipts use that name.
 func (p *Policy) LimitNamed(name string) *limiter.Limit {
 	l := limiter.Limit{Name: name}
 	name = p.limitName(&l)
@@ -141,14 +141,16 @@ func (p *Policy) LimitNamed(name string) *limiter.Limit {
 	return nil
 }
 
-// replaced are the limits of p with those in the place of the same name. What
-// has none is left out, and what is of another kind: slots are acquired, and
-// units are spent.
-func replaced(p *Policy, by []limiter.Limit) []limiter.Limit {
+// replaceLimits returns p's limits, each replaced by the limit of the same name in by. It
+// ignores replacements that name no limit, or that would swap a concurrency limit and a
+// rate limit.
+func replaceLimits(p *Policy, by []limiter.Limit) []limiter.Limit {
 	limits := slices.Clone(p.Limits)
 	for i := range limits {
 		own := &p.Limits[i]
-		if j := slices.IndexFunc(by, func(l limiter.Limit) bool { return p.LimitNamed(l.Name) == own && hasSlots(l) == hasSlots(*own) }); j >= 0 {
+		if j := slices.IndexFunc(by, func(l limiter.Limit) bool {
+			return p.LimitNamed(l.Name) == own && isConcurrency(l) == isConcurrency(*own)
+		}); j >= 0 {
 			limits[i] = by[j]
 			limits[i].Name, limits[i].Counter = own.Name, own.Counter
 		}
@@ -156,20 +158,20 @@ func replaced(p *Policy, by []limiter.Limit) []limiter.Limit {
 	return limits
 }
 
-// with is p with other limits.
-func (p *Policy) with(limits []limiter.Limit) *Policy {
+// withLimits returns a shallow copy of p with the given limits.
+func (p *Policy) withLimits(limits []limiter.Limit) *Policy {
 	other := *p
 	other.Limits = limits
 	return &other
 }
 
-// tier is the tier of v: the index of its plan, which is 0 if it has none of
-// the policy's tiers, and its name. unknown: it has another.
-func (r *rules) tier(v *view) (plan int, name string, unknown bool) {
+// tierOf returns the plan index and name of v's tier, or 0 and "" if it has none of the
+// policy's tiers. unknown is set if v names a tier that the policy lacks.
+func (r *rules) tierOf(v *view) (plan int, name string, unknown bool) {
 	if r.tiers == nil {
 		return 0, "", false
 	}
-	_, name, _ = r.tierBy.take(v)
+	_, name, _ = r.tierBy.firstValue(v)
 	if plan, ok := r.tiers[name]; ok {
 		return plan, name, false
 	}

@@ -38,8 +38,8 @@ func counts(p *Plan) []int64 {
 	return list
 }
 
-// Who looks at a key without a request may say its tier.
-func TestTierOfALook(t *testing.T) {
+// A request without attributes may name its tier.
+func TestTierWithoutAttributes(t *testing.T) {
 	t.Parallel()
 	s := mustSet(t, tiered(), Policy{Name: "plain", Limits: []limiter.Limit{perMinute("", 1)}})
 	for _, c := range []struct {
@@ -69,7 +69,7 @@ func TestTierOfALook(t *testing.T) {
 	}
 }
 
-func TestTierByTheFirstThatTheRequestHas(t *testing.T) {
+func TestTierUsesFirstSourceWithValue(t *testing.T) {
 	t.Parallel()
 	p := tiered()
 	p.Tiers.By = "attr:plan | header:X-Plan"
@@ -95,7 +95,7 @@ func TestTierByTheFirstThatTheRequestHas(t *testing.T) {
 		"attr:plan |":           `must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got ""`,
 	} {
 		p.Tiers.By = by
-		if lines := faultLines(t, p.Validate()); len(lines) != 1 || lines[0] != "tiers.by: "+want {
+		if lines := errorLines(t, p.Validate()); len(lines) != 1 || lines[0] != "tiers.by: "+want {
 			t.Errorf("%s: %q", by, lines)
 		}
 	}
@@ -185,7 +185,7 @@ func TestCheckOverride(t *testing.T) {
 		{"dear", Override{Key: "k", Limits: []limiter.Limit{perMinute("burst", 0)}}, ""},
 		{"apj", Override{Key: "k", Blocked: true}, `policy: there is no policy "apj" (did you mean "api"?)`},
 	} {
-		if got := strings.Join(faultLines(t, s.CheckOverride(c.policy, &c.o)), "\n"); got != c.want {
+		if got := strings.Join(errorLines(t, s.CheckOverride(c.policy, &c.o)), "\n"); got != c.want {
 			t.Errorf("%+v:\n got %s\nwant %s", c.o, got, c.want)
 		}
 	}
@@ -244,7 +244,7 @@ func TestLookupKeys(t *testing.T) {
 		{"api", "header:x-api-key=K", []string{"header:x-api-key=K"}},
 		{"api", "header:X-Api-Key=K", []string{"header:X-Api-Key=K", "header:x-api-key=K"}}, // checks may give either
 		{"api", fingerprint, []string{fingerprint}},
-		{"api", long, []string{long, bounded("header:x-api-key=" + long)}}, // the end of long keys is not kept
+		{"api", long, []string{long, shortenKey("header:x-api-key=" + long)}}, // the end of long keys is not kept
 		{"none", "k", []string{"k"}},
 		{"global", "k", []string{"k"}},
 	} {
@@ -280,13 +280,13 @@ func TestOverridesOfLongKeys(t *testing.T) {
 			t.Errorf("%s: %+v", c.why, got)
 		}
 	}
-	p.Overrides = []Override{{KeyPrefix: strings.Repeat("p", uncutBytes), Blocked: true}}
-	if got, want := faultLines(t, p.Validate()), []string{"overrides[0].key_prefix: must be at most 948 bytes in its full form, because longer keys are shortened"}; !slices.Equal(got, want) {
+	p.Overrides = []Override{{KeyPrefix: strings.Repeat("p", keptPrefixBytes), Blocked: true}}
+	if got, want := errorLines(t, p.Validate()), []string{"overrides[0].key_prefix: must be at most 948 bytes in its full form, because longer keys are shortened"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestTierAndOverrideFaults(t *testing.T) {
+func TestInvalidTiersAndOverrides(t *testing.T) {
 	t.Parallel()
 	p := tiered()
 	p.Cost.Default = 3
@@ -317,7 +317,7 @@ overrides[2].key: duplicates overrides[1]
 overrides[3].key: duplicates overrides[1]
 overrides[4].limits[0].name: must name one of the policy's limits (burst, month), got "mont" (did you mean "month"?)
 cost.default: 3 is more than limit "mont" can ever hold (2) in overrides[4]`
-	if got := strings.Join(faultLines(t, p.Validate()), "\n"); got != want {
+	if got := strings.Join(errorLines(t, p.Validate()), "\n"); got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 	slots := limiter.Limit{Name: "burst", Algorithm: limiter.Concurrency, Count: 5, Period: time.Minute}
@@ -332,7 +332,7 @@ cost.default: 3 is more than limit "mont" can ever hold (2) in overrides[4]`
 	} {
 		p := tiered()
 		p.Tiers = c.tiers
-		if got := strings.Join(faultLines(t, p.Validate()), "\n"); got != c.want {
+		if got := strings.Join(errorLines(t, p.Validate()), "\n"); got != c.want {
 			t.Errorf("got %s\nwant %s", got, c.want)
 		}
 	}

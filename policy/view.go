@@ -15,12 +15,13 @@ const (
 	methodOptions = "OPTIONS"
 )
 
-// view is one request in the forms that policies compare.
+// view is a request, normalized for matching. It also holds the state of the latest
+// match.
 type view struct {
 	Attributes
 	method, host string
-	paths        readings
-	query        string // of a URL that was given as the path
+	paths        pathReadings
+	query        string // the query, if Path included one
 	addr         netip.Addr
 	// respelled is set if the method was not in upper case, the path was a URL, or the host
 	// had several ports.
@@ -48,11 +49,11 @@ const (
 	chooseLast
 )
 
-// see takes from a what most policies look at. The rest is asked for when it
-// is needed. Nil says nothing.
-func see(a Attributes) view {
+// newView normalizes the method, host, path and address of a, which may be nil. Other
+// values are read on demand.
+func newView(a Attributes) view {
 	if a == nil {
-		a = nothing{}
+		a = emptyAttributes{}
 	}
 	sent, host, path := a.Method(), a.Host(), a.Path()
 	v := view{Attributes: a, method: strings.ToUpper(strings.TrimSpace(sent)), addr: a.Addr().Unmap().WithZone("")}
@@ -66,22 +67,23 @@ func see(a Attributes) view {
 	if name, _, ports := strings.Cut(v.host, ":"); ports && !isIPv6(v.host) { // Express reads a:80:80 as a
 		v.host, v.respelled = normalHost(name), true
 	}
-	if v.paths.read(path) && v.query == "" {
+	if v.paths.parse(path) && v.query == "" {
 		path, _, _ = strings.Cut(path, "#")
 		_, v.query, _ = strings.Cut(path, "?")
 	}
 	return v
 }
 
-// literally returns the view of the request with its method, host and path taken as they are.
-func (v *view) literally() view {
+// asSent returns a view of the request without the rewriting that sets respelled.
+func (v *view) asSent() view {
 	l := view{Attributes: v.Attributes, method: v.Method(), host: normalHost(v.Host()), addr: v.addr}
-	l.paths.read(v.Path())
+	l.paths.parse(v.Path())
 	return l
 }
 
-// sent returns the values of a header, cookie, parameter or attribute as [Attributes] has them.
-func (v *view) sent(s *source) (first string, others []string) {
+// rawValues returns the values of a header, cookie, parameter or attribute as
+// [Attributes] reports them.
+func (v *view) rawValues(s *source) (first string, others []string) {
 	switch s.kind {
 	case KeyHeader:
 		return v.Header(s.lookup), v.Repeats(s.kind, s.lookup)
@@ -100,9 +102,9 @@ func (v *view) values(s *source) (first string, others []string) {
 	case KeyIP:
 		return s.network(v), nil
 	case KeyHeader, KeyAttr:
-		return v.sent(s)
+		return v.rawValues(s)
 	case KeyCookie, KeyQuery:
-		return v.parsed(s)
+		return v.lenientValues(s)
 	case KeyBody:
 		if body, ok := v.Attributes.(Body); ok {
 			return splitFirst(body.BodyField(s.name))
@@ -119,7 +121,7 @@ func (v *view) values(s *source) (first string, others []string) {
 		case s.name != "":
 			return v.captures[s.capture], nil
 		case v.route != nil:
-			return v.route.spell(v.routed), nil
+			return v.route.keySpelling(v.routed), nil
 		}
 		return v.paths.normal(), nil
 	default: // global has no value
@@ -133,10 +135,10 @@ type lenientParser interface {
 	LenientValues(kind KeyKind, name string) []string
 }
 
-// parsed returns the values of a cookie or parameter, including those that a strict
+// lenientValues returns the values of a cookie or parameter, including those that a strict
 // parser drops, and those of a query that came with the path.
-func (v *view) parsed(s *source) (first string, others []string) {
-	first, others = v.sent(s)
+func (v *view) lenientValues(s *source) (first string, others []string) {
+	first, others = v.rawValues(s)
 	var room [2]string
 	all := room[:0]
 	switch parser, parses := v.Attributes.(lenientParser); {
@@ -170,9 +172,10 @@ func splitFirst(values []string) (first string, others []string) {
 	return values[0], values[1:]
 }
 
-// only returns the normalized value that the request has at s. Several that differ count
-// as none, because the server may use any of them. The error is that of [Claims].
-func (v *view) only(s *source) (string, error) {
+// singleValue returns the normalized value of s in the request. If there are several
+// different values it returns "", because the server may use any of them. The error comes
+// from [Claims].
+func (v *view) singleValue(s *source) (string, error) {
 	if s.kind == KeyJWT {
 		value, _, err := v.claim(s.name)
 		return s.normalize(value), err
@@ -191,6 +194,7 @@ func (v *view) only(s *source) (string, error) {
 	return value, nil
 }
 
+// claim returns a claim of the request's token, or "" if the attributes have no claims.
 func (v *view) claim(name string) (value string, verified bool, err error) {
 	if claims, ok := v.Attributes.(Claims); ok {
 		if value, verified, err = claims.Claim(name); err == nil {
@@ -200,14 +204,14 @@ func (v *view) claim(name string) (value string, verified bool, err error) {
 	return "", false, err
 }
 
-// former returns the spelling that commit 475bc80 gave the value of s in keys.
-func (v *view) former(s *source, value string) string {
+// formerValue returns the spelling that the first release gave the value of s in keys.
+func (v *view) formerValue(s *source, value string) string {
 	switch s.kind {
 	case KeyHeader, KeyCookie, KeyQuery, KeyAttr:
-		if s.kind != KeyCookie && !s.lower && !s.credentials() {
+		if s.kind != KeyCookie && !s.lower && !s.isCredential() {
 			return value
 		}
-		first, _ := v.sent(s)
+		first, _ := v.rawValues(s)
 		return cmp.Or(s.trim(first), value)
 	case KeyMethod:
 		return v.Method()
@@ -226,8 +230,8 @@ func (v *view) former(s *source, value string) string {
 	}
 }
 
-// clientKey is the address key of the client, or of the connection if nobody has said
-// how to find the client.
+// clientKey returns the address key of the client, or of the connection's peer if no
+// client address source is configured.
 func (v *view) clientKey() string {
 	if peer, ok := v.Attributes.(interface{ PeerKey() string }); ok {
 		return peer.PeerKey()
@@ -235,8 +239,8 @@ func (v *view) clientKey() string {
 	return v.IPKey()
 }
 
-// preflight reports whether the request is a CORS preflight, which browsers send without
+// isPreflight reports whether the request is a CORS preflight, which browsers send without
 // credentials.
-func (v *view) preflight() bool {
+func (v *view) isPreflight() bool {
 	return v.method == methodOptions && v.Header("Access-Control-Request-Method") != ""
 }

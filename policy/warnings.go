@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Warning is something that works as it is written and is likely not meant.
+// Warning describes a setting that is valid but probably a mistake.
 type Warning struct {
 	// Field is the path of the field in its policy, such as "limits[1]".
 	Field string
@@ -14,62 +14,61 @@ type Warning struct {
 	Detail string
 }
 
-// Warnings says what p, which is valid, likely does not mean: to limit by the
-// address alone, a part of the key that is there twice, what can never match,
-// overrides of keys that are never made, exemptions of everything, to keep
-// everybody out after one denial, limits of tokens without a cost, sliding windows
-// that are too small, and limits that can never deny because a stricter one always
-// does first. bits says how addresses make keys.
+// Warnings returns the probable mistakes in p, which must be valid. They include
+// conditions that never match, keys that use only the address or repeat a part, overrides
+// for keys that are never built, exemptions of everything, a global cooldown, token
+// limits without a cost, very small sliding windows, and limits that a stricter one makes
+// redundant. bits gives the prefix lengths of address keys.
 func (p *Policy) Warnings(bits AddressBits) []Warning {
 	var warnings []Warning
 	own := *p
 	own.Overrides = nil // may be many, and their warnings do not need them compiled
 	r := compile(&own, func(string, string, ...any) {})
-	warnings = append(warnings, r.unmatchable()...)
-	warnings = append(warnings, p.mistakenSyntax()...)
+	warnings = append(warnings, r.contradictionWarnings()...)
+	warnings = append(warnings, p.syntaxWarnings()...)
 	// On a single endpoint, such as a login, the address is often the only safe key.
-	oneEndpoint := !r.match.path.any() && r.match.path.literal()
-	if p.byAddressAlone() && !oneEndpoint {
+	oneEndpoint := !r.match.path.matchesAll() && r.match.path.isLiteral()
+	if p.keyedByAddressOnly() && !oneEndpoint {
 		warnings = append(warnings, Warning{"key", "identifies clients by address alone, so clients behind one address share the limit, " +
 			"as in offices and mobile networks; allow for that in the rate, or use an identity that is verified before the check (a client can forge any other)"})
 	}
-	warnings = append(warnings, r.key.repeated()...)
+	warnings = append(warnings, r.key.redundancyWarnings()...)
 	for i := range p.Overrides {
-		if w := r.misses(&p.Overrides[i], bits); w != "" {
+		if w := r.overrideKeyWarning(&p.Overrides[i], bits); w != "" {
 			warnings = append(warnings, Warning{indexed("overrides", i), w})
 		}
 	}
 	for i := range r.exempt {
-		if w := r.exempt[i].exemptsAll(r.match); w != "" {
+		if w := r.exempt[i].tooBroadWarning(r.match); w != "" {
 			warnings = append(warnings, Warning{indexed("exempt", i), w})
 		}
 	}
-	if p.coolsEverybody() {
+	if p.hasGlobalCooldown() {
 		warnings = append(warnings, Warning{"cooldown", "blocks every client after one denial, because the key is global: " +
 			"remove it, or use a per-client key"})
 	}
-	warnings = slices.Concat(warnings, p.costWarnings(), r.unpricedLimits(), p.smallWindows())
-	warnings = append(warnings, p.idleLimits(p.Limits, "limits", nil)...)
+	warnings = slices.Concat(warnings, p.costWarnings(), r.missingCostWarnings(), p.smallWindowWarnings())
+	warnings = append(warnings, p.redundantLimitWarnings(p.Limits, "limits", nil)...)
 	for i := range p.Tiers.Sets {
 		set := &p.Tiers.Sets[i]
-		warnings = append(warnings, p.idleLimits(set.Limits, indexed("tiers.sets", i)+".limits", replaced(p, set.Limits))...)
+		warnings = append(warnings, p.redundantLimitWarnings(set.Limits, indexed("tiers.sets", i)+".limits", replaceLimits(p, set.Limits))...)
 	}
 	return warnings
 }
 
-// byAddressAlone reports whether nothing but the address tells the clients of
-// one route apart.
-func (p *Policy) byAddressAlone() bool {
+// keyedByAddressOnly reports whether only the address distinguishes the clients of one
+// route.
+func (p *Policy) keyedByAddressOnly() bool {
 	return slices.Contains(p.Key, string(KeyIP)) && !slices.ContainsFunc(p.Key, func(entry string) bool {
 		return !slices.Contains([]string{string(KeyIP), string(KeyPath), string(KeyMethod), string(KeyHost)}, entry)
 	})
 }
 
-// repeated are the entries and sources of the key that another one makes superfluous.
-func (k keyMaker) repeated() []Warning {
+// redundancyWarnings warns of repeated entries, and of sources that are never reached.
+func (k keyBuilder) redundancyWarnings() []Warning {
 	var warnings []Warning
 	for i := range k {
-		if at := k[i].address(); at >= 0 && at < len(k[i])-1 {
+		if at := k[i].addressIndex(); at >= 0 && at < len(k[i])-1 {
 			warnings = append(warnings, Warning{indexed("key", i), "the sources after ip are never used, because every request has a value for it: put ip last"})
 		}
 		if slices.ContainsFunc(k[:i], func(other keyEntry) bool { return slices.Equal(other, k[i]) }) {
@@ -79,10 +78,11 @@ func (k keyMaker) repeated() []Warning {
 	return warnings
 }
 
-// unmatchable are the conditions that never hold beside others.
-func (r *rules) unmatchable() []Warning {
+// contradictionWarnings warns of attributes that are required to have two different
+// values.
+func (r *rules) contradictionWarnings() []Warning {
 	var warnings []Warning
-	attributes := r.plans[0].policy.Match.Attribute
+	attributes := r.policy().Match.Attribute
 	for i, f := range attributes {
 		if slices.ContainsFunc(attributes[:i], func(other Field) bool {
 			return other.Name == f.Name && other.Value != "" && f.Value != "" && other.Value != f.Value
@@ -94,10 +94,10 @@ func (r *rules) unmatchable() []Warning {
 	return warnings
 }
 
-// idleLimits are those of limits that can never deny beside all, which hold
-// them, or nil for limits themselves. Of two that are equally strict the
-// second is idle.
-func (p *Policy) idleLimits(limits []limiter.Limit, path string, all []limiter.Limit) []Warning {
+// redundantLimitWarnings warns of each of limits that can never deny, because a limit in
+// all is stricter. all includes limits; nil means limits alone. Of two equally strict
+// limits, the second is reported.
+func (p *Policy) redundantLimitWarnings(limits []limiter.Limit, path string, all []limiter.Limit) []Warning {
 	if all == nil {
 		all = limits
 	}

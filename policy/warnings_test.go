@@ -85,9 +85,8 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// Where one limit is said to never deny beside another, no calls at any times
-// make it deny.
-func TestWhatNeverDeniesNeverDenies(t *testing.T) {
+// A limit that neverDenies reports as redundant denies no sequence of requests.
+func TestRedundantLimitNeverDenies(t *testing.T) {
 	t.Parallel()
 	limit := rapid.Custom(func(t *rapid.T) limiter.Limit {
 		l := limiter.Limit{

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// zoneNames are the zones that people live in, one a line, from zone.tab of
-// the IANA time zone database (public domain). They serve to suggest a name and
-// to correct its case; any zone that the machine or the program knows is accepted.
+// zoneNames lists the zones in zone.tab of the IANA time zone database (public domain),
+// one per line. It is used only to suggest a name and to correct its case: any zone that
+// time.LoadLocation knows is accepted.
 //
 //go:embed zones.txt
 var zoneNames string
