@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// endpoint is a HOST:PORT, taken apart.
+// endpoint is a parsed HOST:PORT.
 type endpoint struct {
 	host string // empty: every address
 	port uint16
@@ -20,8 +20,8 @@ func (e endpoint) String() string {
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9.])?$`)
 
-// parseEndpoint reads where to listen for clients: HOST:PORT, where HOST is
-// an IP address, a name, or empty for every address, and port 0 is a free one.
+// parseEndpoint parses a listen address, HOST:PORT. HOST is an IP address, a name, or
+// empty for every address. Port 0 picks a free port.
 func parseEndpoint(written string) (endpoint, error) {
 	host, portText, err := net.SplitHostPort(written)
 	if err != nil || host != "" && !isIP(host) && !hostName.MatchString(host) {
@@ -34,9 +34,9 @@ func parseEndpoint(written string) (endpoint, error) {
 	return endpoint{host, uint16(port)}, nil
 }
 
-// parseLiteral reads where to listen for nodes: as parseEndpoint, but with
-// an IP address. A name could mean several addresses, and an empty one would
-// quietly mean them all. Only localhost is taken, for 127.0.0.1.
+// parseLiteral is parseEndpoint for cluster addresses, which need an IP address: a name
+// could resolve to several, and an empty host would silently mean all. localhost is
+// accepted as 127.0.0.1.
 func parseLiteral(written string) (endpoint, error) {
 	e, err := parseEndpoint(written)
 	if err != nil {
@@ -52,7 +52,7 @@ func parseLiteral(written string) (endpoint, error) {
 	return e, nil
 }
 
-// parseSeed reads a node to join: HOST:PORT, or HOST with defaultPort.
+// parseSeed parses the address of a node to join: HOST:PORT, or HOST with defaultPort.
 func parseSeed(written string, defaultPort uint16) (endpoint, error) {
 	e, err := parseEndpoint(written)
 	if isIP(written) || hostName.MatchString(written) {

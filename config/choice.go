@@ -18,8 +18,7 @@ func choose(value string, choices ...string) error {
 		printable(value), didYouMean(value, choices))
 }
 
-// didYouMean ends a message with the candidate that name was likely meant to
-// be, or is empty.
+// didYouMean returns a message suffix that suggests the nearest candidate, or "".
 func didYouMean(name string, candidates []string) string {
 	if near := policy.Nearest(name, candidates); near != "" {
 		return fmt.Sprintf(" (did you mean %q?)", near)

@@ -2,11 +2,11 @@ package config
 
 import "reflect"
 
-// BuiltIn reports whether no policies are written, so that there is the
-// built-in one alone.
+// BuiltIn reports whether c has only the built-in policy, as when none is configured.
 func (c *Config) BuiltIn() bool { return reflect.DeepEqual(c.Policies, Default().Policies) }
 
-// complete writes out what a valid configuration leaves to be understood.
+// complete adds the built-in policy to a valid configuration without policies, and
+// normalizes its cluster addresses.
 func (c *Config) complete() {
 	if len(c.Policies) == 0 {
 		c.Policies = Default().Policies

@@ -18,9 +18,8 @@ type Config struct {
 	Log     Log     `yaml:"log"`
 	Tracing Tracing `yaml:"tracing"`
 	Top     Top     `yaml:"top"`
-	// PoliciesDir is a directory of more policies, one file each. Policies
-	// holds them too, behind those of the file, in the order of their files'
-	// names. Empty: none.
+	// PoliciesDir, if not empty, is a directory with one more policy in each file. Load
+	// appends them to Policies, in the order of the file names.
 	PoliciesDir string   `yaml:"policies_dir"`
 	Policies    []Policy `yaml:"policies"`
 
@@ -38,14 +37,14 @@ type Node struct {
 	// Name is the node's stable id, unique in the cluster. Empty:
 	// HOSTNAME-GOSSIPPORT.
 	Name string `yaml:"name"`
-	// DataDir is the directory for what the node keeps over a restart. Empty:
-	// it keeps nothing.
+	// DataDir is the directory for state that survives a restart. If it is empty, nothing
+	// is stored.
 	DataDir string `yaml:"data_dir"`
 	// Zone is the node's failure domain. A key's owner and standby are placed
 	// in different zones where possible.
 	Zone string `yaml:"zone"`
-	// ShutdownTimeout is the most time that a shutdown takes after HTTP.ShutdownDelay.
-	// Zero: DefaultShutdownTimeout.
+	// ShutdownTimeout bounds the shutdown that follows HTTP.ShutdownDelay. 0 means
+	// DefaultShutdownTimeout.
 	ShutdownTimeout time.Duration `yaml:"shutdown_timeout"`
 }
 
@@ -54,33 +53,33 @@ const DefaultShutdownTimeout = 10 * time.Second
 
 // HTTP configures the HTTP API.
 type HTTP struct {
-	// Listen is where checks are answered, as HOST:PORT.
+	// Listen is the address of the HTTP API, as HOST:PORT.
 	Listen string `yaml:"listen"`
-	// AdminListen is where administration is answered, as HOST:PORT. Empty:
-	// on Listen. Beyond loopback it needs AuthTokens.
+	// AdminListen is a separate address for the admin routes, as HOST:PORT. If it is
+	// empty, they are served on Listen. A non-loopback address requires AuthTokens.
 	AdminListen string `yaml:"admin_listen"`
-	// Headers are the dialects of the rate limit headers: any of ietf,
-	// legacy, x and ietf12, or none alone, which is what an empty list means.
+	// Headers selects the rate limit headers to send: any of ietf, legacy, x and ietf12.
+	// An empty list, or none alone, sends no headers.
 	Headers []string `yaml:"headers"`
 	// RetryAfter is the form of Retry-After: seconds or date.
 	RetryAfter string `yaml:"retry_after"`
-	// TrustedProxies are the addresses and CIDRs whose word on the address of
-	// their client counts.
+	// TrustedProxies are the addresses and CIDRs of the proxies that are trusted to
+	// report the client's address.
 	TrustedProxies []string `yaml:"trusted_proxies"`
-	// ClientIPHeader is the header in which they give it: x-forwarded-for,
-	// forwarded (RFC 7239) or any other, such as cf-connecting-ip.
+	// ClientIPHeader is the header in which they report it: x-forwarded-for, forwarded
+	// (RFC 7239) or any other, such as cf-connecting-ip.
 	ClientIPHeader string `yaml:"client_ip_header"`
 	// CORSOrigins are the origins whose scripts may read denials and rate limit
 	// headers that pass through a gateway.
 	CORSOrigins []string `yaml:"cors_origins"`
-	// IPv4Prefix and IPv6Prefix are how many bits of a client's address make
-	// its key: 1 to 32 and 1 to 128.
+	// IPv4Prefix and IPv6Prefix are the number of leading bits of a client's address that
+	// form its key: 1 to 32 and 1 to 128.
 	IPv4Prefix int `yaml:"ipv4_prefix"`
 	IPv6Prefix int `yaml:"ipv6_prefix"`
 	// AuthTokens are the bearer tokens that permit administration.
 	AuthTokens []string `yaml:"auth_tokens" secret:"true"`
-	// CheckTokens are the bearer tokens that permit checks. If there are any,
-	// every route but the health probes needs one of them or of AuthTokens.
+	// CheckTokens are the bearer tokens that permit checks. If there are any, every route
+	// except the health probes needs a check token or an admin token.
 	CheckTokens []string `yaml:"check_tokens" secret:"true"`
 	// InlineLimits lets a request define its own limit instead of naming a
 	// policy. Default sets it to true.
@@ -124,14 +123,14 @@ type JWT struct {
 
 // ServerTLS names the PEM files of an HTTPS server.
 type ServerTLS struct {
-	// Cert and Key go together.
+	// Cert and Key must be set together.
 	Cert string `yaml:"cert"`
 	Key  string `yaml:"key"`
-	// ClientCA, if given, demands client certificates signed by it.
+	// ClientCA, if set, requires client certificates signed by one of its authorities.
 	ClientCA string `yaml:"client_ca"`
 }
 
-// Cluster is how this node finds the others and talks to them.
+// Cluster configures node discovery and communication between nodes.
 type Cluster struct {
 	// Gossip is where to listen for membership traffic (TCP and UDP), as
 	// IP:PORT.
@@ -141,37 +140,37 @@ type Cluster struct {
 	// Advertise is the IP address at which others reach this node, or auto. Empty:
 	// the addresses listened on.
 	Advertise string `yaml:"advertise"`
-	// Join lists the gossip addresses of other nodes, as HOST:PORT. A DNS
-	// name is resolved again and again.
+	// Join lists the gossip addresses of other nodes, as HOST:PORT. DNS names are
+	// resolved periodically.
 	Join []string `yaml:"join"`
-	// Label keeps clusters apart that share a network.
+	// Label separates clusters that share a network.
 	Label string `yaml:"label"`
-	// Role is owner, or client: a client asks and owns no keys.
+	// Role is owner or client. A client owns no keys and forwards its checks.
 	Role string `yaml:"role"`
 	// Secret encrypts gossip and authenticates peers.
 	Secret string `yaml:"secret" secret:"true"`
 	// SecondarySecret is accepted from other nodes in addition to Secret, during
 	// a rotation. It requires IdentityKey.
 	SecondarySecret string `yaml:"secondary_secret" secret:"true"`
-	// IdentityKey is the key of the subject fingerprints. Empty: derived
-	// from Secret.
+	// IdentityKey is the secret from which key fingerprints derive. If it is empty,
+	// Secret is used.
 	IdentityKey string `yaml:"identity_key" secret:"true"`
 	// Insecure permits listening beyond loopback without a Secret.
 	Insecure bool `yaml:"insecure"`
-	// TLS are the operator's own certificates for peer connections. The zero
-	// value uses certificates derived from Secret.
+	// TLS names the operator's own certificates for peer connections. The zero value uses
+	// certificates derived from Secret.
 	TLS PeerTLS `yaml:"tls"`
 	// Deadline is a hard bound on a check's wait for another node or a disk. 0 means
 	// not set: a check waits up to 800 ms for one that is alive.
 	Deadline time.Duration `yaml:"deadline"`
-	// Standby has nodes keep copies of each other's counters.
+	// Standby replicates counters to a second node, which takes over if the owner fails.
 	Standby bool `yaml:"standby"`
-	// TokenLeases has the node borrow tokens of buckets that it asks for often.
+	// TokenLeases lets the node borrow tokens from busy buckets on other nodes.
 	TokenLeases bool `yaml:"token_leases"`
-	// DeniedCache has the node repeat an owner's denial for up to a second.
+	// DeniedCache lets the node cache an owner's denial for up to a second.
 	DeniedCache bool `yaml:"denied_cache"`
-	// EvictAfter is how long a node may be out of reach of most others before
-	// they take its place.
+	// EvictAfter is how long a node may be unreachable from the majority before it is
+	// evicted.
 	EvictAfter time.Duration `yaml:"evict_after"`
 }
 
@@ -200,12 +199,12 @@ type Log struct {
 	Format string `yaml:"format"`
 }
 
-// defaultGossipPort is the port of Default's Cluster.Gossip, and that of a
-// node to join that is named without one.
+// defaultGossipPort is the default port of Cluster.Gossip and of the entries of
+// Cluster.Join.
 const defaultGossipPort = 7381
 
-// Default is the configuration of a node that is told nothing: alone on
-// loopback, with the built-in policy.
+// Default returns the default configuration: a single node on loopback, with the built-in
+// policy.
 func Default() *Config {
 	return &Config{
 		Node: Node{ShutdownTimeout: DefaultShutdownTimeout},

@@ -162,7 +162,7 @@ func hasSetting(n *configfile.Node, s *schema) bool {
 	return slices.ContainsFunc(n.Children, func(entry configfile.Node) bool { return s.fields[entry.Key] != nil })
 }
 
-var kindNames = map[kind]string{text: "a string", number: "a number", truth: "true or false", duration: "a duration", ratio: "a number"}
+var kindNames = map[kind]string{text: "a string", number: "a number", boolean: "true or false", duration: "a duration", ratio: "a number"}
 
 // describe names a node in an error.
 func describe(n *configfile.Node) string {

@@ -15,10 +15,10 @@
 // environment variable counts as omitted. The names of settings, policies and
 // limits are case-sensitive.
 //
-// A [Watch] loads a configuration again when a file of it has changed. It has
-// neither goroutine nor clock: whoever owns it looks from time to time.
+// A [Watch] detects changes to the files and reloads them. It starts no
+// goroutine: the caller polls [Watch.Changed].
 //
-// Not promised: that what Load accepts can also be listened on, joined or
-// opened by this machine. Load reads the files that the configuration names
-// (certificates, secrets) and changes nothing.
+// Load reads the files that the configuration names, such as certificates and
+// secrets, and changes nothing. It does not check that this machine can listen
+// on the addresses, join the cluster or open the data directory.
 package config

@@ -172,10 +172,10 @@ func (d *document) at(line int, path, detail string) Fault {
 	return Fault{File: file, Line: line, Path: within, Detail: detail}
 }
 
-// indexed is the path of an element of the list at path.
+// indexed returns the path of the i-th element of the list at path.
 func indexed(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
-// join is the path of name in the group at path.
+// join returns the path of name in the group at path.
 func join(path, name string) string {
 	if path == "" {
 		return name
@@ -183,7 +183,7 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
-// printable keeps what somebody wrote to one line of bearable length.
+// printable shortens and escapes user input for a one-line message.
 func printable(s string) string {
 	const most = 80
 	if len(s) > most {

@@ -15,7 +15,7 @@ import (
 func isCondition(s *schema, path string) bool {
 	switch group, name, _ := strings.Cut(s.about, "."); group {
 	case "Match", "Exemption", "RegexField":
-		return s.kind != truth
+		return s.kind != boolean
 	case "Field": // also the type of a denial's headers
 		return !strings.Contains(path, ".deny.")
 	case "Override":

@@ -17,11 +17,11 @@ const prefix = "MURMURATE_"
 type assignment struct {
 	setting
 	from  string // the variable or the flag
-	value any    // typed as the schema says; nil if it could not be read
+	value any    // has the schema's type; nil if it is invalid
 }
 
-// variable is the environment variable of a setting: MURMURATE_HTTP_LISTEN
-// is http.listen.
+// variable returns the setting's environment variable, such as MURMURATE_HTTP_LISTEN for
+// http.listen.
 func (s setting) variable() string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(s.path, ".", "_"))
 }
@@ -67,7 +67,7 @@ func readEnv(given map[string]string, f *files) ([]assignment, []Fault) {
 	return set, faults
 }
 
-// readSecret returns what the file at path holds, without space around it.
+// readSecret returns the content of the file at path, without surrounding space.
 func (s setting) readSecret(path string, f *files) (string, error) {
 	data, err := f.readFileOrPipe(path)
 	if err != nil {
@@ -114,7 +114,7 @@ func unknownVariables(given map[string]string, used map[string]bool) []Fault {
 			known = append(known, s.variable()+"_FILE")
 		}
 	}
-	short := make([]string, len(known)) // without what all have in common, which would make any two look alike
+	short := make([]string, len(known)) // without the common prefix, which would make all names look similar
 	for i := range known {
 		short[i] = strings.TrimPrefix(known[i], prefix)
 	}
@@ -141,11 +141,10 @@ var (
 	linkPart       = regexp.MustCompile(`_[0-9]+_(TCP|UDP|SCTP)_(PROTO|PORT|ADDR)$`)
 )
 
-// fromKubernetes recognises the variables that Kubernetes puts into a
-// container for every Service of its namespace: one named murmurate, or
-// murmurate-something, gives MURMURATE_SERVICE_HOST,
-// MURMURATE_PORT=tcp://10.0.0.1:7380, MURMURATE_PORT_7380_TCP_ADDR and so
-// on. They are nobody's mistake.
+// fromKubernetes reports whether a variable is one that Kubernetes injects for each
+// Service in the namespace. A Service named murmurate or murmurate-something gives
+// MURMURATE_SERVICE_HOST, MURMURATE_PORT=tcp://10.0.0.1:7380,
+// MURMURATE_PORT_7380_TCP_ADDR and so on, which need no warning.
 func fromKubernetes(name, value string) bool {
 	name = "_" + strings.TrimPrefix(name, prefix)
 	return serviceAddress.MatchString(name) || linkPart.MatchString(name) ||

@@ -7,22 +7,22 @@ import (
 	"strings"
 )
 
-// Fault is one thing that is wrong with a configuration.
+// Fault is one error or warning about a configuration.
 type Fault struct {
-	// File and Line say where, if it came from a file. Line counts from 1;
-	// 0 is the whole file.
+	// File and Line locate a setting from a file. Line starts at 1; 0 means the whole
+	// file.
 	File string `json:"file,omitempty"`
 	Line int    `json:"line,omitempty"`
-	// Var is the environment variable or the flag that it came from.
+	// Var names the environment variable or flag that gave the setting, if any.
 	Var string `json:"var,omitempty"`
-	// Path is the setting, such as "policies[0].limits[1].rate", or
-	// "limits[1].rate" in a file that is one policy. Empty: none in particular.
+	// Path is the setting, such as "policies[0].limits[1].rate", or "limits[1].rate" in a
+	// file of policies_dir. It is empty if no single setting is concerned.
 	Path string `json:"path,omitempty"`
-	// Detail says what is wrong and what would be right.
+	// Detail says what is wrong and how to fix it.
 	Detail string `json:"detail"`
 }
 
-// String is FILE:LINE: PATH: DETAIL, or VARIABLE: PATH: DETAIL.
+// String formats f as FILE:LINE: PATH: DETAIL, or VARIABLE: PATH: DETAIL.
 func (f Fault) String() string {
 	var parts []string
 	switch {
@@ -39,11 +39,10 @@ func (f Fault) String() string {
 	return strings.Join(append(parts, f.Detail), ": ")
 }
 
-// Faults is the error of a configuration that cannot be used: everything
-// that is wrong with it.
+// Faults is the error for an invalid configuration. It lists every problem found.
 type Faults struct { //nolint:errname // plural: it is many faults
-	// List is never empty. Faults of the file come first, by line, then those
-	// of the files in policies_dir.
+	// List is never empty. Errors in the configuration file come first, by line, then
+	// those in policies_dir, then the others.
 	List []Fault
 }
 
@@ -62,8 +61,7 @@ func (f *Faults) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// sort brings faults of d and of its surroundings into the order of
-// [Faults].List.
+// sort puts list in the order of [Faults.List].
 func (d *document) sort(list []Fault) {
 	layer := func(file string) int {
 		switch file {

@@ -7,24 +7,24 @@ import (
 
 // about describes a setting for the documentation, error messages and the JSON Schema.
 type about struct {
-	// text says what it does, with units. It names no default.
+	// text describes the setting and its units, but not its default.
 	text string
-	// absent is the default of a policy's field, if it is a value. Settings
-	// outside of policies have theirs in Default.
+	// absent is the default of a policy's field, if it has a fixed one. Other settings
+	// take theirs from Default.
 	absent any
-	// required: the group around it is refused without it.
+	// required is set if the enclosing group is invalid without the setting.
 	required bool
-	// choices are the only values of a text, or of the elements of a list. With a
-	// pattern they are the usual values, which editors suggest.
+	// choices are the valid values of a string, or of a list's elements. If pattern is
+	// set, they are only suggestions for editors.
 	choices []string
-	// pattern fits every text that is accepted, or every element of a list, in
-	// the syntax that Go and ECMA-262 share.
+	// pattern matches every valid string or list element, in the syntax that Go and
+	// ECMA-262 share.
 	pattern string
 	// min and max bound a number.
 	min, max int64
-	// nonempty: a list needs an element.
+	// nonempty is set if a list needs at least one element.
 	nonempty bool
-	// sources: the text lists key sources, such as "header:X-Api-Key | ip".
+	// sources is set if the value lists key sources, such as "header:X-Api-Key | ip".
 	sources bool
 }
 
@@ -56,10 +56,10 @@ var (
 // noDialect turns the rate limit headers off.
 const noDialect = "none"
 
-// httpNamePattern fits the name of a header or cookie (RFC 9110, section 5.6.2).
+// httpNamePattern matches the name of a header or cookie (RFC 9110, section 5.6.2).
 const httpNamePattern = "^[-!#$%&'*+.^_`|~0-9A-Za-z]+$"
 
-// endpointPattern fits HOST:PORT.
+// endpointPattern matches HOST:PORT.
 const endpointPattern = `^(\[[^\]\s]+\]|[0-9A-Za-z._-]*):[0-9]{1,5}$`
 
 var settingFields = map[string]about{
@@ -178,7 +178,7 @@ var settingFields = map[string]about{
 	"ClientTLS.ca":          {text: "PEM file of the authorities that signed the server's certificate. If empty, those of the system are used."},
 	"ClientTLS.server_name": {text: "The name that the server's certificate must have. If empty, it is the host of address."},
 
-	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits, and further with a data directory.", min: 1, max: mostKeys},
+	"Limiter.max_keys": {text: "The maximum number of counters that the node holds. Further keys are counted approximately or refused; no live counter is dropped. Under a memory limit the default is lowered to what fits, and further with a data directory.", min: 1, max: maxMaxKeys},
 	"Limiter.max_debt": {text: "The longest time that a key must wait after a settlement has overdrawn its token or leaky bucket. Use the same value on every node. 0s means the longer of 30 days and ten periods of the limit.", pattern: durationPattern},
 
 	"Log.level":  {text: "The lowest severity to log.", choices: logLevels},
@@ -192,5 +192,5 @@ var settingFields = map[string]about{
 	"Top.reveal_keys": {text: "Whether those lists show keys beside their fingerprints. The node then keeps keys in memory for about an hour, and sends them to other nodes that have this setting."},
 }
 
-// orEmpty also fits nothing.
+// orEmpty extends pattern to match the empty string.
 func orEmpty(pattern string) string { return "^$|" + pattern }

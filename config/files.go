@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// files is what a configuration was read from: what the files held and the
-// directories listed at that time.
+// files records the files and directory listings that a configuration was read from, so
+// that changes can be detected.
 type files struct {
 	contents map[string]content // by path
 	lists    map[string]content // by path of the directory
@@ -25,7 +25,7 @@ type files struct {
 // pipes holds, by path, the content of files that can be read only once.
 type pipes map[string][]byte
 
-// content stands for what a file holds, or for why it cannot be read.
+// content is the hash of a file, or the error from reading it.
 type content struct {
 	sum [sha256.Size]byte
 	err string
@@ -44,7 +44,7 @@ func newFiles() *files {
 
 var errNotRegular = errors.New("cannot be read: not a regular file")
 
-// read reads a file that can be read again. Its errors leave the name out.
+// read reads and records a regular file. Its errors omit the name.
 func (f *files) read(path string) ([]byte, error) {
 	var data bytes.Buffer
 	if err := f.copy(&data, path); err != nil {
@@ -95,12 +95,11 @@ func (f *files) readFileOrPipe(path string) ([]byte, error) {
 	return data.Bytes(), nil
 }
 
-// policyFiles is what the files of policies_dir end in.
+// policyFiles are the extensions of the files in policies_dir.
 var policyFiles = []string{".yaml", ".yml", ".json", ".toml"}
 
-// list returns the names of the policy files in a directory, sorted. Hidden
-// entries are none: what begins with two dots is how Kubernetes keeps the
-// versions of a volume.
+// list returns the sorted names of the policy files in dir. It skips hidden entries, such
+// as the ".." directories in which Kubernetes keeps the versions of a volume.
 func (f *files) list(dir string) (names []string, err error) {
 	defer func() { f.lists[dir] = contentOf([]byte(strings.Join(names, "\x00")), err) }()
 	entries, err := os.ReadDir(dir)
@@ -116,8 +115,8 @@ func (f *files) list(dir string) (names []string, err error) {
 	return names, nil
 }
 
-// again is what is there now: the same files, and what the directories list.
-func (f *files) again() *files {
+// rescan returns the current state of the same files and directories.
+func (f *files) rescan() *files {
 	now := newFiles()
 	for dir := range f.lists {
 		names, _ := now.list(dir) // errors are remembered, here and below
@@ -129,7 +128,7 @@ func (f *files) again() *files {
 	return now
 }
 
-// add reads the files of other that f has not been read from.
+// add records the current content of the files in other that f lacks.
 func (f *files) add(other *files) {
 	for path := range other.contents {
 		if _, done := f.contents[path]; !done {
@@ -138,12 +137,12 @@ func (f *files) add(other *files) {
 	}
 }
 
-// equal reports whether f and other were read from the same.
+// equal reports whether f and other recorded the same files with the same content.
 func (f *files) equal(other *files) bool {
 	return maps.Equal(f.contents, other.contents) && maps.Equal(f.lists, other.lists)
 }
 
-// maxFile bounds what is read of any file.
+// maxFile is the largest file that is read, in bytes.
 const maxFile = 128 << 20
 
 var errTooLarge = fmt.Errorf("cannot be read: larger than %d MiB", maxFile>>20)
@@ -170,12 +169,13 @@ func copyFile(w io.Writer, path string) error {
 
 var errPipe = errors.New("cannot be read: it is a named pipe, which could block forever; use a file or /dev/stdin")
 
-// isOpen reports whether path leads to what the process was given open, such as
-// the pipe of a shell's <(command). That has a writer, or had one.
+// isOpen reports whether path names an inherited file descriptor, such as the pipe of a
+// shell's <(command). Opening it does not block, because it has or had a writer.
 func isOpen(path string) bool {
 	return path == "/dev/stdin" || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/self/fd/")
 }
 
+// unreadable wraps a file error, replacing its path with a hint if one applies.
 func unreadable(err error) error {
 	if of, ok := errors.AsType[*fs.PathError](err); ok {
 		err = of.Err

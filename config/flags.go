@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// flagNames are the flags of serve that stand for a setting.
+// flagNames maps settings to the flags of the serve command.
 var flagNames = map[string]string{
 	"node.name":      "--name",
 	"node.data_dir":  "--data-dir",
@@ -21,7 +21,7 @@ var flagNames = map[string]string{
 	domainsDirPath:   "--domains-dir",
 }
 
-// readFlags reads the values of flags by the path of their setting.
+// readFlags parses flag values, which are keyed by the path of their setting.
 func readFlags(flags map[string]any) ([]assignment, []Fault) {
 	var set []assignment
 	var faults []Fault
@@ -45,7 +45,7 @@ func readFlags(flags map[string]any) ([]assignment, []Fault) {
 	return set, faults
 }
 
-// flagText is a flag's value as it would be written on the command line.
+// flagText formats a flag's value as it would be written on the command line.
 func flagText(value any) string {
 	if elements, ok := value.([]string); ok {
 		return strings.Join(elements, ",")

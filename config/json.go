@@ -7,8 +7,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MarshalJSON writes c as Print does, secrets hidden, with the names of the
-// file.
+// MarshalJSON returns the output of [Config.Print] as JSON: with the setting names of the
+// file, and with secrets hidden.
 func (c *Config) MarshalJSON() ([]byte, error) {
 	var file bytes.Buffer
 	if err := c.Print(&file); err != nil {

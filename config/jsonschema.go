@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// JSONSchema is a JSON Schema (draft 2020-12) of the configuration file, for
-// editors and generators. It accepts whatever [Config.Print] writes, and
-// refuses names, types, forms, choices and bounds that are wrong in
-// themselves, and some that Load takes to no use, such as an empty host. What
-// depends on other settings or on the machine is for [Load] alone to judge.
+// JSONSchema returns a JSON Schema (draft 2020-12) of the configuration file, for editors
+// and generators. It accepts everything that [Config.Print] writes. It rejects invalid
+// names, types, formats, choices and ranges, and some useless values that Load accepts,
+// such as an empty host. Only [Load] checks what depends on other settings or on the
+// machine.
 func JSONSchema() ([]byte, error) {
 	w := schemaWriter{defs: make(map[string]*jsonSchema), defaults: defaults()}
 	file := w.group(root, "")
@@ -35,7 +35,7 @@ func JSONSchema() ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// jsonSchema is a JSON Schema as far as settings need one.
+// jsonSchema is the subset of JSON Schema that the settings need.
 type jsonSchema struct {
 	Schema      string                 `json:"$schema,omitempty"`
 	Title       string                 `json:"title,omitempty"`
@@ -57,8 +57,7 @@ type jsonSchema struct {
 	Defs        map[string]*jsonSchema `json:"$defs,omitempty"`
 }
 
-// elementNames are what the schema calls the groups that lists consist of, by
-// their Go type.
+// elementNames maps the Go types of list elements to their names in $defs.
 var elementNames = map[string]string{
 	"Policy": "policy", "Field": "field", "RegexField": "regex_field", "LimitSpec": "limit", "TierSet": "tier",
 	"Override": "override", "Exemption": "exemption", "MethodCost": "method_cost", "NamedCost": "named_cost",
@@ -71,7 +70,7 @@ type schemaWriter struct {
 	defaults map[string]any         // of settings, by path
 }
 
-// group is that of settings by name. Those at the top have an empty path.
+// group returns the JSON Schema of the group at path, which is empty for the top level.
 func (w *schemaWriter) group(s *schema, path string) *jsonSchema {
 	j := &jsonSchema{Type: "object", Properties: make(map[string]*jsonSchema), Additional: new(false)}
 	for _, name := range s.names {
@@ -94,9 +93,9 @@ func (w *schemaWriter) group(s *schema, path string) *jsonSchema {
 	return j
 }
 
-// field is that of the setting at path.
+// field returns the JSON Schema of the setting at path.
 func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
-	told := fields[s.about]
+	doc := fields[s.about]
 	var j *jsonSchema
 	switch s.kind {
 	case group:
@@ -104,13 +103,13 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 		j.Type = []string{"object", "null"} // everything in it may be commented out
 	case list:
 		several := &jsonSchema{Type: []string{"array", "null"}}
-		if told.nonempty {
+		if doc.nonempty {
 			several.Type, several.MinItems = "array", 1
 		}
-		one := w.element(s.elem, &told)
+		one := w.element(s.elem, &doc)
 		j = &jsonSchema{Items: one, AnyOf: []*jsonSchema{several, one}}
 	default:
-		if j = scalar(s.kind, &told); !told.required {
+		if j = scalar(s.kind, &doc); !doc.required {
 			j.AnyOf = append(j.AnyOf, &jsonSchema{Type: "null"})
 		}
 	}
@@ -119,17 +118,17 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 		alone := fields[short.about]
 		j = &jsonSchema{AnyOf: []*jsonSchema{scalar(short.kind, &alone), j}}
 	}
-	j.Description = told.text
-	if j.Default = w.defaults[path]; told.absent != nil {
-		j.Default = told.absent
+	j.Description = doc.text
+	if j.Default = w.defaults[path]; doc.absent != nil {
+		j.Default = doc.absent
 	}
 	return j
 }
 
-// element is that of what a list consists of.
-func (w *schemaWriter) element(s *schema, told *about) *jsonSchema {
+// element returns the JSON Schema of a list's elements.
+func (w *schemaWriter) element(s *schema, doc *about) *jsonSchema {
 	if s.kind != group {
-		return scalar(s.kind, told)
+		return scalar(s.kind, doc)
 	}
 	name := elementNames[s.goType]
 	if w.defs[name] == nil {
@@ -139,26 +138,26 @@ func (w *schemaWriter) element(s *schema, told *about) *jsonSchema {
 }
 
 // scalar returns the schema of one value, as a list of its forms.
-func scalar(k kind, told *about) *jsonSchema {
+func scalar(k kind, doc *about) *jsonSchema {
 	var forms []*jsonSchema
 	switch {
-	case k == truth:
+	case k == boolean:
 		forms = []*jsonSchema{{Ref: "#/$defs/boolean"}}
 	case k == number:
-		forms = []*jsonSchema{{Type: []string{"integer", "string"}, Minimum: &told.min, Maximum: &told.max, Pattern: sizePattern}}
+		forms = []*jsonSchema{{Type: []string{"integer", "string"}, Minimum: &doc.min, Maximum: &doc.max, Pattern: sizePattern}}
 	case k == ratio:
 		forms = []*jsonSchema{{Type: []string{"number", "string"}, Minimum: new(int64(0)), Maximum: new(int64(1)), Pattern: ratioPattern}}
-	case told.choices != nil: // editors complete from the enum
-		forms = []*jsonSchema{{Enum: told.choices}, {Type: "string", Pattern: cmp.Or(told.pattern, whole(anyCase(told.choices...)))}}
-	case told.pattern != "":
-		forms = []*jsonSchema{{Type: "string", Pattern: told.pattern}}
+	case doc.choices != nil: // editors complete from the enum
+		forms = []*jsonSchema{{Enum: doc.choices}, {Type: "string", Pattern: cmp.Or(doc.pattern, whole(anyCase(doc.choices...)))}}
+	case doc.pattern != "":
+		forms = []*jsonSchema{{Type: "string", Pattern: doc.pattern}}
 	default: // YAML reads unquoted text such as 123 or true as another type
 		return &jsonSchema{AnyOf: []*jsonSchema{{Type: []string{"string", "number", "boolean"}}}}
 	}
 	return &jsonSchema{AnyOf: append(forms, &jsonSchema{Ref: "#/$defs/placeholder"})}
 }
 
-// defaults are those of the settings, as they are written, by path.
+// defaults returns the default of each setting in its written form, by path.
 func defaults() map[string]any {
 	all := make(map[string]any)
 	of := reflect.ValueOf(Default()).Elem()

@@ -16,11 +16,10 @@ type Source struct {
 	// File is the path of the configuration file, in YAML, JSON or TOML.
 	// Empty: none.
 	File string
-	// Env is the environment as os.Environ gives it. MURMURATE_HTTP_LISTEN
-	// sets http.listen; elements of a list stand between commas.
-	// MURMURATE_CLUSTER_SECRET_FILE, and the like of the other secrets,
-	// names a file that holds the value. An unknown MURMURATE_ variable causes a
-	// warning, unless Kubernetes added it for a Service of that name.
+	// Env is the environment, as from os.Environ. MURMURATE_HTTP_LISTEN sets http.listen.
+	// List elements are separated by commas. A secret can also be read from the file that
+	// its _FILE variable names, such as MURMURATE_CLUSTER_SECRET_FILE. An unknown
+	// MURMURATE_ variable causes a warning, unless Kubernetes added it for a Service.
 	Env []string
 	// Flags are the values of the flags that were given, by the path of
 	// their setting, such as "cluster.join".
@@ -30,16 +29,16 @@ type Source struct {
 	ExpandEnv bool
 }
 
-// Load reads a configuration: flags, then environment, then file, then
-// defaults. Its error is [*Faults].
+// Load reads and validates a configuration. Flags take precedence over the environment,
+// which takes precedence over the file and the defaults. The error is a [*Faults].
 func Load(s Source) (*Config, error) {
 	return NewWatch(s).Load()
 }
 
 const maxKeysPath = "limiter.max_keys"
 
-// load goes on from the configuration file. What it reads besides, it reads
-// through f.
+// load decodes d, applies the environment and the flags, and validates the result. It
+// reads all other files through f.
 func load(d *document, s Source, f *files) (*Config, error) {
 	d.decodeFile(newExpander(s))
 	env, envFaults := readEnv(d.env.vars, f)
@@ -57,7 +56,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	}
 	faults = slices.Concat(faults, d.faults, envFaults, flagFaults)
 	c, err := merge(d.config, set)
-	if err != nil { // the values are of the right types already: only a gap in the schema leads here
+	if err != nil { // the values are already typed, so this is a bug in the schema
 		return nil, &Faults{List: append(faults, Fault{File: d.file, Detail: err.Error()})}
 	}
 	if c.Node.DataDir != "" && !d.written(maxKeysPath) && !slices.ContainsFunc(set, func(a assignment) bool { return a.path == maxKeysPath }) {
@@ -91,8 +90,8 @@ func load(d *document, s Source, f *files) (*Config, error) {
 	return c, nil
 }
 
-// merge lays the assignments, in their order, over the settings of file. The
-// policies and issuers bypass viper: only files set them, and they can be very large.
+// merge applies the assignments, in order, to the settings of file. The policies and
+// issuers bypass viper: only files set them, and they can be very large.
 func merge(file *Config, set []assignment) (*Config, error) {
 	v := viper.New()
 	base := reflect.ValueOf(file).Elem()

@@ -7,21 +7,21 @@ import (
 	"strings"
 )
 
-// origin says where each setting got its value.
+// origin records where each setting got its value.
 type origin struct {
 	doc *document
-	set map[string]source // by path; what is not here is the file's, or a default
+	set map[string]source // by path; other settings come from a file or are defaults
 }
 
 // source is a variable or a flag.
 type source struct {
 	name  string
-	order int  // a later one takes effect after an earlier one
+	order int  // a higher one takes precedence
 	bad   bool // its value could not be read
 }
 
-// origins follows the layers: a later assignment hides an earlier one, and
-// any hides the file.
+// origins returns the origin of the settings. A later assignment hides an earlier one,
+// and any assignment hides the file.
 func origins(d *document, set []assignment) *origin {
 	o := &origin{doc: d, set: make(map[string]source, len(set))}
 	for i, a := range set {
@@ -30,12 +30,12 @@ func origins(d *document, set []assignment) *origin {
 	return o
 }
 
-// unsound reports whether the setting at path, or one that it belongs to,
-// has a fault already. What is said of its value would then only confuse.
+// unsound reports whether the setting at path, or a group that contains it, already has
+// an error. Further errors about its value would only confuse.
 func (o *origin) unsound(path string) bool {
 	for p := path; p != ""; p = parent(p) {
 		if s, ok := o.set[p]; ok {
-			return s.bad // what the file says, right or wrong, is hidden
+			return s.bad // the assignment hides the file's value and its errors
 		}
 	}
 	for p := path; p != ""; p = parent(p) {
@@ -43,15 +43,15 @@ func (o *origin) unsound(path string) bool {
 			return true
 		}
 		if _, own := o.doc.roots[p]; own {
-			break // what surrounds it is in another file
+			break // its parent is in another file
 		}
 	}
 	return false
 }
 
-// follows reports whether a fault at path may only show that something else
-// could not be read: a part of what is there, or what it refers to.
-func (o *origin) follows(path string) bool {
+// causedByEarlierError reports whether an error at path may only result from an invalid
+// setting that it contains or refers to.
+func (o *origin) causedByEarlierError(path string) bool {
 	if o.doc.above[path] {
 		return true
 	}
@@ -61,16 +61,16 @@ func (o *origin) follows(path string) bool {
 		return false
 	case place[2] == "key": // path:NAME refers to the pattern
 		return o.unsound(place[1]+".match.path") || o.doc.above[place[1]+".match.paths"] || o.unsound(place[1]+".match.path_regex")
-	case place[3] == "name": // of a limit in tiers or overrides, which refers to the policy's
+	case place[3] == "name": // a limit in a tier or override refers to one of the policy's
 		return o.unsoundNames(place[1] + ".limits")
 	}
 	return false
 }
 
-// policyPlace takes apart the path of what can refer to another setting.
+// policyPlace matches the paths of the settings that can refer to another setting.
 var policyPlace = regexp.MustCompile(`^(policies\[[0-9]+\])\.(key|tiers\.sets|overrides)\[[0-9]+\](?:\.limits\[[0-9]+\]\.(name))?$`)
 
-// unsoundNames reports whether the names in the list at path are not all known.
+// unsoundNames reports whether the list at path, or the name of an element, has an error.
 func (o *origin) unsoundNames(path string) bool {
 	return o.unsound(path) || o.doc.unnamed[path]
 }
@@ -93,7 +93,7 @@ func (o *origin) rank(path string) (layer, order int) {
 	return 0, 0
 }
 
-// fault gives a problem the place of the nearest thing that somebody wrote.
+// fault converts p to a Fault, located at the nearest setting that the user wrote.
 func (o *origin) fault(p problem) Fault {
 	f := o.locate(p.path)
 	if f.Detail = p.detail; f.Var == "" {
@@ -107,14 +107,14 @@ func (o *origin) fault(p problem) Fault {
 	return f
 }
 
-// warning is fault for a problem that leaves the value valid.
+// warning is like fault, for a problem that leaves the value valid.
 func (o *origin) warning(p problem) Fault {
 	f := o.locate(p.path)
 	f.Detail = o.doc.env.hide(p.detail)
 	return f
 }
 
-// locate is the place of path, as a fault without its detail.
+// locate returns a Fault with the location of path and no detail.
 func (o *origin) locate(path string) Fault {
 	f := Fault{Path: path}
 	for at := path; at != ""; at = parent(at) {
@@ -129,7 +129,7 @@ func (o *origin) locate(path string) Fault {
 	return f
 }
 
-// parent is the path of what path belongs to, or empty.
+// parent returns the path of the group or list that contains path, or "".
 func parent(path string) string {
 	return path[:max(strings.LastIndexAny(path, ".["), 0)]
 }

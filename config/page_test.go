@@ -51,7 +51,7 @@ func TestGeneratedSettingsPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		changes, told := "restart", fields[s.about]
-		if secured.live(&secured, s.path) {
+		if secured.reloadable(&secured, s.path) {
 			changes = "live"
 		}
 		names := "`" + s.path + "`<br>`" + s.variable() + "`"
@@ -102,7 +102,7 @@ func typeOf(s *schema, told *about) string {
 		return fmt.Sprintf("number, %d to %d", told.min, told.max)
 	case s.kind == ratio:
 		return "number, 0 to 1"
-	case s.kind == truth:
+	case s.kind == boolean:
 		return "true or false"
 	case s.kind == duration:
 		return "duration"

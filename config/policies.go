@@ -10,8 +10,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// PolicySet is the policies of c, ready for use. Its error is [*Faults]; a
-// Config from [Load] has none.
+// PolicySet compiles the policies of c. The error is a [*Faults], and is nil for a Config
+// from [Load].
 func (c *Config) PolicySet() (*policy.Set, error) {
 	set, faults := c.policies(origins(&document{}, nil))
 	if len(faults) > 0 {
@@ -24,27 +24,27 @@ func (c *Config) PolicySet() (*policy.Set, error) {
 	return set, nil
 }
 
-// policies builds the policies and judges them, as far as their values could
-// be read.
+// policies builds and validates the policies. It omits errors that result from values
+// that could not be decoded.
 func (c *Config) policies(o *origin) (*policy.Set, []*policy.InputError) {
 	var faults []*policy.InputError
 	zones := make(map[string]*time.Location)
 	built := make([]policy.Policy, len(c.Policies))
 	for i := range c.Policies {
-		b := builder{path: fmt.Sprintf("policies[%d]", i), origin: o, zones: zones, keeps: c.Node.DataDir != "" || c.Cluster.Role == string(cluster.RoleClient)}
+		b := builder{path: fmt.Sprintf("policies[%d]", i), origin: o, zones: zones, allowsDurable: c.Node.DataDir != "" || c.Cluster.Role == string(cluster.RoleClient)}
 		built[i] = b.build(&c.Policies[i])
 		faults = append(faults, b.faults...)
 	}
 	set, err := policy.NewSet(built...)
 	faults = append(faults, policy.InputErrors(err)...)
-	return set, slices.DeleteFunc(faults, func(f *policy.InputError) bool { return o.follows(f.Field) })
+	return set, slices.DeleteFunc(faults, func(f *policy.InputError) bool { return o.causedByEarlierError(f.Field) })
 }
 
-// Warnings are what works as it is written and is likely not meant, with the
-// places in the file. Only Load finds them.
+// Warnings returns the settings that are valid but probably mistakes, with their
+// locations. Only a Config from [Load] has any.
 func (c *Config) Warnings() []Fault { return c.warnings }
 
-// policyWarnings are the warnings of the policies, which are valid.
+// policyWarnings returns the warnings of the policies in set.
 func (c *Config) policyWarnings(set *policy.Set) []problem {
 	bits := policy.AddressBits{IPv4: c.HTTP.IPv4Prefix, IPv6: c.HTTP.IPv6Prefix}
 	var warnings []problem
@@ -56,13 +56,13 @@ func (c *Config) policyWarnings(set *policy.Set) []problem {
 	return warnings
 }
 
-// builder turns the text of one policy into a policy.
+// builder converts one Policy to a policy.Policy.
 type builder struct {
-	path   string
-	origin *origin
-	keeps  bool // the node has a place for durable counters, or owns none
-	faults []*policy.InputError
-	zones  map[string]*time.Location // those loaded so far
+	path          string
+	origin        *origin
+	allowsDurable bool // the node has a data directory, or owns no counters
+	faults        []*policy.InputError
+	zones         map[string]*time.Location // those loaded so far
 
 	reportedDurable bool // the policy's own durable setting has an error
 }
@@ -122,9 +122,8 @@ func (b *builder) build(written *Policy) policy.Policy {
 	return p
 }
 
-// noneCanBeDurable reports whether every limit of the policy, of its tiers and
-// overrides too, counts in another way than durable counters do. One whose
-// algorithm could not be read might.
+// noneCanBeDurable reports whether no limit of the policy, its tiers or its overrides has
+// an algorithm that can be durable. An invalid algorithm counts as one that can.
 func noneCanBeDurable(written *Policy) bool {
 	all := slices.Clone(written.Limits)
 	for i := range written.Tiers.Sets {
@@ -139,19 +138,18 @@ func noneCanBeDurable(written *Policy) bool {
 	})
 }
 
-// standIn takes the place of a limit that cannot be used, so that the policy
-// around it can still be judged. Like any of count 0, it bounds no cost.
+// standIn replaces an invalid limit, so that the rest of its policy can still be
+// validated. Its count is 0, so no cost is reported as too large for it.
 var standIn = limiter.Limit{Algorithm: limiter.SlidingWindow, Period: time.Second}
 
-// limits are those written in the list at path. Those that do not say are
-// durable as the policy says, if they can be; if it does not either, quotas
-// are.
+// limits converts the list of limits at path. A limit without a durable setting takes the
+// policy's, if its algorithm allows. If the policy has none, only quotas are durable.
 func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) []limiter.Limit {
 	limits := make([]limiter.Limit, len(specs))
 	for i := range specs {
 		spec, at := &specs[i], indexed(path, i)
 		limit, err := b.limit(*spec)
-		// Without a burst that could not be read the limit holds too little.
+		// If the burst could not be decoded, the capacity would be too low and cause more errors.
 		if err != nil || spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst") {
 			limit = standIn
 			limit.Name = spec.Name
@@ -164,7 +162,7 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) [
 		default:
 			limit.Durable = limit.Algorithm == limiter.Quota
 		}
-		if limit.Durable && !b.keeps {
+		if limit.Durable && !b.allowsDurable {
 			b.needsDataDir(at, spec.Durable, durable)
 		}
 		limits[i] = limit

@@ -11,8 +11,8 @@ import (
 
 const policiesDirPath = "policies_dir"
 
-// policiesDir is where more policies are, or empty: what the file says, or
-// the last of set. A relative path begins at the directory of the file.
+// policiesDir returns the effective policies_dir, or "". A relative path starts from the
+// directory of the configuration file.
 func (d *document) policiesDir(set []assignment) string {
 	dir := d.config.PoliciesDir
 	for _, a := range set {
@@ -26,8 +26,8 @@ func (d *document) policiesDir(set []assignment) string {
 	return filepath.Join(filepath.Dir(d.file), dir)
 }
 
-// readPoliciesDir puts the policies in the files of dir behind those that are
-// there. The error is about dir itself.
+// readPoliciesDir appends the policies in the files of dir. It returns an error only if
+// dir cannot be listed.
 func (d *document) readPoliciesDir(dir string, f *files) error {
 	names, err := f.list(dir)
 	if err != nil {

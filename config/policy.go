@@ -4,18 +4,18 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Policy is a policy as it is written. What it means is said of
-// [policy.Policy].
+// Policy is a policy as it is written in a file. See [policy.Policy] for details.
 type Policy struct {
-	// Name is what checks call the policy by.
+	// Name identifies the policy in checks.
 	Name string `yaml:"name"`
 	// Match selects the requests that the policy applies to.
 	Match policy.Match `yaml:"match,omitempty"`
-	// Key is what requests are told apart by. Empty: the check's key.
+	// Key lists the parts of the key that identifies a client. If it is empty, the check
+	// supplies the key.
 	Key []string `yaml:"key,omitempty"`
 	// RequireKey refuses requests that lack a part of the key.
 	RequireKey bool `yaml:"require_key,omitempty"`
-	// Limits are charged all or none.
+	// Limits are charged atomically: all or none.
 	Limits []policy.LimitSpec `yaml:"limits"`
 	// Tiers give some requests other limits.
 	Tiers Tiers `yaml:"tiers,omitempty"`
@@ -23,21 +23,21 @@ type Policy struct {
 	Overrides []Override `yaml:"overrides,omitempty"`
 	// Exempt selects requests that are never charged.
 	Exempt []policy.Exemption `yaml:"exempt,omitempty"`
-	// Cost is what a check costs. The file may have the default alone.
+	// Cost sets the cost of a check. In a file, a bare number sets Cost.Default.
 	Cost Cost `yaml:"cost,omitempty" short:"default"`
 	// Shadow decides, counts and reports, but never denies.
 	Shadow bool `yaml:"shadow,omitempty"`
-	// Cooldown keeps a key denied that was denied once. The file may have the
-	// duration alone.
+	// Cooldown keeps denying a key for some time after a denial. In a file, a bare
+	// duration sets Cooldown.For.
 	Cooldown policy.Cooldown `yaml:"cooldown,omitempty" short:"for"`
 	// OnUnreachable is local, share, allow or deny. Empty: local.
 	OnUnreachable string `yaml:"on_unreachable,omitempty"`
 	// OnCut is available or conserve. Empty: available.
 	OnCut string `yaml:"on_cut,omitempty"`
-	// Durable is that of the limits that do not say. Nil: true of quotas, false
-	// of others.
+	// Durable is the default for limits that do not set it. If it is nil, only quotas are
+	// durable.
 	Durable *bool `yaml:"durable,omitempty"`
-	// DenyStatus is the HTTP status of a denial. Nil: 429, of quotas 403.
+	// DenyStatus is the HTTP status of a denial. Nil means 429, or 403 for a quota.
 	DenyStatus *int `yaml:"deny_status,omitempty"`
 	// Deny customizes the body and headers of a denial.
 	Deny policy.Denial `yaml:"deny,omitempty"`
@@ -53,14 +53,14 @@ type Tiers struct {
 
 // TierSet is one tier.
 type TierSet struct {
-	// Name is what requests say.
+	// Name is the value of Tiers.By that selects the tier.
 	Name string `yaml:"name"`
 	// Limits replace those of the policy that have the same name.
 	Limits []policy.LimitSpec `yaml:"limits"`
 }
 
-// Override is for the one Key, for all keys that begin with KeyPrefix, or for all
-// clients in the network CIDR.
+// Override changes the limits of one Key, of all keys that begin with KeyPrefix, or of
+// all clients in the network CIDR. See [policy.Override].
 type Override struct {
 	Key       string `yaml:"key,omitempty"`
 	KeyPrefix string `yaml:"key_prefix,omitempty"`
@@ -68,17 +68,17 @@ type Override struct {
 	Limits []policy.LimitSpec `yaml:"limits,omitempty"`
 	// Unlimited admits without counting.
 	Unlimited bool `yaml:"unlimited,omitempty"`
-	// Blocked denies.
+	// Blocked denies every request.
 	Blocked bool `yaml:"blocked,omitempty"`
 	// CIDR is a network such as 10.0.0.0/8.
 	CIDR string `yaml:"cidr,omitempty"`
 }
 
-// Cost is the price of a check.
+// Cost sets the cost of a check that gives none. See [policy.Cost].
 type Cost struct {
-	// Default is the cost of a check that does not say, at least 1. Nil: 1.
+	// Default applies if no other rule does. It is at least 1, and nil means 1.
 	Default *int64 `yaml:"default,omitempty"`
-	// ByMethod is the cost of requests of some methods.
+	// ByMethod sets the cost for some HTTP methods.
 	ByMethod []policy.MethodCost `yaml:"by_method,omitempty"`
 	// Attr is the attribute that holds the cost.
 	Attr string `yaml:"attr,omitempty"`

@@ -101,7 +101,7 @@ var policyFields = map[string]about{
 	"MethodCost.cost":   {text: "The cost of a request with this method.", required: true, min: 1, max: limiter.MaxCount},
 }
 
-// algorithms are the names of all.
+// algorithms returns the names of all algorithms.
 func algorithms() []string {
 	var names []string
 	for _, a := range limiter.Algorithms() {
@@ -110,15 +110,15 @@ func algorithms() []string {
 	return names
 }
 
-// condition is one way to complete a group.
+// condition is one combination of settings that makes a group complete.
 type condition struct {
-	names []string // all of them are there
-	field string   // with this value; empty: whatever the others say
+	names []string // the required settings
+	field string   // if not empty, a setting that must equal value
 	value string
 }
 
-// conditions are what a group must have besides what each field says: one of
-// them holds.
+// conditions lists, by Go type, the alternatives of which a group must satisfy one, in
+// addition to its required fields.
 var conditions = map[string][]condition{
 	"LimitSpec": {
 		{names: []string{"rate"}}, {names: []string{"count", "period"}},

@@ -14,9 +14,9 @@ const Hidden = "(hidden)"
 
 const maskedSecret = Hidden + " is how config print masks a secret: put the secret here"
 
-// Redacted is a copy of c that shows [Hidden] for every secret that is set,
-// including the header, query and attribute values of exemptions. The copy shares
-// the other parts of the policies with c.
+// Redacted returns a copy of c with [Hidden] in place of every secret that is set,
+// including the header, query and attribute values of exemptions. The copy shares the
+// other parts of the policies with c.
 func (c *Config) Redacted() *Config {
 	shown := *c
 	hide := func(secret *string) {
@@ -113,9 +113,9 @@ func (v *validator) hiddenValues() {
 	}
 }
 
-// Print writes c as a configuration file with its secrets hidden. Load reads
-// it back to the same Config once the secrets are put in again. It names no
-// policies_dir: the policies from there are among those it writes.
+// Print writes c as a YAML configuration file with its secrets hidden. Once the secrets
+// are restored, Load reads it back to the same Config. The policies of policies_dir are
+// written inline, and policies_dir is left empty.
 func (c *Config) Print(w io.Writer) error {
 	shown := c.Redacted()
 	shown.PoliciesDir = ""

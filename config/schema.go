@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// kind is what a place in the configuration holds.
+// kind is the type of a setting.
 type kind uint8
 
 const (
@@ -16,20 +16,19 @@ const (
 	list
 	text
 	number // whole and not negative
-	truth
+	boolean
 	duration
 	ratio // from 0 to 1
 )
 
-// schema is what may stand at one place, as the Go type says that it is read
-// into: the yaml tags name the settings, the tag secret:"true" marks
-// those that are never shown, and the tag short:"NAME" the groups that may be
-// written as the value of one of their settings.
+// schema describes a setting, and is derived from its Go type. The yaml tag gives the
+// name. The tag secret:"true" marks a setting that is never shown. The tag short:"NAME"
+// marks a group that may be written as the bare value of its setting NAME.
 type schema struct {
 	kind   kind
 	secret bool
-	about  string             // of a setting and of its elements: where fields has it, TYPE.NAME
-	doc    about              // of a setting and of its elements: its entry in fields
+	about  string             // the key in fields, TYPE.NAME; list elements inherit it
+	doc    about              // the entry in fields; list elements inherit it
 	field  []int              // of a setting: its index in the struct of its group
 	elem   *schema            // of a list
 	goType string             // of a group: the name of its struct
@@ -54,7 +53,7 @@ func schemaOf(t reflect.Type) *schema {
 	case t.Kind() == reflect.String:
 		return &schema{kind: text}
 	case t.Kind() == reflect.Bool:
-		return &schema{kind: truth}
+		return &schema{kind: boolean}
 	case t.Kind() == reflect.Int, t.Kind() == reflect.Int64:
 		return &schema{kind: number}
 	case t.Kind() == reflect.Float64:
@@ -67,7 +66,7 @@ func schemaOf(t reflect.Type) *schema {
 		if !field.IsExported() {
 			continue
 		}
-		if field.Anonymous { // its settings stand among the others
+		if field.Anonymous { // its settings are inlined
 			within := schemaOf(field.Type)
 			s.names = append(s.names, within.names...)
 			for name, of := range within.fields {
@@ -91,15 +90,15 @@ func schemaOf(t reflect.Type) *schema {
 	return s
 }
 
-// setting is one place that a single variable or flag can set.
+// setting is a setting that a variable or a flag can set.
 type setting struct {
 	path string // dotted
 	*schema
 	index []int // of the field in a Config, for reflect
 }
 
-// settings are all of them, in the order of the file. Lists of groups are
-// none: they are written in the file only.
+// settings returns all settings in the order of the file, except lists of groups, which
+// only a file can set.
 func settings() []setting {
 	var all []setting
 	var walk func(s *schema, path string, index []int)

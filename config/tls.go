@@ -8,24 +8,23 @@ import (
 	"time"
 )
 
-// PEM is what the files of a group tls held when the configuration was
-// loaded, which has found that they can be used together. The zero value: the
-// group names none.
+// PEM holds the validated contents of the files in a tls group, as read by [Load]. It is
+// zero if the group names no files.
 type PEM struct{ Cert, Key, CA []byte }
 
-// ServerPEM are the certificates of the HTTPS listeners, those of http.tls.
-// CA is client_ca. A Config that is not from [Load] has none.
+// ServerPEM returns the certificates of http.tls, with client_ca as CA. A Config that is
+// not from [Load] has none.
 func (c *Config) ServerPEM() PEM { return c.serverPEM }
 
 // GRPCClientCA returns the content of the file that grpc.client_ca names, or nil. A Config that
 // is not from [Load] has none.
 func (c *Config) GRPCClientCA() []byte { return c.grpcClientCA }
 
-// PeerPEM are the certificates of peer connections, those of cluster.tls. A
-// Config that is not from [Load] has none.
+// PeerPEM returns the certificates of cluster.tls, for peer connections. A Config that is
+// not from [Load] has none.
 func (c *Config) PeerPEM() PEM { return c.peerPEM }
 
-// validity is when certificates can be used.
+// validity is the period in which the certificates of one file are valid.
 type validity struct {
 	path     string // of the setting
 	file     string
@@ -33,8 +32,8 @@ type validity struct {
 	place    Fault // of path, without a detail
 }
 
-// CertificateWarnings are the certificates that nobody who checks the time
-// accepts at now, with the places in the file.
+// CertificateWarnings returns a warning for each certificate file that has expired or is
+// not yet valid at now, with the location of its setting.
 func (c *Config) CertificateWarnings(now time.Time) []Fault {
 	var warnings []Fault
 	for _, v := range c.validities {
@@ -54,10 +53,10 @@ func (c *Config) CertificateWarnings(now time.Time) []Fault {
 	return warnings
 }
 
-// WithCertificates is a copy of c with what the files of its certificates hold
-// now. ok is false if they cannot be used.
+// WithCertificates returns a copy of c with its certificate files read again. ok is false
+// if they are invalid.
 func (c *Config) WithCertificates() (renewed *Config, ok bool) {
-	atOneTime(func(f *files) {
+	loadConsistently(func(f *files) {
 		next := *c
 		next.validities = nil
 		v := &validator{Config: &next, origin: origins(&document{}, nil), files: f}
@@ -72,7 +71,7 @@ func (c *Config) WithCertificates() (renewed *Config, ok bool) {
 	return renewed, ok
 }
 
-// certificates reads and judges the files of every group.
+// certificates reads and validates the files of every tls group.
 func (v *validator) certificates() {
 	server, peer := v.HTTP.TLS, v.Cluster.TLS
 	v.serverPEM = v.pem("http.tls", server.Cert, server.Key)
@@ -85,8 +84,7 @@ func (v *validator) certificates() {
 	v.authorities("grpc.xds.tls.ca", xds.CA)
 }
 
-// pem reads a certificate and its key, and reports what cannot be used, as
-// the settings cert and key of group.
+// pem reads and validates the files that the settings cert and key of group name.
 func (v *validator) pem(group, cert, key string) PEM {
 	p := PEM{Cert: v.read(group+".cert", cert), Key: v.read(group+".key", key)}
 	if p.Cert == nil || p.Key == nil {
@@ -101,8 +99,8 @@ func (v *validator) pem(group, cert, key string) PEM {
 	return p
 }
 
-// authorities reads certificates, and reports a file that holds none. Of
-// several, one that can be used is enough.
+// authorities reads a file of CA certificates, and reports an error if it has none. The
+// file counts as valid from the earliest start to the latest expiry among them.
 func (v *validator) authorities(path, file string) []byte {
 	data := v.read(path, file)
 	if data == nil {
@@ -126,7 +124,7 @@ func (v *validator) authorities(path, file string) []byte {
 	return data
 }
 
-// certificatesIn are the certificates that a pool would take from data.
+// certificatesIn returns the certificates that an x509.CertPool would take from data.
 func certificatesIn(data []byte) []*x509.Certificate {
 	var list []*x509.Certificate
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
@@ -140,7 +138,8 @@ func certificatesIn(data []byte) []*x509.Certificate {
 	return list
 }
 
-// read reads a file, or reports why it cannot be read. Nil: nothing to judge.
+// read returns the content of file. It returns nil if file is empty, or after reporting
+// an error at path.
 func (v *validator) read(path, file string) []byte {
 	if file == "" {
 		return nil

@@ -1,6 +1,6 @@
 package config
 
-// Top says what a node records for GET /v1/top. Both settings can change while it runs.
+// Top configures what a node records for GET /v1/top. Both settings can be reloaded.
 type Top struct {
 	// Enabled counts the busiest and the most denied keys. Default sets it.
 	Enabled bool `yaml:"enabled"`

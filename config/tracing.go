@@ -18,7 +18,8 @@ type Tracing struct {
 // Disabled reports whether traces are off regardless of the environment.
 func (t Tracing) Disabled() bool { return keyword(t.Endpoint) == "none" }
 
-// tracing does not quote the endpoint, which may hold a password.
+// tracing validates the tracing group. Its errors do not quote the endpoint, which may
+// hold a password.
 func (v *validator) tracing() {
 	if r := v.Tracing.SampleRatio; r > 1 {
 		v.report("tracing.sample_ratio", "must be 0 to 1, such as 0.05 for 5%%, got %v", r)

@@ -9,17 +9,16 @@ import (
 	"unicode/utf8"
 )
 
-// problem is a fault whose place is not known yet.
+// problem is an error or warning whose file and line are not yet resolved.
 type problem struct {
 	path, detail string
-	other        string // the path of what it clashes with, if anything
+	other        string // the path of a conflicting setting, if any
 }
 
-// validator judges the values of a Config, alone and against each other.
+// validator checks the values of a Config, alone and against each other.
 type validator struct {
 	*Config
-	// origin knows which values could not be read. Nothing is concluded from
-	// such a value.
+	// origin records which values could not be decoded. They cause no further errors.
 	*origin
 	files    *files
 	problems []problem
@@ -65,7 +64,7 @@ func (v *validator) report(path, format string, args ...any) {
 	}
 }
 
-// sound reports whether conclusions may be drawn from all of paths.
+// sound reports whether all of paths were decoded without error.
 func (v *validator) sound(paths ...string) bool { return !slices.ContainsFunc(paths, v.unsound) }
 
 // oneOf reports a value that is none of choices.
@@ -134,12 +133,12 @@ func (v *validator) http() {
 	}
 }
 
-// mostKeys bounds limiter.max_keys.
-const mostKeys = 1_000_000_000
+// maxMaxKeys bounds limiter.max_keys.
+const maxMaxKeys = 1_000_000_000
 
 func (v *validator) limiter() {
-	if n := v.Limiter.MaxKeys; n < 1 || n > mostKeys {
-		v.report("limiter.max_keys", "must be 1 to %d", mostKeys)
+	if n := v.Limiter.MaxKeys; n < 1 || n > maxMaxKeys {
+		v.report("limiter.max_keys", "must be 1 to %d", maxMaxKeys)
 	}
 }
 
@@ -148,7 +147,7 @@ func (v *validator) log() {
 	v.oneOf("log.format", v.Log.Format, logFormats...)
 }
 
-// Bounds of cluster.deadline.
+// Bounds of cluster.deadline and cluster.evict_after.
 const (
 	minDeadline   = time.Millisecond
 	maxDeadline   = 10 * time.Second

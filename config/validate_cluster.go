@@ -39,7 +39,8 @@ func (v *validator) cluster() {
 	}
 }
 
-// listeners judges the addresses to listen on, and who could reach them.
+// listeners validates the listen addresses: their syntax, port conflicts, and exposure
+// beyond loopback without a secret.
 func (v *validator) listeners() {
 	type listener struct {
 		path string

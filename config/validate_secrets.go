@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 )
 
-// minSecret is the least length of a secret, in bytes.
+// minSecret is the minimum length of a secret, in bytes.
 const minSecret = 16
 
 const makeSecret = "generate one with: openssl rand -base64 32"
@@ -85,8 +85,8 @@ func (v *validator) tokens(setting string, tokens []string) {
 	}
 }
 
-// secret reports a secret that is too easy to guess, without showing it.
-// Empty is none.
+// secret reports an error, without quoting value, if it is too short, masked or a
+// placeholder. It returns true if value is empty or none of those.
 func (v *validator) secret(path, value string) bool {
 	switch {
 	case onlyPlaceholder.MatchString(value), barePlaceholder.MatchString(value):

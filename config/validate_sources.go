@@ -12,13 +12,13 @@ func (v *validator) claims() {
 	for i := range v.Policies {
 		p, path := &v.Policies[i], indexed("policies", i)
 		for j, sources := range p.Key {
-			v.suppliable(indexed(path+".key", j), sources)
+			v.requireJWT(indexed(path+".key", j), sources)
 		}
-		v.suppliable(path+".tiers.by", p.Tiers.By)
+		v.requireJWT(path+".tiers.by", p.Tiers.By)
 		for j := range p.Limits {
 			if sources := p.Limits[j].CountFrom; hasSource(sources, policy.KeyJWT) {
 				at := indexed(path+".limits", j) + ".count_from"
-				v.suppliable(at, sources)
+				v.requireJWT(at, sources)
 				if v.HTTP.JWT.Unverified {
 					v.report(at, "cannot use jwt:CLAIM with http.jwt.unverified, or clients could choose their own limit: configure keys, or use attr:NAME")
 				}
@@ -27,7 +27,8 @@ func (v *validator) claims() {
 	}
 }
 
-func (v *validator) suppliable(path, sources string) {
+// requireJWT reports an error if sources use jwt:CLAIM and http.jwt is not configured.
+func (v *validator) requireJWT(path, sources string) {
 	if hasSource(sources, policy.KeyJWT) && !v.HTTP.JWT.Enabled() && v.jwtSound() {
 		v.report(path, "uses jwt:CLAIM, but http.jwt is not configured: %s", needsJWTKeys)
 	}

@@ -12,14 +12,13 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// parse reads one value as written in a file, a variable or a flag. The
-// value is nil if there is an error, which says what would be right.
+// parse parses one value from a file, a variable or a flag. value is nil on an error.
 func (s *schema) parse(written string) (value any, err error) {
 	switch s.kind {
 	case number:
 		value, err = policy.ParseSize(written)
-	case truth:
-		value, err = parseTruth(written)
+	case boolean:
+		value, err = parseBool(written)
 	case duration:
 		value, err = parseDuration(written)
 	case ratio:
@@ -33,8 +32,8 @@ func (s *schema) parse(written string) (value any, err error) {
 	return value, nil
 }
 
-// parseAll reads what a variable or a flag holds: for a list, elements
-// between commas or line ends.
+// parseAll parses the text of a variable or a flag. List elements are separated by commas
+// or line breaks.
 func (s *schema) parseAll(written string) (any, error) {
 	if s.kind != list {
 		return s.parse(written)
@@ -82,7 +81,7 @@ var (
 	falseWords = []string{"false", "no", "off", "0"}
 )
 
-func parseTruth(written string) (bool, error) {
+func parseBool(written string) (bool, error) {
 	switch word := keyword(written); {
 	case slices.Contains(trueWords, word):
 		return true, nil

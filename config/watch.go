@@ -1,38 +1,35 @@
 package config
 
-// Watch loads one configuration again and again, and knows when its files say
-// something else: the configuration file, those of policies_dir, the
-// certificates, and the secrets that _FILE variables name.
+// Watch reloads a configuration and detects changes to its files: the configuration file,
+// those of policies_dir, the certificates, and the secrets that _FILE variables name.
 //
-// It compares what they hold, so it makes no difference how a
-// change came about: by writing, by renaming, by a symbolic link on the way
-// that leads elsewhere now, as Kubernetes has it, or by a remote file system
-// that tells nobody. It starts nothing: whoever owns it looks from time to
-// time. Not for concurrent use.
+// It compares contents, so it notices writes, renames, swapped symbolic links (as in
+// Kubernetes volumes) and changes on remote file systems alike. It starts no goroutine:
+// the caller polls [Watch.Changed]. It is not safe for concurrent use.
 type Watch struct {
 	source Source
 	pipes  pipes  // files that can be read only once
-	sound  *files // of the last configuration without faults
-	loaded *files // of what was loaded last, sound or not
-	looked *files // what was there at the last look
+	valid  *files // of the last valid configuration
+	loaded *files // of the last load, valid or not
+	polled *files // as of the last poll or load
 }
 
-// NewWatch watches the files of s. Load is to be called before the others.
+// NewWatch returns a Watch for s. Call [Watch.Load] before its other methods.
 func NewWatch(s Source) *Watch {
 	return &Watch{
 		source: s,
 		pipes:  make(pipes),
-		sound:  newFiles(),
+		valid:  newFiles(),
 		loaded: newFiles(),
-		looked: newFiles(),
+		polled: newFiles(),
 	}
 }
 
-// HasFiles reports whether what was loaded last came from any file that can
-// be read again. A pipe is none.
+// HasFiles reports whether the last load read any file that can be read again. A pipe
+// does not count.
 func (w *Watch) HasFiles() bool { return len(w.loaded.contents)+len(w.loaded.lists) > 0 }
 
-// Load is [Load] of the source as it is now.
+// Load reads the source again, like the function [Load].
 func (w *Watch) Load() (*Config, error) { return w.Reload(nil) }
 
 // Reload is Load for a node that runs with current. It also returns an error if
@@ -40,22 +37,22 @@ func (w *Watch) Load() (*Config, error) { return w.Reload(nil) }
 // http.inline_limits: false or http.tls.client_ca. Only an explicit value, such
 // as check_tokens: [], removes those. With a nil current it is the same as Load.
 func (w *Watch) Reload(current *Config) (c *Config, err error) {
-	w.loaded, w.looked = atOneTime(func(f *files) { c, err = w.load(f, current) })
+	w.loaded, w.polled = loadConsistently(func(f *files) { c, err = w.load(f, current) })
 	return c, err
 }
 
-// readings is how often files are read at most.
-const readings = 3
+// maxLoadAttempts bounds the attempts of loadConsistently.
+const maxLoadAttempts = 3
 
-// atOneTime calls load, which reads through f, until all that it has read is
-// still there afterwards: files that are swapped together, such as a
-// certificate and its key, are then of one version. It returns what was
-// loaded and what was found afterwards, which differ if the files never rest.
-func atOneTime(load func(f *files)) (loaded, now *files) {
-	for range readings {
+// loadConsistently calls load, which reads through f, until no file changes during the
+// call. Files that are swapped together, such as a certificate and its key, are then of
+// the same version. It returns the state that was loaded and the state afterwards, which
+// differ if the files keep changing.
+func loadConsistently(load func(f *files)) (loaded, now *files) {
+	for range maxLoadAttempts {
 		loaded = newFiles()
 		load(loaded)
-		if now = loaded.again(); now.equal(loaded) {
+		if now = loaded.rescan(); now.equal(loaded) {
 			break
 		}
 	}
@@ -66,9 +63,9 @@ func (w *Watch) load(f *files, current *Config) (*Config, error) {
 	f.pipes = w.pipes
 	c, err := w.loadThrough(f, current)
 	if err == nil {
-		w.sound = f
+		w.valid = f
 	} else {
-		f.add(w.sound) // which has its certificates still
+		f.add(w.valid) // the node still uses those certificates, so keep watching them
 	}
 	return c, err
 }
@@ -97,12 +94,12 @@ func (w *Watch) readFile(f *files) ([]byte, error) {
 	return f.readFileOrPipe(w.source.File)
 }
 
-// Changed reports, once, that the files hold something else than what was
-// loaded last, that there are others, or that one cannot be read any more. It
-// believes what it finds twice in a row, as an editor may be half-way through.
+// Changed reports whether a file was modified, added or made unreadable since the last
+// load. It reports a change only after two consecutive calls see the same state, because
+// an editor may be halfway through a write.
 func (w *Watch) Changed() bool {
-	now := w.loaded.again()
-	settled := now.equal(w.looked)
-	w.looked = now
+	now := w.loaded.rescan()
+	settled := now.equal(w.polled)
+	w.polled = now
 	return settled && !now.equal(w.loaded)
 }

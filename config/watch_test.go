@@ -200,7 +200,7 @@ func TestWhatIsReadWasThereAtOneTime(t *testing.T) {
 		}
 		version := 1
 		var got []string
-		loaded, now := atOneTime(func(f *files) {
+		loaded, now := loadConsistently(func(f *files) {
 			a, errA := f.read(filepath.Join(dir, "..data/a"))
 			if swaps > 0 {
 				swaps--
