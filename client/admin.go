@@ -29,7 +29,7 @@ func (c *Client) Reset(ctx context.Context, policyName, key string) (policy.Deci
 	if err := c.admin(ctx, "/v1/reset", key, target{Policy: policyName, Key: key}, new(struct{})); err != nil {
 		return policy.Decision{}, err
 	}
-	d, _ := c.Peek(ctx, policyName, key) // the reset is done, and the source shows a failure
+	d, _ := c.Peek(ctx, policyName, key) // the reset succeeded; d.Source shows if the peek failed
 	return d, nil
 }
 
@@ -38,9 +38,10 @@ func (c *Client) ResetPolicy(ctx context.Context, policyName string) error {
 	return c.doJSON(ctx, http.MethodPost, "/v1/reset", target{Policy: policyName, All: true}, new(struct{}))
 }
 
-// SetOverride gives key other limits in the named policy, or none, or blocks it. It lasts for
-// expiresIn or, if that is 0, until it is removed. o.Key is ignored. With o.Layer it is laid on
-// top of the key's override instead of replacing that. The result lists what was replaced.
+// SetOverride gives key other limits in the named policy, makes it unlimited, or blocks
+// it. The override lasts for expiresIn or, if that is 0, until it is removed. o.Key is
+// ignored. With o.Layer it goes on top of the key's override instead of replacing it. The
+// result lists what was replaced.
 func (c *Client) SetOverride(ctx context.Context, policyName, key string, o policy.Override, expiresIn time.Duration) (policy.RuntimeOverride, error) {
 	if o.CIDR != "" || o.KeyPrefix != "" {
 		return policy.RuntimeOverride{}, &policy.InputError{Field: "override", Detail: "is for one key: leave CIDR and KeyPrefix empty"}
@@ -64,17 +65,17 @@ func (c *Client) SetOverride(ctx context.Context, policyName, key string, o poli
 	if expiresIn != 0 {
 		body.ExpiresIn = expiresIn.String()
 	}
-	var shown shownOverride
+	var shown overrideJSON
 	if err := c.admin(ctx, "/v1/overrides/set", key, body, &shown); err != nil {
 		return policy.RuntimeOverride{}, err
 	}
 	return shown.override()
 }
 
-// Override returns the override that was set for key at run time, and whether there is one.
-// If the key has a layer, that is returned, with the other in Beneath.
+// Override returns the run-time override of key, and whether there is one. If the key has
+// a layer, it returns the layer, with the other override in Beneath.
 func (c *Client) Override(ctx context.Context, policyName, key string) (policy.RuntimeOverride, bool, error) {
-	var shown shownOverride
+	var shown overrideJSON
 	if ok, err := found(c.admin(ctx, "/v1/overrides/get", key, target{Policy: policyName, Key: key}, &shown)); !ok {
 		return policy.RuntimeOverride{}, false, err
 	}
@@ -95,7 +96,7 @@ func (c *Client) RemoveOverrideLayer(ctx context.Context, policyName, key string
 
 // Overrides returns all overrides that were set at run time, by policy and then by fingerprint.
 func (c *Client) Overrides(ctx context.Context) ([]policy.RuntimeOverride, error) {
-	var list struct{ Overrides []shownOverride }
+	var list struct{ Overrides []overrideJSON }
 	if err := c.doJSON(ctx, http.MethodGet, "/v1/overrides", nil, &list); err != nil {
 		return nil, err
 	}
@@ -117,7 +118,7 @@ func (c *Client) admin(ctx context.Context, path, key string, body, result any) 
 	return c.doJSON(ctx, http.MethodPost, path, body, result)
 }
 
-// found tells a missing override from other errors, such as a proxy's 404.
+// found distinguishes a missing override from other errors, such as a proxy's 404.
 func found(err error) (bool, error) {
 	if status, ok := errors.AsType[*StatusError](err); ok && status.Status == http.StatusNotFound && strings.HasPrefix(status.Detail, "no override") {
 		return false, nil
@@ -125,19 +126,19 @@ func found(err error) (bool, error) {
 	return err == nil, err
 }
 
-// shownOverride is an override as the HTTP API shows it.
-type shownOverride struct {
+// overrideJSON is an override in a response of the HTTP API.
+type overrideJSON struct {
 	Policy, Fingerprint, Network, Note string
 	Limits                             []policy.LimitSpec
 	Unlimited, Blocked, Layer          bool
 	ExpiresInMS                        int64     `json:"expires_in_ms"`
 	SetOn                              string    `json:"set_on"`
 	CreatedAt                          time.Time `json:"created_at"`
-	Beneath                            *shownOverride
-	Replaced                           []shownOverride
+	Beneath                            *overrideJSON
+	Replaced                           []overrideJSON
 }
 
-func (s *shownOverride) override() (policy.RuntimeOverride, error) {
+func (s *overrideJSON) override() (policy.RuntimeOverride, error) {
 	o := policy.RuntimeOverride{
 		Policy: s.Policy, Network: s.Network, Node: s.SetOn, Expires: time.Duration(s.ExpiresInMS) * time.Millisecond,
 		Override: policy.Override{Unlimited: s.Unlimited, Blocked: s.Blocked, Layer: s.Layer, Note: s.Note}, Created: s.CreatedAt,

@@ -12,21 +12,22 @@ import (
 
 // Check decides r. A denial is not an error: see Decision.Allowed.
 //
-// With a policy.ErrInput nothing was charged and the decision is empty. With any other error
-// the decision is valid, and ignoring the error is safe. The client's failure mode made it if
-// the error is ErrUnavailable or ErrClosed, and otherwise the node's, which could not reach the
-// key's owner. A caller whose ctx is cancelled is denied whatever the failure mode says.
+// With a policy.ErrInput nothing was charged and the decision is empty. With any other
+// error the decision is valid, and ignoring the error is safe. If the error is
+// ErrUnavailable or ErrClosed, the client's failure mode decided. Otherwise the node's
+// failure mode did, because the node could not reach the key's owner. If ctx is canceled,
+// the request is denied regardless of the failure mode.
 //
 // An inline limit (r.Limit) is always isolated from the counters of policies.
 func (c *Client) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
 	x := c.decide(ctx, wire.Check, &r)
-	d, err := c.conclude(ctx, x)
+	d, err := c.result(ctx, x)
 	*x = exchange{}
 	exchanges.Put(x)
 	return d, err
 }
 
-// exchanges saves a check half of the memory that it would allocate.
+// exchanges pools exchange values, which halves the memory that a check allocates.
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // decide runs one check or acquisition.
@@ -38,8 +39,8 @@ func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exc
 	return x
 }
 
-// conclude returns the node's decision or, without one, that of the failure mode.
-func (c *Client) conclude(ctx context.Context, x *exchange) (policy.Decision, error) {
+// result returns the node's decision or, without one, that of the failure mode.
+func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, error) {
 	switch {
 	case x.err == nil:
 		return x.reply.Decision, x.reply.Err
@@ -55,8 +56,8 @@ func (c *Client) Allow(ctx context.Context, policyName, key string) (policy.Deci
 	return c.Check(ctx, policy.Request{Policy: policyName, Key: key})
 }
 
-// AllowN is Allow at a cost of units. At 0 it asks whether a request of cost 1 would pass, and
-// charges nothing.
+// AllowN is like Allow with a cost of units. If units is 0, it reports whether a request
+// of cost 1 would pass, and charges nothing.
 func (c *Client) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
 	if units != 0 {
 		return c.Check(ctx, policy.Request{Policy: policyName, Key: key, Cost: units})
@@ -66,7 +67,7 @@ func (c *Client) AllowN(ctx context.Context, policyName, key string, units int64
 	return d, err
 }
 
-// Peek answers as Allow would, and charges nothing.
+// Peek returns the decision that Allow would, without charging.
 func (c *Client) Peek(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return c.Check(ctx, policy.Request{Policy: policyName, Key: key, Peek: true})
 }
@@ -89,7 +90,7 @@ func (c *Client) CheckAll(ctx context.Context, rs []policy.Request) []policy.Out
 	c.run(ctx, valid...)
 	outcomes := make([]policy.Outcome, len(rs))
 	for i := range all {
-		outcomes[i].Decision, outcomes[i].Err = c.conclude(ctx, &all[i])
+		outcomes[i].Decision, outcomes[i].Err = c.result(ctx, &all[i])
 	}
 	return outcomes
 }

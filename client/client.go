@@ -19,7 +19,7 @@ import (
 var (
 	// ErrUnavailable means that no node gave an answer. The error also wraps the cause.
 	ErrUnavailable = errors.New("murmurate: no node answered")
-	// ErrUncertain comes with ErrUnavailable if the call may have been executed all the same.
+	// ErrUncertain accompanies ErrUnavailable if the call may have been executed anyway.
 	// Repeating such a check could charge it twice, unless it has an ID.
 	ErrUncertain = wire.ErrUncertain
 	// ErrClosed means that the client is closed.
@@ -28,8 +28,8 @@ var (
 	ErrNever = waiter.ErrNever
 )
 
-// Client asks the nodes of one cluster. It is safe for concurrent use. Share one in a program,
-// so that its calls can be batched.
+// Client sends checks to the nodes of one cluster. It is safe for concurrent use. Share
+// one Client in a program, so that its calls can be batched.
 type Client struct {
 	options  Options
 	token    atomic.Pointer[string]
@@ -67,13 +67,13 @@ func New(o Options) (*Client, error) {
 	})
 	c.batcher = remote.Batcher{Send: c.sendOnce, Max: wire.MaxCalls}
 	c.retrier = remote.Batcher{Send: c.sendWithRetries, Max: wire.MaxCalls}
-	c.waits = waiter.Scheduler{Checker: patient{c}, Leases: patient{c}, Closing: c.life.Done(), Closed: ErrClosed, Final: ErrUncertain}
+	c.waits = waiter.Scheduler{Checker: waitBackend{c}, Leases: waitBackend{c}, Closing: c.life.Done(), Closed: ErrClosed, Final: ErrUncertain}
 	return c, nil
 }
 
-// Close ends waits and leases, and lets calls and settlements in flight finish until ctx ends.
-// Slots that were not released come back by their TTL. Later checks are decided by the failure
-// mode, with ErrClosed.
+// Close ends waits and leases, and lets calls and settlements in flight finish until ctx
+// ends. Unreleased slots are freed when their TTL expires. Later checks are decided by
+// the failure mode, and return ErrClosed.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.end(ErrClosed)

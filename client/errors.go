@@ -38,7 +38,7 @@ func statusError(status int, h http.Header, body []byte) *StatusError {
 	var p struct{ Detail, Field string }
 	switch {
 	case isProblem(h):
-		_ = json.Unmarshal(body, &p) // the status says enough
+		_ = json.Unmarshal(body, &p) // without a detail, the status is enough
 	case status/100 == 3:
 		p.Detail = "redirects are not followed: give the address of the node itself"
 	case status < http.StatusInternalServerError:
@@ -55,9 +55,10 @@ func (e *StatusError) orInput() error {
 	return &policy.InputError{Field: e.field, Detail: strings.TrimPrefix(e.Detail, e.field+": "), Unknown: e.Status == http.StatusNotFound}
 }
 
-// unread reports whether a response proves that its request was not executed. A proxy sends 502,
-// 503 and 504 also after it has forwarded a request, and 303 follows an executed one.
-func unread(r *remote.Response) bool {
+// notExecuted reports whether a response proves that its request was not executed. A
+// proxy may send 502, 503 and 504 after it has forwarded a request, and 303 follows an
+// executed one.
+func notExecuted(r *remote.Response) bool {
 	switch r.Status {
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect,
 		http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,

@@ -86,7 +86,7 @@ func (c *Client) run(ctx context.Context, xs ...*exchange) {
 			case waited >= c.options.Timeout:
 				x.err = &unavailableError{cause: context.DeadlineExceeded}
 			default:
-				c.complete(x)
+				c.addMissing(x)
 				again = append(again, x)
 			}
 		}
@@ -144,9 +144,10 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 	}
 }
 
-// complete adds to the snapshot of x what a node found missing. A newer outline goes first: the
-// node also asks for fallbacks, such as a cookie, that the request may not need.
-func (c *Client) complete(x *exchange) {
+// addMissing adds to the snapshot of x the request fields that a node found missing. It
+// tries the newer outline first, because the node also asks for fallbacks, such as a
+// cookie, that the request may not need.
+func (c *Client) addMissing(x *exchange) {
 	s := x.call.Snapshot
 	before := s.Len()
 	if c.record(x); s.Len() == before {
@@ -154,7 +155,7 @@ func (c *Client) complete(x *exchange) {
 	}
 }
 
-// record adds to the snapshot of x what the current outline reads.
+// record adds to the snapshot of x the request fields that the current outline reads.
 func (c *Client) record(x *exchange) {
 	if o := c.outlines.current.Load(); o != nil {
 		o.Record(x.call.Snapshot, x.call.Request)
@@ -193,7 +194,7 @@ func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answe
 	}
 	r.Accept = func(response *remote.Response) (bool, error) {
 		if response.Status != http.StatusOK || response.Header.Get("Content-Type") != wire.MediaType {
-			return unread(response), unexpected(response)
+			return notExecuted(response), unexpected(response)
 		}
 		*answer = wire.Answer{}
 		if err := answer.Decode(response.Body); err != nil || len(answer.Replies) != replies {
@@ -213,7 +214,7 @@ func unexpected(r *remote.Response) error {
 	return err
 }
 
-// newCheck prepares the exchange of a check or acquisition. If r is invalid, that has an error.
+// newCheck prepares the exchange of a check or acquisition. It sets err if r is invalid.
 func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
 	x := exchange{call: wire.Call{Op: op, Request: *r}, named: r.ID != ""}
 	if !x.named && c.needsID(op, r) {
@@ -229,7 +230,7 @@ func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
 	return x
 }
 
-// needsID reports whether the client makes up an ID for r, in order to retry it.
+// needsID reports whether the client generates an ID for r, so that it can be retried.
 func (c *Client) needsID(op wire.Op, r *policy.Request) bool {
 	switch {
 	case op == wire.Check && r.Peek:

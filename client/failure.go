@@ -85,6 +85,7 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Un
 	return policy.Allow
 }
 
+// uncounted returns the result of one limit under the failure mode Allow or Deny.
 func uncounted(mode policy.Unreachable) limiter.Result {
 	if mode == policy.Allow {
 		return limiter.Result{Allowed: true, Source: limiter.SourceFailOpen}

@@ -21,7 +21,7 @@ import (
 func (c *Client) Acquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error) {
 	op := wire.Acquire
 	if c.takesSlots(&r) {
-		op = wire.Admit // a caller that went by Policies is not at fault if the node disagrees
+		op = wire.Admit // avoids an error if the node's policies have no concurrency limit after all
 	}
 	l, d, err := c.acquire(ctx, op, &r)
 	if l == nil && d.Allowed {
@@ -49,7 +49,7 @@ func (c *Client) Admit(ctx context.Context, r policy.Request) (policy.Lease, pol
 func (c *Client) acquire(ctx context.Context, op wire.Op, r *policy.Request) (policy.Lease, policy.Decision, error) {
 	r.Peek = r.Peek && r.Receipt // as in a node, Peek only defers the charge
 	x := c.decide(ctx, op, r)
-	d, err := c.conclude(ctx, x)
+	d, err := c.result(ctx, x)
 	if x.reply.Token == "" {
 		return nil, d, err
 	}

@@ -34,8 +34,8 @@ type Options struct {
 	// repeat it at another node if the first is slow or its connection breaks. Such checks
 	// always go to the key's owner, which remembers their IDs. Acquisitions always get an ID.
 	RetryChecks bool
-	// Logger is told when an address fails or recovers, and when a settlement is lost. Keys are
-	// never logged. Nil: slog.Default().
+	// Logger reports addresses that fail or recover, and lost settlements. Keys are never
+	// logged. Nil means slog.Default().
 	Logger *slog.Logger
 }
 

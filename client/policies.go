@@ -91,7 +91,7 @@ func (o *outlines) update(a *wire.Answer) {
 		return
 	}
 	outline, err := wire.DecodeOutline(a.Version, a.Outline)
-	if err != nil { // it has just left the cache, and the next answer brings it
+	if err != nil { // it was just evicted from the cache; the next answer includes it
 		return
 	}
 	o.kept = slices.Insert(o.kept[:min(len(o.kept), keptOutlines-1)], 0, outline)

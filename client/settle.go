@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// settlePatience is how long SettleSoon waits, so that the caller's next check usually
-	// sees the settlement.
-	settlePatience = 25 * time.Millisecond
+	// settleSoonWait is how long SettleSoon waits, so that the caller's next check
+	// usually sees the settlement.
+	settleSoonWait = 25 * time.Millisecond
 	// persistTries and persistPause say how a settlement or release is repeated in the background.
 	persistTries = 4
 	persistPause = 250 * time.Millisecond
@@ -21,9 +21,9 @@ const (
 	lostLogEvery = 10 * time.Second
 )
 
-// Settle charges what a request has really cost in place of its estimate. receipt is from the
-// request's decision. A receipt is settled only once, so repeating the call after an error is
-// safe. A policy.ErrInput means that the receipt or cost is invalid.
+// Settle replaces a request's estimated cost with its actual cost. receipt is from the
+// request's decision. A receipt is settled only once, so repeating the call after an
+// error is safe. A policy.ErrInput means that the receipt or cost is invalid.
 //
 // A decision of the client's failure mode has no receipt.
 func (c *Client) Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error) {
@@ -63,7 +63,7 @@ func (c *Client) settleSoon(call wire.Call) {
 	}
 	select {
 	case <-done:
-	case <-time.After(settlePatience):
+	case <-time.After(settleSoonWait):
 	}
 }
 

@@ -9,14 +9,14 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Usage reads the counters of a client, and charges nothing. Unlike in Peek, key may be the
-// value that requests have: in a policy keyed by header:X-Api-Key, "k1" finds the counter of
-// the requests with that header. It is murmurate.Node.Usage, and needs no admin token. The
-// errors are those of Check.
+// Usage reads a client's counters without charging, like murmurate.Node.Usage. Unlike
+// with Peek, key may be the bare value that requests carry: in a policy keyed by
+// header:X-Api-Key, "k1" finds the counter of the requests with that header value. It
+// needs no admin token. The errors are those of Check.
 func (c *Client) Usage(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	known := c.outlines.current.Load()
 	d, err := c.usage(ctx, policyName, key)
-	if err == nil && c.outlines.current.Load() != known { // the answer has brought other policies
+	if err == nil && c.outlines.current.Load() != known { // the answer included new policies
 		return c.usage(ctx, policyName, key)
 	}
 	return d, err

@@ -21,8 +21,8 @@ func (c *Client) Wait(ctx context.Context, policyName, key string) (policy.Decis
 	return c.WaitCheck(ctx, policy.Request{Policy: policyName, Key: key})
 }
 
-// WaitN is Wait at a cost of units. At 0 it waits until a request of cost 1 would pass, and
-// charges nothing.
+// WaitN is like Wait with a cost of units. If units is 0, it waits until a request of
+// cost 1 would pass, and charges nothing.
 func (c *Client) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
 	r := policy.Request{Policy: policyName, Key: key, Cost: units}
 	if units == 0 {
@@ -45,52 +45,53 @@ func (c *Client) WaitAcquire(ctx context.Context, r policy.Request) (policy.Leas
 	return c.waits.WaitAcquire(ctx, r)
 }
 
-// needOutline loads the policies if no node has answered yet. They say how to wait.
+// needOutline loads the policies if no node has answered yet. The scheduler needs them to
+// queue requests.
 func (c *Client) needOutline(ctx context.Context) {
 	if c.outlines.current.Load() == nil {
 		_ = c.Ping(ctx) // the check meets the same failure
 	}
 }
 
-// patient decides for callers that wait. It implements waiter.Checker and waiter.Leases.
-type patient struct{ *Client }
+// waitBackend adapts a Client to waiter.Checker and waiter.Leases.
+type waitBackend struct{ *Client }
 
 // Apply leaves it to the node to find an error in r. If the outline cannot tell which policies
 // apply, r queues by its own policy and key.
-func (p patient) Apply(r *policy.Request, _ bool) ([]policy.Applied, error) {
-	if applied, err := p.applied(r); err == nil {
+func (b waitBackend) Apply(r *policy.Request, _ bool) ([]policy.Applied, error) {
+	if applied, err := b.applied(r); err == nil {
 		return applied, nil
 	}
 	return []policy.Applied{{Plan: policy.NewPlan(&policy.Policy{Name: r.Policy}), Key: r.Key + r.DefaultKey}}, nil
 }
 
-func (p patient) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
-	if d, denied := p.avoidCooldown(ctx, r); denied {
+func (b waitBackend) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+	if d, denied := b.avoidCooldown(ctx, r); denied {
 		return d, nil
 	}
-	return p.check(ctx, r)
+	return b.check(ctx, r)
 }
 
-func (p patient) Preview(ctx context.Context, r policy.Request) policy.Decision {
+func (b waitBackend) Preview(ctx context.Context, r policy.Request) policy.Decision {
 	if r.Peek && r.Receipt { // nothing is charged yet, so one unit is enough
 		r.Cost, r.Costs = 1, nil
 	}
 	r.Peek, r.Receipt = true, false
-	d, _ := p.check(ctx, &r)
+	d, _ := b.check(ctx, &r)
 	return d
 }
 
-// check is Check, but denies if ctx ends first. A deadline ends the wait, and is no outage.
-func (p patient) check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
-	x := p.decide(ctx, wire.Check, r)
+// check is Check, but denies if ctx ends first. A deadline ends the wait and is not an outage.
+func (b waitBackend) check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+	x := b.decide(ctx, wire.Check, r)
 	if ctx.Err() != nil && errors.Is(x.err, ErrUnavailable) {
-		return p.fail(r, ctx.Err(), true)
+		return b.fail(r, ctx.Err(), true)
 	}
-	return p.conclude(ctx, x)
+	return b.result(ctx, x)
 }
 
-func (p patient) Acquire(ctx context.Context, r *policy.Request, _ bool) (policy.Lease, policy.Decision, error) {
-	if d, denied := p.avoidCooldown(ctx, r); denied {
+func (b waitBackend) Acquire(ctx context.Context, r *policy.Request, _ bool) (policy.Lease, policy.Decision, error) {
+	if d, denied := b.avoidCooldown(ctx, r); denied {
 		return nil, d, nil
 	}
 	withoutDeadline, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -100,15 +101,15 @@ func (p patient) Acquire(ctx context.Context, r *policy.Request, _ bool) (policy
 			cancel()
 		}
 	})()
-	return p.Client.Acquire(withoutDeadline, *r)
+	return b.Client.Acquire(withoutDeadline, *r)
 }
 
-// avoidCooldown peeks first if a denial would start or extend a cool-down.
-func (p patient) avoidCooldown(ctx context.Context, r *policy.Request) (d policy.Decision, denied bool) {
-	applied, _ := p.applied(r)
+// avoidCooldown peeks first if a denial would start or extend a cooldown.
+func (b waitBackend) avoidCooldown(ctx context.Context, r *policy.Request) (d policy.Decision, denied bool) {
+	applied, _ := b.applied(r)
 	if !slices.ContainsFunc(applied, func(a policy.Applied) bool { return a.Plan.Policy().Cooldown.For > 0 }) {
 		return d, false
 	}
-	d = p.Preview(ctx, *r)
+	d = b.Preview(ctx, *r)
 	return d, !d.Allowed && len(d.Limits) > 0 // without limits, the request is invalid
 }
