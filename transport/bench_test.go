@@ -107,8 +107,8 @@ func BenchmarkDecodeCall(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	var space callSpace
-	var z zones
+	var space callBuffer
+	var z zoneCache
 	b.ReportAllocs()
 	for b.Loop() {
 		if !space.decode(body, &z) {

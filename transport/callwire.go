@@ -11,66 +11,62 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A frameCalls is the sender's digest (uint64) and then, for each call, its
-// slot (uvarint), the time left in microseconds (uvarint), and the length of
-// the call (uvarint) before the call itself: a call that the server cannot
-// understand does not spoil the rest.
+// A frameCalls holds the sender's digest (uint64) and then one entry per call: its slot
+// (uvarint), the time left in microseconds (uvarint), the length of the call (uvarint) and the
+// call. The length lets the server skip a call that it cannot decode.
 
-// flagReceipt is set in the op of a call that has a receipt's id. See
-// flagCooldowns for the other one.
+// flagReceipt is set in the op byte of a call that has a receipt ID.
 const flagReceipt = 0x40
 
-// flagConserve is set in the op of a call for limits that all sides of a cut
-// together must not exceed.
+// flagConserve is set in the op byte if limiter.Call.Conserve is set.
 const flagConserve = 0x20
 
-// flagID is set in the purpose of a call that ends with its ID.
+// flagID is set in the purpose byte if the call's ID follows it.
 const flagID = 0x80
 
-// The purpose of a call has its origin in these bits. An Update without one is of Redis.
+// These bits of the purpose byte hold the call's origin. For an Update, 0 means Redis.
 const (
 	originShift = 5
 	originBits  = 3 << originShift
 )
 
-// encodeCall appends call to buf for a peer that speaks the given version of the
-// protocol. What an older one does not know, and can decide without, is left out.
-func encodeCall(buf []byte, call *limiter.Call, speaks uint8) ([]byte, error) {
-	b, err := appendCall(buf[len(buf):], call) // by itself, as flags go into its first byte
+// encodeCall appends call to buf in the given protocol version. It omits the optional fields
+// that the version lacks.
+func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
+	b, err := appendCall(buf[len(buf):], call) // a slice of its own, because flags are set in b[0]
 	if err != nil {
 		return buf, err
 	}
-	if speaks >= protocolV3 {
+	if protocol >= protocolV3 {
 		b = appendCooldowns(b, call)
 	}
-	if speaks >= protocolV4 {
+	if protocol >= protocolV4 {
 		b = appendLoan(b, &call.Loan)
 	}
-	if speaks >= protocolV4 && call.Conserve {
+	if protocol >= protocolV4 && call.Conserve {
 		b[0] |= flagConserve
 	}
 	purpose := byte(call.Purpose)
-	if origin := call.Charges[0].Origin; speaks >= protocolV7 && (call.Op != limiter.Update || origin != limiter.OriginRedis) {
+	if origin := call.Charges[0].Origin; protocol >= protocolV7 && (call.Op != limiter.Update || origin != limiter.OriginRedis) {
 		purpose |= byte(origin) << originShift & originBits
 	}
-	if speaks >= protocolV7 && call.ID != (limiter.CallID{}) {
+	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
-	} else if speaks >= protocolV5 && purpose != 0 {
+	} else if protocol >= protocolV5 && purpose != 0 {
 		b = append(b, purpose)
 	}
-	return append(buf, b...), nil // where it is, if there was room
+	return append(buf, b...), nil // b is already in place if buf had room
 }
 
-// hasReceipt reports whether the call has the id of a receipt, or lacks it
-// although it should.
+// hasReceipt reports whether the encoded call has a receipt ID. A Settle always has one, even if
+// it is zero.
 func hasReceipt(call *limiter.Call) bool {
 	return call.Op == limiter.Settle || call.Receipt != limiter.ReceiptID{}
 }
 
-// appendCall writes what a call asks, but for its cool-downs, Loan and Conserve. It does
-// not depend on when it is sent.
+// appendCall appends the fields of a call that do not depend on the protocol version.
 func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if n := len(call.Charges); n == 0 || n > limiter.MaxCharges {
 		return b, fmt.Errorf("transport: a call has 1 to %d limits, not %d", limiter.MaxCharges, n)
@@ -117,9 +113,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	return b, nil
 }
 
-// protocolOf is the least version of the protocol in which call can be said, but
-// for what encodeCall leaves out.
-func protocolOf(call *limiter.Call) uint8 {
+// requiredProtocol returns the lowest protocol version that can express call, ignoring the
+// optional fields that encodeCall can omit.
+func requiredProtocol(call *limiter.Call) uint8 {
 	if call.Op == limiter.Refund {
 		return protocolV7
 	}
@@ -135,22 +131,22 @@ func protocolOf(call *limiter.Call) uint8 {
 		}
 	}
 	if call.Op >= limiter.Hold {
-		return protocolHolds
+		return protocolV2
 	}
 	return minProtocol
 }
 
-// callSpace holds one decoded call; it is reused from call to call.
-type callSpace struct {
+// callBuffer holds one decoded call. It is reused for the next.
+type callBuffer struct {
 	call    limiter.Call
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
 	ops     [limiter.MaxCharges]counter.Op
 }
 
-// decode reads a call and reports whether it makes sense. The call is valid
-// until the next decode.
-func (s *callSpace) decode(body []byte, z *zones) bool {
+// decode parses body into s.call and reports whether it is valid. The next decode overwrites the
+// call.
+func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	d := codec.Reader{Rest: body}
 	op := d.Uint8()
 	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
@@ -201,14 +197,15 @@ func (s *callSpace) decode(body []byte, z *zones) bool {
 	return decodePurpose(&d, &s.call)
 }
 
-// decodePurpose reads the end of a call.
+// decodePurpose reads the optional end of a call: its purpose, origin and ID. It reports whether
+// they are valid and nothing follows them.
 func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 	if call.Purpose, call.ID = limiter.ForCheck, (limiter.CallID{}); len(d.Rest) == 0 {
 		return d.Done()
 	}
 	purpose := d.Uint8()
 	if origin := limiter.Origin(purpose & originBits >> originShift); origin != limiter.OriginPolicy {
-		if call.Op == limiter.Update { // its charges are shared
+		if call.Op == limiter.Update { // the charges of an Update are shared and must not be modified
 			call.Charges = countercall.New(origin, call.Subject, call.Counter).Charges
 		}
 		for i := 0; call.Op != limiter.Update && i < len(call.Charges); i++ {
@@ -223,7 +220,7 @@ func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()
 }
 
-// appendEntry writes one call into a frameCalls. left is at least a microsecond.
+// appendEntry appends one call to a frameCalls. left must be at least a microsecond.
 func appendEntry(b []byte, slot uint32, left time.Duration, call []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(slot))
 	b = binary.AppendUvarint(b, uint64(left/time.Microsecond))
@@ -238,10 +235,10 @@ type entry struct {
 	call []byte
 }
 
-// maxLeft keeps sums with a time left from overflowing.
+// maxLeft caps a call's remaining time, so that sums with it cannot overflow.
 const maxLeft = 24 * time.Hour
 
-// nextEntry reads the next call. Ask for it while d.rest is not empty.
+// nextEntry reads the next entry of a frameCalls. d.Rest must not be empty.
 func nextEntry(d *codec.Reader) (entry, error) {
 	e := entry{slot: d.Uvarint()}
 	e.left = time.Duration(min(d.Uvarint(), uint64(maxLeft/time.Microsecond))) * time.Microsecond

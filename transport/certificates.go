@@ -12,26 +12,26 @@ import (
 	"github.com/murmurate/murmurate/internal/base/certexpiry"
 )
 
-// Certificates are an operator's own, for mutual TLS 1.3 between peers, all
-// PEM: the node's certificate (usable for servers and for clients), its key,
-// and the authorities of all peers' certificates. Peers are known by addresses
-// that come from gossip, so host names are not compared: whoever has a
-// certificate of an authority is a member. Give the cluster an authority of
-// its own.
+// Certificates holds an operator's PEM files for mutual TLS 1.3 between peers: the node's
+// certificate (valid for server and client use), its key, and the certificate authorities (CAs)
+// of all peers.
 //
-// They can be replaced at any time. Safe for concurrent use.
+// Host names are not verified, because peer addresses come from gossip. Anyone with a
+// certificate from one of the CAs is a member, so give the cluster a CA of its own.
+//
+// The certificates can be replaced at any time. Certificates is safe for concurrent use.
 type Certificates struct{ current atomic.Pointer[credentials] }
 
-// credentials are certificates that belong together.
+// credentials is one consistent set of certificate, key and CAs.
 type credentials struct {
 	own     *tls.Certificate
 	trusted *x509.CertPool
-	server  *tls.Config // of connections that are accepted
+	server  *tls.Config // for accepted connections
 
 	ownExpiry, trustedExpiry time.Time
 }
 
-// LoadCertificates reads the three files.
+// LoadCertificates reads the certificate, its key and the CAs from the named PEM files.
 func LoadCertificates(cert, key, ca string) (*Certificates, error) {
 	var contents [3][]byte
 	for i, f := range []struct{ what, file string }{{"certificate", cert}, {"key", key}, {"authority", ca}} {
@@ -47,9 +47,8 @@ func LoadCertificates(cert, key, ca string) (*Certificates, error) {
 	return c, nil
 }
 
-// Replace uses other certificates for the connections that are made and
-// accepted from now on. Those that are open stay open. The error is of what
-// cannot be used together, and changes nothing.
+// Replace sets the PEM contents that new connections use. Open connections stay open. If the
+// contents are invalid or the key does not match, Replace returns an error and changes nothing.
 func (c *Certificates) Replace(cert, key, ca []byte) error {
 	own, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -69,27 +68,27 @@ func (c *Certificates) Replace(cert, key, ca []byte) error {
 	return nil
 }
 
-// Expiry returns when the first certificate of the node's chain expires, and when the
-// last of the authorities does.
+// Expiry returns the earliest expiry in the node's certificate chain, and the latest among the
+// CAs.
 func (c *Certificates) Expiry() (cert, ca time.Time) {
 	current := c.current.Load()
 	return current.ownExpiry, current.trustedExpiry
 }
 
-// TLS is the configuration for both ends of connections. It stays right when
-// the certificates are replaced.
+// TLS returns a configuration for both ends of a connection. It follows later calls of
+// [Certificates.Replace].
 func (c *Certificates) TLS() *tls.Config {
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,
 		GetConfigForClient:   func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.current.Load().server, nil },
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.current.Load().own, nil },
-		// The dialling side checks the chain below, without the host name.
+		// The dialing side verifies the chain below, without the host name.
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies
 		VerifyConnection:   func(s tls.ConnectionState) error { return verifyServer(s, c.current.Load().trusted) },
 	}
 }
 
-// verifyServer checks the chain of the peer that was dialled.
+// verifyServer verifies the certificate chain of the peer that was dialed.
 func verifyServer(s tls.ConnectionState, trusted *x509.CertPool) error {
 	if len(s.PeerCertificates) == 0 {
 		return errors.New("the peer showed no certificate")

@@ -32,7 +32,7 @@ func newIssuer(t *testing.T) *issuer {
 	return &issuer{a, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})}
 }
 
-// issues makes a certificate and its key, for peers if it is for nothing else.
+// issues makes a certificate and its key, by default for use between peers.
 func (i *issuer) issues(t *testing.T, serial int64, use ...x509.ExtKeyUsage) (cert, key []byte) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
@@ -54,7 +54,7 @@ func (i *issuer) issues(t *testing.T, serial int64, use ...x509.ExtKeyUsage) (ce
 	return testkit.PEM(t, der, private)
 }
 
-// of are certificates of i that trust all that are given.
+// of returns Certificates issued by i that trust the given issuers.
 func (i *issuer) of(t *testing.T, serial int64, trusted ...*issuer) *Certificates {
 	t.Helper()
 	c := new(Certificates)
@@ -74,8 +74,8 @@ func (i *issuer) replace(t *testing.T, c *Certificates, serial int64, trusted ..
 	}
 }
 
-// serials are those of the certificates that both ends of a connection show
-// each other, if both accept them.
+// serials returns the serial numbers that the ends of a connection present, if the handshake
+// succeeds.
 func serials(t *testing.T, server, client *Certificates) (serverShows, clientShows int64, err error) {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", server.TLS())
@@ -110,8 +110,7 @@ func serials(t *testing.T, server, client *Certificates) (serverShows, clientSho
 	return serverShows, clientShows, err
 }
 
-// Both ends show and trust what was put in last, and keep what is sound when
-// they are given what is not.
+// Both ends use the latest certificates, and keep them if a replacement is invalid.
 func TestCertificatesAreReplaced(t *testing.T) {
 	t.Parallel()
 	old, next := newIssuer(t), newIssuer(t)
@@ -153,8 +152,8 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	}
 }
 
-// A session goes on over the replacement of everything that let it in, and
-// the next one is made with the new certificates.
+// A session survives the replacement of its certificates and CAs, and the next session uses the
+// new ones.
 func TestSessionsOutlastTheirCertificates(t *testing.T) {
 	t.Parallel()
 	old, next := newIssuer(t), newIssuer(t)

@@ -17,66 +17,63 @@ import (
 
 // ClientOptions configure a [Client].
 type ClientOptions struct {
-	// Address is the peer's, host:port. Required.
+	// Address is the peer's host:port. Required.
 	Address string
-	// Peer is the id of the node that is expected there: a connection that
-	// reaches another is refused. Empty: any.
+	// Peer is the ID of the node expected at Address. A connection that reaches another node is
+	// refused. If it is empty, any node is accepted.
 	Peer string
-	// Self is this node. Required.
+	// Self identifies this node. Required.
 	Self Identity
-	// Placement is this node's. Required.
+	// Placement is this node's placement. Required.
 	Placement Placement
-	// Feed is this node's. Nil: it has none.
+	// Feed is this node's feed. It may be nil.
 	Feed Feed
-	// TLS is the configuration that [SecretTLS] makes, or that of
-	// [Certificates]. Nil: plain TCP.
+	// TLS is a configuration from [SecretTLS] or [Certificates.TLS]. If it is nil, the client
+	// uses plain TCP.
 	TLS *tls.Config
-	// OnDemand sends heartbeats only while calls are outstanding: for nodes
-	// in the client role. An idle session then counts as reachable for as
-	// long as the connection stands, and after a long idle time the first
-	// call finds out by its deadline.
+	// OnDemand sends heartbeats only while calls are outstanding. It is for nodes in the client
+	// role. An idle session then counts as reachable while its connection is open, so a dead
+	// peer is detected only when the next call times out.
 	OnDemand bool
-	// DialContext opens the connection. Nil: a net.Dialer.
+	// DialContext opens the connection. If it is nil, a net.Dialer is used.
 	DialContext func(ctx context.Context, network, address string) (net.Conn, error)
-	// Queue is the number of calls that may wait to be sent. 0 is 8,192.
+	// Queue is the number of calls that may wait to be sent. The default is 8,192.
 	Queue int
-	// Window is the number of calls that may have been sent and not yet be
-	// answered. 0 is 4,096.
+	// Window is the number of sent calls that may await a reply. The default is 4,096.
 	Window int
-	// Timeout returns how long the peer may be silent before the session is down. It
-	// is called often, and must not block. With it, an idle session sends three pings
-	// in that time, a session is up again as soon as the peer answers, and parcels are
-	// sent whenever there is a connection. Nil: 300 ms, a ping every 50 ms, and a
-	// session that was down stays so for a second.
+	// Timeout returns how long the peer may be silent before the session is down. It is called
+	// often and must not block. If it is set, an idle session sends three pings in that time, a
+	// session is up again as soon as the peer answers, and parcels are sent whenever there is a
+	// connection. If it is nil, the timeout is 300 ms, a ping is sent every 50 ms, and a session
+	// that was down stays down for a second.
 	Timeout func() time.Duration
-	// Patience is for the nodes of this module. If it is set, calls are sent until the peer
-	// has been silent for that long, even if the session is down. They return as soon as it is
-	// down, and the error of a call without a reply carries that reply when it arrives.
+	// Patience is for use within this module. If it is set, calls are sent until the peer has
+	// been silent for that long, even if the session is down. They return as soon as it is down,
+	// and the error of an unanswered call carries the reply once it arrives.
 	Patience time.Duration
-	// Logger receives sessions made and lost. Nil: none.
+	// Logger logs sessions that are opened and lost. It may be nil.
 	Logger *slog.Logger
 
-	// silence replaces downAfter where a test runs on a machine too busy to
-	// keep time. 0: the protocol's.
+	// silence overrides downAfter, for tests on a busy machine. 0 keeps downAfter.
 	silence time.Duration
 }
 
-// Client is this node's conversation with one peer: one connection at a
-// time, made again whenever it is lost. It is safe for concurrent use.
+// Client sends calls and parcels to one peer. It keeps one connection at a time, and redials
+// when that is lost. It is safe for concurrent use.
 type Client struct {
 	options ClientOptions
 	log     *sampledLog
 	clock   clock
 	pool    sync.Pool // of *group
 	session atomic.Pointer[session]
-	last    atomic.Pointer[error]
+	lastErr atomic.Pointer[error]
 	cancel  context.CancelFunc
 	done    chan struct{}
 	stats   clientCounters
 }
 
-// Dial makes a Client. It returns at once: the client connects, and connects
-// again, in the background until it is closed.
+// Dial returns a Client without waiting for a connection. The client connects and reconnects in
+// the background until it is closed.
 func Dial(o ClientOptions) *Client {
 	o.Queue = cmp.Or(o.Queue, 8192)
 	o.Window = cmp.Or(o.Window, 4096)
@@ -87,7 +84,7 @@ func Dial(o ClientOptions) *Client {
 	c := &Client{
 		options: o,
 		clock:   newClock(),
-		pool:    sync.Pool{New: func() any { return newGroup() }},
+		pool:    sync.Pool{New: func() any { return newCallGroup() }},
 		done:    make(chan struct{}),
 	}
 	c.log = newSampledLog(o.Logger, c.clock)
@@ -97,22 +94,22 @@ func Dial(o ClientOptions) *Client {
 	return c
 }
 
-// Do asks the peer to decide call and fills results, which has one element
-// for each charge, only if it returns nil. It returns by the deadline or when
-// ctx ends, whichever is first.
+// Do asks the peer to decide call. If it returns nil, it has filled results, which must have one
+// element per charge. It returns no later than the deadline or the end of ctx. A call is never
+// sent twice.
 //
-// The errors are ErrDown, ErrQueueFull, ErrOldPeer and ErrNotSent (nothing was sent), ErrDeadline,
-// ErrBroken and that of ctx (the call may have been charged if its bytes were
-// sent), a *[RefusedError] (answered, nothing charged), and others for calls
-// that cannot be sent at all. No call is ever sent twice.
+// After [ErrDown], [ErrQueueFull], [ErrOldPeer] or [ErrNotSent], nothing was sent. After
+// [ErrDeadline], [ErrBroken] or the error of ctx, the call may have been charged if it was sent.
+// A *[RefusedError] is the peer's reply; nothing was charged unless its code is [CodeNotKept].
+// Any other error means that the call cannot be encoded.
 func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	j := limiter.Job{Call: call, Results: results}
 	c.DoEach(ctx, deadline, []*limiter.Job{&j})
 	return j.Err
 }
 
-// DoEach is [Client.Do] for many calls, which leave together and are waited for together.
-// Each has the Err that Do would have returned.
+// DoEach is like [Client.Do] for several calls, which it sends and awaits together. It sets each
+// job's Err to the error that Do would return.
 func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter.Job) {
 	s, err := c.session.Load(), ctx.Err()
 	if err != nil {
@@ -124,15 +121,15 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 		}
 		return
 	}
-	g := c.pool.Get().(*group)
+	g := c.pool.Get().(*callGroup)
 	g.deadline = deadline.Sub(c.clock.start)
 	for _, j := range jobs {
-		g.add(j.Call, j.Results, s.speaks)
+		g.add(j.Call, j.Results, s.protocol)
 	}
 	if accepted, left := s.enqueue(g); accepted > 0 {
 		c.stats.calls.Add(uint64(accepted))
 		if err = s.await(ctx, g, left); err != nil {
-			c.stats.late.Add(uint64(s.leave(g, err)))
+			c.stats.late.Add(uint64(s.abandon(g, err)))
 		}
 	}
 	for i, j := range jobs {
@@ -144,16 +141,16 @@ func (c *Client) DoEach(ctx context.Context, deadline time.Time, jobs []*limiter
 	}
 }
 
-// Reachable reports whether the session is up now: the connection stands,
-// the peer has answered something that was sent within the last 300 ms, and
-// after a loss has been well for 1 s; see also ClientOptions.Timeout. It reads the clock.
+// Reachable reports whether the session is up: the connection is open, the peer has answered
+// something sent in the last 300 ms, and the session has been healthy for 1 s if it was down
+// before. [ClientOptions.Timeout] changes these times. Reachable reads the clock.
 func (c *Client) Reachable() bool {
 	s := c.session.Load()
 	return s != nil && s.up()
 }
 
-// Alive reports whether a peer is worth waiting for: it has been silent for less than
-// ClientOptions.Patience, and no connection to it has failed.
+// Alive reports whether the peer is worth waiting for: it has been silent for less than
+// [ClientOptions.Patience], and no connection to it has failed.
 func (c *Client) Alive() bool {
 	if s := c.session.Load(); s != nil {
 		return s.awaited()
@@ -161,38 +158,37 @@ func (c *Client) Alive() bool {
 	return c.LastError() == nil && c.stats.sessions.Load() == 0 && c.clock.now() < c.options.Patience
 }
 
-// Answered reports whether the session is up, as Reachable says, and the peer
-// has answered something that was sent less than within ago. So it had this
-// node's word at some time since then. An idle session asks every 50 ms: to hold
-// without a break, within must exceed that and a round trip. One that is OnDemand
-// asks nothing while it is idle. Answered reads the clock.
+// Answered reports whether the peer is [Client.Reachable] and has answered something sent less
+// than within ago, which proves that it has heard from this node since then.
+//
+// An idle session pings every 50 ms, so the result stays true only if within exceeds that plus a
+// round trip. An idle OnDemand session sends no pings. Answered reads the clock.
 func (c *Client) Answered(within time.Duration) bool {
 	s := c.session.Load()
 	return s != nil && s.answered(within)
 }
 
-// Lasts is how long the session has been up without a break, as Reachable says; 0 if it
-// is not up.
+// Lasts returns how long the peer has been continuously [Client.Reachable], or 0 if it is not
+// reachable.
 func (c *Client) Lasts() time.Duration {
 	if s := c.session.Load(); s != nil {
-		return s.lasts()
+		return s.uptime()
 	}
 	return 0
 }
 
-// Refresh has the peer asked for a sign of life, which comes with what its
-// feed has that is new. A session that is not OnDemand needs none: it asks all
-// the time. Refresh does not wait for the answer.
+// Refresh sends a ping, so that the peer sends the new records of its feed with the pong. It
+// does not wait for them. Only an OnDemand session needs it, because others ping regularly.
 func (c *Client) Refresh() {
 	if s := c.session.Load(); s != nil {
 		s.refresh()
 	}
 }
 
-// LastError is why there is no session at the moment, or nil if there is one
-// or the first attempt is still under way.
+// LastError returns the reason why there is no session. It returns nil if there is one, or if
+// the first dial is still in progress.
 func (c *Client) LastError() error {
-	if err := c.last.Load(); err != nil {
+	if err := c.lastErr.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -209,10 +205,9 @@ func (c *Client) Refused() bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, onWindows)
 }
 
-// Close ends the session and all calls in flight, and does not wait for
-// them, so that it may be called from anywhere, [Placement.Merge] included.
-// It is idempotent.
+// Close ends the session and fails all calls in flight. It does not wait for them, so it may be
+// called from anywhere, including [Placement.Merge]. It is idempotent.
 func (c *Client) Close() { c.cancel() }
 
-// Done is closed when a closed client has let go of everything.
+// Done returns a channel that is closed once a closed client has released its resources.
 func (c *Client) Done() <-chan struct{} { return c.done }

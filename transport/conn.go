@@ -14,37 +14,36 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// conn is one peer's connection to a server. One goroutine reads a frame,
-// handles its calls and answers, so a peer whose answers cannot be written
-// is not read from either.
+// conn is the server's end of a connection. One goroutine reads a frame, handles its calls and
+// writes the replies, so a peer that does not read its replies is not read from either.
 type conn struct {
 	server *Server
 	raw    net.Conn
 	in     *frameReader
 	out    *frameWriter
-	// writing has a token while somebody writes. Unlike a mutex it passes to
-	// whoever waits, so that no reply waits for more than one part of an answer.
-	writing chan struct{}
-	peer    string // its id
-	speaks  uint8  // protocol version
+	// writeLock holds a token during a write. Unlike a mutex, it passes directly to a waiter, so
+	// a reply waits for at most one part of a parcel's answer.
+	writeLock chan struct{}
+	peer      string // the peer's ID
+	protocol  uint8  // negotiated protocol version
 
-	late     lateReplies
-	answers  answers
-	parcel   []byte // what has come of the one under way
-	buf      []byte // frames to be written
-	replies  []byte // of the frameReplies under way
-	theirs   uint64 // the peer's digest, as last seen
-	exchange exchange
-	feeder   feeder
-	woken    bool      // the closing server has interrupted the wait for a frame
-	left     time.Time // when a closing server stops waiting; zero: no goodbye said yet
+	deferred    deferredReplies
+	answers     answerQueue
+	parcel      []byte // the parts received of an incomplete parcel
+	buf         []byte // frames to be written
+	replies     []byte // the replies of the frameReplies being built
+	peerDigest  uint64 // the peer's digest, as last seen
+	throttle    stateThrottle
+	feeder      feeder
+	woken       bool      // the closing server has interrupted the wait for a frame
+	lingerUntil time.Time // when a closing server stops waiting; zero until frameBye is sent
 
-	space   callSpace
-	results []limiter.Result // room for the next call; late replies take theirs with them
+	decoded callBuffer
+	results []limiter.Result // space for the next call; a deferred reply keeps its part
 }
 
 func newConn(s *Server, raw net.Conn) *conn {
-	return &conn{server: s, raw: raw, writing: make(chan struct{}, 1)}
+	return &conn{server: s, raw: raw, writeLock: make(chan struct{}, 1)}
 }
 
 // interrupt wakes a connection that waits for a frame. See beforeWait.
@@ -52,17 +51,17 @@ func (c *conn) interrupt() {
 	_ = c.raw.SetReadDeadline(time.Unix(1, 0))
 }
 
-// serve keeps the connection from hello to the end.
+// serve performs the handshake and handles frames until the connection ends.
 func (c *conn) serve() {
 	s := c.server
 	remote := slog.String("remote", c.raw.RemoteAddr().String())
 	stop := context.AfterFunc(s.ctx, func() { _ = c.raw.Close() })
 	defer func() {
 		stop()
-		_ = c.raw.Close() // nothing is lost: what was answered has been written
-		c.late.waiting.Wait()
+		_ = c.raw.Close() // nothing is lost: finished replies have been written
+		c.deferred.waiting.Wait()
 	}()
-	upper, in, peer, err := s.greet(s.ctx, c.raw)
+	upper, in, peer, err := s.handshake(s.ctx, c.raw)
 	if err != nil {
 		s.stats.rejected.Add(1)
 		if !s.isClosing() {
@@ -73,16 +72,18 @@ func (c *conn) serve() {
 	s.log.write(slog.LevelInfo, "peer connected", peer.ID, nil, remote, slog.String("version", peer.Version))
 	c.in, c.out = in, &frameWriter{conn: upper, clock: s.clock}
 	c.in.beforeWait = c.beforeWait
-	c.peer, c.speaks = peer.ID, min(peer.max, maxProtocol)
-	c.feeder = newFeeder(s.options.Feed, c.speaks)
-	c.in.source.heard = s.presence.enter(peer.Identity, c.in.source.at)
-	defer func() { s.presence.leave(c.in.source.heard, s.clock.now()) }()
-	if err := c.loop(); !errors.Is(err, io.EOF) && !s.isClosing() {
+	c.peer, c.protocol = peer.ID, min(peer.max, maxProtocol)
+	c.feeder = newFeeder(s.options.Feed, c.protocol)
+	c.in.source.heard = s.presence.addConn(peer.Identity, c.in.source.at)
+	defer func() { s.presence.removeConn(c.in.source.heard, s.clock.now()) }()
+	if err := c.readFrames(); !errors.Is(err, io.EOF) && !s.isClosing() {
 		s.log.write(slog.LevelWarn, "connection from peer lost", peer.ID, err, remote)
 	}
 }
 
-func (c *conn) loop() error {
+// readFrames handles frames until an error occurs. It writes buffered replies when they fill the
+// buffer, or when no complete frame is left to read.
+func (c *conn) readFrames() error {
 	for {
 		k, body, arrived, err := c.in.next()
 		if err != nil && c.interrupted(err) {
@@ -93,15 +94,15 @@ func (c *conn) loop() error {
 		}
 		switch k {
 		case frameCalls:
-			err = c.calls(body, arrived)
+			err = c.handleCalls(body, arrived)
 		case framePing:
-			err = c.ping(body)
+			err = c.handlePing(body)
 		case frameParcel:
-			err = c.takePart(body, arrived)
+			err = c.handleParcelPart(body, arrived)
 		case frameState:
-			c.merge(body)
+			c.mergePlacement(body)
 		case frameFeed:
-			c.learn(body)
+			c.mergeFeed(body)
 		default:
 			err = fmt.Errorf("%w: kind %d from a client", errMalformed, k)
 		}
@@ -123,11 +124,11 @@ func (c *conn) flush() error {
 	return err
 }
 
-// calls decides a batch.
-func (c *conn) calls(body []byte, arrived time.Duration) error {
+// handleCalls decides the calls of a frameCalls, and buffers or defers their replies.
+func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 	s, d := c.server, codec.Reader{Rest: body}
 	s.stalls.noteCall(s.clock.now())
-	c.theirs = d.Uint64()
+	c.peerDigest = d.Uint64()
 	ahead := lookahead{d, s.options.Prefetch}
 	ahead.advance(limiter.PrefetchDistance)
 	for n := 0; len(d.Rest) > 0; n++ {
@@ -140,30 +141,31 @@ func (c *conn) calls(body []byte, arrived time.Duration) error {
 			return fmt.Errorf("%w: more than %d calls", errMalformed, maxCallsPerFrame)
 		}
 		verdict := c.decide(&e, arrived)
-		results := c.results[:len(c.space.call.Charges)]
+		results := c.results[:len(c.decoded.call.Charges)]
 		if verdict.Later != nil {
-			if c.answerLater(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results) {
+			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results) {
 				c.results = c.results[len(results):]
 				continue
 			}
 			verdict = verdict.Later(0)
 		}
 		if len(c.replies) >= frameBytes {
-			c.closeReplies()
+			c.finishReplies()
 		}
-		c.replies = appendReply(c.replies, e.slot, c.sayable(verdict), results)
+		c.replies = appendReply(c.replies, e.slot, c.downgrade(verdict), results)
 	}
 	if d.Bad {
 		return errMalformed
 	}
-	c.closeReplies()
+	c.finishReplies()
 	return nil
 }
 
-// decide answers one call.
+// decide decodes one call and passes it to the Handler, unless it is late or invalid, or the
+// server is closing.
 func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 	s := c.server
-	c.space.call.Charges = nil
+	c.decoded.call.Charges = nil
 	if len(c.results) < limiter.MaxCharges {
 		c.results = make([]limiter.Result, 2*limiter.MaxCharges)
 	}
@@ -174,31 +176,30 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 		return Verdict{Code: CodeLate}
 	case s.isClosing():
 		return Verdict{Code: CodeClosing}
-	case !c.space.decode(e.call, &s.zones):
+	case !c.decoded.decode(e.call, &s.zones):
 		s.stats.invalid.Add(1)
 		return Verdict{Code: CodeInvalid}
 	}
-	results := c.results[:len(c.space.call.Charges)]
+	results := c.results[:len(c.decoded.call.Charges)]
 	clear(results)
-	return s.options.Handler.Handle(&c.space.call, results)
+	return s.options.Handler.Handle(&c.decoded.call, results)
 }
 
-// sayable is v as the peer can understand it.
-func (c *conn) sayable(v Verdict) Verdict {
-	if v.Code == CodeElsewhere && c.speaks < protocolV4 {
+// downgrade converts v to the peer's protocol version.
+func (c *conn) downgrade(v Verdict) Verdict {
+	if v.Code == CodeElsewhere && c.protocol < protocolV4 {
 		return Verdict{Code: CodeNotOwner}
 	}
 	return v
 }
 
-// closeReplies puts the replies so far into a frame. What the peer does not
-// know goes before it: one that is told CodeNotOwner must know our placement
-// by the time it reads that.
-func (c *conn) closeReplies() {
+// finishReplies wraps the buffered replies in a frame. Feed and placement updates go first,
+// because a peer must have our placement by the time it reads CodeNotOwner.
+func (c *conn) finishReplies() {
 	if len(c.replies) == 0 {
 		return
 	}
-	digest := c.handOver()
+	digest := c.syncPeer()
 	start := len(c.buf)
 	c.buf = openFrame(c.buf, frameReplies)
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, digest)
@@ -206,59 +207,59 @@ func (c *conn) closeReplies() {
 	c.replies = c.replies[:0]
 }
 
-// handOver sends what is new in the feed, and the placement if the peer's
-// digest differs, and returns our digest.
-func (c *conn) handOver() uint64 {
+// syncPeer buffers the new records of the feed, and the placement if the peer's digest differs.
+// It returns our digest.
+func (c *conn) syncPeer() uint64 {
 	c.buf = c.feeder.append(c.buf)
 	placement := c.server.options.Placement
 	mine := placement.Digest()
-	if c.exchange.due(c.server.clock.now(), mine, c.theirs) {
+	if c.throttle.due(c.server.clock.now(), mine, c.peerDigest) {
 		c.buf = appendState(c.buf, placement.State())
 	}
 	return mine
 }
 
-func (c *conn) ping(body []byte) error {
+func (c *conn) handlePing(body []byte) error {
 	digest, seq, err := decodePing(body)
 	if err != nil {
 		return err
 	}
-	c.theirs = digest
-	c.buf = appendPing(c.buf, framePong, c.handOver(), seq)
+	c.peerDigest = digest
+	c.buf = appendPing(c.buf, framePong, c.syncPeer(), seq)
 	return nil
 }
 
-func (c *conn) merge(state []byte) {
+func (c *conn) mergePlacement(state []byte) {
 	if err := c.server.options.Placement.Merge(state); err != nil {
 		c.server.log.write(slog.LevelWarn, "ignoring a peer's member list", "", err)
 	}
 }
 
-func (c *conn) learn(records []byte) {
+func (c *conn) mergeFeed(records []byte) {
 	if err := c.feeder.merge(records); err != nil {
 		c.server.log.write(slog.LevelWarn, "ignoring a peer's overrides", "", err)
 	}
 }
 
-// beforeWait says goodbye once the server is closing, and then sees to it
-// that the wait for the peer to leave ends. A server that closes interrupts
-// the wait after it says so: whichever comes first here, goodbye is said.
+// beforeWait runs before each wait for a frame. Once the server is closing, it sends frameBye
+// and limits the wait for the peer to disconnect. Server.Close marks the server as closing
+// before it interrupts the wait, so frameBye is sent in either order of events.
 func (c *conn) beforeWait() error {
 	if !c.server.isClosing() {
 		return nil
 	}
-	if c.left.IsZero() {
-		c.left = time.Now().Add(lingerFor)
+	if c.lingerUntil.IsZero() {
+		c.lingerUntil = time.Now().Add(lingerFor)
 		c.buf = closeFrame(openFrame(c.buf, frameBye), len(c.buf))
 		if err := c.flush(); err != nil {
 			return err
 		}
 	}
-	return c.raw.SetReadDeadline(c.left)
+	return c.raw.SetReadDeadline(c.lingerUntil)
 }
 
-// interrupted reports whether err is the wake-up of a server that began to
-// close, and not the end of the connection.
+// interrupted reports whether err was caused by interrupt, and not by a failure of the
+// connection. If so, it prepares the reader to continue.
 func (c *conn) interrupted(err error) bool {
 	var timeout net.Error
 	if !errors.As(err, &timeout) || !timeout.Timeout() || !c.server.isClosing() || c.woken {

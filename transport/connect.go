@@ -13,7 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/socket"
 )
 
-// run connects, keeps the session, and connects again, until ctx ends.
+// run connects, runs the session and reconnects, until ctx ends.
 func (c *Client) run(ctx context.Context) {
 	defer close(c.done)
 	first, lost := true, c.clock.now()
@@ -22,7 +22,7 @@ func (c *Client) run(ctx context.Context) {
 		if err == nil {
 			first = false
 			begun := c.clock.now()
-			err = c.keep(ctx, s)
+			err = c.runSession(ctx, s)
 			if now := c.clock.now(); now-begun >= stableFor {
 				lost = now
 			}
@@ -30,7 +30,7 @@ func (c *Client) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			err = errClosed
 		}
-		c.last.Store(&err)
+		c.lastErr.Store(&err)
 		if ctx.Err() != nil {
 			return
 		}
@@ -47,18 +47,19 @@ func (c *Client) run(ctx context.Context) {
 	}
 }
 
-// keep offers the session to callers until it ends, and returns why it did.
-func (c *Client) keep(ctx context.Context, s *session) error {
+// runSession makes s available to callers until it ends, and returns the cause.
+func (c *Client) runSession(ctx context.Context, s *session) error {
 	stop := context.AfterFunc(ctx, func() { s.end(errClosed) })
 	defer stop()
 	c.stats.sessions.Add(1)
-	c.last.Store(nil)
+	c.lastErr.Store(nil)
 	c.session.Store(s)
 	defer c.session.Store(nil)
 	return s.run()
 }
 
-// connect opens a connection and introduces this node.
+// connect dials the peer and performs the handshake. first is set until a session has been
+// opened.
 func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -69,7 +70,7 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 	raw = socket.Wrap(raw)
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	greeted := c.clock.now()
-	conn, in, peer, err := c.introduce(ctx, raw)
+	conn, in, peer, err := c.handshake(ctx, raw)
 	if !stop() && err == nil {
 		err = errClosed
 	}
@@ -79,24 +80,24 @@ func (c *Client) connect(ctx context.Context, first bool) (*session, error) {
 	}
 	c.log.write(slog.LevelInfo, "connected to peer", peer.ID, nil,
 		slog.String("address", c.options.Address), slog.String("version", peer.Version))
-	speaks := min(peer.max, maxProtocol)
+	protocol := min(peer.max, maxProtocol)
 	s := &session{
-		client: c,
-		conn:   raw,
-		speaks: speaks,
-		feeder: newFeeder(c.options.Feed, speaks),
-		in:     in,
-		out:    frameWriter{conn: conn, clock: c.clock},
-		wake:   make(chan struct{}, 1),
-		ending: make(chan struct{}),
-		health: health{onDemand: c.options.OnDemand, silence: c.options.silence, timeout: c.options.Timeout, patience: c.options.Patience, newest: greeted},
+		client:   c,
+		conn:     raw,
+		protocol: protocol,
+		feeder:   newFeeder(c.options.Feed, protocol),
+		in:       in,
+		out:      frameWriter{conn: conn, clock: c.clock},
+		wake:     make(chan struct{}, 1),
+		ending:   make(chan struct{}),
+		health:   health{onDemand: c.options.OnDemand, silence: c.options.silence, timeout: c.options.Timeout, patience: c.options.Patience, strictProof: greeted},
 	}
 	s.health.connected(c.clock.now(), first)
 	return s, nil
 }
 
-// introduce exchanges hellos, below TLS if that is configured.
-func (c *Client) introduce(ctx context.Context, raw net.Conn) (net.Conn, *frameReader, *hello, error) {
+// handshake exchanges hellos with the server, over TLS if that is configured.
+func (c *Client) handshake(ctx context.Context, raw net.Conn) (net.Conn, *frameReader, *hello, error) {
 	if err := raw.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, nil, nil, err
 	}
@@ -116,16 +117,16 @@ func (c *Client) introduce(ctx context.Context, raw net.Conn) (net.Conn, *frameR
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	peer, err := c.welcome(k, body)
+	peer, err := c.checkResponse(k, body)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	in.limit, in.patience = maxFrameBytes, frameTimeout
+	in.limit, in.timeout = maxFrameBytes, frameTimeout
 	return conn, in, peer, raw.SetDeadline(time.Time{})
 }
 
-// welcome judges what the server answered to our hello.
-func (c *Client) welcome(k kind, body []byte) (*hello, error) {
+// checkResponse decodes and validates the server's response to our hello.
+func (c *Client) checkResponse(k kind, body []byte) (*hello, error) {
 	if k == frameRefuse {
 		r, err := decodeRefusal(body)
 		if err != nil {
@@ -140,7 +141,7 @@ func (c *Client) welcome(k kind, body []byte) (*hello, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r := judge(c.options.Self, peer, c.options.Peer); r != nil {
+	if r := checkHello(c.options.Self, peer, c.options.Peer); r != nil {
 		return nil, r
 	}
 	return peer, nil

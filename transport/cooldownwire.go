@@ -8,22 +8,19 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// flagCooldowns is set in the op of a call that ends in its cool-downs: flags
-// of the call (uint8), and for each charge the duration in ns with extendBit
-// below it (uvarint). A call without any is as it was before there were
-// cool-downs.
+// flagCooldowns is set in the op byte if cooldowns follow the charges: the call's flags (uint8),
+// and for each charge a uvarint with the duration in ns above extendBit. A call without
+// cooldowns is encoded as in protocol version 2.
 const flagCooldowns = 0x80
 
-// flagPatient is the one flag of a call: see limiter.Call.Patient.
+// flagPatient is the only call flag. See limiter.Call.Patient.
 const flagPatient = 1
 
-// extendBit is the lowest bit of a charge's cool-down: see
-// limiter.Charge.Extend. The others are the duration.
+// extendBit is the lowest bit of an encoded cooldown. See limiter.Charge.Extend.
 const extendBit = 1
 
-// appendCooldowns completes body, which appendCall wrote of call, if there is
-// anything to add. A peer that knows no cool-downs is asked without: its
-// limits hold all the same.
+// appendCooldowns appends the call's cooldowns, if it has any, to body, the result of
+// appendCall. An older peer gets the call without them, and still enforces the limits.
 func appendCooldowns(body []byte, call *limiter.Call) []byte {
 	if !call.HasCooldowns() {
 		return body
@@ -45,8 +42,7 @@ func appendCooldowns(body []byte, call *limiter.Call) []byte {
 	return body
 }
 
-// decodeCooldowns reads the cool-downs of call and reports whether they make
-// sense.
+// decodeCooldowns reads the cooldowns of call and reports whether they are valid.
 func decodeCooldowns(d *codec.Reader, call *limiter.Call) bool {
 	flags := d.Uint8()
 	call.Patient = flags == flagPatient

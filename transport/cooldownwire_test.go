@@ -28,9 +28,9 @@ func sampleCooldowns(t testing.TB) []*limiter.Call {
 
 func TestCooldownsSurviveTheWire(t *testing.T) {
 	t.Parallel()
-	var space callSpace
-	var z zones
-	for _, want := range append(sampleCooldowns(t), callOf(sampleLimits(t))) { // the last over the remains of others
+	var space callBuffer
+	var z zoneCache
+	for _, want := range append(sampleCooldowns(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
 		body, err := appendCall(nil, want)
 		if err != nil {
 			t.Fatal(err)
@@ -41,8 +41,7 @@ func TestCooldownsSurviveTheWire(t *testing.T) {
 	}
 }
 
-// What no limit cools down for is written as it was before there were
-// cool-downs.
+// A call without cooldowns is encoded as it was before they existed.
 func TestCallWithoutCooldowns(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
@@ -56,7 +55,7 @@ func TestCallWithoutCooldowns(t *testing.T) {
 	}
 }
 
-func TestCooldownsThatMakeNoSense(t *testing.T) {
+func TestInvalidCooldownsAreRejected(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
 	plain, err := appendCall(nil, c)
@@ -72,8 +71,8 @@ func TestCooldownsThatMakeNoSense(t *testing.T) {
 		return body
 	}
 	const minute = uint64(time.Minute) << 1
-	var z zones
-	var space callSpace
+	var z zoneCache
+	var space callBuffer
 	if !space.decode(ending(flagPatient, minute|extendBit), &z) {
 		t.Fatal("what the rows below differ from is not valid")
 	}

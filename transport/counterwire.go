@@ -28,8 +28,9 @@ func appendUpdate(b []byte, call *limiter.Call) []byte {
 	return b
 }
 
-// decodeUpdate reads what follows the subject of an Update, and reports whether it makes sense.
-func (s *callSpace) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
+// decodeUpdate reads the fields after the subject of an Update, and reports whether they are
+// valid.
+func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool {
 	hold, n := limiter.HoldID{Hi: d.Uvarint(), Lo: d.Uvarint()}, int(d.Uint8())
 	if n == 0 || n > countercall.MaxOps {
 		return false

@@ -25,20 +25,20 @@ func TestUpdateOnTheWire(t *testing.T) {
 	t.Parallel()
 	want := sampleUpdate()
 	body, err := encodeCall(nil, want, maxProtocol)
-	var space callSpace
-	if err != nil || !space.decode(body, new(zones)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
+	var space callBuffer
+	if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(want, &space.call) || space.call.Purpose != want.Purpose {
 		t.Fatalf("%+v became %+v: %v", want, space.call, err)
 	}
 	for n := range len(body) - 1 { // the last byte is the optional purpose
-		if space.decode(body[:n], new(zones)) {
+		if space.decode(body[:n], new(zoneCache)) {
 			t.Errorf("accepted the first %d of %d bytes", n, len(body))
 		}
 	}
-	if !space.decode(encoded(t, call(1, 2)), new(zones)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
+	if !space.decode(encoded(t, call(1, 2)), new(zoneCache)) || space.call.Counter != nil || space.call.Hold != (limiter.HoldID{}) {
 		t.Errorf("the next call is %+v", space.call)
 	}
 	want.Counter[1].Kind = counter.Merge + 1
-	if body, _ = encodeCall(nil, want, maxProtocol); space.decode(body, new(zones)) {
+	if body, _ = encodeCall(nil, want, maxProtocol); space.decode(body, new(zoneCache)) {
 		t.Error("accepted an unknown operation")
 	}
 }

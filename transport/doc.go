@@ -1,27 +1,24 @@
-// Package transport carries calls from node to node: frames over one TCP
-// connection to each peer, multiplexed and pipelined.
+// Package transport carries calls between nodes, as multiplexed and pipelined frames on one TCP
+// connection per peer. It is low-level: applications use murmurate.Start, which sets it up.
 //
-// A call enters at [Client.Do], is encoded in the caller's goroutine and
-// queued. The session's writer sends it at once if it is idle; what arrives
-// while it writes goes into the next frame. On the other side a [Server]'s
-// connection reads the frame, gives each call that is not too late to the
-// [Handler], and answers what it has read in one go. The session's reader
-// hands each answer to its caller, who may have left at its deadline.
+// [Client.Do] encodes a call in the caller's goroutine and queues it. The session's writer sends
+// it at once if it is idle; calls that arrive during a write share the next frame. The [Server]
+// reads the frame, passes each call whose deadline has not passed to the [Handler], and writes
+// the replies together. The session's reader delivers each reply to its caller, unless that has
+// given up.
 //
-// Beside the calls, heartbeats keep [Client.Reachable] true to the moment,
-// and both ends compare the digests of their [Placement] in every frame and
-// hand over the state when they differ, and tell each other what is new in
-// their [Feed]. [Client.Post] hands a peer's [ParcelHandler] longer things,
-// such as the counters of a partition, between the calls. [SecretTLS] and
-// [Certificates] make the mutual TLS that lets only members in.
+// The connection also carries heartbeats, which keep [Client.Reachable] current, and new records
+// of each end's [Feed]. Both ends send the digest of their [Placement] with calls and replies,
+// and send its state when the digests differ. A parcel is an opaque message of up to 32 MiB,
+// such as the counters of a partition; [Client.Post] sends one to the peer's [ParcelHandler],
+// interleaved with calls. [SecretTLS] and [Certificates] configure mutual TLS, which admits only
+// members.
 //
-// Guaranteed: a call is sent at most once. What Do says of an error holds:
-// ErrDown and ErrQueueFull mean that nothing was sent, a RefusedError that
-// nothing was charged. [NotReceived] says as much of a parcel. An answer comes
-// after the placement that explains it. Memory and the time that a stranger can
-// hold a connection are bounded.
+// A call is sent at most once. The errors of Do and Post say whether the peer may have acted;
+// see [Client.Do] and [NotReceived]. A reply arrives after the placement that explains it.
+// Memory is bounded, and so is the time for which a non-member can hold a connection.
 //
-// Not promised: that a call whose answer did not come was not charged; that
-// a server finds every call late that is (it cannot see how long bytes lay
-// in the network). Times are durations; no clock is compared with another.
+// A call without a reply may have been charged. A server does not detect every expired call,
+// because it cannot see how long the bytes spent in the network. Times are sent as durations, so
+// clocks are never compared.
 package transport

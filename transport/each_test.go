@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// The calls of DoEach leave in one frame, and each comes to its own end.
-func TestEachCallHasItsOwnEnd(t *testing.T) {
+// The calls of DoEach are sent in one frame, and each has its own outcome.
+func TestDoEachReportsErrorsPerCall(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, server := dialed(t, ClientOptions{Queue: 3})
 		jobs := make([]*limiter.Job, 5)
@@ -39,8 +39,8 @@ func TestEachCallHasItsOwnEnd(t *testing.T) {
 	})
 }
 
-// A caller that has left uses its memory for the next check.
-func TestLateAnswerLeavesTheCallersMemory(t *testing.T) {
+// A caller that has returned reuses its memory for the next check.
+func TestLateReplyDoesNotWriteCallersResults(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, server := dialed(t, ClientOptions{})
 		results, left := []limiter.Result{{Remaining: 7}}, make(chan error)

@@ -5,24 +5,25 @@ import (
 	"fmt"
 )
 
-// Errors of [Client.Do] and [Client.Post], matched with errors.Is. A [*RefusedError] is the
-// other kind: an answer.
+// Errors of [Client.Do] and [Client.Post], for use with errors.Is. If the peer replies with a
+// refusal, the error is a [*RefusedError] instead.
 var (
-	// ErrDown means: there is no live session. Nothing was sent.
+	// ErrDown means that there is no live session. Nothing was sent.
 	ErrDown = errors.New("transport: no live session with the peer")
-	// ErrQueueFull means: too many calls or parcels wait for this peer already. Nothing was sent.
+	// ErrQueueFull means that too many calls or parcels are waiting for this peer. Nothing was
+	// sent.
 	ErrQueueFull = errors.New("transport: the queue to the peer is full")
-	// ErrOldPeer means: the peer speaks a version of the protocol in which the
-	// call or the parcel cannot be said. Nothing was sent.
+	// ErrOldPeer means that the peer's protocol version cannot express the call or parcel.
+	// Nothing was sent.
 	ErrOldPeer = errors.New("transport: the peer runs a version that does not know what it is asked (about several policies at once, a quota, a concurrency limit, a receipt, a plain counter or a parcel); upgrade it")
-	// ErrDeadline means: no answer in time. The call may have been charged if its
-	// bytes were sent; one that was still queued is also ErrNotSent.
+	// ErrDeadline means that no reply arrived in time. The call may have been charged, unless it
+	// was still queued; the error then also matches ErrNotSent.
 	ErrDeadline = errors.New("transport: no answer from the peer within the deadline")
-	// ErrBroken means: the connection ended after bytes of the call may have left.
-	// It may have been charged.
+	// ErrBroken means that the connection ended after the call may have been sent. It may have
+	// been charged.
 	ErrBroken = errors.New("transport: the connection to the peer broke before it answered")
-	// ErrNotSent means that a call or a parcel was given up before all of it was sent. The
-	// peer does not take it in. The error wraps the reason too.
+	// ErrNotSent means that a call or parcel was abandoned before all of it was sent, so the
+	// peer does not process it. The error also wraps the reason.
 	ErrNotSent = errors.New("transport: not sent")
 
 	errExpiredUnsent = notSent(ErrDeadline)
@@ -30,39 +31,38 @@ var (
 
 func notSent(reason error) error { return fmt.Errorf("%w: %w", ErrNotSent, reason) }
 
-// NotReceived reports whether err, of [Client.Post], means that the peer surely
-// did not take the parcel in. After any other error it may have.
+// NotReceived reports whether an error of [Client.Post] proves that the peer did not process the
+// parcel. After any other error, it may have.
 func NotReceived(err error) bool {
 	_, refused := errors.AsType[*RefusedError](err)
 	return refused || errors.Is(err, ErrNotSent) || errors.Is(err, ErrDown) ||
 		errors.Is(err, ErrQueueFull) || errors.Is(err, ErrOldPeer)
 }
 
-// Code is what a server answers for one call. The numbers travel between
-// nodes: the list is closed and only appended to.
+// Code is the status of a server's reply. The values are part of the protocol: new codes are
+// only appended.
 type Code uint8
 
 const (
-	// CodeOK is a decision; the results follow.
+	// CodeOK means that the call was decided. The results follow.
 	CodeOK Code = iota
-	// CodeNotOwner means: another node decides this key.
+	// CodeNotOwner means that another node owns the key.
 	CodeNotOwner
-	// CodeFull means: there is no room for a new counter.
+	// CodeFull means that there is no room for a new counter.
 	CodeFull
-	// CodeLate means: the deadline had passed before the call was looked at.
+	// CodeLate means that the deadline passed before the call was handled.
 	CodeLate
-	// CodeInvalid means: the call does not make sense to this server.
+	// CodeInvalid means that the server cannot decode or does not accept the call.
 	CodeInvalid
-	// CodeOverloaded means: refused to protect the server.
+	// CodeOverloaded means that the server is shedding load.
 	CodeOverloaded
-	// CodeClosing means: the server is shutting down.
+	// CodeClosing means that the server is shutting down.
 	CodeClosing
-	// CodeNotKept means: a durable counter could not be put on disk. The call
-	// may have been charged; of the other codes only CodeOK charges.
+	// CodeNotKept means that a durable counter could not be written to disk. The call may have
+	// been charged. No other code except CodeOK charges.
 	CodeNotKept
-	// CodeElsewhere means: another node has the counters of this key, and
-	// RefusedError.Holder is its id if that is known. A peer that does not know
-	// this code is told CodeNotOwner.
+	// CodeElsewhere means that another node holds the key's counters. RefusedError.Holder is
+	// that node's ID, if it is known. Older peers get CodeNotOwner instead.
 	CodeElsewhere
 )
 
@@ -78,7 +78,7 @@ var codeNames = [...]string{
 	CodeElsewhere:  "elsewhere",
 }
 
-// Codes lists every code in the order of its number.
+// Codes returns all codes in numerical order.
 func Codes() []Code {
 	return []Code{CodeOK, CodeNotOwner, CodeFull, CodeLate, CodeInvalid, CodeOverloaded, CodeClosing, CodeNotKept, CodeElsewhere}
 }
@@ -91,14 +91,14 @@ func (c Code) String() string {
 	return fmt.Sprintf("code(%d)", uint8(c))
 }
 
-// RefusedError is an answer other than CodeOK: the peer was reached, and
-// nothing was charged, unless the code says otherwise.
+// RefusedError is a reply with a code other than CodeOK. The peer was reached, and charged
+// nothing unless the code is CodeNotKept.
 type RefusedError struct {
-	// Code is the peer's answer, never CodeOK. A newer peer may answer with
-	// a code that this version does not know.
+	// Code is the status of the reply, never CodeOK. A newer peer may send a code that this
+	// version does not know.
 	Code Code
-	// Holder is the id of the member to ask instead, if Code is CodeElsewhere.
-	// Empty: the peer does not know it yet.
+	// Holder is the ID of the member to ask instead, if Code is CodeElsewhere. It is empty if
+	// the peer does not know that member yet.
 	Holder string
 }
 

@@ -9,7 +9,7 @@ import (
 	"net"
 )
 
-// What a failed connection means to the person who reads the log.
+// These errors describe connection failures to the operator who reads the log.
 var (
 	errNotPeer     = errors.New("the other side does not speak the peer protocol")
 	errPeerClosed  = errors.New("the peer closed the connection")
@@ -20,8 +20,8 @@ var (
 	errPeerExpired = errors.New("the peer's certificate is not valid now: compare the clocks of both nodes")
 )
 
-// explain puts what is known about a connection that failed before err. Errors
-// that say enough by themselves come back as they are.
+// explain replaces or wraps a connection error with its likely cause. It returns other errors
+// unchanged.
 func explain(err error) error {
 	var notTLS tls.RecordHeaderError
 	var unknown x509.UnknownAuthorityError
@@ -38,7 +38,7 @@ func explain(err error) error {
 		return errPeerSecret
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return fmt.Errorf("%w: %w", errPeerExpired, err)
-	case errors.As(err, &op) && op.Op == "remote error": // an alert of the other side (crypto/tls)
+	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert from the peer
 		return fmt.Errorf("%w: %w", errOurSecret, err)
 	}
 	return err

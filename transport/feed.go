@@ -1,50 +1,48 @@
 package transport
 
-// Feed is a set of records that every node shall have, each change numbered
-// as it reached this node. Unlike a [Placement] it is not compared: each
-// connection remembers up to which number it has told its peer, and a new
-// connection tells all. What comes back to where it came from is no news
-// there, and gets no number. Its methods are called by several connections at
-// once.
+// Feed is a set of records that is replicated to every node. Each node numbers the changes in
+// the order in which it receives them. Unlike a [Placement], a feed has no digest: each
+// connection remembers the last number that it has sent, and a new connection sends everything.
+// A record that the node already has is not a change, and gets no number.
+//
+// Several connections call a Feed's methods concurrently.
 type Feed interface {
-	// Head is the number of the newest change, 0 before the first. It is read
-	// for every write and must be cheap.
+	// Head returns the number of the latest change, or 0 if there is none. It is called for
+	// every write and must be cheap.
 	Head() uint64
-	// Since appends to b the records that changed after the given number, in
-	// that order, as far as limit bytes go, and at least one. upTo is the
-	// number up to which the peer then knows everything. Nothing is appended
-	// if all those changes are overtaken by others.
+	// Since appends to b the records that changed after the given number, in order, up to limit
+	// bytes but at least one record. upTo is the number of the last change covered. Since
+	// appends nothing if all those changes have been superseded.
 	Since(b []byte, after uint64, limit int) (out []byte, upTo uint64)
-	// Merge takes in what Since gave a peer. It is effective when it returns;
-	// the answers that the peer sent after it are delivered only then. records
-	// is valid only until it returns.
+	// Merge applies records that a peer's Since produced. They must be in effect when it
+	// returns; replies that the peer sent after them are delivered only then. records is valid
+	// only during the call.
 	Merge(records []byte) error
 }
 
-// feeder tells one peer of a feed.
+// feeder exchanges a feed's records with one peer.
 type feeder struct {
-	feed Feed   // nil: there is none, or the peer is too old for it
-	told uint64 // the number up to which the peer was told
+	feed Feed   // nil if there is none or the peer is too old for it
+	sent uint64 // the number of the last change sent
 }
 
-func newFeeder(f Feed, speaks uint8) feeder {
-	if speaks < protocolV3 {
+func newFeeder(f Feed, protocol uint8) feeder {
+	if protocol < protocolV3 {
 		return feeder{}
 	}
 	return feeder{feed: f}
 }
 
-// append writes frames with what the peer was not told yet. What exceeds
-// feedBurst is left to the next write, so that a feed of any length keeps
-// heartbeats waiting for a bounded time.
+// append appends frames with the records that were not sent yet. It stops after feedBurst bytes,
+// so that a long feed delays heartbeats for a bounded time.
 func (f *feeder) append(b []byte) []byte {
 	if f.feed == nil {
 		return b
 	}
-	for begun := len(b); f.told < f.feed.Head() && len(b)-begun < feedBurst; {
+	for begun := len(b); f.sent < f.feed.Head() && len(b)-begun < feedBurst; {
 		start := len(b)
 		b = openFrame(b, frameFeed)
-		b, f.told = f.feed.Since(b, f.told, feedFrameBytes)
+		b, f.sent = f.feed.Since(b, f.sent, feedFrameBytes)
 		if len(b) == start+headerBytes {
 			return b[:start]
 		}
@@ -53,7 +51,7 @@ func (f *feeder) append(b []byte) []byte {
 	return b
 }
 
-// merge takes in what the peer tells. A node without a feed has no use for it.
+// merge applies records from the peer. Without a feed, it ignores them.
 func (f *feeder) merge(records []byte) error {
 	if f.feed == nil {
 		return nil

@@ -16,7 +16,7 @@ import (
 // in which they came.
 type ledger struct {
 	recordBytes int           // at least 8
-	slow        time.Duration // what a merge takes
+	slow        time.Duration // the duration of a merge
 
 	mu     sync.Mutex
 	rows   []uint64
@@ -42,8 +42,8 @@ func (l *ledger) Since(b []byte, after uint64, limit int) ([]byte, uint64) {
 	return b, after
 }
 
-// told is how often it was told something.
-func (l *ledger) told() int {
+// mergeCount returns how often Merge was called.
+func (l *ledger) mergeCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.merges
@@ -80,8 +80,7 @@ func (l *ledger) has(n ...uint64) bool {
 
 func holding(n ...uint64) *ledger { return &ledger{recordBytes: 8, rows: n} }
 
-// Both ends tell each other all that they have, and what is new from then on,
-// without a call, and then no more.
+// Both ends send all their records and then each new one, without any call, and nothing more.
 func TestFeedsBecomeEqual(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		atServer, atClient := holding(1, 2), holding(3)
@@ -99,16 +98,16 @@ func TestFeedsBecomeEqual(t *testing.T) {
 			t.Errorf("later: server %v, client %v", atServer.rows, atClient.rows)
 		}
 		time.Sleep(time.Second)
-		merges := atServer.told() + atClient.told()
+		merges := atServer.mergeCount() + atClient.mergeCount()
 		time.Sleep(time.Hour)
-		if again := atServer.told() + atClient.told() - merges; again != 0 {
+		if again := atServer.mergeCount() + atClient.mergeCount() - merges; again != 0 {
 			t.Errorf("%d times told again", again)
 		}
 	})
 }
 
-// A connection that is made anew tells all again: its peer may have forgotten.
-func TestNewConnectionTellsAll(t *testing.T) {
+// A new connection sends all records again, because the peer may have lost them.
+func TestNewConnectionSendsWholeFeed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Feed: holding(1, 2)})
@@ -125,8 +124,8 @@ func TestNewConnectionTellsAll(t *testing.T) {
 	})
 }
 
-// Whoever has an answer knows what the peer knew when it gave it, and the peer
-// what the caller knew.
+// When a reply arrives, each end has the records that the other had when it sent the call or
+// reply.
 func TestAnswersComeAfterTheFeed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		atServer, atClient := holding(), holding()
@@ -157,8 +156,8 @@ func TestAnswersComeAfterTheFeed(t *testing.T) {
 	})
 }
 
-// A long feed is told in parts, between which calls and heartbeats go on.
-func TestLongFeedsLeaveRoom(t *testing.T) {
+// A long feed is sent in parts, with calls and heartbeats between them.
+func TestLongFeedDoesNotBlockCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		long := &ledger{recordBytes: 8 << 10}
 		for n := range uint64(512) { // 4 MiB
@@ -205,8 +204,7 @@ func TestLongFeedsLeaveRoom(t *testing.T) {
 	})
 }
 
-// An idle session on demand hears of what is new when it asks, and only then;
-// what it has itself goes along.
+// An idle on-demand session exchanges new records only on Refresh.
 func TestRefresh(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		atServer, atClient := holding(), holding()
@@ -230,12 +228,12 @@ func TestRefresh(t *testing.T) {
 		}
 		m.cut()
 		synctest.Wait()
-		c.Refresh() // nobody is there, and nothing happens
+		c.Refresh() // without a session, it does nothing
 	})
 }
 
 // One refresh brings all of a long feed.
-func TestRefreshBringsAll(t *testing.T) {
+func TestRefreshFetchesWholeFeed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		long := &ledger{recordBytes: 8 << 10}
 		for n := range uint64(512) { // 4 MiB
@@ -254,7 +252,7 @@ func TestRefreshBringsAll(t *testing.T) {
 	})
 }
 
-// A peer that does not answer a refresh is found out.
+// A peer that does not answer a refresh becomes unreachable.
 func TestRefreshFindsADeadPeer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{OnDemand: true})
@@ -293,8 +291,8 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 	})
 }
 
-// Peers of older versions, and nodes without a feed, are not bothered.
-func TestFeedIsForThoseWhoKnowIt(t *testing.T) {
+// No feed is sent to older peers, and nodes without a feed ignore it.
+func TestFeedNeedsSupportAtBothEnds(t *testing.T) {
 	t.Parallel()
 	for protocol := uint8(1); protocol < protocolV3; protocol++ {
 		atServer, atClient := holding(1), holding(2)
@@ -314,7 +312,7 @@ func TestFeedIsForThoseWhoKnowIt(t *testing.T) {
 	}
 }
 
-func TestOldClientsAreToldNothing(t *testing.T) {
+func TestOldClientsAreSentNoFeed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(1); protocol <= protocolV3; protocol++ {
 			m := newMemory()

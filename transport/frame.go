@@ -2,59 +2,62 @@ package transport
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// kind says what a frame holds. The numbers travel between nodes: the list
-// is closed and only appended to, and a new kind needs a new protocol
-// version.
+// errMalformed ends a connection, because nothing after an invalid frame can be trusted.
+var errMalformed = errors.New("malformed frame")
+
+// kind is the type of a frame. The values are part of the protocol: new kinds are only appended,
+// and need a new protocol version.
 type kind uint8
 
 const (
-	// frameHello opens a connection, first from the client, then from the
-	// server. Its layout starts alike in every protocol version.
+	// frameHello opens a connection, first from the client and then from the server. It starts
+	// with the same fields in every protocol version.
 	frameHello kind = 1 + iota
-	// frameRefuse takes the place of the server's hello: reason, text.
+	// frameRefuse replaces the server's hello. It holds a reason and a text.
 	frameRefuse
 	// frameCalls is a batch: the sender's digest, then calls.
 	frameCalls
 	// frameReplies answers calls, of one frame or several: the sender's
 	// digest, then replies.
 	frameReplies
-	// framePing asks for a framePong with the same body: the sender's digest
-	// is exchanged on the way, the sequence number is echoed.
+	// framePing requests a framePong. Each holds its sender's digest and the ping's sequence
+	// number.
 	framePing
 	framePong
 	// frameState is the state of the sender's placement.
 	frameState
-	// frameBye: the server is about to close. It refuses calls from here on
-	// and waits for the client to leave.
+	// frameBye announces that the server is closing. It refuses further calls, and waits for the
+	// client to disconnect.
 	frameBye
 	// frameFeed holds records of the sender's feed.
 	frameFeed
-	// frameParcel is a part of a parcel, frameAnswer one of the answer to it.
+	// frameParcel holds a part of a parcel, and frameAnswer a part of the answer to one.
 	frameParcel
 	frameAnswer
 )
 
 func (k kind) known() bool { return k >= frameHello && k <= frameAnswer }
 
-// looksLikeTLS reports whether the first byte of a connection is the type of
-// a TLS record (RFC 8446, section 5.1). No kind of frame has such a number,
-// so either side can tell that the other one speaks TLS.
+// looksLikeTLS reports whether the first byte of a connection is a TLS record type (RFC 8446,
+// section 5.1). No frame kind has such a value, so either side can detect that the other uses
+// TLS.
 func looksLikeTLS(first byte) bool { return first >= 20 && first <= 23 }
 
 // headerBytes is the length of a frame's header: the kind, and the length of
 // the body (uint32, little-endian).
 const headerBytes = 5
 
-// openFrame begins a frame; closeFrame, given the length of b before, fills
-// in how long the frame became.
+// openFrame appends a frame header whose length closeFrame fills in.
 func openFrame(b []byte, k kind) []byte {
 	return append(b, byte(k), 0, 0, 0, 0)
 }
 
+// closeFrame sets the length of the frame that begins at b[start] and ends with b.
 func closeFrame(b []byte, start int) []byte {
 	binary.LittleEndian.PutUint32(b[start+1:], uint32(len(b)-start-headerBytes))
 	return b

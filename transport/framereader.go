@@ -9,29 +9,28 @@ import (
 	"time"
 )
 
-// clock tells instants as durations since it was made.
+// clock measures time as the duration since its creation.
 type clock struct{ start time.Time }
 
 func newClock() clock { return clock{start: time.Now()} }
 
 func (c clock) now() time.Duration { return time.Since(c.start) }
 
-// frameReader takes frames off a connection. Frames that fit its buffer are
-// not copied.
+// frameReader reads frames from a connection. It does not copy frames that fit in its buffer.
 type frameReader struct {
 	// limit bounds the body of the next frame.
 	limit int
-	// patience is how long a frame may take from its first byte to its last.
-	// 0: the connection's own deadline holds.
-	patience time.Duration
+	// timeout is how long a frame may take from its first byte to its last. If it is 0, the
+	// connection's own deadline applies.
+	timeout time.Duration
 	// beforeWait is called before each wait for the first byte of a frame.
 	beforeWait func() error
 
-	conn    net.Conn
-	source  stampedReader
-	buf     *bufio.Reader
-	used    int // bytes of the last frame, still in buf
-	limited bool
+	conn        net.Conn
+	source      stampedReader
+	buf         *bufio.Reader
+	used        int // bytes of the last frame, still in buf
+	hasDeadline bool
 }
 
 func newFrameReader(conn net.Conn, c clock) *frameReader {
@@ -41,29 +40,28 @@ func newFrameReader(conn net.Conn, c clock) *frameReader {
 	return r
 }
 
-// stampedReader notes when the bytes that wait in the buffer above it came,
-// at the earliest.
+// stampedReader records the earliest time at which the bytes that it last read can have arrived.
 type stampedReader struct {
 	from   io.Reader
 	clock  clock
-	stalls *stallWatch // nil: nobody asks when the bytes came
-	heard  *lastHeard  // is told when they came; nil: nobody is
-	at     time.Duration
-	last   time.Duration // when the last read returned
+	stalls *stallWatch // nil if arrival times are not needed
+	heard  *lastHeard  // receives the arrival times; may be nil
+	// at is the earliest possible arrival of the bytes last read.
+	at   time.Duration
+	last time.Duration // when the last read returned
 }
 
-// atOnce is less than a read takes that has to wait.
-const atOnce = 50 * time.Microsecond
+// A read that takes less than immediateRead did not block.
+const immediateRead = 50 * time.Microsecond
 
-// Read reads. Bytes that were there at once may have waited for this process
-// since it last read, and those that come after a stop of the process since
-// it began: they are dated back to then.
+// Read reads and sets s.at. Bytes that were available immediately are dated to the previous
+// read, and bytes read after a stall of the process to the start of the stall.
 func (s *stampedReader) Read(p []byte) (int, error) {
 	before := s.clock.now()
 	n, err := s.from.Read(p)
 	now := s.clock.now()
 	s.at = now
-	if now-before < atOnce {
+	if now-before < immediateRead {
 		s.at = s.last
 	}
 	if s.stalls != nil {
@@ -71,13 +69,13 @@ func (s *stampedReader) Read(p []byte) (int, error) {
 	}
 	s.last = now
 	if s.heard != nil && n > 0 {
-		s.heard.note(s.at)
+		s.heard.record(s.at)
 	}
 	return n, err
 }
 
-// next waits for a frame. arrived is when its first byte came,
-// as early as that can have been. body is valid until the next call.
+// next waits for a frame. arrived is the earliest time at which its first byte can have arrived.
+// body is valid until the next call.
 func (r *frameReader) next() (k kind, body []byte, arrived time.Duration, err error) {
 	if _, err = r.buf.Discard(r.used); err != nil {
 		return 0, nil, 0, err
@@ -87,7 +85,7 @@ func (r *frameReader) next() (k kind, body []byte, arrived time.Duration, err er
 		return 0, nil, 0, err
 	}
 	arrived = r.source.at
-	if first, _ := r.peek(1); !kind(first[0]).known() { // waitForFirst saw to it that there is one
+	if first, _ := r.peek(1); !kind(first[0]).known() { // waitForFirst has buffered a byte
 		return 0, nil, 0, fmt.Errorf("%w: kind %d", errMalformed, first[0])
 	}
 	header, err := r.peek(headerBytes)
@@ -110,13 +108,13 @@ func (r *frameReader) next() (k kind, body []byte, arrived time.Duration, err er
 	return k, frame[headerBytes:], arrived, nil
 }
 
-// waitForFirst waits, as long as it takes, until a frame begins.
+// waitForFirst waits for the first byte of a frame, without the frame timeout.
 func (r *frameReader) waitForFirst() error {
 	if r.buf.Buffered() > 0 {
 		return nil
 	}
-	if r.limited {
-		r.limited = false
+	if r.hasDeadline {
+		r.hasDeadline = false
 		if err := r.conn.SetReadDeadline(time.Time{}); err != nil {
 			return err
 		}
@@ -130,10 +128,10 @@ func (r *frameReader) waitForFirst() error {
 	return err
 }
 
-// peek returns the first n bytes of the frame that has begun.
+// peek returns the first n bytes of the current frame.
 func (r *frameReader) peek(n int) ([]byte, error) {
 	if r.buf.Buffered() < n {
-		if err := r.hurry(); err != nil {
+		if err := r.setFrameDeadline(); err != nil {
 			return nil, err
 		}
 	}
@@ -144,23 +142,23 @@ func (r *frameReader) peek(n int) ([]byte, error) {
 	return b, err
 }
 
-// resume makes next usable after the connection's read deadline was moved to
-// interrupt it. A long frame cannot be resumed: its error is no timeout.
-func (r *frameReader) resume() { r.limited = false }
+// resume makes next usable after the read deadline was moved to interrupt it. A frame in
+// readLong cannot be resumed, so its error is never a timeout.
+func (r *frameReader) resume() { r.hasDeadline = false }
 
-// hurry sets the deadline of the frame that has begun.
-func (r *frameReader) hurry() error {
-	if r.limited || r.patience == 0 {
+// setFrameDeadline starts the timeout of the current frame, unless it has been started.
+func (r *frameReader) setFrameDeadline() error {
+	if r.hasDeadline || r.timeout == 0 {
 		return nil
 	}
-	r.limited = true
-	return r.conn.SetReadDeadline(time.Now().Add(r.patience))
+	r.hasDeadline = true
+	return r.conn.SetReadDeadline(time.Now().Add(r.timeout))
 }
 
-// readLong reads a frame that does not fit the buffer. It takes memory only
-// as the bytes come, not as they are announced.
+// readLong reads the body of a frame that does not fit in the buffer. It allocates as bytes
+// arrive, and does not trust the announced length.
 func (r *frameReader) readLong(n int) ([]byte, error) {
-	if err := r.hurry(); err != nil {
+	if err := r.setFrameDeadline(); err != nil {
 		return nil, err
 	}
 	if _, err := r.buf.Discard(headerBytes); err != nil {
@@ -178,7 +176,8 @@ func (r *frameReader) readLong(n int) ([]byte, error) {
 	return body, nil
 }
 
-// startsLikeTLS waits for the first byte of the connection.
+// startsLikeTLS waits for the connection's first byte and reports whether it begins a TLS
+// record.
 func (r *frameReader) startsLikeTLS() bool {
 	first, err := r.buf.Peek(1)
 	return err == nil && looksLikeTLS(first[0])

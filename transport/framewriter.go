@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// frameWriter puts frames on a connection. A peer that does not read for
-// frameTimeout breaks it.
+// frameWriter writes frames to a connection. A write fails if the peer does not read for about
+// frameTimeout.
 type frameWriter struct {
-	conn  net.Conn
-	clock clock
-	limit time.Duration // the write deadline in force
+	conn     net.Conn
+	clock    clock
+	deadline time.Duration // the current write deadline
 }
 
-// write sends whole frames. After an error the connection is of no use.
+// write sends whole frames. After an error, the connection is unusable.
 func (w *frameWriter) write(frames []byte) error {
 	// Moving the deadline costs as much as a small write, so it moves only
 	// when less than three quarters are left.
-	if now := w.clock.now(); w.limit-now < frameTimeout*3/4 {
-		w.limit = now + frameTimeout
-		if err := w.conn.SetWriteDeadline(w.clock.start.Add(w.limit)); err != nil {
+	if now := w.clock.now(); w.deadline-now < frameTimeout*3/4 {
+		w.deadline = now + frameTimeout
+		if err := w.conn.SetWriteDeadline(w.clock.start.Add(w.deadline)); err != nil {
 			return err
 		}
 	}
@@ -27,7 +27,7 @@ func (w *frameWriter) write(frames []byte) error {
 	return err
 }
 
-// reuse returns buf for reuse, unless one large frame has made it large.
+// reuse returns buf emptied, or nil if it has grown too large to keep.
 func reuse(buf []byte) []byte {
 	if cap(buf) > 4*bufferBytes {
 		return nil

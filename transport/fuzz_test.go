@@ -43,9 +43,9 @@ func FuzzCall(f *testing.F) {
 		f.Add(body)
 	}
 	f.Add([]byte{})
-	var z zones
+	var z zoneCache
 	f.Fuzz(func(t *testing.T, body []byte) {
-		var first, second callSpace
+		var first, second callBuffer
 		if !first.decode(body, &z) {
 			return
 		}
@@ -106,8 +106,8 @@ func FuzzReply(f *testing.F) {
 }
 
 func FuzzPart(f *testing.F) {
-	f.Add((&part{digest: 7, note: 1e6, bytes: []byte("the end")}).append(nil, frameParcel)[headerBytes:])
-	f.Add((&part{note: uint64(CodeLate)}).append(nil, frameAnswer)[headerBytes:])
+	f.Add((&part{digest: 7, status: 1e6, bytes: []byte("the end")}).append(nil, frameParcel)[headerBytes:])
+	f.Add((&part{status: uint64(CodeLate)}).append(nil, frameAnswer)[headerBytes:])
 	f.Add((&part{rest: MaxParcelBytes, bytes: []byte("too much")}).append(nil, frameParcel)[headerBytes:])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		p, err := decodePart(body)
@@ -115,7 +115,7 @@ func FuzzPart(f *testing.F) {
 			return
 		}
 		again, err := decodePart(p.append(nil, frameParcel)[headerBytes:])
-		if err != nil || again.digest != p.digest || again.note != p.note || again.rest != p.rest || !bytes.Equal(again.bytes, p.bytes) {
+		if err != nil || again.digest != p.digest || again.status != p.status || again.rest != p.rest || !bytes.Equal(again.bytes, p.bytes) {
 			t.Errorf("%+v became %+v, %v", p, again, err)
 		}
 		if whole, err := p.join(make([]byte, partBytes)); err == nil && len(whole)+p.rest > MaxParcelBytes {
@@ -186,7 +186,7 @@ func FuzzFrameReader(f *testing.F) {
 	f.Add([]byte{3, 0xff, 0xff, 0xff, 0xff}, uint16(1))
 	f.Fuzz(func(t *testing.T, b []byte, step uint16) {
 		r := newFrameReader(&bytesConn{from: bytes.NewReader(b), step: int(step) + 1}, newClock())
-		r.limit, r.patience = maxFrameBytes, time.Second
+		r.limit, r.timeout = maxFrameBytes, time.Second
 		var read []byte
 		for {
 			ready := r.ready()

@@ -9,46 +9,46 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// group is the calls of one caller, who waits for them together. From enqueue until it is
-// finished or left, the session's lock guards it.
-type group struct {
+// callGroup holds the calls of one caller, which waits for them together. The session's lock
+// guards it from enqueue until it is finished or abandoned.
+type callGroup struct {
 	calls    []pending
-	encoded  []byte        // of all calls: nothing of the caller's is read after it has left
+	encoded  []byte        // all calls, copied so that the caller's memory is not read after it returns
 	deadline time.Duration // on the client's clock
 	open     int           // calls that are queued or sent
-	finished chan struct{} // holds one token once there are none
+	finished chan struct{} // receives a token when open drops to 0
 	timer    *time.Timer
 }
 
-func newGroup() *group {
-	g := &group{finished: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
+func newCallGroup() *callGroup {
+	g := &callGroup{finished: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
 	g.timer.Stop()
 	return g
 }
 
 var errResults = errors.New("transport: one result for each charge is needed")
 
-// add encodes a call for a peer that speaks the given version of the protocol. One that cannot
-// be said is done.
-func (g *group) add(call *limiter.Call, results []limiter.Result, speaks uint8) {
+// add encodes a call in the given protocol version and adds it to the group. A call that cannot
+// be encoded is done at once, with an error.
+func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol uint8) {
 	g.calls = append(g.calls, pending{})
 	p := &g.calls[len(g.calls)-1]
 	p.group, p.results = g, results
-	encoded, err := encodeCall(g.encoded, call, speaks)
+	encoded, err := encodeCall(g.encoded, call, protocol)
 	switch {
 	case len(results) != len(call.Charges):
 		p.progress, p.err = done, errResults
 	case err != nil:
 		p.progress, p.err = done, err
-	case speaks < protocolOf(call):
+	case protocol < requiredProtocol(call):
 		p.progress, p.err = done, ErrOldPeer
 	default:
 		p.call, g.encoded = encoded[len(g.encoded):], encoded
 	}
 }
 
-// await waits until all calls are done, or returns why it does not any longer.
-func (g *group) await(ctx context.Context, left time.Duration) error {
+// await waits until all calls are done. It returns an error if left elapses or ctx ends first.
+func (g *callGroup) await(ctx context.Context, left time.Duration) error {
 	g.timer.Reset(left)
 	defer g.timer.Stop()
 	select {
@@ -62,18 +62,18 @@ func (g *group) await(ctx context.Context, left time.Duration) error {
 }
 
 // reset makes g ready for another caller.
-func (g *group) reset() {
+func (g *callGroup) reset() {
 	clear(g.calls)
 	g.calls, g.encoded = g.calls[:0], reuse(g.encoded)
 }
 
-// enqueue accepts the calls of g for sending, or ends them with the reason why not. It returns
-// how many it has accepted, and how long to wait for them at first.
-func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
+// enqueue queues the calls of g, and fails those that it cannot accept. It returns the number of
+// queued calls, and the first waitTime.
+func (s *session) enqueue(g *callGroup) (accepted int, left time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	down := s.over || s.leaving || !s.health.up(now) && !s.health.awaited(now)
+	down := s.ended || s.leaving || !s.health.up(now) && !s.health.awaited(now)
 	for i := range g.calls {
 		switch p := &g.calls[i]; {
 		case p.progress == done:
@@ -89,14 +89,14 @@ func (s *session) enqueue(g *group) (accepted int, left time.Duration) {
 		}
 	}
 	if g.open > 0 {
-		s.nudge()
+		s.wakeWriter()
 	}
-	return g.open, s.slice(g, now)
+	return g.open, s.waitTime(g, now)
 }
 
-// slice returns how long to wait for g before looking again: until its deadline, or with
-// patience until the session would be down. The caller holds the lock.
-func (s *session) slice(g *group, now time.Duration) time.Duration {
+// waitTime returns how long to wait for g before checking again: until its deadline or, with
+// ClientOptions.Patience, until the session would be down. The caller must hold the lock.
+func (s *session) waitTime(g *callGroup, now time.Duration) time.Duration {
 	left := g.deadline - now
 	if h := &s.health; h.patience > 0 {
 		left = min(left, h.downAfter()-h.age(now))
@@ -104,16 +104,17 @@ func (s *session) slice(g *group, now time.Duration) time.Duration {
 	return left
 }
 
-// await waits until all calls of g are done, or returns why it does not any longer. first is
-// the slice that enqueue has returned.
-func (s *session) await(ctx context.Context, g *group, first time.Duration) error {
+// await waits until all calls of g are done. It returns an error if the deadline passes, ctx
+// ends or, with ClientOptions.Patience, the session goes down. first is the time that enqueue
+// returned.
+func (s *session) await(ctx context.Context, g *callGroup, first time.Duration) error {
 	for left := first; ; {
 		if err := g.await(ctx, left); !errors.Is(err, ErrDeadline) {
 			return err
 		}
 		s.mu.Lock()
 		now := s.client.clock.now()
-		left = s.slice(g, now)
+		left = s.waitTime(g, now)
 		s.mu.Unlock()
 		switch {
 		case g.deadline <= now:
@@ -124,9 +125,9 @@ func (s *session) await(ctx context.Context, g *group, first time.Duration) erro
 	}
 }
 
-// leave ends the calls of g that are not done with err, and returns how many those are. One that
-// was sent keeps its slot until it is answered, so g must not be used again.
-func (s *session) leave(g *group, err error) int {
+// abandon fails the unfinished calls of g with err, and returns their number. A sent call keeps
+// its slot until the reply arrives, so g must not be reused.
+func (s *session) abandon(g *callGroup, err error) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unsent := notSent(err)

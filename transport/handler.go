@@ -6,56 +6,53 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Handler decides the calls that reach a [Server]. It is called by several
-// connections at once.
+// Handler decides the calls that reach a [Server]. Several connections call it concurrently.
 type Handler interface {
-	// Handle decides call and fills results, which holds one zero value for
-	// each charge. Only CodeOK and CodeNotKept may charge. It is called inline
-	// between reading and answering, so it must neither block nor wait. call and
-	// everything it points to are valid only until it returns; results until it
-	// or its verdict's Later does.
+	// Handle decides call and fills results, which holds one zero value per charge. It may
+	// charge only if the verdict is CodeOK or CodeNotKept. It runs in the connection's read
+	// loop, so it must not block. call and everything it points to are valid only until Handle
+	// returns; results is valid until Handle or its verdict's Later returns.
 	Handle(call *limiter.Call, results []limiter.Result) Verdict
 }
 
-// Verdict is what a [Handler] says to a call. The zero value is CodeOK.
+// Verdict is a [Handler]'s response to a call. The zero value means CodeOK.
 type Verdict struct {
+	// Code is the status of the reply.
 	Code Code
-	// Holder is the id of the member to ask instead, of at most 255 bytes, if
-	// Code is CodeElsewhere. Empty: it is not known yet.
+	// Holder is the ID of the member to ask instead, at most 255 bytes, if Code is
+	// CodeElsewhere. It is empty if that member is not known yet.
 	Holder string
-	// Later is nil, or gives the verdict that counts instead of this one.
+	// Later, if it is not nil, defers the reply. Its result replaces this verdict.
 	Later Later
 }
 
-// Later waits for a verdict that takes its time, at most that long, while other
-// calls are handled. Its own Later is not asked. It may change the results that
-// Handle was given. If there is no room to wait (8,192 calls of one connection),
-// it is called with no time at all.
+// Later waits at most within for a deferred verdict, while the connection handles other calls.
+// It may change the results that were passed to Handle. The Later field of its result is
+// ignored. If 8,192 calls of the connection are already waiting, it is called with within set to
+// 0.
 type Later func(within time.Duration) Verdict
 
-// ParcelHandler takes in what [Client.Post] sends. It is called by several
-// connections at once.
+// ParcelHandler receives the messages that [Client.Post] sends. Several connections call it
+// concurrently.
 type ParcelHandler interface {
-	// Receive takes in a parcel of the peer with the id from, and returns what
-	// to answer, at most [MaxParcelBytes], which nobody may change afterwards.
-	// Parcels of one connection come in the order in which they were posted. It
-	// is called inline between reading and answering, so it must neither block
-	// nor wait. parcel is valid only until it returns.
+	// Receive handles a parcel from the peer with the ID from. It returns an answer of at most
+	// [MaxParcelBytes], which must not be modified afterwards. The parcels of one connection
+	// arrive in the order in which they were posted. Receive runs in the connection's read loop,
+	// so it must not block. parcel is valid only during the call.
 	Receive(from string, parcel []byte) (answer []byte)
 }
 
-// Placement is a node's idea of who owns what. Both ends of a connection
-// compare digests and hand over the state when they differ, so that the
-// ideas become equal. Its methods are called by several connections at once.
+// Placement is a node's view of which node owns which keys. The ends of a connection compare
+// digests and send their state when those differ, so that the views converge. Several
+// connections call its methods concurrently.
 type Placement interface {
-	// Digest identifies the placement: equal digests, equal owners. It is
-	// read once or twice for each frame.
+	// Digest returns a hash of the placement: equal digests imply equal owners. It is called
+	// once or twice per frame.
 	Digest() uint64
-	// State is the placement for a peer whose digest differs, at most
-	// [MaxStateBytes]. The result is only read.
+	// State returns the encoded placement, at most [MaxStateBytes], for a peer whose digest
+	// differs. The caller does not modify it.
 	State() []byte
-	// Merge takes in the state of a peer. It is effective when it returns;
-	// the answers that the peer sent after it are delivered only then. state
-	// is valid only until it returns.
+	// Merge applies a peer's state. It must be in effect when Merge returns; replies that the
+	// peer sent after it are delivered only then. state is valid only during the call.
 	Merge(state []byte) error
 }

@@ -2,38 +2,36 @@ package transport
 
 import "time"
 
-// health judges a session from what was sent and answered. Instants are
-// durations since the client was made. It is not safe for concurrent use.
+// health decides whether a session is up, from what was sent and answered. Times are on the
+// client's clock. It is not safe for concurrent use.
 //
-// A session is as well as its newest proof of life is young: the instant at
-// which the newest thing was sent that the peer has answered. The instant of
-// sending, not of the answer: an answer that lay in a buffer while this
-// process was stopped proves nothing about now.
+// The proof of life is the send time of the latest message that the peer has answered, and a
+// session is down when that is too old. The time of the answer is not used: an answer that sat
+// in a buffer while this process was stalled proves nothing about the present.
 type health struct {
 	onDemand bool
-	// silence is the age of the newest proof of life at which the session is
-	// down.
+	// silence is the age of the proof of life at which the session is down.
 	silence time.Duration
 	// timeout is ClientOptions.Timeout. It replaces silence unless it is nil.
 	timeout func() time.Duration
 	// patience is ClientOptions.Patience.
 	patience time.Duration
-	// lastSent is when something was last sent. resumed is the end of the last long pause in
-	// that, which means that this process was stopped.
+	// lastSent is when something was last sent. resumed is the end of the last long gap between
+	// sends, which means that this process was stalled.
 	lastSent, resumed time.Duration
-	// proof is the instant of the newest proof of life.
+	// proof is the proof of life. A new connection starts with the time at which its handshake
+	// ended.
 	proof time.Duration
-	// newest is the same without allowance for a new connection, which begins
-	// with a proof: until the first answer it is the instant before the hello.
-	newest time.Duration
-	// waiting is set while something sent awaits its answer, since the
-	// instant of the first.
+	// strictProof is like proof, but starts with the time before the hello was sent.
+	strictProof time.Duration
+	// waiting is set while any message awaits its answer, and since is when that began.
 	waiting bool
 	since   time.Duration
-	// upFrom is when the session counts as up if it stays well.
+	// upFrom is the time from which the session is up, if it stays healthy.
 	upFrom time.Duration
 }
 
+// downAfter returns the age of the proof of life at which the session is down.
 func (h *health) downAfter() time.Duration {
 	if h.timeout != nil {
 		return h.timeout()
@@ -41,7 +39,7 @@ func (h *health) downAfter() time.Duration {
 	return h.silence
 }
 
-// probation is how long a session that was down must be well to be up again.
+// probation returns how long a session that was down must be healthy to be up again.
 func (h *health) probation() time.Duration {
 	if h.timeout != nil {
 		return 0
@@ -56,15 +54,15 @@ func (h *health) pingInterval() time.Duration {
 	return pingEvery
 }
 
-// abandoned reports whether to drop the connection and dial again.
-func (h *health) abandoned(now time.Duration) bool {
+// shouldRedial reports whether to drop the connection and dial again.
+func (h *health) shouldRedial(now time.Duration) bool {
 	if h.timeout != nil {
 		return h.silentFor(now) >= max(giveUpAfter, 2*h.timeout())
 	}
 	return h.age(now) >= max(giveUpAfter, h.silence)
 }
 
-// connected begins a session. The first of a client counts at once.
+// connected starts a session. A client's first session is up at once, without probation.
 func (h *health) connected(now time.Duration, first bool) {
 	h.proof, h.upFrom, h.lastSent = now, now, now
 	if !first {
@@ -72,9 +70,9 @@ func (h *health) connected(now time.Duration, first bool) {
 	}
 }
 
-// sent notes that something left that the peer will answer.
+// sent records that a message was sent that the peer will answer.
 func (h *health) sent(now time.Duration) {
-	if h.wasStopped(now) {
+	if h.wasStalled(now) {
 		h.resumed = now
 	}
 	h.lastSent = now
@@ -83,19 +81,19 @@ func (h *health) sent(now time.Duration) {
 	}
 }
 
-// answered notes an answer to what was sent at sentAt. more says whether
-// anything else awaits its answer.
+// answered records an answer to a message sent at sentAt. more is set if other messages still
+// await answers.
 func (h *health) answered(now, sentAt time.Duration, more bool) {
 	if h.age(now) >= h.downAfter() {
 		h.upFrom = now + h.probation()
 	}
 	h.proof = max(h.proof, sentAt)
-	h.newest = max(h.newest, sentAt)
+	h.strictProof = max(h.strictProof, sentAt)
 	h.waiting = more
 }
 
-// age is how old the newest proof of life is. An on-demand session that
-// awaits nothing has nothing to prove.
+// age returns the age of the proof of life. For an on-demand session, only time spent waiting
+// for an answer counts.
 func (h *health) age(now time.Duration) time.Duration {
 	switch {
 	case !h.onDemand:
@@ -106,15 +104,15 @@ func (h *health) age(now time.Duration) time.Duration {
 	return 0
 }
 
-// wasStopped reports whether this process has missed its own pings. Without patience that is
-// not taken into account.
-func (h *health) wasStopped(now time.Duration) bool {
+// wasStalled reports whether this process has missed its own pings. It is always false without
+// patience.
+func (h *health) wasStalled(now time.Duration) bool {
 	return h.patience > 0 && now-h.lastSent >= h.downAfter()
 }
 
-// silentFor is age without the time in which this process was stopped and could not ask.
+// silentFor is like age, but excludes the time up to the end of this process's last stall.
 func (h *health) silentFor(now time.Duration) time.Duration {
-	if h.wasStopped(now) {
+	if h.wasStalled(now) {
 		return 0
 	}
 	return min(h.age(now), now-h.resumed)
@@ -125,13 +123,13 @@ func (h *health) awaited(now time.Duration) bool {
 	return h.patience > 0 && (h.up(now) || h.silentFor(now) < h.patience)
 }
 
-// up reports whether the peer is within reach.
+// up reports whether the peer is reachable.
 func (h *health) up(now time.Duration) bool {
 	return h.age(now) < h.downAfter() && now >= h.upFrom
 }
 
-// beating reports whether heartbeats are due: always, or while calls are
-// outstanding or the session is recovering.
-func (h *health) beating(now time.Duration) bool {
+// needsPings reports whether to send heartbeats. An on-demand session sends them only while it
+// awaits an answer or is on probation.
+func (h *health) needsPings(now time.Duration) bool {
 	return !h.onDemand || h.waiting || now < h.upFrom
 }

@@ -96,14 +96,14 @@ func TestHeartbeatsOnDemand(t *testing.T) {
 	t.Parallel()
 	h := health{onDemand: true, silence: downAfter}
 	h.connected(0, false)
-	if !h.beating(stableFor - 1) {
+	if !h.needsPings(stableFor - 1) {
 		t.Error("no heartbeat while the session proves itself")
 	}
-	if h.beating(stableFor) {
+	if h.needsPings(stableFor) {
 		t.Error("heartbeat while idle")
 	}
 	h.sent(stableFor)
-	if !h.beating(stableFor) {
+	if !h.needsPings(stableFor) {
 		t.Error("no heartbeat while an answer is due")
 	}
 }

@@ -11,34 +11,31 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// The protocol versions that this package speaks. Both ends use the highest
-// that they have in common. Version 2 brought holds: three operations, and in
-// a result whether it was contended. Version 3 brought concurrency limits and
-// the four operations of their leases, receipts (their ids in calls, and the
-// operation that settles), quotas, durable counters, cool-downs (in a call, and
-// in a result whether it is cooling), and the feed. Version 4 brought parcels,
-// CodeElsewhere, and calls that say Conserve. Version 5 brought a call's Purpose,
-// version 6 the Update of a plain counter, and version 7 the Refund, IDs and origins.
+// The protocol versions of this package. Both ends use the highest that they share.
+//
+// Version 2 added holds and contended results. Version 3 added concurrency leases, receipts,
+// quotas, durable counters, cooldowns and the feed. Version 4 added parcels, CodeElsewhere,
+// Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
+// counter, and version 7 Refund, call IDs and origins.
 const (
 	minProtocol, maxProtocol = 1, 7
 
-	protocolHolds = 2
-	protocolV3    = 3
-	protocolV4    = 4
-	protocolV5    = 5
-	protocolV6    = 6
-	protocolV7    = 7
+	protocolV2 = 2
+	protocolV3 = 3
+	protocolV4 = 4
+	protocolV5 = 5
+	protocolV6 = 6
+	protocolV7 = 7
 )
 
-// magic opens every hello, so that a stray connection is told apart from a
-// peer of another version.
+// magic starts every hello. It distinguishes a stray connection from a peer of another version.
 const magic = 0x4d524d54
 
 // hello is the first frame of either side.
 type hello struct {
 	Identity
 	min, max uint8  // protocol versions
-	wanted   string // id that the client expects to reach; empty: any
+	wanted   string // the ID that the client expects to reach, or empty for any
 }
 
 func newHello(self Identity, wanted string) *hello {
@@ -57,7 +54,7 @@ func encodeHello(h *hello) []byte {
 	return closeFrame(b, 0)
 }
 
-// decodeHello ignores what later versions append.
+// decodeHello parses a hello. It ignores fields that later versions append.
 func decodeHello(body []byte) (*hello, error) {
 	d := codec.Reader{Rest: body}
 	if m := d.Take(4); d.Bad || binary.LittleEndian.Uint32(m) != magic {
@@ -87,7 +84,7 @@ func encodeRefusal(r *refusal) []byte {
 	return closeFrame(append(b, r.detail...), 0)
 }
 
-// printable is what may be shown of a text from elsewhere.
+// printable replaces the unprintable characters in a peer's text.
 func printable(text []byte) string {
 	return strings.Map(func(c rune) rune {
 		if !unicode.IsPrint(c) {

@@ -70,7 +70,7 @@ func (c *spendings) total() (sum int64) {
 
 // numbers is a Placement: a set of numbers that grows by union.
 type numbers struct {
-	slow   time.Duration // what a merge takes
+	slow   time.Duration // the duration of a merge
 	mu     sync.Mutex
 	set    []uint64
 	merges int

@@ -2,22 +2,22 @@ package transport
 
 import "fmt"
 
-// Identity is what a node says of itself when a connection opens.
+// Identity describes a node to its peer when a connection opens.
 type Identity struct {
 	// ID is the stable name of the node, 1 to 255 bytes, unique in the cluster.
 	ID string
-	// Incarnation orders the boots of one ID. ID and incarnation together are
-	// how a node recognises itself.
+	// Incarnation increases with each start of the node. A node uses ID and Incarnation to
+	// detect a connection to itself.
 	Incarnation uint64
-	// Cluster is a hash of what all nodes of a cluster must share (label,
-	// ring, identity key). Nodes whose hashes differ do not talk.
+	// Cluster is a hash of the settings that all nodes must share: label, ring and identity key.
+	// Nodes with different hashes refuse each other.
 	Cluster uint64
-	// Version is the product version, at most 255 bytes, for people to read.
+	// Version is the product version, at most 255 bytes. It is only displayed.
 	Version string
 }
 
-// reason is why a connection is refused. The numbers travel between nodes:
-// the list is closed and only appended to.
+// reason is the cause of a refused connection. The values are part of the protocol: new reasons
+// are only appended.
 type reason uint8
 
 const (
@@ -43,9 +43,9 @@ func (r *refusal) Error() string {
 	return r.detail
 }
 
-// judge says whether a node that introduced itself with h may talk to self.
-// wanted is the id that the dialling side expects to reach, empty for any.
-func judge(self Identity, h *hello, wanted string) *refusal {
+// checkHello returns a refusal if the node that sent h may not talk to self, or else nil. wanted
+// is the ID that self expects to reach, or empty for any.
+func checkHello(self Identity, h *hello, wanted string) *refusal {
 	switch {
 	case h.max < minProtocol || h.min > maxProtocol:
 		return &refusal{reason: reasonVersion, detail: fmt.Sprintf(
@@ -55,8 +55,8 @@ func judge(self Identity, h *hello, wanted string) *refusal {
 		return &refusal{reason: reasonCluster, detail: fmt.Sprintf(
 			"%q belongs to another cluster than %q: label, identity key and protocol constants must be the same on all nodes", h.ID, self.ID)}
 	case h.ID == self.ID && h.Incarnation == self.Incarnation:
-		// Another node of this name is not refused: only by its answer can a
-		// newcomer tell that the name is taken.
+		// Another node with this ID is not refused: a joining node needs its reply to learn that
+		// the ID is taken.
 		return &refusal{reason: reasonSelf, detail: fmt.Sprintf(
 			"%q dialled itself: another member has this node's address, or had it before", self.ID)}
 	case wanted != "" && h.ID != wanted:

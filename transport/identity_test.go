@@ -57,7 +57,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
+func TestCheckHello(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name   string
@@ -79,7 +79,7 @@ func TestJudge(t *testing.T) {
 		h := newHello(node("n2"), "")
 		test.change(h)
 		var got reason
-		if r := judge(node("n1"), h, test.wanted); r != nil {
+		if r := checkHello(node("n1"), h, test.wanted); r != nil {
 			got = r.reason
 		}
 		if got != test.want {

@@ -9,57 +9,56 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// lateReplies are answers of a connection that were not known when it read
-// on. Each is written once it is known; those that become known while others
-// are written share the next frame.
-type lateReplies struct {
+// deferredReplies tracks a connection's calls whose verdict has a Later. Each reply is written
+// when it is ready; those that become ready during a write share the next frame.
+type deferredReplies struct {
 	waiting sync.WaitGroup
 
-	mu    sync.Mutex
-	due   int      // calls that are not answered yet
-	known [][]byte // replies that are not written yet
+	mu         sync.Mutex
+	unresolved int      // calls that wait for their verdict
+	ready      [][]byte // encoded replies that are not written yet
 }
 
-// maxLate bounds the calls of one connection that wait, each in a goroutine.
-// It is more than the window that a client has if it is not told otherwise.
-const maxLate = 8192
+// maxDeferred bounds a connection's deferred calls, each of which has a goroutine. It exceeds a
+// client's default window.
+const maxDeferred = 8192
 
-// answerLater answers a call once later knows its code, at most after what is
-// left of its time. It reports whether there was room for one more.
-func (c *conn) answerLater(slot uint64, left time.Duration, later Later, results []limiter.Result) bool {
-	l := &c.late
+// deferReply starts a goroutine that calls later(left) and writes the reply. It reports false,
+// and does nothing, if too many calls are waiting.
+func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result) bool {
+	l := &c.deferred
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.due >= maxLate {
+	if l.unresolved >= maxDeferred {
 		return false
 	}
-	l.due++
+	l.unresolved++
 	l.waiting.Go(func() {
-		reply := appendReply(nil, slot, c.sayable(later(left)), results)
+		reply := appendReply(nil, slot, c.downgrade(later(left)), results)
 		l.mu.Lock()
-		l.due--
-		l.known = append(l.known, reply)
-		first := len(l.known) == 1
+		l.unresolved--
+		l.ready = append(l.ready, reply)
+		first := len(l.ready) == 1
 		l.mu.Unlock()
 		if !first {
-			return // the first writes them all
+			return // the goroutine of the first reply writes them all
 		}
-		runtime.Gosched() // one write to a disk ends the waits of many calls
-		if err := c.writeLate(); err != nil {
+		runtime.Gosched() // one disk write completes many calls; let them share the frame
+		if err := c.writeDeferred(); err != nil {
 			_ = c.raw.Close() // which ends the reader
 		}
 	})
 	return true
 }
 
-// writeLate writes what is known, unless somebody has meanwhile.
-func (c *conn) writeLate() error {
-	l := &c.late
-	c.writing <- struct{}{}
-	defer func() { <-c.writing }()
+// writeDeferred writes the deferred replies that are ready, if any.
+func (c *conn) writeDeferred() error {
+	l := &c.deferred
+	c.writeLock <- struct{}{}
+	defer func() { <-c.writeLock }()
 	l.mu.Lock()
-	known := l.known
-	l.known = nil
+	known := l.ready
+	l.ready = nil
 	l.mu.Unlock()
 	for len(known) > 0 {
 		frame := binary.LittleEndian.AppendUint64(openFrame(nil, frameReplies), c.server.options.Placement.Digest())
@@ -73,9 +72,9 @@ func (c *conn) writeLate() error {
 	return nil
 }
 
-// write writes whole frames between those of others.
+// write writes whole frames under the write lock.
 func (c *conn) write(frames []byte) error {
-	c.writing <- struct{}{}
-	defer func() { <-c.writing }()
+	c.writeLock <- struct{}{}
+	defer func() { <-c.writeLock }()
 	return c.out.write(frames)
 }

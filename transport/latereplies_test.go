@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// laterFunc is a Handler whose answers to calls of cost 1 take their time.
+// laterFunc is a Handler that defers its replies to calls of cost 1.
 type laterFunc func(within time.Duration) Code
 
 func (f laterFunc) Handle(call *limiter.Call, results []limiter.Result) Verdict {
@@ -21,8 +21,8 @@ func (f laterFunc) Handle(call *limiter.Call, results []limiter.Result) Verdict 
 	return Verdict{}
 }
 
-// What takes its time holds up nothing else, and each answer finds its call.
-func TestLateRepliesHoldUpNoOthers(t *testing.T) {
+// Deferred replies block no other calls, and each reaches its own call.
+func TestDeferredRepliesDoNotBlockOthers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		kept, waiting := make(chan struct{}), atomic.Int64{}
 		m := newMemory()
@@ -66,7 +66,7 @@ func TestLateRepliesHoldUpNoOthers(t *testing.T) {
 	})
 }
 
-func TestLateRefusal(t *testing.T) {
+func TestDeferredRefusal(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		startServer(t, ServerOptions{Listener: m, Handler: laterFunc(func(within time.Duration) Code {
@@ -82,9 +82,9 @@ func TestLateRefusal(t *testing.T) {
 	})
 }
 
-// A connection ends while somebody still waits for the disk: nothing is
-// left behind, which the package's leak check sees.
-func TestLateReplyToNobody(t *testing.T) {
+// A connection ends while a reply is deferred. The package's leak check verifies that no
+// goroutine remains.
+func TestDeferredReplyAfterDisconnect(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		s := startServer(t, ServerOptions{Listener: m, Handler: laterFunc(func(within time.Duration) Code {

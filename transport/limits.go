@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Bounds of the protocol: a peer that exceeds one is cut off.
+// Size limits of the protocol. A peer that exceeds one is disconnected.
 const (
 	// MaxStateBytes bounds the state of a [Placement].
 	MaxStateBytes = 1 << 20
@@ -22,23 +22,22 @@ const (
 	frameBytes  = bufferBytes - maxEntryBytes - 64
 	bufferBytes = 32 << 10
 
-	// feedFrameBytes is the most that the records of a frame take, but for a
-	// single one that is longer.
+	// feedFrameBytes bounds the records in a frameFeed, unless a single record is longer.
 	feedFrameBytes = bufferBytes - headerBytes
-	// feedBurst is where a writer that has more to tell of the feed does
-	// something else first: a tenth of a second at 20 Mbit/s.
+	// feedBurst is how much of the feed is written before other frames get a turn: a tenth of a
+	// second at 20 Mbit/s.
 	feedBurst = 256 << 10
 
-	// partBytes is the most that a frame holds of a parcel or of an answer.
+	// partBytes bounds the part of a parcel or answer in one frame.
 	partBytes = bufferBytes - 64
-	// parcelBurst is where a writer that has more parcels looks for calls first.
-	// What it writes at once then fits the buffer that reuse keeps.
+	// parcelBurst is how many bytes of parcels are written before calls get a turn. One write
+	// then fits in a buffer that reuse keeps.
 	parcelBurst = 2 * partBytes
-	// maxParcels and parcelWindow bound the parcels that were begun and are not
-	// answered yet, in number and in bytes. One may always be.
+	// maxParcels and parcelWindow bound the number and bytes of parcels that were started and
+	// are not answered yet. A single parcel may exceed the window.
 	maxParcels   = 64
 	parcelWindow = 1 << 20
-	// maxParcelsWaiting bounds those that wait for that.
+	// maxParcelsWaiting bounds the parcels that wait for room in the window.
 	maxParcelsWaiting = 1024
 
 	// maxEntryBytes is more than one encoded call or reply can take.
@@ -48,14 +47,14 @@ const (
 
 // Timing of a session.
 const (
-	// pingEvery is the longest silence of a sender that keeps a session alive.
+	// pingEvery is the default time without a send after which a ping is due.
 	pingEvery = 50 * time.Millisecond
-	// downAfter is the age of the newest proof of life at which a session is down.
+	// downAfter is the default age of the proof of life at which a session is down. See health.
 	downAfter = 300 * time.Millisecond
-	// stableFor is how long a session that was down must be well to be up again.
+	// stableFor is how long a session that was down must be healthy to be up again.
 	stableFor = time.Second
-	// giveUpAfter is the age of the newest proof of life at which a
-	// connection is dropped, to be dialled again.
+	// giveUpAfter is the least age of the proof of life at which the client drops the connection
+	// and redials.
 	giveUpAfter = time.Second
 	// stateEvery is the least time between two transfers of the same state
 	// over one connection.
@@ -63,8 +62,7 @@ const (
 
 	dialTimeout      = time.Second
 	handshakeTimeout = 2 * time.Second
-	// frameTimeout is the most time that a frame may take from its first
-	// byte to its last, either way.
+	// frameTimeout bounds the time to read or write a frame, from its first byte to its last.
 	frameTimeout = 2 * time.Second
 	// lingerFor is how long a closing server waits for its clients to leave.
 	lingerFor = time.Second

@@ -9,14 +9,14 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// durableBit stands beside a limit's alignment if it is durable.
+// durableBit is set in the alignment byte of a durable limit.
 const durableBit = 0x80
 
-// AppendLimit writes everything that an owner needs of a limit: all but its
-// name, which is in the tag, and its unit, which makes no difference. The error
-// is for a time zone that other nodes cannot know.
+// AppendLimit appends the fields of l that an owner needs: all except the name, which the tag
+// covers, and the unit, which does not affect decisions. It returns an error if other nodes
+// cannot load the limit's time zone by name.
 func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
-	if !canTravel(l) {
+	if !hasPortableZone(l) {
 		return b, fmt.Errorf("transport: zone %q of limit %q: other nodes cannot know it; use a name of the time zone database", l.Zone, l.Name)
 	}
 	align := byte(l.Align)
@@ -38,21 +38,20 @@ func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	return codec.AppendShort(b, l.Zone.String()), nil
 }
 
-// LimitReader reads what [AppendLimit] has written. It remembers the time
-// zones that it has loaded. The zero value is ready, and safe for concurrent
-// use.
-type LimitReader struct{ zones zones }
+// LimitReader decodes what [AppendLimit] wrote, and caches the time zones that it loads. The
+// zero value is ready to use. It is safe for concurrent use.
+type LimitReader struct{ zones zoneCache }
 
-// Read reads a limit without its name off the front of b and returns what
-// follows. ok is false if none is there that can be used.
+// Read decodes a limit, without its name, from the front of b into l, and returns the remaining
+// bytes. ok is false if b does not start with a valid limit.
 func (r *LimitReader) Read(b []byte, l *limiter.Limit) (rest []byte, ok bool) {
 	d := codec.Reader{Rest: b}
 	ok = decodeLimit(&d, l, &r.zones)
 	return d.Rest, ok
 }
 
-// decodeLimit reads a limit and reports whether it is one that can be used.
-func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zones) bool {
+// decodeLimit reads a limit and reports whether it is valid.
+func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.Uint8())}
 	align := d.Uint8()
 	l.Align, l.Durable = limiter.Align(align&^durableBit), align&durableBit != 0
@@ -73,8 +72,8 @@ func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zones) bool {
 	return !d.Bad && l.Validate() == nil
 }
 
-// canTravel reports whether a peer can find the limit's zone by its name.
-func canTravel(l *limiter.Limit) bool {
+// hasPortableZone reports whether a peer can load the limit's time zone by its name.
+func hasPortableZone(l *limiter.Limit) bool {
 	if l.Zone == nil {
 		return true
 	}

@@ -7,13 +7,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// flagLoan is set in the op of a call that ends in a loan, behind any cool-downs: the id
-// of the new one and the tokens wanted (uvarint), the id of the one that ends and the
-// tokens unused (uvarint).
+// flagLoan is set in the op byte if a token loan follows the charges and any cooldowns: the ID
+// of the new loan and the tokens wanted (uvarint), then the ID of the returned loan and its
+// unused tokens (uvarint).
 const flagLoan = 0x10
 
-// appendLoan completes the body of a call, if it has a loan. A peer that knows none is
-// asked without, and lends nothing.
+// appendLoan appends l to an encoded call, unless l is zero. An older peer gets the call without
+// it, and lends nothing.
 func appendLoan(body []byte, l *limiter.Loan) []byte {
 	if *l == (limiter.Loan{}) {
 		return body
@@ -28,7 +28,7 @@ func appendTokens(b []byte, id limiter.HoldID, tokens int64) []byte {
 	return binary.AppendUvarint(b, uint64(tokens))
 }
 
-// decodeLoan reads a loan and reports whether it makes sense.
+// decodeLoan reads a loan and reports whether it is valid.
 func decodeLoan(d *codec.Reader, l *limiter.Loan) bool {
 	l.ID, l.Want = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())
 	l.Back, l.Unused = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}, int64(d.Uvarint())

@@ -7,8 +7,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A loan reaches a peer that knows loans, and its tokens come back. An older one is asked
-// for the call alone.
+// A loan and its tokens are exchanged with a peer that supports loans. An older peer gets the
+// call without the loan.
 func TestLoansOnTheWire(t *testing.T) {
 	t.Parallel()
 	loan := limiter.Loan{ID: limiter.HoldID{Hi: 1, Lo: 2}, Want: 300, Back: limiter.HoldID{Hi: 4, Lo: 5}, Unused: 6}
@@ -21,7 +21,7 @@ func TestLoansOnTheWire(t *testing.T) {
 	})
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		_, c := pair(t, ServerOptions{Handler: lender}, oldPeer(latest))
-		for _, l := range []limiter.Loan{loan, {}} { // the second over the remains of the first
+		for _, l := range []limiter.Loan{loan, {}} { // the second reuses the buffer of the first
 			asks, want := call(1, 1), limiter.Result{Allowed: true, Remaining: 7}
 			if asks.Loan = l; latest >= protocolV4 {
 				want.Lent = int32(l.Want)

@@ -5,17 +5,18 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// lookahead goes through a frameCalls ahead of whoever decides them. It judges nothing.
+// lookahead scans a frameCalls ahead of the handler to prefetch counters. It does not validate
+// the calls.
 type lookahead struct {
 	frame    codec.Reader
 	prefetch func(limiter.Subject, uint64) // may be nil
 }
 
-// advance tells of the first counter of the next n calls, as far as those are takes
-// without a receipt.
+// advance moves over the next n calls, and prefetches the first counter of each Take that has no
+// receipt.
 func (l *lookahead) advance(n int) {
 	for ; n > 0 && l.prefetch != nil && len(l.frame.Rest) > 0; n-- {
-		e, _ := nextEntry(&l.frame) // a bad one is empty, and the last
+		e, _ := nextEntry(&l.frame) // a malformed entry is empty and ends the frame
 		d := codec.Reader{Rest: e.call}
 		op := limiter.Op(d.Uint8() &^ (flagCooldowns | flagConserve | flagLoan))
 		subject, _, tag := limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, d.Uint8(), d.Uint64()

@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func TestLookaheadTellsOfTakes(t *testing.T) {
+func TestLookaheadPrefetchesTakes(t *testing.T) {
 	t.Parallel()
 	conserved, held := call(2, 1), call(3, 1)
 	conserved.Conserve, held.Op = true, limiter.Hold

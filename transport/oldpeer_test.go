@@ -20,7 +20,7 @@ type oldProtocol struct {
 	read   int
 }
 
-// oldPeer are the options of a client whose peer speaks no later protocol.
+// oldPeer returns the options of a client whose peer supports no later protocol version.
 func oldPeer(latest uint8) ClientOptions {
 	return ClientOptions{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
@@ -41,9 +41,8 @@ func (c *oldProtocol) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A peer of an older version answers what it knows, and is asked nothing
-// else.
-func TestOldPeerIsAskedOnlyWhatItKnows(t *testing.T) {
+// An older peer is sent only the calls that its version supports.
+func TestOldPeerIsSentOnlySupportedCalls(t *testing.T) {
 	t.Parallel()
 	unit, quota, durable := call(1, 2), call(1, 2), call(1, 2) // at limits that an old peer does not know
 	unit.Op, unit.Charges[0].Limit = limiter.Peek, sampleLeases()[0].Charges[0].Limit
@@ -55,7 +54,7 @@ func TestOldPeerIsAskedOnlyWhatItKnows(t *testing.T) {
 		known, unknown []*limiter.Call
 	}{
 		{minProtocol, nil, append(sampleHolds(), ofV3...)},
-		{protocolHolds, sampleHolds(), ofV3},
+		{protocolV2, sampleHolds(), ofV3},
 		{protocolV3, append(sampleHolds(), ofV3...), nil},
 	} {
 		spent := &spendings{}
@@ -76,7 +75,7 @@ func TestOldPeerIsAskedOnlyWhatItKnows(t *testing.T) {
 	}
 }
 
-// keeper is a Handler that keeps what the last call said besides its costs.
+// keeper is a Handler that records the options of the last call.
 type keeper struct {
 	spendings
 	patient, conserve bool
@@ -88,8 +87,8 @@ func (k *keeper) Handle(call *limiter.Call, results []limiter.Result) Verdict {
 	return k.spendings.Handle(call, results)
 }
 
-// A peer of an older version is asked for all but the cool-down.
-func TestOldPeerIsAskedForNoCooldowns(t *testing.T) {
+// An older peer gets the call without its cooldown.
+func TestOldPeerIsSentNoCooldowns(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		asked := new(keeper)
@@ -106,8 +105,8 @@ func TestOldPeerIsAskedForNoCooldowns(t *testing.T) {
 	}
 }
 
-// A peer of an older version is asked without saying Conserve.
-func TestOldPeerIsNotToldToConserve(t *testing.T) {
+// An older peer gets the call without Conserve.
+func TestOldPeerIsSentNoConserveFlag(t *testing.T) {
 	t.Parallel()
 	for latest := uint8(minProtocol); latest <= maxProtocol; latest++ {
 		asked := new(keeper)
@@ -125,8 +124,7 @@ func TestOldPeerIsNotToldToConserve(t *testing.T) {
 	}
 }
 
-// An older client takes a contended denial for a denial, and a newer one for
-// what it is.
+// An older client reads a contended denial as a plain denial.
 func TestContendedOnTheWire(t *testing.T) {
 	t.Parallel()
 	var r limiter.Result
@@ -150,7 +148,7 @@ func TestOldPeerIsSentNoParcels(t *testing.T) {
 }
 
 // An older client is told that the owner is another node, not which.
-func TestOldClientIsToldNoHolder(t *testing.T) {
+func TestOldClientIsSentNoHolder(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		for protocol := uint8(minProtocol); protocol <= maxProtocol; protocol++ {
 			m := newMemory()

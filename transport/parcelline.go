@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// parcel is one on its way. Its progress is that of a call, but it stays queued
-// until its last part is sent: before that the peer cannot take it in. The
-// session's lock guards it until it is done.
+// parcel is an outgoing parcel. It has the states of a call, but stays queued until its last
+// part is sent, because the peer cannot process it before that. The session's lock guards it
+// until it is done.
 type parcel struct {
-	progress progress
-	size     int
-	rest     []byte        // what is not sent yet; the caller's, so not read once that has left
-	whole    bool          // the last part was sent
-	deadline time.Duration // on the client's clock
-	sentAt   time.Duration // the last part
-	answer   []byte
-	err      error
-	finished chan struct{} // closed once progress is done
+	progress  progress
+	size      int
+	rest      []byte        // the unsent bytes; they are the caller's, so not read after it returns
+	fullySent bool          // the last part was sent
+	deadline  time.Duration // on the client's clock
+	sentAt    time.Duration // when the last part was sent
+	answer    []byte
+	err       error
+	finished  chan struct{} // closed once progress is done
 }
 
-// finish hands the outcome to the caller, if that still waits.
+// finish delivers the outcome to the caller, if it is still waiting.
 func (p *parcel) finish(err error) {
 	if p.progress == done || p.progress == abandoned {
 		return
@@ -32,7 +32,8 @@ func (p *parcel) finish(err error) {
 	close(p.finished)
 }
 
-// appendPart writes the next part, or an early end if nobody waits any more.
+// appendPart appends the parcel's next part. If the parcel has expired or was abandoned, it
+// appends an empty last part with no time left.
 func (p *parcel) appendPart(b []byte, digest uint64, now time.Duration) []byte {
 	left := p.deadline - now
 	if left < time.Microsecond {
@@ -42,10 +43,10 @@ func (p *parcel) appendPart(b []byte, digest uint64, now time.Duration) []byte {
 		left, p.rest = 0, nil
 	}
 	n := min(len(p.rest), partBytes)
-	next := part{digest: digest, note: uint64(left / time.Microsecond), rest: len(p.rest) - n, bytes: p.rest[:n]}
+	next := part{digest: digest, status: uint64(left / time.Microsecond), rest: len(p.rest) - n, bytes: p.rest[:n]}
 	p.rest = p.rest[n:]
 	if len(p.rest) == 0 {
-		p.whole, p.sentAt, p.rest = true, now, nil
+		p.fullySent, p.sentAt, p.rest = true, now, nil
 		if p.progress == queued {
 			p.progress = sent
 		}
@@ -53,19 +54,19 @@ func (p *parcel) appendPart(b []byte, digest uint64, now time.Duration) []byte {
 	return next.append(b, frameParcel)
 }
 
-// parcelLine is the parcels of a session, in the order in which they are sent.
-// The session's lock guards it.
-type parcelLine struct {
+// parcelQueue holds a session's parcels in sending order. The session's lock guards it.
+type parcelQueue struct {
 	waiting []*parcel
-	// open ones were begun and are not answered yet. All but the last are whole.
+	// open are the parcels that were started and are not answered yet. All but the last have
+	// been sent completely.
 	open  []*parcel
-	bytes int // of those that are open
+	bytes int // the total size of open
 }
 
-func (l *parcelLine) begun() bool { return len(l.open) > 0 }
+func (l *parcelQueue) hasOpen() bool { return len(l.open) > 0 }
 
-// append writes parts, as far as the window and parcelBurst allow.
-func (l *parcelLine) append(b []byte, digest uint64, now time.Duration) []byte {
+// append appends parts of parcels, as far as the window and parcelBurst allow.
+func (l *parcelQueue) append(b []byte, digest uint64, now time.Duration) []byte {
 	for start := len(b); len(b)-start < parcelBurst; {
 		p := l.current(now)
 		if p == nil {
@@ -76,9 +77,10 @@ func (l *parcelLine) append(b []byte, digest uint64, now time.Duration) []byte {
 	return b
 }
 
-// current is the parcel to go on with, or nil.
-func (l *parcelLine) current(now time.Duration) *parcel {
-	if n := len(l.open); n > 0 && !l.open[n-1].whole {
+// current returns the parcel whose part is sent next, or nil. It starts a waiting parcel if
+// necessary, and fails those that have expired.
+func (l *parcelQueue) current(now time.Duration) *parcel {
+	if n := len(l.open); n > 0 && !l.open[n-1].fullySent {
 		return l.open[n-1]
 	}
 	for len(l.waiting) > 0 && l.fits(l.waiting[0]) {
@@ -95,43 +97,44 @@ func (l *parcelLine) current(now time.Duration) *parcel {
 	return nil
 }
 
-func (l *parcelLine) fits(p *parcel) bool {
+// fits reports whether the window has room for p.
+func (l *parcelQueue) fits(p *parcel) bool {
 	return len(l.open) == 0 || len(l.open) < maxParcels && l.bytes+p.size <= parcelWindow
 }
 
-// answered is the parcel that the next answer belongs to, or nil.
-func (l *parcelLine) answered() *parcel {
-	if len(l.open) == 0 || !l.open[0].whole {
+// awaitingAnswer returns the parcel that the next answer belongs to, or nil.
+func (l *parcelQueue) awaitingAnswer() *parcel {
+	if len(l.open) == 0 || !l.open[0].fullySent {
 		return nil
 	}
 	return l.open[0]
 }
 
-// shift lets go of the parcel whose answer is complete.
-func (l *parcelLine) shift() {
+// shift removes the oldest open parcel, whose answer is complete.
+func (l *parcelQueue) shift() {
 	l.bytes -= l.open[0].size
 	l.open = slices.Delete(l.open, 0, 1)
 }
 
-// withdraw takes back a parcel that was not begun, if it is one.
-func (l *parcelLine) withdraw(p *parcel) {
+// withdraw removes p if it has not been started.
+func (l *parcelQueue) withdraw(p *parcel) {
 	if i := slices.Index(l.waiting, p); i >= 0 {
 		l.waiting = slices.Delete(l.waiting, i, i+1)
 	}
 }
 
-// dropWaiting fails what was not begun.
-func (l *parcelLine) dropWaiting() {
+// failWaiting fails the parcels that have not been started.
+func (l *parcelQueue) failWaiting() {
 	for _, p := range l.waiting {
 		p.finish(ErrDown)
 	}
 	l.waiting = nil
 }
 
-// breakOff fails what was begun, when the session has ended.
-func (l *parcelLine) breakOff() {
+// failOpen fails the started parcels after the session has ended.
+func (l *parcelQueue) failOpen() {
 	for _, p := range l.open {
-		if p.whole {
+		if p.fullySent {
 			p.finish(ErrBroken)
 		} else {
 			p.finish(ErrDown)

@@ -7,17 +7,15 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// A frameParcel and a frameAnswer hold a part of a parcel, or of the answer to
-// one: the sender's digest (uint64), a note (uvarint), how many bytes are still
-// to come in the next frames of this kind (uvarint), and the part. The note is
-// the time left in microseconds of a parcel, and the code of an answer.
+// part is the body of a frameParcel or frameAnswer: the sender's digest (uint64), a status
+// (uvarint), the number of bytes in later parts (uvarint), and a piece of the parcel or answer.
+// The status of a parcel is its time left in microseconds, and that of an answer is its Code.
 //
-// Neither has a number: the parts of one follow those of another, and answers
-// come in the order of their parcels. A parcel that is given up half way ends
-// early, in a part with no time left.
+// Parts need no ID: parcels are not interleaved, and answers have the order of their parcels. A
+// parcel that is abandoned halfway ends early, with a part that has no time left.
 type part struct {
 	digest uint64
-	note   uint64
+	status uint64
 	rest   int
 	bytes  []byte
 }
@@ -26,7 +24,7 @@ func (p *part) append(b []byte, k kind) []byte {
 	start := len(b)
 	b = openFrame(b, k)
 	b = binary.LittleEndian.AppendUint64(b, p.digest)
-	b = binary.AppendUvarint(b, p.note)
+	b = binary.AppendUvarint(b, p.status)
 	b = binary.AppendUvarint(b, uint64(p.rest))
 	return closeFrame(append(b, p.bytes...), start)
 }
@@ -34,7 +32,7 @@ func (p *part) append(b []byte, k kind) []byte {
 // decodePart reads a part, whose bytes alias the frame.
 func decodePart(body []byte) (part, error) {
 	d := codec.Reader{Rest: body}
-	p := part{digest: d.Uint64(), note: d.Uvarint()}
+	p := part{digest: d.Uint64(), status: d.Uvarint()}
 	rest := d.Uvarint()
 	if d.Bad || rest > MaxParcelBytes {
 		return part{}, errMalformed
@@ -43,7 +41,8 @@ func decodePart(body []byte) (part, error) {
 	return p, nil
 }
 
-// join adds the part to those before it.
+// join appends the part's bytes to the earlier ones. It fails if the total would exceed
+// MaxParcelBytes.
 func (p *part) join(before []byte) ([]byte, error) {
 	if n := len(before) + len(p.bytes) + p.rest; n > MaxParcelBytes {
 		return nil, fmt.Errorf("%w: a parcel of %d bytes, at most %d allowed", errMalformed, n, MaxParcelBytes)

@@ -30,9 +30,9 @@ func TestBackoff(t *testing.T) {
 	}
 }
 
-func TestExchange(t *testing.T) {
+func TestStateThrottle(t *testing.T) {
 	t.Parallel()
-	var e exchange
+	var e stateThrottle
 	for i, step := range []struct {
 		at           time.Duration
 		mine, theirs uint64
@@ -52,8 +52,7 @@ func TestExchange(t *testing.T) {
 	}
 }
 
-// TestArrivalIsDatedBack: bytes that a read finds there may have come while
-// nobody read.
+// Bytes that are available immediately may have arrived at any time since the last read.
 func TestArrivalIsDatedBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var waits time.Duration
@@ -63,7 +62,7 @@ func TestArrivalIsDatedBack(t *testing.T) {
 			{0, 10 * time.Millisecond, 10 * time.Millisecond},
 			{20 * time.Millisecond, 0, 10 * time.Millisecond},
 			{0, 0, 30 * time.Millisecond},
-			{20 * time.Millisecond, atOnce, 50*time.Millisecond + atOnce},
+			{20 * time.Millisecond, immediateRead, 50*time.Millisecond + immediateRead},
 		} {
 			time.Sleep(step.busy)
 			waits = step.waits
@@ -139,15 +138,15 @@ func TestPingLog(t *testing.T) {
 			t.Errorf("answer(%d) = %v, %v", test.seq, at, ok)
 		}
 	}
-	if l.open() {
+	if l.outstanding() {
 		t.Error("the newest ping was answered")
 	}
 }
 
-func TestZonesAreRemembered(t *testing.T) {
+func TestZonesAreCached(t *testing.T) {
 	t.Parallel()
 	mustZone(t, "Europe/Lisbon")
-	var z zones
+	var z zoneCache
 	first, err := z.find([]byte("Europe/Lisbon"))
 	second, again := z.find([]byte("Europe/Lisbon"))
 	if err != nil || again != nil || first != second {

@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// progress is how far a call has come. The session's lock guards it.
+// progress is the state of a call. The session's lock guards it.
 //
 //	queued -> sent -> done        an answer, or the end of the session
 //	queued -> done                the session ended, or too late to send
@@ -23,21 +23,21 @@ const (
 	abandoned
 )
 
-// pending is one call on its way.
+// pending is a call that is queued or in flight.
 type pending struct {
 	next, prev *pending // in the session's queue
-	group      *group
+	group      *callGroup
 	progress   progress
 	call       []byte // encoded
 	sentAt     time.Duration
-	results    []limiter.Result // the caller's, so not to be touched once it is abandoned
+	results    []limiter.Result // the caller's; must not be written once the call is abandoned
 	err        error
 	// late receives the outcome in place of results and err, once the caller has left.
 	late *latecall.Error
 }
 
-// finish brings the call to its end with results or err, unless its caller has left. After the
-// last of a group that is the caller's again.
+// finish completes the call with results or err, unless it was abandoned. After the last call of
+// a group, the group belongs to the caller again.
 func (p *pending) finish(results []limiter.Result, err error) {
 	if p.late != nil {
 		p.late.Results, p.late.Refused = slices.Clone(results), NotReceived(err)
@@ -87,15 +87,15 @@ func (q *callQueue) remove(p *pending) {
 	q.n--
 }
 
-// slotTable numbers the calls that were sent and not answered yet. A number
-// is free again only when its answer came, so an answer cannot meet another
-// call than its own.
+// slotTable numbers the calls that await a reply. A slot is freed only when its reply arrives,
+// so a reply cannot be matched with the wrong call.
 type slotTable struct {
 	calls []*pending
 	free  []uint32
 	used  int
 }
 
+// put stores p in a free slot and returns the slot's number.
 func (t *slotTable) put(p *pending) uint32 {
 	t.used++
 	if n := len(t.free); n > 0 {

@@ -2,23 +2,23 @@ package transport
 
 import "time"
 
-// pingLog remembers when the newest pings were sent. Older ones are of no
-// interest: by then the connection has been given up.
+// pingLog holds the send times of recent pings. The connection is dropped before older ones
+// matter.
 type pingLog struct {
-	sent     uint64 // number of the newest
-	answered uint64 // the highest that was answered
+	sent     uint64 // sequence number of the latest ping
+	answered uint64 // highest sequence number answered
 	at       [32]time.Duration
 }
 
-// next notes a ping and returns its number.
+// next records a ping and returns its sequence number.
 func (l *pingLog) next(now time.Duration) uint64 {
 	l.sent++
 	l.at[l.sent%uint64(len(l.at))] = now
 	return l.sent
 }
 
-// answer notes a pong and returns when its ping was sent. It reports false
-// for a number that was never sent.
+// answer records a pong and returns when its ping was sent. It reports false if that ping was
+// never sent or is too old.
 func (l *pingLog) answer(seq uint64) (at time.Duration, ok bool) {
 	if seq == 0 || seq > l.sent || l.sent-seq >= uint64(len(l.at)) {
 		return 0, false
@@ -27,5 +27,5 @@ func (l *pingLog) answer(seq uint64) (at time.Duration, ok bool) {
 	return l.at[seq%uint64(len(l.at))], true
 }
 
-// open reports whether a ping awaits its answer.
-func (l *pingLog) open() bool { return l.answered < l.sent }
+// outstanding reports whether a ping awaits its pong.
+func (l *pingLog) outstanding() bool { return l.answered < l.sent }

@@ -27,8 +27,7 @@ func TestPlacementsBecomeEqual(t *testing.T) {
 	})
 }
 
-// TestNotOwnerComesAfterThePlacement: whoever is told to ask elsewhere knows
-// by then where.
+// A caller that gets CodeNotOwner already has the placement that names the owner.
 func TestNotOwnerComesAfterThePlacement(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		atServer, atClient := placed(), placed()
@@ -88,9 +87,9 @@ func TestStateIsNotRepeated(t *testing.T) {
 	})
 }
 
-// TestClientHandsOverItsPlacement: a server that shows another digest is
+// TestClientSendsItsPlacement: a server that shows another digest is
 // sent the state before the next calls.
-func TestClientHandsOverItsPlacement(t *testing.T) {
+func TestClientSendsItsPlacement(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{Placement: placed(5)})
 		first := asking(c, time.Second)

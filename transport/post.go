@@ -7,17 +7,15 @@ import (
 	"time"
 )
 
-// Post hands the peer's [ParcelHandler] a parcel of at most [MaxParcelBytes] and
-// returns its answer. It returns by the deadline or when ctx ends, whichever is
-// first. Parcels arrive in the order in which they were posted, as long as the
-// connection lasts, and leave calls and heartbeats their room. None is ever
-// sent twice. parcel is only read, and not any more once Post has returned.
+// Post sends a message of at most [MaxParcelBytes] to the peer's [ParcelHandler], and returns
+// the answer. It returns no later than the deadline or the end of ctx. On one connection,
+// parcels arrive in the order in which they were posted, interleaved with calls and heartbeats.
+// A parcel is never sent twice. Post does not modify or retain parcel.
 //
-// The errors are ErrDown, ErrQueueFull, ErrOldPeer and ErrNotSent, and a
-// *[RefusedError] (CodeLate: it came after its deadline; CodeInvalid: the peer
-// takes no parcels): it was not taken in. After ErrDeadline, ErrBroken or the
-// error of ctx, without ErrNotSent, it may have been. [NotReceived] tells them
-// apart.
+// The peer has not processed the parcel after [ErrDown], [ErrQueueFull], [ErrOldPeer],
+// [ErrNotSent] or a *[RefusedError] (CodeLate if it arrived after its deadline, CodeInvalid if
+// the peer has no ParcelHandler). It may have after [ErrDeadline], [ErrBroken] or the error of
+// ctx, unless the error also matches ErrNotSent. [NotReceived] distinguishes these cases.
 func (c *Client) Post(ctx context.Context, deadline time.Time, parcel []byte) (answer []byte, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, notSent(err)
@@ -29,7 +27,7 @@ func (c *Client) Post(ctx context.Context, deadline time.Time, parcel []byte) (a
 	if s == nil {
 		return nil, ErrDown
 	}
-	p, err := s.post(parcel, deadline.Sub(c.clock.start))
+	p, err := s.enqueueParcel(parcel, deadline.Sub(c.clock.start))
 	if err != nil {
 		return nil, err
 	}
@@ -39,19 +37,19 @@ func (c *Client) Post(ctx context.Context, deadline time.Time, parcel []byte) (a
 	case <-p.finished:
 		return p.answer, p.err
 	case <-waiting.Done():
-		return s.recall(p, cmp.Or(ctx.Err(), ErrDeadline))
+		return s.abandonParcel(p, cmp.Or(ctx.Err(), ErrDeadline))
 	}
 }
 
-// post accepts a parcel for sending, if the session is up.
-func (s *session) post(bytes []byte, deadline time.Duration) (*parcel, error) {
+// enqueueParcel queues a parcel, or returns the reason why it cannot be sent.
+func (s *session) enqueueParcel(bytes []byte, deadline time.Duration) (*parcel, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	switch {
-	case s.speaks < protocolV4:
+	case s.protocol < protocolV4:
 		return nil, ErrOldPeer
-	case s.over || s.leaving || s.health.timeout == nil && !s.health.up(now):
+	case s.ended || s.leaving || s.health.timeout == nil && !s.health.up(now):
 		return nil, ErrDown
 	case deadline <= now:
 		return nil, notSent(ErrDeadline)
@@ -60,12 +58,13 @@ func (s *session) post(bytes []byte, deadline time.Duration) (*parcel, error) {
 	}
 	p := &parcel{size: len(bytes), rest: bytes, deadline: deadline, finished: make(chan struct{})}
 	s.parcels.waiting = append(s.parcels.waiting, p)
-	s.nudge()
+	s.wakeWriter()
 	return p, nil
 }
 
-// recall gives a parcel up for the given reason, unless it is done.
-func (s *session) recall(p *parcel, reason error) ([]byte, error) {
+// abandonParcel gives up on p for the given reason. If p is already done, it returns the outcome
+// instead.
+func (s *session) abandonParcel(p *parcel, reason error) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch p.progress {
@@ -80,34 +79,36 @@ func (s *session) recall(p *parcel, reason error) ([]byte, error) {
 	return nil, reason
 }
 
-// takePart takes in a part of an answer to a parcel.
-func (s *session) takePart(body []byte) error {
+// handleAnswerPart handles a frameAnswer.
+func (s *session) handleAnswerPart(body []byte) error {
 	next, err := decodePart(body)
 	if err != nil {
 		return err
 	}
-	if err := s.join(&next); err != nil {
+	if err := s.collectAnswer(&next); err != nil {
 		return err
 	}
-	s.compare(next.digest)
+	s.compareDigest(next.digest)
 	return nil
 }
 
-func (s *session) join(next *part) (err error) {
+// collectAnswer adds a part to the answer of the oldest open parcel, and finishes the parcel
+// after the last part.
+func (s *session) collectAnswer(next *part) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.parcels.answered()
+	p := s.parcels.awaitingAnswer()
 	if p == nil {
 		return fmt.Errorf("%w: an answer to no parcel", errMalformed)
 	}
 	if next.rest == 0 {
 		s.parcels.shift()
-		s.nudge() // the window has room, or the last answer was awaited
+		s.wakeWriter() // the window has room, or the last answer was awaited
 	}
-	s.alive(s.client.clock.now(), p.sentAt)
-	code := Code(min(next.note, 255))
+	s.recordAnswer(s.client.clock.now(), p.sentAt)
+	code := Code(min(next.status, 255))
 	if p.progress == sent {
-		if p.answer == nil { // decodePart has bounded what is still to come
+		if p.answer == nil { // decodePart has bounded next.rest
 			p.answer = make([]byte, 0, len(next.bytes)+next.rest)
 		}
 		if p.answer, err = next.join(p.answer); err != nil {

@@ -19,9 +19,9 @@ import (
 // longParcel takes the session's whole window.
 const longParcel = parcelWindow
 
-// postbox is a ParcelHandler that keeps what comes and answers with the same.
+// postbox is a ParcelHandler that records and echoes parcels.
 type postbox struct {
-	slow time.Duration // what a parcel takes
+	slow time.Duration // the time to handle a parcel
 
 	mu  sync.Mutex
 	got [][]byte
@@ -131,9 +131,8 @@ func TestParcelsArriveInOrder(t *testing.T) {
 	})
 }
 
-// Parcels fill the connection both ways for seconds, and calls and heartbeats
-// find their way between them.
-func TestParcelsLeaveRoomForCalls(t *testing.T) {
+// Calls and heartbeats get through while parcels fill the connection both ways for seconds.
+func TestParcelsDoNotBlockCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box, m := new(postbox), narrow{newMemory()}
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
@@ -225,9 +224,9 @@ func TestParcelsThatAreNeverSent(t *testing.T) {
 	})
 }
 
-// Whoever gives a parcel up knows whether the peer can still take it in: not
-// before its last part was sent.
-func TestParcelsGivenUp(t *testing.T) {
+// A caller that abandons a parcel learns whether the peer may process it, which it cannot before
+// the last part is sent.
+func TestAbandonedParcels(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{silence: time.Hour})
 		whole := posting(c, 10*time.Millisecond, []byte("whole"))
@@ -247,13 +246,13 @@ func TestParcelsGivenUp(t *testing.T) {
 		}
 		peer.part()
 		peer.part()
-		if end := peer.part(); end.note != 0 || end.rest != 0 || len(end.bytes) != 0 {
+		if end := peer.part(); end.status != 0 || end.rest != 0 || len(end.bytes) != 0 {
 			t.Errorf("the end of one that was given up: %+v", end)
 		}
 		if p := peer.part(); string(p.bytes) != "last" {
 			t.Errorf("then came %q", p.bytes)
 		}
-		late := part{note: uint64(CodeLate)}
+		late := part{status: uint64(CodeLate)}
 		peer.send((&part{rest: 1, bytes: []byte("dropp")}).append(nil, frameAnswer))
 		peer.send((&part{bytes: []byte("d")}).append(nil, frameAnswer))
 		peer.send(late.append(nil, frameAnswer))
@@ -292,18 +291,18 @@ func TestParcelsOfABrokenConnection(t *testing.T) {
 	})
 }
 
-// A parcel is late if those before it took too long, and is refused by a server
-// that has no use for parcels.
+// A parcel is late if earlier ones took too long. A server without a ParcelHandler refuses
+// parcels.
 func TestParcelsThatAreRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box, m := &postbox{slow: 20 * time.Millisecond}, newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
-		p := part{note: 30_000, bytes: []byte("p")}
+		p := part{status: 30_000, bytes: []byte("p")}
 		peer.send(p.append(p.append(p.append(nil, frameParcel), frameParcel), frameParcel))
 		for i, want := range []Code{CodeOK, CodeOK, CodeLate} {
 			got, err := decodePart(peer.expect(frameAnswer))
-			if err != nil || Code(got.note) != want || len(got.bytes) > 0 != (want == CodeOK) {
+			if err != nil || Code(got.status) != want || len(got.bytes) > 0 != (want == CodeOK) {
 				t.Errorf("answer %d: %+v, %v, want %v", i, got, err, want)
 			}
 		}
@@ -322,8 +321,7 @@ func TestParcelsThatAreRefused(t *testing.T) {
 	})
 }
 
-// What was begun when the peer says goodbye is taken in and answered; nothing
-// else is begun.
+// A parcel that was started before frameBye is handled and answered. No other is started.
 func TestParcelsOfAClosingServer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		box, m := new(postbox), narrow{newMemory()}
@@ -352,14 +350,14 @@ func TestParcelsOfAClosingServer(t *testing.T) {
 	})
 }
 
-// A peer that posts and does not read holds no more than it may.
+// The memory for a peer that posts and does not read is bounded.
 func TestUnreadAnswersAreBounded(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var out logBuffer
 		box, m := new(postbox), newMemory()
 		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.logger()})
 		peer := introduced(t, m)
-		p := part{note: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
+		p := part{status: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
 		for range maxParcels + 2 { // the first one's answer is under way
 			peer.send(p.append(nil, frameParcel))
 			synctest.Wait()
@@ -377,7 +375,7 @@ func TestUnreadShortAnswerStopsReading(t *testing.T) {
 		box, m := new(postbox), newMemory()
 		startServer(t, ServerOptions{Listener: m, Parcels: box})
 		peer := introduced(t, m)
-		frame := (&part{note: 1e6, bytes: []byte("p")}).append(nil, frameParcel)
+		frame := (&part{status: 1e6, bytes: []byte("p")}).append(nil, frameParcel)
 		peer.send(frame)
 		_ = peer.conn.SetWriteDeadline(time.Now().Add(time.Second))
 		if _, err := peer.conn.Write(frame); !errors.Is(err, os.ErrDeadlineExceeded) || box.n() != 1 {
@@ -451,8 +449,7 @@ func TestPostersLeaveWhileAnswersArrive(t *testing.T) {
 	}
 }
 
-// elsewhere is a Handler that knows who has the counters, of calls of cost 1
-// only later.
+// elsewhere is a Handler that names a holder. It defers its replies to calls of cost 1.
 type elsewhere struct{}
 
 func (elsewhere) Handle(call *limiter.Call, _ []limiter.Result) Verdict {

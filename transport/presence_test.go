@@ -48,14 +48,13 @@ func TestAnswered(t *testing.T) {
 	})
 }
 
-// A process that goes on after a stop knows that its last answers are old, and so
-// are those that it finds waiting.
-func TestAnsweredAfterAStop(t *testing.T) {
+// After a stall, both earlier answers and those waiting in the buffer count as old.
+func TestAnsweredAfterAStall(t *testing.T) {
 	t.Parallel()
 	c := Client{clock: newClock()}
 	s := &session{client: &c, health: health{silence: time.Hour}}
 	c.session.Store(s)
-	s.alive(c.clock.now(), c.clock.now())
+	s.recordAnswer(c.clock.now(), c.clock.now())
 	if !c.Answered(time.Minute) {
 		t.Fatal("not answered just now")
 	}
@@ -64,7 +63,7 @@ func TestAnsweredAfterAStop(t *testing.T) {
 	if c.Answered(time.Minute) {
 		t.Error("answered within a minute, two minutes later")
 	}
-	if s.alive(s.client.clock.now(), sentAt); c.Answered(time.Minute) {
+	if s.recordAnswer(s.client.clock.now(), sentAt); c.Answered(time.Minute) {
 		t.Error("an answer that waited counts as new")
 	}
 }
@@ -153,13 +152,13 @@ func TestHeard(t *testing.T) {
 	})
 }
 
-// What waited while this process stood still is as old as the stop.
-func TestHeardAfterAStop(t *testing.T) {
+// Bytes that waited during a stall are dated to its start.
+func TestHeardAfterAStall(t *testing.T) {
 	t.Parallel()
 	c := newClock()
 	c.start = c.start.Add(-time.Hour) // an hour has passed, without a beat
 	h := new(lastHeard)
-	r := stampedReader{from: strings.NewReader("late"), clock: c, stalls: &stallWatch{clock: c, beat: 5 * ms, to: -aftermath}, heard: h}
+	r := stampedReader{from: strings.NewReader("late"), clock: c, stalls: &stallWatch{clock: c, beat: 5 * ms, to: -stallGrace}, heard: h}
 	if _, err := r.Read(make([]byte, 8)); err != nil {
 		t.Fatal(err)
 	}
@@ -168,12 +167,12 @@ func TestHeardAfterAStop(t *testing.T) {
 	}
 }
 
-// A peer that has been started again does not pass for the run before.
-func TestHeardOfOneRun(t *testing.T) {
+// A restarted peer is not mistaken for its previous incarnation.
+func TestHeardDistinguishesIncarnations(t *testing.T) {
 	t.Parallel()
-	s := &Server{clock: newClock(), presence: presence{most: 10, peers: make(map[string]*lastHeard)}}
+	s := &Server{clock: newClock(), presence: presence{maxPeers: 10, peers: make(map[string]*lastHeard)}}
 	enter := func(incarnation uint64) *lastHeard {
-		return s.presence.enter(Identity{ID: "a", Incarnation: incarnation}, s.clock.now())
+		return s.presence.addConn(Identity{ID: "a", Incarnation: incarnation}, s.clock.now())
 	}
 	enter(5)
 	for _, row := range []struct {
@@ -185,28 +184,28 @@ func TestHeardOfOneRun(t *testing.T) {
 		}
 	}
 	enter(7)
-	old := enter(5) // the run before lives, and connects once more
+	old := enter(5) // the previous incarnation is alive, and connects again
 	if _, ok := s.Heard("a", 6); ok {
 		t.Error("a newcomer passes for the run before")
 	}
-	s.presence.leave(old, s.clock.now())
+	s.presence.removeConn(old, s.clock.now())
 	if _, ok := s.Heard("a", 7); !ok {
 		t.Error("the newcomer is not heard")
 	}
 }
 
-// Peers that come and go take no more memory than those that stay could.
+// Disconnected peers take no more memory than connected ones could.
 func TestPresenceIsBounded(t *testing.T) {
 	t.Parallel()
-	p := presence{most: 10, peers: make(map[string]*lastHeard)}
-	stays := p.enter(Identity{ID: "stays"}, 0)
+	p := presence{maxPeers: 10, peers: make(map[string]*lastHeard)}
+	stays := p.addConn(Identity{ID: "stays"}, 0)
 	for i := range 1000 {
-		p.leave(p.enter(Identity{ID: fmt.Sprint(i)}, 0), 0)
+		p.removeConn(p.addConn(Identity{ID: fmt.Sprint(i)}, 0), 0)
 	}
-	if len(p.peers) > p.most || p.peers["stays"] != stays {
+	if len(p.peers) > p.maxPeers || p.peers["stays"] != stays {
 		t.Errorf("%d peers are remembered", len(p.peers))
 	}
-	p.leave(stays, presenceKept)
+	p.removeConn(stays, presenceKept)
 	if len(p.peers) != 1 {
 		t.Errorf("%d peers are remembered after %v", len(p.peers), presenceKept)
 	}

@@ -9,10 +9,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A frameReplies is the sender's digest (uint64) and then, for each reply,
-// the slot of the call (uvarint), the code (uint8) and, for CodeOK, the
-// number of results (uint8) and the results, for CodeElsewhere the id of the
-// holder behind its length (uint8).
+// A frameReplies holds the sender's digest (uint64) and then, for each reply, the call's slot
+// (uvarint) and the code (uint8). CodeOK is followed by the number of results (uint8) and the
+// results, and CodeElsewhere by the length (uint8) and bytes of the holder's ID.
 
 func appendReply(b []byte, slot uint64, v Verdict, results []limiter.Result) []byte {
 	b = binary.AppendUvarint(b, slot)
@@ -31,7 +30,7 @@ func appendReply(b []byte, slot uint64, v Verdict, results []limiter.Result) []b
 	return b
 }
 
-// reply is a decoded reply; its space is reused from reply to reply.
+// reply is a decoded reply. It is reused for the next.
 type reply struct {
 	slot    uint64
 	code    Code
@@ -40,7 +39,7 @@ type reply struct {
 	space   [limiter.MaxCharges]limiter.Result
 }
 
-// next reads a reply. Ask for it while d.rest is not empty.
+// next decodes the next reply into r. d.Rest must not be empty.
 func (r *reply) next(d *codec.Reader) error {
 	r.slot, r.code, r.holder, r.results = d.Uvarint(), Code(d.Uint8()), "", nil
 	switch r.code {
@@ -68,7 +67,7 @@ func (r *reply) next(d *codec.Reader) error {
 const (
 	flagAllowed   = 1
 	flagContended = 2 // a denial that only open holds cause
-	flagCooling   = 3 // a denial that begins a cool-down or falls into one
+	flagCooling   = 3 // a denial that starts a cooldown or falls into one
 	flagLent      = 4 // an admission with a loan, whose tokens (uvarint) follow the source
 	flagRepeated  = 5 // the admission of a repeat, whose receipt offset (varint) follows the source
 	flagReusedID  = 6 // the denial of a call whose ID belongs to a different call

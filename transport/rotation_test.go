@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// Nodes in neighbouring rounds of a rotation connect in both directions, and no others do.
+// Nodes in adjacent rounds of a rotation connect in both directions, and no others do.
 func TestRotatingSecretTLS(t *testing.T) {
 	t.Parallel()
 	rotating := func(secret, secondary string) *tls.Config {

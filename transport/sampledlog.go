@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// One line for each text in sampleEvery, and for at most sampleTexts texts.
+// A sampledLog writes each distinct line once per sampleEvery, and at most sampleTexts lines in
+// that time.
 const (
 	sampleEvery = 10 * time.Second
 	sampleTexts = 32
 )
 
-// sampledLog writes lines that strangers and faults can provoke at any rate:
-// of equal lines one each sampleEvery, with the number of all lines that were
-// left out before.
+// sampledLog limits log lines that remote hosts and network failures can cause at any rate.
+// Unlike a logsample.Sampler it also bounds the number of distinct lines, because a remote host
+// can vary their text.
 type sampledLog struct {
 	logger *slog.Logger
 	clock  clock
@@ -25,7 +26,7 @@ type sampledLog struct {
 	mu      sync.Mutex
 	begun   time.Duration
 	written map[string]bool // texts, in this period
-	omitted int             // lines since the last that said so
+	omitted int             // lines dropped since the last one written
 }
 
 func newSampledLog(l *slog.Logger, c clock) *sampledLog {
@@ -35,15 +36,14 @@ func newSampledLog(l *slog.Logger, c clock) *sampledLog {
 	return &sampledLog{logger: l, clock: c, written: make(map[string]bool)}
 }
 
-// write logs message about a peer (its id; empty: not known) with err,
-// unless that was said a moment ago.
+// write logs message with the peer's ID and err, both optional, unless the line is sampled out.
 func (s *sampledLog) write(level slog.Level, message, peer string, err error, attrs ...slog.Attr) {
 	text := message + peer
 	if peer != "" {
 		attrs = append(attrs, slog.String("peer", peer))
 	}
 	if err != nil {
-		text += kindOf(err)
+		text += errorKey(err)
 		attrs = append(attrs, slog.Any("error", err))
 	}
 	omitted, ok := s.admit(text)
@@ -75,9 +75,8 @@ func (s *sampledLog) admit(text string) (omitted int, ok bool) {
 	return omitted, true
 }
 
-// kindOf is the text of err without the addresses of a connection, of which
-// one is new each time.
-func kindOf(err error) string {
+// errorKey returns the text of err without connection addresses, whose port differs each time.
+func errorKey(err error) string {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Err != nil {
 		return op.Op + op.Err.Error()

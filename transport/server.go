@@ -18,31 +18,30 @@ import (
 
 // ServerOptions configure a [Server].
 type ServerOptions struct {
-	// Address is where to listen, host:port; port 0 picks a free one.
+	// Address is the host:port to listen on. Port 0 picks a free port.
 	Address string
 	// Listener, when not nil, is used instead of Address. The server closes it.
 	Listener net.Listener
-	// TLS is the configuration that [SecretTLS] makes, or that of
-	// [Certificates]. Nil: plain TCP, for loopback and for clusters that chose
-	// to be insecure.
+	// TLS is a configuration from [SecretTLS] or [Certificates.TLS]. If it is nil, the server
+	// uses plain TCP, which is for loopback and for clusters configured as insecure.
 	TLS *tls.Config
-	// Self is this node. Required.
+	// Self identifies this node. Required.
 	Self Identity
 	// Handler decides calls. Required.
 	Handler Handler
-	// Prefetch hears of counters a moment before Handler is asked about them, as
-	// [limiter.Table.Prefetch] would like to. Nil: nobody does.
+	// Prefetch, if it is not nil, is called with a counter shortly before Handler gets the call
+	// for it. See [limiter.Table.Prefetch].
 	Prefetch func(subject limiter.Subject, tag uint64)
-	// Placement is this node's. Required.
+	// Placement is this node's placement. Required.
 	Placement Placement
-	// Parcels takes in parcels. Nil: they are refused with CodeInvalid.
+	// Parcels receives parcels. If it is nil, they are refused with CodeInvalid.
 	Parcels ParcelHandler
-	// Feed is this node's. Nil: it has none.
+	// Feed is this node's feed. It may be nil.
 	Feed Feed
-	// MaxConnections bounds the connections at one time. 0 is 2,048, or a quarter
-	// of the open file limit if that is less.
+	// MaxConnections bounds the open connections. The default is 2,048, or a quarter of the open
+	// file limit if that is less.
 	MaxConnections int
-	// Logger receives connections made, lost and refused. Nil: none.
+	// Logger logs connections that are opened, lost and refused. It may be nil.
 	Logger *slog.Logger
 }
 
@@ -53,7 +52,7 @@ type Server struct {
 	log      *sampledLog
 	clock    clock
 	stalls   *stallWatch
-	zones    zones
+	zones    zoneCache
 	stats    serverCounters
 	presence presence
 
@@ -67,7 +66,7 @@ type Server struct {
 	waiting sync.WaitGroup // for connections
 }
 
-// Listen binds the address. Peers are accepted once [Server.Serve] runs.
+// Listen binds the address and returns a Server, which accepts peers once [Server.Serve] runs.
 func Listen(o ServerOptions) (*Server, error) {
 	if o.Handler == nil || o.Placement == nil || o.Self.ID == "" {
 		return nil, errors.New("transport: a server needs a Handler, a Placement and an identity")
@@ -79,7 +78,7 @@ func Listen(o ServerOptions) (*Server, error) {
 		clock:    newClock(),
 		closing:  make(chan struct{}),
 		conns:    make(map[*conn]struct{}),
-		presence: presence{most: o.MaxConnections, peers: make(map[string]*lastHeard)},
+		presence: presence{maxPeers: o.MaxConnections, peers: make(map[string]*lastHeard)},
 	}
 	s.log = newSampledLog(o.Logger, s.clock)
 	s.stalls = newStallWatch(s.clock)
@@ -94,7 +93,7 @@ func Listen(o ServerOptions) (*Server, error) {
 	return s, nil
 }
 
-// Addr is where the server listens.
+// Addr returns the address that the server listens on.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
 // Serve accepts peers until [Server.Close], and then returns nil.
@@ -106,7 +105,7 @@ func (s *Server) Serve() error {
 			s.admit(socket.Wrap(raw))
 		case s.isClosing() || errors.Is(err, net.ErrClosed):
 			return nil
-		default: // out of file descriptors, most likely: it passes
+		default: // most likely out of file descriptors, which is temporary
 			s.log.write(slog.LevelError, "cannot accept peers", "", err)
 			select {
 			case <-time.After(minBackoff):
@@ -137,8 +136,8 @@ func (s *Server) admit(raw net.Conn) {
 	}
 	go func() {
 		defer s.waiting.Done()
-		s.stalls.enter()
-		defer s.stalls.leave()
+		s.stalls.addReader()
+		defer s.stalls.removeReader()
 		c.serve()
 		s.mu.Lock()
 		delete(s.conns, c)
@@ -155,14 +154,12 @@ func (s *Server) isClosing() bool {
 	}
 }
 
-// Close stops accepting, tells the peers, answers their calls with
-// CodeClosing until they have left or a second has passed, and closes. If
-// ctx ends before, connections are cut off and its error is returned. It is
-// idempotent.
+// Close stops accepting connections and notifies the peers. It answers their calls with
+// CodeClosing until they disconnect or a second has passed. If ctx ends first, Close cuts the
+// connections and returns the context's error. It is idempotent.
 //
-// Parcels that still come are taken in and answered as before. But peers begin
-// none once they were told, so a node that has anything to receive or to give
-// away by its answers does so before it closes its server.
+// Parcels that still arrive are handled as usual, but a notified peer starts no new ones. A node
+// must therefore finish any exchange of parcels before it closes its server.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	var err error

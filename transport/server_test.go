@@ -19,7 +19,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// introduced plays a client up to the end of the hellos.
+// introduced plays a client through the handshake.
 func introduced(t *testing.T, m *memory) *script {
 	t.Helper()
 	conn, err := m.dial(t.Context(), "", "")
@@ -93,8 +93,7 @@ func TestOneBadCallDoesNotSpoilTheBatch(t *testing.T) {
 	})
 }
 
-// TestLateCallsAreNotCharged: what a call waited for the calls before it
-// counts against it.
+// The time that a call waits for earlier calls counts against its deadline.
 func TestLateCallsAreNotCharged(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		count := &spendings{}
@@ -120,7 +119,7 @@ func TestLateCallsAreNotCharged(t *testing.T) {
 	})
 }
 
-func TestClientsThatSendNonsense(t *testing.T) {
+func TestMalformedClientFrames(t *testing.T) {
 	many := make([][]byte, maxCallsPerFrame+1)
 	for name, frame := range map[string][]byte{
 		"an unknown kind":       {99, 0, 0, 0, 0},
@@ -130,7 +129,7 @@ func TestClientsThatSendNonsense(t *testing.T) {
 		"an empty batch":        {byte(frameCalls), 0, 0, 0, 0},
 		"a batch cut short":     closeFrame(append(binary.LittleEndian.AppendUint64(openFrame(nil, frameCalls), 0), 1, 1, 9), 0),
 		"too many calls":        batch(time.Second, many...),
-		"an overlong parcel":    (&part{note: 1e6, rest: MaxParcelBytes, bytes: []byte("1")}).append(nil, frameParcel),
+		"an overlong parcel":    (&part{status: 1e6, rest: MaxParcelBytes, bytes: []byte("1")}).append(nil, frameParcel),
 		"half a parcel's head":  closeFrame(append(openFrame(nil, frameParcel), make([]byte, 9)...), 0),
 		"an overlong ping":      closeFrame(append(openFrame(nil, framePing), make([]byte, 30)...), 0),
 	} {

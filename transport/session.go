@@ -7,45 +7,45 @@ import (
 	"time"
 )
 
-// Why a session ends, beside the errors of its connection.
+// Reasons for the end of a session, other than connection errors.
 var (
 	errClosed  = errors.New("closed by this node")
 	errSilent  = errors.New("the peer has stopped answering")
 	errLeaving = errors.New("the peer is shutting down")
 )
 
-// session is one connection to the peer, from hello to the end. One
-// goroutine writes, one reads.
+// session is the client's end of one connection, after the handshake. One goroutine writes and
+// one reads.
 type session struct {
-	client *Client
-	conn   net.Conn // below any TLS: closing it never blocks
-	in     *frameReader
-	out    frameWriter
-	speaks uint8         // protocol version
-	feeder feeder        // told is the writer's
-	wake   chan struct{} // holds a token when the writer has something to look at
-	ending chan struct{} // closed by end
-	once   sync.Once
-	cause  error // set before ending is closed
+	client   *Client
+	conn     net.Conn // the connection under any TLS, so closing it never blocks
+	in       *frameReader
+	out      frameWriter
+	protocol uint8         // negotiated protocol version
+	feeder   feeder        // only the writer uses feeder.sent
+	wake     chan struct{} // holds a token when the writer has work
+	ending   chan struct{} // closed by end
+	once     sync.Once
+	cause    error // set before ending is closed
 
-	mu       sync.Mutex
-	health   health
-	queue    callQueue
-	slots    slotTable
-	parcels  parcelLine
-	pings    pingLog
-	lastSent time.Duration
-	exchange exchange
-	state    bool // the peer is to be sent the placement
-	asked    bool // a ping is due, whether the session is idle or not
-	leaving  bool // the peer said goodbye
-	over     bool // nothing more is accepted
+	mu            sync.Mutex
+	health        health
+	queue         callQueue
+	slots         slotTable
+	parcels       parcelQueue
+	pings         pingLog
+	lastSent      time.Duration
+	throttle      stateThrottle
+	sendState     bool // the placement must be sent
+	pingRequested bool // a ping is due even if the session is idle
+	leaving       bool // the peer has sent frameBye
+	ended         bool // the session has ended
 }
 
 func (s *session) up() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.over && !s.leaving && s.health.up(s.client.clock.now())
+	return !s.ended && !s.leaving && s.health.up(s.client.clock.now())
 }
 
 // answered reports whether the session is up and the peer has answered something
@@ -54,44 +54,43 @@ func (s *session) answered(within time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	return !s.over && !s.leaving && s.health.up(now) && now-s.health.newest < within
+	return !s.ended && !s.leaving && s.health.up(now) && now-s.health.strictProof < within
 }
 
 // awaited reports whether the peer has been silent for less than ClientOptions.Patience.
 func (s *session) awaited() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.over && !s.leaving && s.health.awaited(s.client.clock.now())
+	return !s.ended && !s.leaving && s.health.awaited(s.client.clock.now())
 }
 
-// lasts is how long the session has been up without a break, 0 if it is not.
-func (s *session) lasts() time.Duration {
+// uptime returns how long the session has been continuously up, or 0 if it is down.
+func (s *session) uptime() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
-	if s.over || s.leaving || !s.health.up(now) {
+	if s.ended || s.leaving || !s.health.up(now) {
 		return 0
 	}
 	return now - s.health.upFrom
 }
 
-// refresh has a ping sent.
+// refresh makes the writer send a ping.
 func (s *session) refresh() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = true
-	s.nudge()
+	s.pingRequested = true
+	s.wakeWriter()
 }
 
-// nudge makes the writer look again.
-func (s *session) nudge() {
+func (s *session) wakeWriter() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-// end closes the connection. The first cause counts.
+// end closes the connection. Only the first cause is kept.
 func (s *session) end(cause error) {
 	s.once.Do(func() {
 		s.cause = cause
@@ -101,12 +100,12 @@ func (s *session) end(cause error) {
 			// replies could not be read any more.
 			_ = tcp.SetLinger(0)
 		}
-		_ = s.conn.Close() // nothing can be done about a connection that is given up
+		_ = s.conn.Close() // the connection is being discarded
 	})
 }
 
-// run keeps the session until it ends, fails what is left of its calls and
-// returns why.
+// run runs the reader and the writer until the session ends. It then fails the remaining calls
+// and parcels, and returns the cause.
 func (s *session) run() error {
 	read := make(chan struct{})
 	go func() {
@@ -117,22 +116,22 @@ func (s *session) run() error {
 	<-read
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over = true
-	s.dropQueue()
+	s.ended = true
+	s.failQueued()
 	for slot := range s.slots.calls {
 		if p := s.slots.take(uint64(slot)); p != nil {
 			p.finish(nil, ErrBroken)
 		}
 	}
-	s.parcels.breakOff()
+	s.parcels.failOpen()
 	return s.cause
 }
 
-// dropQueue fails what was not sent. The caller holds the lock.
-func (s *session) dropQueue() {
+// failQueued fails the calls and parcels that were not sent. The caller must hold the lock.
+func (s *session) failQueued() {
 	for p := s.queue.first; p != nil; p = s.queue.first {
 		s.queue.remove(p)
 		p.finish(nil, ErrDown)
 	}
-	s.parcels.dropWaiting()
+	s.parcels.failWaiting()
 }

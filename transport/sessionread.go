@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// read takes in what the peer sends until the session ends.
+// read handles the server's frames until the session ends.
 func (s *session) read() error {
 	var r reply
 	for {
@@ -18,17 +18,17 @@ func (s *session) read() error {
 		}
 		switch k {
 		case frameReplies:
-			err = s.replies(body, &r)
+			err = s.handleReplies(body, &r)
 		case framePong:
-			err = s.pong(body)
+			err = s.handlePong(body)
 		case frameAnswer:
-			err = s.takePart(body)
+			err = s.handleAnswerPart(body)
 		case frameState:
-			s.merge(body)
+			s.mergePlacement(body)
 		case frameFeed:
-			s.learn(body)
+			s.mergeFeed(body)
 		case frameBye:
-			s.bye()
+			s.handleBye()
 		default:
 			err = fmt.Errorf("%w: kind %d from a server", errMalformed, k)
 		}
@@ -38,22 +38,22 @@ func (s *session) read() error {
 	}
 }
 
-// replies hands each answer of a frame to its caller.
-func (s *session) replies(body []byte, r *reply) error {
+// handleReplies handles a frameReplies. r is scratch space.
+func (s *session) handleReplies(body []byte, r *reply) error {
 	d := codec.Reader{Rest: body}
 	digest := d.Uint64()
-	if err := s.answerAll(&d, r); err != nil {
+	if err := s.deliverReplies(&d, r); err != nil {
 		return err
 	}
 	if d.Bad {
 		return errMalformed
 	}
-	s.compare(digest)
+	s.compareDigest(digest)
 	return nil
 }
 
-// answerAll takes the lock and reads the clock once for a whole frame.
-func (s *session) answerAll(d *codec.Reader, r *reply) error {
+// deliverReplies delivers all replies of a frame, with one lock acquisition and one clock read.
+func (s *session) deliverReplies(d *codec.Reader, r *reply) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
@@ -61,22 +61,23 @@ func (s *session) answerAll(d *codec.Reader, r *reply) error {
 		if err := r.next(d); err != nil {
 			return err
 		}
-		if err := s.answer(r, now); err != nil {
+		if err := s.deliverReply(r, now); err != nil {
 			return err
 		}
 	}
 	if s.queue.n > 0 || s.leaving {
-		s.nudge() // the window has room, or the last answer was awaited
+		s.wakeWriter() // the window has room, or the last answer was awaited
 	}
 	return nil
 }
 
-func (s *session) answer(r *reply, now time.Duration) error {
+// deliverReply frees the reply's slot and finishes its call. The caller must hold the lock.
+func (s *session) deliverReply(r *reply, now time.Duration) error {
 	p := s.slots.take(r.slot)
 	if p == nil {
 		return fmt.Errorf("%w: an answer to nothing", errMalformed)
 	}
-	s.alive(now, p.sentAt)
+	s.recordAnswer(now, p.sentAt)
 	switch charges := len(p.results); {
 	case r.code != CodeOK:
 		p.finish(nil, &RefusedError{Code: r.code, Holder: r.holder})
@@ -89,7 +90,7 @@ func (s *session) answer(r *reply, now time.Duration) error {
 	return nil
 }
 
-func (s *session) pong(body []byte) error {
+func (s *session) handlePong(body []byte) error {
 	digest, seq, err := decodePing(body)
 	if err != nil {
 		return err
@@ -97,45 +98,45 @@ func (s *session) pong(body []byte) error {
 	s.mu.Lock()
 	at, ok := s.pings.answer(seq)
 	if ok {
-		s.alive(s.client.clock.now(), at)
+		s.recordAnswer(s.client.clock.now(), at)
 	}
 	s.mu.Unlock()
 	if !ok {
 		return fmt.Errorf("%w: an answer to no ping", errMalformed)
 	}
-	s.compare(digest)
+	s.compareDigest(digest)
 	return nil
 }
 
-// alive notes that what was sent at sentAt has been answered. The caller
-// holds the lock.
-func (s *session) alive(now, sentAt time.Duration) {
-	s.health.answered(now, sentAt, s.slots.used > 0 || s.parcels.begun() || s.pings.open())
+// recordAnswer records that a message sent at sentAt has been answered. The caller must hold the
+// lock.
+func (s *session) recordAnswer(now, sentAt time.Duration) {
+	s.health.answered(now, sentAt, s.slots.used > 0 || s.parcels.hasOpen() || s.pings.outstanding())
 }
 
-// compare has the placement sent if the peer's digest differs from ours.
-func (s *session) compare(theirs uint64) {
+// compareDigest makes the writer send the placement if the peer's digest differs from ours.
+func (s *session) compareDigest(theirs uint64) {
 	mine := s.client.options.Placement.Digest()
 	if mine == theirs {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.exchange.due(s.client.clock.now(), mine, theirs) {
-		s.state = true
-		s.nudge()
+	if s.throttle.due(s.client.clock.now(), mine, theirs) {
+		s.sendState = true
+		s.wakeWriter()
 	}
 }
 
-func (s *session) merge(state []byte) {
+func (s *session) mergePlacement(state []byte) {
 	if err := s.client.options.Placement.Merge(state); err != nil {
 		s.client.log.write(slog.LevelWarn, "ignoring a peer's member list", s.client.options.Peer, err)
 	}
 }
 
-// learn takes in records of the peer's feed. An idle session on demand would not
-// hear the rest of a long one, so it asks.
-func (s *session) learn(records []byte) {
+// mergeFeed applies records of the peer's feed. An on-demand session also pings, because it
+// would not receive the rest of a long feed while idle.
+func (s *session) mergeFeed(records []byte) {
 	if s.client.options.OnDemand {
 		s.refresh()
 	}
@@ -144,11 +145,11 @@ func (s *session) learn(records []byte) {
 	}
 }
 
-// bye stops sending. The writer ends the session when the last answer is there.
-func (s *session) bye() {
+// handleBye stops sending. The writer ends the session after the last reply has arrived.
+func (s *session) handleBye() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leaving = true
-	s.dropQueue()
-	s.nudge()
+	s.failQueued()
+	s.wakeWriter()
 }

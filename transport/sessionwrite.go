@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-// write sends what there is to send until the session ends. There is no
-// batch timer: a call goes out at once when the writer is idle, and what
-// arrives while it writes goes into the next frame.
+// write sends frames until the session ends. There is no batch timer: a call is sent at once if
+// the writer is idle, and calls that arrive during a write share the next frame.
 func (s *session) write() error {
 	timer := time.NewTimer(pingEvery)
 	defer timer.Stop()
 	armed := true
 	var buf []byte
 	for {
-		frames, wait, err := s.compose(buf)
+		frames, wait, err := s.nextFrames(buf)
 		if err != nil {
 			return err
 		}
@@ -43,13 +42,13 @@ func (s *session) write() error {
 	}
 }
 
-// compose appends to buf what is to be sent now. If that is nothing, wait is
-// when to look again at the latest; 0: only when nudged.
-func (s *session) compose(buf []byte) (frames []byte, wait time.Duration, err error) {
+// nextFrames appends to buf the frames that are due. If there are none, wait is the time until
+// the next ping, or 0 if the writer can sleep until it is woken.
+func (s *session) nextFrames(buf []byte) (frames []byte, wait time.Duration, err error) {
 	placement := s.client.options.Placement
 	s.mu.Lock()
-	state := s.state
-	s.state = false
+	state := s.sendState
+	s.sendState = false
 	s.mu.Unlock()
 	if state {
 		buf = appendState(buf, placement.State())
@@ -61,36 +60,35 @@ func (s *session) compose(buf []byte) (frames []byte, wait time.Duration, err er
 	defer s.mu.Unlock()
 	now := s.client.clock.now()
 	switch {
-	case s.leaving && s.slots.used == 0 && !s.parcels.begun():
+	case s.leaving && s.slots.used == 0 && !s.parcels.hasOpen():
 		return nil, 0, errLeaving
-	case s.health.abandoned(now):
+	case s.health.shouldRedial(now):
 		return nil, 0, errSilent
 	}
 	before := len(buf)
 	buf = s.appendBatch(buf, digest, now)
-	if len(buf) == before && (s.asked || s.health.beating(now)) {
+	if len(buf) == before && (s.pingRequested || s.health.needsPings(now)) {
 		if wait = s.lastSent + s.health.pingInterval() - now; wait <= 0 {
 			buf = appendPing(buf, framePing, digest, s.pings.next(now))
 		}
 	}
 	if len(buf) > before {
-		s.lastSent, s.asked = now, false
+		s.lastSent, s.pingRequested = now, false
 		s.health.sent(now)
 	}
-	// Only the last part of a parcel is answered, so only that can put off a ping.
+	// Only the last part of a parcel is answered, so only that can postpone a ping.
 	before = len(buf)
 	if buf = s.parcels.append(buf, digest, now); len(buf) > before {
 		s.health.sent(now)
-		if s.health.timeout != nil && !s.asked && s.parcels.answered() != nil {
+		if s.health.timeout != nil && !s.pingRequested && s.parcels.awaitingAnswer() != nil {
 			s.lastSent = now
 		}
 	}
 	return buf, wait, nil
 }
 
-// appendBatch writes a frame of the calls that wait, as far as the window
-// and the size of a frame allow. The caller holds the lock: until the frame
-// is encoded, no answer may free a call's memory.
+// appendBatch appends a frame of queued calls, as many as the window and the frame size allow.
+// The caller must hold the lock, so that no reply can free a call's memory while it is copied.
 func (s *session) appendBatch(buf []byte, digest uint64, now time.Duration) []byte {
 	start := len(buf)
 	for n := 0; n < maxCallsPerFrame; {

@@ -5,26 +5,25 @@ import (
 	"time"
 )
 
-// How a process notices that it was stopped (by a signal, a debugger, a
-// frozen container, a starved machine): a beat that comes late.
+// A process detects its own stalls (a signal, a debugger, a frozen container, a starved machine)
+// by a periodic tick, the beat, that comes late.
 const (
 	beatEvery = 20 * time.Millisecond
-	// lateBeat is the time between two beats that means a stop.
+	// lateBeat is the gap between two beats that indicates a stall.
 	lateBeat = 50 * time.Millisecond
-	// aftermath is how long after a stop bytes may still be read that had
-	// come during it.
-	aftermath = 10 * time.Millisecond
+	// stallGrace is how long after a stall a read may still return bytes that arrived during it.
+	stallGrace = 10 * time.Millisecond
 
-	// After idleAfter without a call, the beat slows to idleBeatEvery, because waking up
-	// for it would be half of an idle node's CPU time. Shorter stops can then go unnoticed,
-	// which at worst has the next call decided after its deadline.
+	// After idleAfter without a call, the beat slows to idleBeatEvery, because waking up for it
+	// would be half of an idle node's CPU time. Shorter stalls can then go unnoticed, so at
+	// worst the next call is decided after its deadline.
 	idleAfter     = 10 * time.Second
 	idleBeatEvery = 200 * time.Millisecond
 )
 
-// stallWatch knows when this process last stood still. A reader that waits
-// for bytes cannot tell by itself: when it goes on, they seem to have come
-// just now. It beats while there is anybody to read from.
+// stallWatch records the last stall of this process. A blocked reader cannot detect one itself:
+// when it resumes, the bytes seem to have just arrived. The beat runs while there is at least
+// one reader.
 type stallWatch struct {
 	clock   clock
 	beating sync.WaitGroup
@@ -33,18 +32,18 @@ type stallWatch struct {
 	readers int
 	stop    chan struct{} // ends the beat
 	ticker  *time.Ticker
-	beat    time.Duration // the last one
+	beat    time.Duration // the time of the last beat
 	// lastCall is when calls last arrived. idle is set while the beat is slow.
 	lastCall time.Duration
 	idle     bool
-	// from and to are the beats around the last stop.
+	// from and to are the beats before and after the last stall.
 	from, to time.Duration
 }
 
-func newStallWatch(c clock) *stallWatch { return &stallWatch{clock: c, to: -aftermath} }
+func newStallWatch(c clock) *stallWatch { return &stallWatch{clock: c, to: -stallGrace} }
 
-// enter counts a reader in.
-func (w *stallWatch) enter() {
+// addReader registers a reader. The first one starts the beat.
+func (w *stallWatch) addReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.readers++; w.readers == 1 {
@@ -55,8 +54,8 @@ func (w *stallWatch) enter() {
 	}
 }
 
-// leave counts a reader out.
-func (w *stallWatch) leave() {
+// removeReader unregisters a reader. The last one stops the beat.
+func (w *stallWatch) removeReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.readers--; w.readers == 0 {
@@ -69,15 +68,15 @@ func (w *stallWatch) run(ticker *time.Ticker, stop <-chan struct{}) {
 	for {
 		select {
 		case <-ticker.C:
-			w.mark(w.clock.now())
+			w.tick(w.clock.now())
 		case <-stop:
 			return
 		}
 	}
 }
 
-// mark is one beat.
-func (w *stallWatch) mark(now time.Duration) {
+// tick records a beat, and slows the beat if the server is idle.
+func (w *stallWatch) tick(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.noteBeat(now)
@@ -98,6 +97,7 @@ func (w *stallWatch) noteCall(now time.Duration) {
 	}
 }
 
+// noteBeat records a beat, and a stall if the beat is overdue.
 func (w *stallWatch) noteBeat(now time.Duration) {
 	if w.overdue(now) {
 		w.from, w.to = w.beat, now
@@ -105,7 +105,7 @@ func (w *stallWatch) noteBeat(now time.Duration) {
 	w.beat = now
 }
 
-// overdue reports whether the process must have been stopped since the last beat.
+// overdue reports whether the process must have stalled since the last beat.
 func (w *stallWatch) overdue(now time.Duration) bool {
 	if w.idle {
 		return now-w.beat >= lateBeat+idleBeatEvery-beatEvery
@@ -113,15 +113,15 @@ func (w *stallWatch) overdue(now time.Duration) bool {
 	return now-w.beat >= lateBeat
 }
 
-// earliest is when bytes that are read at now can have come at the earliest,
-// as far as stops of this process are concerned.
+// earliest returns the start of the stall during which bytes read at now may have arrived, or
+// now if there was none.
 func (w *stallWatch) earliest(now time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case w.overdue(now): // a stop that the next beat will find
 		return w.beat
-	case now-w.to < aftermath:
+	case now-w.to < stallGrace:
 		return w.from
 	}
 	return now

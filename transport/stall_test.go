@@ -24,9 +24,9 @@ func TestStallWatch(t *testing.T) {
 		{"stopped a while ago", []time.Duration{20 * ms, 5000 * ms}, 5010 * ms, 5010 * ms},
 		{"stopped twice", []time.Duration{20 * ms, 5000 * ms, 5020 * ms, 6000 * ms}, 6001 * ms, 5020 * ms},
 	} {
-		w := &stallWatch{to: -aftermath}
+		w := &stallWatch{to: -stallGrace}
 		for _, beat := range row.beats {
-			w.mark(beat)
+			w.tick(beat)
 		}
 		if got := w.earliest(row.now); got != row.want {
 			t.Errorf("%s: %v, want %v", row.name, got, row.want)
@@ -34,7 +34,7 @@ func TestStallWatch(t *testing.T) {
 	}
 }
 
-func TestBytesThatCameDuringAStopAreOld(t *testing.T) {
+func TestBytesFromAStallAreDatedBack(t *testing.T) {
 	t.Parallel()
 	c := newClock()
 	c.start = c.start.Add(-time.Hour) // an hour has passed, without a beat
@@ -43,8 +43,8 @@ func TestBytesThatCameDuringAStopAreOld(t *testing.T) {
 		old    bool
 	}{
 		"without a watch": {nil, false},
-		"no beat since":   {&stallWatch{clock: c, beat: 5 * ms, to: -aftermath}, true},
-		"a beat just now": {&stallWatch{clock: c, beat: c.now(), to: -aftermath}, false},
+		"no beat since":   {&stallWatch{clock: c, beat: 5 * ms, to: -stallGrace}, true},
+		"a beat just now": {&stallWatch{clock: c, beat: c.now(), to: -stallGrace}, false},
 	} {
 		r := stampedReader{from: strings.NewReader("late"), clock: c, stalls: want.stalls, last: c.now()}
 		if _, err := r.Read(make([]byte, 8)); err != nil {
@@ -56,14 +56,14 @@ func TestBytesThatCameDuringAStopAreOld(t *testing.T) {
 	}
 }
 
-// An idle process beats slowly without taking that for a stop, and quickly again after a call.
+// An idle process slows its beat without reporting a stall, and speeds it up after a call.
 func TestStallWatchSlowsDownWhileIdle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newStallWatch(newClock())
-		w.enter()
+		w.addReader()
 		defer w.beating.Wait()
-		defer w.leave()
+		defer w.removeReader()
 		longestGap := func() (longest time.Duration) {
 			for range 1000 {
 				time.Sleep(time.Millisecond)

@@ -2,14 +2,14 @@ package transport
 
 import "sync/atomic"
 
-// ClientStats counts what a [Client] did since it was made.
+// ClientStats holds a [Client]'s counts since its creation.
 type ClientStats struct {
-	// Calls were accepted for sending; Late of them were given up by their
-	// callers before an answer came.
+	// Calls counts the calls accepted for sending, and Late those of them that their callers
+	// abandoned before a reply arrived.
 	Calls, Late uint64
-	// Frames carried the calls that were sent.
+	// Frames counts the frames of calls that were sent.
 	Frames uint64
-	// Sessions were opened.
+	// Sessions counts the sessions that were opened.
 	Sessions uint64
 }
 
@@ -25,15 +25,15 @@ func (c *Client) Stats() ClientStats {
 	}
 }
 
-// ServerStats counts what a [Server] did since it was made.
+// ServerStats holds a [Server]'s counts since its creation.
 type ServerStats struct {
-	// Connections are open now.
+	// Connections is the number of open connections.
 	Connections int
-	// Rejected connections failed to introduce themselves, were not wanted,
-	// or came when there were too many.
+	// Rejected counts the connections that failed the handshake, were refused, or exceeded
+	// MaxConnections.
 	Rejected uint64
-	// Calls were received; Late of them had passed their deadline and
-	// Invalid ones made no sense.
+	// Calls counts the calls received, Late those that had passed their deadline, and Invalid
+	// those that could not be decoded.
 	Calls, Late, Invalid uint64
 }
 

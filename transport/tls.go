@@ -15,24 +15,23 @@ import (
 	"time"
 )
 
-// The certificates that [SecretTLS] makes are for this name, whatever the
-// node is called: who holds the secret is a member.
+// certificateName is the name in every certificate of [SecretTLS]. Node names do not matter:
+// anyone who holds the secret is a member.
 const certificateName = "peer.murmurate.invalid"
 
-// A node's own certificate. Any holder of the secret can make one, so a
-// short life protects nothing; it only keeps a certificate from outliving
-// its cluster. The clocks of two nodes may differ by backdated, and by
-// lifetime less renewAfter the other way.
+// The validity of a node's own certificate. Any holder of the secret can issue one, so a short
+// life adds no protection; it only keeps a certificate from outliving its cluster. A peer's
+// clock may be behind by backdated, or ahead by lifetime minus renewAfter.
 const (
 	backdated  = 24 * time.Hour
 	lifetime   = 72 * time.Hour
 	renewAfter = 24 * time.Hour
 )
 
-// DeriveKey derives n bytes (at most 8,160) for one purpose from the cluster
-// secret, by HKDF with SHA-256 (RFC 5869). Keys of different purposes say
-// nothing about each other or the secret. HKDF does not strengthen a weak
-// secret: it should hold at least 128 random bits.
+// DeriveKey derives n bytes (at most 8,160) for one purpose from the cluster secret, by HKDF
+// with SHA-256 (RFC 5869). A key reveals nothing about the secret or about keys for other
+// purposes. HKDF does not strengthen a weak secret, so the secret should hold at least 128
+// random bits.
 func DeriveKey(secret, purpose string, n int) ([]byte, error) {
 	key, err := hkdf.Key(sha256.New, []byte(secret), []byte("murmurate cluster secret"), "murmurate/1 "+purpose, n)
 	if err != nil {
@@ -41,10 +40,9 @@ func DeriveKey(secret, purpose string, n int) ([]byte, error) {
 	return key, nil
 }
 
-// SecretTLS makes the configuration, for both ends of a connection, of
-// mutual TLS 1.3 (RFC 8446) between the holders of one secret. The secret
-// gives the key of an ed25519 authority, and the node makes itself a
-// certificate of it, renewed long before it expires.
+// SecretTLS returns a configuration for both ends of mutual TLS 1.3 (RFC 8446) between the
+// holders of one secret. It derives the key of an Ed25519 certificate authority from the secret.
+// The node issues its own certificate with that key, and renews it long before it expires.
 func SecretTLS(secret string) (*tls.Config, error) {
 	a, err := secretAuthority(secret)
 	if err != nil {
@@ -108,8 +106,7 @@ type authority struct {
 	renew time.Time
 }
 
-// newAuthority makes the certificate of the authority, the same on every
-// node that has the key.
+// newAuthority returns the authority for key. Its certificate is the same on every node.
 func newAuthority(key ed25519.PrivateKey) (*authority, error) {
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
@@ -129,7 +126,7 @@ func newAuthority(key ed25519.PrivateKey) (*authority, error) {
 	return &authority{key: key, certificate: certificate}, err
 }
 
-// current returns the node's certificate, a new one if the last is getting old.
+// current returns the node's certificate, after renewing it if that is due.
 func (a *authority) current() (*tls.Certificate, error) {
 	now := time.Now()
 	a.mu.Lock()
@@ -145,6 +142,7 @@ func (a *authority) current() (*tls.Certificate, error) {
 	return own, nil
 }
 
+// issue creates a new key and certificate for this node.
 func (a *authority) issue(now time.Time) (*tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {

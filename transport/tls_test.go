@@ -46,10 +46,8 @@ func TestSecretTLS(t *testing.T) {
 	}
 }
 
-// TestNoCertificateNoEntry: who cannot show a certificate reaches no counter.
-//
-// scenario 56: whoever reached the peer port could overwrite counters.
-func TestNoCertificateNoEntry(t *testing.T) {
+// A client without a certificate cannot reach any counter.
+func TestClientWithoutCertificateIsRefused(t *testing.T) {
 	t.Parallel()
 	count := &spendings{}
 	s := startServer(t, ServerOptions{TLS: secretTLS(t, "secret"), Handler: count})

@@ -40,7 +40,7 @@ func accepted(t *testing.T, m *memory) *script {
 	return s
 }
 
-// script is one end of a connection, in the hands of a test.
+// script is one end of a connection, driven by a test.
 type script struct {
 	t    *testing.T
 	conn net.Conn
@@ -254,7 +254,7 @@ func TestBackAfterALoss(t *testing.T) {
 	})
 }
 
-func TestDialsFarApartWhileThePeerIsGone(t *testing.T) {
+func TestDialsBackOffWhileThePeerIsGone(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := newMemory()
 		m.setRefuse(true)
@@ -276,9 +276,9 @@ func TestDialsFarApartWhileThePeerIsGone(t *testing.T) {
 	})
 }
 
-// TestBatchesFormByThemselves: a call goes out at once on an idle connection,
+// TestCallsAreBatchedDuringAWrite: a call goes out at once on an idle connection,
 // and what arrives while a write is under way goes out in one frame.
-func TestBatchesFormByThemselves(t *testing.T) {
+func TestCallsAreBatchedDuringAWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{})
 		failed := make([]chan error, 10)
@@ -336,7 +336,7 @@ func TestTooLateToSend(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now := c.clock.now()
-		late, good := &pending{group: newGroup()}, &pending{group: newGroup()}
+		late, good := &pending{group: newCallGroup()}, &pending{group: newCallGroup()}
 		late.group.deadline, good.group.deadline = now, now+time.Second
 		s.queue.push(late)
 		s.queue.push(good)
@@ -399,7 +399,7 @@ func TestAnswersAfterTheDeadlineAreDropped(t *testing.T) {
 	})
 }
 
-func TestServersThatAnswerNonsense(t *testing.T) {
+func TestMalformedServerFrames(t *testing.T) {
 	for name, answer := range map[string][]byte{
 		"an answer to nothing":   closeFrame(appendReply(append(openFrame(nil, frameReplies), make([]byte, 8)...), 0, Verdict{}, make([]limiter.Result, 1)), 0),
 		"an answer to no parcel": (&part{}).append(nil, frameAnswer),

@@ -54,9 +54,9 @@ func TestCallsSurviveTheWire(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var space callSpace
-	var z zones
-	for range 2 { // the second time over the remains of the first
+	var space callBuffer
+	var z zoneCache
+	for range 2 { // the second round reuses the buffer of the first
 		if !space.decode(body, &z) {
 			t.Fatal("not decoded")
 		}
@@ -71,7 +71,7 @@ func sampleHolds() []*limiter.Call {
 	var calls []*limiter.Call
 	for i, op := range []limiter.Op{limiter.Hold, limiter.Confirm, limiter.Cancel} {
 		c := call(1, 3)
-		c.Charges[0].Limit.Name = "" // which does not travel
+		c.Charges[0].Limit.Name = "" // names are not sent
 		c.Op, c.Hold = op, limiter.HoldID{Hi: math.MaxUint64, Lo: uint64(i)}
 		calls = append(calls, c)
 	}
@@ -110,12 +110,12 @@ func sampleReceipts() []*limiter.Call {
 
 func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	t.Parallel()
-	var space callSpace
-	var z zones
+	var space callBuffer
+	var z zoneCache
 	take := sampleHolds()[0]
 	take.Op, take.Hold, take.Lapse = limiter.Take, limiter.HoldID{}, 0
 	all := slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts())
-	for _, want := range append(all, take) { // the last over the remains of another
+	for _, want := range append(all, take) { // the last reuses the buffer of another
 		body, err := appendCall(nil, want)
 		if err != nil {
 			t.Fatal(err)
@@ -126,7 +126,7 @@ func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	}
 }
 
-// sampleConserving are calls of every operation that say Conserve.
+// sampleConserving returns calls of every operation with Conserve set.
 func sampleConserving(t testing.TB) []*limiter.Call {
 	t.Helper()
 	calls := slices.Concat([]*limiter.Call{callOf(sampleLimits(t))}, sampleHolds(), sampleLeases(), sampleReceipts(), sampleCooldowns(t))
@@ -138,9 +138,9 @@ func sampleConserving(t testing.TB) []*limiter.Call {
 
 func TestConserveSurvivesTheWire(t *testing.T) {
 	t.Parallel()
-	var space callSpace
-	var z zones
-	for _, want := range append(sampleConserving(t), callOf(sampleLimits(t))) { // the last over the remains of others
+	var space callBuffer
+	var z zoneCache
+	for _, want := range append(sampleConserving(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
 		body, err := encodeCall(nil, want, maxProtocol)
 		if err != nil {
 			t.Fatal(err)
@@ -151,7 +151,7 @@ func TestConserveSurvivesTheWire(t *testing.T) {
 	}
 }
 
-// A lapse longer than any is cut to the longest.
+// A lapse above the maximum is capped.
 func TestLapseIsBounded(t *testing.T) {
 	t.Parallel()
 	c := sampleHolds()[0]
@@ -160,8 +160,8 @@ func TestLapseIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var space callSpace
-	var z zones
+	var space callBuffer
+	var z zoneCache
 	if !space.decode(body, &z) || space.call.Lapse != limiter.MaxLapse {
 		t.Errorf("the lapse is %v", space.call.Lapse)
 	}
@@ -191,7 +191,7 @@ func TestTheLargestEntriesFitAFrame(t *testing.T) {
 	t.Parallel()
 	wide := limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignCalendar, Calendar: limiter.Month, Anchor: 31,
 		Count: -1, Period: -1, Burst: -1, Zone: time.FixedZone(strings.Repeat("z", maxZoneBytes), 0)}
-	c := &limiter.Call{Op: limiter.Occupy, TTL: -1, Receipt: limiter.ReceiptID{Lo: 1}} // it says the most
+	c := &limiter.Call{Op: limiter.Occupy, TTL: -1, Receipt: limiter.ReceiptID{Lo: 1}} // the operation with the most fields
 	var results []limiter.Result
 	for range limiter.MaxCharges {
 		c.Charges = append(c.Charges, limiter.Charge{Limit: &wide, Tag: math.MaxUint64, Cost: -1, Cooldown: math.MaxInt64})
@@ -211,7 +211,7 @@ func TestTheLargestEntriesFitAFrame(t *testing.T) {
 	}
 }
 
-func TestCallsThatMakeNoSense(t *testing.T) {
+func TestInvalidCallsAreRejected(t *testing.T) {
 	t.Parallel()
 	good := func() *limiter.Call { return call(1, 1) }
 	change := func(f func(*limiter.Call)) []byte {
@@ -231,8 +231,8 @@ func TestCallsThatMakeNoSense(t *testing.T) {
 		})
 		return codec.AppendShort(b[:len(b)-1], zone)
 	}
-	var z zones
-	var space callSpace
+	var z zoneCache
+	var space callBuffer
 	if !space.decode(whole, &z) || !space.decode(calendar("UTC"), &z) {
 		t.Fatal("what the rows below start from is not valid")
 	}
@@ -260,7 +260,7 @@ func TestCallsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-func TestCallsThatCannotTravel(t *testing.T) {
+func TestCallsThatCannotBeEncoded(t *testing.T) {
 	t.Parallel()
 	tests := map[string]*limiter.Call{
 		"without limits": {},
@@ -328,7 +328,7 @@ func TestRefusalsFitAHello(t *testing.T) {
 	other := Identity{ID: strings.Repeat("j", 255), Version: strings.Repeat("w", 255)}
 	h := newHello(other, "")
 	h.min, h.max = 250, 255
-	frame := encodeRefusal(judge(long, h, ""))
+	frame := encodeRefusal(checkHello(long, h, ""))
 	if len(frame) > maxHelloBytes {
 		t.Errorf("a refusal takes %d bytes", len(frame))
 	}
@@ -362,7 +362,7 @@ func TestNumbersOnTheWire(t *testing.T) {
 	if want := []byte{5, 9, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 1}; !bytes.Equal(frame, want) {
 		t.Errorf("a ping is written as %v, want %v", frame, want)
 	}
-	frame = (&part{digest: 9, note: 2, rest: 3, bytes: []byte{4}}).append(nil, frameParcel)
+	frame = (&part{digest: 9, status: 2, rest: 3, bytes: []byte{4}}).append(nil, frameParcel)
 	if want := []byte{10, 11, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 2, 3, 4}; !bytes.Equal(frame, want) {
 		t.Errorf("a parcel is written as %v, want %v", frame, want)
 	}

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// maxZones bounds the zones remembered. The time zone database has about 600
-// names; past the bound a zone is loaded anew for each call.
+// maxZones bounds the cached zones. The time zone database has about 600 names; past the bound,
+// a zone is loaded again for each call.
 const maxZones = 1024
 
 var errZone = errors.New("not the name of a time zone that every node can load")
 
-// zones remembers time zones by name: loading one reads a file.
-type zones struct {
+// zoneCache caches time zones by name, because loading one reads a file.
+type zoneCache struct {
 	mu     sync.RWMutex
 	byName map[string]*time.Location
 }
 
-// find returns the zone, which must be named in the time zone database:
-// "Local" would be another zone on every node.
-func (z *zones) find(name []byte) (*time.Location, error) {
+// find returns the zone with the given name in the time zone database. It rejects "Local", which
+// may differ between nodes.
+func (z *zoneCache) find(name []byte) (*time.Location, error) {
 	z.mu.RLock()
 	zone := z.byName[string(name)]
 	z.mu.RUnlock()
