@@ -177,7 +177,7 @@ func (c *wiredCluster) start(name, dir string) {
 	disk, err := journal.Open(dir, log)
 	c.must(err)
 	closers = append(closers, func() { _ = disk.Close() })
-	counters, err := disk.Counters(log, clock.Now().Wall, partition)
+	counters, err := disk.Counters(log, clock.Now().Wall, partition) //nolint:staticcheck // the released API must keep working
 	c.must(err)
 	closers = append(closers, counters.Close)
 	places := disk.Bucket(journal.Placement)

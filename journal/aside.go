@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// asideMark is between a file's name and when it was set aside.
+	// asideMark separates the name of a damaged file from the time at which it was set aside.
 	asideMark = ".damaged-"
 	asideTime = "20060102T150405"
 )
 
-// setAside gives the file at path a second name.
+// setAside preserves the damaged file at path under a new, timestamped name, which it returns.
+// The original stays in place.
 func setAside(path string) (aside string, err error) {
 	stamp := path + asideMark + time.Now().UTC().Format(asideTime)
 	aside = stamp

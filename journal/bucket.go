@@ -2,27 +2,27 @@ package journal
 
 import "bytes"
 
-// Bucket names the records of one purpose.
+// Bucket is the name of a set of records with one purpose.
 type Bucket string
 
 const (
-	// Overrides are those that were set at run time.
+	// Overrides holds the overrides that were set at run time.
 	Overrides Bucket = "overrides"
-	// Placement is what the node knew of its cluster.
+	// Placement holds what the node last knew about its cluster.
 	Placement Bucket = "placement"
 	// Identity records which identity key made the stored fingerprints.
 	Identity Bucket = "identity"
-	// Share is what the node has admitted from its share of durable limits.
+	// Share holds what the node has admitted from its share of durable limits.
 	Share Bucket = "share"
 )
 
-// Records are those of one bucket.
+// Records reads and writes the records of one bucket.
 type Records struct {
 	journal *Journal
 	name    Bucket
 }
 
-// Bucket returns the records of one purpose.
+// Bucket returns the records of the named bucket.
 func (j *Journal) Bucket(name Bucket) *Records { return &Records{j, name} }
 
 // All reads all records from the disk, and returns them by their keys.
@@ -38,8 +38,8 @@ func (r *Records) All() (map[string][]byte, error) {
 	return all, err
 }
 
-// Put has made records durable when it returns nil: all of them, or none. A
-// nil value takes the record of that key away. Keys are not empty.
+// Put writes records atomically. They are durable when it returns nil. A nil value deletes its
+// key. Keys must not be empty.
 func (r *Records) Put(records map[string][]byte) error {
 	return r.journal.commit(changes{r.name: records}.records)
 }

@@ -49,6 +49,7 @@ func (b *backlog) add(c changes) {
 	b.changes.add(c)
 }
 
+// take empties the backlog and returns its changes, or nil.
 func (b *backlog) take() changes {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -60,7 +61,7 @@ func (b *backlog) take() changes {
 	return c
 }
 
-// putBack returns what take gave. Changes added since then win.
+// putBack restores the changes that take returned. Changes added since then take precedence.
 func (b *backlog) putBack(c changes) {
 	if c == nil {
 		return
@@ -73,8 +74,8 @@ func (b *backlog) putBack(c changes) {
 	b.changes = &c
 }
 
-// commit appends the backlog and then records to the log, all or nothing. With nil it
-// only catches up on the backlog, and on the removal of a failed commit.
+// commit atomically appends the backlog and then records to the log. If records is nil, it only
+// writes the backlog and finishes rolling back a failed commit.
 func (j *Journal) commit(records iter.Seq[wal.Record]) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -94,5 +95,5 @@ func (j *Journal) commit(records iter.Seq[wal.Record]) error {
 	} else if earlier == nil && records == nil {
 		return nil // nothing was written, so nothing is known about the disk
 	}
-	return j.wrote(err)
+	return j.recordWrite(err)
 }

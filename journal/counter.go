@@ -8,22 +8,21 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A record of a counter: its key is the id, which is the subject and the tag
-// (big-endian) and the algorithm; its value is a version, the end of the
-// window in Unix ns, and the mark (little-endian).
+// The key of a counter's record is its ID: the subject and tag (big-endian), then the algorithm.
+// The value is a version byte, then the window's end in Unix ns and the mark (little-endian).
 const (
 	counterVersion    = 1
 	counterKeyBytes   = 8 + 8 + 8 + 1
 	counterValueBytes = 1 + 8 + 8
 )
 
-// counter is one record.
+// counter is the stored record of a durable counter.
 type counter struct {
 	id        limiter.CounterID
 	end, mark int64
 }
 
-// counterKey names the record of a counter.
+// counterKey returns the key of a counter's record.
 func counterKey(id limiter.CounterID) string {
 	return string(appendCounterKey(make([]byte, 0, counterKeyBytes), id))
 }
@@ -35,10 +34,10 @@ func appendCounterKey(b []byte, id limiter.CounterID) []byte {
 	return append(b, byte(id.Algorithm))
 }
 
-// value is nil, which deletes the record, if nothing was counted.
+// value encodes the record's value. It returns nil, which deletes the record, if the mark is 0.
 func (r *counter) value() []byte { return r.valueIn(make([]byte, counterValueBytes)) }
 
-// valueIn is value in the memory of b.
+// valueIn is like value, but reuses the memory of b.
 func (r *counter) valueIn(b []byte) []byte {
 	if r.mark == 0 {
 		return nil
@@ -60,8 +59,8 @@ func counterRecords(counters []counter) iter.Seq[wal.Record] {
 	}
 }
 
-// decodeCounter reads a record. ok is false if it is none, such as a deletion or one of a
-// later version. The ID is set whenever the key is valid.
+// decodeCounter decodes a record. ok is false for a deletion, a later version or an invalid
+// record. The ID is set whenever the key is valid.
 func decodeCounter(key, value []byte) (r counter, ok bool) {
 	if len(key) != counterKeyBytes {
 		return r, false

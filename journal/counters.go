@@ -7,30 +7,30 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // counterBucket holds the durable counters.
 const counterBucket Bucket = "counters"
 
-// Counters keeps what durable counters have counted, each as a mark: what is
-// on disk is at least what was answered, and at most a chunk more, and after
-// [Counters.Close] no more. It is safe for concurrent use.
+// Counters stores the usage of durable counters. The stored value, called the mark, is at least
+// the acknowledged usage and at most one reserved chunk more; see [Counters.Keep]. After
+// [Counters.Close], it equals the usage. Counters is safe for concurrent use.
 type Counters struct {
 	records *Records
 	log     *slog.Logger
 	now     func() int64 // Unix ns; see Reopen for steps
 	// wentBack is set at the start if the history shows that the clock was once ahead.
 	wentBack bool
-	// complained is when the log was last told of the file. Only the flusher uses
-	// it.
-	complained time.Time
+	// troubleLog limits the log lines about disk failures.
+	troubleLog logsample.Sampler[struct{}]
 
 	mu      sync.Mutex
 	marks   marks
-	refunds map[limiter.CounterID]refund // that the disk is not told of yet
-	next    *batch                       // gathers what is to be written next
-	writing *batch                       // the latest that was begun
+	refunds map[limiter.CounterID]refund // refunds that are not written yet
+	next    *batch                       // collects the changes for the next commit
+	writing *batch                       // the latest batch whose commit has started
 	stats   Stats
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
 	future  map[limiter.CounterID][]counter // see historyFields.Future
@@ -48,106 +48,108 @@ type Counters struct {
 	ended  chan struct{} // closed when the flusher has ended
 }
 
-// Stats are what a [Counters] has done since it was opened.
+// Stats holds the counts of a [Counters] since it was opened.
 type Stats struct {
-	// Syncs are the commits, each of which waits for the disk once.
+	// Syncs counts the commits, each of which waits for the disk once.
 	Syncs int64
-	// Records are the counters written in them.
+	// Records counts the counters written by those commits.
 	Records int64
-	// Failures are the commits that failed.
+	// Failures counts the commits that failed.
 	Failures int64
 }
 
 // batch is what one commit writes.
 type batch struct {
-	counters []limiter.CounterID // which may list one twice
+	counters []limiter.CounterID // may contain duplicates
 	done     chan struct{}       // closed when it is on disk, or has failed
-	err      error               // why it has, once done
+	err      error               // the commit's error; valid once done is closed
 	journal  *Journal
-	// kept is the method wait, allocated once for all callers.
-	kept func(within time.Duration) error
+	// waitFunc is the method value of wait, allocated once for all callers.
+	waitFunc func(within time.Duration) error
 }
 
 func newBatch(j *Journal) *batch {
 	b := &batch{journal: j, done: make(chan struct{})}
-	b.kept = b.wait
+	b.waitFunc = b.wait
 	return b
 }
 
-// chunkOf is how much of a limit is reserved ahead: 0.1 %, at least 1.
+// chunkOf returns how much of a limit is reserved in advance: 0.1%, and at least 1.
 func chunkOf(count int64) int64 { return max(count/1000, 1) }
 
-// Keep sees to it that at least w.Used of a counter is on disk for w's window.
-// Nil: it is already. Otherwise kept waits until it is, at most that long; its
-// error is why it is not. count is that of the limit.
+// Keep ensures that the stored mark of a counter is at least w.Used in w's window. count is the
+// limit's count. If the mark is already on disk, Keep returns nil. Otherwise it returns a
+// function that waits at most within for the write, and returns an error if that fails or takes
+// longer.
 //
-// A chunk is reserved ahead, 0.1 % of count or 1, and asked for again when
-// half of it is used, so few calls wait.
+// Keep reserves a chunk in advance, 0.1% of count and at least 1, and reserves the next when
+// half of it is used. So few calls have to wait.
 func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (kept func(within time.Duration) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := c.markOf(id, w)
-	c.count(id, m, w.Used, count)
+	c.recordUsage(id, m, w.Used, count)
 	switch {
 	case w.Used <= m.durable:
 		return nil
 	case w.Used <= m.writing.count():
-		return c.writing.kept
+		return c.writing.waitFunc
 	case w.Used > m.pending.count():
-		c.aim(id, m, markOver(w.Used, count))
+		c.schedule(id, m, reservedMark(w.Used, count))
 	}
-	return c.next.kept
+	return c.next.waitFunc
 }
 
-// count notes a counter's usage, and asks for the next chunk if the disk covers
+// recordUsage records a counter's usage. It schedules the next chunk if the stored mark covers
 // the usage with less than half a chunk to spare.
-func (c *Counters) count(id limiter.CounterID, m *mark, used, limit int64) {
+func (c *Counters) recordUsage(id limiter.CounterID, m *mark, used, limit int64) {
 	m.counted = max(m.counted, used)
-	ahead := markOver(used, limit)
+	ahead := reservedMark(used, limit)
 	if used <= m.durable && used > m.durable-chunkOf(limit)/2 && m.writing.count() < ahead && m.pending.count() < ahead {
-		c.aim(id, m, ahead)
+		c.schedule(id, m, ahead)
 	}
 }
 
-// Lower makes a counter what read returns, after a reset or when less was
-// charged than Keep was told. No Keep of it comes in between.
+// Lower sets a counter's usage to what read returns, after a reset or when less was charged than
+// was passed to Keep. It calls read under the lock that Keep takes. count and the result are as
+// for [Counters.Keep].
 func (c *Counters) Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept func(within time.Duration) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := read()
-	m := c.marks.of(id)
+	m := c.marks.get(id)
 	if m == nil {
 		return nil // it is not on disk
 	}
 	m = c.markOf(id, w)
 	m.counted = w.Used
-	to := markOver(w.Used, count)
+	to := reservedMark(w.Used, count)
 	if !m.stale && w.Used <= m.durable && m.highest() <= to {
 		return nil
 	}
 	c.lower(id, m, to)
-	return c.next.kept
+	return c.next.waitFunc
 }
 
-// lower has the next batch write to, which is less.
+// lower is like schedule, for a value that may be less than the stored one.
 func (c *Counters) lower(id limiter.CounterID, m *mark, to int64) {
-	m.durable = min(m.durable, to) // what needs more must not rely on what is on disk until this is written
+	m.durable = min(m.durable, to) // higher usage must not rely on the record that is being replaced
 	m.writing, m.stale = noTarget, true
-	c.aim(id, m, to)
+	c.schedule(id, m, to)
 }
 
-// markOver is the mark of a counter that has counted used, with a chunk ahead.
-func markOver(used, count int64) int64 {
+// reservedMark returns the mark to store for a usage, including the reserved chunk.
+func reservedMark(used, count int64) int64 {
 	if used == 0 {
 		return 0
 	}
 	return used + chunkOf(count) - 1
 }
 
-// markOf is the mark of a counter in w's window. An unused counter has no
-// window: it stays in the one that it had.
+// markOf returns a counter's mark in w's window, creating or resetting it if necessary. If w is
+// unused, an existing mark keeps its window.
 func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
-	m := c.marks.of(id)
+	m := c.marks.get(id)
 	if m == nil {
 		m = c.marks.add(id, mark{end: w.End, inherited: w.End <= c.now()}) // handed over by a node with another clock
 	}
@@ -162,8 +164,8 @@ func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 	return m
 }
 
-// aim has the next batch write to.
-func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
+// schedule sets the value that the next batch writes for a counter, and wakes the flusher.
+func (c *Counters) schedule(id limiter.CounterID, m *mark, to int64) {
 	if m.pending == noTarget {
 		c.next.counters = append(c.next.counters, id)
 	}
@@ -174,10 +176,10 @@ func (c *Counters) aim(id limiter.CounterID, m *mark, to int64) {
 	}
 }
 
-// errSlow is the error of a wait that has taken too long.
+// errSlow is returned when a wait for the disk times out.
 var errSlow = errors.New("the disk did not finish writing within the deadline: use a faster disk, or remove cluster.deadline if it is set")
 
-// wait waits until b is on disk.
+// wait waits at most within for b to be written, and returns the commit's error or errSlow.
 func (b *batch) wait(within time.Duration) error {
 	select {
 	case <-b.done:
@@ -190,21 +192,21 @@ func (b *batch) wait(within time.Duration) error {
 	case <-b.done:
 		return b.err
 	case <-timer.C:
-		if within > 0 { // a caller that brings no time says nothing about the disk
+		if within > 0 { // a zero timeout is no evidence of a slow disk
 			b.journal.timedOut()
 		}
 		return errSlow
 	}
 }
 
-// Stats returns what was done so far.
+// Stats returns the counts so far.
 func (c *Counters) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stats
 }
 
-// Len is the number of counters that are kept.
+// Len returns the number of counters in the journal.
 func (c *Counters) Len() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -213,32 +215,35 @@ func (c *Counters) Len() int {
 
 // Counters is [Journal.CountersBy] with a clock that starts at now, in Unix ns,
 // and ignores steps of the wall clock.
+//
+// Deprecated: Use [Journal.CountersBy].
 func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.Subject) int) (*Counters, error) {
 	start := time.Now()
 	return j.CountersBy(log, func() int64 { return now + int64(time.Since(start)) }, partition)
 }
 
-// CountersBy returns the durable counters whose window is open. now is the clock
-// that ends windows, in Unix ns; if it steps back, call [Counters.Reopen]. partition
-// says which counters change owner together. Call it once, and call [Counters.Close]
-// before closing the journal.
+// CountersBy loads the durable counters whose window is open. now is the clock that ends
+// windows, in Unix ns; if it steps back, call [Counters.Reopen]. partition maps a subject to its
+// partition, the unit in which counters change owner. Call CountersBy once, and call
+// [Counters.Close] before closing the journal.
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
 		records: j.Bucket(counterBucket), log: log, now: now,
-		marks:     newMarks(partition),
-		refunds:   make(map[limiter.CounterID]refund),
-		retries:   make(map[limiter.CounterID]struct{}),
-		future:    make(map[limiter.CounterID][]counter),
-		handedOff: make(map[limiter.CounterID]limiter.Window),
-		next:      newBatch(j),
-		wake:      make(chan struct{}, 1),
-		closed:    make(chan struct{}),
-		ended:     make(chan struct{}),
+		troubleLog: logsample.Sampler[struct{}]{Interval: troubleLogInterval},
+		marks:      newMarks(partition),
+		refunds:    make(map[limiter.CounterID]refund),
+		retries:    make(map[limiter.CounterID]struct{}),
+		future:     make(map[limiter.CounterID][]counter),
+		handedOff:  make(map[limiter.CounterID]limiter.Window),
+		next:       newBatch(j),
+		wake:       make(chan struct{}, 1),
+		closed:     make(chan struct{}),
+		ended:      make(chan struct{}),
 	}
 	if err := c.load(now()); err != nil {
 		return nil, err
 	}
-	go c.flush()
+	go c.runFlusher()
 	return c, nil
 }
 
@@ -259,7 +264,7 @@ func (c *Counters) load(now int64) error {
 			c.inherit(r)
 			return
 		}
-		if c.marks.of(r.id) != nil {
+		if c.marks.get(r.id) != nil {
 			c.marks.drop(r.id)
 		}
 		if ok {
@@ -282,16 +287,15 @@ func (c *Counters) load(now int64) error {
 
 // inherit sets the mark of a stored counter.
 func (c *Counters) inherit(r counter) {
-	m := c.marks.of(r.id)
+	m := c.marks.get(r.id)
 	if m == nil {
 		m = c.marks.add(r.id, mark{})
 	}
 	*m = mark{end: r.end, counted: r.mark, durable: r.mark, inherited: true}
 }
 
-// Each calls f with every counter that is kept, as it is on disk, until f
-// returns an error, which it returns. It is for a node that starts: calls of
-// Keep wait meanwhile.
+// Each calls f with every counter and its stored mark. It stops at the first error and returns
+// it. It blocks Keep meanwhile, so it is meant for a node's startup.
 func (c *Counters) Each(f func(limiter.CounterID, limiter.Window) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -303,8 +307,8 @@ func (c *Counters) Each(f func(limiter.CounterID, limiter.Window) error) error {
 	return nil
 }
 
-// Close makes what is on disk exactly what was counted, and ends. It is for the
-// time after the last Keep: what one asks for later is not written.
+// Close writes the exact usage of every counter, without reserved chunks, and stops the
+// background writer. Call it after the last Keep: later changes are not written.
 func (c *Counters) Close() {
 	close(c.closed)
 	<-c.ended

@@ -21,7 +21,7 @@ const far = int64(1) << 62
 // onePart is a partition function for tests in which nothing moves.
 func onePart(limiter.Subject) int { return 0 }
 
-// openCounters is a journal and its counters, which the test closes.
+// openCounters opens a journal and its counters until the test ends.
 func openCounters(t testing.TB, dir string) (*Journal, *Counters) {
 	t.Helper()
 	j, err := Open(dir, nil)
@@ -47,7 +47,7 @@ func idOf(n uint64) limiter.CounterID {
 	return limiter.CounterID{Subject: limiter.Subject{Hi: n, Lo: ^n}, Tag: n * 31, Algorithm: limiter.Quota}
 }
 
-// onDisk is what a process that starts now would find.
+// onDisk returns what a process that starts now would find.
 func onDisk(t interface{ Fatal(...any) }, j *Journal, id limiter.CounterID) counter {
 	all, err := j.Bucket(counterBucket).All()
 	if err != nil {
@@ -67,7 +67,7 @@ func mustKeep(t rapid.TB, kept func(time.Duration) error) {
 	}
 }
 
-// window is what a counter has counted, for a test and the flusher to look at.
+// window is a counter's usage, shared by a test and the flusher.
 type window struct {
 	mu  sync.Mutex
 	now limiter.Window
@@ -86,8 +86,8 @@ func (w *window) read() limiter.Window {
 	return w.now
 }
 
-// Whatever is kept is on disk when that is said, never more than a chunk beyond
-// it, and in the end exactly that.
+// The stored mark covers all acknowledged usage, exceeds it by at most a chunk, and equals it
+// after Close.
 func TestCountersAreOnDiskBeforeTheAnswer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -124,7 +124,7 @@ func TestCountersAreOnDiskBeforeTheAnswer(t *testing.T) {
 			case "reset":
 				w = counted.is(limiter.Window{})
 				kept = c.Lower(id, counted.read, count)
-			case "lower": // somebody has taken before the journal was told of the reset
+			case "lower": // a take happened before the journal learned of the reset
 				w = counted.is(limiter.Window{Used: min(w.Used, 1), End: w.End})
 				kept = c.Lower(id, counted.read, count)
 			case "refund":
@@ -200,7 +200,7 @@ func TestCountersShareTheWaitForTheDisk(t *testing.T) {
 }
 
 // While the disk keeps up with the calls, only the first one waits for it.
-func TestChunksSpareTheWait(t *testing.T) {
+func TestReservedChunksAvoidWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, chunksSpareTheWait)
 }
@@ -253,8 +253,8 @@ func TestCountersSurvive(t *testing.T) {
 	closeCounters(t, j, c)
 }
 
-// What has ended leaves no record behind, however much there is.
-func TestSweepDropsWhatHasEnded(t *testing.T) {
+// Ended counters leave no records, however many there are.
+func TestSweepDropsEndedCounters(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
 	const old, live = 3 * sweepCounters, 10
@@ -280,9 +280,8 @@ func TestSweepDropsWhatHasEnded(t *testing.T) {
 	}
 }
 
-// A disk that fails is an error for those who wait, and asked again for the
-// next.
-func TestFailedWritesAreToldAndTriedAgain(t *testing.T) {
+// A failed write is an error for the callers that wait, and the next call tries again.
+func TestFailedWritesAreReportedAndRetried(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
 	mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: 1, End: far}, 10))
@@ -328,9 +327,9 @@ func BenchmarkKeep(b *testing.B) {
 	}
 }
 
-// What was reserved ahead is returned by who closes: also of a counter that has
-// got another holder, who has not said yet that it is on its disk.
-func TestCloseReturnsWhatWasReserved(t *testing.T) {
+// Close releases reserved chunks, including that of a counter whose new holder has not confirmed
+// its own write yet.
+func TestCloseReleasesReservedChunks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const count = 1_000_000 // a chunk of 1,000
@@ -354,9 +353,8 @@ func TestCloseReturnsWhatWasReserved(t *testing.T) {
 	}
 }
 
-// What was given back of a counter that has got another holder since is lowered
-// by that, and not to nothing.
-func TestRefundOfACounterThatHasGone(t *testing.T) {
+// A counter that has moved to another holder is lowered by its refund, not to zero.
+func TestRefundOfAMovedCounter(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
 	counted := window{now: limiter.Window{Used: 500, End: far}}

@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// writerEnv makes the test's program one that writes into its working
-// directory until it is killed.
+// writerEnv makes the test binary write to its working directory until it is killed.
 const writerEnv = "MURMURATE_TEST_JOURNAL_WRITER"
 
 // write puts one record after the other and prints each when it is durable.

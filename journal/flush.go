@@ -6,20 +6,19 @@ import (
 )
 
 const (
-	// sweepEvery is how often some counters are looked at, to drop those whose
-	// window has ended, and those of which something was given back.
+	// sweepEvery is the interval at which ended counters are dropped and refunds are written.
 	sweepEvery = time.Second
-	// sweepCounters is how many they are. A range over a map begins anywhere,
-	// so after a while all have been looked at.
+	// sweepCounters is the number of counters that one round of a sweep examines. Map iteration
+	// starts at a random place, so all are examined eventually.
 	sweepCounters = 4096
-	// sweepRounds is how often that is repeated while many of them have ended.
+	// sweepRounds bounds the rounds of a sweep, which continues while many counters have ended.
 	sweepRounds = 8
 )
 
-// flush writes batches, one at a time: what is asked for while one is written
-// goes into the next. So the number of waits for the disk does not grow with
-// the number of calls.
-func (c *Counters) flush() {
+// runFlusher writes batches and does periodic maintenance until Close. Changes that arrive
+// during a write go into the next batch, so the number of syncs does not grow with the number of
+// calls.
+func (c *Counters) runFlusher() {
 	defer close(c.ended)
 	sweep := time.NewTicker(sweepEvery)
 	defer sweep.Stop()
@@ -31,26 +30,25 @@ func (c *Counters) flush() {
 			runtime.Gosched() // so that the calls that are ready to run share this write
 			c.writeNext()
 		case <-sweep.C:
-			c.watch()
+			c.checkDisk()
 			c.lowerRefunds()
-			c.retry()
+			c.retryStale()
 			c.sweep(c.now())
 		case <-hours.C:
 			c.ageHistory(c.now())
 		case <-c.closed:
 			c.lowerRefunds()
-			c.returnChunks()
+			c.releaseChunks()
 			c.writeNext()
 			return
 		}
 	}
 }
 
-// returnChunks has the next batch write what was counted and nothing ahead: a
-// reserve is lost by a crash, and not by every restart. It goes by what was said,
-// and not by the table, from which counters are gone that another node has by now
-// and that are still on this disk.
-func (c *Counters) returnChunks() {
+// releaseChunks schedules a write of each counter's exact usage, so that only a crash loses the
+// reserved chunk, and a clean restart does not. It uses the journal's own counts, because the
+// table no longer has the counters that moved to another node but are still on this disk.
+func (c *Counters) releaseChunks() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, m := range c.marks.all() {
@@ -64,29 +62,29 @@ func (c *Counters) returnChunks() {
 	}
 }
 
-// writeNext writes what is gathered, if there is something.
+// writeNext commits the next batch, unless it is empty.
 func (c *Counters) writeNext() {
-	b, records := c.take()
+	b, records := c.startBatch()
 	if len(records) == 0 {
 		return
 	}
 	b.err = c.records.journal.commit(counterRecords(records))
-	c.settle(b, len(records))
+	c.finishBatch(b, len(records))
 	close(b.done)
 	if b.err != nil {
-		c.watch()
+		c.checkDisk()
 	}
 }
 
-// take begins to write what is gathered.
-func (c *Counters) take() (*batch, []counter) {
+// startBatch marks the next batch as being written, and returns it with its records.
+func (c *Counters) startBatch() (*batch, []counter) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.next
 	c.writing, c.next = b, newBatch(b.journal)
 	records := make([]counter, 0, len(b.counters))
 	for _, id := range b.counters {
-		if m := c.marks.of(id); m != nil && m.pending != noTarget { // otherwise a new window has begun
+		if m := c.marks.get(id); m != nil && m.pending != noTarget { // otherwise a new window has begun
 			m.writing, m.pending = m.pending, noTarget
 			records = append(records, counter{id, m.end, m.writing.count()})
 		}
@@ -94,8 +92,8 @@ func (c *Counters) take() (*batch, []counter) {
 	return b, records
 }
 
-// settle takes in that b is on disk, or has failed.
-func (c *Counters) settle(b *batch, records int) {
+// finishBatch updates the marks and statistics after the commit of b has succeeded or failed.
+func (c *Counters) finishBatch(b *batch, records int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stats.Syncs++
@@ -104,7 +102,7 @@ func (c *Counters) settle(b *batch, records int) {
 		c.stats.Failures++
 	}
 	for _, id := range b.counters {
-		m := c.marks.of(id)
+		m := c.marks.get(id)
 		if m == nil || m.writing == noTarget {
 			continue // it was reset meanwhile, or a new window has begun
 		}
@@ -120,13 +118,13 @@ func (c *Counters) settle(b *batch, records int) {
 	}
 }
 
-// retry writes the stale marks again whose last write failed. Otherwise a
+// retryStale schedules another write of the stale marks whose last write failed. Otherwise a
 // restart would bring back a charge that was refused, refunded or reset.
-func (c *Counters) retry() {
+func (c *Counters) retryStale() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id := range c.retries {
-		if m := c.marks.of(id); m != nil && m.stale && m.pending == noTarget {
+		if m := c.marks.get(id); m != nil && m.stale && m.pending == noTarget {
 			c.lower(id, m, m.counted)
 		}
 	}
@@ -137,17 +135,17 @@ func (c *Counters) retry() {
 // journal's backlog.
 func (c *Counters) sweep(now int64) {
 	for range sweepRounds {
-		many := c.forget(now)
-		if c.records.journal.commit(nil) != nil || !many { // the next sweep tries again, and watch logs it
+		many := c.dropEnded(now)
+		if c.records.journal.commit(nil) != nil || !many { // the next sweep tries again, and checkDisk logs the error
 			return
 		}
 		c.writeNext()
 	}
 }
 
-// forget drops some of the marks whose window has ended, and queues the deletion
-// of their records. many says that it was a quarter of those that it has looked at.
-func (c *Counters) forget(now int64) (many bool) {
+// dropEnded drops the ended marks among a sample of sweepCounters, and queues the deletion of
+// their records. many is set if it dropped at least a quarter of that number.
+func (c *Counters) dropEnded(now int64) (many bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	edits, looked := make(changes), 0

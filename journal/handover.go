@@ -2,19 +2,20 @@ package journal
 
 import "github.com/murmurate/murmurate/limiter"
 
-// In lists the counters of a partition that are kept.
+// In returns the IDs of the journal's counters in a partition.
 func (c *Counters) In(partition int) []limiter.CounterID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.marks.in(partition)
+	return c.marks.inPartition(partition)
 }
 
-// Forget takes counters off the disk by and by, which another node keeps now.
+// Forget schedules the deletion of counters that another node has taken over. It does not wait
+// for the write.
 func (c *Counters) Forget(ids []limiter.CounterID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range ids {
-		if m := c.marks.of(id); m != nil {
+		if m := c.marks.get(id); m != nil {
 			delete(c.refunds, id)
 			if m.restored {
 				c.handedOff[id] = limiter.Window{Used: m.counted, End: m.end}
@@ -25,19 +26,19 @@ func (c *Counters) Forget(ids []limiter.CounterID) {
 	}
 }
 
-// Counted returns what the journal was last told of a counter, or the zero Window.
+// Counted returns the usage last reported for a counter, or the zero Window.
 func (c *Counters) Counted(id limiter.CounterID) limiter.Window {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m := c.marks.of(id); m != nil && m.counted > 0 {
+	if m := c.marks.get(id); m != nil && m.counted > 0 {
 		return limiter.Window{Used: m.counted, End: m.end}
 	}
 	return limiter.Window{}
 }
 
-// Has reports whether a counter is kept.
+// Has reports whether the journal has the counter.
 func (c *Counters) Has(id limiter.CounterID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.marks.of(id) != nil
+	return c.marks.get(id) != nil
 }

@@ -97,7 +97,7 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 		case !ok || r.end <= now:
 		case !r.Future:
 			open[r.id] = append(open[r.id], r)
-		case r.Clock <= now && c.marks.of(r.id) == nil:
+		case r.Clock <= now && c.marks.get(r.id) == nil:
 			if last := ended[r.id]; last.end == r.Successor.End {
 				r.absorb(last)
 			}
@@ -108,7 +108,7 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 	}
 	for id, r := range ended {
 		f := historyFields{Clock: now}
-		if m := c.marks.of(id); m != nil {
+		if m := c.marks.get(id); m != nil {
 			f.Successor = limiter.Window{Used: m.durable, End: m.end}
 		} else {
 			edits.add(changes{counterBucket: {counterKey(id): nil}})
@@ -116,7 +116,7 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 		c.retire(edits, r, f)
 	}
 	for id, windows := range open {
-		c.goBack(id, windows, edits)
+		c.restoreEarliest(id, windows, edits)
 	}
 	c.wentBack = len(c.future)+len(open) > 0
 	if len(open) > 0 {
@@ -125,10 +125,10 @@ func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.Coun
 	}
 }
 
-// goBack makes the earliest of a counter's open windows its current one, and
-// keeps the others as future windows.
-func (c *Counters) goBack(id limiter.CounterID, windows []retired, edits changes) {
-	if m := c.marks.of(id); m != nil {
+// restoreEarliest makes the earliest of a counter's open windows its current one, and keeps the
+// others as future windows.
+func (c *Counters) restoreEarliest(id limiter.CounterID, windows []retired, edits changes) {
+	if m := c.marks.get(id); m != nil {
 		windows = slices.DeleteFunc(windows, func(r retired) bool { return r.end == m.end })
 		windows = append(windows, retired{counter{id, m.end, m.durable}, historyFields{Clock: m.end}})
 		c.marks.drop(id)
@@ -143,7 +143,7 @@ func (c *Counters) goBack(id limiter.CounterID, windows []retired, edits changes
 		c.retire(edits, later.counter, historyFields{Future: true, Clock: windows[i].Clock, Successor: current.window()})
 	}
 	c.reinstate(current.counter, edits)
-	c.marks.of(id).restored = true
+	c.marks.get(id).restored = true
 }
 
 // reinstate moves a window from the history to the counters.
@@ -162,7 +162,7 @@ func (c *Counters) Reopen() {
 	defer c.mu.Unlock()
 	now, edits := c.now(), make(changes)
 	for id, r := range c.lapsed {
-		if r.end > now && c.marks.of(id) == nil {
+		if r.end > now && c.marks.get(id) == nil {
 			c.reinstate(r, edits)
 			delete(c.lapsed, id)
 		}
@@ -174,9 +174,9 @@ func (c *Counters) Reopen() {
 // [Counters.Rewind] do nothing.
 func (c *Counters) WentBack() bool { return c.wentBack }
 
-// Resume offers open the windows of a counter that were used while the clock was
-// further ahead and that end after now, in Unix ns. The first one that open
-// accepts becomes the counter's window. open must not call the Counters.
+// Resume calls open with each of the counter's windows that was used while the clock was ahead
+// and that ends after now, in Unix ns. The first window for which open returns true becomes the
+// counter's window. open must not call methods of c.
 func (c *Counters) Resume(id limiter.CounterID, now int64, open func(limiter.Window) bool) {
 	if !c.wentBack {
 		return
@@ -211,7 +211,7 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m, w := c.marks.of(id), table.Window(id)
+	m, w := c.marks.get(id), table.Window(id)
 	if own, ok := c.handedOff[id]; ok && w.Used > 0 {
 		delete(c.handedOff, id)
 		if c.now() < own.End && own.End < w.End {

@@ -32,9 +32,10 @@ type Journal struct {
 	closed bool
 }
 
-// Open opens the journal in dir. It creates both if necessary, for their owner only, and
-// migrates the file of an earlier release. It reports damage to log, which may be nil. The
-// error is for a directory that cannot be used, such as ErrLocked, and names it.
+// Open opens the journal in dir. It creates the directory and the journal if necessary,
+// accessible only to their owner, and migrates the file of an earlier release. It reports damage
+// to log, which may be nil. If the directory cannot be used, the error names it and wraps the
+// cause, such as [ErrLocked].
 func Open(dir string, log *slog.Logger) (*Journal, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -76,12 +77,14 @@ func (j *Journal) repair() error {
 	})
 }
 
-// Close writes what PutSoon was given, and releases the directory. It waits for a Put in progress.
+// Close writes the records passed to PutSoon, and unlocks the directory. It waits for a Put in
+// progress.
 func (j *Journal) Close() error {
 	_ = j.commit(nil) // nothing that is still unwritten was acknowledged
 	return j.release()
 }
 
+// release closes the log and unlocks the directory. It is idempotent.
 func (j *Journal) release() (err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -110,7 +110,7 @@ func TestRecordsOutliveTheJournal(t *testing.T) {
 	}
 }
 
-func TestPutsAtOneTime(t *testing.T) {
+func TestConcurrentPuts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	j := opened(t, dir)

@@ -9,11 +9,11 @@ import (
 const (
 	// lockName is the file whose lock gives a process the data directory.
 	lockName = "murmurate.lock"
-	// lockPatience is how long to wait for a process that is about to end.
-	lockPatience = 2 * time.Second
+	// lockTimeout is how long to wait for the lock, in case its holder is about to exit.
+	lockTimeout = 2 * time.Second
 )
 
-// ErrLocked means that another process has the data directory.
+// ErrLocked means that another process has locked the data directory.
 var ErrLocked = errors.New("another process uses it: give every node a data directory of its own")
 
 // openLocked opens a file with the given extra flags, and locks it until closeLocked.
@@ -22,7 +22,7 @@ func openLocked(path string, flags int) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	for end := time.Now().Add(lockPatience); ; time.Sleep(lockPatience / 40) {
+	for end := time.Now().Add(lockTimeout); ; time.Sleep(lockTimeout / 40) {
 		if err = tryLock(f); err == nil {
 			return f, nil
 		}

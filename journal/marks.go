@@ -8,13 +8,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// mark is what the journal knows of one counter. It has no pointers, so that the garbage
-// collector need not scan millions of them.
+// mark is the journal's state for one counter. It has no pointers, so that the garbage collector
+// need not scan millions of them.
 type mark struct {
-	end     int64 // of its window
-	counted int64 // in that window, as far as the journal was told
-	durable int64 // on disk for that window
-	// writing is in the batch that is being written, and pending in the next.
+	end     int64 // the end of the window, in Unix ns
+	counted int64 // the usage last reported for that window
+	durable int64 // the usage that the disk covers in that window
+	// writing is the value in the batch that is being written, and pending that in the next.
 	writing, pending target
 	// stale is set while the record on disk may hold more than durable, or
 	// another window.
@@ -25,22 +25,22 @@ type mark struct {
 	restored bool
 }
 
-// target is what a counter will be on disk once a batch is written, plus 1.
+// target is the value that a batch writes for a counter, plus 1.
 type target int64
 
-// noTarget is that of a counter that is not in the batch.
+// noTarget means that the counter is not in the batch.
 const noTarget target = 0
 
 func targetOf(count int64) target { return target(count + 1) }
 
-// count is -1 for noTarget.
+// count returns the value to write, or -1 for noTarget.
 func (t target) count() int64 { return int64(t) - 1 }
 
-// highest returns the most that is on disk or on its way there.
+// highest returns the largest value that is on disk, being written or scheduled.
 func (m *mark) highest() int64 { return max(m.durable, m.writing.count(), m.pending.count()) }
 
-// marks are those of all counters, by partition: the counters of a partition go
-// together when it gets another owner.
+// marks holds the marks of all counters. They are grouped by partition, because a partition's
+// counters change owner together.
 type marks struct {
 	partition func(limiter.Subject) int
 	parts     map[int]*partitionMarks // none is empty
@@ -57,8 +57,8 @@ func newMarks(partition func(limiter.Subject) int) marks {
 	return marks{partition: partition, parts: make(map[int]*partitionMarks)}
 }
 
-// of returns a counter's mark, or nil. The pointer is valid until the next add.
-func (m *marks) of(id limiter.CounterID) *mark {
+// get returns a counter's mark, or nil. The pointer is valid until the next add.
+func (m *marks) get(id limiter.CounterID) *mark {
 	if part := m.parts[m.partition(id.Subject)]; part != nil {
 		if at, ok := part.index[id]; ok {
 			return &part.slots[at]
@@ -100,8 +100,8 @@ func (m *marks) drop(id limiter.CounterID) {
 	m.count--
 }
 
-// in returns the counters of a partition.
-func (m *marks) in(partition int) []limiter.CounterID {
+// inPartition returns the IDs of a partition's counters.
+func (m *marks) inPartition(partition int) []limiter.CounterID {
 	part := m.parts[partition]
 	if part == nil {
 		return []limiter.CounterID{}

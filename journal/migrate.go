@@ -23,9 +23,9 @@ const (
 	draftSuffix = ".new"
 )
 
-// prepare leaves a log in dir: the existing one, a new one, or one with the records of an earlier
-// release's file. After a crash or an error, dir has either that file or the complete log, which
-// may still be a draft.
+// prepare ensures that dir has a log: the existing one, a new one, or one with the records of an
+// earlier release's file. After a crash or an error, dir has either that file or the complete
+// log, which may still be a draft.
 func prepare(dir string, log *slog.Logger) error {
 	path, old := filepath.Join(dir, logName), filepath.Join(dir, oldName)
 	draft := path + draftSuffix
@@ -33,7 +33,7 @@ func prepare(dir string, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	target, _ := os.Readlink(old) // if it is no link, exists looks at it
+	target, _ := os.Readlink(old) // if it is not a link, exists checks it below
 	guarded, hasOld := filepath.ToSlash(target) == guardTarget, false
 	if !guarded {
 		if hasOld, err = exists(old); err != nil {
@@ -46,9 +46,9 @@ func prepare(dir string, log *slog.Logger) error {
 	case hasOld:
 		err = migrate(old, draft, log)
 	case hasLog && !guarded:
-		_ = guard(old) // a copy has left the link out; the node does not depend on it
+		_ = installGuard(old) // a copy has left the link out; the node does not depend on it
 	case !hasLog:
-		err = begin(old, draft)
+		err = prepareEmpty(old, draft)
 	}
 	if err == nil {
 		err = syncDir(dir)
@@ -62,8 +62,9 @@ func prepare(dir string, log *slog.Logger) error {
 	return syncDir(dir)
 }
 
-// begin makes an empty draft, unless an interrupted start has left a complete one.
-func begin(old, draft string) error {
+// prepareEmpty creates an empty draft, unless an interrupted start has left a complete one, and
+// installs the guard.
+func prepareEmpty(old, draft string) error {
 	if err := syncParents(filepath.Dir(old)); err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func begin(old, draft string) error {
 	if err != nil {
 		return err
 	}
-	return guard(old)
+	return installGuard(old)
 }
 
 func createDraft(draft string, records changes) error {
@@ -91,7 +92,7 @@ func migrate(old, draft string, log *slog.Logger) error {
 		return err
 	}
 	buckets, damage := boltfile.Read(f)
-	if runtime.GOOS == "windows" { // which replaces no open file, and so keeps other processes out
+	if runtime.GOOS == "windows" { // Windows cannot replace an open file, which also keeps other processes out
 		_ = closeLocked(f)
 	} else {
 		defer func() { _ = closeLocked(f) }() // it was only read
@@ -113,7 +114,7 @@ func migrate(old, draft string, log *slog.Logger) error {
 		err = syncDir(filepath.Dir(old))
 	}
 	if err == nil {
-		err = guard(old)
+		err = installGuard(old)
 	}
 	if err != nil {
 		_, _ = os.RemoveAll(draft), os.RemoveAll(aside) // the next start makes new ones
@@ -131,9 +132,9 @@ func migrate(old, draft string, log *slog.Logger) error {
 	return nil
 }
 
-// guard replaces the file at old, if there is one, with what keeps earlier releases from starting.
-// After an error that file is unchanged.
-func guard(old string) error {
+// installGuard replaces the file at old, if there is one, with a link that keeps earlier
+// releases from starting. After an error, that file is unchanged.
+func installGuard(old string) error {
 	draft := old + draftSuffix
 	if info, err := os.Lstat(draft); err == nil && !info.IsDir() {
 		_ = os.Remove(draft) // if it stays, Symlink fails

@@ -2,19 +2,19 @@ package journal
 
 import "github.com/murmurate/murmurate/limiter"
 
-// refund is a counter that something was given back of.
+// refund is a deferred Lower of a counter.
 type refund struct {
 	read  func() limiter.Window
-	count int64 // the limit's
+	count int64 // the limit's count
 }
 
-// LowerSoon makes a counter what read returns, by the next sweep or at the
-// latest by Close. Nobody waits for that: a crash before takes what was given
-// back for spent. read is called while no Keep of the counter comes in between.
+// LowerSoon is like [Counters.Lower], but writes the change within about a second, or at the
+// latest in Close. If the process crashes before that, the refunded units stay spent. read is
+// called under the lock that Keep takes, now and again before the write.
 func (c *Counters) LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.marks.of(id)
+	m := c.marks.get(id)
 	if m == nil {
 		return
 	}
@@ -24,20 +24,20 @@ func (c *Counters) LowerSoon(id limiter.CounterID, read func() limiter.Window, c
 	}
 }
 
-// lowerRefunds has the next batch write what was given back, unless it has been
-// charged again since.
+// lowerRefunds schedules the writes for pending refunds, unless the units have been charged
+// again.
 func (c *Counters) lowerRefunds() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, r := range c.refunds {
-		w, m := r.read(), c.marks.of(id)
+		w, m := r.read(), c.marks.get(id)
 		if m == nil || w.Used > 0 && w.End != m.end {
-			continue // what was given back was of a window that is over
+			continue // the refund was for a window that has ended
 		}
 		if w.Used > 0 { // otherwise another node may have it by now
 			m.counted = w.Used
 		}
-		if to := markOver(m.counted, r.count); m.highest() > to {
+		if to := reservedMark(m.counted, r.count); m.highest() > to {
 			c.lower(id, m, to)
 		}
 	}

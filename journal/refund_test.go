@@ -8,8 +8,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// What was given back gets to the disk without anybody asking for it, and what
-// is charged after that is on disk as ever.
+// A refund is written without a further call, and later charges are stored as usual.
 func TestRefundsReachTheDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -43,7 +42,7 @@ func TestRefundsReachTheDisk(t *testing.T) {
 
 		uses(0)
 		c.LowerSoon(idOf(1), counted.read, count)
-		c.LowerSoon(idOf(2), counted.read, count) // of which the disk knows nothing
+		c.LowerSoon(idOf(2), counted.read, count) // a counter that is not on disk
 		c.Close()
 		if all, err := j.Bucket(counterBucket).All(); err != nil || len(all) != 0 {
 			t.Errorf("%d records of what is unused, %v", len(all), err)
@@ -54,8 +53,8 @@ func TestRefundsReachTheDisk(t *testing.T) {
 	})
 }
 
-// What was given back of a window says nothing of the next one.
-func TestRefundOfAWindowThatIsOver(t *testing.T) {
+// A refund in one window does not affect the next.
+func TestRefundOfAnEndedWindow(t *testing.T) {
 	t.Parallel()
 	j, c := openCounters(t, t.TempDir())
 	const count = 1000 // a chunk of 1

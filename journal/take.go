@@ -10,13 +10,13 @@ import "github.com/murmurate/murmurate/limiter"
 // [limiter.Table.Preview], [Counters.Keep] and [limiter.Table.DoReserved].
 func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, marks []limiter.Window) bool {
 	if c.wentBack || len(call.Charges) > limiter.MaxCharges {
-		return false // the caller must see to Rewind and Resume
+		return false // the caller must call Rewind and Resume
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := range call.Charges {
 		if charge := &call.Charges[i]; charge.Limit.Durable {
-			m := c.marks.of(charge.ID(call.Subject))
+			m := c.marks.get(charge.ID(call.Subject))
 			if m == nil || marks[i].End != m.end && marks[i].End != 0 {
 				return false
 			}
@@ -28,7 +28,7 @@ func (c *Counters) TakeWithin(table *limiter.Table, now limiter.Instant, call *l
 	}
 	for i := range call.Charges {
 		if charge := &call.Charges[i]; charge.Limit.Durable && marks[i].Used > c.taking[i].counted {
-			c.count(charge.ID(call.Subject), c.taking[i], marks[i].Used, charge.Limit.Count)
+			c.recordUsage(charge.ID(call.Subject), c.taking[i], marks[i].Used, charge.Limit.Count)
 		}
 	}
 	return true

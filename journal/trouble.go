@@ -7,25 +7,26 @@ import (
 	"time"
 )
 
-// complainEvery is how often the log is told that the file cannot be relied on.
-const complainEvery = time.Minute
+// troubleLogInterval is the least time between two log lines about disk failures.
+const troubleLogInterval = time.Minute
 
 // slowFor is how long a write that missed a call's deadline is reported.
 const slowFor = 10 * time.Second
 
-// trouble is why the next process will not find what this one writes.
+// trouble holds the reasons why the next process may not find what this one writes.
 type trouble struct {
 	mu     sync.Mutex
-	lost   error // the file is not where it was
-	failed error // the last write
+	lost   error // the log was removed or replaced
+	failed error // the error of the last write
 	// slowUntil is when the latest write that missed a call's deadline stops being reported.
 	slowUntil time.Time
 	failures  uint64 // writes that have failed
 }
 
-// Trouble is why what is written cannot be relied on, as far as was seen: the last
-// write failed, a recent one was too slow for a call, or within the last second the file was not there any more, so
-// that all it gets ends with the process. Nil: all is well.
+// Trouble returns an error if writes cannot be relied on: the last write failed, a recent one
+// was too slow for a call, or the log has been removed or replaced, so that new records will be
+// lost when the process ends. The log's location is checked once a second while a [Counters] is
+// open. Trouble returns nil if no problem is known.
 func (j *Journal) Trouble() error {
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
@@ -50,16 +51,16 @@ func (j *Journal) timedOut() {
 	j.trouble.slowUntil = time.Now().Add(slowFor)
 }
 
-// look checks that the log is where it was opened.
-func (j *Journal) look() {
+// checkLocation records whether the log is still where it was opened.
+func (j *Journal) checkLocation() {
 	err := j.log.Check()
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
 	j.trouble.lost = err
 }
 
-// wrote takes in what became of a write, and returns it.
-func (j *Journal) wrote(err error) error {
+// recordWrite records the outcome of a write, and returns err.
+func (j *Journal) recordWrite(err error) error {
 	j.trouble.mu.Lock()
 	defer j.trouble.mu.Unlock()
 	j.trouble.failed = nil
@@ -70,12 +71,14 @@ func (j *Journal) wrote(err error) error {
 	return err
 }
 
-// watch looks after the file, and tells the log of what it sees.
-func (c *Counters) watch() {
-	c.records.journal.look()
+// checkDisk checks the log's location, and logs any trouble.
+func (c *Counters) checkDisk() {
+	c.records.journal.checkLocation()
 	err := c.records.journal.Trouble()
-	if now := time.Now(); err != nil && now.Sub(c.complained) >= complainEvery {
-		c.complained = now
+	if err == nil {
+		return
+	}
+	if _, due := c.troubleLog.Due(struct{}{}, time.Now()); due {
 		c.log.Error("cannot store data in the data directory; the node keeps running", "error", err)
 	}
 }

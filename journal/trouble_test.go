@@ -14,27 +14,26 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// diary is a log that is read while it is written.
-type diary struct {
+// logBuffer is a log that is read while it is written.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (d *diary) Write(line []byte) (int, error) {
+func (d *logBuffer) Write(line []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.text.Write(line)
 }
 
-func (d *diary) String() string {
+func (d *logBuffer) String() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.text.String()
 }
 
-// A directory that is taken away under the running process is noticed, and told
-// to the log once a minute.
-func TestFileThatIsTakenAway(t *testing.T) {
+// The removal of the directory is noticed while the process runs, and logged once a minute.
+func TestRemovedDirectoryIsReported(t *testing.T) {
 	t.Parallel()
 	for what, take := range map[string]func(dir string) error{
 		"removed": os.RemoveAll,
@@ -54,7 +53,7 @@ func TestFileThatIsTakenAway(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				var log diary
+				var log logBuffer
 				c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
 				if err != nil {
 					t.Fatal(err)
@@ -73,7 +72,7 @@ func TestFileThatIsTakenAway(t *testing.T) {
 					t.Fatal(err)
 				}
 				after(sweepEvery, 1)
-				after(complainEvery-2*sweepEvery, 1)
+				after(troubleLogInterval-2*sweepEvery, 1)
 				after(3*sweepEvery, 2)
 				if !strings.Contains(log.String(), "was "+what) || !strings.Contains(log.String(), dir) {
 					t.Errorf("the log says %s", &log)
@@ -84,15 +83,15 @@ func TestFileThatIsTakenAway(t *testing.T) {
 	}
 }
 
-// A write that fails is trouble until one succeeds, however many fail.
-func TestWritesThatFailAreTrouble(t *testing.T) {
+// Trouble reports failed writes until one succeeds.
+func TestTroubleReportsFailedWrites(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		j, err := Open(t.TempDir(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var log diary
+		var log logBuffer
 		c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
 		if err != nil {
 			t.Fatal(err)

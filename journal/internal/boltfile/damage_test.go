@@ -81,7 +81,7 @@ func readDamaged(t *testing.T, what string, file []byte, written map[string][]by
 	return "", kept
 }
 
-func TestWholeFile(t *testing.T) {
+func TestIntactFile(t *testing.T) {
 	t.Parallel()
 	file, records := sample(t)
 	if log, kept := readDamaged(t, "whole", file, records); log != "" || kept != len(records) {
@@ -108,7 +108,7 @@ func TestTruncatedFiles(t *testing.T) {
 	}
 }
 
-// One bit costs one record at most, also where the way to all others begins.
+// A flipped bit costs at most one record, even in the root page.
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	file, records := sample(t)
@@ -138,8 +138,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// What cannot come from one flipped bit: pages that lead back to themselves,
-// rubbish, and other programs' files.
+// Damage beyond one flipped bit: page cycles, garbage, and other programs' files.
 func TestOtherFiles(t *testing.T) {
 	t.Parallel()
 	file, records := sample(t)
@@ -170,8 +169,7 @@ func TestOtherFiles(t *testing.T) {
 	}
 }
 
-// A record that is put back to what it was before matches its own checksum,
-// and not that of all together.
+// A record that reverts to an earlier value matches its own checksum, but not the bucket's sum.
 func TestStaleRecordsAreNoticed(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file")

@@ -39,18 +39,19 @@ const (
 
 var native = binary.NativeEndian
 
-// Errors of an entry, made once: a rescue looks for one at every byte of a file.
+// These errors are allocated once, because rescue tries to parse an entry at every byte of a
+// file.
 var (
-	errCut     = errors.New("an entry is truncated")
-	errFlags   = errors.New("an entry has unknown flags")
-	errOutside = errors.New("an entry lies outside of its page")
+	errTruncated = errors.New("an entry is truncated")
+	errFlags     = errors.New("an entry has unknown flags")
+	errOutside   = errors.New("an entry lies outside of its page")
 )
 
-// meta is one of the two places from which everything is found. The one with
-// the higher transaction is in force.
+// meta is the content of a meta page. A file has two, and the one with the higher transaction is
+// current.
 type meta struct{ root, pages, transaction uint64 }
 
-// parseMeta reads the meta of a page.
+// parseMeta parses and validates a meta page.
 func parseMeta(page []byte) (meta, error) {
 	b := page[headerBytes : headerBytes+metaBytes]
 	sum := fnv.New64a()
@@ -64,14 +65,14 @@ func parseMeta(page []byte) (meta, error) {
 	return meta{root: native.Uint64(b[16:]), pages: native.Uint64(b[40:]), transaction: native.Uint64(b[48:])}, nil
 }
 
-// page is one page with those that belong to it.
+// page is a branch or leaf page, including its overflow pages.
 type page struct {
 	kind  uint16
 	count int
 	bytes []byte // from the header on
 }
 
-// readPage reads the page with the given id, of pages in use.
+// readPage reads the page with the given ID. pages is the number of pages in use.
 func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error) {
 	var header [headerBytes]byte
 	if id < 2 || id >= pages {
@@ -92,7 +93,7 @@ func readPage(f *os.File, id, pages uint64) (p page, overflow uint64, err error)
 	return p, overflow, nil
 }
 
-// inlinePage is the page in the value of a bucket.
+// inlinePage parses the leaf page that is embedded in the value of a small bucket.
 func inlinePage(b []byte) (page, error) {
 	if len(b) < headerBytes || native.Uint16(b[8:]) != leafPage {
 		return page{}, errors.New("an inline bucket is invalid")
@@ -122,10 +123,10 @@ func (p *page) element(i int) (element, error) {
 	return leafElement(b)
 }
 
-// leafElement reads the entry of a leaf at which b begins.
+// leafElement parses the leaf entry at the start of b.
 func leafElement(b []byte) (element, error) {
 	if len(b) < elementBytes {
-		return element{}, errCut
+		return element{}, errTruncated
 	}
 	flags, offset, keyLength := native.Uint32(b), uint64(native.Uint32(b[4:])), uint64(native.Uint32(b[8:]))
 	if flags > bucketFlag {

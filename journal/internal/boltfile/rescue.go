@@ -9,16 +9,15 @@ import (
 	"maps"
 )
 
-// buckets are those that a record can be of to which no tree leads.
+// buckets are the buckets whose records rescue looks for.
 var buckets = []string{"overrides", "placement", "identity", "counters", "history", "share"}
 
-// rescue adds to whole what the pages hold of those buckets of which records are
-// missing, whether a tree leads there or not. Where one did, its word stands.
+// rescue scans all pages, reachable or not, for the records of incomplete buckets, and adds them
+// to whole. A record that the tree walk found takes precedence.
 //
-// Nothing in a page is taken for granted: anywhere in it an entry can begin, and
-// the checksum of its record says whether one did. So one flipped bit costs one
-// record at most. The price is that pages which are free hold older words on
-// records, and also on some that were removed since: see [later].
+// It does not trust a page's structure: it tries every offset, and accepts an entry if its
+// checksum matches. So a flipped bit costs at most one record. The drawback is that free pages
+// hold old values, including those of deleted records; see [isNewer].
 func (w *walker) rescue(whole map[string]map[string][]byte) {
 	found := make(map[string]map[string][]byte)
 	for _, bucket := range buckets {
@@ -27,13 +26,13 @@ func (w *walker) rescue(whole map[string]map[string][]byte) {
 		}
 	}
 	for id := uint64(2); len(found) > 0; id++ {
-		b := w.bytesFrom(id)
+		b := w.rawPage(id)
 		if len(b) == 0 {
 			break
 		}
 		for at := range min(len(b), pageBytes) {
 			if e, err := leafElement(b[at:]); err == nil && len(e.key) > 0 {
-				gather(found, &e)
+				recoverEntry(found, &e)
 			}
 		}
 	}
@@ -43,13 +42,13 @@ func (w *walker) rescue(whole map[string]map[string][]byte) {
 	}
 }
 
-// bytesFrom are those of a page, and of the pages that belong to it if its head
-// says so. Where the file ends they are fewer.
-func (w *walker) bytesFrom(id uint64) []byte {
+// rawPage returns the bytes of a page, with its overflow pages if its header is valid. The
+// result is short at the end of the file.
+func (w *walker) rawPage(id uint64) []byte {
 	b := make([]byte, pageBytes)
 	n, err := w.file.ReadAt(b, int64(id*pageBytes))
 	if err != nil && !errors.Is(err, io.EOF) {
-		return b // as zeros: the next page may be legible
+		return b // treat it as zeros; the next page may be readable
 	}
 	if p, _, err := readPage(w.file, id, w.pages); err == nil {
 		return p.bytes
@@ -57,26 +56,26 @@ func (w *walker) bytesFrom(id uint64) []byte {
 	return b[:n]
 }
 
-// gather puts e into the bucket that its checksum is of, if there is one and
-// nothing newer is known.
-func gather(found map[string]map[string][]byte, e *element) {
+// recoverEntry adds e to the bucket for which its checksum matches, if there is one, unless that
+// has a newer value.
+func recoverEntry(found map[string]map[string][]byte, e *element) {
 	for bucket, records := range found {
 		value, ok := unseal(bucket, e.key, e.value)
 		if !ok {
 			continue
 		}
 		key := string(e.key)
-		if known, there := records[key]; !there || later(bucket, value, known) {
+		if known, there := records[key]; !there || isNewer(bucket, value, known) {
 			records[key] = bytes.Clone(value)
 		}
 		return
 	}
 }
 
-// later reports whether a is a newer value of a record than b. For a counter that is the later
-// window, and in one window the higher count, so that recovery errs towards denial. Values of
-// overrides begin with their time, big-endian. For placements any will do.
-func later(bucket string, a, b []byte) bool {
+// isNewer reports whether a is a newer value of a record than b. For a counter that is the later
+// window, and in one window the higher count, so that recovery errs toward denial. Values of
+// overrides begin with their time, big-endian. For placements, any value will do.
+func isNewer(bucket string, a, b []byte) bool {
 	const endAt, countAt, counterBytes = 1, 9, 17
 	if bucket != "counters" || len(a) != counterBytes || len(b) != counterBytes {
 		return bytes.Compare(a, b) > 0

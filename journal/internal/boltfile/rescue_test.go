@@ -11,9 +11,8 @@ import (
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
-// A flipped bit in the head of any page takes no more than one counter, whether
-// they have pages of their own or lie in that of the root, and of the words on a
-// counter the highest is taken.
+// A flipped bit in any page header costs at most one counter, whether the bucket has its own
+// pages or is inline. Of several values of a counter, the highest is recovered.
 func TestCountersOfADamagedFile(t *testing.T) {
 	t.Parallel()
 	for _, keys := range testkit.Pick([]uint64{8}, []uint64{8, 200}) {

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 )
 
-// sealBytes is the length of a checksum.
+// sealBytes is the length of the checksum that precedes a stored ("sealed") value.
 const sealBytes = 8
 
-// checksum is that of a record: of where it belongs as well as of its value. It
-// is no CRC, because those of similar records cancel each other out in a sum.
+// checksum returns the checksum of a record's bucket, key and value. It is not a CRC, because
+// the CRCs of similar records cancel out in a bucket's sum.
 func checksum(bucket string, key, value []byte) uint64 {
 	b := make([]byte, 0, 2*binary.MaxVarintLen64+len(bucket)+len(key)+len(value))
 	b = append(binary.AppendUvarint(b, uint64(len(bucket))), bucket...)
@@ -18,7 +18,7 @@ func checksum(bucket string, key, value []byte) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// unseal returns the value that was sealed, unless it is another.
+// unseal returns the value in sealed, and reports whether it matches its checksum.
 func unseal(bucket string, key, sealed []byte) (value []byte, ok bool) {
 	if len(sealed) < sealBytes {
 		return nil, false
@@ -27,8 +27,8 @@ func unseal(bucket string, key, sealed []byte) (value []byte, ok bool) {
 	return value, sumOf(sealed) == checksum(bucket, key, value)
 }
 
-// sumOf is what a sealed record adds (by exclusive or) to the sum of its
-// bucket, or that sum itself as it is kept: 0 if there is none.
+// sumOf returns the checksum at the start of sealed, or 0 if there is none. A bucket's sum is
+// the XOR of its records' checksums, and is stored in the same format.
 func sumOf(sealed []byte) uint64 {
 	if len(sealed) < sealBytes {
 		return 0

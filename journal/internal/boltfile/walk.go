@@ -9,11 +9,11 @@ import (
 	"slices"
 )
 
-// sums is the bucket with a checksum for each other one.
+// sums is the bucket that holds a checksum of each other bucket.
 const sums = "sums"
 
-// Read returns the intact records of a file by bucket, and its damage if there is any. Of a
-// damaged file it also returns the records to which no page leads any more.
+// Read returns the intact records of a file by bucket, and the first damage found, if any. From
+// a damaged file it also recovers records that are no longer reachable from the root.
 func Read(f *os.File) (records map[string]map[string][]byte, damage error) {
 	if info, err := f.Stat(); err == nil && info.Size() == 0 {
 		return nil, errors.New("the file is empty")
@@ -22,30 +22,31 @@ func Read(f *os.File) (records map[string]map[string][]byte, damage error) {
 		file: f, seen: make(map[uint64]bool), complete: make(map[string]bool),
 		found: make(map[string]map[string][]byte),
 	}
-	if newest, ok := w.heads(); ok {
+	if newest, ok := w.readMeta(); ok {
 		w.pages = newest.pages
-		w.length()
-		w.tree(newest.root, w.bucket, nil, nil)
+		w.checkLength()
+		w.walkTree(newest.root, w.readBucket, nil, nil)
 		if newest.transaction > firstTransaction && w.found[sums] == nil {
 			w.fail(errors.New("all buckets are missing"))
 		}
 	}
-	whole := w.check()
+	whole := w.verify()
 	if w.problem != nil {
 		w.rescue(whole)
 	}
 	return whole, w.problem
 }
 
+// walker reads a file's B+ trees, and continues past damage.
 type walker struct {
 	file  *os.File
 	pages uint64 // in use
 	seen  map[uint64]bool
 	// found are the sealed records by bucket.
 	found map[string]map[string][]byte
-	// complete are the buckets of which no record is missing.
+	// complete is set for the buckets that have all their records.
 	complete map[string]bool
-	// problem is the first that was met.
+	// problem is the first damage found.
 	problem error
 }
 
@@ -55,9 +56,9 @@ func (w *walker) fail(err error) {
 	}
 }
 
-// heads reads both head pages and returns the one in force. Both have to be
-// whole: bbolt would quietly go back to the older one.
-func (w *walker) heads() (newest meta, ok bool) {
+// readMeta reads both meta pages and returns the current one. Damage to either is reported,
+// whereas bbolt would silently fall back to the older one.
+func (w *walker) readMeta() (newest meta, ok bool) {
 	for i := range int64(2) {
 		b := make([]byte, pageBytes)
 		if _, err := w.file.ReadAt(b, i*pageBytes); err != nil {
@@ -76,8 +77,8 @@ func (w *walker) heads() (newest meta, ok bool) {
 	return newest, ok
 }
 
-// length checks that all pages in use are there, those that are free too.
-func (w *walker) length() {
+// checkLength checks that the file is long enough for all its pages, including free ones.
+func (w *walker) checkLength() {
 	info, err := w.file.Stat()
 	switch {
 	case err != nil:
@@ -87,9 +88,9 @@ func (w *walker) length() {
 	}
 }
 
-// tree visits the leaves below page id in order. Their keys lie in
-// [least, below), nil being no bound.
-func (w *walker) tree(id uint64, visit func(element), least, below []byte) {
+// walkTree visits the leaf entries under page id in order. Their keys must lie in [least,
+// below), where nil means no bound.
+func (w *walker) walkTree(id uint64, visit func(element), least, below []byte) {
 	p, overflow, err := readPage(w.file, id, w.pages)
 	if err != nil {
 		w.fail(err)
@@ -103,7 +104,7 @@ func (w *walker) tree(id uint64, visit func(element), least, below []byte) {
 		w.seen[id+i] = true
 	}
 	if p.kind == leafPage {
-		w.leaf(&p, visit, least, below)
+		w.walkLeaf(&p, visit, least, below)
 		return
 	}
 	if p.count == 0 {
@@ -115,18 +116,18 @@ func (w *walker) tree(id uint64, visit func(element), least, below []byte) {
 		if i+1 < len(elements) {
 			next = elements[i+1].key
 		}
-		w.tree(e.child, visit, e.key, next)
+		w.walkTree(e.child, visit, e.key, next)
 	}
 }
 
-func (w *walker) leaf(p *page, visit func(element), least, below []byte) {
+func (w *walker) walkLeaf(p *page, visit func(element), least, below []byte) {
 	for _, e := range w.elements(p, least, below) {
 		visit(e)
 	}
 }
 
-// elements are the entries of p that are whole, in the order that they should
-// have.
+// elements returns the entries of p that are valid and in order, and reports the others as
+// damage.
 func (w *walker) elements(p *page, least, below []byte) []element {
 	var all []element
 	for i := range p.count {
@@ -150,8 +151,8 @@ func (w *walker) elements(p *page, least, below []byte) []element {
 	return all
 }
 
-// bucket visits an entry of the root, which is a bucket.
-func (w *walker) bucket(e element) {
+// readBucket reads the records of the bucket that e, an entry of the root tree, describes.
+func (w *walker) readBucket(e element) {
 	if !e.bucket || len(e.value) < headerBytes {
 		w.fail(errors.New("a bucket is invalid"))
 		return
@@ -166,7 +167,7 @@ func (w *walker) bucket(e element) {
 		records[string(e.key)] = e.value
 	}
 	if root := native.Uint64(e.value); root != 0 {
-		w.tree(root, visit, nil, nil)
+		w.walkTree(root, visit, nil, nil)
 		return
 	}
 	p, err := inlinePage(e.value[headerBytes:])
@@ -174,11 +175,11 @@ func (w *walker) bucket(e element) {
 		w.fail(err)
 		return
 	}
-	w.leaf(&p, visit, nil, nil)
+	w.walkLeaf(&p, visit, nil, nil)
 }
 
-// check returns the records that match their checksums.
-func (w *walker) check() map[string]map[string][]byte {
+// verify returns the records that match their checksums, and checks the sum of each bucket.
+func (w *walker) verify() map[string]map[string][]byte {
 	totals := w.found[sums]
 	delete(w.found, sums)
 	whole := make(map[string]map[string][]byte)

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// minDirtyBytes is the least that the segments hold before they are compacted.
+	// minDirtyBytes is the smallest total size of the segments that triggers a compaction.
 	minDirtyBytes = 1 << 20
-	// A base is synced every syncBytes, so that a commit never waits behind more.
+	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
 	syncBytes = 1 << 20
-	// A compaction leaves the processor to others for pause after every pauseEvery records.
+	// A compaction sleeps for pause after every pauseEvery records, to yield the CPU.
 	pause      = 200 * time.Microsecond
 	pauseEvery = 2048
 )
 
-// compaction is the state of a Log's compactions. Its lock guards it.
+// compaction is the state of a Log's compactions. Log.mu guards it.
 type compaction struct {
 	running bool
 	// failedAt is the size of the segments when the last compaction failed, or 0.
@@ -37,6 +37,8 @@ func (l *Log) sizes() (base, dirty int64) {
 	return base, dirty
 }
 
+// compactIfDue starts a background compaction if the segments have grown enough. The caller must
+// hold l.mu.
 func (l *Log) compactIfDue() {
 	base, dirty := l.sizes()
 	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, minDirtyBytes) {
@@ -55,8 +57,9 @@ func (l *Log) compactIfDue() {
 	})
 }
 
-// Compact rewrites the log with only its live records, now, and without those that drop
-// selects, unless it is nil. It must not run beside Append, which compacts in the background.
+// Compact rewrites the log with only its live records, and waits for that. If drop is not nil,
+// it omits the records for which drop returns true. It must not run concurrently with Append,
+// which compacts in the background.
 func (l *Log) Compact(drop func(Record) bool) error {
 	l.compactors.Wait()
 	return l.compact(drop)
@@ -119,8 +122,8 @@ func (l *Log) rotate() (sealed []file, err error) {
 	return sealed, errors.Join(err, f.Close())
 }
 
-// merge calls add with the live records of files. It keeps about 40 bytes for each key of
-// the segments, and nothing for those of the base.
+// merge calls add with the live records of files. It uses about 40 bytes of memory per key in
+// the segments, and none for keys in the base.
 func (l *Log) merge(files []file, add func(Record) error) error {
 	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 	read := 0

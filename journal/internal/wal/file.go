@@ -52,7 +52,8 @@ func listFiles(dir *os.Root) (files []file, err error) {
 	return files, err
 }
 
-// SyncDir makes the names in a directory durable. open is os.Open or that of an os.Root.
+// SyncDir makes the entries of a directory durable. open is os.Open, or the Open method of an
+// os.Root.
 func SyncDir(open func(name string) (*os.File, error), name string) error {
 	if runtime.GOOS == "windows" { // which has no such call
 		return nil

@@ -95,7 +95,7 @@ func Open(path string, logger *slog.Logger) (l *Log, damage, err error) {
 		err = errors.Join(l.active.Sync(), SyncDir(l.dir.Open, "."))
 	}
 	if err != nil {
-		_, _ = l.active.Close(), l.dir.Close() // err says what matters
+		_, _ = l.active.Close(), l.dir.Close() // err is the error to report
 		return nil, nil, err
 	}
 	l.damaged = damage != nil

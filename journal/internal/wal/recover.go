@@ -11,7 +11,7 @@ import (
 // formatKey is the key of a base's first record, and format its value.
 const formatKey, format = "format", "3"
 
-// recover finds the files that count, and where their records end. It changes nothing.
+// recover finds the current files and the end of their records. It does not modify them.
 func (l *Log) recover() (damage, err error) {
 	files, err := listFiles(l.dir)
 	if err != nil {
@@ -71,13 +71,13 @@ func (l *Log) recover() (damage, err error) {
 	return damage, nil
 }
 
-// findings describe the records of a file.
+// findings is the result of examining a file.
 type findings struct {
 	// end is where the records end if a torn commit is left out.
 	end int64
 	// used is where the last record ends, and intact where the last intact one does.
 	used, intact int64
-	// gap is the offset of the first bytes before an intact record that are not one, or nil.
+	// gap is the offset of the first damage that an intact record follows, or nil.
 	gap *int64
 	// unreadable counts the bytes that are neither zero nor part of a record.
 	unreadable int64
@@ -85,6 +85,7 @@ type findings struct {
 	cut bool
 }
 
+// examine scans a file for damage and for the end of its last complete commit.
 func (f file) examine(dir *os.Root) (found findings, err error) {
 	if f.ext == extSegment {
 		hasTail, err := f.endsWithZeros(dir)

@@ -6,9 +6,9 @@ import (
 	"os"
 )
 
-// A segment gets zeros ahead of need. Syncing bytes that were overwritten changes no metadata
-// of the file system, which makes it faster. And since no commit is written before the zeros after
-// it are on disk, a segment that does not end with zeros was cut off by something other than a crash.
+// A segment is preallocated with zeros. Overwriting them changes no file system metadata, which
+// makes a sync faster. A commit is written only once the zeros after it are on disk, so a
+// segment that does not end with zeros was truncated by something other than a crash.
 const (
 	// tailBytes is the least number of zeros at the end of a segment.
 	tailBytes = 256
@@ -18,9 +18,9 @@ const (
 
 var zeroPage [4096]byte
 
-// writeZeros fills f from an offset to the end of the page that has the byte before to, and returns
-// how far it got. It writes page by page: Linux caches a larger write in one piece, and counts all of
-// it as written at every sync.
+// writeZeros fills the range [from, to) of f with zeros, extended to a page boundary, and
+// returns the offset reached. It writes page by page: Linux caches a larger write in one piece,
+// and counts all of it as written at every sync.
 func writeZeros(f *os.File, from, to int64) (end int64, err error) {
 	for end = from; end < to && err == nil; {
 		var n int
@@ -50,7 +50,8 @@ func createSegment(dir *os.Root, number uint64) error {
 	return SyncDir(dir.Open, ".")
 }
 
-// endsWithZeros reports whether a segment, whose size is still that of its file, has its tail.
+// endsWithZeros reports whether a segment ends with tailBytes zeros. f.size must still be the
+// size of the file.
 func (f file) endsWithZeros(dir *os.Root) (bool, error) {
 	if f.size < tailBytes {
 		return false, nil
