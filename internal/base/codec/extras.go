@@ -22,7 +22,7 @@ func (r *Reader) Flagged() (n uint64, flag bool) {
 	return n, !r.Bad && size > 1 && from[size-1] == 0
 }
 
-// MaxExtras is the most that [AppendWithExtras] can carry.
+// MaxExtras is the largest extras value that [AppendWithExtras] can encode.
 const MaxExtras = 1<<20 - 1
 
 // AppendWithExtras appends a duration in ns. Unless extras is 0, it replaces the lowest bits,

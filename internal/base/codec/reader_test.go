@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// What was written is read again, and nothing beyond it.
+// Fields survive a round trip, and every truncation of the message is detected.
 func TestReader(t *testing.T) {
 	t.Parallel()
 	b := AppendShort(binary.LittleEndian.AppendUint64([]byte{7}, math.MaxUint64), "name")

@@ -8,22 +8,21 @@ import (
 )
 
 const (
-	// logInterval is how often what goes on is logged again.
+	// logInterval is the default of Sampler.Interval.
 	logInterval = 10 * time.Second
-	// logMemory is how long something is remembered after its last line.
+	// logMemory is how long a key is remembered after its last line.
 	logMemory = 10 * time.Minute
 )
 
-// Sampler thins out log lines about things that happen often: the first line
-// about a thing at once, then one per interval with the count since the last.
-// The zero value is ready for use.
+// Sampler limits the log lines about frequent events. It allows the first line for a key at
+// once, and then one per interval. The zero value is ready to use. It is safe for concurrent use.
 type Sampler[K comparable] struct {
-	// Interval is the shortest time between two lines about one thing, at most ten
-	// minutes. 0: ten seconds.
+	// Interval is the shortest time between two lines for one key, at most ten
+	// minutes. The default is ten seconds.
 	Interval time.Duration
 
 	mu    sync.Mutex
-	known map[K]*sampled // those of long ago are forgotten
+	known map[K]*sampled // entries older than logMemory are dropped when a key is added
 }
 
 type sampled struct {
@@ -31,19 +30,19 @@ type sampled struct {
 	skipped int
 }
 
-// Due says whether a line about thing is due at now, and how many that were
-// left out it stands for.
-func (s *Sampler[K]) Due(thing K, now time.Time) (skipped int, due bool) {
+// Due reports whether to log a line for key at now. If so, skipped is the number of lines
+// that were suppressed since the last one.
+func (s *Sampler[K]) Due(key K, now time.Time) (skipped int, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.known == nil {
 		s.known = make(map[K]*sampled)
 	}
-	last := s.known[thing]
+	last := s.known[key]
 	if last == nil {
 		maps.DeleteFunc(s.known, func(_ K, old *sampled) bool { return now.Sub(old.logged) > logMemory })
 		last = &sampled{}
-		s.known[thing] = last
+		s.known[key] = last
 	}
 	if !last.logged.IsZero() && now.Sub(last.logged) < cmp.Or(s.Interval, logInterval) {
 		last.skipped++

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestSamplerCountsWhatItLeavesOut(t *testing.T) {
+func TestSamplerCountsSkippedLines(t *testing.T) {
 	t.Parallel()
 	var s Sampler[string]
 	at := time.Unix(0, 0)
@@ -32,7 +32,7 @@ func TestSamplerCountsWhatItLeavesOut(t *testing.T) {
 }
 
 // Names that come and go must not pile up.
-func TestSamplerForgetsWhatWasLongAgo(t *testing.T) {
+func TestSamplerForgetsOldKeys(t *testing.T) {
 	t.Parallel()
 	var s Sampler[string]
 	at := time.Unix(0, 0)
