@@ -149,7 +149,7 @@ func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
 		}
 	}
 	if len(r.metered) > 0 {
-		a.missingCost = r.missingCost(v, o)
+		a.missingCost = r.missingCost(a.Plan, v, o)
 	}
 	err = a.setCosts(p, v, o)
 	return a, err

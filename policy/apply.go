@@ -88,7 +88,7 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 		r.applyOverrides(a, plan, o, netip.Addr{})
 	}
 	if len(r.metered) > 0 {
-		a.missingCost = r.missingCost(nil, o)
+		a.missingCost = r.missingCost(a.Plan, nil, o)
 	}
 	if len(o.Costs) == 0 && len(p.Cost.Named) == 0 {
 		return found, nil

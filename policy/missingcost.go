@@ -34,16 +34,21 @@ func (p *Policy) meteredLimits() (metered []meteredLimit) {
 	return metered
 }
 
-// missingCost returns the 1-based index of the first metered limit for which neither o
+// missingCost returns the 1-based index in plan of the first metered limit for which neither o
 // nor v gives a cost, or 0. v is nil for a check without attributes.
-func (r *rules) missingCost(v *view, o *MatchOptions) uint8 {
+func (r *rules) missingCost(plan *Plan, v *view, o *MatchOptions) uint8 {
 	if o.Cost != 0 {
 		return 0
 	}
 	for i := range r.metered {
 		m := &r.metered[i]
-		if _, given := o.Costs.Of(m.cost); !given && (m.attr == "" || v == nil || v.Attr(m.attr) == "") {
-			return uint8(m.index + 1)
+		if _, given := o.Costs.Of(m.cost); given || m.attr != "" && v != nil && v.Attr(m.attr) != "" {
+			continue
+		}
+		// A layer on an unlimited key has only the limits that it names.
+		name := r.policy().Limits[m.index].Name
+		if at := slices.IndexFunc(plan.policy.Limits, func(l limiter.Limit) bool { return l.Name == name }); at >= 0 {
+			return uint8(at + 1)
 		}
 	}
 	return 0

@@ -167,6 +167,21 @@ func TestLayerOnAnUnlimitedKey(t *testing.T) {
 	}
 }
 
+// A layer on an unlimited key has fewer limits than the policy, so their positions differ.
+func TestLayerOmitsALimitWithoutACost(t *testing.T) {
+	t.Parallel()
+	p := burstAndDay(policy.Override{Key: "k", Unlimited: true})
+	p.Limits[1].Unit = limiter.Tokens
+	n := alone(t, p)
+	override(t, n, "k", layerOf(withLimits(burstOf(90))), time.Hour)
+	for _, attributes := range []policy.Attributes{nil, visitor{}} {
+		d, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Attributes: attributes})
+		if err != nil || !d.Allowed || len(d.Limits) != 1 {
+			t.Errorf("got %+v and %v, want an admission by one limit", d, err)
+		}
+	}
+}
+
 // modelOverride is an override in the model of TestLayersAgainstAModel.
 type modelOverride struct {
 	policy.Override
