@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
+
 	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"
@@ -44,7 +46,7 @@ type Client struct {
 	life       context.Context // ends when Close is called
 	end        context.CancelCauseFunc
 	background sync.WaitGroup
-	lostLogged atomic.Int64 // when a lost settlement was last logged, in Unix nanoseconds
+	lostLog    logsample.Sampler[struct{}] // throttles the log of lost settlements
 }
 
 // New returns a client, which the caller must close. It does not connect, so it succeeds while

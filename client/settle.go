@@ -17,8 +17,6 @@ const (
 	// persistTries and persistPause say how a settlement or release is repeated in the background.
 	persistTries = 4
 	persistPause = 250 * time.Millisecond
-	// lostLogEvery throttles the log of lost settlements.
-	lostLogEvery = 10 * time.Second
 )
 
 // Settle replaces a request's estimated cost with its actual cost. receipt is from the
@@ -68,8 +66,10 @@ func (c *Client) settleSoon(call wire.Call) {
 }
 
 func (c *Client) logLost(err error) {
-	now, last := time.Now().UnixNano(), c.lostLogged.Load()
-	if err != nil && now-last > int64(lostLogEvery) && c.lostLogged.CompareAndSwap(last, now) {
+	if err == nil {
+		return
+	}
+	if _, due := c.lostLog.Due(struct{}{}, time.Now()); due {
 		c.options.Logger.Warn("a rate limit cost was not settled; its estimate stays charged", "error", err)
 	}
 }
