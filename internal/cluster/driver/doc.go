@@ -4,7 +4,7 @@
 //
 // A check enters at [Owner.Do]. While the node has a lease and no member is down, that
 // compares the time with one atomic value and calls the table. Otherwise the published
-// authority says whether to decide, redirect or refuse (owner.go). Within 20 ms the
+// authority says whether to decide, redirect or refuse (Owner.authorize). Within 20 ms the
 // change goes to the partition's replicas (replicate.go) on a sequenced stream
 // (stream.go). Conserved calls wait for the replicas to confirm it. Durable calls first
 // reserve their units on the disks of the owner and the replicas (durablecall.go, reserve.go).

@@ -119,6 +119,7 @@ func New(o Options) *Driver {
 		timing: ownership.NewTiming(defaultDeadline, defaultEvictAfter), peers: newPeers(),
 		probes: probes{byID: make(map[ownership.ID]base.Peer)}, outbox: outbox{due: make(chan struct{}, 1)},
 	}
+	d.skew.warnings.Interval = skewLogInterval
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.noteTimeout()

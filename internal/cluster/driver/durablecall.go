@@ -160,7 +160,7 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 	for {
 		now := o.clock.Now()
 		var decision ownership.Decision
-		if decision, err = o.admitDurable(now, c.partition, c.call); err != nil {
+		if decision, err = o.authorizeDurable(now, c.partition, c.call); err != nil {
 			c.release()
 			return nil, false, err
 		}
@@ -337,27 +337,13 @@ func (c *durableCall) endHold() {
 	}
 }
 
-// admitDurable returns why this node may not decide a durable call of a partition at now.
-func (o *Owner) admitDurable(now limiter.Instant, p int, call *limiter.Call) (decision ownership.Decision, err error) {
+// authorizeDurable is authorize for a durable call, which also needs a journal.
+func (o *Owner) authorizeDurable(now limiter.Instant, p int, call *limiter.Call) (decision ownership.Decision, err error) {
 	if d := o.driver; d != nil {
-		r, at := d.published.Load(), ownership.Time(now.Mono)
-		if r != nil {
-			decision = r.Decide(p, ownership.Durable, at)
-		}
-		switch {
-		case decision.Mode == ownership.Full:
-		case decision.Mode == ownership.Redirect || r == nil || !r.IsVoter():
-			return decision, d.elsewhere(r, p, call, decision)
-		case d.worthWaiting(call):
-			return decision, d.tryAgain()
-		case r.HasLease(ownership.Primary, at):
-			return decision, errGap
-		default:
-			return decision, errNoQuorum
-		}
+		decision, err = o.authorize(d.published.Load(), p, ownership.Durable, now, call)
 	}
-	if o.journal == nil {
-		return decision, errNoJournal
+	if err == nil && o.journal == nil {
+		err = errNoJournal
 	}
-	return decision, nil
+	return decision, err
 }

@@ -92,6 +92,16 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 // alone until it returns; they are the answer if it returns nil. A call with a
 // durable limit is charged only then, so kept can also return the errors of Do.
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+	// Every call that charges a counter passes authorize, or the fast path below, which is its
+	// answer computed in advance. The paths differ only in what must not change meanwhile:
+	//
+	//   - A plain call holds no lock. The table refuses it if its partition has just been closed.
+	//   - A confirmed call holds the driver's lock, to keep the replicas and the escrow fixed.
+	//   - A durable call holds its ledger's lock. It releases that to wait for the disks, so it
+	//     is authorized again after each wait.
+	//
+	// An estimate charges nothing and may read a stale copy, so it needs no authority. Nor does
+	// a node without a driver, which owns every partition.
 	if base.Durable(call) {
 		if call.Purpose == limiter.ForEstimate && o.driver != nil {
 			return nil, o.driver.estimateDurable(call, results)
@@ -103,26 +113,52 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		return nil, o.count(o.table, now, call, results)
 	}
 	confirmed := needsConfirmation(call)
+	// Until exactUntil, authorize would allow a plain call the whole limit in any open partition.
 	if !confirmed && now.Mono < d.exactUntil.Load() {
 		if err = o.count(o.table, now, call, results); err == nil || !errors.Is(err, limiter.ErrElsewhere) {
 			return nil, err
 		}
 	}
 	switch r, p := d.published.Load(), ring.Partition(call.Subject.Point()); {
-	case r == nil:
-		return nil, d.elsewhere(nil, p, call, ownership.Decision{})
-	case call.Purpose == limiter.ForEstimate:
+	case r != nil && call.Purpose == limiter.ForEstimate:
 		return nil, d.estimate(p, call, results)
-	case confirmed:
+	case r != nil && confirmed:
 		return o.doConfirmed(p, call, results)
 	default:
-		decision := r.Decide(p, ownership.Available, ownership.Time(now.Mono))
-		if decision.Mode != ownership.Full {
-			return nil, d.elsewhere(r, p, call, decision)
+		decision, err := o.authorize(r, p, ownership.Available, now, call)
+		if err != nil {
+			return nil, err
 		}
 		d.ensureOpen(r.owned[decision.Scope], p)
 		return nil, o.decide(r, &decision, now, call, results)
 	}
+}
+
+// authorize returns how this node may decide a call of partition p at now, or the error to answer
+// it with. Without an error the mode is Full, or Share for a conserved call that may spend escrow.
+// r is nil on a node without a machine.
+func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.Instant, call *limiter.Call) (decision ownership.Decision, err error) {
+	d, at := o.driver, ownership.Time(now.Mono)
+	if r == nil {
+		return decision, d.elsewhere(nil, p, call, decision)
+	}
+	decision = r.Decide(p, class, at)
+	switch {
+	case decision.Mode == ownership.Full:
+	case decision.Mode == ownership.Redirect,
+		class == ownership.Available,               // the calling node spends its own share
+		class == ownership.Escrowed,                // the usage stays pending and is sent again
+		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
+		err = d.elsewhere(r, p, call, decision)
+	case d.worthWaiting(call):
+		err = d.tryAgain()
+	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:
+	case class == ownership.Durable && r.HasLease(ownership.Primary, at):
+		err = errGap
+	default:
+		err = errNoQuorum
+	}
+	return decision, err
 }
 
 // count has table decide call by its whole limits, after the key's pending usage.
@@ -230,21 +266,15 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	d.update(func() {
 		d.catchUp(p)
 		r, now := d.authority(), o.clock.Now()
-		decision := r.Decide(p, class, ownership.Time(now.Mono))
-		switch {
-		case decision.Mode == ownership.Full:
-			if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
-				kept = o.confirmCharge(decision.Scope, p, class, call, results)
-			}
-		case decision.Mode == ownership.Redirect || class != ownership.Conserved:
-			err = d.elsewhere(r, p, call, decision)
-		case d.worthWaiting(call):
-			err = d.tryAgain()
-		case decision.Mode == ownership.Share && o.share != nil:
+		var decision ownership.Decision
+		if decision, err = o.authorize(r, p, class, now, call); err != nil {
+			return
+		}
+		if decision.Mode == ownership.Share {
 			d.escrowHeld = max(d.escrowHeld, ownership.Time(now.Mono)+call.Lapse)
 			err = o.spendEscrow(fraction(decision.Part), d.scopes[ownership.Primary].copyTable(p), call, results)
-		default:
-			err = errNoQuorum
+		} else if err = o.decide(r, &decision, now, call, results); err == nil && charged(call, results) {
+			kept = o.confirmCharge(decision.Scope, p, class, call, results)
 		}
 	})
 	return kept, err
@@ -270,7 +300,8 @@ func needsConfirmation(call *limiter.Call) bool {
 	return call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
 }
 
-// charged reports whether a decided call has taken units or slots.
+// charged reports whether a decided call has taken units or slots. Unlike [base.Charged], it
+// includes a repeated call, whose first charge the replicas may not have confirmed yet.
 func charged(call *limiter.Call, results []limiter.Result) bool {
 	switch call.Op {
 	case limiter.Confirm:

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -69,7 +70,7 @@ type skew struct {
 	compared    ownership.Version // the configuration at the last comparison
 	compareAt   ownership.Time
 	report      string // see ClockSkew
-	logAt       ownership.Time
+	warnings    logsample.Sampler[struct{}]
 	owner       reading // on a client, the latest of any owner
 }
 
@@ -260,8 +261,10 @@ func aheadOrBehind(offset time.Duration) string {
 }
 
 func (d *Driver) reportSkew(report string) {
-	if d.skew.report = report; report != "" && d.now() >= d.skew.logAt {
-		d.skew.logAt = d.now() + skewLogInterval
+	if d.skew.report = report; report == "" {
+		return
+	}
+	if _, due := d.skew.warnings.Due(struct{}{}, time.Now()); due {
 		d.log.Warn("clock skew detected", "detail", report)
 	}
 }
