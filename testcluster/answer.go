@@ -8,39 +8,36 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// ErrScriptOver is the error of a [Scripted] limiter that is asked more than
-// it has answers.
+// ErrScriptOver means that a [Scripted] limiter has no answers left.
 var ErrScriptOver = errors.New("testcluster: the script is over")
 
-// failedRetry is the RetryAfter that a node gives with a denial that was not
-// counted.
-const failedRetry = time.Second
+// failureRetryAfter is the RetryAfter of a denial that a node's failure mode decides.
+const failureRetryAfter = time.Second
 
-// Answer is what a [Limiter] says to one request. The zero value is a denial
-// that may be tried again at once.
+// Answer is a [Limiter]'s response to one request. The zero value is a denial that may be
+// retried at once.
 type Answer struct {
 	// Allowed admits the request.
 	Allowed bool
-	// Limit and Remaining are the numbers of every limit of the policy. Limit
-	// 0: the policy's own count, and if the request is allowed and Remaining
-	// is 0, all of it remains.
+	// Limit and Remaining are reported for every limit of the policy. If Limit is 0, the
+	// policy's own count is used; an allowed request with Remaining 0 then reports that whole
+	// count as remaining.
 	Limit, Remaining int64
-	// RetryAfter is when to try again after a denial; limiter.Never: at no
-	// time.
+	// RetryAfter is how long to wait after a denial, or limiter.Never if no retry can succeed.
 	RetryAfter time.Duration
-	// ResetAfter is when the counter is as if unused, and with an admission
-	// when the next unit is free. 0: as RetryAfter.
+	// ResetAfter is the time until the counter is fully replenished. For an allowed request it
+	// is also the time until the next unit is free. If 0, RetryAfter is used.
 	ResetAfter time.Duration
-	// Delay is how long an admitted request waits its turn.
+	// Delay is how long an allowed request must wait before it proceeds.
 	Delay time.Duration
-	// Source is where the answer comes from. With an Err, its zero value
-	// stands for limiter.SourceFailOpen or limiter.SourceFailClosed.
+	// Source is the decision's source. If Err is set, the zero value stands for
+	// limiter.SourceFailOpen or limiter.SourceFailClosed.
 	Source limiter.Source
-	// Err is returned beside the decision.
+	// Err is returned together with the decision.
 	Err error
 }
 
-// decision is the answer to a request of the given cost under plan.
+// decision builds the decision for a request of the given cost under plan.
 func (a *Answer) decision(plan *policy.Plan, cost int64) policy.Decision {
 	charges := plan.Charges(nil, cost)
 	results := make([]limiter.Result, len(charges))
@@ -50,7 +47,7 @@ func (a *Answer) decision(plan *policy.Plan, cost int64) policy.Decision {
 	return plan.Decide(cost, results)
 }
 
-// result is one limit's part, which counts to count.
+// result builds the result for one limit with the given count.
 func (a *Answer) result(count int64) limiter.Result {
 	r := limiter.Result{
 		Allowed:    a.Allowed,
@@ -78,7 +75,7 @@ func (a *Answer) result(count int64) limiter.Result {
 			}
 		}
 		if !r.Allowed && r.RetryAfter == 0 {
-			r.RetryAfter = failedRetry
+			r.RetryAfter = failureRetryAfter
 		}
 	}
 	if r.ResetAfter == 0 {

@@ -8,11 +8,11 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 )
 
-// poll is how often Await looks.
-const poll = 10 * time.Millisecond
+// pollInterval is how often Await tests its condition.
+const pollInterval = 10 * time.Millisecond
 
-// Await lets time run until done, and returns how long that took. If it is
-// not within the given time, the test ends with what was waited for.
+// Await lets time pass until done returns true, and returns how long that took. If it takes
+// longer than within, the test fails with a message that includes what.
 func (c *Cluster) Await(within time.Duration, what string, done func() bool) time.Duration {
 	c.t.Helper()
 	start := time.Now()
@@ -20,19 +20,19 @@ func (c *Cluster) Await(within time.Duration, what string, done func() bool) tim
 		if time.Since(start) > within {
 			c.t.Fatalf("testcluster: waited %v for %s", within, what)
 		}
-		time.Sleep(poll)
+		time.Sleep(pollInterval)
 	}
 	return time.Since(start)
 }
 
-// agreement is what nodes of one label have to see alike.
+// agreement is the state on which nodes with the same label must agree.
 type agreement struct {
 	digest uint64
-	owners map[string]uint64 // by id: the incarnations of those that live
+	owners map[string]uint64 // incarnation by ID; 0 for an owner that is down or paused
 }
 
-// Agree reports whether the nodes that run and are not paused are ready, and
-// those of each label have the same owners with the same assignment of keys.
+// Agree reports whether all running nodes are ready, and whether those with the same label see
+// the same owners and the same assignment of keys. It ignores paused nodes.
 func (c *Cluster) Agree() bool {
 	first := make(map[string]agreement) // by label
 	for _, n := range c.running {
@@ -59,7 +59,7 @@ func (c *Cluster) seenBy(n *Node) agreement {
 		if !m.Placed {
 			continue
 		}
-		a.owners[m.ID] = 0 // of the dead, each node remembers what it knew last
+		a.owners[m.ID] = 0 // nodes may remember different incarnations of a dead member
 		if other := c.nodes[m.ID]; other != nil && other.running && !other.paused {
 			a.owners[m.ID] = m.Incarnation
 		}
@@ -67,8 +67,8 @@ func (c *Cluster) seenBy(n *Node) agreement {
 	return a
 }
 
-// Connected reports whether every node that runs and is not paused has a
-// session to every owner of its label that does.
+// Connected reports whether every running node has a session to every running owner with the
+// same label. It ignores paused nodes.
 func (c *Cluster) Connected() bool {
 	return !slices.ContainsFunc(c.running, func(n *Node) bool { return !n.paused && !c.reachesAll(n) })
 }

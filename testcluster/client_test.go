@@ -23,7 +23,7 @@ func placed(n *testcluster.Node) string {
 	return list
 }
 
-func TestClientsAskAndNeverOwn(t *testing.T) {
+func TestClientsForwardAndNeverOwn(t *testing.T) {
 	testkit.FullOnly(t)
 	inBubble(t, testcluster.Options{Policies: []policy.Policy{limited(40)}}, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range 3 {

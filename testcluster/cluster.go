@@ -16,57 +16,57 @@ import (
 
 // Options configures a [Cluster]. The zero value is usable.
 type Options struct {
-	// Policies are those of every node that has none of its own. None: the
-	// built-in policy.
+	// Policies apply to every node that has none of its own. If empty, the built-in policy
+	// applies.
 	Policies []policy.Policy
-	// Seed determines the members' IDs and the network's random choices: jitter,
-	// loss and duplication. 0: the environment variable TESTCLUSTER_SEED, if it is
-	// set. A test that fails logs its seed.
+	// Seed determines the members' IDs and the network's random choices: jitter, loss and
+	// duplication. If 0, the environment variable TESTCLUSTER_SEED is used if it is set. A test
+	// that fails logs its seed.
 	Seed uint64
-	// Deadline bounds a check that has to ask another node. 0: the default of
-	// murmurate.Options.Deadline.
+	// Deadline bounds a check that is forwarded to another node. If 0, the default of
+	// murmurate.Options.Deadline applies.
 	Deadline time.Duration
-	// EvictAfter is how long a node may be out of reach of most others before
-	// they take its place. 0: 5 minutes.
+	// EvictAfter is how long a node may be unreachable before the majority evicts it. The
+	// default is 5 minutes.
 	EvictAfter time.Duration
-	// NoStandby has nodes not act for each other, so that the failure modes of
-	// policies decide for as long as an owner is out of reach.
+	// NoStandby turns failover off, so that each policy's failure mode decides for as long as an
+	// owner is unreachable.
 	NoStandby bool
 	// Disks gives every node that starts without a DataDir an empty one, which
 	// it keeps when it restarts.
 	Disks bool
-	// Logger receives the nodes' logs, each line with the attribute "node".
-	// Nil: nothing is logged.
+	// Logger receives the nodes' logs, each line with the attribute "node". If nil, nothing is
+	// logged.
 	Logger *slog.Logger
-	// Observer gives each node, at every start, what hears of its decisions.
-	// Nil, or a nil result: nobody does.
+	// Observer is called each time a node starts, and returns the observer of that node's
+	// decisions. Both the function and its result may be nil.
 	Observer func(node string) murmurate.Observer
 }
 
-// Cluster is a set of nodes on one network in memory. Its methods report what
-// goes wrong to the test, and are for one goroutine at a time.
+// Cluster is a set of nodes on one in-memory network. Its methods report errors by failing the
+// test. They are not safe for concurrent use.
 type Cluster struct {
 	t       testing.TB
 	options Options
 	network *memnet.Network
-	nodes   map[string]*Node // the newest of each name
-	// addresses are those of all names that were ever mentioned, and hosts is how many
-	// there have been.
+	nodes   map[string]*Node // the latest node of each name
+	// addresses holds the address of every name mentioned so far. hosts counts the addresses
+	// assigned.
 	addresses map[string]netip.Addr
 	hosts     int
-	running   []*Node        // in the order of their starts
-	ending    sync.WaitGroup // of nodes that were killed
-	// disks has, for each data directory, the ended channel of its last node.
-	disks    map[string]chan struct{}
-	cutZones map[string]bool
-	named    map[string]bool // every name that has been used
-	created  time.Time
-	starts   int // of nodes, so far
+	running   []*Node        // in start order
+	closing   sync.WaitGroup // waits for killed nodes to close
+	// disks maps each data directory to the ended channel of the last node that used it.
+	disks     map[string]chan struct{}
+	cutZones  map[string]bool
+	usedNames map[string]bool // every name that has been used
+	created   time.Time
+	starts    int // number of node starts so far
 }
 
-// New returns a cluster without nodes, for a synctest bubble that the caller
-// has made, or for real time. It is closed with the test; in a bubble, time
-// then runs on for some minutes, until the nodes' last goroutines have ended.
+// New returns a cluster without nodes. It works in the caller's synctest bubble or on real time.
+// The cluster is closed when the test ends. In a bubble, a few more minutes of virtual time then
+// pass, so that the nodes' last goroutines can exit.
 func New(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	o.Seed = chooseSeed(t, o.Seed)
@@ -74,7 +74,7 @@ func New(t testing.TB, o Options) *Cluster {
 		t: t, options: o, created: time.Now(), network: memnet.New(o.Seed),
 		nodes: make(map[string]*Node), addresses: make(map[string]netip.Addr),
 		disks: make(map[string]chan struct{}), cutZones: make(map[string]bool),
-		named: make(map[string]bool),
+		usedNames: make(map[string]bool),
 	}
 	if o.Disks {
 		t.TempDir() // so that the directories are removed after the nodes have closed
@@ -85,25 +85,34 @@ func New(t testing.TB, o Options) *Cluster {
 
 func (c *Cluster) close() {
 	for _, n := range c.Nodes() {
-		c.gone(n)
-		c.release(n, func() {})
+		c.disconnect(n)
+		c.closeInBackground(n, func() {})
 	}
-	c.ending.Wait()
+	c.closing.Wait()
 	if inBubble() {
-		time.Sleep(afterglow)
+		time.Sleep(lingerTime)
 	}
 }
 
-// Node returns the node of that name, running or not, or nil if none was
+// Node returns the named node, whether or not it is running. It returns nil if no such node was
 // started.
 func (c *Cluster) Node(name string) *Node { return c.nodes[name] }
 
-// Nodes returns the running nodes, paused ones among them, in the order of
-// their starts.
+// Nodes returns the running nodes, including paused ones, in start order.
 func (c *Cluster) Nodes() []*Node { return append([]*Node(nil), c.running...) }
 
-// must returns the running node of that name, or ends the test.
-func (c *Cluster) must(name string) *Node {
+// mustExist returns the named node, and fails the test if it was never started.
+func (c *Cluster) mustExist(name string) *Node {
+	c.t.Helper()
+	n := c.nodes[name]
+	if n == nil {
+		c.t.Fatalf("testcluster: no node %q was ever started", name)
+	}
+	return n
+}
+
+// mustBeRunning returns the named node, and fails the test unless it is running.
+func (c *Cluster) mustBeRunning(name string) *Node {
 	c.t.Helper()
 	n := c.nodes[name]
 	if n == nil || !n.running {
@@ -112,12 +121,11 @@ func (c *Cluster) must(name string) *Node {
 	return n
 }
 
-// address gives every name a host of its own, from when it is first mentioned until
-// it moves.
+// address returns the named node's IP address. It assigns one on first use and after Move.
 func (c *Cluster) address(name string) netip.Addr {
 	addr, known := c.addresses[name]
 	if !known {
-		c.named[name] = true
+		c.usedNames[name] = true
 		c.hosts++
 		addr = netip.AddrFrom4([4]byte{10, 0, byte(c.hosts >> 8), byte(c.hosts)})
 		c.addresses[name] = addr
@@ -125,19 +133,19 @@ func (c *Cluster) address(name string) netip.Addr {
 	return addr
 }
 
-// FreshName returns a name that the cluster has never used, as a scheduler
-// gives one to a new pod: the first free one of n1, n2 and so on.
+// FreshName returns the first of n1, n2, ... that the cluster has never used, like the name that
+// a scheduler gives to a new pod.
 func (c *Cluster) FreshName() string {
 	for i := 1; ; i++ {
-		if name := fmt.Sprint("n", i); !c.named[name] {
-			c.named[name] = true
+		if name := fmt.Sprint("n", i); !c.usedNames[name] {
+			c.usedNames[name] = true
 			return name
 		}
 	}
 }
 
-// Forget lets go of a node that has ended, and of the memory that it holds, in tests of
-// many nodes. It cannot be restarted.
+// Forget drops a node that has ended, to free its memory in tests with many nodes. The node
+// cannot be restarted afterwards.
 func (c *Cluster) Forget(name string) {
 	c.t.Helper()
 	if n := c.nodes[name]; n != nil && n.running {
@@ -146,8 +154,8 @@ func (c *Cluster) Forget(name string) {
 	delete(c.nodes, name)
 }
 
-// Move gives a node that is not running another address for its next start, as a
-// container has one that is scheduled anew.
+// Move makes a node start at a new address next time, like a rescheduled container. The node
+// must not be running.
 func (c *Cluster) Move(name string) {
 	c.t.Helper()
 	if n := c.nodes[name]; n != nil && n.running {
@@ -158,4 +166,6 @@ func (c *Cluster) Move(name string) {
 
 var errRunning = errors.New("is running already")
 
-func fault(name string, err error) error { return fmt.Errorf("testcluster: node %q: %w", name, err) }
+func nodeError(name string, err error) error {
+	return fmt.Errorf("testcluster: node %q: %w", name, err)
+}

@@ -51,7 +51,7 @@ func TestLoneNode(t *testing.T) {
 	}, limited(1))
 }
 
-func TestKilledNodeIsMissedAtOnce(t *testing.T) {
+func TestKilledNodeIsDetectedAtOnce(t *testing.T) {
 	running(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		n1, digest := c.Node("n1"), c.Node("n1").Digest()
 		key := keyOf(t, n1, "n3")
@@ -145,7 +145,7 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 }
 
 // scenario 28, the secret's part: who does not know it does not get in.
-func TestSecretKeepsStrangersOut(t *testing.T) {
+func TestNodeWithoutTheSecretCannotJoin(t *testing.T) {
 	inBubble(t, testcluster.Options{Policies: []policy.Policy{limited(10)}}, func(t *testing.T, c *testcluster.Cluster) {
 		const secret = "correct horse battery staple, and more of it"
 		n1 := c.Start("n1", testcluster.NodeOptions{Secret: secret})
@@ -218,7 +218,7 @@ func TestClusterOnRealTime(t *testing.T) {
 }
 
 // A node that looks for one that was never started does not find itself.
-func TestJoiningWhoIsNotThere(t *testing.T) {
+func TestJoinSeedThatNeverStarted(t *testing.T) {
 	virtual(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Options{})

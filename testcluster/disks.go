@@ -11,8 +11,7 @@ func (n *Node) DataDir() string { return n.options.DataDir }
 // its next [Cluster.Restart]. The old directory is left as it is.
 func (c *Cluster) ReplaceDisk(name string) {
 	c.t.Helper()
-	c.known(name)
-	n := c.nodes[name]
+	n := c.mustExist(name)
 	if n.running {
 		c.t.Fatalf("testcluster: node %q is running: stop it before its disk is replaced", name)
 	}

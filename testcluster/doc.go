@@ -1,6 +1,5 @@
-// Package testcluster lets tests run whole clusters inside the test process,
-// without sleeping: on virtual time, over a network in memory that can be
-// made to fail.
+// Package testcluster runs whole clusters inside the test process, on virtual time
+// and over an in-memory network that the test can break.
 //
 //	func TestSignup(t *testing.T) {
 //		testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
@@ -10,27 +9,27 @@
 //		}, policies...)
 //	}
 //
-// [Run] makes a testing/synctest bubble and a [Cluster] of real nodes in it:
-// gossip, sessions and counters are those of production, and only the network
-// below them is not. Nodes end by [Cluster.Stop] and [Cluster.Kill]; one that
-// the application closes itself still counts as running. Inside the bubble time.Sleep, timers and deadlines are on
-// virtual time, which goes on when every goroutine waits. [Lone] does the same
-// with one node that needs no network.
+// [Run] creates a testing/synctest bubble and starts a [Cluster] in it. The nodes
+// run the production code; only the network is simulated. Inside the bubble,
+// time.Sleep, timers and deadlines use virtual time, which advances when every
+// goroutine is blocked. [Lone] does the same for a single node without a network.
 //
 // Nodes can be stopped, killed, powered off, paused, stalled and throttled,
 // and started again with their old disk or an empty one, under their old name
-// or a fresh one. The network can be cut between nodes or zones, silently or
-// by a firewall that rejects, and it can be slowed and made to lose packets.
+// or a new one. End a node with [Cluster.Stop] or [Cluster.Kill]: a node that the
+// application closes itself still counts as running. The network can be split between
+// nodes or zones, silently or by a firewall that rejects connections. It can also
+// delay, lose and duplicate packets.
 //
-// Code that only takes a decision needs no cluster: [Allowing], [Denying] and
-// [Scripted] answer as they are told and record what they were asked.
+// Code that only consumes decisions needs no cluster. [Allowing], [Denying] and
+// [Scripted] return a fake [Limiter] that gives preset answers and records its calls.
 //
 // On virtual time, the same [Options.Seed] gives the same member IDs, and the same
 // faults for the same traffic. The order in which goroutines run and the timing of
 // gossip are not repeatable, so replay a failure with -count.
 //
-// Virtual time is not free: a cluster goes on gossiping and answering
-// heartbeats, so that an hour of three nodes costs some seconds of a processor,
-// and a day more than a minute. A lone node is idle: a month costs less than a
-// second. The race detector makes both ten times as dear and more.
+// Virtual time is not free, because a cluster keeps gossiping and sending
+// heartbeats. For three nodes, an hour costs a few seconds of CPU time and a day
+// more than a minute. A lone node is idle, so a month costs less than a second.
+// The race detector makes both at least ten times slower.
 package testcluster

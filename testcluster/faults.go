@@ -5,12 +5,11 @@ import (
 	"time"
 )
 
-// Pause holds everything that a node sends and is sent, until Resume. The
-// node itself runs on and finds that nobody answers; what it decides
-// meanwhile is its own.
+// Pause holds back all traffic to and from a node until [Cluster.Resume]. The node keeps
+// running, and decides checks as if its peers were unreachable.
 func (c *Cluster) Pause(name string) {
 	c.t.Helper()
-	n := c.must(name)
+	n := c.mustBeRunning(name)
 	n.paused = true
 	n.host.Pause()
 }
@@ -18,7 +17,7 @@ func (c *Cluster) Pause(name string) {
 // Resume undoes Pause.
 func (c *Cluster) Resume(name string) {
 	c.t.Helper()
-	n := c.must(name)
+	n := c.mustBeRunning(name)
 	n.paused = false
 	n.host.Resume()
 }
@@ -36,7 +35,7 @@ func (c *Cluster) Resume(name string) {
 // Send checks through other nodes meanwhile.
 func (c *Cluster) Stall(name string, d time.Duration) {
 	c.t.Helper()
-	c.must(name).host.Stall(d)
+	c.mustBeRunning(name).host.Stall(d)
 }
 
 // Throttle stalls a node for the first part of every period, as a CPU quota
@@ -47,39 +46,38 @@ func (c *Cluster) Throttle(name string, stopped, period time.Duration) {
 	if stopped < 0 || stopped > 0 && stopped >= period {
 		c.t.Fatalf("testcluster: cannot stop node %q for %v of every %v: want at least 0 and less than the period", name, stopped, period)
 	}
-	c.must(name).host.Throttle(stopped, period)
+	c.mustBeRunning(name).host.Throttle(stopped, period)
 }
 
-// Cut ends all traffic, both ways, between every node of a and every one of
-// b, until Heal.
+// Cut blocks traffic in both directions between the nodes in a and the nodes in b, until
+// [Cluster.Heal].
 func (c *Cluster) Cut(a, b []string) {
 	c.t.Helper()
 	c.CutOneWay(a, b)
 	c.CutOneWay(b, a)
 }
 
-// CutOneWay ends all traffic from every node of one list to every one of the
-// other, until Heal.
+// CutOneWay blocks traffic from the nodes in from to the nodes in to, until [Cluster.Heal].
 func (c *Cluster) CutOneWay(from, to []string) {
 	c.t.Helper()
 	for _, a := range from {
 		for _, b := range to {
 			if a != b {
-				c.network.CutOneWay(c.known(a), c.known(b))
+				c.network.CutOneWay(c.mustAddress(a), c.mustAddress(b))
 			}
 		}
 	}
 }
 
-// Reject is Cut by a firewall that answers instead of staying silent: open
-// connections are reset and new ones are refused, so each side looks to the
-// other as if it had been killed.
+// Reject is like [Cluster.Cut], but imitates a firewall that rejects traffic instead of dropping
+// it. Open connections are reset and new ones are refused, so each side looks to the other as if
+// it had been killed.
 func (c *Cluster) Reject(a, b []string) {
 	c.t.Helper()
 	for _, from := range a {
 		for _, to := range b {
 			if from != to {
-				c.network.Reject(c.known(from), c.known(to))
+				c.network.Reject(c.mustAddress(from), c.mustAddress(to))
 			}
 		}
 	}
@@ -91,37 +89,34 @@ func (c *Cluster) Heal() {
 	c.network.Heal()
 }
 
-// Delay sets how long everything takes that is sent from now on, in each
-// direction: base, and at random up to jitter more, so that packets overtake
-// each other.
+// Delay sets the one-way latency of everything sent from now on: base plus a random duration of
+// up to jitter. Jitter can reorder packets.
 func (c *Cluster) Delay(base, jitter time.Duration) { c.network.Delay(base, jitter) }
 
-// Loss sets the probability, 0 to 1, with which a packet is lost, and with
-// which what is written to a connection arrives late.
+// Loss sets the probability, from 0 to 1, that a packet is lost. Data written to a connection is
+// delayed with the same probability, as if it were retransmitted.
 func (c *Cluster) Loss(p float64) { c.network.Loss(p) }
 
-// Duplicate sets the probability, 0 to 1, with which a packet arrives twice.
+// Duplicate sets the probability, from 0 to 1, that a packet arrives twice.
 func (c *Cluster) Duplicate(p float64) { c.network.Duplicate(p) }
 
-// Slow sets how much longer everything takes that a node sends or receives,
-// until it ends. 0: no longer.
+// Slow adds extra latency to everything that a node sends or receives, until the node ends. An
+// extra of 0 removes it.
 func (c *Cluster) Slow(name string, extra time.Duration) {
 	c.t.Helper()
-	c.must(name).host.Slow(extra)
+	c.mustBeRunning(name).host.Slow(extra)
 }
 
-// StepClock sets a node's wall clock forward by so much, or back if that is negative,
-// until the node ends.
+// StepClock moves a node's wall clock forward, or back if by is negative. The step lasts until
+// the node ends.
 func (c *Cluster) StepClock(name string, by time.Duration) {
 	c.t.Helper()
-	c.must(name).ahead.Add(int64(by))
+	c.mustBeRunning(name).clockOffset.Add(int64(by))
 }
 
-// known returns the address of a node that was started at some time.
-func (c *Cluster) known(name string) netip.Addr {
+// mustAddress returns the named node's address, and fails the test if it was never started.
+func (c *Cluster) mustAddress(name string) netip.Addr {
 	c.t.Helper()
-	if c.nodes[name] == nil {
-		c.t.Fatalf("testcluster: no node %q was ever started", name)
-	}
+	c.mustExist(name)
 	return c.address(name)
 }

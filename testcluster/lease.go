@@ -10,22 +10,23 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Acquire gives the next answer, and with an admission a lease that is held
-// until it is released. With WithPolicies the policy needs a concurrency limit.
+// Acquire returns the next answer. If that allows the request, it also returns a lease, which is
+// held until it is released. After [Limiter.WithPolicies], the policy must have a concurrency
+// limit.
 func (l *Limiter) Acquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error) {
 	r.Peek = false
 	d, err := l.Check(ctx, r)
-	return l.lease(&r, d, err)
+	return l.newLease(&r, d, err)
 }
 
-// WaitAcquire gives answers until one admits, and waits as Wait does.
+// WaitAcquire is like [Limiter.Acquire], but retries as [Limiter.Wait] does.
 func (l *Limiter) WaitAcquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error) {
 	r.Peek = false
 	d, err := l.wait(ctx, r)
-	return l.lease(&r, d, err)
+	return l.newLease(&r, d, err)
 }
 
-// Grant is Acquire by token.
+// Grant is like [Limiter.Acquire], but returns the lease as a token.
 func (l *Limiter) Grant(ctx context.Context, r policy.Request) (policy.Grant, error) {
 	lease, d, err := l.Acquire(ctx, r)
 	if lease == nil {
@@ -34,8 +35,8 @@ func (l *Limiter) Grant(ctx context.Context, r policy.Request) (policy.Grant, er
 	return policy.Grant{Decision: d, Token: lease.Token(), TTL: cmp.Or(r.TTL, limiter.DefaultTTL)}, err
 }
 
-// Renew takes no answer: it admits while the lease is held, and returns
-// policy.ErrLapsed afterwards.
+// Renew succeeds while the lease is held, and returns policy.ErrLapsed afterwards. It consumes
+// no answer.
 func (l *Limiter) Renew(_ context.Context, token string, ttl time.Duration) (policy.Grant, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,7 +50,7 @@ func (l *Limiter) Renew(_ context.Context, token string, ttl time.Duration) (pol
 	return policy.Grant{Decision: lease.decision, Token: token, TTL: cmp.Or(ttl, lease.ttl)}, nil
 }
 
-// Release takes no answer.
+// Release ends the lease with the given token. It consumes no answer.
 func (l *Limiter) Release(_ context.Context, token string) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -61,8 +62,8 @@ func (l *Limiter) Release(_ context.Context, token string) (bool, error) {
 	return true, nil
 }
 
-// Held is the number of leases that nobody has released yet: 0 if the tested
-// code gives back what it takes.
+// Held returns the number of leases that have not been released. Use it to check that the code
+// under test leaks none.
 func (l *Limiter) Held() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,14 +77,14 @@ func (l *Limiter) Held() (n int) {
 
 var errNoLease = &policy.InputError{Field: "lease", Detail: "is not what this double gave"}
 
-// lease makes the lease that goes with an answer to r.
-func (l *Limiter) lease(r *policy.Request, d policy.Decision, err error) (policy.Lease, policy.Decision, error) {
+// newLease creates a lease if d allows r, and passes d and err through.
+func (l *Limiter) newLease(r *policy.Request, d policy.Decision, err error) (policy.Lease, policy.Decision, error) {
 	if !d.Allowed {
 		return nil, d, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if plan, fault := l.resolve(r); fault != nil || l.set != nil && !plan.Concurrency() {
+	if plan, err := l.resolve(r); err != nil || l.set != nil && !plan.Concurrency() {
 		return nil, policy.Decision{}, &policy.InputError{Field: "policy", Detail: "has no concurrency limit, which acquiring needs"}
 	}
 	if l.leases == nil {
@@ -94,7 +95,7 @@ func (l *Limiter) lease(r *policy.Request, d policy.Decision, err error) (policy
 	return made, d, err
 }
 
-// lease is one that a Limiter gave.
+// lease is a concurrency lease issued by a Limiter.
 type lease struct {
 	limiter  *Limiter
 	token    string

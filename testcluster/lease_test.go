@@ -26,7 +26,7 @@ var (
 	_ leases = (*testcluster.Limiter)(nil)
 )
 
-func TestLeasesOfDoubles(t *testing.T) {
+func TestLimiterLeases(t *testing.T) {
 	t.Parallel()
 	l := testcluster.Scripted(
 		testcluster.Answer{Allowed: true}, testcluster.Answer{RetryAfter: time.Second}, testcluster.Answer{Allowed: true},

@@ -11,41 +11,40 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Limiter stands in for a *murmurate.Node in tests of code that asks one
-// through an interface. It counts nothing: it answers as it was told, and
-// records what it was asked. Requests that a node would refuse are refused
-// (policy.ErrInput). It is safe for concurrent use.
+// Limiter is a fake *murmurate.Node, for testing code that uses a node through an interface. It
+// counts nothing: it returns preset answers and records its calls. Like a node, it rejects
+// invalid requests with policy.ErrInput. It is safe for concurrent use.
 type Limiter struct {
 	answers []Answer
-	repeat  bool // the one answer is for every request
+	repeat  bool // answers[0] is returned for every request
 
-	mu     sync.Mutex
-	set    *policy.Set            // nil: every policy exists
-	madeUp map[string]*policy.Set // by the name of the one policy
-	given  int                    // answers
-	calls  []policy.Request
-	resets []policy.Request
-	leases map[string]*lease     // by token
-	admits map[string]*admission // by their receipts
-	closed []Settlement
+	mu          sync.Mutex
+	set         *policy.Set            // nil: every policy exists
+	generated   map[string]*policy.Set // copies of the built-in policy by name, used while set is nil
+	consumed    int                    // number of answers consumed
+	calls       []policy.Request
+	resets      []policy.Request
+	leases      map[string]*lease     // by token
+	admissions  map[string]*admission // by receipt
+	settlements []Settlement
 }
 
 // Allowing returns a Limiter that admits everything.
 func Allowing() *Limiter { return &Limiter{answers: []Answer{{Allowed: true}}, repeat: true} }
 
-// Denying returns a Limiter that denies everything, with the given time to
-// wait; limiter.Never for what can never pass.
+// Denying returns a Limiter that denies every request with the given RetryAfter. Pass
+// limiter.Never for requests that can never succeed.
 func Denying(retryAfter time.Duration) *Limiter {
 	return &Limiter{answers: []Answer{{RetryAfter: retryAfter}}, repeat: true}
 }
 
-// Scripted returns a Limiter that gives the answers in order, one for each
-// request. A peek sees the next answer and leaves it. When there are no more,
-// requests are denied with an error that wraps [ErrScriptOver].
+// Scripted returns a Limiter that gives the answers in order, one per request. A peek returns
+// the next answer without consuming it. Once the answers are used up, requests are denied with
+// an error that wraps [ErrScriptOver].
 func Scripted(answers ...Answer) *Limiter { return &Limiter{answers: slices.Clone(answers)} }
 
-// WithPolicies makes the Limiter know the policies of set, and no others, and
-// returns it. Without it every policy exists, as a copy of the built-in one.
+// WithPolicies restricts l to the policies in set, and returns l. By default every policy name
+// is accepted, and stands for a copy of the built-in policy.
 func (l *Limiter) WithPolicies(set *policy.Set) *Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,8 +52,8 @@ func (l *Limiter) WithPolicies(set *policy.Set) *Limiter {
 	return l
 }
 
-// Calls returns all requests so far, peeks and the attempts of waits among
-// them, in order.
+// Calls returns the valid requests so far, in order. It includes peeks and each attempt of a
+// wait.
 func (l *Limiter) Calls() []policy.Request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,18 +67,19 @@ func (l *Limiter) Resets() []policy.Request {
 	return slices.Clone(l.resets)
 }
 
-// Policies returns those of WithPolicies, or the built-in one.
+// Policies returns the set passed to [Limiter.WithPolicies], or else a set with only the
+// built-in policy.
 func (l *Limiter) Policies() *policy.Set {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.set != nil {
 		return l.set
 	}
-	set, _ := policy.NewSet() // the built-in policy has no faults
+	set, _ := policy.NewSet() // the built-in policy is valid
 	return set
 }
 
-// Check gives the next answer.
+// Check records r and returns the next answer.
 func (l *Limiter) Check(_ context.Context, r policy.Request) (policy.Decision, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,12 +91,12 @@ func (l *Limiter) Check(_ context.Context, r policy.Request) (policy.Decision, e
 	a := l.next(&r)
 	d := a.decision(plan, r.Cost)
 	if r.Receipt && d.Allowed {
-		d.Receipt = l.receipt(r, d)
+		d.Receipt = l.newReceipt(r, d)
 	}
 	return d, a.Err
 }
 
-// CheckAll gives the next answers.
+// CheckAll calls [Limiter.Check] for each request.
 func (l *Limiter) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome {
 	outcomes := make([]policy.Outcome, len(rs))
 	for i := range rs {
@@ -105,31 +105,31 @@ func (l *Limiter) CheckAll(ctx context.Context, rs []policy.Request) []policy.Ou
 	return outcomes
 }
 
-// Allow gives the next answer.
+// Allow is shorthand for [Limiter.Check] with a policy and a key.
 func (l *Limiter) Allow(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return l.Check(ctx, policy.Request{Policy: policyName, Key: key})
 }
 
-// AllowN gives the next answer; at 0 units it is a peek at a cost of 1.
+// AllowN is like [Limiter.Allow] with a cost of units. If units is 0, it peeks with a cost of 1.
 func (l *Limiter) AllowN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	d, err := l.Check(ctx, request(policyName, key, units))
+	d, err := l.Check(ctx, requestN(policyName, key, units))
 	if units == 0 {
 		d.Cost, d.Delay = 0, 0
 	}
 	return d, err
 }
 
-// Peek gives the next answer and leaves it.
+// Peek returns the next answer without consuming it.
 func (l *Limiter) Peek(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return l.Check(ctx, policy.Request{Policy: policyName, Key: key, Peek: true})
 }
 
-// Take gives the next answer.
+// Take is shorthand for [Limiter.Check] with a key and a limit.
 func (l *Limiter) Take(ctx context.Context, key string, limit limiter.Limit) (policy.Decision, error) {
 	return l.Check(ctx, policy.Request{Key: key, Limit: &limit})
 }
 
-// Reset is recorded, takes no answer, and sees an unused counter.
+// Reset records the call and returns the decision for an unused counter. It consumes no answer.
 func (l *Limiter) Reset(_ context.Context, policyName, key string) (policy.Decision, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -143,12 +143,12 @@ func (l *Limiter) Reset(_ context.Context, policyName, key string) (policy.Decis
 	return unused.decision(plan, 0), nil
 }
 
-// resolve checks r as a node does. The caller holds the lock, here and below.
+// resolve validates r as a node does, and returns its plan. The caller holds l.mu.
 func (l *Limiter) resolve(r *policy.Request) (*policy.Plan, error) {
 	if l.set != nil {
-		return applied(l.set, r)
+		return firstPlan(l.set, r)
 	}
-	if l.madeUp[r.Policy] == nil {
+	if l.generated[r.Policy] == nil {
 		made := policy.Default()
 		if r.Policy != "" {
 			made.Name = r.Policy
@@ -157,22 +157,22 @@ func (l *Limiter) resolve(r *policy.Request) (*policy.Plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.madeUp == nil {
-			l.madeUp = make(map[string]*policy.Set)
+		if l.generated == nil {
+			l.generated = make(map[string]*policy.Set)
 		}
-		l.madeUp[r.Policy] = set
+		l.generated[r.Policy] = set
 	}
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
 	plain := *r
-	plain.Costs = nil // a made-up policy takes any named cost
-	return applied(l.madeUp[r.Policy], &plain)
+	plain.Costs = nil // a generated policy accepts any named cost
+	return firstPlan(l.generated[r.Policy], &plain)
 }
 
-// applied is the first policy that r is charged by. There has to be one: what
-// no policy applies to is decided by nobody.
-func applied(set *policy.Set, r *policy.Request) (*policy.Plan, error) {
+// firstPlan returns the plan of the first policy in set that applies to r. It returns an error
+// if none applies.
+func firstPlan(set *policy.Set, r *policy.Request) (*policy.Plan, error) {
 	found, err := set.Apply(nil, r, policy.MatchOptions{})
 	if err != nil {
 		return nil, err
@@ -183,17 +183,17 @@ func applied(set *policy.Set, r *policy.Request) (*policy.Plan, error) {
 	return found[0].Plan, nil
 }
 
-// next is the answer to r.
+// next returns the answer to r, and consumes it unless r is a peek. The caller holds l.mu.
 func (l *Limiter) next(r *policy.Request) Answer {
 	switch {
 	case l.repeat:
 		return l.answers[0]
-	case l.given == len(l.answers):
+	case l.consumed == len(l.answers):
 		return Answer{Err: fmt.Errorf("%w: it had %d answers, and is asked about key %q once more", ErrScriptOver, len(l.answers), r.Key)}
 	}
-	a := l.answers[l.given]
+	a := l.answers[l.consumed]
 	if !r.Peek {
-		l.given++
+		l.consumed++
 	}
 	return a
 }

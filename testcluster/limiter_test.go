@@ -57,7 +57,7 @@ func TestAllowing(t *testing.T) {
 	}
 }
 
-func TestSettledDoubles(t *testing.T) {
+func TestLimiterRecordsSettlements(t *testing.T) {
 	t.Parallel()
 	l := testcluster.Scripted(testcluster.Answer{Allowed: true}, testcluster.Answer{Allowed: true}, testcluster.Answer{})
 	r := policy.Request{Policy: "any", Key: "k", Cost: 5, Receipt: true}
@@ -138,7 +138,7 @@ func TestScript(t *testing.T) {
 	}
 }
 
-func TestDoublesRefuseWhatANodeRefuses(t *testing.T) {
+func TestLimiterRejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
 	set, err := policy.NewSet(policy.Policy{Name: "api", Limits: []limiter.Limit{
 		{Name: "burst", Algorithm: limiter.TokenBucket, Count: 20, Period: time.Second},
@@ -179,7 +179,7 @@ func TestDoublesRefuseWhatANodeRefuses(t *testing.T) {
 	}
 }
 
-func TestWaitOfADouble(t *testing.T) {
+func TestLimiterWait(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
 	for _, tc := range []struct {
@@ -214,7 +214,7 @@ func TestWaitOfADouble(t *testing.T) {
 	}
 }
 
-func TestWaitThatCannotEnd(t *testing.T) {
+func TestLimiterWaitFails(t *testing.T) {
 	t.Parallel()
 	if _, err := testcluster.Denying(limiter.Never).WaitN(t.Context(), "api", "k", 5); err == nil {
 		t.Error("admitted")

@@ -25,7 +25,7 @@ func (f *failing) Fatal(args ...any) {
 
 func (f *failing) Fatalf(format string, args ...any) { f.Fatal(fmt.Sprintf(format, args...)) }
 
-func TestWhatCannotBeDoneEndsTheTest(t *testing.T) {
+func TestMisuseFailsTheTest(t *testing.T) {
 	virtual(t)
 	for name, tc := range map[string]struct {
 		do   func(c *testcluster.Cluster)

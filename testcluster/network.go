@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
-// network is a host as a node's murmurate.Network.
+// network adapts a memnet.Host to murmurate.Network.
 type network struct{ host *memnet.Host }
 
 // ListenGossip implements murmurate.Network.

@@ -21,50 +21,47 @@ const (
 	peerPort   = 7382
 )
 
-// stopsWithin is how long a node may take to drain and close.
-const stopsWithin = 10 * time.Second
+// stopTimeout is how long Stop lets a node drain and close.
+const stopTimeout = 10 * time.Second
 
-// NodeOptions configures a [Node]. The zero value is an owner that joins all
-// others.
+// NodeOptions configures a [Node]. The zero value is an owner that joins all running nodes.
 type NodeOptions struct {
-	// Role says whether the node owns keys. Empty: cluster.RoleOwner.
+	// Role determines whether the node owns keys. The default is cluster.RoleOwner.
 	Role cluster.Role
-	// Label keeps clusters apart that share the network. Empty:
-	// murmurate.DefaultLabel.
+	// Label separates clusters that share the network. The default is murmurate.DefaultLabel.
 	Label string
-	// Join names nodes to look for, whether they run or not. Nil: all that run
-	// and have the same label. Empty, and not nil: none.
+	// Join names the node's seeds, which need not be running. If nil, the seeds are all running
+	// nodes with the same label. An empty slice that is not nil means no seeds.
 	Join []string
-	// Policies are this node's. Nil: the cluster's.
+	// Policies are this node's policies. If nil, [Options.Policies] apply.
 	Policies []policy.Policy
-	// Secret encrypts gossip and authenticates peers. Empty: neither.
+	// Secret encrypts gossip and authenticates peers. If empty, both are off.
 	Secret string
-	// SecondarySecret and IdentityKey are those of murmurate.Options, for tests
-	// that rotate Secret.
+	// SecondarySecret and IdentityKey are passed to murmurate.Options, for tests that rotate
+	// Secret.
 	SecondarySecret, IdentityKey string
-	// DataDir is where the node keeps what outlives it, such as t.TempDir().
-	// Empty: it keeps nothing, unless Options.Disks is set.
+	// DataDir is the node's data directory, such as t.TempDir(). If empty, the node stores
+	// nothing, unless [Options.Disks] is set.
 	DataDir string
 	// Zone is the node's murmurate.Options.Zone. It also puts the node in a
 	// group that can fail together; see [Cluster.Zone] and [Cluster.CutZone].
 	Zone string
-	// ClockOffset is how far the node's murmurate.Options.WallClock is ahead
-	// from its start on, or behind if negative. A node that joins others takes
-	// their time for its windows.
+	// ClockOffset is how far ahead the node's murmurate.Options.WallClock starts, or behind if
+	// negative. A node that joins a cluster uses the cluster's time for its windows.
 	ClockOffset time.Duration
 }
 
-// Node is a node of a [Cluster]. Restart makes a new one.
+// Node is one run of a node in a [Cluster]. [Cluster.Restart] returns a new Node.
 type Node struct {
 	*murmurate.Node
 	options         NodeOptions
 	host            *memnet.Host
-	ahead           *atomic.Int64 // ns by which its wall clock is
+	clockOffset     *atomic.Int64 // how far its wall clock is ahead, in nanoseconds
 	running, paused bool
-	ended           chan struct{} // closed when it has let go of its DataDir
+	ended           chan struct{} // closed when it has released its DataDir
 }
 
-// Running reports whether the node was neither stopped nor killed.
+// Running reports whether the node has been neither stopped nor killed.
 func (n *Node) Running() bool { return n.running }
 
 // Paused reports whether the node is running and paused.
@@ -75,9 +72,9 @@ func (n *Node) Paused() bool { return n.running && n.paused }
 // to connect.
 func (n *Node) MessagesSent() int64 { return n.host.Sent() }
 
-// Start starts a node and returns when it knows who owns which keys: a moment
-// later if one of those it joins answers, and 3 s later, alone, if none does.
-// A node that cannot start ends the test.
+// Start starts a node and returns once the node knows who owns which keys. That takes a moment
+// if a seed answers. If none does, the node starts alone after 3 s. Start fails the test if the
+// node cannot start.
 func (c *Cluster) Start(name string, o NodeOptions) *Node {
 	c.t.Helper()
 	n, err := c.TryStart(name, o)
@@ -87,10 +84,10 @@ func (c *Cluster) Start(name string, o NodeOptions) *Node {
 	return n
 }
 
-// TryStart is Start for nodes that may be refused.
+// TryStart is like [Cluster.Start], but returns the error instead of failing the test.
 func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	if n := c.nodes[name]; n != nil && n.running {
-		return nil, fault(name, errRunning)
+		return nil, nodeError(name, errRunning)
 	}
 	if o.Label == "" {
 		o.Label = murmurate.DefaultLabel
@@ -98,9 +95,9 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	if o.DataDir == "" && c.options.Disks {
 		o.DataDir = c.t.TempDir()
 	}
-	options, err := c.murmurate(name, o)
+	options, err := c.startOptions(name, o)
 	if err != nil {
-		return nil, fault(name, err)
+		return nil, nodeError(name, err)
 	}
 	if o.DataDir != "" {
 		c.awaitDisk(o.DataDir)
@@ -114,9 +111,9 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	node, err := murmurate.Start(token.WithMemberID(c.t.Context(), c.nextMemberID(name)), options)
 	if err != nil {
 		host.Crash()
-		return nil, fault(name, err)
+		return nil, nodeError(name, err)
 	}
-	n := &Node{Node: node, options: o, host: host, ahead: ahead, running: true, ended: make(chan struct{})}
+	n := &Node{Node: node, options: o, host: host, clockOffset: ahead, running: true, ended: make(chan struct{})}
 	c.nodes[name] = n
 	if o.DataDir != "" {
 		c.disks[filepath.Clean(o.DataDir)] = n.ended
@@ -125,8 +122,8 @@ func (c *Cluster) TryStart(name string, o NodeOptions) (*Node, error) {
 	return n, nil
 }
 
-// murmurate translates o, but for the network.
-func (c *Cluster) murmurate(name string, o NodeOptions) (murmurate.Options, error) {
+// startOptions converts o to murmurate.Options. The caller sets Network and WallClock.
+func (c *Cluster) startOptions(name string, o NodeOptions) (murmurate.Options, error) {
 	list := o.Policies
 	if list == nil {
 		list = c.options.Policies
@@ -164,7 +161,7 @@ func (c *Cluster) murmurate(name string, o NodeOptions) (murmurate.Options, erro
 	return options, nil
 }
 
-// seeds are the gossip addresses of those that a node joins.
+// seeds returns the gossip addresses that the named node joins.
 func (c *Cluster) seeds(name string, o NodeOptions) []string {
 	names := o.Join
 	if names == nil {
@@ -183,16 +180,17 @@ func (c *Cluster) seeds(name string, o NodeOptions) []string {
 	return seeds
 }
 
-// Stop ends a node as SIGTERM does: it leaves, and closes within 10 s.
+// Stop ends a node as SIGTERM does: the node leaves the cluster and closes. It is killed if that
+// takes more than 10 s.
 func (c *Cluster) Stop(name string) {
 	c.t.Helper()
-	if err := c.stop(name, stopsWithin); err != nil {
+	if err := c.stop(name, stopTimeout); err != nil {
 		c.t.Logf("testcluster: node %q has not left in peace: %v", name, err)
 	}
 }
 
-// StopWithin ends a node as SIGTERM does, and if it has not closed when grace is over, as
-// kill -9 does then. It reports whether the node has closed by itself.
+// StopWithin is like [Cluster.Stop], but kills the node if it has not closed after grace. It
+// reports whether the node closed cleanly.
 func (c *Cluster) StopWithin(name string, grace time.Duration) bool {
 	c.t.Helper()
 	return c.stop(name, grace) == nil
@@ -200,12 +198,12 @@ func (c *Cluster) StopWithin(name string, grace time.Duration) bool {
 
 func (c *Cluster) stop(name string, grace time.Duration) error {
 	c.t.Helper()
-	n := c.must(name)
+	n := c.mustBeRunning(name)
 	ctx, kill := context.WithCancel(context.WithoutCancel(c.t.Context()))
 	defer kill()
 	killed := make(chan func(), 1)
 	timer := time.AfterFunc(grace, func() {
-		n.host.Crash() // before it can say a word of its end
+		n.host.Crash() // first, so that the node cannot notify its peers
 		killed <- c.freezeDisk(n)
 		kill()
 	})
@@ -215,24 +213,23 @@ func (c *Cluster) stop(name string, grace time.Duration) error {
 		restoreDisk()
 	}
 	close(n.ended)
-	c.gone(n)
+	c.disconnect(n)
 	return err
 }
 
-// Kill ends a node as kill -9 does: its connections end, and nobody has a word
-// from it. What it has not written to its DataDir by then is lost.
+// Kill ends a node as kill -9 does: its connections are reset, and it sends nothing more.
+// Whatever it has not yet written to its DataDir is lost.
 func (c *Cluster) Kill(name string) {
 	c.t.Helper()
-	n := c.must(name)
-	c.gone(n)
-	c.release(n, c.freezeDisk(n))
+	n := c.mustBeRunning(name)
+	c.disconnect(n)
+	c.closeInBackground(n, c.freezeDisk(n))
 }
 
-// release closes a node that is off the network, in the background, and then
-// calls after.
-func (c *Cluster) release(n *Node, after func()) {
-	c.ending.Go(func() {
-		end(n.Node)
+// closeInBackground closes a disconnected node in a new goroutine, and then calls after.
+func (c *Cluster) closeInBackground(n *Node, after func()) {
+	c.closing.Go(func() {
+		closeNow(n.Node)
 		after()
 		close(n.ended)
 	})
@@ -244,33 +241,29 @@ func (c *Cluster) release(n *Node, after func()) {
 // DataDir is left as Kill leaves it.
 func (c *Cluster) PowerOff(name string) {
 	c.t.Helper()
-	c.must(name).host.PowerOff()
+	c.mustBeRunning(name).host.PowerOff()
 	c.Kill(name)
 }
 
-// gone takes a node off the network.
-func (c *Cluster) gone(n *Node) {
+// disconnect takes a node off the network and marks it as not running.
+func (c *Cluster) disconnect(n *Node) {
 	n.host.Crash()
 	n.running = false
 	c.running = slices.DeleteFunc(c.running, func(other *Node) bool { return other == n })
 }
 
-// end releases what a node holds, without a word to others.
-func end(n *murmurate.Node) {
+// closeNow closes a node without waiting for it to hand off its keys.
+func closeNow(n *murmurate.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.Close(ctx) // which says that ctx has ended
+	_ = n.Close(ctx) // the error only reports that ctx is canceled
 }
 
-// Restart starts a node again under its name, at its address (see [Cluster.Move]), with
-// its options, and with what is in its DataDir for memory. It kills one that is
-// running.
+// Restart starts a node again with the same name, options, DataDir and address (but see
+// [Cluster.Move]). If the node is running, Restart kills it first.
 func (c *Cluster) Restart(name string) *Node {
 	c.t.Helper()
-	n := c.nodes[name]
-	if n == nil {
-		c.t.Fatalf("testcluster: no node %q was ever started", name)
-	}
+	n := c.mustExist(name)
 	if n.running {
 		c.Kill(name)
 	}

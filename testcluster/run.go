@@ -11,22 +11,19 @@ import (
 )
 
 const (
-	// formsWithin is how long a new cluster may take to agree.
-	formsWithin = 30 * time.Second
-	// afterglow is how long a bubble runs on after its cluster has ended. The
-	// gossip library's goroutines finish what they are at: probes, and
-	// exchanges of states.
-	afterglow = 5 * time.Minute
+	// formTimeout is how long a new cluster may take to agree.
+	formTimeout = 30 * time.Second
+	// lingerTime is how long a bubble keeps running after its cluster has closed, so that
+	// memberlist's goroutines can finish their probes and state exchanges.
+	lingerTime = 5 * time.Minute
 )
 
-// Run runs test in a synctest bubble, on virtual time, with a cluster of size
-// nodes n1 to nN that are ready, agree, and reach each other. Without
-// policies they have the built-in one. Everything is closed when test
-// returns.
+// Run calls test in a synctest bubble, on virtual time, with a cluster of size nodes named n1,
+// n2 and so on. The nodes are ready, agree on the owners and are connected. If no policies are
+// given, they use the built-in policy. The cluster is closed when test returns.
 //
-// What testing/synctest says of its tests holds: no t.Run, t.Parallel or
-// t.Deadline inside, and nothing that blocks outside the bubble, such as real
-// connections.
+// The rules of testing/synctest apply: test must not call t.Run, t.Parallel or t.Deadline, or
+// block on anything outside the bubble, such as a real connection.
 func Run(t *testing.T, size int, test func(t *testing.T, c *Cluster), policies ...policy.Policy) {
 	t.Helper()
 	RunWith(t, size, Options{Policies: policies}, test)
@@ -40,14 +37,12 @@ func RunWith(t *testing.T, size int, o Options, test func(t *testing.T, c *Clust
 		for i := range size {
 			c.Start(fmt.Sprint("n", i+1), NodeOptions{})
 		}
-		c.Await(formsWithin, "the cluster to form", func() bool { return c.Agree() && c.Connected() })
+		c.Await(formTimeout, "the cluster to form", func() bool { return c.Agree() && c.Connected() })
 		test(t, c)
 	})
 }
 
-// Lone runs test in a synctest bubble, on virtual time, with one node that
-// has no listeners. Without policies it has the built-in one. The node is
-// closed when test returns. See [Run].
+// Lone is like [Run] for a single node that has no listeners.
 func Lone(t *testing.T, test func(t *testing.T, n *murmurate.Node), policies ...policy.Policy) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -59,7 +54,7 @@ func Lone(t *testing.T, test func(t *testing.T, n *murmurate.Node), policies ...
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { end(n) })
+		t.Cleanup(func() { closeNow(n) })
 		test(t, n)
 	})
 }

@@ -34,7 +34,7 @@ func chooseSeed(t testing.TB, seed uint64) uint64 {
 }
 
 // nextMemberID returns the ID for a start of the named node. IDs decide which member
-// proposes first. The time of creation keeps apart clusters that pass disks to each other.
+// proposes first. The creation time is included so that clusters that share disks get different IDs.
 func (c *Cluster) nextMemberID(name string) uint64 {
 	c.starts++
 	h := fnv.New64a()

@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Settlement is a request that a [Limiter] has admitted with a receipt, and
-// what it was settled at.
+// Settlement is a request that a [Limiter] allowed with a receipt, and the actual cost with
+// which it was settled.
 type Settlement struct {
 	Request policy.Request
 	Cost    int64
@@ -25,24 +25,24 @@ type admission struct {
 	settled  bool
 }
 
-// receipt makes the receipt of a request that was admitted. The caller holds
-// the lock.
-func (l *Limiter) receipt(r policy.Request, d policy.Decision) string {
-	if l.admits == nil {
-		l.admits = make(map[string]*admission)
+// newReceipt issues a receipt for an allowed request. The caller holds l.mu.
+func (l *Limiter) newReceipt(r policy.Request, d policy.Decision) string {
+	if l.admissions == nil {
+		l.admissions = make(map[string]*admission)
 	}
 	text := fmt.Sprintf("receipt-%d", len(l.calls))
-	l.admits[text] = &admission{request: r, decision: d}
+	l.admissions[text] = &admission{request: r, decision: d}
 	return text
 }
 
-// Settle records the cost of a receipt that this Limiter has given, once, and
-// answers as when it admitted the request. Receipts do not expire here.
+// Settle records the actual cost for a receipt that l issued, and returns the original decision
+// with that cost. Only the first settlement of a receipt is recorded. Receipts do not expire.
 func (l *Limiter) Settle(_ context.Context, receipt string, actual int64) (policy.Decision, error) {
 	return l.settle(receipt, actual, nil)
 }
 
-// SettleCosts is Settle with named costs. It checks their range, but not their names.
+// SettleCosts is like [Limiter.Settle] with named costs. It validates their values, but not
+// their names.
 func (l *Limiter) SettleCosts(_ context.Context, receipt string, actual policy.Costs) (policy.Decision, error) {
 	costs := new(maps.Clone(actual))
 	if err := (&policy.Request{Costs: costs}).Validate(); err != nil {
@@ -51,7 +51,7 @@ func (l *Limiter) SettleCosts(_ context.Context, receipt string, actual policy.C
 	return l.settle(receipt, 0, costs)
 }
 
-// SettleCostsSoon is SettleCosts.
+// SettleCostsSoon calls [Limiter.SettleCosts] at once and discards the result.
 func (l *Limiter) SettleCostsSoon(receipt string, actual policy.Costs) {
 	_, _ = l.SettleCosts(context.Background(), receipt, actual) // a node logs the error
 }
@@ -59,7 +59,7 @@ func (l *Limiter) SettleCostsSoon(receipt string, actual policy.Costs) {
 func (l *Limiter) settle(receipt string, actual int64, costs *policy.Costs) (policy.Decision, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	a := l.admits[receipt]
+	a := l.admissions[receipt]
 	switch {
 	case a == nil:
 		return policy.Decision{}, &policy.InputError{Field: "receipt", Detail: "was not given by this double"}
@@ -68,21 +68,21 @@ func (l *Limiter) settle(receipt string, actual int64, costs *policy.Costs) (pol
 	}
 	if !a.settled {
 		a.settled = true
-		l.closed = append(l.closed, Settlement{a.request, actual, costs})
+		l.settlements = append(l.settlements, Settlement{a.request, actual, costs})
 	}
 	d := a.decision
 	d.Cost = actual
 	return d, nil
 }
 
-// SettleSoon is Settle.
+// SettleSoon calls [Limiter.Settle] at once and discards the result.
 func (l *Limiter) SettleSoon(receipt string, actual int64) {
-	_, _ = l.Settle(context.Background(), receipt, actual) // a node tells its log
+	_, _ = l.Settle(context.Background(), receipt, actual) // a node logs the error
 }
 
-// Settled returns what was settled so far, in order.
+// Settled returns the settlements so far, in order.
 func (l *Limiter) Settled() []Settlement {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.closed)
+	return slices.Clone(l.settlements)
 }

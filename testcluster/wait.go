@@ -13,22 +13,23 @@ import (
 // shortestWait keeps a Wait from spinning on denials without a RetryAfter.
 const shortestWait = time.Millisecond
 
-// Wait gives answers until one admits, and waits in between for as long as
-// they say, and then for the Delay of the last. The error is nil if and only
-// if the request was admitted; it is that of ctx, at once if ctx has a
-// deadline before the next attempt, or the Err of a denial, or
-// murmurate.ErrNever.
+// Wait consumes answers until one allows the request. It sleeps for the RetryAfter of each
+// denial, and for the Delay of the final answer.
+//
+// The error is nil if and only if the request was allowed. Otherwise it is the Err of a denial,
+// murmurate.ErrNever or the error of ctx. If the deadline of ctx is before the next attempt,
+// Wait returns context.DeadlineExceeded, wrapped, at once.
 func (l *Limiter) Wait(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return l.wait(ctx, policy.Request{Policy: policyName, Key: key})
 }
 
-// WaitN is Wait at a cost of units; at 0 it waits for a peek at a cost of 1.
+// WaitN is like [Limiter.Wait] with a cost of units. If units is 0, it peeks with a cost of 1.
 func (l *Limiter) WaitN(ctx context.Context, policyName, key string, units int64) (policy.Decision, error) {
-	return l.wait(ctx, request(policyName, key, units))
+	return l.wait(ctx, requestN(policyName, key, units))
 }
 
-// request asks for units, or at 0 looks whether one would pass.
-func request(policyName, key string, units int64) policy.Request {
+// requestN builds a request for units. If units is 0, it is a peek with a cost of 1.
+func requestN(policyName, key string, units int64) policy.Request {
 	if units == 0 {
 		return policy.Request{Policy: policyName, Key: key, Cost: 1, Peek: true}
 	}
@@ -43,7 +44,7 @@ func (l *Limiter) wait(ctx context.Context, r policy.Request) (policy.Decision, 
 		d, err := l.Check(ctx, r)
 		switch {
 		case d.Allowed:
-			err = pause(ctx, d.Delay)
+			err = sleep(ctx, d.Delay)
 			d.Allowed = err == nil
 			return d, err
 		case err != nil:
@@ -51,14 +52,15 @@ func (l *Limiter) wait(ctx context.Context, r policy.Request) (policy.Decision, 
 		case d.RetryAfter == limiter.Never:
 			return d, murmurate.ErrNever
 		}
-		if err := pause(ctx, max(d.RetryAfter, shortestWait)); err != nil {
+		if err := sleep(ctx, max(d.RetryAfter, shortestWait)); err != nil {
 			return d, err
 		}
 	}
 }
 
-// pause waits for d, or returns why that is of no use.
-func pause(ctx context.Context, d time.Duration) error {
+// sleep waits for d or until ctx ends. It fails at once if the deadline of ctx is less than d
+// away.
+func sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return nil
 	}

@@ -1,7 +1,7 @@
 package testcluster
 
 // Zone returns the names of the running nodes whose [NodeOptions.Zone] is
-// zone, in the order of their starts.
+// zone, in start order.
 func (c *Cluster) Zone(zone string) []string {
 	var names []string
 	for _, n := range c.running {
@@ -12,7 +12,7 @@ func (c *Cluster) Zone(zone string) []string {
 	return names
 }
 
-// CutZone ends all traffic between the nodes of a zone and all other nodes,
+// CutZone blocks all traffic between the nodes of a zone and all other nodes,
 // until Heal. Unlike [Cluster.Cut], it also applies to nodes that start later.
 func (c *Cluster) CutZone(zone string) {
 	c.cutZones[zone] = true
