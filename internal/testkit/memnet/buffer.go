@@ -1,9 +1,9 @@
 package memnet
 
-// buffer is a queue of bytes that keeps its memory while it is not large.
+// buffer is a queue of bytes that reuses its memory.
 type buffer struct {
 	bytes []byte
-	start int // of what has not been taken
+	start int // index of the first unread byte
 }
 
 func (b *buffer) len() int { return len(b.bytes) - b.start }

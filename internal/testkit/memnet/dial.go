@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// DialContext opens a stream to addr, an IP and a port. It waits while
-// either direction is cut, and is refused at once where nobody listens or a
-// firewall rejects it. The error is a *net.OpError.
+// DialContext opens a stream to addr, which is an IP address and a port. It waits while either
+// direction is cut. It is refused if nothing listens there or a firewall rejects it. A failure
+// to connect is a *net.OpError.
 func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	if network != "tcp" {
 		return nil, net.UnknownNetworkError(network)
@@ -30,8 +30,8 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 }
 
 func (h *Host) dial(ctx context.Context, to netip.AddrPort, owner *Transport) (*conn, error) {
-	h.count()
-	d := dialling{from: h, to: to, owner: owner}
+	h.countSent()
+	d := pendingDial{from: h, to: to, owner: owner}
 	for {
 		c, wait, err := d.try()
 		if err == nil && c == nil {
@@ -46,24 +46,23 @@ func (h *Host) dial(ctx context.Context, to netip.AddrPort, owner *Transport) (*
 	}
 }
 
-// dialling is a stream that is being opened.
-type dialling struct {
+// pendingDial is a stream that is being opened.
+type pendingDial struct {
 	from  *Host
 	to    netip.AddrPort
 	owner *Transport
-	// answered is when the answer of the other side is there; zero: not yet
-	// asked.
+	// answered is when the handshake completes. It is zero until the handshake starts.
 	answered time.Time
 }
 
-// pause is what one waits for before one tries again.
-type pause struct {
-	until   time.Time // zero: for no instant
+// dialWait is what a dial waits for before it tries again.
+type dialWait struct {
+	until   time.Time // zero means no timeout
 	changed <-chan struct{}
 }
 
-// try opens the stream, or says what to wait for.
-func (d *dialling) try() (*conn, pause, error) {
+// try opens the stream, or returns what to wait for.
+func (d *pendingDial) try() (*conn, dialWait, error) {
 	n := d.from.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -71,31 +70,31 @@ func (d *dialling) try() (*conn, pause, error) {
 	there, back := link{d.from.addr, d.to.Addr()}, link{d.to.Addr(), d.from.addr}
 	switch {
 	case d.from.crashed:
-		return nil, pause{}, net.ErrClosed
+		return nil, dialWait{}, net.ErrClosed
 	case n.blocked(there.from, there.to) || n.blocked(back.from, back.to):
 		d.answered = time.Time{}
-		return nil, pause{changed: n.changed}, nil
+		return nil, dialWait{changed: n.changed}, nil
 	case d.answered.IsZero():
-		d.answered = n.runs(d.from.addr, now).Add(n.delay(there.from, there.to) + n.delay(back.from, back.to) + n.retransmission(redialAfter) + n.retransmission(redialAfter))
+		d.answered = n.nextRunTime(d.from.addr, now).Add(n.delay(there.from, there.to) + n.delay(back.from, back.to) + n.retransmitDelay(redialAfter) + n.retransmitDelay(redialAfter))
 	}
 	if d.answered.After(now) {
-		return nil, pause{until: d.answered, changed: n.changed}, nil
+		return nil, dialWait{until: d.answered, changed: n.changed}, nil
 	}
 	l := n.listener(d.to)
 	if l == nil || n.faults.rejected[there] {
-		return nil, pause{}, syscall.ECONNREFUSED
+		return nil, dialWait{}, syscall.ECONNREFUSED
 	}
 	if len(l.incoming) == cap(l.incoming) {
 		d.answered = now.Add(redialAfter)
-		return nil, pause{until: d.answered, changed: n.changed}, nil
+		return nil, dialWait{until: d.answered, changed: n.changed}, nil
 	}
 	near, far := n.connect(d.from, l, d.owner)
 	l.incoming <- far
-	return near, pause{}, nil
+	return near, dialWait{}, nil
 }
 
-// sleep waits until it is time to try again. The error is why there is none.
-func (p pause) sleep(ctx context.Context, down <-chan struct{}) error {
+// sleep waits until it is time to try again. It returns an error if ctx ends or down is closed.
+func (p dialWait) sleep(ctx context.Context, down <-chan struct{}) error {
 	var due <-chan time.Time
 	if !p.until.IsZero() {
 		timer := time.NewTimer(time.Until(p.until))

@@ -25,7 +25,7 @@ func dialing(t *testing.T, n *memnet.Network, within time.Duration) func() error
 	}
 }
 
-func TestDialWaitsWhileTheWayIsCut(t *testing.T) {
+func TestDialWaitsDuringACut(t *testing.T) {
 	for name, cut := range map[string]func(n *memnet.Network){
 		"both ways":  func(n *memnet.Network) { n.Cut(addr(1), addr(2)) },
 		"there":      func(n *memnet.Network) { n.CutOneWay(addr(1), addr(2)) },

@@ -1,25 +1,21 @@
-// Package memnet is a network of hosts inside one process, for whole nodes:
-// the packets and streams of gossip and the connections of peers. It works in
-// testing/synctest bubbles, on virtual time, and outside them.
+// Package memnet simulates a network of hosts inside one process. It carries the gossip
+// and the peer connections of whole nodes, on real time or in a testing/synctest bubble.
 //
-// A [Network] has hosts, named by IP address. [Host.Listen] and
-// [Host.DialContext] are TCP, [Host.ListenGossip] is TCP and UDP at one port
-// as a memberlist.Transport. Bytes that are written go into the flow of their
-// direction: without a delay they can be read at once, with one they are
-// stamped with the instant at which they can be, and a reader that waits for
-// it sets the only timer. Packets go into the queue of the socket, or wait
-// for their instant in one list.
+// A [Network] has hosts, identified by IP address. [Host.Listen] and [Host.DialContext]
+// imitate TCP. [Host.ListenGossip] imitates TCP and UDP on one port, as a
+// memberlist.Transport. Written bytes enter the flow for their direction. Delayed bytes
+// are stamped with their arrival time, and only a waiting reader sets a timer. Packets go
+// to the socket's queue, or wait in one list that is sorted by arrival time.
 //
-// Faults: delay with jitter (which reorders packets), loss, duplication, cuts
-// of one or both directions, a firewall that rejects, and a host that is slow,
-// paused, stalled, throttled, crashed or powered off. All random choices come
-// from one seeded source, in the order in which things are sent.
+// The network can delay, reorder, lose and duplicate packets, cut one or both directions
+// of a link, and reject traffic like a firewall. A host can be slow, paused, stalled,
+// throttled, crashed or powered off. All random choices come from one seeded source, in
+// the order of sending.
 //
-// Streams behave as TCP does: bytes arrive in order, once, or not yet. Lost
-// ones come later. Across a cut they are held, and arrive after the heal if
-// the stream still stands; dialling waits. Where nobody listens it is refused.
+// Streams behave like TCP: bytes arrive once and in order, and loss only delays them.
+// A cut holds bytes back until it heals, and makes a dial wait. A dial is refused if
+// nothing listens at the address.
 //
-// What it does not model: bandwidth, congestion, acknowledgements (a stream
-// whose way back is cut carries bytes forward until its window is full), and
-// the pauses that TCP makes before it tries again after a heal.
+// The package does not model bandwidth, congestion, TCP's backoff after a cut has healed,
+// or acknowledgments: a stream whose return path is cut keeps delivering bytes.
 package memnet

@@ -6,32 +6,32 @@ import (
 )
 
 const (
-	// retransmitAfter is how long a sender waits before it sends lost bytes
-	// again, and twice as long each further time: the least that Linux takes.
+	// retransmitAfter is how long a sender waits before it resends lost bytes. The wait doubles
+	// with each further loss. The value is Linux's minimum.
 	retransmitAfter = 200 * time.Millisecond
 	// redialAfter is the same for the first packets of a connection (RFC
 	// 6298, section 2.1).
 	redialAfter = time.Second
-	// maxRetransmits bounds the losses in a row of the same bytes.
+	// maxRetransmits bounds how often in a row the same bytes are lost.
 	maxRetransmits = 6
 )
 
 // link is one direction between two hosts.
 type link struct{ from, to netip.Addr }
 
-// faults is what is wrong with the network as a whole.
+// faults holds the faults that are not tied to one host.
 type faults struct {
 	cut, rejected   map[link]bool
 	base, jitter    time.Duration
 	loss, duplicate float64
 }
 
-// Cut ends all traffic between a and b, both ways, until Heal.
+// Cut blocks traffic between a and b in both directions, until Heal.
 func (n *Network) Cut(a, b netip.Addr) {
 	n.cut(link{a, b}, link{b, a})
 }
 
-// CutOneWay ends all traffic from one host to another, until Heal.
+// CutOneWay blocks traffic from one host to another, until Heal.
 func (n *Network) CutOneWay(from, to netip.Addr) {
 	n.cut(link{from, to})
 }
@@ -71,36 +71,36 @@ func (n *Network) Heal() {
 	n.reroute()
 }
 
-// Delay sets how long everything takes that is sent from now on, in one
-// direction between any two hosts: base, and at random up to jitter more.
+// Delay sets the one-way latency of everything sent from now on: base plus a random duration of
+// up to jitter.
 func (n *Network) Delay(base, jitter time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.faults.base, n.faults.jitter = base, jitter
 }
 
-// Loss sets the probability, 0 to 1, with which a packet is lost, and with
-// which what is written to a stream has to be sent again.
+// Loss sets the probability, from 0 to 1, that a packet is lost or that a write to a stream must
+// be retransmitted.
 func (n *Network) Loss(p float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.faults.loss = p
 }
 
-// Duplicate sets the probability, 0 to 1, with which a packet arrives twice.
+// Duplicate sets the probability, from 0 to 1, that a packet arrives twice.
 func (n *Network) Duplicate(p float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.faults.duplicate = p
 }
 
-// blocked reports whether nothing gets from one host to another now. The
-// caller holds the lock, here and below.
+// blocked reports whether a cut, a pause or a power-off blocks traffic from one host to another.
+// The caller of this and the following methods holds n.mu.
 func (n *Network) blocked(from, to netip.Addr) bool {
-	return n.faults.cut[link{from, to}] || n.paused(from) || n.paused(to) || n.off(from) || n.off(to)
+	return n.faults.cut[link{from, to}] || n.paused(from) || n.paused(to) || n.poweredOff(from) || n.poweredOff(to)
 }
 
-func (n *Network) off(addr netip.Addr) bool {
+func (n *Network) poweredOff(addr netip.Addr) bool {
 	h := n.hosts[addr]
 	return h != nil && h.off
 }
@@ -110,7 +110,7 @@ func (n *Network) paused(addr netip.Addr) bool {
 	return h != nil && h.paused
 }
 
-// delay draws how long something takes from one host to another.
+// delay returns the latency of one message between two hosts, including random jitter.
 func (n *Network) delay(from, to netip.Addr) time.Duration {
 	d := n.faults.base
 	if n.faults.jitter > 0 {
@@ -124,15 +124,15 @@ func (n *Network) delay(from, to netip.Addr) time.Duration {
 	return d
 }
 
-// happens draws whether something of probability p does.
-func (n *Network) happens(p float64) bool { return p > 0 && n.random.Float64() < p }
+// chance returns true with probability p.
+func (n *Network) chance(p float64) bool { return p > 0 && n.random.Float64() < p }
 
-// retransmission draws how much later something arrives that is sent again
-// until it is not lost.
-func (n *Network) retransmission(first time.Duration) time.Duration {
+// retransmitDelay returns the random delay that loss adds to one message. first is the wait
+// before the first retransmission.
+func (n *Network) retransmitDelay(first time.Duration) time.Duration {
 	var late time.Duration
 	for range maxRetransmits {
-		if !n.happens(n.faults.loss) {
+		if !n.chance(n.faults.loss) {
 			break
 		}
 		late += first

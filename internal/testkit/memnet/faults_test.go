@@ -13,7 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
-func TestDelayIsThatOfTheNetworkAndTheHosts(t *testing.T) {
+func TestNetworkAndHostDelaysAddUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		n.Delay(10*time.Millisecond, 0)
 		n.Host(addr(2)).Slow(5 * time.Millisecond)
@@ -111,7 +111,7 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-func TestOneSeedOneCourse(t *testing.T) {
+func TestSameSeedGivesSameFaults(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		course := func(n *memnet.Network) []string {
 			n.Loss(0.3)
@@ -198,7 +198,7 @@ func TestCutHoldsStreams(t *testing.T) {
 	}
 }
 
-func TestWhatAClosedEndHearsAcrossACut(t *testing.T) {
+func TestCloseArrivesAfterTheHeal(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		a, b := pair(t, n)
 		n.Cut(addr(1), addr(2))
@@ -295,7 +295,7 @@ func TestCrashResetsStreams(t *testing.T) {
 	})
 }
 
-func TestCrashIsHeardOfAfterTheHeal(t *testing.T) {
+func TestCrashResetArrivesAfterTheHeal(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		a, _ := pair(t, n)
 		n.Cut(addr(1), addr(2))

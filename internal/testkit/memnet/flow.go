@@ -9,29 +9,29 @@ import (
 	"time"
 )
 
-// windowBytes is how much may have been written to a flow and not been read.
+// windowBytes bounds the bytes that have been written to a flow but not yet read.
 const windowBytes = 64 << 10
 
-// flow is one direction of a stream. The network's lock guards it, apart
-// from the two sides' turns.
+// flow is one direction of a stream. The network's lock guards it, except for the two sides'
+// waiters.
 type flow struct {
 	network  *Network
 	from, to netip.Addr
 	back     *flow // the other direction
 
 	arrived  buffer
-	inFlight []segment // in the order of their instants
+	inFlight []segment // in order of arrival
 	unread   int       // bytes arrived or in flight
-	last     time.Time // the newest instant of arrival
-	held     bool      // nothing arrives at present
-	ended    error     // what the reader finds behind the last byte; nil: more may come
+	last     time.Time // the latest arrival time assigned so far
+	held     bool      // the link is blocked, so nothing arrives
+	readErr  error     // returned by reads after the last byte; nil while more may come
 
 	writer, reader side
-	closed         error // what writes return once the writer has closed; nil: it has not
-	abandoned      bool  // the reader has closed
+	writeErr       error // returned by writes; nil until the writer has closed
+	readClosed     bool  // the reader has closed
 }
 
-// segment is what was written at one time, or the end of the flow.
+// segment holds the bytes of one write, or the error that ends the flow.
 type segment struct {
 	bytes []byte
 	end   error
@@ -39,9 +39,9 @@ type segment struct {
 	at    time.Time // when it arrives
 }
 
-// side is what the reader's and the writer's ends of a flow have alike.
+// side is the state of a flow's reading or writing end.
 type side struct {
-	turns
+	waiter
 	deadline time.Time
 }
 
@@ -49,8 +49,8 @@ func newFlow(n *Network, from, to netip.Addr) *flow {
 	return &flow{
 		network: n, from: from, to: to,
 		held:   n.blocked(from, to),
-		writer: side{turns: newTurns()},
-		reader: side{turns: newTurns()},
+		writer: side{waiter: newWaiter()},
+		reader: side{waiter: newWaiter()},
 	}
 }
 
@@ -70,17 +70,18 @@ func (f *flow) write(p []byte) (n int, err error) {
 	}
 }
 
-// send takes what fits the window. The caller holds the lock, here and below.
+// send sends as much of p as fits in the window. The caller of this and the following methods,
+// except read, holds the network's lock.
 func (f *flow) send(p []byte) (int, error) {
 	now := time.Now()
 	switch {
-	case f.closed != nil:
-		return 0, f.closed
+	case f.writeErr != nil:
+		return 0, f.writeErr
 	case f.writer.expired(now):
 		return 0, os.ErrDeadlineExceeded
-	case f.abandoned && f.back.over(now):
+	case f.readClosed && f.back.endArrived(now):
 		return 0, syscall.EPIPE
-	case f.abandoned: // which this side has not heard yet
+	case f.readClosed: // the writer does not know yet
 		return len(p), nil
 	}
 	p = p[:min(len(p), windowBytes-f.unread)]
@@ -88,9 +89,9 @@ func (f *flow) send(p []byte) (int, error) {
 		return 0, nil
 	}
 	f.unread += len(p)
-	at, wait := f.arrival(now)
+	at, wait := f.arrivalTime(now)
 	if wait {
-		f.inFlight = append(f.inFlight, segment{bytes: append([]byte(nil), p...), sent: f.network.runs(f.from, now), at: at})
+		f.inFlight = append(f.inFlight, segment{bytes: append([]byte(nil), p...), sent: f.network.nextRunTime(f.from, now), at: at})
 	} else {
 		f.arrived.add(p)
 	}
@@ -98,37 +99,37 @@ func (f *flow) send(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// finish ends the flow with what the reader is to find behind the last byte.
+// finish closes the writing end. Reads return end after the last byte, and writes return closed.
 func (f *flow) finish(end, closed error) {
-	if f.closed == nil {
+	if f.writeErr == nil {
 		now := time.Now()
-		at, wait := f.arrival(now)
+		at, wait := f.arrivalTime(now)
 		if wait {
-			f.inFlight = append(f.inFlight, segment{end: end, sent: f.network.runs(f.from, now), at: at})
+			f.inFlight = append(f.inFlight, segment{end: end, sent: f.network.nextRunTime(f.from, now), at: at})
 		} else {
-			f.ended = end
+			f.readErr = end
 		}
 		f.reader.wake()
 	}
-	f.closed = closed
+	f.writeErr = closed
 	f.writer.wake()
 }
 
-// arrival is when something arrives that is sent now, and whether that is
-// later than now, or behind something that is.
-func (f *flow) arrival(now time.Time) (at time.Time, wait bool) {
+// arrivalTime returns when a segment that is sent now arrives. wait reports whether it must be
+// queued, because it is delayed, held or behind another segment.
+func (f *flow) arrivalTime(now time.Time) (at time.Time, wait bool) {
 	n := f.network
-	at = n.runs(f.to, n.runs(f.from, now).Add(n.delay(f.from, f.to)+n.retransmission(retransmitAfter)))
+	at = n.nextRunTime(f.to, n.nextRunTime(f.from, now).Add(n.delay(f.from, f.to)+n.retransmitDelay(retransmitAfter)))
 	if at.Before(f.last) {
 		at = f.last
 	}
 	f.last = at
-	f.arrive(now)
+	f.deliverDue(now)
 	return at, f.held || len(f.inFlight) > 0 || at.After(now)
 }
 
-// arrive takes in what has arrived by now.
-func (f *flow) arrive(now time.Time) {
+// deliverDue moves the segments that have arrived by now to the reader's buffer.
+func (f *flow) deliverDue(now time.Time) {
 	if f.held {
 		return
 	}
@@ -137,34 +138,34 @@ func (f *flow) arrive(now time.Time) {
 		f.inFlight[0] = segment{}
 		f.inFlight = f.inFlight[1:]
 		f.arrived.add(s.bytes)
-		f.ended = s.end
+		f.readErr = s.end
 	}
 	if len(f.inFlight) == 0 {
 		f.inFlight = nil
 	}
 }
 
-// over reports whether the end has arrived.
-func (f *flow) over(now time.Time) bool {
-	f.arrive(now)
-	return f.ended != nil
+// endArrived reports whether the end of the flow has reached the reader.
+func (f *flow) endArrived(now time.Time) bool {
+	f.deliverDue(now)
+	return f.readErr != nil
 }
 
-// reroute holds the flow, or lets it go on, as the network's faults say. What
-// was on its way is sent anew then.
+// reroute holds or releases the flow after the network's faults have changed. On release, the
+// segments in flight are sent again.
 func (f *flow) reroute(now time.Time) {
 	held := f.network.blocked(f.from, f.to)
 	if held == f.held {
 		return
 	}
-	f.arrive(now)
+	f.deliverDue(now)
 	f.held = held
 	if held {
 		return
 	}
 	f.last = now
 	for i := range f.inFlight {
-		at := f.network.runs(f.to, f.network.runs(f.from, now).Add(f.network.delay(f.from, f.to)))
+		at := f.network.nextRunTime(f.to, f.network.nextRunTime(f.from, now).Add(f.network.delay(f.from, f.to)))
 		if at.Before(f.last) {
 			at = f.last
 		}
@@ -173,14 +174,14 @@ func (f *flow) reroute(now time.Time) {
 	f.reader.wake()
 }
 
-// read waits for bytes, or for the end.
+// read blocks until it can return bytes or an error.
 func (f *flow) read(p []byte) (int, error) {
 	f.reader.enter()
 	defer f.reader.leave()
 	for {
 		f.network.mu.Lock()
 		n, err := f.receive(p)
-		until := f.nextLook()
+		until := f.nextWakeup()
 		f.network.mu.Unlock()
 		if n > 0 || err != nil || len(p) == 0 {
 			return n, err
@@ -189,18 +190,18 @@ func (f *flow) read(p []byte) (int, error) {
 	}
 }
 
-// receive takes what has arrived.
+// receive is like read, but returns 0, nil instead of blocking.
 func (f *flow) receive(p []byte) (int, error) {
 	now := time.Now()
 	switch {
-	case f.abandoned:
+	case f.readClosed:
 		return 0, net.ErrClosed
 	case f.reader.expired(now):
 		return 0, os.ErrDeadlineExceeded
 	}
-	f.arrive(now)
+	f.deliverDue(now)
 	if f.arrived.len() == 0 {
-		return 0, f.ended
+		return 0, f.readErr
 	}
 	if f.unread == windowBytes {
 		f.writer.wake()
@@ -210,9 +211,9 @@ func (f *flow) receive(p []byte) (int, error) {
 	return n, nil
 }
 
-// nextLook is when a reader that found nothing has to look again at the
-// latest; zero: only when it is woken.
-func (f *flow) nextLook() time.Time {
+// nextWakeup returns when a blocked reader must try again: at its deadline or the next arrival.
+// It returns the zero time if there is neither.
+func (f *flow) nextWakeup() time.Time {
 	until := f.reader.deadline
 	if !f.held && len(f.inFlight) > 0 && (until.IsZero() || f.inFlight[0].at.Before(until)) {
 		until = f.inFlight[0].at
@@ -220,30 +221,30 @@ func (f *flow) nextLook() time.Time {
 	return until
 }
 
-// recall takes back what was sent and has not arrived.
-func (f *flow) recall() {
-	f.arrive(time.Now())
+// dropInFlight discards the segments that have not arrived yet.
+func (f *flow) dropInFlight() {
+	f.deliverDue(time.Now())
 	f.inFlight, f.unread = nil, f.arrived.len()
 }
 
-// reset ends the flow from the middle: both sides get ECONNRESET.
+// reset aborts the flow, as a firewall does. Both ends get ECONNRESET.
 func (f *flow) reset() {
-	f.recall()
-	if f.ended == nil {
-		f.ended = syscall.ECONNRESET
+	f.dropInFlight()
+	if f.readErr == nil {
+		f.readErr = syscall.ECONNRESET
 	}
-	if f.closed == nil {
-		f.closed = syscall.ECONNRESET
+	if f.writeErr == nil {
+		f.writeErr = syscall.ECONNRESET
 	}
 	f.reader.wake()
 	f.writer.wake()
 }
 
-// abandon closes the reader's side. What it has not read is gone.
-func (f *flow) abandon() {
-	f.abandoned = true
+// closeRead closes the reading end and discards unread bytes.
+func (f *flow) closeRead() {
+	f.readClosed = true
 	f.arrived, f.inFlight, f.unread = buffer{}, nil, 0
-	f.ended = io.EOF
+	f.readErr = io.EOF
 	f.reader.wake()
 	f.writer.wake()
 }

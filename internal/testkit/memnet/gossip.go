@@ -17,17 +17,17 @@ type Transport struct {
 	host     *Host
 	listener *listener
 	packets  chan *memberlist.Packet
-	ctx      context.Context // ends with Shutdown
+	ctx      context.Context // canceled by Shutdown
 	cancel   context.CancelFunc
 	once     sync.Once
 }
 
-// ListenGossip takes packets and streams at a port. Its errors are those of
-// Listen.
+// ListenGossip accepts packets and streams on a port. It returns the same errors as
+// [Host.Listen].
 func (h *Host) ListenGossip(port uint16) (*Transport, error) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
-	if err := h.free(port); err != nil {
+	if err := h.checkPort(port); err != nil {
 		return nil, err
 	}
 	t := &Transport{host: h, packets: make(chan *memberlist.Packet, packetQueue)}
@@ -37,7 +37,7 @@ func (h *Host) ListenGossip(port uint16) (*Transport, error) {
 	return t, nil
 }
 
-// FinalAdvertiseAddr is the address of ListenGossip, whatever was configured.
+// FinalAdvertiseAddr returns the listening address, and ignores its arguments.
 func (t *Transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	addr := t.listener.addr
 	return addr.Addr().AsSlice(), int(addr.Port()), nil
@@ -63,7 +63,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 // PacketCh delivers packets.
 func (t *Transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
-// DialTimeout opens a stream, which ends with the transport.
+// DialTimeout opens a stream, which Shutdown closes.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -88,12 +88,12 @@ func (t *Transport) Shutdown() error {
 		n := t.host.network
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		t.listener.shut()
+		t.listener.closeLocked()
 		delete(t.host.sockets, t.listener.addr.Port())
 		for s := range n.streams {
 			for _, c := range s.ends {
 				if c.owner == t {
-					c.end(io.EOF)
+					c.closeWith(io.EOF)
 				}
 			}
 		}

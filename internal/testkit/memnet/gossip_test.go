@@ -71,7 +71,7 @@ func TestShutdownEndsStreamsAndDials(t *testing.T) {
 	})
 }
 
-func TestAddressesThatAreNone(t *testing.T) {
+func TestInvalidAddresses(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *memnet.Network) {
 		tr := gossip(t, n, 1)
 		if _, err := tr.WriteTo([]byte("x"), "somewhere"); err == nil {

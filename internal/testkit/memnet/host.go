@@ -8,17 +8,16 @@ import (
 	"time"
 )
 
-// firstEphemeral is the first port that a dialled stream gets on its own side.
+// firstEphemeral is the lowest local port of a dialed stream.
 const firstEphemeral = 32768
 
-// Host is a machine on a Network, from when it is switched on until it
-// crashes. It is safe for concurrent use.
+// Host is a machine on a Network, from power-on until it crashes. It is safe for concurrent use.
 type Host struct {
 	network *Network
 	addr    netip.Addr
 	down    chan struct{} // closed by Crash
 
-	// The network's lock guards what follows.
+	// The network's lock guards the fields below.
 	crashed, paused bool
 	off             bool // crashed, and nothing answers at its address
 	slow            time.Duration
@@ -27,7 +26,7 @@ type Host struct {
 	lastPort        uint16
 	listeners       map[uint16]*listener
 	sockets         map[uint16]*Transport
-	held            []packet // while paused, from and to this host
+	held            []packet // packets to and from this host, while it is paused
 }
 
 func newHost(n *Network, addr netip.Addr) *Host {
@@ -41,7 +40,7 @@ func newHost(n *Network, addr netip.Addr) *Host {
 	}
 }
 
-// Addr is the host's address.
+// Addr returns the host's address.
 func (h *Host) Addr() netip.Addr { return h.addr }
 
 // Sent returns how many messages the host has sent, whether or not they
@@ -52,8 +51,8 @@ func (h *Host) Sent() int64 {
 	return h.sent
 }
 
-// count records a write to a stream, or an attempt to open one.
-func (h *Host) count() {
+// countSent records a write to a stream, or an attempt to open one.
+func (h *Host) countSent() {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
 	if !h.crashed {
@@ -61,17 +60,16 @@ func (h *Host) count() {
 	}
 }
 
-// Slow sets how much longer everything takes that this host sends or
-// receives. 0: no longer.
+// Slow adds extra latency to everything that the host sends or receives. An extra of 0 removes
+// it.
 func (h *Host) Slow(extra time.Duration) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
 	h.slow = extra
 }
 
-// Pause holds everything that the host sends, and that is sent to it, until
-// Resume: streams as across a cut, and as many packets as a socket takes. The
-// programs on it run on, unlike those of a machine that is stopped.
+// Pause holds back all traffic to and from the host until Resume. Streams behave as in a cut,
+// and up to packetQueue packets are kept. The host's programs keep running.
 func (h *Host) Pause() {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
@@ -92,15 +90,13 @@ func (h *Host) Resume() {
 	}
 }
 
-// Crash ends the host as kill -9 ends its programs: what it has sent
-// still arrives, then its streams are reset, and nothing that its programs
-// try from here on gets anywhere. Whoever dials the address is refused, until
-// [Network.Host] switches a new host on there.
+// Crash ends the host's programs as kill -9 does. What they have sent still arrives, then their
+// streams are reset, and they can send nothing more. Dials to the address are refused until
+// [Network.Host] starts a new host there.
 func (h *Host) Crash() { h.crash(false) }
 
-// PowerOff ends the host silently: its streams stay open at the other end,
-// and whoever dials the address waits. When [Network.Host] switches a new host
-// on there, the old streams are reset.
+// PowerOff ends the host silently: its streams stay open at the other end, and dials to the
+// address wait. When [Network.Host] starts a new host there, the old streams are reset.
 func (h *Host) PowerOff() { h.crash(true) }
 
 func (h *Host) crash(off bool) {
@@ -118,7 +114,7 @@ func (h *Host) crash(off bool) {
 	h.dropUnsent(time.Now())
 	close(h.down)
 	for _, l := range h.listeners {
-		l.shut()
+		l.closeLocked()
 	}
 	clear(h.sockets)
 	for s := range n.streams {
@@ -127,22 +123,23 @@ func (h *Host) crash(off bool) {
 				continue
 			}
 			if paused || off { // nothing that is still on its way arrives
-				c.out.recall()
+				c.out.dropInFlight()
 			}
-			c.end(syscall.ECONNRESET)
+			c.closeWith(syscall.ECONNRESET)
 		}
 	}
 	n.reroute()
 }
 
-// port takes an ephemeral one. The caller holds the lock.
-func (h *Host) port() uint16 {
+// nextPort returns the next ephemeral port. The caller holds the network's lock.
+func (h *Host) nextPort() uint16 {
 	h.lastPort = max(h.lastPort+1, firstEphemeral)
 	return h.lastPort
 }
 
-// free reports why nobody can listen at a port. The caller holds the lock.
-func (h *Host) free(port uint16) error {
+// checkPort returns an error if the host cannot listen on port. The caller holds the network's
+// lock.
+func (h *Host) checkPort(port uint16) error {
 	switch {
 	case h.crashed:
 		return net.ErrClosed

@@ -9,28 +9,28 @@ import (
 // backlog is how many streams may wait to be accepted at one address.
 const backlog = 128
 
-// listener takes the streams that others open to one address.
+// listener accepts the streams that are opened to one address.
 type listener struct {
 	host     *Host
 	addr     netip.AddrPort
-	owner    *Transport // nil: none
+	owner    *Transport // nil unless ListenGossip created it
 	incoming chan net.Conn
-	down     chan struct{} // closed by shut
+	down     chan struct{} // closed by closeLocked
 	closed   bool          // guarded by the network's lock
 }
 
-// Listen accepts streams at a port. The error is syscall.EADDRINUSE if
-// somebody else does, and net.ErrClosed if the host has crashed.
+// Listen accepts streams on a port. The error is syscall.EADDRINUSE if the port is in use, and
+// net.ErrClosed if the host has crashed.
 func (h *Host) Listen(port uint16) (net.Listener, error) {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
-	if err := h.free(port); err != nil {
+	if err := h.checkPort(port); err != nil {
 		return nil, err
 	}
 	return h.listen(port, nil), nil
 }
 
-// listen listens at a port that is free. The caller holds the lock.
+// listen creates a listener on a free port. The caller holds the network's lock.
 func (h *Host) listen(port uint16, owner *Transport) *listener {
 	l := &listener{
 		host:     h,
@@ -60,12 +60,12 @@ func (l *listener) Close() error {
 	if l.closed {
 		return &net.OpError{Op: "close", Net: "tcp", Addr: l.Addr(), Err: net.ErrClosed}
 	}
-	l.shut()
+	l.closeLocked()
 	return nil
 }
 
-// shut closes l if it is open. The caller holds the lock.
-func (l *listener) shut() {
+// closeLocked closes l if it is open. The caller holds the network's lock.
+func (l *listener) closeLocked() {
 	if l.closed {
 		return
 	}
@@ -75,12 +75,12 @@ func (l *listener) shut() {
 	for {
 		select {
 		case c := <-l.incoming:
-			c.(*conn).end(syscall.ECONNRESET)
+			c.(*conn).closeWith(syscall.ECONNRESET)
 		default:
 			return
 		}
 	}
 }
 
-// Addr is the address listened on.
+// Addr returns the listening address.
 func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.addr) }

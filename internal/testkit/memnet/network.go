@@ -16,11 +16,11 @@ type Network struct {
 	hosts   map[netip.Addr]*Host
 	streams map[*stream]struct{}
 	faults  faults
-	// changed is closed, and made anew, when what can reach what has changed.
+	// changed is closed and replaced whenever reachability changes.
 	changed chan struct{}
 
-	flying  []packet // on their way, by their instant of arrival
-	courier *time.Timer
+	inFlight      []packet    // sorted by arrival time
+	deliveryTimer *time.Timer // fires when the first packet in flight arrives
 }
 
 // New returns a network without hosts and without faults. Its random choices
@@ -35,14 +35,14 @@ func New(seed uint64) *Network {
 	}
 }
 
-// Host returns the host at addr, which is switched on if it was not, or has
+// Host returns the host at addr. It starts a new one if there is none, or if the last one has
 // crashed.
 func (n *Network) Host(addr netip.Addr) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h := n.hosts[addr]
 	if h == nil || h.crashed {
-		wasOff := n.off(addr)
+		wasOff := n.poweredOff(addr)
 		h = newHost(n, addr)
 		n.hosts[addr] = h
 		if wasOff {
@@ -59,7 +59,7 @@ func (n *Network) Connected(a, b netip.Addr) bool {
 	return !n.blocked(a, b) && !n.blocked(b, a) && !n.faults.rejected[link{a, b}]
 }
 
-// Listening reports whether somebody listens for streams at addr.
+// Listening reports whether a listener accepts streams at addr.
 func (n *Network) Listening(addr netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -73,8 +73,8 @@ func (n *Network) listener(addr netip.AddrPort) *listener {
 	return nil
 }
 
-// reroute looks again at what can reach what. The caller holds the lock and
-// has changed it.
+// reroute applies a change of reachability to all streams and pending dials. The caller holds
+// n.mu.
 func (n *Network) reroute() {
 	now := time.Now()
 	for s := range n.streams {

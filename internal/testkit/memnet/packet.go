@@ -9,32 +9,32 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// packetQueue is how many packets wait at a socket, or for a paused host.
-// Those beyond are lost.
+// packetQueue is how many packets can wait at a socket or for a paused host. Further packets are
+// lost.
 const packetQueue = 1024
 
-// packet is one that was sent.
+// packet is a UDP datagram.
 type packet struct {
 	from, to netip.AddrPort
 	bytes    []byte
 	sent, at time.Time // when it leaves, and when it arrives
 }
 
-// send puts a packet on its way, once, twice or not at all. The caller holds
-// the lock, here and below.
+// send transmits a packet, which may be lost or duplicated. The caller of this and the following
+// methods, except deliverDue, holds n.mu.
 func (n *Network) send(p packet) {
-	if n.stopped(p) || n.happens(n.faults.loss) {
+	if n.intercept(p) || n.chance(n.faults.loss) {
 		return
 	}
-	n.launch(p)
-	if n.happens(n.faults.duplicate) {
-		n.launch(p)
+	n.transmit(p)
+	if n.chance(n.faults.duplicate) {
+		n.transmit(p)
 	}
 }
 
-// stopped reports whether a packet goes no further: a cut loses it, a paused
-// host keeps it.
-func (n *Network) stopped(p packet) bool {
+// intercept drops p if its link is cut, or queues it if either host is paused. It reports
+// whether it did one of these.
+func (n *Network) intercept(p packet) bool {
 	if l := (link{p.from.Addr(), p.to.Addr()}); n.faults.cut[l] || n.faults.rejected[l] {
 		return true
 	}
@@ -49,52 +49,52 @@ func (n *Network) stopped(p packet) bool {
 	return false
 }
 
-// launch delivers a packet, or lets it fly until its instant.
-func (n *Network) launch(p packet) {
+// transmit delivers a packet, or schedules its delivery if it is delayed.
+func (n *Network) transmit(p packet) {
 	now := time.Now()
-	p.sent = n.runs(p.from.Addr(), now)
-	p.at = n.runs(p.to.Addr(), p.sent.Add(n.delay(p.from.Addr(), p.to.Addr())))
+	p.sent = n.nextRunTime(p.from.Addr(), now)
+	p.at = n.nextRunTime(p.to.Addr(), p.sent.Add(n.delay(p.from.Addr(), p.to.Addr())))
 	if !p.at.After(now) {
 		n.deliver(p, now)
 		return
 	}
-	i, _ := slices.BinarySearchFunc(n.flying, p, func(a, b packet) int {
+	i, _ := slices.BinarySearchFunc(n.inFlight, p, func(a, b packet) int {
 		if a.at.After(b.at) {
 			return 1
 		}
-		return -1 // behind those of the same instant
+		return -1 // after packets with the same arrival time
 	})
-	n.flying = slices.Insert(n.flying, i, p)
+	n.inFlight = slices.Insert(n.inFlight, i, p)
 	if i == 0 {
-		n.schedule(now)
+		n.setTimer(now)
 	}
 }
 
-// schedule sets the courier for the first packet.
-func (n *Network) schedule(now time.Time) {
-	wait := n.flying[0].at.Sub(now)
-	if n.courier == nil {
-		n.courier = time.AfterFunc(wait, n.deliverDue)
+// setTimer sets the delivery timer for the first packet in flight.
+func (n *Network) setTimer(now time.Time) {
+	wait := n.inFlight[0].at.Sub(now)
+	if n.deliveryTimer == nil {
+		n.deliveryTimer = time.AfterFunc(wait, n.deliverDue)
 		return
 	}
-	n.courier.Reset(wait)
+	n.deliveryTimer.Reset(wait)
 }
 
-// deliverDue delivers the packets whose instant has come. It takes the lock.
+// deliverDue delivers the packets whose arrival time has passed. It locks n.mu.
 func (n *Network) deliverDue() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
 	due := 0
-	for due < len(n.flying) && !n.flying[due].at.After(now) {
-		if p := n.flying[due]; !n.stopped(p) {
+	for due < len(n.inFlight) && !n.inFlight[due].at.After(now) {
+		if p := n.inFlight[due]; !n.intercept(p) {
 			n.deliver(p, now)
 		}
 		due++
 	}
-	n.flying = slices.Delete(n.flying, 0, due)
-	if len(n.flying) > 0 {
-		n.schedule(now)
+	n.inFlight = slices.Delete(n.inFlight, 0, due)
+	if len(n.inFlight) > 0 {
+		n.setTimer(now)
 	}
 }
 

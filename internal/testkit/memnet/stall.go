@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// schedule says when the programs of a host are stopped.
+// schedule determines when the programs of a host are stopped.
 type schedule struct {
 	stallEnd time.Time // they are stopped until then
 	// From start on, they are also stopped for the first part of every period.
@@ -15,7 +15,7 @@ type schedule struct {
 	stopped, period time.Duration
 }
 
-// next returns the first instant, from t on, at which the programs run.
+// next returns the first time at or after t at which the programs run.
 func (s *schedule) next(t time.Time) time.Time {
 	if t.Before(s.stallEnd) {
 		t = s.stallEnd
@@ -49,9 +49,9 @@ func (h *Host) Throttle(stopped, period time.Duration) {
 	h.schedule.start, h.schedule.stopped, h.schedule.period = time.Now(), stopped, period
 }
 
-// runs returns the first instant, from t on, at which the programs at addr
-// run. The caller holds the lock, here and below.
-func (n *Network) runs(addr netip.Addr, t time.Time) time.Time {
+// nextRunTime returns the first time at or after t at which the programs at addr run. The caller
+// of this and the following methods holds the network's lock.
+func (n *Network) nextRunTime(addr netip.Addr, t time.Time) time.Time {
 	if h := n.hosts[addr]; h != nil && !h.crashed {
 		return h.schedule.next(t)
 	}
@@ -62,7 +62,7 @@ func (n *Network) runs(addr netip.Addr, t time.Time) time.Time {
 // not ended: stopped programs would not have written it.
 func (h *Host) dropUnsent(now time.Time) {
 	n := h.network
-	n.flying = slices.DeleteFunc(n.flying, func(p packet) bool { return p.from.Addr() == h.addr && p.sent.After(now) })
+	n.inFlight = slices.DeleteFunc(n.inFlight, func(p packet) bool { return p.from.Addr() == h.addr && p.sent.After(now) })
 	for s := range n.streams {
 		for _, c := range s.ends {
 			if c.host == h {
@@ -87,7 +87,7 @@ func (f *flow) dropUnsent(now time.Time) {
 		f.last = f.inFlight[i-1].at
 	}
 	if end != nil { // the kernel closes the stream in any case
-		f.closed = nil
+		f.writeErr = nil
 		f.finish(end, net.ErrClosed)
 	}
 }

@@ -2,45 +2,45 @@ package memnet
 
 import "time"
 
-// turns lets one goroutine at a time read, or write, and lets it sleep until
-// somebody wakes it. Those that wait for their turn look at what woke it when
-// they get it. Waiting is durable in the sense of testing/synctest.
-type turns struct {
-	turn  chan struct{} // holds a token while it is somebody's turn
-	woken chan struct{} // holds a token when there is something to look at
-	timer *time.Timer   // of whose turn it is; nil: not needed yet
+// waiter admits one reader or writer at a time, and lets it sleep until it is woken. It uses
+// only channels, so a goroutine that waits in it is durably blocked in the sense of
+// testing/synctest.
+type waiter struct {
+	turn  chan struct{} // holds a token from enter to leave
+	woken chan struct{} // holds a token after wake
+	timer *time.Timer   // used by sleep; created on first use
 }
 
-func newTurns() turns {
-	return turns{turn: make(chan struct{}, 1), woken: make(chan struct{}, 1)}
+func newWaiter() waiter {
+	return waiter{turn: make(chan struct{}, 1), woken: make(chan struct{}, 1)}
 }
 
-func (t *turns) enter() { t.turn <- struct{}{} }
+func (w *waiter) enter() { w.turn <- struct{}{} }
 
-func (t *turns) leave() { <-t.turn }
+func (w *waiter) leave() { <-w.turn }
 
-// wake makes whose turn it is look again.
-func (t *turns) wake() {
+// wake ends the current or next sleep.
+func (w *waiter) wake() {
 	select {
-	case t.woken <- struct{}{}:
+	case w.woken <- struct{}{}:
 	default:
 	}
 }
 
-// sleep waits until woken, or until an instant unless that is zero.
-func (t *turns) sleep(until time.Time) {
+// sleep blocks until wake is called or the given time, unless that is zero.
+func (w *waiter) sleep(until time.Time) {
 	if until.IsZero() {
-		<-t.woken
+		<-w.woken
 		return
 	}
-	if t.timer == nil {
-		t.timer = time.NewTimer(time.Until(until))
+	if w.timer == nil {
+		w.timer = time.NewTimer(time.Until(until))
 	} else {
-		t.timer.Reset(time.Until(until))
+		w.timer.Reset(time.Until(until))
 	}
 	select {
-	case <-t.woken:
-	case <-t.timer.C:
+	case <-w.woken:
+	case <-w.timer.C:
 	}
-	t.timer.Stop()
+	w.timer.Stop()
 }
