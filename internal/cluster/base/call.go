@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Signal sends without waiting on a channel with room for one.
+// Signal sends on ch, which has a buffer of one, unless it is full.
 func Signal(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:
@@ -37,7 +37,7 @@ func Durable(call *limiter.Call) bool {
 	return false
 }
 
-// HasSlots reports whether one of call's limits is of concurrency.
+// HasSlots reports whether one of call's limits is a concurrency limit.
 func HasSlots(call *limiter.Call) bool {
 	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
 }

@@ -9,41 +9,42 @@ import (
 )
 
 const (
-	// slewRate is how much faster or slower than real time the clock of
-	// windows may run: 1/slewRate.
+	// slewRate bounds how much faster or slower than real time the window clock runs: by
+	// 1/slewRate.
 	slewRate = 1000
-	// slewEvery is how often the wall clock is looked at.
+	// slewEvery is how often the wall clock is read.
 	slewEvery = int64(time.Second)
 )
 
-// Clock is the time of the node that decides. One monotonic reading gives
-// both halves of an Instant: Mono never steps, and Wall follows the wall
-// clock by running at most 1/1000 fast or slow, so that a step of the wall
-// clock neither closes nor reopens a window. Only [Clock.Step] makes Wall jump.
+// Clock is the time by which a node decides calls. One monotonic reading gives both halves of an
+// Instant. Mono never steps. Wall follows the wall clock by running at most 1/1000 fast or slow,
+// so that a step of the wall clock neither closes nor reopens a window. Only [Clock.Step] makes
+// Wall jump.
 type Clock struct {
 	start time.Time
 	wall  func() int64 // Unix ns, may step
 	slew  atomic.Pointer[slew]
-	// reference is how far the time that Wall follows is ahead of Mono. Nil: it follows wall.
+	// reference is the offset from Mono towards which Wall slews. If nil, Wall slews towards
+	// wall.
 	reference atomic.Pointer[int64]
 
 	mu     sync.Mutex
 	tables []*limiter.Table // see Attach
 }
 
-// slew is the way of the wall clock since one look at it: Wall runs ahead of
-// Mono by from at Mono time at, and from there towards target.
+// slew is a gradual correction of Wall's offset from Mono. The offset is from at Mono time at,
+// and then moves towards target.
 type slew struct{ at, from, target int64 }
 
-// NewClock starts at the wall clock's time.
+// NewClock returns a Clock that follows the system's wall clock.
 func NewClock() *Clock { return NewClockBy(time.Now) }
 
-// NewClockBy starts at the machine's time, and follows wall from then on.
+// NewClockBy returns a Clock that starts at the system's time and slews towards wall.
 func NewClockBy(wall func() time.Time) *Clock {
 	return newClock(func() int64 { return wall().UnixNano() })
 }
 
-// NewClockFrom starts at wall's time, and follows it.
+// NewClockFrom returns a Clock that starts at wall's time and follows it.
 func NewClockFrom(wall func() time.Time) *Clock {
 	c := NewClockBy(wall)
 	mono := c.mono()
@@ -64,7 +65,7 @@ func (c *Clock) Now() limiter.Instant {
 	s := c.slew.Load()
 	ahead := s.ahead(mono)
 	if mono-s.at >= slewEvery {
-		// Whoever loses this race has read an older, equally valid way.
+		// The loser of this race uses the older slew, which is equally valid.
 		c.slew.CompareAndSwap(s, &slew{at: mono, from: ahead, target: c.target(mono)})
 	}
 	return limiter.Instant{Mono: mono, Wall: mono + ahead}
@@ -82,7 +83,7 @@ func (c *Clock) target(mono int64) int64 {
 // System reads the node's own wall clock, in Unix ns.
 func (c *Clock) System() int64 { return c.wall() }
 
-// Follow makes Wall slew towards Mono plus ahead, whatever the wall clock says.
+// Follow makes Wall slew towards Mono plus ahead, and ignore the wall clock.
 func (c *Clock) Follow(ahead int64) { c.reference.Store(&ahead) }
 
 // FollowSystem makes Wall slew towards the wall clock again.
@@ -102,19 +103,19 @@ func (c *Clock) Step(ahead int64) limiter.Instant {
 	return now
 }
 
-// Attach has Step correct the time of a table that counts by this clock.
+// Attach registers a table that uses this clock, so that Step corrects its time.
 func (c *Clock) Attach(t *limiter.Table) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tables = append(c.tables, t)
 }
 
-// TimeAt is the time at which Instant.Mono is mono.
+// TimeAt returns the time at which Instant.Mono is mono.
 func (c *Clock) TimeAt(mono int64) time.Time {
 	return c.start.Add(time.Duration(mono - c.start.UnixNano()))
 }
 
-// ahead is how far Wall is ahead of Mono at Mono time mono. It changes by at
+// ahead returns how far Wall is ahead of Mono at Mono time mono. It changes by at
 // most 1/slewRate of the time that passes, so Wall never runs back.
 func (s *slew) ahead(mono int64) int64 {
 	most := max(mono-s.at, 0) / slewRate

@@ -2,21 +2,21 @@ package base
 
 import "time"
 
-// Core is the ownership core, as the membership sees it. Once one is attached, it
-// decides who is evicted, and the placement only records that.
+// Core is the membership's interface to the ownership core. Once a Core is attached, it decides
+// which members are evicted, and the placement only records that.
 type Core interface {
-	// Evict gives up on an unreachable member. It may wait for another node.
+	// Evict removes an unreachable member. It may wait for another node.
 	Evict(name string, force bool) error
 	// Omits reports whether the agreed configuration is known not to list a name, and
 	// whether an earlier one did.
 	Omits(name string) (omits, listedBefore bool)
 }
 
-// Settings are what a core needs to know of its membership.
+// Settings is the part of the membership's configuration that the core needs.
 type Settings struct {
-	// Shared is the hash of what all members have in common.
+	// Shared is a hash of the settings that all members must have in common.
 	Shared uint64
-	// MemberID is the ID to take if the disk has none. 0: a random one.
+	// MemberID is the ID to use if none is stored on disk. If 0, a random ID is used.
 	MemberID uint64
 	// EvictAfter is cluster.evict_after.
 	EvictAfter time.Duration
@@ -24,6 +24,6 @@ type Settings struct {
 	Address string
 	// Connect opens a session, which the caller closes.
 	Connect Connect
-	// Attach makes a Core the membership's. It does not block.
+	// Attach registers a Core with the membership. It does not block.
 	Attach func(Core)
 }

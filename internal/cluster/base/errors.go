@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ErrUnreachable is every failure to have a call decided by the owner of its
-// key. The caller applies the policy's failure mode.
+// ErrUnreachable matches every failure to get a decision from a key's owner. The caller applies
+// the policy's failure mode.
 var ErrUnreachable = errors.New("owner out of reach")
 
 // ErrNoOwner is the UnreachableError.Err of a client that knows no owner yet.
@@ -17,11 +17,11 @@ var ErrNoOwner = errors.New("no owner is known")
 // down, so that nothing was sent.
 var ErrNoSession = errors.New("not connected")
 
-// ElsewhereError is what a node answers that has not got the counters of a call.
-// Nothing was charged.
+// ElsewhereError is a redirect from a node that cannot decide a call, usually because it does
+// not have the counters. Nothing was charged.
 type ElsewhereError struct {
-	// Holder is the id of the member that has them, or is about to, as far as this
-	// node knows; empty if it knows nobody.
+	// Holder is the ID of the member that has the counters or is about to, as far as this node
+	// knows. It is empty if no such member is known.
 	Holder string
 }
 
@@ -33,9 +33,9 @@ func (e *ElsewhereError) Error() string {
 	return "the counters of this key are with " + e.Holder
 }
 
-// UnreachableError is the ErrUnreachable with its details.
+// UnreachableError is an ErrUnreachable with the member and the cause.
 type UnreachableError struct {
-	// Member is the id of the owner, empty if none is known.
+	// Member is the owner's ID, or empty if no owner is known.
 	Member string
 	// Err is the cause: ErrNoOwner, ErrNoSession, an *ElsewhereError (the members
 	// did not agree in time on who has the counters) or the Peer's error.
@@ -65,12 +65,13 @@ func IsElsewhere(err error) bool {
 	return is
 }
 
-// ErrNotKept means that a counter could not be kept where it is to outlive its owner,
-// in time or at all: a durable one on disk, or one of a limit that cuts must not exceed
-// on the standby. A call with a durable limit was not charged; any other may have been.
+// ErrNotKept means that a charge could not be stored, or not in time, where it must be to
+// outlive its owner: on disk for a durable limit, or on the standby for a conserved one. A call
+// with a durable limit was not charged; any other may have been.
 var ErrNotKept = errors.New("the counter cannot be updated safely")
 
-// Kept waits until something is on disk. Its error says why it is not.
+// Kept waits, for at most within, until a write is on disk or confirmed by the replicas. It
+// returns an error if that does not happen.
 type Kept = func(within time.Duration) error
 
 // The reasons for refusing an eviction.
@@ -83,7 +84,7 @@ var (
 	ErrMinority = errors.New("this node does not reach a majority of the members")
 )
 
-// MemberAlive returns an ErrMemberAlive that says what to do.
+// MemberAlive returns an ErrMemberAlive with advice for the operator.
 func MemberAlive(id string) error {
 	return fmt.Errorf("%w: %q; stop it first, with SIGTERM, or try again in 10 seconds if it has crashed", ErrMemberAlive, id)
 }

@@ -2,22 +2,21 @@ package base
 
 import "fmt"
 
-// State is where a member is in its life. At one incarnation it only moves
-// forward: of two words on one boot of a node, the later state is the newer.
-// The numbers travel between nodes: the list is closed and only appended to.
-// The zero value is not a state.
+// State is a stage in a member's life cycle. Within one incarnation it only increases, so of two
+// reports the one with the higher state is newer. The values are sent between nodes, so new ones
+// may only be appended. The zero value is not a state.
 type State uint8
 
 const (
-	// StateJoining gossips and does not own partitions yet.
+	// StateJoining means that the member gossips but owns no partitions yet.
 	StateJoining State = 1 + iota
-	// StateActive owns partitions, unless its role is client.
+	// StateActive means that the member owns partitions, unless its role is client.
 	StateActive
-	// StateLeaving is alive and owns nothing any more.
+	// StateLeaving means that the member is alive but gives up its partitions.
 	StateLeaving
-	// StateLeft has gone on purpose.
+	// StateLeft means that the member has shut down gracefully.
 	StateLeft
-	// StateEvicted was removed by the others.
+	// StateEvicted means that the other members have removed it.
 	StateEvicted
 )
 

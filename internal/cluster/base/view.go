@@ -5,7 +5,7 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Role says whether a member owns partitions.
+// Role determines whether a member owns partitions.
 type Role string
 
 const (
@@ -15,50 +15,50 @@ const (
 	RoleClient Role = "client"
 )
 
-// Member is what gossip says of one node.
+// Member describes one node, as learned from gossip.
 type Member struct {
 	// ID is the stable name of the node, unique in the cluster.
 	ID string
-	// Incarnation orders the boots of one ID.
+	// Incarnation orders the runs of a node with this ID.
 	Incarnation uint64
-	// Address is where the member's peer port is, as host:port.
+	// Address is the host:port of the member's peer port.
 	Address string
-	// Role says whether it owns partitions.
+	// Role determines whether the member owns partitions.
 	Role Role
-	// State is the member's own word on its life.
+	// State is the state that the member itself reports.
 	State State
 	// Version is the product version it runs.
 	Version string
 }
 
-// View is one immutable picture of the cluster. It is swapped whole; a check
-// holds one View from start to finish.
+// View is an immutable snapshot of the cluster. It is replaced as a whole, and a check uses one
+// View from start to finish.
 type View struct {
-	// Self is this node's id.
+	// Self is this node's ID.
 	Self string
-	// Role is this node's.
+	// Role is this node's role.
 	Role Role
 	// Ring assigns partitions to the placed members. A client that knows no
 	// owner yet has a ring without members.
 	Ring *ring.Ring
-	// Digest identifies the placement: equal digests, equal owners.
+	// Digest identifies the placement. Views with equal digests have the same owners.
 	Digest uint64
-	// Epoch identifies the placement with the boots that it is made of: a member
-	// that restarts begins a new one. Never 0.
+	// Epoch identifies the placement together with its members' incarnations, so it changes when
+	// a member restarts. It is never 0.
 	Epoch uint64
 	// Clients is the number of live members in the client role.
 	Clients int
-	// Sessions holds that of every live owner by id, those included that have no
-	// place yet or any more.
+	// Sessions holds the session to every live owner by ID, including owners that are not on the
+	// ring yet or any more.
 	Sessions map[string]Peer
-	// Addresses are where those sessions lead.
+	// Addresses holds the address of each of those sessions.
 	Addresses map[string]string
-	// Holders lists all others that have a place or give theirs up, live or not: they
-	// may have counters on disk.
+	// Holders lists the other members that are on the ring or are leaving it, whether or not
+	// they are alive. They may have counters on disk.
 	Holders []string
 	// Ended is set once the membership is closed.
 	Ended bool
-	// Settings are nil in a View that no membership has made.
+	// Settings is nil unless a membership created the View.
 	Settings *Settings
 }
 
@@ -68,14 +68,14 @@ func (v *View) Reaches(id string) bool {
 	return peer != nil && peer.Reachable()
 }
 
-// Awaits reports whether a member that has not answered a call is worth waiting for: its
-// session has an Alive method, which says that there is no sign of its death.
+// Awaits reports whether a member that has not answered a call is worth waiting for. That is so
+// if its session has an Alive method that returns true.
 func (v *View) Awaits(id string) bool {
 	peer, canTell := v.Sessions[id].(interface{ Alive() bool })
 	return canTell && peer.Alive()
 }
 
-// Placed reports whether this node goes by a place of its own.
+// Placed reports whether this node is on the ring.
 func (v *View) Placed() bool { return v.Ring.Index(v.Self) >= 0 }
 
 // owner returns the index of the ring member that owns subject, or -1 if the
@@ -84,7 +84,7 @@ func (v *View) owner(subject limiter.Subject) int {
 	return v.Ring.Owner(ring.Partition(subject.Point()))
 }
 
-// MemberID is the id of ring member i, empty for none.
+// MemberID returns the ID of ring member i, or "" if i is negative.
 func (v *View) MemberID(i int) string {
 	if i < 0 {
 		return ""
@@ -92,7 +92,7 @@ func (v *View) MemberID(i int) string {
 	return v.Ring.Members()[i]
 }
 
-// Peers are the sessions to the other owners, as far as gossip knows them.
+// Peers returns the sessions to the other members of the ring, omitting those that have none.
 func (v *View) Peers() []Peer {
 	peers := make([]Peer, 0, len(v.Ring.Members()))
 	for _, id := range v.Ring.Members() {
@@ -103,7 +103,7 @@ func (v *View) Peers() []Peer {
 	return peers
 }
 
-// OwnerID is the id of the member that owns subject, empty for none.
+// OwnerID returns the ID of the member that owns subject, or "" if the ring is empty.
 func (v *View) OwnerID(subject limiter.Subject) string { return v.MemberID(v.owner(subject)) }
 
 // MaxIDBytes bounds the length of a member's ID.
@@ -124,7 +124,7 @@ func ValidID(id string) bool {
 	return true
 }
 
-// AloneView is the View of a node without any network: it owns everything.
+// AloneView returns the View of a node without a network, which owns every partition.
 func AloneView(self string) (*View, error) {
 	r, err := ring.Build([]string{self})
 	if err != nil {
