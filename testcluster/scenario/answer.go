@@ -17,7 +17,7 @@ func (f field) String() string {
 	return f.name + "=" + quoted(f.value)
 }
 
-// quoted is value as a file has it.
+// quoted quotes value if a scenario file requires that.
 func quoted(value string) string {
 	if strings.ContainsAny(value, " \t\"#") {
 		return strconv.Quote(value)
@@ -25,14 +25,13 @@ func quoted(value string) string {
 	return value
 }
 
-// answer is what a command says, in the order in which it says it.
+// answer is the output of a command, in order.
 type answer []field
 
 // word appends a bare word.
 func (a *answer) word(w string) { *a = append(*a, field{name: w}) }
 
-// add appends name=value. Counts that are zero are said too: a file can then
-// expect them.
+// add appends name=value. It does so for zero counts too, so that a file can expect them.
 func (a *answer) add(name string, value any) {
 	*a = append(*a, field{name, fmt.Sprint(value)})
 }

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// command is one word of the language.
+// command describes one command of the scenario language.
 type command struct {
 	usage  string // what follows the name
-	parse  func(*words) step
-	silent bool // it says nothing
+	parse  func(*args) step
+	silent bool // it has no output
 }
 
 var commands map[string]command
 
-func init() { // here, because the parsers lead back to the table
+func init() { // avoids an initialization cycle with the parsers
 	commands = map[string]command{
 		"seed":     {"N", parseSeed, true},
 		"deadline": {"DURATION", parseDeadline, true},

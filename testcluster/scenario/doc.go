@@ -1,8 +1,8 @@
-// Package scenario plays text files against a cluster on virtual time, and
-// searches at random for a run that breaks what must always hold. It is the
-// project's own: its language may change with the product.
+// Package scenario runs text files against a cluster on virtual time, and generates
+// random scenarios in search of one that violates an invariant. It exists for this
+// project's tests, and its language may change with the product.
 //
-// A file is a sequence of commands, one a line, with what is expected after
+// A file is a sequence of commands, one per line. The expected output follows
 // an arrow:
 //
 //	# scenario 24: a decision says where it came from
@@ -16,26 +16,26 @@
 //
 // # Commands
 //
-// First come policies, and what else sets up the cluster. A policy that is
+// Policies and other settings come first. A policy that is
 // declared several times has several limits. A durable limit gives all nodes disks.
 //
 //	policy NAME ALGORITHM RATE [burst=N] [align=epoch|calendar|first] [name=LIMIT] [cooldown=DURATION] [on_unreachable=local|share|allow|deny] [on_cut=available|conserve] [durable]
-//	deadline 50ms                of a check; if it is not said, checks wait up to 800ms
+//	deadline 50ms                of a check; by default, checks wait up to 800ms
 //	seed 1                       of the members' IDs and the network's random choices
 //
-// Then nodes: n1, n2, ... of which 1, 2, ... are short, and clients c1, c2, ...
+// Nodes follow. Owners are named n1, n2, ..., or 1, 2, ... for short, and clients c1, c2, ...
 //
-//	nodes 3 [clients=20] [label=NAME]   start, and wait until all is well
+//	nodes 3 [clients=20] [label=NAME]   start, and wait until the cluster is healthy
 //	start NODE [role=client] [label=NAME] [join=NODE,NODE]
-//	stop NODE [grace=20ms]       it leaves, like a server that gets SIGTERM; and is
-//	                             killed if it has not left by then
+//	stop NODE [grace=20ms]       it leaves, like a server that gets SIGTERM, and is
+//	                             killed if it has not left after grace
 //	kill NODE, restart NODE [moved]
-//	                             like kill -9, without its memory; at its old
-//	                             address, or another
+//	                             like kill -9; it restarts at its old address,
+//	                             or at a new one if moved
 //	kill NODE silent             its machine is lost: connections to it time out
-//	pause NODE, resume NODE      all that it sends and is sent is held up
+//	pause NODE, resume NODE      its traffic is held back in both directions
 //	stall NODE 500ms             like SIGSTOP and SIGCONT, for its network input
-//	                             and output; the time passes
+//	                             and output; the scenario waits that long
 //	throttle NODE 80ms every=100ms
 //	                             it stalls in every period; 0s ends that
 //	clock NODE 1h [back]         its wall clock steps
@@ -50,95 +50,94 @@
 //	loss 10%, duplicate 5%       of the packets; streams deliver late
 //	slow NODE 200ms              what one node sends and receives
 //
-// Checks, by the first policy or the one named, through the first node that
-// runs or, in turn, those named by via=1,3 or via=all:
+// Checks use the first policy, unless one is named. They go through the first running
+// node, or in turn through the nodes selected by via=1,3 or via=all:
 //
 //	take KEY [policy=NAME] [cost=N] [via=NODES]
 //	take KEY times=500 [parallel]     one after the other, or all at once
 //	peek KEY, reset KEY
-//	same KEY                     a peek through every node at one instant: the
-//	                             one answer, or "different" and each
-//	batch KEY keys=N [bytes=N]   N keys in one CheckAll, filled up to N bytes
+//	same KEY                     a peek through every node at once; prints the
+//	                             common answer, or "different" and each node's
+//	batch KEY keys=N [bytes=N]   N keys in one CheckAll, padded to N bytes
 //	load KEY rate=100/s for=5s [keys=N]
-//	                             beside the commands that follow; over the keys
-//	                             KEY0 to KEYN-1 if keys is said; with policy=A,B
-//	                             by several policies at once, on keys of its own
-//	await load                   until every load has ended; what they came to
-//	await load of=KEY            the same for the last one of that key
+//	                             runs in the background; with keys=N, on KEY0 to
+//	                             KEYN-1; with policy=A,B, by several policies at
+//	                             once, on keys that nothing else may use
+//	await load                   until every load has ended; prints their totals
+//	await load of=KEY            the same for the last load of that key
 //
-// Time and looks:
+// Waiting and inspecting:
 //
 //	advance 5s
-//	await agree [within=10s]     all agree on the owners, and all that run are
-//	                             ready and reach each other
-//	await health                 and all is well again, so that I1 holds
+//	await agree [within=10s]     until all nodes agree on the owners, and all
+//	                             running nodes are ready and connected
+//	await health                 until the cluster is healthy, so that I1 holds
 //	await balance                until no usage is pending; then compares charged
-//	                             with admitted, and says for how many counters
+//	                             with admitted, and prints the number of counters
 //	await owner KEY NODE [via=NODE] [within=10s]
 //	key NAME owner=NODE          NAME stands for the first of NAME0, NAME1, ...
 //	                             that NODE owns
 //	owner KEY [via=NODE]
 //	members [via=NODE], readiness [via=NODE]
 //	digest                       equal or different over all nodes
-//	forwards [via=NODES]         what became of calls sent to other nodes,
-//	                             since the last such look
+//	forwards [via=NODES]         the outcomes of forwarded calls since the last
+//	                             forwards command
 //
 // # Expectations
 //
 // An answer is a list of words and NAME=VALUE. An expectation need not name
 // all of them, and may bound a number or a duration: slowest<=50ms,
-// redirected>=1, source!=owner. Of many checks, exact is those that owners
-// decided, at once, by a lease or by a denial that was remembered. Run the test with -update to have what was
-// said written into the files in place of what was expected; an arrow with
-// nothing behind it is filled in. Bounds are never rewritten.
+// redirected>=1, source!=owner. In the totals of many checks, exact counts those
+// that an owner decided: directly, by a token loan or by a cached denial. Run the
+// test with -update to replace the expectations in the files with the actual
+// answers, and to fill in empty ones. Bounds are never rewritten.
 //
-// # What holds in every run
+// # Invariants
 //
-// After every command, every 100 ms while time passes, and with every
-// decision, the run is held against these; the first breach ends it.
+// These are checked after every command, after every decision, and every 100 ms.
+// The first violation ends the run. The numbers are those of cluster/RUNTIME.md.
 //
-//   - I1 While all is well, nodes that join and leave included, owners decide
+//   - I1 In a healthy cluster, even while nodes join and leave, owners decide
 //     every check, and in every interval they admit no more than the limit
 //     (invariant_exact.go).
 //   - I3 No two nodes decide for a key by its whole limit (invariant_authority.go),
-//     and with on_cut=conserve all together keep to it (invariant_share.go).
+//     and with on_cut=conserve all nodes together stay within it (invariant_share.go).
 //   - I8 All of these hold whatever the wall clocks do.
 //   - I4 The members agree on one owner of each key; a check is charged at
-//     most once, sent on at most once, and not charged if it is denied
+//     most once, forwarded at most once, and not charged if it is denied
 //     (invariant_owner.go, invariant_charge.go).
 //   - I4 At "await balance", a limit of a day with align=first is charged exactly what
 //     was admitted, if throttling was the only fault since the key's first call
 //     (invariant_balance.go).
-//   - I10 Every check returns within the deadline with a decision that says
-//     what it is worth (invariant_answer.go).
-//   - I13 All members agree within 10 s of any change that is over
+//   - I10 Every check returns within the deadline with a decision that names
+//     its source (invariant_answer.go).
+//   - I13 All members agree within 10 s after a fault or change has ended
 //     (health.go).
-//   - The owner of a key, the shares of the others and the parts of those who act
-//     for a side admit at most three times the limit together, however often the
+//   - A key's owner, the other nodes' shares and the owners that lack its
+//     count admit at most three times the limit together, however often the
 //     network is cut, plus one first call per node and period (invariant_share.go).
 //
-// Which of them apply when is a matter of eras, stretches and spells of health, see
-// moment in health.go.
+// Most invariants apply only in certain periods; see type periods in health.go.
 //
 // # Random runs and mutations
 //
-// [Random] writes a scenario of one minute from a seed: faults upon faults, which
-// the invariants judge, and between them drills, of which the outcome is known. A run that breaks an
-// invariant is printed, and left in a file that -file plays:
+// [Random] generates a one-minute scenario from a seed. It alternates overlapping faults,
+// which only the invariants check, with drills: single faults whose outcome is known.
+// A failing scenario is printed, and saved in a file that -file replays:
 //
 //	go test ./testcluster/scenario -run TestRandom -seeds=200 -seed=1
 //	go test ./testcluster/scenario -run TestFiles -file=/tmp/random-7.txt
 //
-// [RandomThrottled] writes scenarios in which nodes are only throttled, with and
-// without a deadline. The first command plays those too.
+// [RandomThrottled] generates scenarios in which nodes are only throttled, with and
+// without a deadline. The first command runs those too.
 //
 // A seed fixes the scenario, the members' IDs and the network's choices. The order of
 // goroutines and the timing of gossip still vary, so replay a failure with -count.
 //
-// Each file of testdata/mutations takes one rule of the product away, and
+// Each file in testdata/mutations removes one rule from the product, and
 // names a test that must then fail:
 //
 //	go test ./testcluster/scenario -run TestMutations -mutations
 //
-// With -searched instead the random search must find each.
+// With -searched in place of -mutations, a random scenario must catch each mutation.
 package scenario

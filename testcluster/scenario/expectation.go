@@ -1,20 +1,21 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// term is one part of an expectation: a field that the answer must have, or
-// a bound that the field's value must keep.
+// term is one part of an expectation: a field that the answer must have, or a bound on the
+// field's value.
 type term struct {
 	field
 	relation string // "=", "<=", ">=", "!="; empty for a bare word
 }
 
-// relations in the order in which they are looked for.
+// relations lists the operators of a term.
 var relations = []string{"<=", ">=", "!=", "="}
 
 func parseTerm(word string) (term, error) {
@@ -48,7 +49,7 @@ func (t term) String() string {
 	return t.name + t.relation + quoted(t.value)
 }
 
-// holds reports whether a keeps what t says.
+// holds reports whether a satisfies t.
 func (t term) holds(a answer) bool {
 	value, ok := a.find(t.name)
 	if !ok {
@@ -70,27 +71,17 @@ func (t term) holds(a answer) bool {
 func compare(a, b string) (order int, ok bool) {
 	if x, err := strconv.ParseInt(a, 10, 64); err == nil {
 		y, err := strconv.ParseInt(b, 10, 64)
-		return sign(x - y), err == nil
+		return cmp.Compare(x, y), err == nil
 	}
 	x, err := time.ParseDuration(a)
 	if err != nil {
 		return 0, false
 	}
 	y, err := time.ParseDuration(b)
-	return sign(int64(x - y)), err == nil
+	return cmp.Compare(x, y), err == nil
 }
 
-func sign(n int64) int {
-	switch {
-	case n < 0:
-		return -1
-	case n > 0:
-		return 1
-	}
-	return 0
-}
-
-// expectation is what a file says after the arrow.
+// expectation is the text after a line's arrow, parsed.
 type expectation []term
 
 func parseExpectation(text string) (expectation, error) {
@@ -107,9 +98,9 @@ func parseExpectation(text string) (expectation, error) {
 	return e, nil
 }
 
-// broken returns the terms that a does not keep. An empty expectation waits
-// to be filled in, and is broken by every answer.
-func (e expectation) broken(a answer) []string {
+// unmet returns the terms that a does not satisfy. An empty expectation has yet to be filled in,
+// so no answer satisfies it.
+func (e expectation) unmet(a answer) []string {
 	if len(e) == 0 {
 		return []string{"(nothing is expected yet: run with -update)"}
 	}
@@ -122,14 +113,14 @@ func (e expectation) broken(a answer) []string {
 	return terms
 }
 
-// updated is e as a has it. Fields that e does not name stay unnamed, and
-// bounds stay as they are, whether they hold or not: they are what the
-// scenario is about. An empty expectation becomes the whole answer.
+// updated returns e with its values replaced by those in a. It adds no NAME=VALUE that e does
+// not name, and keeps bounds whether or not they hold, because they are the point of the
+// scenario. An empty expectation becomes the whole answer.
 func (e expectation) updated(a answer) expectation {
 	var next expectation
 	for _, f := range a {
-		if len(e) == 0 || f.value == "" && !e.names(f.name) { // a word takes the place of another
-			next = append(next, said(f))
+		if len(e) == 0 || f.value == "" && !e.names(f.name) { // a bare word replaces the old one
+			next = append(next, termFor(f))
 		}
 	}
 	for _, t := range e {
@@ -138,14 +129,14 @@ func (e expectation) updated(a answer) expectation {
 		case t.holds(a) || t.relation != "" && t.relation != "=":
 			next = append(next, t)
 		case ok:
-			next = append(next, said(field{t.name, value}))
+			next = append(next, termFor(field{t.name, value}))
 		}
 	}
 	return next
 }
 
-// said is the term that f keeps.
-func said(f field) term {
+// termFor returns the term that matches f exactly.
+func termFor(f field) term {
 	if f.value == "" {
 		return term{f, ""}
 	}

@@ -29,7 +29,7 @@ func TestExpectations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(e.broken(said), " "); got != c.broken {
+		if got := strings.Join(e.unmet(said), " "); got != c.broken {
 			t.Errorf("%q: broken %q, want %q", c.expect, got, c.broken)
 		}
 		if got := e.updated(said).String(); c.updated != "" && !strings.Contains(got, c.updated) {

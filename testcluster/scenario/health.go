@@ -14,90 +14,90 @@ import (
 // agreeWithin is how long the members may take to agree after a change.
 const agreeWithin = 10 * time.Second
 
-// settlesIn is how long after a change all may be well again: what was on its
-// way by then, late, holds up what comes after it on the same connection. A
-// connection that is held up for longer is down.
-const settlesIn = time.Second
+// settleTime is the minimum time from a change until the cluster counts as healthy. Until then,
+// delayed messages can hold up later ones on the same connection. A connection that is held up
+// for longer is down.
+const settleTime = time.Second
 
-// bringsIn is how long members that reach each other again may take to bring each
-// other the counters that they hold for them.
-const bringsIn = 500 * time.Millisecond
+// mergeTime is how long reconnected members may take to hand each other the counters that they
+// kept meanwhile.
+const mergeTime = 500 * time.Millisecond
 
-// health is what the runner knows of the cluster from outside: what the
-// scenario has done to it, and whether the members agree. run.mu guards it.
+// health is the runner's outside view of the cluster: which faults the scenario has injected,
+// and whether the members agree. run.mu guards it.
 type health struct {
 	run   *run
-	began time.Time // of the run, when the first node starts
-	moment
-	// planned: owners have come or left while all was well, and it is not yet well
-	// again.
+	began time.Time // when the first node started
+	periods
+	// planned is set if owners have joined or left during an exact period, and the cluster is
+	// not healthy again yet.
 	planned bool
-	// changing counts the steps under way that start or end nodes.
+	// changing counts the steps in progress that start or stop nodes.
 	changing int
-	// What the scenario does to the network now.
+	// The current network faults. late is set if the delay can make a check miss its deadline.
 	cut, lossy, late bool
 	slow             map[string]bool
 	throttled        map[*testcluster.Node]bool // by process, since it ends with the process
-	// intact numbers the time since the cluster was last healthy, if nothing but throttling
-	// has been done to it since. Otherwise it is 0.
+	// intact identifies a period that began with a healthy cluster and has had no fault but
+	// throttling. It is 0 outside such a period.
 	intact int
 	// stepped is when a wall clock was first stepped; zero if none was.
 	stepped time.Time
-	// well is when the last healthy spell ended.
-	well time.Time
-	// changed is when something was last done.
+	// lastHealthy is when the last healthy period ended.
+	lastHealthy time.Time
+	// changed is the time of the last fault, repair or membership change.
 	changed time.Time
-	// mended is since when all is well again, though counters may still be with
-	// those who kept them meanwhile; zero if it is not, or was before.
-	mended time.Time
-	// agreeBy is when all must agree; zero if they do, or need not.
+	// recoveredAt is when all nodes became ready and connected again, although counters may
+	// still have to be merged. It is zero unless the cluster is in that state.
+	recoveredAt time.Time
+	// agreeBy is the deadline for the members to agree. It is zero if they already agree or
+	// cannot be expected to.
 	agreeBy time.Time
 }
 
-// moment is how the cluster is at one moment.
+// periods records which kinds of period the cluster is in. They determine which invariants
+// apply.
 //
-// An era is a time in which the set of owners is the same, all members agree
-// on it, and no node starts: each key has one owner and one counter. Cuts,
-// crashes and pauses do not end it. A healthy spell is the part of an era in
-// which all owners run and reach each other, and nothing is done to the
-// network.
+// The cluster is stable while all members agree on the owners and no node starts or leaves, so
+// each key has one owner. Cuts, crashes and pauses do not end that. It is healthy while, in
+// addition, all owners run and are connected, and the network has no faults.
 //
-// The cluster is sound from when all is well until a fault, also while owners come
-// and leave: they hand their counters over, so that owners decide all that time.
+// An exact period lasts from when the cluster is healthy until the next fault. Owners may join
+// and leave during it, because they hand off their counters.
 //
-// A stretch is a time in which at most what is on its way can be lost. It begins
-// when all is well, and cuts and crashes do not end it.
-type moment struct {
-	era, spell, sounds     int // they count on
-	stretch                int // the number of this one, 0 for none
-	stable, healthy, sound bool
+// In a bounded period only usage in flight can be lost, so the excess is bounded. It begins when
+// the cluster is healthy, and cuts and crashes do not end it.
+type periods struct {
+	healthyPeriod, exactPeriod int // the numbers of the latest healthy and exact periods
+	boundedPeriod              int // the number of the current bounded period, or 0
+	stable, healthy, exact     bool
 }
 
-// disturbed notes that something was done that can part the members, or
-// heals them. boots says that a node starts or leaves. The caller holds mu.
-func (h *health) disturbed(boots bool) {
+// noteChange records a fault or its repair. startOrLeave is set if a node starts or leaves
+// instead. The caller holds run.mu.
+func (h *health) noteChange(startOrLeave bool) {
 	h.intact = 0
-	if boots {
+	if startOrLeave {
 		h.stable = false
 	}
-	planned := boots && h.sound
-	if boots != h.planned && !planned {
-		h.stretch = 0 // somebody may have been out of reach who was to give or get counters
+	planned := startOrLeave && h.exact
+	if startOrLeave != h.planned && !planned {
+		h.boundedPeriod = 0 // a party to a handoff may have been unreachable
 	}
 	h.planned = planned
-	h.sound = h.planned
+	h.exact = h.planned
 	h.changed = time.Now()
 	if h.healthy {
-		h.healthy, h.well = false, h.changed
+		h.healthy, h.lastHealthy = false, h.changed
 	}
 	h.agreeBy = time.Time{}
-	if !h.parted() {
+	if !h.mayDisagree() {
 		h.agreeBy = h.changed.Add(agreeWithin)
 	}
 }
 
-// skew is how far the clocks of windows on two nodes can be apart at now: each follows
-// a wall clock that was stepped by a thousandth of the time since.
+// skew returns how far apart two nodes' window clocks can be at now. Each follows a stepped wall
+// clock by a thousandth of the time since the step.
 func (h *health) skew(now time.Time) time.Duration {
 	if h.stepped.IsZero() {
 		return 0
@@ -105,9 +105,9 @@ func (h *health) skew(now time.Time) time.Duration {
 	return 2 * now.Sub(h.stepped) / 1000
 }
 
-// parted reports whether the members cannot be expected to agree.
-func (h *health) parted() bool {
-	return h.cut || h.lossy || len(h.slow) > 0 || h.changing > 0 || h.any(func(m *member) bool {
+// mayDisagree reports whether a fault or change can keep the members from agreeing.
+func (h *health) mayDisagree() bool {
+	return h.cut || h.lossy || len(h.slow) > 0 || h.changing > 0 || h.anyMember(func(m *member) bool {
 		return m.state == paused || m.state == running && h.throttled[m.node]
 	})
 }
@@ -115,29 +115,25 @@ func (h *health) parted() bool {
 // faulty reports whether checks can be expected to fail: the network is bad,
 // or the owner of some keys is dead.
 func (h *health) faulty() bool {
-	return h.parted() || h.late || h.any(func(m *member) bool { return m.unheard || m.owner() && m.state == killed })
+	return h.mayDisagree() || h.late || h.anyMember(func(m *member) bool { return m.leftUnnoticed || m.owner() && m.state == killed })
 }
 
-func (h *health) any(is func(*member) bool) bool {
+func (h *health) anyMember(is func(*member) bool) bool {
 	return slices.ContainsFunc(h.run.names, func(name string) bool { return is(h.run.members[name]) })
 }
 
-// through returns the era that reached from began until now, and the number of the
-// sound time that did, 0 for none.
-func (h *health) through(began moment) (era, sound int) {
-	if began.stable && h.stable && began.era == h.era {
-		era = h.era
+// exactSince returns the number of the exact period that has lasted since began, or 0.
+func (h *health) exactSince(began periods) int {
+	if began.exact && h.exact && began.exactPeriod == h.exactPeriod {
+		return h.exactPeriod
 	}
-	if began.sound && h.sound && began.sounds == h.sounds {
-		sound = h.sounds
-	}
-	return era, sound
+	return 0
 }
 
-// look takes in how the members are. The error is a breach of I13: after any
-// change that is over, all members agree on the owners and on the digest
-// within the time given, and go on agreeing.
-func (h *health) look(now time.Time) error {
+// update inspects the members and advances the periods. It returns an error if I13 is violated:
+// after a change has ended, all members must agree on the owners and the digest within
+// agreeWithin, and keep agreeing.
+func (h *health) update(now time.Time) error {
 	if h.changing > 0 {
 		return nil
 	}
@@ -151,39 +147,35 @@ func (h *health) look(now time.Time) error {
 		return nil
 	}
 	h.agreeBy = time.Time{}
-	if !h.stable {
-		h.stable = true
-		h.era++
-	}
-	if h.healthy || h.faulty() || now.Sub(h.changed) < settlesIn || !h.whole() {
-		h.mended = time.Time{}
+	h.stable = true
+	if h.healthy || h.faulty() || now.Sub(h.changed) < settleTime || !h.connected() {
+		h.recoveredAt = time.Time{}
 		return nil
 	}
-	if h.mended.IsZero() {
-		h.mended = now
+	if h.recoveredAt.IsZero() {
+		h.recoveredAt = now
 	}
-	if now.Sub(h.mended) >= bringsIn {
+	if now.Sub(h.recoveredAt) >= mergeTime {
 		h.healthy = true
-		h.spell++
-		h.intact = cmp.Or(h.intact, h.spell)
-		if h.planned = false; !h.sound {
-			h.sound = true
-			h.sounds++
+		h.healthyPeriod++
+		h.intact = cmp.Or(h.intact, h.healthyPeriod)
+		if h.planned = false; !h.exact {
+			h.exact = true
+			h.exactPeriod++
 		}
-		if h.stretch == 0 {
-			h.stretch = h.spell
+		if h.boundedPeriod == 0 {
+			h.boundedPeriod = h.healthyPeriod
 		}
 	}
 	return nil
 }
 
-// disagreement says what the members that run differ in, or nothing: each
-// must know the owners that the scenario knows, and have the digest of the
-// others in its cluster.
+// disagreement describes how a running member's view is wrong, or returns "". Each must list the
+// owners that the scenario expects, and have the same digest as the rest of its cluster.
 func (h *health) disagreement() string {
 	owners := make(map[string][]string) // by label
 	for _, name := range slices.Sorted(slices.Values(h.run.names)) {
-		if m := h.run.members[name]; m.placed() && !m.unheard {
+		if m := h.run.members[name]; m.placed() && !m.leftUnnoticed {
 			owners[m.options.Label] = append(owners[m.options.Label], name)
 		}
 	}
@@ -195,7 +187,7 @@ func (h *health) disagreement() string {
 		}
 		var known []string
 		for _, status := range m.node.Members() {
-			if m := h.run.members[status.ID]; status.Placed && (m == nil || !m.unheard) {
+			if m := h.run.members[status.ID]; status.Placed && (m == nil || !m.leftUnnoticed) {
 				known = append(known, status.ID)
 			}
 		}
@@ -211,8 +203,8 @@ func (h *health) disagreement() string {
 	return ""
 }
 
-// whole reports whether every node is ready and reaches every owner.
-func (h *health) whole() bool {
+// connected reports whether every running node is settled and reaches every owner.
+func (h *health) connected() bool {
 	for _, m := range h.run.running() {
 		if !m.settled() {
 			return false

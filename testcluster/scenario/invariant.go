@@ -1,24 +1,24 @@
 package scenario
 
-// invariant is something that holds in every run. run.mu is held while its
-// methods are called. An error is a breach.
+// invariant is a property that must hold in every run. Its methods are called with run.mu held,
+// and return an error for a violation.
 type invariant interface {
-	// begun notes a call that is about to be made.
-	begun(*call)
-	// decided looks at a call that has ended.
-	decided(*call) error
-	// looked looks at the cluster, after every step and every so often while
-	// time passes.
-	looked() error
+	// beforeCall records a call that is about to be made.
+	beforeCall(*call)
+	// afterCall checks a call that has ended.
+	afterCall(*call) error
+	// checkCluster checks the cluster's state. It is called after every step and every
+	// checkInterval.
+	checkCluster() error
 }
 
-// newInvariants are those that hold today; health watches I13.
+// newInvariants returns all invariants except I13, which health checks.
 func (r *run) newInvariants() []invariant {
 	return []invariant{
-		&answers{run: r},
-		newExact(r),
-		newShares(r),
-		&charged{run: r},
+		&validAnswers{run: r},
+		newExactLimits(r),
+		newBoundedExcess(r),
+		&chargedOnce{run: r},
 		&r.balance,
 		&oneOwner{run: r},
 		&oneAuthority{run: r},
@@ -26,17 +26,18 @@ func (r *run) newInvariants() []invariant {
 	}
 }
 
-// invariantsOf returns those that follow c. Most know only of calls by one policy.
+// invariantsOf returns the invariants that track c. Most support only calls with a single
+// policy.
 func (r *run) invariantsOf(c *call) []invariant {
 	if c.joint != nil {
-		return []invariant{&answers{run: r}, &r.balance}
+		return []invariant{&validAnswers{run: r}, &r.balance}
 	}
 	return r.invariants
 }
 
-// unconcerned is for invariants to embed that do not look everywhere.
-type unconcerned struct{}
+// noChecks implements invariant with methods that do nothing. Invariants embed it.
+type noChecks struct{}
 
-func (unconcerned) begun(*call)         {}
-func (unconcerned) decided(*call) error { return nil }
-func (unconcerned) looked() error       { return nil }
+func (noChecks) beforeCall(*call)      {}
+func (noChecks) afterCall(*call) error { return nil }
+func (noChecks) checkCluster() error   { return nil }

@@ -16,14 +16,14 @@ const longestWait = 800 * time.Millisecond
 
 func (r *run) deadline() time.Duration { return cmp.Or(r.cluster.Deadline, longestWait) }
 
-// answers is I10: every check returns within the deadline, with a decision
-// that says what it is worth.
-type answers struct {
-	unconcerned
+// validAnswers checks I10: every check returns within the deadline, with a consistent decision
+// that names its source.
+type validAnswers struct {
+	noChecks
 	run *run
 }
 
-func (i *answers) decided(c *call) error {
+func (i *validAnswers) afterCall(c *call) error {
 	if c.void || errors.Is(c.err, policy.ErrInput) {
 		return nil
 	}
@@ -34,11 +34,11 @@ func (i *answers) decided(c *call) error {
 	if c.joint != nil {
 		return nil
 	}
-	err := sourceFits(c)
+	err := checkSource(c)
 	for j := range c.decision.Limits {
 		got, limit := &c.decision.Limits[j].Result, &c.policy.Limits[j]
-		err = errors.Join(err, inRange(got, limit, c.cost()))
-		whole := got.Source.Whole() && !lends(limit) && (c.sound > 0 || c.policy.OnCut != policy.Conserve)
+		err = errors.Join(err, checkRange(got, limit, c.cost()))
+		whole := got.Source.Whole() && !lends(limit) && (c.exactPeriod > 0 || c.policy.OnCut != policy.Conserve)
 		if c.op == limiter.Reset && c.err == nil && whole && got.Remaining != limit.Capacity() {
 			err = errors.Join(err, fmt.Errorf("%d of %d remain after a reset", got.Remaining, limit.Capacity()))
 		}
@@ -52,11 +52,12 @@ func (i *answers) decided(c *call) error {
 	return nil
 }
 
-// sourceFits holds the source of a decision against the error beside it.
-func sourceFits(c *call) error {
+// checkSource checks that a decision's source is consistent with the call's error and failure
+// mode.
+func checkSource(c *call) error {
 	source, mode := c.decision.Source, c.policy.OnUnreachable
 	switch {
-	case c.err == nil && c.sound == 0 && (source == limiter.SourceStandby || source == limiter.SourceShare):
+	case c.err == nil && c.exactPeriod == 0 && (source == limiter.SourceStandby || source == limiter.SourceShare):
 		return nil
 	case c.err == nil:
 		if source.ByOwner() {
@@ -74,8 +75,8 @@ func sourceFits(c *call) error {
 	return nil
 }
 
-// inRange looks at the numbers of one limit.
-func inRange(got *limiter.Result, l *limiter.Limit, cost int64) error {
+// checkRange checks that the numbers in one limit's result are possible.
+func checkRange(got *limiter.Result, l *limiter.Limit, cost int64) error {
 	switch {
 	case got.Limit != l.Count:
 		return fmt.Errorf("a limit of %d is called %d", l.Count, got.Limit)

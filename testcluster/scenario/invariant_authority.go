@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// evenCutsAfter is when both halves of an even cut go on by the whole limit.
+// evenCutsAfter is how long after an even split both halves start to admit the whole limit.
 const evenCutsAfter = 30 * time.Second
 
-// oneAuthority is I3: within a stretch no two nodes decide for a key by its whole limit
-// at one instant, however the network is cut.
+// oneAuthority checks I3: in a bounded period, no two nodes decide a key by its whole limit at
+// the same time, however the network is cut.
 type oneAuthority struct {
 	watched
 	run *run
 }
 
-func (i *oneAuthority) looked() error {
-	if h := &i.run.health; h.stretch == 0 || h.healthy || time.Since(h.well) >= evenCutsAfter {
+func (i *oneAuthority) checkCluster() error {
+	if h := &i.run.health; h.boundedPeriod == 0 || h.healthy || time.Since(h.lastHealthy) >= evenCutsAfter {
 		return nil
 	}
 	for id := range i.keys {
@@ -25,7 +25,7 @@ func (i *oneAuthority) looked() error {
 			if !m.isAuthority(id) {
 				continue
 			}
-			// The first may have handed the key over since it was looked at.
+			// The first may have handed the key over since it was checked.
 			if first != nil && first.isAuthority(id) {
 				return fmt.Errorf("I3: both %s and %s decide for %q, policy %s, by the whole limit", first.name, m.name, id.key, id.policy)
 			}
@@ -35,7 +35,7 @@ func (i *oneAuthority) looked() error {
 	return nil
 }
 
-func (m *member) isAuthority(id counted) bool {
+func (m *member) isAuthority(id counterKey) bool {
 	if m.state != running && m.state != paused || m.options.Label != id.label {
 		return false
 	}

@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	// lateBy is how long after its caller has given up a reply may still be on its way.
+	// lateBy is how long a reply may still be in flight after its caller has given up.
 	lateBy = time.Second
 	// drainsWithin is how long pending usage may take to be charged.
 	drainsWithin = 10 * time.Second
 )
 
-// balance is a part of I4: if nodes were only slow, and none crashed and no connection
-// broke, a counter is charged exactly what its callers saw admitted. It keeps an account
-// of each counter that no time refills, and "await balance" compares them.
+// balance checks part of I4: if nodes were only slow, and none crashed and no connection broke,
+// a counter is charged exactly what its callers saw admitted. It keeps an account for each
+// counter that does not refill during a scenario, and "await balance" compares them.
 type balance struct {
-	unconcerned
+	noChecks
 	run      *run
-	accounts map[counted]*account
+	accounts map[counterKey]*account
 }
 
 // account is what callers saw of one counter.
@@ -36,20 +36,20 @@ type account struct {
 	open   int // calls in flight
 }
 
-// lasts reports whether what p has counted stays counted for the whole of a scenario.
-func lasts(p *policy.Policy) bool {
+// neverRefills reports whether p's counts last for a whole scenario.
+func neverRefills(p *policy.Policy) bool {
 	return p.Cooldown.For == 0 && !slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool {
 		return l.Align != limiter.AlignFirst || l.Period < 24*time.Hour
 	})
 }
 
-// of returns the accounts that c concerns.
-func (i *balance) of(c *call) (accounts []*account) {
+// accountsOf returns the accounts that c affects, and creates missing ones.
+func (i *balance) accountsOf(c *call) (accounts []*account) {
 	for _, p := range c.policies() {
-		if c.op == limiter.Peek || !lasts(p) {
+		if c.op == limiter.Peek || !neverRefills(p) {
 			continue
 		}
-		id := counted{c.via.options.Label, p.Name, c.request.Key}
+		id := counterKey{c.via.options.Label, p.Name, c.request.Key}
 		if i.accounts[id] == nil {
 			i.accounts[id] = &account{policy: p, intact: i.run.health.intact}
 		}
@@ -58,14 +58,14 @@ func (i *balance) of(c *call) (accounts []*account) {
 	return accounts
 }
 
-func (i *balance) begun(c *call) {
-	for _, a := range i.of(c) {
+func (i *balance) beforeCall(c *call) {
+	for _, a := range i.accountsOf(c) {
 		a.open++
 	}
 }
 
-func (i *balance) decided(c *call) error {
-	for _, a := range i.of(c) {
+func (i *balance) afterCall(c *call) error {
+	for _, a := range i.accountsOf(c) {
 		a.open--
 		switch {
 		case c.op == limiter.Reset, c.err != nil && a.policy.OnUnreachable == policy.Allow:
@@ -78,8 +78,8 @@ func (i *balance) decided(c *call) error {
 }
 
 // due returns the accounts that must balance now. The caller holds run.mu.
-func (i *balance) due() map[counted]account {
-	due := make(map[counted]account)
+func (i *balance) due() map[counterKey]account {
+	due := make(map[counterKey]account)
 	for id, a := range i.accounts {
 		if a.intact != 0 && a.intact == i.run.health.intact && a.open == 0 {
 			due[id] = *a
@@ -88,21 +88,21 @@ func (i *balance) due() map[counted]account {
 	return due
 }
 
-// awaitBalance waits until no usage is pending, and holds the counters against their
-// accounts. It says how many it has compared.
+// awaitBalance waits until no usage is pending, and compares the counters with their accounts.
+// It outputs how many it compared.
 type awaitBalance struct{}
 
 func (awaitBalance) run(r *run) (answer, error) {
 	r.mu.Lock()
 	due, nodes := r.balance.due(), r.running()
 	r.mu.Unlock()
-	r.pass(lateBy)
+	r.sleep(lateBy)
 	if err := r.await(drainsWithin, agreePoll, "no usage is pending", func() bool {
 		return !slices.ContainsFunc(nodes, func(m *member) bool { return m.node.Status().PendingUsage > 0 })
 	}); err != nil {
 		return nil, err
 	}
-	charged := make(map[counted]policy.Decision)
+	charged := make(map[counterKey]policy.Decision)
 	for id := range due {
 		m := nodes[slices.IndexFunc(nodes, func(m *member) bool { return m.options.Label == id.label })]
 		r.mu.Lock()
@@ -117,7 +117,7 @@ func (awaitBalance) run(r *run) (answer, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	after := r.balance.due()
-	maps.DeleteFunc(due, func(id counted, a account) bool { return after[id] != a }) // in use meanwhile
+	maps.DeleteFunc(due, func(id counterKey, a account) bool { return after[id] != a }) // in use meanwhile
 	for id, a := range due {
 		for j, got := range charged[id].Limits {
 			capacity := a.policy.Limits[j].Capacity()

@@ -10,37 +10,36 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// charged is a part of I4: a check is charged by at most one owner, at most
-// once, and not if it was denied. So what a counter has used never exceeds
-// what was asked of it by the calls that the owner admitted, and those whose
-// answer did not come.
-type charged struct {
-	unconcerned
+// chargedOnce checks part of I4: a check is charged at most once, by at most one owner, and not
+// if it was denied. So a counter's usage never exceeds the cost of the admitted calls plus that
+// of the unanswered ones.
+type chargedOnce struct {
+	noChecks
 	run   *run
-	calls map[counted][]*span // in the order of their beginning; those that may have been charged
+	calls map[counterKey][]*span // the calls that may have been charged, in start order
 	open  map[*call]*span
 	// shared is set once shares have admitted something.
 	shared bool
 }
 
-func (i *charged) begun(c *call) {
+func (i *chargedOnce) beforeCall(c *call) {
 	if c.op != limiter.Take {
 		return
 	}
 	if i.calls == nil {
-		i.calls, i.open = make(map[counted][]*span), make(map[*call]*span)
+		i.calls, i.open = make(map[counterKey][]*span), make(map[*call]*span)
 	}
 	s := &span{begun: c.begun.UnixNano(), ended: math.MaxInt64, cost: c.cost()}
-	i.calls[c.counted()] = append(i.calls[c.counted()], s)
+	i.calls[c.counterKey()] = append(i.calls[c.counterKey()], s)
 	i.open[c] = s
 }
 
-func (i *charged) decided(c *call) error {
+func (i *chargedOnce) afterCall(c *call) error {
 	if s := i.open[c]; s != nil {
 		delete(i.open, c)
 		switch {
-		case c.err != nil || c.void: // it may reach the owner yet, after a cut
-			s.cost *= 2 // and what a share admitted instead is owed to who acts for that one
+		case c.err != nil || c.void: // it may still reach the owner after a cut heals
+			s.cost *= 2 // and if a share admitted it, that usage is charged too
 		case c.decision.Allowed:
 			s.ended = c.ended.UnixNano()
 		default:
@@ -49,28 +48,28 @@ func (i *charged) decided(c *call) error {
 	}
 	i.shared = i.shared || c.decision.Source == limiter.SourceShare
 	byOwner := c.err == nil && !c.void && c.decision.Source.Whole()
-	if !byOwner || c.op == limiter.Reset || c.policy.OnCut == policy.Conserve { // which may only show what remains of a part
+	if !byOwner || c.op == limiter.Reset || c.policy.OnCut == policy.Conserve { // a conserved limit may report only its unreserved part
 		return nil
 	}
 	for j := range c.decision.Limits {
 		l := &c.policy.Limits[j]
 		if lends(l) || c.decision.Source == limiter.SourceDeniedCache {
-			continue // what remains is that less what is out on lease, or that of a moment ago
+			continue // Remaining excludes lent tokens, or is stale
 		}
 		if c.policy.Cooldown.For > 0 && !c.decision.Limits[j].Allowed {
 			continue // nothing remains during a cool-down, whatever was used
 		}
 		used := l.Capacity() - c.decision.Limits[j].Remaining
-		if most := i.possible(c, l); used > most {
+		if most := i.maxCharged(c, l); used > most {
 			return fmt.Errorf("I4: %q, policy %s, limit %d: used %d, and calls for %d at most can have been charged", c.request.Key, c.policy.Name, j+1, used, most)
 		}
 	}
 	return nil
 }
 
-// possible adds up what can have been charged to a counter and still count
+// maxCharged returns the most that can have been charged to a counter and still have counted
 // when c was decided.
-func (i *charged) possible(c *call, l *limiter.Limit) int64 {
+func (i *chargedOnce) maxCharged(c *call, l *limiter.Limit) int64 {
 	horizon := int64(math.MinInt64) // a bucket's debt can be of any age
 	skew := int64(c.skewFor(l))
 	begun := c.begun.UnixNano() - skew
@@ -84,15 +83,15 @@ func (i *charged) possible(c *call, l *limiter.Limit) int64 {
 	case limiter.SlidingWindow:
 		horizon = begun - begun%period - period
 	case limiter.SlidingLog:
-		horizon = begun - period - int64(settlesIn) // entries that were handed over look younger by their way
+		horizon = begun - period - int64(settleTime) // a handoff makes entries look younger by the transfer time
 	default:
 	}
 	if i.shared { // what a share admits is charged later, perhaps to another share, and then counts for as much longer
 		horizon = max(horizon, math.MinInt64+2*period) - 2*period
 	}
-	id := c.counted()
+	id := c.counterKey()
 	if len(i.calls[id]) == 0 {
-		return 0 // looked at, and never taken from
+		return 0 // only peeked at
 	}
 	i.calls[id] = slices.DeleteFunc(i.calls[id], func(s *span) bool { return s.cost == 0 })
 	sum := int64(0)
@@ -104,7 +103,7 @@ func (i *charged) possible(c *call, l *limiter.Limit) int64 {
 	return sum
 }
 
-// lends reports whether tokens of l can be out on lease.
+// lends reports whether tokens of l can be lent to other nodes.
 func lends(l *limiter.Limit) bool {
 	return l.Algorithm == limiter.TokenBucket && l.RefillTime(200) <= time.Second
 }

@@ -7,33 +7,33 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 )
 
-// oneOwner is a part of I4: while all agree, they agree on the owner of each
-// key that was used, it is placed, and none but it takes itself for the owner.
+// oneOwner checks part of I4: while the cluster is stable, all nodes name the same owner for
+// each key in use, and that owner is on the ring.
 type oneOwner struct {
 	watched
 	run *run
 }
 
-// watched is for invariants to embed that look at some of the keys in use.
+// watched collects a sample of the keys in use. Invariants embed it.
 type watched struct {
-	unconcerned
-	keys map[counted]bool
+	noChecks
+	keys map[counterKey]bool
 }
 
-// maxKeysWatched bounds the keys whose owners are looked at.
+// maxKeysWatched bounds the keys whose owners are checked.
 const maxKeysWatched = 64
 
-func (i *watched) decided(c *call) error { //nolint:unparam // as invariant has it
+func (i *watched) afterCall(c *call) error { //nolint:unparam // implements invariant
 	if i.keys == nil {
-		i.keys = make(map[counted]bool)
+		i.keys = make(map[counterKey]bool)
 	}
 	if c.err == nil && len(i.keys) < maxKeysWatched {
-		i.keys[c.counted()] = true
+		i.keys[c.counterKey()] = true
 	}
 	return nil
 }
 
-func (i *oneOwner) looked() error {
+func (i *oneOwner) checkCluster() error {
 	h := &i.run.health
 	if !h.stable || h.changing > 0 {
 		return nil
@@ -54,40 +54,39 @@ func (i *oneOwner) looked() error {
 				return fmt.Errorf("I4: %q, policy %s, is owned by %s, says %s; others say %s", id.key, id.policy, owner, m.name, agreed)
 			}
 		}
-		if m := i.run.members[agreed]; agreed != "" && (m == nil || !m.unheard && (!m.placed() || m.options.Label != id.label)) {
+		if m := i.run.members[agreed]; agreed != "" && (m == nil || !m.leftUnnoticed && (!m.placed() || m.options.Label != id.label)) {
 			return fmt.Errorf("I4: %q, policy %s, is owned by %s, which is no owner", id.key, id.policy, agreed)
 		}
 	}
 	return nil
 }
 
-// forwardedOnce is a part of I4: a forward is never forwarded, and nothing is
-// sent twice. Each call that a node is asked for comes to at most one end at
-// another node, and is sent on at most as often as a redirect may be followed.
+// forwardedOnce checks part of I4: a forwarded call is never forwarded again or sent twice. Each
+// call has at most one final outcome at another node, and a bounded number of redirects.
 type forwardedOnce struct {
-	unconcerned
+	noChecks
 	run *run
 }
 
-// maxAsked is how often one call may be redirected. The router asks once, follows three
+// maxRedirects returns how often one call may be redirected. The router asks once, follows three
 // redirects at once, and then pauses for 8 ms and for sixths of the deadline, 10 ms at most.
-func (i *forwardedOnce) maxAsked() int {
+func (i *forwardedOnce) maxRedirects() int {
 	return 1 + 3 + 1 + max(6, int(i.run.deadline()/(10*time.Millisecond)))
 }
 
-func (i *forwardedOnce) looked() error {
+func (i *forwardedOnce) checkCluster() error {
 	for _, name := range i.run.names {
 		m := i.run.members[name]
 		ends := 0
 		for _, outcome := range cluster.Forwards() {
 			if outcome != cluster.ForwardRedirected && outcome != cluster.ForwardReturned {
-				ends += m.heard.total(outcome)
+				ends += m.forwards.total(outcome)
 			}
 		}
 		if ends > m.calls {
 			return fmt.Errorf("I4: %s was asked %d times, and sent calls to others that came to %d ends", name, m.calls, ends)
 		}
-		if redirected := m.heard.total(cluster.ForwardRedirected); redirected > i.maxAsked()*m.calls {
+		if redirected := m.forwards.total(cluster.ForwardRedirected); redirected > i.maxRedirects()*m.calls {
 			return fmt.Errorf("I4: %s was asked %d times, and was redirected %d times", name, m.calls, redirected)
 		}
 	}

@@ -7,25 +7,26 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// shares is a bound for cuts and crashes, however many: within a stretch a key is
-// admitted at most three times its limit. One is that of whoever decides by the
-// whole limit; one is the shares of all askers, who have lost the owner and do not
-// know yet who acts for it; and one is what owners admit of partitions that have lost their copies.
-// With on_cut=conserve it is once the limit (I3).
-// Each share of a leaky bucket serves one unit of its own beside that, and a share
-// that is too small for a call admits one such call a period.
+// boundedExcess checks that in a bounded period, whatever the cuts and crashes, a key is
+// admitted at most three times its limit. The node that decides by the whole limit admits it
+// once. So do the shares of all nodes that have lost the owner and do not know its replacement
+// yet, and the owners of partitions that have lost their copies. With on_cut=conserve the bound
+// is the limit itself (I3).
 //
-// The shares of clients are left out: a client that is cut off does not know
-// how many others there are. So are the policies that admit without counting.
-type shares struct {
-	unconcerned
+// In addition, each share of a leaky bucket admits one unit, and a share that is too small for a
+// call admits one such call per period.
+//
+// Clients' shares are not counted, because a client that is cut off does not know how many
+// others there are. Nor are calls that a policy admits without counting.
+type boundedExcess struct {
+	noChecks
 	run    *run
 	meters meters
 }
 
-func newShares(r *run) *shares {
-	i := &shares{run: r}
-	i.meters.fresh = func(p *policy.Policy, l *limiter.Limit) *meter {
+func newBoundedExcess(r *run) *boundedExcess {
+	i := &boundedExcess{run: r}
+	i.meters.newMeter = func(p *policy.Policy, l *limiter.Limit) *meter {
 		m := &meter{limit: l, times: 3}
 		if p.OnCut == policy.Conserve {
 			m.times = 1
@@ -44,14 +45,14 @@ func newShares(r *run) *shares {
 	return i
 }
 
-func (i *shares) begun(c *call) { i.meters.begun(c) }
+func (i *boundedExcess) beforeCall(c *call) { i.meters.beforeCall(c) }
 
-func (i *shares) decided(c *call) error {
+func (i *boundedExcess) afterCall(c *call) error {
 	source := c.decision.Source
 	if c.op == limiter.Take && (source > limiter.SourceShare || source == limiter.SourceShare && !c.via.owner()) {
 		return nil
 	}
-	if err := i.meters.take(c, c.stretch, i.run.health.stretch); err != nil {
+	if err := i.meters.record(c, c.boundedPeriod, i.run.health.boundedPeriod); err != nil {
 		return fmt.Errorf("shares: the owner of %q, policy %s, and the others admitted %w", c.request.Key, c.policy.Name, err)
 	}
 	return nil

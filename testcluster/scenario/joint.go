@@ -9,11 +9,11 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// asker makes one check through a node.
-type asker func(*member, policy.Request) *call
+// checkFunc makes one check through a node.
+type checkFunc func(*member, policy.Request) *call
 
-// taker returns what makes checks by the named policy, or by several that are divided by commas.
-func (r *run) taker(names string) (asker, error) {
+// checkFuncFor returns a checkFunc for a comma-separated list of policy names.
+func (r *run) checkFuncFor(names string) (checkFunc, error) {
 	var all []*policy.Policy
 	for name := range strings.SplitSeq(names, ",") {
 		p, err := r.policy(name)
@@ -23,7 +23,7 @@ func (r *run) taker(names string) (asker, error) {
 		all = append(all, p)
 	}
 	if len(all) == 1 {
-		return func(m *member, request policy.Request) *call { return r.ask(m, limiter.Take, all[0], request) }, nil
+		return func(m *member, request policy.Request) *call { return r.callVia(m, limiter.Take, all[0], request) }, nil
 	}
 	return func(m *member, request policy.Request) *call {
 		request.Attributes = selection(strings.Split(names, ","))

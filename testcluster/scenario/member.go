@@ -10,40 +10,38 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// memberState is what the scenario has done to a node.
+// memberState is a node's state, as set by the scenario.
 type memberState int
 
 const (
 	running memberState = iota
 	paused
 	killed
-	stopped // gracefully: it has left
+	stopped // it has left gracefully
 )
 
-// member is one node of the scenario, over all its boots.
+// member is one node of the scenario, across its restarts.
 type member struct {
 	name    string
-	node    *testcluster.Node // the newest boot
+	node    *testcluster.Node // the latest run
 	options testcluster.NodeOptions
 	state   memberState
-	// unheard says that others may not know that a run of this node has ended
-	// for good: it has left while they could not hear it, or has gone to
-	// another cluster. Whether it keeps its place is then open.
-	unheard bool
-	// restless counts what happened to the node that voids the calls it was
-	// making.
-	restless int
+	// leftUnnoticed is set if the others may not know that a run of this node has ended for
+	// good: it left while they could not reach it, or moved to another cluster. It may then stay
+	// on their ring or not.
+	leftUnnoticed bool
+	// interruptions counts the kills, pauses and resumes, which void the node's calls in flight.
+	interruptions int
 	// busy counts the calls that are being made through the node.
 	busy sync.WaitGroup
-	// calls counts those made through it since the run began.
-	calls int
-	heard heard
+	// calls counts the calls made through the node since the scenario began.
+	calls    int
+	forwards forwardCounter
 }
 
 func (m *member) owner() bool { return m.options.Role != cluster.RoleClient }
 
-// placed reports whether the node has a place among the owners, as far as the
-// scenario knows: a crash takes none away.
+// placed reports whether the node should be on the ring. A crash does not remove it.
 func (m *member) placed() bool { return m.owner() && m.state != stopped }
 
 // settled reports whether the node is ready, has the counters of its keys, and none
@@ -53,51 +51,52 @@ func (m *member) settled() bool {
 	return r.Ready && !slices.ContainsFunc(r.Conditions, func(c cluster.Condition) bool { return c.Name == "settled" && !c.OK })
 }
 
-// heard is a murmurate.Observer that counts the forwards of one node.
-type heard struct {
+// forwardCounter is a murmurate.Observer that counts the forwarded calls of one node.
+type forwardCounter struct {
 	mu       sync.Mutex
 	forwards map[string]int // by outcome, since the run began
-	told     map[string]int // the part of it that was said in answers
+	reported map[string]int // the part that unreported has already returned
 }
 
 // Decision implements murmurate.Observer.
-func (*heard) Decision(string, string, limiter.Source) {}
+func (*forwardCounter) Decision(string, string, limiter.Source) {}
 
 // Denied implements murmurate.Observer.
-func (h *heard) Denied(string, string) {}
+func (h *forwardCounter) Denied(string, string) {}
 
 // UnknownTier implements murmurate.Observer.
-func (h *heard) UnknownTier(string) {}
+func (h *forwardCounter) UnknownTier(string) {}
 
-func (h *heard) QuotaUsed(string, string, float64, time.Duration) {}
+func (h *forwardCounter) QuotaUsed(string, string, float64, time.Duration) {}
 
 // Settlement implements murmurate.Observer.
-func (h *heard) Settlement(string) {}
+func (h *forwardCounter) Settlement(string) {}
 
 // Forward implements murmurate.Observer.
-func (h *heard) Forward(outcome string) {
+func (h *forwardCounter) Forward(outcome string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.forwards == nil {
-		h.forwards, h.told = make(map[string]int), make(map[string]int)
+		h.forwards, h.reported = make(map[string]int), make(map[string]int)
 	}
 	h.forwards[outcome]++
 }
 
-// total is how often outcome was heard.
-func (h *heard) total(outcome cluster.Forwarded) int {
+// total returns the number of forwards with the given outcome.
+func (h *forwardCounter) total(outcome cluster.Forwarded) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.forwards[string(outcome)]
 }
 
-// news is how often outcome was heard since the last news of it.
-func (h *heard) news(outcome cluster.Forwarded) int {
+// unreported returns the number of forwards with the given outcome since it was last called for
+// that outcome.
+func (h *forwardCounter) unreported(outcome cluster.Forwarded) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	n := h.forwards[string(outcome)] - h.told[string(outcome)]
+	n := h.forwards[string(outcome)] - h.reported[string(outcome)]
 	if n > 0 {
-		h.told[string(outcome)] += n
+		h.reported[string(outcome)] += n
 	}
 	return n
 }

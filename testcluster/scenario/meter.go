@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -9,63 +10,62 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// meter holds what was admitted against what a limit permits, from outside
-// and in the most literal way: it adds up what was surely admitted within an
-// interval, and compares. It knows no state of a counter.
+// meter checks admitted calls against a limit, independently of the limiter's own state. It adds
+// up what was certainly admitted in an interval, and compares that with the limit.
 //
-// It judges each interval that ends with an admission and begins with an
-// earlier one. Where a call took time, it is counted only in the intervals
-// that contain the whole call, so the meter is never too strict.
+// It checks each interval that begins and ends with an admission. A call that took time counts
+// only in intervals that contain all of it, so the meter is never too strict.
 type meter struct {
 	limit *limiter.Limit
-	// times is how often the limit may be spent, by as many counters.
+	// times is how many times the limit may be admitted, by as many counters.
 	times int64
 	// extra is what may be admitted beyond that.
 	extra int64
-	// firstCalls is, by node, the largest call that a share too small for it has admitted.
-	// Each may pass once a period beyond the rest. Nil: none may.
+	// firstCalls holds, by node, the largest call that a share too small for it has admitted.
+	// Each may pass once per period in addition to the limit. If nil, there is no such
+	// allowance.
 	firstCalls map[string]int64
-	spans      []span // by their beginning
+	spans      []span // in start order
 }
 
-// span is one admitted call: begun and ended in ns of Unix time.
+// span is one admitted call. begun and ended are Unix times in nanoseconds.
 type span struct{ begun, ended, cost int64 }
 
-// tolerance is how exact a limiter's durations are.
+// tolerance is the precision of the limiter's durations.
 const tolerance = time.Microsecond
 
 // maxSpans bounds how far back the meter looks.
 const maxSpans = 4096
 
-// add takes in a call, in the order of their ends. The error says which
-// interval has too much in it.
+// add records an admitted call. Calls are added in the order in which they end. The error
+// describes an interval that exceeds the limit.
 func (m *meter) add(begun, ended time.Time, cost int64) error {
 	s := span{begun.UnixNano(), ended.UnixNano(), cost}
-	at, _ := slices.BinarySearchFunc(m.spans, s, func(a, b span) int { return sign(a.begun - b.begun) })
+	at, _ := slices.BinarySearchFunc(m.spans, s, func(a, b span) int { return cmp.Compare(a.begun, b.begun) })
 	m.spans = slices.Insert(m.spans, at, s)
 	if len(m.spans) > maxSpans {
 		m.spans = m.spans[len(m.spans)-maxSpans:]
 	}
 	switch m.limit.Algorithm {
 	case limiter.TokenBucket, limiter.LeakyBucket:
-		return m.bucket(s.ended)
+		return m.checkBucket(s.ended)
 	case limiter.SlidingWindow:
-		return m.slidingWindow(s.ended)
+		return m.checkSlidingWindow(s.ended)
 	case limiter.FixedWindow, limiter.Quota:
 		if m.limit.Align == limiter.AlignEpoch {
-			return m.window(s.ended, s.ended-s.ended%int64(m.limit.Period), 1)
+			return m.checkWindow(s.ended, s.ended-s.ended%int64(m.limit.Period), 1)
 		}
-		// Where a window begins is not to be seen from outside. No interval as
-		// long as one touches more than two.
-		return m.window(s.ended, s.ended-int64(m.limit.Period)+1, 2)
+		// The start of a window is not visible from outside, but an interval of one
+		// period overlaps at most two windows.
+		return m.checkWindow(s.ended, s.ended-int64(m.limit.Period)+1, 2)
 	default: // the log keeps the units of one period
-		return m.window(s.ended, s.ended-int64(m.limit.Period)+1, 1)
+		return m.checkWindow(s.ended, s.ended-int64(m.limit.Period)+1, 1)
 	}
 }
 
-// bucket: in any interval, no more than rate times its length and the
-// capacity.
-func (m *meter) bucket(end int64) error {
+// checkBucket checks that no interval up to end admits more than the capacity plus the refill
+// during that interval.
+func (m *meter) checkBucket(end int64) error {
 	sum := int64(0)
 	for i := len(m.spans) - 1; i >= 0; i-- {
 		s := m.spans[i]
@@ -74,27 +74,27 @@ func (m *meter) bucket(end int64) error {
 			continue
 		}
 		length := end - s.begun
-		refill := product(uint64(length)+uint64(tolerance), uint64(m.times*m.limit.Count), uint64(m.limit.Period))
-		if err := m.within(sum, m.times*m.limit.Capacity()+int64(refill), time.Duration(length)); err != nil {
+		refill := mulDiv(uint64(length)+uint64(tolerance), uint64(m.times*m.limit.Count), uint64(m.limit.Period))
+		if err := m.checkSum(sum, m.times*m.limit.Capacity()+int64(refill), time.Duration(length)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// window: from start on, no more than the count, so many times.
-func (m *meter) window(end, start, windows int64) error {
-	return m.within(m.between(start, end), m.times*windows*m.limit.Count, time.Duration(end-start))
+// checkWindow checks that the units from start to end fit into the given number of windows.
+func (m *meter) checkWindow(end, start, windows int64) error {
+	return m.checkSum(m.between(start, end), m.times*windows*m.limit.Count, time.Duration(end-start))
 }
 
-// slidingWindow: the units of this window, and of the one before it the part
-// that the last period covers, are no more than the count.
-func (m *meter) slidingWindow(end int64) error {
+// checkSlidingWindow checks that the current window's units, plus the weighted units of the
+// previous window, do not exceed the count.
+func (m *meter) checkSlidingWindow(end int64) error {
 	period := int64(m.limit.Period)
 	start := end - end%period
 	current, previous := m.between(start, end), m.between(start-period, start-1)
-	covered := product(uint64(start+period-end), uint64(previous), uint64(period))
-	return m.within(current+int64(covered), m.times*m.limit.Count, m.limit.Period)
+	covered := mulDiv(uint64(start+period-end), uint64(previous), uint64(period))
+	return m.checkSum(current+int64(covered), m.times*m.limit.Count, m.limit.Period)
 }
 
 // between adds up what was admitted from one instant to another, both included.
@@ -108,7 +108,7 @@ func (m *meter) between(from, to int64) int64 {
 	return sum
 }
 
-func (m *meter) within(sum, most int64, length time.Duration) error {
+func (m *meter) checkSum(sum, most int64, length time.Duration) error {
 	most += m.extra
 	for _, cost := range m.firstCalls {
 		most += cost * int64(1+(length+tolerance)/m.limit.Period)
@@ -119,8 +119,9 @@ func (m *meter) within(sum, most int64, length time.Duration) error {
 	return fmt.Errorf("%d units of limit %s (%v, %d per %v) within %v, at most %d", sum, m.limit.Name, m.limit.Algorithm, m.limit.Count, m.limit.Period, length, most)
 }
 
-// product is a * b / c, rounded down.
-func product(a, b, c uint64) uint64 {
+// mulDiv returns a * b / c, rounded down. It returns math.MaxInt64 if that needs more than 64
+// bits.
+func mulDiv(a, b, c uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	if hi >= c {
 		return 1<<63 - 1

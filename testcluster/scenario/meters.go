@@ -7,15 +7,15 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// meters are those of all counters within one era, or another such time.
+// meters holds the meters of all counters for one period.
 type meters struct {
-	era  int
-	byID map[counted][]*meter
-	// from holds when a counter was last reset. What began by then may have
-	// been charged before.
-	from map[counted]time.Time
-	// fresh makes the meter of a limit.
-	fresh func(*policy.Policy, *limiter.Limit) *meter
+	period int
+	byID   map[counterKey][]*meter
+	// resetAt holds when each counter was last reset. Calls that began by then may have been
+	// charged before the reset.
+	resetAt map[counterKey]time.Time
+	// newMeter creates the meter for a limit.
+	newMeter func(*policy.Policy, *limiter.Limit) *meter
 	// isFirstCall reports whether a call has passed a share that is too small for it. Only
 	// meters with firstCalls need it.
 	isFirstCall func(*call, *limiter.Limit) bool
@@ -24,36 +24,36 @@ type meters struct {
 // farOff is longer than any scenario.
 const farOff = 10_000 * time.Hour
 
-// begun notes a reset under way: until it ends, a call is charged before it
-// or after it.
-func (m *meters) begun(c *call) {
-	if c.op == limiter.Reset && m.from != nil {
-		m.from[c.counted()] = c.begun.Add(farOff)
+// beforeCall suspends metering of a counter while a reset is in flight, because a concurrent
+// call may be charged before or after the reset.
+func (m *meters) beforeCall(c *call) {
+	if c.op == limiter.Reset && m.resetAt != nil {
+		m.resetAt[c.counterKey()] = c.begun.Add(farOff)
 	}
 }
 
-// take meters a call that was admitted within the given era, 0 for none, and
-// notes a reset. era is that of now. The error is that of the first limit that
-// admitted too much.
-func (m *meters) take(c *call, within, era int) error {
-	if m.byID == nil || m.era != era {
-		m.era, m.byID, m.from = era, make(map[counted][]*meter), make(map[counted]time.Time)
+// record meters an admitted call or notes a reset. callPeriod is the period that contains the
+// whole call, or 0. period is the current one; the meters start afresh when it changes. The
+// error is that of the first limit that was exceeded.
+func (m *meters) record(c *call, callPeriod, period int) error {
+	if m.byID == nil || m.period != period {
+		m.period, m.byID, m.resetAt = period, make(map[counterKey][]*meter), make(map[counterKey]time.Time)
 	}
-	id := c.counted()
+	id := c.counterKey()
 	switch {
 	case c.op == limiter.Reset:
-		m.from[id] = c.ended
-		if c.err != nil || c.void { // it may happen yet
-			m.from[id] = c.ended.Add(farOff)
+		m.resetAt[id] = c.ended
+		if c.err != nil || c.void { // the reset may still take effect
+			m.resetAt[id] = c.ended.Add(farOff)
 		}
 		delete(m.byID, id)
 		return nil
-	case c.op != limiter.Take || within == 0 || c.void || !c.decision.Allowed || !c.begun.After(m.from[id]):
+	case c.op != limiter.Take || callPeriod == 0 || c.void || !c.decision.Allowed || !c.begun.After(m.resetAt[id]):
 		return nil
 	}
 	if m.byID[id] == nil {
 		for i := range c.policy.Limits {
-			m.byID[id] = append(m.byID[id], m.fresh(c.policy, &c.policy.Limits[i]))
+			m.byID[id] = append(m.byID[id], m.newMeter(c.policy, &c.policy.Limits[i]))
 		}
 	}
 	for _, one := range m.byID[id] {

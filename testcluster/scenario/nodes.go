@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// everyNode stands for all nodes that run.
+// everyNode selects all running nodes.
 const everyNode = "all"
 
 var (
@@ -13,42 +13,42 @@ var (
 	nodeForm   = regexp.MustCompile(`^[a-z]{1,8}[1-9][0-9]{0,2}$`)
 )
 
-// node takes the name of a node: 2 is n2.
-func (w *words) node(what string) string { return w.nodeName(w.argument(what)) }
+// node consumes a node's name. A bare number such as 2 means n2.
+func (in *args) node(what string) string { return in.nodeName(in.argument(what)) }
 
-func (w *words) nodeName(word string) string {
+func (in *args) nodeName(word string) string {
 	switch {
 	case numberForm.MatchString(word):
 		return "n" + word
 	case word != "" && !nodeForm.MatchString(word):
-		w.refuse("%q is no node: write 2 for n2, or letters and a number such as c1", word)
+		in.errorf("%q is no node: write 2 for n2, or letters and a number such as c1", word)
 	}
 	return word
 }
 
-// nodeList reads names divided by commas.
-func (w *words) nodeList(text string) []string {
+// nodeList parses a comma-separated list of nodes.
+func (in *args) nodeList(text string) []string {
 	names := strings.Split(text, ",")
 	for i, name := range names {
-		names[i] = w.nodeName(name)
+		names[i] = in.nodeName(name)
 	}
 	return names
 }
 
-// via says which nodes are asked, in turn: all that run, those named, or, if
-// neither is said, the first that runs.
+// via selects the nodes that take calls in turn: all running nodes, the named ones, or by
+// default the first running node.
 type via struct {
 	all   bool
 	names []string
 }
 
-func (w *words) via() via {
-	switch text := w.option("via", ""); text {
+func (in *args) via() via {
+	switch text := in.option("via", ""); text {
 	case everyNode:
 		return via{all: true}
 	case "":
 		return via{}
 	default:
-		return via{names: w.nodeList(text)}
+		return via{names: in.nodeList(text)}
 	}
 }

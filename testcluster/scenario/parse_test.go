@@ -8,7 +8,7 @@ import (
 	"github.com/murmurate/murmurate/testcluster/scenario"
 )
 
-func TestParseNamesTheLineAndWhatWouldBeRight(t *testing.T) {
+func TestParseErrorsNameTheLineAndTheFix(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ text, want string }{
 		{"nodes 3\n\nadvnace 5s", `x.txt:3: unknown command "advnace": did you mean "advance"?`},

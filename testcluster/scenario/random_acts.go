@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// act does something, and lets time go by.
+// act emits a random action. If the action returns true, it then advances time.
 func (g *generator) act() {
 	acts := []func() bool{
-		g.burst, g.burst, g.reset, g.look, g.batch, g.hammer,
+		g.burst, g.burst, g.reset, g.peek, g.batch, g.hammer,
 		g.cutSome, g.cutSome, g.heal, g.heal,
 		g.pause, g.resume, g.kill, g.restart, g.restart,
 		g.start, g.stop,
@@ -18,7 +18,7 @@ func (g *generator) act() {
 		g.calm, g.drill,
 	}
 	if acts[g.random.IntN(len(acts))]() {
-		g.pass(4)
+		g.advanceUpTo(4)
 	}
 }
 
@@ -28,41 +28,41 @@ func (g *generator) burst() bool {
 	if g.chance(50) {
 		parallel = " parallel"
 	}
-	g.say("take u%d0 policy=%s times=%d cost=%d via=all%s", i, g.names[i], g.between(1, 80), g.between(1, 3), parallel)
+	g.emit("take u%d0 policy=%s times=%d cost=%d via=all%s", i, g.names[i], g.between(1, 80), g.between(1, 3), parallel)
 	return true
 }
 
-// hammer has two nodes borrow from one bucket, while whatever comes next is done.
+// hammer makes two nodes borrow tokens from one bucket during the next action.
 func (g *generator) hammer() bool {
-	g.say("load h policy=hot rate=%d/s for=1s via=%s,%s", g.between(250, 900), g.one(g.running), g.one(g.running))
+	g.emit("load h policy=hot rate=%d/s for=1s via=%s,%s", g.between(250, 900), g.pick(g.running), g.pick(g.running))
 	g.advance(300 * time.Millisecond)
-	return false // no more time is to go by
+	return false // the next action must overlap the load
 }
 
 func (g *generator) reset() bool {
 	i := g.random.IntN(len(g.names))
-	g.say("reset u%d0 policy=%s via=%s", i, g.names[i], g.one(g.running))
+	g.emit("reset u%d0 policy=%s via=%s", i, g.names[i], g.pick(g.running))
 	return true
 }
 
-// look asks without charging, some times in a row.
-func (g *generator) look() bool {
+// peek peeks at one key several times.
+func (g *generator) peek() bool {
 	i := g.random.IntN(len(g.names))
 	for range g.between(1, 5) {
-		g.say("peek u%d0 policy=%s via=%s", i, g.names[i], g.one(g.running))
+		g.emit("peek u%d0 policy=%s via=%s", i, g.names[i], g.pick(g.running))
 	}
-	g.say("same u%d0 policy=%s", i, g.names[i])
+	g.emit("same u%d0 policy=%s", i, g.names[i])
 	return true
 }
 
-// batch asks for keys that nothing else does: the invariants do not follow it.
+// batch checks keys that nothing else uses, because the invariants do not track batches.
 func (g *generator) batch() bool {
 	i := g.random.IntN(len(g.names))
-	g.say("batch b%d policy=%s keys=%d via=%s", i, g.names[i], g.between(1, 40), g.one(g.running))
+	g.emit("batch b%d policy=%s keys=%d via=%s", i, g.names[i], g.between(1, 40), g.pick(g.running))
 	return true
 }
 
-// cutSome parts the nodes into two groups, both ways or one.
+// cutSome splits the nodes into two groups, in one or both directions.
 func (g *generator) cutSome() bool {
 	all := append(append([]string(nil), g.running...), g.paused...)
 	if g.cut || len(all) < 2 {
@@ -70,7 +70,7 @@ func (g *generator) cutSome() bool {
 	}
 	g.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	at := g.between(1, len(all)-1)
-	g.say("cut %s%s%s", strings.Join(all[:at], ","), g.one([]string{"|", "|", ">"}), strings.Join(all[at:], ","))
+	g.emit("cut %s%s%s", strings.Join(all[:at], ","), g.pick([]string{"|", "|", ">"}), strings.Join(all[at:], ","))
 	g.cut = true
 	return true
 }
@@ -79,14 +79,14 @@ func (g *generator) heal() bool {
 	if !g.cut {
 		return false
 	}
-	g.say("heal")
+	g.emit("heal")
 	g.cut = false
 	return true
 }
 
-// spare takes a running node away, an owner if one is asked for, but leaves
-// two owners.
-func (g *generator) spare(owner bool) (string, bool) {
+// takeNode removes a random node from g.running and returns it. If owner is set, it picks only
+// owners. It always leaves two owners, and reports false if there is no candidate.
+func (g *generator) takeNode(owner bool) (string, bool) {
 	var owners, choice []string
 	for _, name := range g.running {
 		if strings.HasPrefix(name, "n") {
@@ -101,11 +101,11 @@ func (g *generator) spare(owner bool) (string, bool) {
 	if len(choice) == 0 {
 		return "", false
 	}
-	name := g.one(choice)
+	name := g.pick(choice)
 	g.running = without(g.running, name)
 	g.unthrottle(func(other string) bool { return other == name })
 	if name == g.slow {
-		g.slowDown() // no longer
+		g.slowDown() // ends the slowdown
 	}
 	return name, true
 }
@@ -121,9 +121,9 @@ func without(list []string, name string) []string {
 }
 
 func (g *generator) pause() bool {
-	name, ok := g.spare(false)
+	name, ok := g.takeNode(false)
 	if ok {
-		g.say("pause %s", name)
+		g.emit("pause %s", name)
 		g.paused = append(g.paused, name)
 	}
 	return ok
@@ -133,16 +133,16 @@ func (g *generator) resume() bool {
 	if len(g.paused) == 0 {
 		return false
 	}
-	name := g.one(g.paused)
-	g.say("resume %s", name)
+	name := g.pick(g.paused)
+	g.emit("resume %s", name)
 	g.paused, g.running = without(g.paused, name), append(g.running, name)
 	return true
 }
 
 func (g *generator) kill() bool {
-	name, ok := g.spare(false)
+	name, ok := g.takeNode(false)
 	if ok {
-		g.say("kill %s", name)
+		g.emit("kill %s", name)
 		g.killed = append(g.killed, name)
 	}
 	return ok
@@ -152,11 +152,11 @@ func (g *generator) restart() bool {
 	if len(g.killed) == 0 {
 		return false
 	}
-	name := g.one(g.killed)
+	name := g.pick(g.killed)
 	if g.chance(30) {
-		g.say("restart %s moved", name)
+		g.emit("restart %s moved", name)
 	} else {
-		g.say("restart %s", name)
+		g.emit("restart %s", name)
 	}
 	g.killed, g.running = without(g.killed, name), append(g.running, name)
 	return true
@@ -168,19 +168,19 @@ func (g *generator) start() bool {
 	}
 	g.owners++
 	name := fmt.Sprint("n", g.owners)
-	g.say("start %s", name)
+	g.emit("start %s", name)
 	g.running = append(g.running, name)
 	return true
 }
 
 func (g *generator) stop() bool {
 	if (g.cut || g.lossy || len(g.paused) > 0) && g.chance(80) {
-		return false // it may go unheard, and then some keys have no owner any more
+		return false // the others may not notice, which leaves some keys without an owner
 	}
-	name, ok := g.spare(true)
+	name, ok := g.takeNode(true)
 	if ok {
-		g.say("stop %s", name)
-		g.unheard = g.unheard || g.cut || g.lossy || g.slow != "" || len(g.paused)+len(g.throttled) > 0
+		g.emit("stop %s", name)
+		g.leftUnnoticed = g.leftUnnoticed || g.cut || g.lossy || g.slow != "" || len(g.paused)+len(g.throttled) > 0
 	}
 	return ok
 }
@@ -188,9 +188,9 @@ func (g *generator) stop() bool {
 func (g *generator) delay() bool {
 	if g.late = !g.late; g.late {
 		g.slowed = true
-		g.say("delay %dms jitter=%dms", g.between(0, 15), g.between(0, 15))
+		g.emit("delay %dms jitter=%dms", g.between(0, 15), g.between(0, 15))
 	} else {
-		g.say("delay 0ms")
+		g.emit("delay 0ms")
 	}
 	return true
 }
@@ -198,40 +198,40 @@ func (g *generator) delay() bool {
 func (g *generator) lose() bool {
 	if g.lossy = !g.lossy; g.lossy {
 		g.slowed = true
-		g.say("loss %d%%", g.between(1, 20))
+		g.emit("loss %d%%", g.between(1, 20))
 	} else {
-		g.say("loss 0%%")
+		g.emit("loss 0%%")
 	}
 	return true
 }
 
 func (g *generator) duplicate() bool {
-	if g.twice = !g.twice; g.twice {
-		g.say("duplicate %d%%", g.between(1, 30))
+	if g.duplicating = !g.duplicating; g.duplicating {
+		g.emit("duplicate %d%%", g.between(1, 30))
 	} else {
-		g.say("duplicate 0%%")
+		g.emit("duplicate 0%%")
 	}
 	return true
 }
 
 func (g *generator) slowDown() bool {
 	if g.slow != "" {
-		g.say("slow %s 0ms", g.slow)
+		g.emit("slow %s 0ms", g.slow)
 		g.slow = ""
 		return true
 	}
-	g.slow, g.slowed = g.one(g.running), true
-	g.say("slow %s %dms", g.slow, g.between(5, 300))
+	g.slow, g.slowed = g.pick(g.running), true
+	g.emit("slow %s %dms", g.slow, g.between(5, 300))
 	return true
 }
 
 func (g *generator) stepClock() bool {
-	g.say("clock %s %s%s", g.one(g.running), g.one([]string{"1s", "1m", "1h", "25h"}), g.one([]string{"", " back"}))
+	g.emit("clock %s %s%s", g.pick(g.running), g.pick([]string{"1s", "1m", "1h", "25h"}), g.pick([]string{"", " back"}))
 	return true
 }
 
-// mend undoes everything.
-func (g *generator) mend() {
+// repair ends all faults, and resumes or restarts all paused and killed nodes.
+func (g *generator) repair() {
 	g.heal()
 	g.unthrottle(everyone)
 	if g.late {
@@ -240,7 +240,7 @@ func (g *generator) mend() {
 	if g.lossy {
 		g.lose()
 	}
-	if g.twice {
+	if g.duplicating {
 		g.duplicate()
 	}
 	if g.slow != "" {
@@ -252,11 +252,10 @@ func (g *generator) mend() {
 	}
 }
 
-// calm undoes everything, waits until the members agree, and lets some time
-// go by in which all is well.
+// calm ends all faults, waits until the members agree, and lets some time pass.
 func (g *generator) calm() bool {
-	g.mend()
-	g.say("await agree within=10s")
-	g.pass(6)
+	g.repair()
+	g.emit("await agree within=10s")
+	g.advanceUpTo(6)
 	return true
 }

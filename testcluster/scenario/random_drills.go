@@ -7,28 +7,27 @@ import (
 	"time"
 )
 
-// Where faults pile up, the invariants can only ask for wide bounds. A drill is one fault
-// in a cluster in which all is well, whatever it has been through, on keys of its own:
-// then the guarantees say to the unit what must come of it.
+// When faults overlap, the invariants can check only wide bounds. A drill injects one fault
+// into a healthy cluster and uses new keys, so the guarantees determine the exact outcome.
 
 const (
 	// drillKeys is how many keys make it likely that every pair of an owner and a standby
 	// has one.
 	drillKeys = 60
-	// copiedIn is when standbys have what was charged, and actedIn when they act for an
-	// owner that is lost and have been paid what was spent until then.
-	copiedIn = 100 * time.Millisecond
-	actedIn  = time.Second
-	// leaseShrinksIn is when the long leases of a slow network have run out.
+	// copiedIn is how long it takes until standbys have a charge. failoverTime is how long it
+	// takes until they have replaced a lost owner and have been sent the pending usage.
+	copiedIn     = 100 * time.Millisecond
+	failoverTime = time.Second
+	// leaseShrinksIn is how long the long leases of a slow network take to expire.
 	leaseShrinksIn = 8 * time.Second
-	// backIn is when members reach each other again after a short cut.
-	backIn = 3 * time.Second
-	// forgottenIn is longer than gossip looks for those it has lost.
+	// reconnectTime is how long members take to reconnect after a short cut.
+	reconnectTime = 3 * time.Second
+	// forgottenIn is longer than gossip keeps looking for a lost member.
 	forgottenIn   = 50 * time.Second
 	drillCooldown = 4 * time.Second
 )
 
-// drill is one of them.
+// drill is the state of one drill.
 type drill struct {
 	*generator
 	key    string
@@ -36,7 +35,7 @@ type drill struct {
 }
 
 func (g *generator) drill() bool {
-	if g.unheard {
+	if g.leftUnnoticed {
 		return false
 	}
 	if g.restore(); g.slowed {
@@ -51,184 +50,186 @@ func (g *generator) drill() bool {
 	}
 	g.random.Shuffle(len(d.placed), func(i, j int) { d.placed[i], d.placed[j] = d.placed[j], d.placed[i] })
 	drills := []func(){
-		d.crashes, d.firstMoment, d.comeback, d.standstill, d.minority, d.conserved, d.steps, d.changeSides,
+		d.crashes, d.beforeFailover, d.restartMoved, d.pausedOwner, d.minority, d.conserved, d.partialHeal, d.changeSides,
 		d.unanswered, d.longCut, d.join, d.cooldown, d.busy,
 	}
 	drills[g.random.IntN(len(drills))]()
 	return true
 }
 
-// restore undoes everything, and waits until all is well.
+// restore ends all faults and waits until the cluster is healthy.
 func (g *generator) restore() {
-	g.mend()
-	g.say("await health")
+	g.repair()
+	g.emit("await health")
 }
 
 // crash kills an owner.
 func (d *drill) crash(name string) {
-	d.say("kill %s", name)
+	d.emit("kill %s", name)
 	d.running, d.killed = without(d.running, name), append(d.killed, name)
 }
 
-// part cuts the first few owners off from all other nodes.
-func (d *drill) part(few int) {
+// isolate cuts the first few owners off from all other nodes.
+func (d *drill) isolate(few int) {
 	others := slices.DeleteFunc(slices.Clone(d.running), func(name string) bool { return slices.Contains(d.placed[:few], name) })
-	d.say("cut %s|%s", strings.Join(d.placed[:few], ","), strings.Join(others, ","))
+	d.emit("cut %s|%s", strings.Join(d.placed[:few], ","), strings.Join(others, ","))
 	d.cut = true
 }
 
-// few is a number of owners that is less than half of them.
+// few returns a random number that is less than half of the owners.
 func (d *drill) few() int { return d.between(1, (len(d.placed)-1)/2) }
 
-// last is an owner to which nothing is done.
+// last returns an owner that the drill leaves alone.
 func (d *drill) last() string { return d.placed[len(d.placed)-1] }
 
-// bind has the key stand for one of the first owner's.
-func (d *drill) bind(policy string) { d.say("key %s owner=%s policy=%s", d.key, d.placed[0], policy) }
+// bind binds the drill's key to one that the first owner owns.
+func (d *drill) bind(policy string) { d.emit("key %s owner=%s policy=%s", d.key, d.placed[0], policy) }
 
-// askAll asks for cost of each of the drill's keys.
-func (d *drill) askAll(policy, via string, cost, admitted int) {
-	d.say("batch %s policy=%s keys=%d cost=%d via=%s -> admitted=%d", d.key, policy, drillKeys, cost, via, admitted)
+// expectBatch checks each of the drill's keys at the given cost, and expects so many to be
+// admitted.
+func (d *drill) expectBatch(policy, via string, cost, admitted int) {
+	d.emit("batch %s policy=%s keys=%d cost=%d via=%s -> admitted=%d", d.key, policy, drillKeys, cost, via, admitted)
 }
 
-// crashes is I6: owners crash one after the other, and what was left is left.
+// crashes tests I6: owners crash one after another, and no count is lost.
 func (d *drill) crashes() {
 	spent := d.between(1, d.daily-1)
-	d.askAll("daily", d.last(), spent, drillKeys)
+	d.expectBatch("daily", d.last(), spent, drillKeys)
 	d.advance(copiedIn)
 	for _, name := range d.placed[:(len(d.placed)-1)/2] {
 		d.crash(name)
-		d.advance(actedIn)
+		d.advance(failoverTime)
 	}
-	d.askAll("daily", d.last(), d.daily-spent+1, 0)
-	d.askAll("daily", d.last(), d.daily-spent, drillKeys)
+	d.expectBatch("daily", d.last(), d.daily-spent+1, 0)
+	d.expectBatch("daily", d.last(), d.daily-spent, drillKeys)
 	d.restore()
-	d.askAll("daily", d.last(), 1, 0)
+	d.expectBatch("daily", d.last(), 1, 0)
 }
 
-// firstMoment: until somebody acts for an owner each asker has its share, which is
-// charged afterwards.
-func (d *drill) firstMoment() {
+// beforeFailover tests that a node spends its share until a dead owner is replaced, and that
+// this usage is charged afterwards.
+func (d *drill) beforeFailover() {
 	share := d.daily / len(d.placed)
 	d.bind("daily")
 	d.crash(d.placed[0])
-	d.say("take %s policy=daily times=%d parallel via=%s -> admitted=%d", d.key, d.daily, d.last(), share)
-	d.advance(actedIn)
-	d.say("peek %s policy=daily via=%s -> source=standby remaining=%d", d.key, d.last(), d.daily-share)
+	d.emit("take %s policy=daily times=%d parallel via=%s -> admitted=%d", d.key, d.daily, d.last(), share)
+	d.advance(failoverTime)
+	d.emit("peek %s policy=daily via=%s -> source=standby remaining=%d", d.key, d.last(), d.daily-share)
 }
 
-// comeback: an owner that is back at once at another address is acted for all the same.
-func (d *drill) comeback() {
+// restartMoved tests that failover also happens if the owner restarts at once at another
+// address.
+func (d *drill) restartMoved() {
 	d.bind("daily")
-	d.say("load %s policy=daily rate=100/s for=1500ms via=%s", d.key, d.last())
-	d.say("kill %s", d.placed[0])
-	d.say("restart %s moved", d.placed[0])
-	d.say("await load of=%s -> errors<=50", d.key)
+	d.emit("load %s policy=daily rate=100/s for=1500ms via=%s", d.key, d.last())
+	d.emit("kill %s", d.placed[0])
+	d.emit("restart %s moved", d.placed[0])
+	d.emit("await load of=%s -> errors<=50", d.key)
 }
 
-// standstill: nobody goes on waiting for an owner that stands still.
-func (d *drill) standstill() {
+// pausedOwner tests that checks stop waiting for a paused owner.
+func (d *drill) pausedOwner() {
 	d.bind("daily")
-	d.say("pause %s", d.placed[0])
-	d.advance(actedIn)
-	d.say("take %s policy=daily times=%d via=%s -> standby=%[2]d slowest=0s", d.key, d.daily, d.last())
-	d.say("resume %s", d.placed[0])
+	d.emit("pause %s", d.placed[0])
+	d.advance(failoverTime)
+	d.emit("take %s policy=daily times=%d via=%s -> standby=%[2]d slowest=0s", d.key, d.daily, d.last())
+	d.emit("resume %s", d.placed[0])
 	d.restore()
-	d.say("same %s policy=daily -> denied source=owner", d.key)
+	d.emit("same %s policy=daily -> denied source=owner", d.key)
 }
 
-// minority is I3: each node on the smaller side of a cut has its share of the limit, once.
+// minority tests I3: each node on the smaller side of a cut admits its share of the limit, once.
 func (d *drill) minority() {
 	few := d.few()
 	part := d.daily / len(d.placed) * few
 	d.bind("daily")
 	for _, admitted := range []int{part, 0} {
-		d.part(few)
-		d.advance(actedIn)
-		d.say("take %s policy=daily times=%d via=%s -> admitted=%d", d.key, d.daily, strings.Join(d.placed[:few], ","), admitted)
+		d.isolate(few)
+		d.advance(failoverTime)
+		d.emit("take %s policy=daily times=%d via=%s -> admitted=%d", d.key, d.daily, strings.Join(d.placed[:few], ","), admitted)
 		d.restore()
-		d.say("same %s policy=daily -> remaining=%d", d.key, d.daily-part)
+		d.emit("same %s policy=daily -> remaining=%d", d.key, d.daily-part)
 	}
 }
 
-// conserved is I3 too: what is used up at the instant of a cut is so on both sides.
+// conserved tests I3: a conserved limit that is used up before a cut stays so on both sides.
 func (d *drill) conserved() {
-	d.askAll("strict", d.last(), d.daily, drillKeys)
-	d.part(d.few())
-	d.advance(actedIn)
-	d.askAll("strict", d.placed[0], 1, 0)
-	d.askAll("strict", d.last(), 1, 0)
+	d.expectBatch("strict", d.last(), d.daily, drillKeys)
+	d.isolate(d.few())
+	d.advance(failoverTime)
+	d.expectBatch("strict", d.placed[0], 1, 0)
+	d.expectBatch("strict", d.last(), 1, 0)
 }
 
-// steps is I3 for a cut that heals in steps: an owner that is back with all but one does not
-// admit again what was admitted in its place.
-func (d *drill) steps() {
-	d.part(1)
-	d.advance(actedIn)
-	d.askAll("daily", d.last(), d.daily, drillKeys)
+// partialHeal tests I3 for a cut that heals in steps: an owner that reconnects to all nodes but
+// one does not admit again what was admitted in its place.
+func (d *drill) partialHeal() {
+	d.isolate(1)
+	d.advance(failoverTime)
+	d.expectBatch("daily", d.last(), d.daily, drillKeys)
 	d.advance(copiedIn)
-	d.say("heal")
-	d.say("cut %s|%s", d.placed[0], d.last())
-	d.advance(backIn)
-	d.askAll("daily", d.placed[1], d.daily/2+1, 0)
+	d.emit("heal")
+	d.emit("cut %s|%s", d.placed[0], d.last())
+	d.advance(reconnectTime)
+	d.expectBatch("daily", d.placed[1], d.daily/2+1, 0)
 	d.restore()
-	d.askAll("daily", d.placed[0], 1, 0)
+	d.expectBatch("daily", d.placed[0], 1, 0)
 }
 
-// changeSides is I3 for a member that goes from one side to the other: spent escrow stays reserved.
+// changeSides tests I3 for a member that moves from one side of a cut to the other: spent escrow
+// stays reserved.
 func (d *drill) changeSides() {
 	d.bind("strict")
-	d.part(2)
-	d.advance(actedIn)
+	d.isolate(2)
+	d.advance(failoverTime)
 	spent := d.daily / len(d.placed) // its own escrow, and the other's too if the two are a quorum
-	d.say("take %s policy=strict times=%d via=%s -> admitted>=%d admitted<=%d", d.key, d.daily, d.placed[0], spent, d.daily*2/len(d.placed))
-	d.say("heal")
-	d.part(1)
-	d.advance(backIn)
-	d.say("take %s policy=strict times=%d via=%s -> admitted<=%d", d.key, d.daily, d.last(), d.daily-spent)
+	d.emit("take %s policy=strict times=%d via=%s -> admitted>=%d admitted<=%d", d.key, d.daily, d.placed[0], spent, d.daily*2/len(d.placed))
+	d.emit("heal")
+	d.isolate(1)
+	d.advance(reconnectTime)
+	d.emit("take %s policy=strict times=%d via=%s -> admitted<=%d", d.key, d.daily, d.last(), d.daily-spent)
 }
 
-// unanswered is I4: checks whose answers are lost are charged once at most.
+// unanswered tests I4: checks whose answers are lost are charged at most once.
 func (d *drill) unanswered() {
 	times := d.between(2, d.daily/2)
 	d.bind("strict")
-	d.say("cut %s>%s", d.placed[0], d.last())
+	d.emit("cut %s>%s", d.placed[0], d.last())
 	d.cut = true
-	d.say("take %s policy=strict times=%d parallel via=%s -> admitted=0", d.key, times, d.last())
+	d.emit("take %s policy=strict times=%d parallel via=%s -> admitted=0", d.key, times, d.last())
 	d.restore()
-	d.say("same %s policy=strict -> remaining>=%d", d.key, d.daily-times)
+	d.emit("same %s policy=strict -> remaining>=%d", d.key, d.daily-times)
 }
 
-// longCut is I13: members find each other that gossip has forgotten.
+// longCut tests I13: members find each other again after gossip has forgotten them.
 func (d *drill) longCut() {
 	if d.left > forgottenIn {
-		d.part(d.few())
+		d.isolate(d.few())
 		d.advance(forgottenIn)
 		d.restore()
 	}
 }
 
-// join is I5: keys that are asked for while they move, on a network that takes its
-// time, are admitted as by one counter.
+// join tests I5: keys that are checked during a handoff over a slow network are counted exactly.
 func (d *drill) join() {
-	const times = 10 // each key is asked
+	const times = 10 // checks per key
 	cost := d.daily / d.between(3, times-1)
-	d.say("delay %dms", d.between(1, 3))
+	d.emit("delay %dms", d.between(1, 3))
 	d.late = true
-	d.say("await health")
-	d.say("load %s policy=daily keys=%d cost=%d rate=500/s for=%v via=all", d.key, drillKeys, cost, times*drillKeys*time.Second/500)
+	d.emit("await health")
+	d.emit("load %s policy=daily keys=%d cost=%d rate=500/s for=%v via=all", d.key, drillKeys, cost, times*drillKeys*time.Second/500)
 	d.start()
-	d.say("await load of=%s -> errors=0 admitted=%d", d.key, drillKeys*min(d.daily/cost, times))
+	d.emit("await load of=%s -> errors=0 admitted=%d", d.key, drillKeys*min(d.daily/cost, times))
 }
 
-// busy is I1 and I4 on throttled nodes.
+// busy tests I1 and I4 on throttled nodes.
 func (d *drill) busy() { d.throttledLoads([]string{"daily", "strict"}, false) }
 
-// cooldown: it lasts for as long as it is to, whoever goes on trying.
+// cooldown tests that a cooldown lasts its full time, and that retries do not extend it.
 func (d *drill) cooldown() {
-	d.say("take %s policy=login times=4 via=all -> admitted=3", d.key)
+	d.emit("take %s policy=login times=4 via=all -> admitted=3", d.key)
 	d.advance(drillCooldown / 2)
-	d.say("take %s policy=login times=4 via=all -> admitted=0", d.key)
+	d.emit("take %s policy=login times=4 via=all -> admitted=0", d.key)
 	d.advance(drillCooldown / 2)
-	d.say("take %s policy=login times=4 via=all -> admitted=3", d.key)
+	d.emit("take %s policy=login times=4 via=all -> admitted=3", d.key)
 }

@@ -13,17 +13,15 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// RunOptions say how a Scenario is run. The zero value is usable.
+// RunOptions configures [Scenario.Run]. The zero value is usable.
 type RunOptions struct {
-	// Update makes what the scenario says the expectation, instead of
-	// comparing. [Scenario.String] then has it. Bounds are compared all the
-	// same.
+	// Update replaces each expectation with the actual answer instead of comparing them.
+	// [Scenario.String] then returns the new text. Bounds are still compared.
 	Update bool
 }
 
-// Run plays s on virtual time, in a bubble of its own. It reports on t every
-// expectation that is not met, and the first breach of an invariant, which
-// ends the run.
+// Run runs s on virtual time, in a new synctest bubble. It reports to t every expectation that
+// is not met, and the first violation of an invariant, which ends the run.
 func (s *Scenario) Run(t *testing.T, o RunOptions) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -36,47 +34,47 @@ func (s *Scenario) Run(t *testing.T, o RunOptions) {
 			members:  make(map[string]*member),
 		}
 		r.health.run = r
-		r.balance = balance{run: r, accounts: make(map[counted]*account)}
+		r.balance = balance{run: r, accounts: make(map[counterKey]*account)}
 		r.invariants = r.newInvariants()
 		r.play()
 	})
 }
 
-// run is one playing of a scenario.
+// run is the state of one execution of a scenario.
 type run struct {
 	t        *testing.T
 	o        RunOptions
 	scenario *Scenario
-	at       *line // that is being played
+	at       *line // the line being executed
 
 	cluster  testcluster.Options
 	policies []policy.Policy
-	keys     map[string]string // bound to owners, by their name in the file
+	keys     map[string]string // the keys bound by the key command, by name
 	nodes    *testcluster.Cluster
 
 	loads     sync.WaitGroup
-	tally     *tally              // of the loads since the last await load
-	lastLoads map[string]*oneLoad // by their keys
+	tally     *tally                  // of the loads since the last await load
+	lastLoads map[string]*startedLoad // by their keys
 	ending    chan struct{}
 	watcher   sync.WaitGroup
 
-	// mu guards what follows.
+	// mu guards the fields below.
 	mu         sync.Mutex
 	members    map[string]*member
 	names      []string // of members, in the order of their first start
 	health     health
 	invariants []invariant
-	balance    balance // one of them
-	breach     error
+	balance    balance // also in invariants
+	violation  error
 }
 
-// lookEvery spaces the looks at the cluster while time passes.
-const lookEvery = 100 * time.Millisecond
+// checkInterval is how often the invariants are checked while time passes.
+const checkInterval = 100 * time.Millisecond
 
-// play runs the steps in order, and looks at the cluster beside them.
+// play runs the steps in order, while another goroutine checks the invariants.
 func (r *run) play() {
 	r.ending = make(chan struct{})
-	r.tally, r.lastLoads = newTally(), make(map[string]*oneLoad)
+	r.tally, r.lastLoads = newTally(), make(map[string]*startedLoad)
 	r.watcher.Go(r.watch)
 	defer func() {
 		close(r.ending)
@@ -92,9 +90,9 @@ func (r *run) play() {
 		}
 		r.at = l
 		said, err := l.step.run(r)
-		r.look()
-		if breach := r.broken(); breach != nil {
-			r.t.Errorf("%s:%d: %s\n%v", r.scenario.Name, l.number, l.command, breach)
+		r.checkInvariants()
+		if violation := r.firstViolation(); violation != nil {
+			r.t.Errorf("%s:%d: %s\n%v", r.scenario.Name, l.number, l.command, violation)
 			return
 		}
 		if err != nil {
@@ -106,15 +104,15 @@ func (r *run) play() {
 	r.at = nil
 }
 
-// compare holds what a step said against what the file expects.
+// compare compares a step's answer with the line's expectation.
 func (r *run) compare(l *line, said answer) {
 	if !l.expects {
 		return
 	}
-	broken := l.expect.broken(said)
+	broken := l.expect.unmet(said)
 	if r.o.Update && len(broken) > 0 {
 		l.update(l.expect.updated(said))
-		broken = l.expect.broken(said)
+		broken = l.expect.unmet(said)
 	}
 	if len(broken) == 0 {
 		return
@@ -122,62 +120,62 @@ func (r *run) compare(l *line, said answer) {
 	r.t.Errorf("%s:%d: %s\nsaid:     %s\nexpected: %s", r.scenario.Name, l.number, l.command, said, strings.Join(broken, " "))
 }
 
-// watch looks at the cluster until the run ends.
+// watch checks the invariants periodically until the run ends.
 func (r *run) watch() {
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			r.look()
+			r.checkInvariants()
 		case <-r.ending:
 			return
 		}
 	}
 }
 
-// look takes in how the cluster is, and holds it against the invariants.
-func (r *run) look() {
+// checkInvariants updates r.health, and checks the cluster against the invariants.
+func (r *run) checkInvariants() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.breach == nil && len(r.names) > 0 {
-		r.fail(r.health.look(time.Now()))
+	if r.violation == nil && len(r.names) > 0 {
+		r.fail(r.health.update(time.Now()))
 		for _, i := range r.invariants {
-			r.fail(i.looked())
+			r.fail(i.checkCluster())
 		}
 	}
 }
 
-// fail keeps the first breach. The caller holds mu.
+// fail records err if it is the first violation. It ignores nil. The caller holds r.mu.
 func (r *run) fail(err error) {
-	if r.breach == nil && err != nil {
-		r.breach = fmt.Errorf("after %v: %w", time.Since(r.health.began).Round(time.Microsecond), err)
+	if r.violation == nil && err != nil {
+		r.violation = fmt.Errorf("after %v: %w", time.Since(r.health.began).Round(time.Microsecond), err)
 	}
 }
 
-func (r *run) broken() error {
+func (r *run) firstViolation() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.breach
+	return r.violation
 }
 
-// pass lets virtual time run, or less of it if an invariant breaks.
-func (r *run) pass(d time.Duration) {
-	for end := time.Now().Add(d); r.broken() == nil; {
+// sleep lets d pass. It returns early if an invariant is violated.
+func (r *run) sleep(d time.Duration) {
+	for end := time.Now().Add(d); r.firstViolation() == nil; {
 		left := time.Until(end)
 		if left <= 0 {
 			return
 		}
-		time.Sleep(min(left, lookEvery))
+		time.Sleep(min(left, checkInterval))
 	}
 }
 
-// await lets time run until done, at which it looks every so often, and
-// reports an error if it is not within d.
+// await polls done at the interval every. It returns an error if done is not true within d, or
+// if an invariant is violated.
 func (r *run) await(d, every time.Duration, what string, done func() bool) error {
 	for start := time.Now(); !done(); time.Sleep(every) {
-		if breach := r.broken(); breach != nil {
-			return breach
+		if violation := r.firstViolation(); violation != nil {
+			return violation
 		}
 		if time.Since(start) > d {
 			return fmt.Errorf("not within %v: %s", d, what)
@@ -186,7 +184,7 @@ func (r *run) await(d, every time.Duration, what string, done func() bool) error
 	return nil
 }
 
-// key is what stands for a key of the file.
+// key returns the key that is bound to name, or else name itself.
 func (r *run) key(name string) string {
 	if bound, ok := r.keys[name]; ok {
 		return bound
@@ -208,8 +206,8 @@ func (r *run) policy(name string) (*policy.Policy, error) {
 	return nil, fmt.Errorf("there is no policy %q: one of %s", name, strings.Join(names, ", "))
 }
 
-// running are the members that can be asked, in the order of their first
-// start. The caller holds mu.
+// running returns the members that can take calls, in the order of their first start. The caller
+// holds r.mu.
 func (r *run) running() []*member {
 	var list []*member
 	for _, name := range r.names {
@@ -228,8 +226,8 @@ func names(members []*member) []string {
 	return list
 }
 
-// asked is what calls by the named policy through v go by, and to.
-func (r *run) asked(policyName string, v via) (*policy.Policy, []*member, error) {
+// resolve returns the named policy and the members that v selects.
+func (r *run) resolve(policyName string, v via) (*policy.Policy, []*member, error) {
 	p, err := r.policy(policyName)
 	if err != nil {
 		return nil, nil, err
@@ -238,7 +236,7 @@ func (r *run) asked(policyName string, v via) (*policy.Policy, []*member, error)
 	return p, nodes, err
 }
 
-// candidates are the members that v names and that can be asked.
+// candidates returns the running members that v selects, or an error if there are none.
 func (r *run) candidates(v via) ([]*member, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,15 +10,15 @@ import (
 
 // Scenario is a parsed file.
 type Scenario struct {
-	// Name is what messages call it, usually the file's path.
+	// Name identifies the scenario in messages. It is usually the file's path.
 	Name  string
 	lines []*line
 }
 
-// line is one line of a file, with what it means.
+// line is one parsed line of a file.
 type line struct {
 	number  int
-	text    string // as it stands in the file
+	text    string // the original text
 	command string // the words before the arrow
 	step    step   // nil for an empty line
 	expects bool   // there is an arrow
@@ -26,9 +26,8 @@ type line struct {
 	comment string // from the # on
 }
 
-// step is one command, ready to run. An error means that the scenario asks
-// for something that makes no sense, such as stopping a node that does not
-// run.
+// step is one parsed command. run returns an error if the command is impossible, such as
+// stopping a node that is not running.
 type step interface {
 	run(r *run) (answer, error)
 }
@@ -38,11 +37,11 @@ type setup interface{ setsUp() }
 
 const arrow = "->"
 
-// Parse reads a scenario. name is for messages. The error names every line at
-// fault and what would be right there.
+// Parse parses a scenario. name is used in messages. The error lists every invalid line, and
+// what is expected there.
 func Parse(name, text string) (*Scenario, error) {
 	s := &Scenario{Name: name}
-	var faults []error
+	var errs []error
 	started := false
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	for i, text := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
@@ -52,7 +51,7 @@ func Parse(name, text string) (*Scenario, error) {
 			err = errors.New("must come before the first node starts")
 		}
 		if err != nil {
-			faults = append(faults, fmt.Errorf("%s:%d: %w", name, l.number, err))
+			errs = append(errs, fmt.Errorf("%s:%d: %w", name, l.number, err))
 		}
 		switch l.step.(type) {
 		case *startNodes, *startNode:
@@ -60,7 +59,7 @@ func Parse(name, text string) (*Scenario, error) {
 		}
 		s.lines = append(s.lines, l)
 	}
-	return s, errors.Join(faults...)
+	return s, errors.Join(errs...)
 }
 
 // parse fills in l from its text.
@@ -93,7 +92,7 @@ func (l *line) parse() error {
 	return err
 }
 
-// commentAt is where the comment of a line begins, or -1.
+// commentAt returns the index at which a line's comment begins, or -1.
 func commentAt(text string) int {
 	quoted := false
 	for i, c := range text {
@@ -116,9 +115,9 @@ func parseStep(list []string) (step, error) {
 		}
 		return nil, fmt.Errorf("unknown command %q: one of %s", list[0], strings.Join(commandNames(), ", "))
 	}
-	w := newWords(list[1:])
-	s := c.parse(w)
-	if err := w.end(); err != nil {
+	in := newArgs(list[1:])
+	s := c.parse(in)
+	if err := in.finish(); err != nil {
 		return nil, fmt.Errorf("%w (usage: %s %s)", err, list[0], c.usage)
 	}
 	return s, nil
@@ -133,7 +132,7 @@ func (l *line) update(e expectation) {
 	}
 }
 
-// String is the text of the scenario.
+// String returns the text of the scenario.
 func (s *Scenario) String() string {
 	var b strings.Builder
 	for _, l := range s.lines {

@@ -13,17 +13,17 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// target is what calls are about, and who is asked.
+// target holds the arguments that all call commands share.
 type target struct {
 	key, policy string
 	cost        int64
 	via         via
 }
 
-func parseTarget(w *words, withCost bool) target {
-	t := target{key: w.argument("the key"), policy: w.option("policy", ""), via: w.via()}
+func parseTarget(in *args, withCost bool) target {
+	t := target{key: in.argument("the key"), policy: in.option("policy", ""), via: in.via()}
 	if withCost {
-		t.cost = int64(w.number("cost", 1, 1))
+		t.cost = int64(in.number("cost", 1, 1))
 	}
 	return t
 }
@@ -38,20 +38,20 @@ type single struct {
 	op limiter.Op
 }
 
-func parsePeek(w *words) step { return &single{parseTarget(w, true), limiter.Peek} }
+func parsePeek(in *args) step { return &single{parseTarget(in, true), limiter.Peek} }
 
-func parseReset(w *words) step { return &single{parseTarget(w, false), limiter.Reset} }
+func parseReset(in *args) step { return &single{parseTarget(in, false), limiter.Reset} }
 
 func (s *single) run(r *run) (answer, error) {
-	p, nodes, err := r.asked(s.policy, s.via)
+	p, nodes, err := r.resolve(s.policy, s.via)
 	if err != nil {
 		return nil, err
 	}
-	return told(r.ask(nodes[0], s.op, p, s.request(r))), nil
+	return answerOf(r.callVia(nodes[0], s.op, p, s.request(r))), nil
 }
 
-// told is the answer to a single call.
-func told(c *call) answer {
+// answerOf formats the outcome of a single call.
+func answerOf(c *call) answer {
 	var a answer
 	d := &c.decision
 	switch {
@@ -66,7 +66,7 @@ func told(c *call) answer {
 	}
 	a.add("remaining", d.Remaining)
 	a.add("source", d.Source)
-	a.add("retry", wait(d.RetryAfter))
+	a.add("retry", formatRetry(d.RetryAfter))
 	a.add("reset", d.ResetAfter)
 	if d.Delay > 0 {
 		a.add("delay", d.Delay)
@@ -83,8 +83,8 @@ func told(c *call) answer {
 	return a
 }
 
-// wait is a duration that may be never.
-func wait(d time.Duration) string {
+// formatRetry formats a duration that may be limiter.Never.
+func formatRetry(d time.Duration) string {
 	if d == limiter.Never {
 		return "never"
 	}
@@ -98,9 +98,9 @@ type take struct {
 	parallel bool
 }
 
-func parseTake(w *words) step {
-	t := &take{single: single{op: limiter.Take}, times: w.number("times", 1, 1), parallel: w.flag("parallel")}
-	t.target = parseTarget(w, true)
+func parseTake(in *args) step {
+	t := &take{single: single{op: limiter.Take}, times: in.number("times", 1, 1), parallel: in.flag("parallel")}
+	t.target = parseTarget(in, true)
 	return t
 }
 
@@ -108,14 +108,14 @@ func (t *take) run(r *run) (answer, error) {
 	if t.times == 1 {
 		return t.single.run(r)
 	}
-	p, nodes, err := r.asked(t.policy, t.via)
+	p, nodes, err := r.resolve(t.policy, t.via)
 	if err != nil {
 		return nil, err
 	}
 	tally := newTally()
 	var calls sync.WaitGroup
 	for i := range t.times {
-		calls.Go(func() { tally.add(r.ask(nodes[i%len(nodes)], limiter.Take, p, t.request(r))) })
+		calls.Go(func() { tally.add(r.callVia(nodes[i%len(nodes)], limiter.Take, p, t.request(r))) })
 		if !t.parallel {
 			calls.Wait()
 		}
@@ -124,35 +124,35 @@ func (t *take) run(r *run) (answer, error) {
 	return tally.answer(), nil
 }
 
-// same asks every node for the same key at the same instant, and says the one
-// answer, or each if they differ.
+// same peeks at one key through every node at once. It outputs the common answer, or each node's
+// if they differ.
 type same struct{ target }
 
-func parseSame(w *words) step {
-	return &same{target{key: w.argument("the key"), policy: w.option("policy", ""), via: via{all: true}}}
+func parseSame(in *args) step {
+	return &same{target{key: in.argument("the key"), policy: in.option("policy", ""), via: via{all: true}}}
 }
 
 func (s *same) run(r *run) (answer, error) {
-	p, nodes, err := r.asked(s.policy, s.via)
+	p, nodes, err := r.resolve(s.policy, s.via)
 	if err != nil {
 		return nil, err
 	}
 	calls := make([]*call, len(nodes))
 	var asking sync.WaitGroup
 	for i, m := range nodes {
-		asking.Go(func() { calls[i] = r.ask(m, limiter.Peek, p, s.request(r)) })
+		asking.Go(func() { calls[i] = r.callVia(m, limiter.Peek, p, s.request(r)) })
 	}
 	asking.Wait()
 	said := make([]string, len(nodes))
 	var each answer
 	equal := true
 	for i, c := range calls {
-		said[i] = told(c).String()
+		said[i] = answerOf(c).String()
 		each.add(nodes[i].name, said[i])
 		equal = equal && said[i] == said[0]
 	}
 	if equal {
-		return told(calls[0]), nil
+		return answerOf(calls[0]), nil
 	}
 	return append(answer{{name: "different"}}, each...), nil
 }
@@ -163,14 +163,14 @@ type batch struct {
 	keys, bytes int
 }
 
-func parseBatch(w *words) step {
-	b := &batch{keys: w.number("keys", 0, 1), bytes: w.number("bytes", 0, 0)}
-	b.target = parseTarget(w, true)
+func parseBatch(in *args) step {
+	b := &batch{keys: in.number("keys", 0, 1), bytes: in.number("bytes", 0, 0)}
+	b.target = parseTarget(in, true)
 	return b
 }
 
 func (b *batch) run(r *run) (answer, error) {
-	p, nodes, err := r.asked(b.policy, b.via)
+	p, nodes, err := r.resolve(b.policy, b.via)
 	if err != nil {
 		return nil, err
 	}

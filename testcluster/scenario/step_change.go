@@ -8,52 +8,52 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// change is what a scenario does to one node that runs or has run.
+// change is a step that acts on one existing node.
 type change struct {
 	name string
-	from []memberState // in which it can be done
+	from []memberState // the states in which the step is valid
 	do   func(*run, *member)
 }
 
-func parseStop(w *words) step {
-	name, stop := w.node("the node"), (*run).stop
-	if text := w.option("grace", ""); text != "" {
-		grace := w.duration("grace", text)
+func parseStop(in *args) step {
+	name, stop := in.node("the node"), (*run).stop
+	if text := in.option("grace", ""); text != "" {
+		grace := in.duration("grace", text)
 		stop = func(r *run, m *member) { r.stopWithin(m, grace) }
 	}
 	return &change{name, []memberState{running}, stop}
 }
 
-func parseKill(w *words) step {
+func parseKill(in *args) step {
 	end := (*testcluster.Cluster).Kill
-	if w.flag("silent") {
+	if in.flag("silent") {
 		end = (*testcluster.Cluster).PowerOff
 	}
-	return &change{w.node("the node"), []memberState{running, paused}, func(r *run, m *member) { r.kill(m, end) }}
+	return &change{in.node("the node"), []memberState{running, paused}, func(r *run, m *member) { r.kill(m, end) }}
 }
 
-func parseRestart(w *words) step {
+func parseRestart(in *args) step {
 	restart := (*run).restart
-	if w.flag("moved") {
+	if in.flag("moved") {
 		restart = func(r *run, m *member) {
 			r.nodes.Move(m.name)
 			r.restart(m)
 		}
 	}
-	return &change{w.node("the node"), []memberState{killed, stopped}, restart}
+	return &change{in.node("the node"), []memberState{killed, stopped}, restart}
 }
 
-func parsePause(w *words) step {
-	return &change{w.node("the node"), []memberState{running}, (*run).pause}
+func parsePause(in *args) step {
+	return &change{in.node("the node"), []memberState{running}, (*run).pause}
 }
 
-func parseResume(w *words) step {
-	return &change{w.node("the node"), []memberState{paused}, (*run).resume}
+func parseResume(in *args) step {
+	return &change{in.node("the node"), []memberState{paused}, (*run).resume}
 }
 
-func parseClock(w *words) step {
-	back := w.flag("back")
-	name, by := w.node("the node"), w.duration("the step", w.argument("the step"))
+func parseClock(in *args) step {
+	back := in.flag("back")
+	name, by := in.node("the node"), in.duration("the step", in.argument("the step"))
 	if back {
 		by = -by
 	}
@@ -76,65 +76,65 @@ func (c *change) run(r *run) (answer, error) {
 	return nil, nil
 }
 
-// stop takes a node out gracefully: like a server, it takes no new checks,
-// ends those it has, and leaves.
+// stop shuts a node down gracefully. Like a server, it takes no new checks, finishes those in
+// flight, and leaves.
 func (r *run) stop(m *member) {
-	r.leave(m)
+	r.beginLeave(m)
 	r.nodes.Stop(m.name)
-	r.left()
+	r.endLeave()
 }
 
 // stopWithin kills a node that takes longer than grace to leave.
 func (r *run) stopWithin(m *member, grace time.Duration) {
-	r.leave(m)
+	r.beginLeave(m)
 	if !r.nodes.StopWithin(m.name, grace) {
 		r.mu.Lock()
-		m.state, m.unheard = killed, true
+		m.state, m.leftUnnoticed = killed, true
 		r.mu.Unlock()
 	}
-	r.left()
+	r.endLeave()
 }
 
-// leave notes that m takes no new checks, and waits for those that it has.
-func (r *run) leave(m *member) {
+// beginLeave stops sending checks through m, and waits for those in flight.
+func (r *run) beginLeave(m *member) {
 	r.mu.Lock()
 	m.state = stopped
-	m.unheard = r.health.parted()
+	m.leftUnnoticed = r.health.mayDisagree()
 	r.health.changing++
-	r.health.disturbed(true)
+	r.health.noteChange(true)
 	r.mu.Unlock()
 	m.busy.Wait()
 }
 
-// left notes that the last node that left has ended.
-func (r *run) left() {
+// endLeave records that the leaving node has ended.
+func (r *run) endLeave() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.health.changing--
-	r.health.disturbed(true)
+	r.health.noteChange(true)
 }
 
 func (r *run) kill(m *member, end func(*testcluster.Cluster, string)) {
 	r.mu.Lock()
 	m.state = killed
-	m.restless++
-	r.health.disturbed(false)
+	m.interruptions++
+	r.health.noteChange(false)
 	r.mu.Unlock()
 	end(r.nodes, m.name)
 }
 
 func (r *run) restart(m *member) {
 	r.mu.Lock()
-	r.begins(m, false)
+	r.beginStart(m, false)
 	r.mu.Unlock()
-	r.began(m, r.nodes.Restart(m.name))
+	r.endStart(m, r.nodes.Restart(m.name))
 }
 
 func (r *run) pause(m *member) {
 	r.mu.Lock()
 	m.state = paused
-	m.restless++
-	r.health.disturbed(false)
+	m.interruptions++
+	r.health.noteChange(false)
 	r.mu.Unlock()
 	r.nodes.Pause(m.name)
 }
@@ -144,11 +144,12 @@ func (r *run) resume(m *member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m.state = running
-	m.restless++
-	r.health.disturbed(false)
+	m.interruptions++
+	r.health.noteChange(false)
 }
 
-// stepClock ends no healthy spell: the limits hold whatever the clocks do.
+// stepClock steps m's wall clock. That ends no healthy period, because limits must hold whatever
+// the clocks do.
 func (r *run) stepClock(m *member, by time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

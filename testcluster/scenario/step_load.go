@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// load makes checks at a steady rate beside the steps that follow. A check
-// does not wait for the one before.
+// load makes checks at a steady rate in the background. A check does not wait for the previous
+// one.
 type load struct {
 	target
 	every time.Duration
@@ -17,22 +17,22 @@ type load struct {
 	keys  int
 }
 
-func parseLoad(w *words) step {
-	l := &load{target: parseTarget(w, true), keys: w.number("keys", 0, 0)}
-	rate := w.option("rate", "")
+func parseLoad(in *args) step {
+	l := &load{target: parseTarget(in, true), keys: in.number("keys", 0, 0)}
+	rate := in.option("rate", "")
 	perSecond, ok := strings.CutSuffix(rate, "/s")
 	n, err := strconv.Atoi(perSecond)
 	if !ok || err != nil || n < 1 || n > 1_000_000 {
-		w.refuse("rate must be checks per second such as 100/s, got %q", rate)
+		in.errorf("rate must be checks per second such as 100/s, got %q", rate)
 		n = 1
 	}
 	l.every = time.Second / time.Duration(n)
-	l.time = w.duration("for", w.option("for", ""))
+	l.time = in.duration("for", in.option("for", ""))
 	return l
 }
 
 func (l *load) run(r *run) (answer, error) {
-	take, err := r.taker(l.policy)
+	take, err := r.checkFuncFor(l.policy)
 	if err != nil {
 		return nil, err
 	}
@@ -41,17 +41,17 @@ func (l *load) run(r *run) (answer, error) {
 	}
 	request := l.request(r)
 	tally := r.tally // later loads have another
-	own := &oneLoad{tally: newTally(), done: make(chan struct{})}
+	own := &startedLoad{tally: newTally(), done: make(chan struct{})}
 	r.lastLoads[l.key] = own
 	r.loads.Go(func() {
 		var calls sync.WaitGroup
 		defer close(own.done)
 		defer calls.Wait()
 		begun := time.Now()
-		for i := 0; time.Duration(i)*l.every < l.time && !r.over(); i++ {
+		for i := 0; time.Duration(i)*l.every < l.time && !r.ended(); i++ {
 			time.Sleep(time.Until(begun.Add(time.Duration(i) * l.every)))
 			nodes, err := r.candidates(l.via)
-			if err != nil { // nobody is there to be asked
+			if err != nil { // no selected node is running
 				continue
 			}
 			one := request
@@ -69,8 +69,8 @@ func (l *load) run(r *run) (answer, error) {
 	return nil, nil
 }
 
-// over reports whether the run has ended.
-func (r *run) over() bool {
+// ended reports whether the run has ended.
+func (r *run) ended() bool {
 	select {
 	case <-r.ending:
 		return true
@@ -79,7 +79,7 @@ func (r *run) over() bool {
 	}
 }
 
-// awaitLoads waits for the loads to end and says what became of their checks.
+// awaitLoads waits for all loads to end, and outputs their totals.
 type awaitLoads struct{}
 
 func (awaitLoads) run(r *run) (answer, error) {
@@ -89,13 +89,13 @@ func (awaitLoads) run(r *run) (answer, error) {
 	return a, nil
 }
 
-// oneLoad is a load that has begun.
-type oneLoad struct {
+// startedLoad is a load that has been started.
+type startedLoad struct {
 	tally *tally
 	done  chan struct{} // closed when it has ended
 }
 
-// awaitLoad is awaitLoads for the last load of one key, while others go on.
+// awaitLoad is like awaitLoads for the last load of one key. Other loads continue.
 type awaitLoad struct{ key string }
 
 func (a awaitLoad) run(r *run) (answer, error) {

@@ -12,19 +12,19 @@ import (
 
 type advance struct{ time time.Duration }
 
-func parseAdvance(w *words) step {
-	return &advance{w.duration("how long", w.argument("how long"))}
+func parseAdvance(in *args) step {
+	return &advance{in.duration("how long", in.argument("how long"))}
 }
 
 func (a *advance) run(r *run) (answer, error) {
-	r.pass(a.time)
+	r.sleep(a.time)
 	return nil, nil
 }
 
-func parseAwait(w *words) step {
-	switch what := w.argument("what to wait for"); what {
+func parseAwait(in *args) step {
+	switch what := in.argument("what to wait for"); what {
 	case "load":
-		if key := w.option("of", ""); key != "" {
+		if key := in.option("of", ""); key != "" {
 			return awaitLoad{key}
 		}
 		return awaitLoads{}
@@ -33,24 +33,23 @@ func parseAwait(w *words) step {
 	case "balance":
 		return awaitBalance{}
 	case "agree":
-		return &awaitAgree{w.within()}
+		return &awaitAgree{in.within()}
 	case "owner":
-		return &awaitOwner{ownerOf: parseOwnerOf(w), owner: w.node("the owner"), within: w.within()}
+		return &awaitOwner{ownerOf: parseOwnerOf(in), owner: in.node("the owner"), within: in.within()}
 	default:
-		w.refuse("cannot wait for %q: agree, health, balance, owner or load", what)
+		in.errorf("cannot wait for %q: agree, health, balance, owner or load", what)
 		return nil
 	}
 }
 
-func (w *words) within() time.Duration {
-	return w.duration("within", w.option("within", agreeWithin.String()))
+func (in *args) within() time.Duration {
+	return in.duration("within", in.option("within", agreeWithin.String()))
 }
 
-// agreePoll spaces the looks at whether all agree.
+// agreePoll is how often the await commands test their condition.
 const agreePoll = 10 * time.Millisecond
 
-// awaitAgree lets time run until all members agree and reach each other, as
-// far as the scenario lets them.
+// awaitAgree waits until all members agree and, unless there is a fault, are connected.
 type awaitAgree struct{ within time.Duration }
 
 func (a *awaitAgree) run(r *run) (answer, error) {
@@ -59,7 +58,7 @@ func (a *awaitAgree) run(r *run) (answer, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		differ = r.health.disagreement()
-		return differ == "" && (r.health.faulty() || r.health.whole())
+		return differ == "" && (r.health.faulty() || r.health.connected())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, cmp.Or(differ, r.conditions()))
@@ -69,14 +68,14 @@ func (a *awaitAgree) run(r *run) (answer, error) {
 	return said, err
 }
 
-// awaitHealth lets time run until all is well, so that I1 holds.
+// awaitHealth waits until the cluster is healthy, so that I1 holds.
 type awaitHealth struct{}
 
 func (awaitHealth) run(r *run) (answer, error) {
-	return nil, r.await(agreeWithin+settlesIn+bringsIn, lookEvery, "all is well", r.healthy)
+	return nil, r.await(agreeWithin+settleTime+mergeTime, checkInterval, "all is well", r.healthy)
 }
 
-// conditions lists what the nodes say is not well.
+// conditions lists the nodes' failing readiness conditions.
 func (r *run) conditions() string {
 	var said []string
 	for _, m := range r.running() {
@@ -95,10 +94,10 @@ type ownerOf struct {
 	via         via
 }
 
-func parseOwner(w *words) step { o := parseOwnerOf(w); return &o }
+func parseOwner(in *args) step { o := parseOwnerOf(in); return &o }
 
-func parseOwnerOf(w *words) ownerOf {
-	return ownerOf{w.argument("the key"), w.option("policy", ""), w.via()}
+func parseOwnerOf(in *args) ownerOf {
+	return ownerOf{in.argument("the key"), in.option("policy", ""), in.via()}
 }
 
 func (o *ownerOf) run(r *run) (answer, error) {
@@ -122,7 +121,7 @@ func (o *ownerOf) ask(r *run, key string) (string, error) {
 	return owner, err
 }
 
-// awaitOwner lets time run until one node takes another for the owner of a key.
+// awaitOwner waits until a node names the given member as a key's owner.
 type awaitOwner struct {
 	ownerOf
 	owner  string
@@ -146,11 +145,11 @@ type bindKey struct {
 	owner string
 }
 
-func parseKey(w *words) step {
-	b := &bindKey{ownerOf: ownerOf{key: w.argument("the key"), policy: w.option("policy", "")}}
-	b.owner = w.nodeName(w.option("owner", ""))
+func parseKey(in *args) step {
+	b := &bindKey{ownerOf: ownerOf{key: in.argument("the key"), policy: in.option("policy", "")}}
+	b.owner = in.nodeName(in.option("owner", ""))
 	if b.owner == "" {
-		w.refuse("owner is missing")
+		in.errorf("owner is missing")
 	}
 	return b
 }
@@ -173,23 +172,23 @@ func (b *bindKey) run(r *run) (answer, error) {
 	return nil, fmt.Errorf("%s owns none of %s0 to %s%d", b.owner, b.key, b.key, maxKeysTried-1)
 }
 
-// oneNode is a look at one node.
-type oneNode struct {
-	via via
-	say func(*member) answer
+// inspectNode is a step that outputs one node's state.
+type inspectNode struct {
+	via    via
+	report func(*member) answer
 }
 
-func (o *oneNode) run(r *run) (answer, error) {
+func (o *inspectNode) run(r *run) (answer, error) {
 	nodes, err := r.candidates(o.via)
 	if err != nil {
 		return nil, err
 	}
-	return o.say(nodes[0]), nil
+	return o.report(nodes[0]), nil
 }
 
-func parseMembers(w *words) step { return &oneNode{w.via(), members} }
+func parseMembers(in *args) step { return &inspectNode{in.via(), members} }
 
-// members says whom a node knows: its state, or that it is out of reach.
+// members lists the members that m knows, each with its state or as unreachable.
 func members(m *member) answer {
 	var a answer
 	for _, status := range m.node.Members() {
@@ -202,9 +201,9 @@ func members(m *member) answer {
 	return a
 }
 
-func parseReadiness(w *words) step { return &oneNode{w.via(), readiness} }
+func parseReadiness(in *args) step { return &inspectNode{in.via(), readiness} }
 
-// readiness says whether a node is ready, and each of its conditions.
+// readiness reports whether m is ready, and each of its conditions.
 func readiness(m *member) answer {
 	var a answer
 	ready := m.node.Readiness()
@@ -226,10 +225,10 @@ func readiness(m *member) answer {
 	return a
 }
 
-// compareDigests says whether all nodes that run have one digest.
+// compareDigests outputs whether all running nodes have the same digest.
 type compareDigests struct{}
 
-func parseDigest(*words) step { return compareDigests{} }
+func parseDigest(*args) step { return compareDigests{} }
 
 func (compareDigests) run(r *run) (answer, error) {
 	nodes, err := r.candidates(via{all: true})
@@ -244,11 +243,10 @@ func (compareDigests) run(r *run) (answer, error) {
 	return answer{{name: "equal"}}, nil
 }
 
-// forwards says what became of the calls that nodes sent to others since it
-// was last asked.
+// forwards outputs the outcomes of the calls that were forwarded since the last such step.
 type forwards struct{ via via }
 
-func parseForwards(w *words) step { return &forwards{w.via()} }
+func parseForwards(in *args) step { return &forwards{in.via()} }
 
 func (f *forwards) run(r *run) (answer, error) {
 	nodes, err := r.candidates(f.via)
@@ -259,7 +257,7 @@ func (f *forwards) run(r *run) (answer, error) {
 	for _, outcome := range cluster.Forwards() {
 		n := 0
 		for _, m := range nodes {
-			n += m.heard.news(outcome)
+			n += m.forwards.unreported(outcome)
 		}
 		a.add(string(outcome), n)
 	}

@@ -7,30 +7,30 @@ import (
 	"time"
 )
 
-// cut parts two groups of nodes, or only what the first sends to the second.
+// cut blocks traffic between two groups of nodes, or only from the first to the second.
 type cut struct {
 	from, to []string
 	oneWay   bool
 	reject   bool // connections are refused instead of timing out
 }
 
-func parseCut(w *words) step {
-	reject := w.flag("reject")
-	text := w.argument("what to cut")
+func parseCut(in *args) step {
+	reject := in.flag("reject")
+	text := in.argument("what to cut")
 	for _, sign := range []string{"|", ">"} {
 		if from, to, ok := strings.Cut(text, sign); ok {
 			if reject && sign == ">" {
-				w.refuse("reject needs a cut both ways, such as 1|2,3")
+				in.errorf("reject needs a cut both ways, such as 1|2,3")
 			}
-			return &cut{w.nodeList(from), w.nodeList(to), sign == ">", reject}
+			return &cut{in.nodeList(from), in.nodeList(to), sign == ">", reject}
 		}
 	}
-	w.refuse("what to cut must be 1|2,3 (both ways) or 1>2 (what 1 sends to 2), got %q", text)
+	in.errorf("what to cut must be 1|2,3 (both ways) or 1>2 (what 1 sends to 2), got %q", text)
 	return nil
 }
 
 func (c *cut) run(r *run) (answer, error) {
-	return nil, r.disturb(func() {
+	return nil, r.changeNetwork(func() {
 		switch {
 		case c.reject:
 			r.nodes.Reject(c.from, c.to)
@@ -45,10 +45,10 @@ func (c *cut) run(r *run) (answer, error) {
 
 type heal struct{}
 
-func parseHeal(*words) step { return heal{} }
+func parseHeal(*args) step { return heal{} }
 
 func (heal) run(r *run) (answer, error) {
-	return nil, r.disturb(func() {
+	return nil, r.changeNetwork(func() {
 		r.nodes.Heal()
 		r.health.cut = false
 	})
@@ -56,35 +56,35 @@ func (heal) run(r *run) (answer, error) {
 
 type setDelay struct{ base, jitter time.Duration }
 
-func parseDelay(w *words) step {
-	return &setDelay{w.duration("the delay", w.argument("the delay")), w.duration("jitter", w.option("jitter", "0s"))}
+func parseDelay(in *args) step {
+	return &setDelay{in.duration("the delay", in.argument("the delay")), in.duration("jitter", in.option("jitter", "0s"))}
 }
 
 func (s *setDelay) run(r *run) (answer, error) {
-	return nil, r.disturb(func() {
+	return nil, r.changeNetwork(func() {
 		r.nodes.Delay(s.base, s.jitter)
 		// A call goes there and back, perhaps by way of a redirect.
 		r.health.late = 8*(s.base+s.jitter) > r.deadline()
 	})
 }
 
-// fraction is a probability in percent.
-func (w *words) fraction() float64 {
-	text := w.argument("the percentage")
+// fraction consumes a percentage, and returns it as a probability from 0 to 1.
+func (in *args) fraction() float64 {
+	text := in.argument("the percentage")
 	number, percent := strings.CutSuffix(text, "%")
 	p, err := strconv.ParseFloat(number, 64)
 	if err != nil || !percent || p < 0 || p > 100 {
-		w.refuse("must be 0%% to 100%%, got %q", text)
+		in.errorf("must be 0%% to 100%%, got %q", text)
 	}
 	return p / 100
 }
 
 type setLoss struct{ fraction float64 }
 
-func parseLoss(w *words) step { return &setLoss{w.fraction()} }
+func parseLoss(in *args) step { return &setLoss{in.fraction()} }
 
 func (s *setLoss) run(r *run) (answer, error) {
-	return nil, r.disturb(func() {
+	return nil, r.changeNetwork(func() {
 		r.nodes.Loss(s.fraction)
 		r.health.lossy = s.fraction > 0
 	})
@@ -92,9 +92,9 @@ func (s *setLoss) run(r *run) (answer, error) {
 
 type setDuplicate struct{ fraction float64 }
 
-func parseDuplicate(w *words) step { return &setDuplicate{w.fraction()} }
+func parseDuplicate(in *args) step { return &setDuplicate{in.fraction()} }
 
-// Duplicates are harmless: they end no healthy spell.
+// run ends no healthy period, because duplicates are harmless.
 func (s *setDuplicate) run(r *run) (answer, error) {
 	if r.nodes == nil {
 		return nil, errNoNodes
@@ -109,12 +109,12 @@ type setSlow struct {
 	extra time.Duration
 }
 
-func parseSlow(w *words) step {
-	return &setSlow{w.node("the node"), w.duration("how slow", w.argument("how slow"))}
+func parseSlow(in *args) step {
+	return &setSlow{in.node("the node"), in.duration("how slow", in.argument("how slow"))}
 }
 
 func (s *setSlow) run(r *run) (answer, error) {
-	return nil, r.disturb(func() {
+	return nil, r.changeNetwork(func() {
 		r.nodes.Slow(s.name, s.extra)
 		if r.health.slow == nil {
 			r.health.slow = make(map[string]bool)
@@ -127,14 +127,14 @@ func (s *setSlow) run(r *run) (answer, error) {
 
 var errNoNodes = errors.New("there is no node yet: start some first")
 
-// disturb does something to the network.
-func (r *run) disturb(do func()) error {
+// changeNetwork calls do with r.mu held, and records the change in r.health.
+func (r *run) changeNetwork(do func()) error {
 	if r.nodes == nil {
 		return errNoNodes
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	do()
-	r.health.disturbed(false)
+	r.health.noteChange(false)
 	return nil
 }

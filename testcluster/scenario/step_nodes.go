@@ -13,20 +13,20 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-// startNodes starts n1 to nN, and the clients c1 and on, and waits until they
-// are a cluster.
+// startNodes starts the owners n1, n2, ... and the clients c1, c2, ..., and waits until the
+// cluster is healthy.
 type startNodes struct {
 	owners, clients int
 	label           string
 }
 
-func parseNodes(w *words) step {
-	text := w.argument("how many")
+func parseNodes(in *args) step {
+	text := in.argument("how many")
 	owners, err := strconv.Atoi(text)
 	if err != nil || !numberForm.MatchString(text) {
-		w.refuse("the number of nodes must be 1 to 999, got %q", text)
+		in.errorf("the number of nodes must be 1 to 999, got %q", text)
 	}
-	return &startNodes{owners: owners, label: w.option("label", ""), clients: w.number("clients", 0, 0)}
+	return &startNodes{owners: owners, label: in.option("label", ""), clients: in.number("clients", 0, 0)}
 }
 
 func (s *startNodes) run(r *run) (answer, error) {
@@ -51,15 +51,15 @@ type startNode struct {
 	options testcluster.NodeOptions
 }
 
-func parseStart(w *words) step {
-	s := &startNode{name: w.node("the node")}
-	role := w.option("role", string(cluster.RoleOwner))
+func parseStart(in *args) step {
+	s := &startNode{name: in.node("the node")}
+	role := in.option("role", string(cluster.RoleOwner))
 	if s.options.Role = cluster.Role(role); s.options.Role != cluster.RoleOwner && s.options.Role != cluster.RoleClient {
-		w.refuse("role must be owner or client, got %q", role)
+		in.errorf("role must be owner or client, got %q", role)
 	}
-	s.options.Label = w.option("label", "")
-	if text := w.option("join", ""); text != "" {
-		s.options.Join = w.nodeList(text)
+	s.options.Label = in.option("label", "")
+	if text := in.option("join", ""); text != "" {
+		s.options.Join = in.nodeList(text)
 	}
 	return s
 }
@@ -71,7 +71,7 @@ func (s *startNode) run(r *run) (answer, error) { return nil, r.start(s.name, s.
 func (r *run) start(name string, o testcluster.NodeOptions) error {
 	r.mu.Lock()
 	if r.nodes == nil {
-		if err := r.found(); err != nil {
+		if err := r.createCluster(); err != nil {
 			r.mu.Unlock()
 			return err
 		}
@@ -86,17 +86,17 @@ func (r *run) start(name string, o testcluster.NodeOptions) error {
 		return fmt.Errorf("%s runs already", name)
 	}
 	o.Label = cmp.Or(o.Label, murmurate.DefaultLabel)
-	// Its last run keeps its place in the cluster that it was in, for good.
+	// A killed node that moves to another cluster stays on its old cluster's ring.
 	ghost := m.state == killed && m.options.Label != o.Label
 	m.options = o
-	r.begins(m, ghost)
+	r.beginStart(m, ghost)
 	r.mu.Unlock()
-	r.began(m, r.nodes.Start(name, o))
+	r.endStart(m, r.nodes.Start(name, o))
 	return nil
 }
 
-// found makes the cluster, empty.
-func (r *run) found() error {
+// createCluster creates the cluster, without nodes. The caller holds r.mu.
+func (r *run) createCluster() error {
 	if len(r.policies) == 0 {
 		r.policies = []policy.Policy{policy.Default()}
 	}
@@ -107,22 +107,22 @@ func (r *run) found() error {
 	r.cluster.Observer = func(node string) murmurate.Observer {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return &r.members[node].heard
+		return &r.members[node].forwards
 	}
 	r.nodes = testcluster.New(r.t, r.cluster)
 	r.health.began = time.Now()
 	return nil
 }
 
-// begins notes that m is about to start. The caller holds mu.
-func (r *run) begins(m *member, ghost bool) {
-	m.unheard = ghost
+// beginStart records that m is about to start. The caller holds r.mu.
+func (r *run) beginStart(m *member, ghost bool) {
+	m.leftUnnoticed = ghost
 	r.health.changing++
-	r.health.disturbed(true)
+	r.health.noteChange(true)
 }
 
-// began notes that m has started, as node.
-func (r *run) began(m *member, node *testcluster.Node) {
+// endStart records that m has started as node.
+func (r *run) endStart(m *member, node *testcluster.Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !slices.Contains(r.names, m.name) {
@@ -130,11 +130,11 @@ func (r *run) began(m *member, node *testcluster.Node) {
 	}
 	m.node, m.state = node, running
 	r.health.changing--
-	r.health.disturbed(true)
+	r.health.noteChange(true)
 }
 
 func (r *run) healthy() bool {
-	r.look()
+	r.checkInvariants()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.health.healthy

@@ -11,11 +11,11 @@ import (
 
 type setSeed struct{ seed uint64 }
 
-func parseSeed(w *words) step {
-	text := w.argument("the seed")
+func parseSeed(in *args) step {
+	text := in.argument("the seed")
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		w.refuse("the seed must be a number, got %q", text)
+		in.errorf("the seed must be a number, got %q", text)
 	}
 	return &setSeed{seed}
 }
@@ -29,8 +29,8 @@ func (s *setSeed) run(r *run) (answer, error) {
 
 type setDeadline struct{ deadline time.Duration }
 
-func parseDeadline(w *words) step {
-	return &setDeadline{w.duration("the deadline", w.argument("the deadline"))}
+func parseDeadline(in *args) step {
+	return &setDeadline{in.duration("the deadline", in.argument("the deadline"))}
 }
 
 func (*setDeadline) setsUp() {}
@@ -40,54 +40,53 @@ func (s *setDeadline) run(r *run) (answer, error) {
 	return nil, nil
 }
 
-// defaultEvictAfter keeps scenarios about something else from being about
-// eviction.
+// defaultEvictAfter is long enough that no scenario evicts a node by accident.
 const defaultEvictAfter = 24 * time.Hour
 
-// addPolicy is a policy with one limit, or a further limit of the policy
-// before it.
+// addPolicy adds a policy with one limit, or adds a limit to an earlier policy with the same
+// name.
 type addPolicy struct{ policy policy.Policy }
 
-func parsePolicy(w *words) step {
-	durable := w.flag("durable")
-	p := policy.Policy{Name: w.argument("the name")}
+func parsePolicy(in *args) step {
+	durable := in.flag("durable")
+	p := policy.Policy{Name: in.argument("the name")}
 	p.Match = selectedBy(p.Name)
 	spec := policy.LimitSpec{
-		Algorithm: w.argument("the algorithm"),
-		Rate:      w.argument("the rate"),
-		Align:     w.option("align", ""),
-		Name:      w.option("name", ""),
+		Algorithm: in.argument("the algorithm"),
+		Rate:      in.argument("the rate"),
+		Align:     in.option("align", ""),
+		Name:      in.option("name", ""),
 	}
-	if text := w.option("burst", ""); text != "" {
+	if text := in.option("burst", ""); text != "" {
 		burst, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			w.refuse("burst must be a number, got %q", text)
+			in.errorf("burst must be a number, got %q", text)
 		}
 		spec.Burst = &burst
 	}
-	if text := w.option("cooldown", ""); text != "" {
-		p.Cooldown.For = w.duration("cooldown", text)
+	if text := in.option("cooldown", ""); text != "" {
+		p.Cooldown.For = in.duration("cooldown", text)
 	}
 	var ok bool
-	cut := w.option("on_cut", policy.Available.String())
+	cut := in.option("on_cut", policy.Available.String())
 	if p.OnCut, ok = policy.ParseCut(cut); !ok {
-		w.refuse("on_cut must be available or conserve, got %q", cut)
+		in.errorf("on_cut must be available or conserve, got %q", cut)
 	}
-	mode := w.option("on_unreachable", policy.Local.String())
+	mode := in.option("on_unreachable", policy.Local.String())
 	if p.OnUnreachable, ok = policy.ParseUnreachable(mode); !ok {
-		w.refuse("on_unreachable must be local, share, allow or deny, got %q", mode)
+		in.errorf("on_unreachable must be local, share, allow or deny, got %q", mode)
 	}
-	if w.fault == nil {
+	if in.err == nil {
 		l, err := spec.Limit()
 		if err != nil {
-			w.refuse("%w", err)
+			in.errorf("%w", err)
 		}
 		l.Durable = durable
 		p.Limits = append(p.Limits, l)
 	}
-	if w.fault == nil {
+	if in.err == nil {
 		if err := p.Validate(); err != nil {
-			w.refuse("%w", err)
+			in.errorf("%w", err)
 		}
 	}
 	return &addPolicy{p}

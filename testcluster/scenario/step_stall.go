@@ -6,8 +6,8 @@ import (
 	"github.com/murmurate/murmurate/testcluster"
 )
 
-func parseStall(w *words) step {
-	name, d := w.node("the node"), w.duration("how long", w.argument("how long"))
+func parseStall(in *args) step {
+	name, d := in.node("the node"), in.duration("how long", in.argument("how long"))
 	return &change{name, []memberState{running}, func(r *run, m *member) { r.stall(m, d) }}
 }
 
@@ -17,23 +17,23 @@ func (r *run) stall(m *member, d time.Duration) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		m.state = state
-		m.restless++
-		r.health.disturbed(false)
+		m.interruptions++
+		r.health.noteChange(false)
 	}
 	set(paused)
 	r.nodes.Stall(m.name, d)
-	r.pass(d)
+	r.sleep(d)
 	set(running)
 }
 
 // longestThrottle is the longest stall of a throttled node that must break no connection.
 const longestThrottle = 80 * time.Millisecond
 
-func parseThrottle(w *words) step {
-	name, stopped := w.node("the node"), w.duration("how long", w.argument("how long"))
-	period := w.duration("every", w.option("every", "0s"))
+func parseThrottle(in *args) step {
+	name, stopped := in.node("the node"), in.duration("how long", in.argument("how long"))
+	period := in.duration("every", in.option("every", "0s"))
 	if stopped > 0 && period <= stopped {
-		w.refuse("every must be longer than the stall of %v, got %v", stopped, period)
+		in.errorf("every must be longer than the stall of %v, got %v", stopped, period)
 	}
 	return &change{name, []memberState{running}, func(r *run, m *member) { r.throttle(m, stopped, period) }}
 }
@@ -47,7 +47,7 @@ func (r *run) throttle(m *member, stopped, period time.Duration) {
 	}
 	r.health.throttled[m.node] = stopped > 0
 	intact := r.health.intact
-	r.health.disturbed(false)
+	r.health.noteChange(false)
 	if stopped <= longestThrottle {
 		r.health.intact = intact
 	}

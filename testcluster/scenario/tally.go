@@ -7,20 +7,19 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// tally counts what became of many calls.
+// tally counts the outcomes of many calls.
 type tally struct {
 	mu               sync.Mutex
 	sent             int
 	admitted, denied int
 	sources          map[limiter.Source]int
-	errors           int // with which the failure mode decided
+	errors           int // calls that the failure mode decided
 	slowest          time.Duration
 }
 
 func newTally() *tally { return &tally{sources: make(map[limiter.Source]int)} }
 
-// add counts a call that was answered. One whose node was taken away
-// meanwhile was not.
+// add counts an answered call, unless it is void.
 func (t *tally) add(c *call) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// split takes text apart at spaces outside double quotes.
+// split splits text at spaces and tabs outside double quotes.
 func split(text string) ([]string, error) {
 	var words []string
 	var word strings.Builder
@@ -43,109 +43,108 @@ func split(text string) ([]string, error) {
 	return words, nil
 }
 
-// words are those of one command, for its parser to take. Faults gather; end
-// returns the first.
-type words struct {
+// args holds the arguments and options of one command, which its parser consumes. It keeps the
+// first error, which finish returns.
+type args struct {
 	arguments []string
 	options   map[string]string
 	known     []string // options that were asked for, for messages
-	fault     error
+	err       error
 }
 
-// newWords takes a command's words apart, its name left out.
-func newWords(list []string) *words {
-	w := &words{options: make(map[string]string)}
+// newArgs sorts the words after a command's name into arguments and options.
+func newArgs(list []string) *args {
+	in := &args{options: make(map[string]string)}
 	for _, word := range list {
 		name, value, isOption := strings.Cut(word, "=")
 		switch {
 		case !isOption:
-			w.arguments = append(w.arguments, word)
+			in.arguments = append(in.arguments, word)
 		case name == "" || value == "":
-			w.refuse("%q: an option is NAME=VALUE without spaces", word)
+			in.errorf("%q: an option is NAME=VALUE without spaces", word)
 		default:
-			if _, twice := w.options[name]; twice {
-				w.refuse("option %s is given twice", name)
+			if _, twice := in.options[name]; twice {
+				in.errorf("option %s is given twice", name)
 			}
-			w.options[name] = value
+			in.options[name] = value
 		}
 	}
-	return w
+	return in
 }
 
-// refuse notes a fault unless there is one already.
-func (w *words) refuse(format string, args ...any) {
-	if w.fault == nil {
-		w.fault = fmt.Errorf(format, args...)
+// errorf records an error, unless there already is one.
+func (in *args) errorf(format string, args ...any) {
+	if in.err == nil {
+		in.err = fmt.Errorf(format, args...)
 	}
 }
 
-// argument takes the next word that is not an option.
-func (w *words) argument(what string) string {
-	if len(w.arguments) == 0 {
-		w.refuse("%s is missing", what)
+// argument consumes the next word that is not an option.
+func (in *args) argument(what string) string {
+	if len(in.arguments) == 0 {
+		in.errorf("%s is missing", what)
 		return ""
 	}
-	next := w.arguments[0]
-	w.arguments = w.arguments[1:]
+	next := in.arguments[0]
+	in.arguments = in.arguments[1:]
 	return next
 }
 
-// flag takes the given word from wherever it stands, and reports whether it
-// was there.
-func (w *words) flag(name string) bool {
-	w.known = append(w.known, name)
-	i := slices.Index(w.arguments, name)
+// flag consumes the given word at any position, and reports whether it was present.
+func (in *args) flag(name string) bool {
+	in.known = append(in.known, name)
+	i := slices.Index(in.arguments, name)
 	if i >= 0 {
-		w.arguments = slices.Delete(w.arguments, i, i+1)
+		in.arguments = slices.Delete(in.arguments, i, i+1)
 	}
 	return i >= 0
 }
 
-// option takes the value of an option, or returns fallback.
-func (w *words) option(name, fallback string) string {
-	w.known = append(w.known, name+"=")
-	value, given := w.options[name]
+// option consumes an option and returns its value, or fallback if it is absent.
+func (in *args) option(name, fallback string) string {
+	in.known = append(in.known, name+"=")
+	value, given := in.options[name]
 	if !given {
 		return fallback
 	}
-	delete(w.options, name)
+	delete(in.options, name)
 	return value
 }
 
-// number takes an option that is at least least.
-func (w *words) number(name string, fallback, least int) int {
-	text := w.option(name, strconv.Itoa(fallback))
+// number consumes an integer option whose minimum is least.
+func (in *args) number(name string, fallback, least int) int {
+	text := in.option(name, strconv.Itoa(fallback))
 	n, err := strconv.Atoi(text)
 	if err != nil || n < least {
-		w.refuse("%s must be a number of at least %d, got %q", name, least, text)
+		in.errorf("%s must be a number of at least %d, got %q", name, least, text)
 	}
 	return n
 }
 
-// duration reads text, the value of what.
-func (w *words) duration(what, text string) time.Duration {
+// duration parses text. what names the value in errors.
+func (in *args) duration(what, text string) time.Duration {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		w.refuse("%s must be a duration such as 5s or 200ms, got %q", what, text)
+		in.errorf("%s must be a duration such as 5s or 200ms, got %q", what, text)
 	}
 	return d
 }
 
-// end returns the first fault, a word that nobody took included.
-func (w *words) end() error {
-	for name := range w.options {
-		w.unknown("option", name+"=")
+// finish returns the first error. A word that was not consumed is an error too.
+func (in *args) finish() error {
+	for name := range in.options {
+		in.unknown("option", name+"=")
 	}
-	for _, word := range w.arguments {
-		w.unknown("word", word)
+	for _, word := range in.arguments {
+		in.unknown("word", word)
 	}
-	return w.fault
+	return in.err
 }
 
-func (w *words) unknown(what, name string) {
-	if near := policy.Nearest(name, w.known); near != "" {
-		w.refuse("unknown %s %s: did you mean %s?", what, name, near)
+func (in *args) unknown(what, name string) {
+	if near := policy.Nearest(name, in.known); near != "" {
+		in.errorf("unknown %s %s: did you mean %s?", what, name, near)
 		return
 	}
-	w.refuse("unknown %s %s", what, name)
+	in.errorf("unknown %s %s", what, name)
 }
