@@ -40,8 +40,7 @@ type pending struct {
 // a group, the group belongs to the caller again.
 func (p *pending) finish(results []limiter.Result, err error) {
 	if p.late != nil {
-		p.late.Results, p.late.Refused = slices.Clone(results), NotReceived(err)
-		close(p.late.Done)
+		p.late.Finish(slices.Clone(results), NotReceived(err))
 		return
 	}
 	if p.progress == abandoned {

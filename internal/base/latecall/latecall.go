@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -28,13 +29,43 @@ var ErrSilent = errors.New("the peer has stopped answering")
 type Error struct {
 	// Cause is why the wait ended.
 	Cause error
-	// Done is closed once the reply has arrived or the connection has ended. The fields
-	// below are valid from then on.
+	// Done is closed by Finish, once the reply has arrived or the connection has ended.
+	// Results and Refused are valid from then on.
 	Done chan struct{}
 	// Results is the peer's decision, or nil if there is none.
 	Results []limiter.Result
 	// Refused is set if the peer has certainly not charged the call.
 	Refused bool
+
+	mu       sync.Mutex
+	finished bool
+	onFinish func()
+}
+
+// Finish records the outcome of the call, closes Done, and runs the function given to
+// OnFinish, if any. It keeps results and must be called only once.
+func (e *Error) Finish(results []limiter.Result, refused bool) {
+	e.mu.Lock()
+	e.Results, e.Refused, e.finished = results, refused, true
+	close(e.Done)
+	f := e.onFinish
+	e.mu.Unlock()
+	if f != nil {
+		f()
+	}
+}
+
+// OnFinish arranges for f to run inside Finish, or runs it now if the call has finished.
+// It must be called at most once. The transport calls Finish with its session locked, so
+// f must not block or use a session.
+func (e *Error) OnFinish(f func()) {
+	e.mu.Lock()
+	finished := e.finished
+	e.onFinish = f
+	e.mu.Unlock()
+	if finished {
+		f()
+	}
 }
 
 func (e *Error) Error() string { return e.Cause.Error() }

@@ -23,6 +23,7 @@ type Share interface {
 	// Learn gives the share that bound for a call that the failure mode is about to decide.
 	Learn(call *limiter.Call, left []limiter.Result)
 	// Undo takes back a charge whose caller was told otherwise. The call was made at asked.
+	// Undo can run with a session locked, so it must not block or use a session.
 	Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant)
 	// Updated hears of each Update that DoEach has had decided.
 	Updated(j *limiter.Job)

@@ -203,14 +203,16 @@ func isClosed(done chan struct{}) bool {
 }
 
 // undoLate takes back whatever an attempt at call charges, holds or borrows, once its reply arrives.
-// The wait ends with the connection at the latest.
+//
+// The refund is recorded before the session reads its next reply. Otherwise the share could
+// reconcile its own charge for the call first, and the owner would count the call twice.
 func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instant) {
 	if r.share == nil || call.Purpose != limiter.ForCheck {
 		return
 	}
 	call = latecall.Clone(call)
-	go func() {
-		if <-late.Done; late.Results == nil {
+	late.OnFinish(func() {
+		if late.Results == nil {
 			return
 		}
 		r.share.Undo(call, late.Results, asked)
@@ -222,8 +224,10 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		default:
 			return
 		}
-		if peer := r.view().Sessions[late.member]; peer != nil {
-			_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, late.Results) // or it lapses
-		}
-	}()
+		go func() { // the session is locked here
+			if peer := r.view().Sessions[late.member]; peer != nil {
+				_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, late.Results) // or it lapses
+			}
+		}()
+	})
 }

@@ -25,8 +25,7 @@ func newSilentPeer(aliveFor, answerAfter time.Duration) *silentPeer {
 	p.Answer = func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
 		late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{})}
 		time.AfterFunc(answerAfter, func() {
-			late.Results = []limiter.Result{{Allowed: true, ResetAfter: time.Hour}}
-			close(late.Done)
+			late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false)
 		})
 		return late
 	}
@@ -83,6 +82,38 @@ func TestWaitForASilentOwner(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				if refunded := f.share.Status().Pending > 0; refunded != row.refunded || b.Calls != 1 {
 					t.Errorf("refunded=%t after %d calls to the owner; want %t after 1", refunded, b.Calls, row.refunded)
+				}
+			})
+		})
+	}
+}
+
+// Reconciliation can start as soon as the session has read a late reply, so the refund must
+// be pending by then. The reply can also arrive before the router has registered the refund.
+func TestLateChargeIsRefundedSynchronously(t *testing.T) {
+	t.Parallel()
+	for name, early := range map[string]bool{"reply after Do": false, "reply during Do": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				late := &latecall.Error{Cause: context.DeadlineExceeded, Done: make(chan struct{})}
+				reply := func() { late.Finish([]limiter.Result{{Allowed: true, ResetAfter: time.Hour}}, false) }
+				b := &clustertest.Peer{Answer: func(_ context.Context, deadline time.Time, _ *limiter.Call, _ []limiter.Result) error {
+					time.Sleep(time.Until(deadline))
+					if early {
+						reply()
+					}
+					return late
+				}}
+				f := newFixture(t, map[string]base.Peer{"b": b}, "a", "b")
+				call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(5))
+				if err := f.router.Do(t.Context(), call, results); !errors.Is(err, base.ErrUnreachable) {
+					t.Fatalf("got %v, want ErrUnreachable", err)
+				}
+				if !early {
+					reply()
+				}
+				if pending := f.share.Status().Pending; pending != 1 {
+					t.Errorf("%d keys have a pending refund, want 1", pending)
 				}
 			})
 		})
