@@ -1,10 +1,8 @@
 package route
 
 import (
-	"context"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/limiter"
@@ -52,6 +50,6 @@ func (r *Router) giveBack(lease hotkey.Lease) {
 		_, _ = r.local.Do(call, results)
 	} else if to := r.locator.Decider(v, call); v.Reaches(to) {
 		r.observe(ForwardReturned)
-		_ = v.Sessions[to].Do(context.Background(), time.Now().Add(latecall.Wait), call, results)
+		sendOnce(v.Sessions[to], call, results)
 	}
 }

@@ -145,15 +145,12 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 // own decides call here.
 func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	kept, err := r.local.Do(call, results)
-	if err == nil && kept == nil {
-		return nil
-	}
 	return r.outlive(deadline, kept, err)
 }
 
 // outlive waits for what Local.Do has returned.
 func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
-	if err == nil {
+	if err == nil && kept != nil {
 		err = kept(time.Until(deadline))
 	}
 	if errors.Is(err, base.ErrNotKept) {
@@ -211,6 +208,11 @@ func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *l
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
 	return r.forwarded(to, err)
+}
+
+// sendOnce sends call to a member without retrying, and ignores the outcome.
+func sendOnce(peer base.Peer, call *limiter.Call, results []limiter.Result) {
+	_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, results)
 }
 
 // forwarded tells what became of a call to a member, and returns the router's error for

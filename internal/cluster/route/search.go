@@ -226,7 +226,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		}
 		go func() { // the session is locked here
 			if peer := r.view().Sessions[late.member]; peer != nil {
-				_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, late.Results) // or it lapses
+				sendOnce(peer, call, late.Results) // if it is lost, the hold or loan expires
 			}
 		}()
 	})

@@ -85,12 +85,15 @@ type together struct {
 	instead  func(i int)
 }
 
-// fallBack has the failure mode answer a, which is one of t.asks.
-func (t *together) fallBack(a *Ask) {
-	for i := range t.asks {
-		if &t.asks[i] == a {
-			t.instead(i)
-			return
+// fallBack lets the failure mode decide op for each of asks, which point into t.asks.
+func (t *together) fallBack(op limiter.Op, asks ...*Ask) {
+	for _, a := range asks {
+		a.Call.Op = op
+		for i := range t.asks {
+			if &t.asks[i] == a {
+				t.instead(i)
+				break
+			}
 		}
 	}
 }
@@ -156,7 +159,7 @@ func (t *together) reserve(a *Ask, op limiter.Op, asking time.Time) {
 		a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
 	}
 	if a.Err = t.router.DoBy(t.ctx, asking, a.Call, a.Results); a.Err != nil {
-		t.fallBack(a)
+		t.fallBack(op, a)
 	}
 	a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 }
@@ -189,15 +192,10 @@ func (t *together) confirm(held []*Ask) {
 		a.Taken = true
 	}
 	owners, modes := byDecider(held)
-	for _, a := range modes {
-		a.Call.Op = op
-		t.fallBack(a)
-	}
+	t.fallBack(op, modes...)
 	told := delays(owners)
-	for _, a := range t.ask(context.WithoutCancel(t.ctx), owners, op) {
-		a.Call.Op = t.op // it may have been charged; the failure mode says what that is worth
-		t.fallBack(a)
-	}
+	failed := t.ask(context.WithoutCancel(t.ctx), owners, op)
+	t.fallBack(t.op, failed...) // the owner may or may not have charged these
 	for i, a := range owners {
 		if a.Err == nil {
 			for j := range a.Results {
@@ -210,10 +208,7 @@ func (t *together) confirm(held []*Ask) {
 // cancel gives back what was held, and looks at what was not asked for.
 func (t *together) cancel(held, rest []*Ask) {
 	owners, modes := byDecider(held)
-	for _, a := range modes {
-		a.Call.Op = limiter.Cancel
-		t.fallBack(a)
-	}
+	t.fallBack(limiter.Cancel, modes...)
 	t.ask(context.WithoutCancel(t.ctx), owners, limiter.Cancel)
 	for _, a := range held {
 		for i := range a.Results { // it did admit, whatever others have spent since
@@ -229,9 +224,7 @@ func (t *together) cancel(held, rest []*Ask) {
 
 // each has every ask decided by itself.
 func (t *together) each(asks []*Ask, op limiter.Op) {
-	for _, a := range t.ask(t.ctx, asks, op) {
-		t.fallBack(a)
-	}
+	t.fallBack(op, t.ask(t.ctx, asks, op)...)
 	for _, a := range asks {
 		a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 	}
