@@ -75,7 +75,7 @@ func (m *Membership) admissible(n *memberlist.Node) error {
 	if errors.Is(err, errOldProtocol) {
 		m.lastOld.Store(&oldNode{id: meta.ID, seen: time.Now()})
 	}
-	if m.refused.first(n.Addr.String()) {
+	if m.refused.allow(n.Addr.String()) {
 		m.log.Warn(refusal.Error())
 	}
 	return refusal

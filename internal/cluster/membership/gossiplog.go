@@ -12,14 +12,14 @@ import (
 // their level prefix becomes the level, what can be said in plain words is,
 // and what repeats is thinned out.
 func newGossipLogger(to *slog.Logger) *log.Logger {
-	return log.New(&gossipLog{to: to.With("component", "gossip")}, "", 0)
+	return log.New(&gossipLog{to: to.With("component", "gossip"), seen: newThrottle()}, "", 0)
 }
 
 // gossipLog is the io.Writer behind memberlist's logger. It gets one line
 // for each Write.
 type gossipLog struct {
 	to   *slog.Logger
-	seen throttle
+	seen *throttle
 }
 
 // gossipLevels maps memberlist's prefixes. What it calls an error is at most
@@ -68,7 +68,7 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 			break
 		}
 	}
-	if level == slog.LevelDebug || g.seen.first(key) {
+	if level == slog.LevelDebug || g.seen.allow(key) {
 		g.to.Log(context.Background(), level, message, "line", text)
 	}
 	return len(line), nil

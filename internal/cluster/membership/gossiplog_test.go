@@ -46,11 +46,15 @@ func TestGossipLogIsThinnedOut(t *testing.T) {
 
 func TestThrottleIsBounded(t *testing.T) {
 	t.Parallel()
-	var th throttle
-	for i := range 10 * maxThrottled {
-		th.first(string(rune('a' + i)))
-	}
-	if n := len(th.last); n > maxThrottled {
-		t.Errorf("remembers %d keys", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		th, remembered := newThrottle(), 0
+		for i := range 10 * maxThrottled {
+			if th.allow(string(rune('a' + i))) { // time stands still, so only a new entry is allowed
+				remembered++
+			}
+		}
+		if remembered > maxThrottled {
+			t.Errorf("remembers %d keys", remembered)
+		}
+	})
 }

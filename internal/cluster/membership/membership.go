@@ -25,7 +25,7 @@ type Membership struct {
 	addresses addresses
 	table     *gossipTable
 	seeds     *seeds
-	refused   throttle
+	refused   *throttle
 	lastOld   atomic.Pointer[oldNode]
 	gossip    *memberlist.Memberlist
 	failed    chan error
@@ -159,6 +159,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		cancel:      cancel,
 		table:       newGossipTable(bootName(o.ID)),
 		seeds:       newSeeds(o, a.advertise),
+		refused:     newThrottle(),
 		failed:      make(chan error, 1),
 		ownersKnown: make(chan struct{}),
 		ending:      newTurn(),

@@ -27,7 +27,7 @@ type netTransport struct {
 	*memberlist.NetTransport
 	ctx     context.Context
 	log     *slog.Logger
-	refused throttle
+	refused *throttle
 
 	// slots holds one token for each stream that is open.
 	slots   chan struct{}
@@ -44,6 +44,7 @@ func newNetTransport(ctx context.Context, log *slog.Logger, nt *memberlist.NetTr
 		NetTransport: nt,
 		ctx:          ctx,
 		log:          log,
+		refused:      newThrottle(),
 		slots:        make(chan struct{}, maxStreams),
 		streams:      make(chan net.Conn),
 		ending:       make(chan struct{}),
@@ -74,7 +75,7 @@ func (t *netTransport) admit(conn net.Conn) {
 	select {
 	case t.slots <- struct{}{}:
 	default:
-		if t.refused.first("") {
+		if t.refused.allow("") {
 			t.log.Warn("refused a gossip connection: too many are open", "from", conn.RemoteAddr(), "open", maxStreams)
 		}
 		_ = conn.Close()

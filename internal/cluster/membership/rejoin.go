@@ -139,7 +139,7 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	default:
 		fault := explainJoin(err)
 		m.seeds.note(t.seed, fault)
-		if m.refused.first(t.seed + fault) {
+		if m.refused.allow(t.seed + fault) {
 			m.log.Warn("cannot join a seed yet", "seed", t.seed, "reason", fault)
 		}
 	}

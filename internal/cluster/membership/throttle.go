@@ -1,35 +1,27 @@
 package membership
 
 import (
-	"sync"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
 )
 
-const (
-	// throttlePeriod is how often one kind of thing is logged at most.
-	throttlePeriod = time.Minute
-	// maxThrottled bounds what a throttle remembers.
-	maxThrottled = 256
-)
+// maxThrottled is the number of slots in a throttle.
+const maxThrottled = 4096
 
-// throttle keeps a log from being filled by what repeats, or by who can make
-// this node log.
-type throttle struct {
-	mu   sync.Mutex
-	last map[string]time.Time
+// throttle allows one log line per minute for each key. Keys contain addresses that anyone
+// can choose, and a Sampler remembers every key, so they are hashed into a fixed number of
+// slots. Keys that collide share one line per minute.
+type throttle struct{ lines logsample.Sampler[uint64] }
+
+func newThrottle() *throttle {
+	return &throttle{logsample.Sampler[uint64]{Interval: time.Minute}}
 }
 
-// first reports whether key has not been asked for within throttlePeriod.
-func (t *throttle) first(key string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := time.Now()
-	if last, ok := t.last[key]; ok && now.Sub(last) < throttlePeriod {
-		return false
-	}
-	if t.last == nil || len(t.last) >= maxThrottled {
-		t.last = make(map[string]time.Time)
-	}
-	t.last[key] = now
-	return true
+// allow reports whether a line about key may be logged now.
+func (t *throttle) allow(key string) bool {
+	_, due := t.lines.Due(xxhash.Sum64String(key)%maxThrottled, time.Now())
+	return due
 }
