@@ -21,11 +21,11 @@ func Patience(deadline time.Duration) time.Duration { return min(cmp.Or(deadline
 // node waits for its own disk or standby, for a key that it owns.
 type OwnDeadline struct{}
 
-// ErrSilent is the Cause if the peer has fallen silent before the deadline. The caller can
-// wait for the reply, or ask the member that replaces the peer.
+// ErrSilent is the Cause when the peer stops answering before the deadline. The caller can
+// wait for the reply, or try the member that replaces the peer.
 var ErrSilent = errors.New("the peer has stopped answering")
 
-// Error is the error of a call that has no reply yet, and may still get one.
+// Error is the error for a call that has no reply yet but may still get one.
 type Error struct {
 	// Cause is why the wait ended.
 	Cause error

@@ -12,43 +12,40 @@ import (
 )
 
 const (
-	// confirmShare is the part of the deadline, a quarter, that is kept for
-	// confirming.
-	confirmShare = 4
-	// lapseSlack is how much later than the check's deadline a hold lapses, so
-	// that a confirmation in time finds it open although a table's clock can be
-	// ahead by a millisecond.
+	// confirmDivisor reserves a quarter of the time until the deadline for confirmations.
+	confirmDivisor = 4
+	// lapseSlack is how long a hold outlives the check's deadline. A table's clock can be a
+	// millisecond ahead, and a confirmation that is on time must still find the hold.
 	lapseSlack = 5 * time.Millisecond
-	// leastMoment is the shortest pause before a contended call is asked again.
-	leastMoment = time.Millisecond
+	// minContentionPause is the shortest pause before a contended call is retried.
+	minContentionPause = time.Millisecond
 )
 
-// DoAll has the asks decided by the owners of their subjects: Takes, or
-// Acquires, all or nothing, other calls each by itself. All must have the same
-// Op. It returns within the deadline, and every ask has its answer then.
+// DoAll routes the asks to the owners of their subjects. Takes and Acquires are charged all or
+// none; other calls are independent. All asks must have the same Op. DoAll returns by the
+// deadline, with a result for every ask.
 //
-// Takes are held one after the other, the smallest capacity first. The last
-// is taken, and then the others are confirmed at one time; an Acquire is held,
-// acquired and occupied alike. At the first
-// denial all are cancelled, and the answers say what the counters then hold.
-// A denial that only the open holds of others cause is asked once more. A
-// single Take is just taken. What is in shadow is asked for after that.
+// DoAll holds the Takes one after the other, smallest capacity first. It charges the last one
+// directly and then confirms the others concurrently. Acquires work the same way, with Occupy
+// as the confirmation. The first denial cancels all holds, and the results show the counters
+// after the cancellation. A call that is denied only because of other requests' holds is
+// retried once. A single call needs no hold. Shadow calls come last.
 //
-// When an owner does not decide a call, for whatever reason, Err is set and
-// instead(i) must fill the Results of asks[i] as the call's Op says, or deny:
-// it is the policy's failure mode. If it admits a hold it is called again to
-// confirm or cancel it. Calls of instead do not overlap.
+// If an owner does not decide a call, for any reason, DoAll sets Err and calls instead(i),
+// which applies the policy's failure mode. It must fill the Results of asks[i] for the call's
+// current Op, or deny. If it admits a hold, it is called again to confirm or cancel the hold.
+// Calls to instead do not overlap.
 //
-// Each subject is charged at most once, and none if a hold is denied. If a last Take or a
-// confirmation gets no answer, instead is asked for a Take. If that denies, the units that
-// the other calls have charged are refunded in the background, provided that the Owner has
-// a Share. Ask.Taken says which may have slots, which the caller should release.
+// Each subject is charged at most once, and none is charged if a hold is denied. If the last
+// Take or a confirmation gets no answer, instead is called with a Take. If it denies, the
+// charges of the other calls are refunded in the background, provided that the router has a
+// Share. Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
 		return
 	}
-	t := &together{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
-	t.deadline = r.bound(ctx, time.Time{}, t.began.Mono)
+	t := &transaction{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
+	t.deadline = r.callDeadline(ctx, time.Time{}, t.began.Mono)
 	var enforced, shadow []*Ask
 	for i := range asks {
 		a := &asks[i]
@@ -60,13 +57,13 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 		}
 	}
 	if t.op != limiter.Take && t.op != limiter.Acquire {
-		t.each(append(enforced, shadow...), t.op)
+		t.decideEach(append(enforced, shadow...), t.op)
 		return
 	}
-	if t.takes(enforced) {
-		t.each(shadow, t.op)
+	if t.takeAll(enforced) {
+		t.decideEach(shadow, t.op)
 	} else {
-		t.each(shadow, limiter.Peek)
+		t.decideEach(shadow, limiter.Peek)
 	}
 	for i := range asks {
 		c := asks[i].Call
@@ -74,19 +71,19 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	}
 }
 
-// together is one run of DoAll.
-type together struct {
+// transaction holds the state of one DoAll call.
+type transaction struct {
 	router   *Router
 	ctx      context.Context
 	asks     []Ask
-	op       limiter.Op // that was asked for
+	op       limiter.Op // the caller's Op
 	began    limiter.Instant
 	deadline time.Time
 	instead  func(i int)
 }
 
 // fallBack lets the failure mode decide op for each of asks, which point into t.asks.
-func (t *together) fallBack(op limiter.Op, asks ...*Ask) {
+func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 	for _, a := range asks {
 		a.Call.Op = op
 		for i := range t.asks {
@@ -98,26 +95,27 @@ func (t *together) fallBack(op limiter.Op, asks ...*Ask) {
 	}
 }
 
-// takes takes all or nothing, and reports whether all were admitted.
-func (t *together) takes(asks []*Ask) bool {
+// takeAll charges all asks or none, and reports whether all were admitted.
+func (t *transaction) takeAll(asks []*Ask) bool {
 	if len(asks) < 2 {
-		t.each(asks, t.op)
+		t.decideEach(asks, t.op)
 	} else {
 		t.holdAndTake(slices.SortedFunc(slices.Values(asks), narrowestFirst))
 	}
 	return !slices.ContainsFunc(asks, func(a *Ask) bool { return !a.Admitted() })
 }
 
-// holdAndTake takes all or nothing, in the given order.
-func (t *together) holdAndTake(order []*Ask) {
+// holdAndTake holds every ask but the last in the given order, charges the last, and then
+// confirms the holds. It cancels them at the first denial.
+func (t *transaction) holdAndTake(order []*Ask) {
 	last := len(order) - 1
-	asking := t.deadline.Add(-time.Until(t.deadline) / confirmShare)
+	holdBy := t.deadline.Add(-time.Until(t.deadline) / confirmDivisor)
 	for i, a := range order {
 		op := limiter.Hold
 		if i == last {
 			op = t.op
 		}
-		if !t.admits(a, op, asking) {
+		if !t.reserve(a, op, holdBy) {
 			t.cancel(order[:i], order[i+1:])
 			return
 		}
@@ -132,8 +130,8 @@ func (t *together) holdAndTake(order []*Ask) {
 	}
 }
 
-// undo takes back the charges of a request that a failed confirmation has denied.
-func (t *together) undo(asks []*Ask) {
+// undo refunds the charges of a request that was denied because a confirmation failed.
+func (t *transaction) undo(asks []*Ask) {
 	for _, a := range asks {
 		if t.router.share != nil && a.Results[0].Source <= limiter.SourceShare {
 			t.router.share.Undo(a.Call, a.Results, t.began)
@@ -141,49 +139,52 @@ func (t *together) undo(asks []*Ask) {
 	}
 }
 
-// admits asks for a hold or a take, and reports whether it was admitted.
-func (t *together) admits(a *Ask, op limiter.Op, asking time.Time) bool {
+// reserve makes a hold or a charge, and reports whether it was admitted. It retries once if
+// only other requests' holds denied it.
+func (t *transaction) reserve(a *Ask, op limiter.Op, deadline time.Time) bool {
 	began := time.Now()
-	t.reserve(a, op, asking)
-	if a.contended() && t.pause(time.Since(began), asking) {
-		t.reserve(a, op, asking)
+	t.reserveOnce(a, op, deadline)
+	if a.contended() && t.pause(time.Since(began), deadline) {
+		t.reserveOnce(a, op, deadline)
 	}
 	return a.Admitted()
 }
 
-// reserve asks for a hold or a take once.
-func (t *together) reserve(a *Ask, op limiter.Op, asking time.Time) {
+// reserveOnce makes one attempt at a hold or a charge, and applies the failure mode if the
+// owner does not decide.
+func (t *transaction) reserveOnce(a *Ask, op limiter.Op, deadline time.Time) {
 	a.Call.Op = op
 	if op == limiter.Hold {
 		a.Call.Hold = token.RandomID[limiter.HoldID]()
 		a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
 	}
-	if a.Err = t.router.DoBy(t.ctx, asking, a.Call, a.Results); a.Err != nil {
+	if a.Err = t.router.DoBy(t.ctx, deadline, a.Call, a.Results); a.Err != nil {
 		t.fallBack(op, a)
 	}
 	a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 }
 
-// pause gives others the time that asking took to end their holds, if there
-// is as much left.
-func (t *together) pause(took time.Duration, asking time.Time) bool {
-	took = max(took, leastMoment)
-	if time.Until(asking) < 2*took {
+// pause waits as long as the last attempt took, so that other requests can finish their holds.
+// It returns false if there is no time for the pause and another attempt, or if the context
+// ends.
+func (t *transaction) pause(took time.Duration, deadline time.Time) bool {
+	took = max(took, minContentionPause)
+	if time.Until(deadline) < 2*took {
 		return false
 	}
-	moment := time.NewTimer(took)
-	defer moment.Stop()
+	timer := time.NewTimer(took)
+	defer timer.Stop()
 	select {
-	case <-moment.C:
+	case <-timer.C:
 		return true
 	case <-t.ctx.Done():
 		return false
 	}
 }
 
-// confirm charges what was held, or occupies it. A caller that has left makes no difference,
-// as the last call is charged already.
-func (t *together) confirm(held []*Ask) {
+// confirm turns the holds into charges or occupied slots. It ignores cancellation of the
+// context, because the last call is already charged.
+func (t *transaction) confirm(held []*Ask) {
 	op := limiter.Confirm
 	if t.op == limiter.Acquire {
 		op = limiter.Occupy
@@ -191,27 +192,27 @@ func (t *together) confirm(held []*Ask) {
 	for _, a := range held {
 		a.Taken = true
 	}
-	owners, modes := byDecider(held)
+	owners, modes := splitByDecider(held)
 	t.fallBack(op, modes...)
-	told := delays(owners)
-	failed := t.ask(context.WithoutCancel(t.ctx), owners, op)
+	heldDelays := delays(owners)
+	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op)
 	t.fallBack(t.op, failed...) // the owner may or may not have charged these
 	for i, a := range owners {
 		if a.Err == nil {
 			for j := range a.Results {
-				a.Results[j].Delay = told[i][j]
+				a.Results[j].Delay = heldDelays[i][j]
 			}
 		}
 	}
 }
 
-// cancel gives back what was held, and looks at what was not asked for.
-func (t *together) cancel(held, rest []*Ask) {
-	owners, modes := byDecider(held)
+// cancel releases the holds, and peeks at the rest of the asks to fill their results.
+func (t *transaction) cancel(held, rest []*Ask) {
+	owners, modes := splitByDecider(held)
 	t.fallBack(limiter.Cancel, modes...)
-	t.ask(context.WithoutCancel(t.ctx), owners, limiter.Cancel)
+	t.sendAll(context.WithoutCancel(t.ctx), owners, limiter.Cancel)
 	for _, a := range held {
-		for i := range a.Results { // it did admit, whatever others have spent since
+		for i := range a.Results { // the hold was admitted, whatever others have spent since
 			r := &a.Results[i]
 			r.Allowed, r.Contended, r.Cooling, r.RetryAfter, r.Delay = true, false, false, 0, 0
 		}
@@ -219,21 +220,21 @@ func (t *together) cancel(held, rest []*Ask) {
 			a.Err = nil // the owner did decide; the hold lapses
 		}
 	}
-	t.each(rest, limiter.Peek)
+	t.decideEach(rest, limiter.Peek)
 }
 
-// each has every ask decided by itself.
-func (t *together) each(asks []*Ask, op limiter.Op) {
-	t.fallBack(op, t.ask(t.ctx, asks, op)...)
+// decideEach decides op for each ask independently, with the failure mode as the fallback.
+func (t *transaction) decideEach(asks []*Ask, op limiter.Op) {
+	t.fallBack(op, t.sendAll(t.ctx, asks, op)...)
 	for _, a := range asks {
 		a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 	}
 }
 
-// ask has all decided at one time, and returns those that were not: their Err
-// is set and their Results are as before.
-func (t *together) ask(ctx context.Context, asks []*Ask, op limiter.Op) (failed []*Ask) {
-	var away sync.WaitGroup
+// sendAll routes op for all asks concurrently. It returns the asks that failed, which have Err
+// set and Results unchanged.
+func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op) (failed []*Ask) {
+	var wg sync.WaitGroup
 	do := func(a *Ask) {
 		if err := t.router.DoBy(ctx, t.deadline, a.Call, a.Results); err != nil {
 			a.Err = err
@@ -244,10 +245,10 @@ func (t *together) ask(ctx context.Context, asks []*Ask, op limiter.Op) (failed 
 		if i == len(asks)-1 || t.router.local.Has(a.Call.Subject) {
 			do(a)
 		} else {
-			away.Go(func() { do(a) })
+			wg.Go(func() { do(a) })
 		}
 	}
-	away.Wait()
+	wg.Wait()
 	for _, a := range asks {
 		if a.Err != nil {
 			failed = append(failed, a)
@@ -256,8 +257,8 @@ func (t *together) ask(ctx context.Context, asks []*Ask, op limiter.Op) (failed 
 	return failed
 }
 
-// Immediate reports whether DoAll would, as things are, take or look for asks without waiting
-// for another member or for a disk.
+// Immediate reports whether DoAll could currently decide asks without waiting for another
+// member or a disk.
 func (r *Router) Immediate(asks []Ask) bool {
 	return !slices.ContainsFunc(asks, func(a Ask) bool {
 		return !r.local.Has(a.Call.Subject) || a.Call.Conserve || base.Durable(a.Call)

@@ -10,8 +10,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// An acquisition goes the way of a take, and says of each call whether there
-// may be something to release.
+// An Acquire follows the same steps as a Take, and Taken marks each call that may need a
+// release.
 func TestDoAllAcquires(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -59,8 +59,8 @@ func TestDoAllAcquires(t *testing.T) {
 	}
 }
 
-// Renewals are each by themselves, and nothing is held for them.
-func TestDoAllRenewsEachByItself(t *testing.T) {
+// Renewals need no holds.
+func TestDoAllRenewsIndependently(t *testing.T) {
 	t.Parallel()
 	s := newScript(t, map[string][]string{"b renew": {"deny"}})
 	asks := s.all(t.Context(), limiter.Renew)
@@ -69,7 +69,7 @@ func TestDoAllRenewsEachByItself(t *testing.T) {
 	}
 }
 
-// A share of slots can be released, and renewed, when it has become none.
+// Slots from the share can be released and renewed after the share has dropped to zero.
 func TestSharesOfSlots(t *testing.T) {
 	t.Parallel()
 	slots := limiter.Limit{Name: "slots", Algorithm: limiter.Concurrency, Count: 5, Period: time.Minute}

@@ -226,8 +226,8 @@ func TestDoAllReportsEveryNumber(t *testing.T) {
 	}
 }
 
-// A caller that leaves charges nothing: what was held is given back.
-func TestDoAllWhenTheCallerLeaves(t *testing.T) {
+// A canceled request charges nothing.
+func TestDoAllCancelsHoldsWithTheContext(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t, map[string][]string{"c hold": {"lost"}})
@@ -258,7 +258,7 @@ func TestDoAllKeepsTimeToConfirm(t *testing.T) {
 	})
 }
 
-// What is no take needs no holds, and one take needs none either.
+// Calls other than Takes need no holds, and neither does a single Take.
 func TestDoAllWithoutHolds(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
@@ -286,7 +286,7 @@ func TestDoAllWithoutHolds(t *testing.T) {
 	}
 }
 
-// What is in shadow is charged with the others, and never stands in their way.
+// Shadow calls are charged with the others and never deny them.
 func TestDoAllInShadow(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {

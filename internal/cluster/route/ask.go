@@ -11,19 +11,18 @@ import (
 
 // Ask is one of several calls that are decided together.
 type Ask struct {
-	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll
-	// runs its Op, Hold and Lapse say what is asked for at the moment.
+	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll runs, it
+	// changes the call's Op, Hold and Lapse to describe the current step.
 	Call *limiter.Call
 	// Results receives the answer, one element for each charge.
 	Results []limiter.Result
-	// Shadow keeps the call out of the decision: it is taken by itself if the
-	// others are admitted, and looked at if they are denied.
+	// Shadow excludes the call from the decision. It is charged separately if the others are
+	// admitted, and only peeked at if they are denied.
 	Shadow bool
-	// Err is why the owner did not decide, as [Router.Do] returns it. Results
-	// are then what DoAll's instead made of it.
+	// Err is the error from [Router.Do] if the owner did not decide. Results then come from
+	// DoAll's instead function.
 	Err error
-	// Taken is set if the call of a Take or an Acquire has been charged, or may
-	// have been, for all that is known.
+	// Taken is set if a Take or an Acquire was charged or may have been.
 	Taken bool
 }
 
@@ -38,16 +37,17 @@ func (a *Ask) contended() bool {
 		!slices.ContainsFunc(a.Results, func(r limiter.Result) bool { return !r.Allowed && !r.Contended })
 }
 
-// narrowestFirst orders calls by the smallest capacity among their limits,
-// and then alike on all nodes, so that requests meet at the same call first.
+// narrowestFirst orders calls by the smallest capacity among their limits and then by subject.
+// All nodes use the same order, so competing requests conflict at their first call.
 func narrowestFirst(a, b *Ask) int {
 	return cmp.Or(
-		cmp.Compare(capacity(a.Call), capacity(b.Call)),
+		cmp.Compare(minCapacity(a.Call), minCapacity(b.Call)),
 		cmp.Compare(a.Call.Subject.Hi, b.Call.Subject.Hi),
 		cmp.Compare(a.Call.Subject.Lo, b.Call.Subject.Lo))
 }
 
-func capacity(call *limiter.Call) int64 {
+// minCapacity returns the smallest capacity among call's limits.
+func minCapacity(call *limiter.Call) int64 {
 	least := call.Charges[0].Limit.Capacity()
 	for i := range call.Charges {
 		least = min(least, call.Charges[i].Limit.Capacity())
@@ -55,9 +55,9 @@ func capacity(call *limiter.Call) int64 {
 	return least
 }
 
-// byDecider parts asks that were decided by their owners from those that the
-// failure mode decided.
-func byDecider(asks []*Ask) (owners, modes []*Ask) {
+// splitByDecider separates the asks that their owners decided from those that the failure mode
+// decided.
+func splitByDecider(asks []*Ask) (owners, modes []*Ask) {
 	for _, a := range asks {
 		if a.Err == nil {
 			owners = append(owners, a)
@@ -68,13 +68,13 @@ func byDecider(asks []*Ask) (owners, modes []*Ask) {
 	return owners, modes
 }
 
-// delays is what the asks were told to wait.
+// delays returns a copy of the Delay of every result of every ask.
 func delays(asks []*Ask) [][]time.Duration {
-	told := make([][]time.Duration, len(asks))
+	all := make([][]time.Duration, len(asks))
 	for i, a := range asks {
 		for j := range a.Results {
-			told[i] = append(told[i], a.Results[j].Delay)
+			all[i] = append(all[i], a.Results[j].Delay)
 		}
 	}
-	return told
+	return all
 }

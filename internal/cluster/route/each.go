@@ -11,40 +11,40 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// DoEach is [Router.Do] for many calls, each by itself and all within one deadline. Each is
-// given the Err that Do would return.
+// DoEach is like [Router.Do] for a batch of independent calls that share one deadline. It sets
+// each job's Err to the error that Do would return.
 //
-// This node's own are decided in passing, and those of one member travel together. Only a
-// call that has something else to wait for, a disk or counters on their way, has a goroutine.
+// Local calls are decided inline, and the calls for one member are sent together. A call gets
+// its own goroutine only if it must wait for something else, such as a disk or a handoff.
 func (r *Router) DoEach(ctx context.Context, jobs []limiter.Job) {
 	r.DoEachBy(ctx, time.Time{}, jobs)
 }
 
-// DoEachBy is DoEach with a deadline. Without one it has the router's.
+// DoEachBy is like DoEach, but a nonzero deadline replaces the router's.
 func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
-	e := eaches.Get().(*each)
-	defer e.release()
-	e.router, e.ctx, e.view, e.now = r, ctx, r.view(), r.clock.Now()
-	e.deadline = r.bound(ctx, deadline, e.now.Mono)
+	b := batchPool.Get().(*batch)
+	defer b.release()
+	b.router, b.ctx, b.view, b.now = r, ctx, r.view(), r.clock.Now()
+	b.deadline = r.callDeadline(ctx, deadline, b.now.Mono)
 	for i := range limiter.PrefetchDistance {
-		e.prefetch(jobs, i)
+		b.prefetch(jobs, i)
 	}
 	for i := range jobs {
-		e.prefetch(jobs, i+limiter.PrefetchDistance)
+		b.prefetch(jobs, i+limiter.PrefetchDistance)
 		if j := &jobs[i]; r.local.Has(j.Call.Subject) {
-			e.own(j)
+			b.decideLocally(j)
 		} else {
-			e.queue(j)
+			b.queue(j)
 		}
 	}
-	for i := range e.ways {
-		if w := &e.ways[i]; i < len(e.ways)-1 {
-			e.away.Go(func() { e.send(w) })
+	for i := range b.members {
+		if m := &b.members[i]; i < len(b.members)-1 {
+			b.wg.Go(func() { b.send(m) })
 		} else {
-			e.send(w)
+			b.send(m)
 		}
 	}
-	e.away.Wait()
+	b.wg.Wait()
 	for i := range jobs {
 		if j := &jobs[i]; j.Call.Op == limiter.Update && j.Err == nil && r.share != nil {
 			r.share.Updated(j)
@@ -52,122 +52,127 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 	}
 }
 
-// each is one run of DoEach.
-type each struct {
+// batch holds the state of one DoEach call.
+type batch struct {
 	router   *Router
 	ctx      context.Context
 	view     *base.View
 	now      limiter.Instant
 	deadline time.Time
-	ways     []way
-	away     sync.WaitGroup
+	members  []memberCalls
+	wg       sync.WaitGroup
 }
 
-// way is the calls for one member within reach.
-type way struct {
+// memberCalls are the calls of a batch that go to one reachable member.
+type memberCalls struct {
 	to        string
 	jobs      []*limiter.Job
-	questions []hotkey.Question // of the jobs
+	questions []hotkey.Question // one for each job
 }
 
-var eaches = sync.Pool{New: func() any { return new(each) }}
+var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-func (e *each) release() {
-	for i := range e.ways {
-		w := &e.ways[i]
-		clear(w.jobs)
-		clear(w.questions)
-		w.jobs, w.questions = w.jobs[:0], w.questions[:0]
+// release clears the batch and returns it to the pool.
+func (b *batch) release() {
+	for i := range b.members {
+		m := &b.members[i]
+		clear(m.jobs)
+		clear(m.questions)
+		m.jobs, m.questions = m.jobs[:0], m.questions[:0]
 	}
-	*e = each{ways: e.ways[:0]}
-	eaches.Put(e)
+	*b = batch{members: b.members[:0]}
+	batchPool.Put(b)
 }
 
-// prefetch asks for the counters of the i-th job, if there is one.
-func (e *each) prefetch(jobs []limiter.Job, i int) {
+// prefetch prefetches the counters of jobs[i], if i is in range.
+func (b *batch) prefetch(jobs []limiter.Job, i int) {
 	if i < len(jobs) {
 		call := jobs[i].Call
 		for k := range call.Charges {
-			e.router.local.Prefetch(call.Subject, call.Charges[k].Tag)
+			b.router.local.Prefetch(call.Subject, call.Charges[k].Tag)
 		}
 	}
 }
 
-// own decides a call whose counters are here.
-func (e *each) own(j *limiter.Job) {
-	r := e.router
-	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve { // which waits for nothing
-		e.alone(j)
+// decideLocally decides a call whose counters are on this node. Any waiting happens in a
+// goroutine.
+func (b *batch) decideLocally(j *limiter.Job) {
+	r := b.router
+	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve { // such a call never waits
+		b.doSingle(j)
 		return
 	}
 	kept, err := r.local.Do(j.Call, j.Results)
 	if j.Err = err; err != nil || kept != nil {
-		e.away.Go(func() {
-			j.Err = r.outlive(e.deadline, kept, err)
-			j.Err = r.follow(e.ctx, e.deadline, e.now, e.view.Self, j)
+		b.wg.Go(func() {
+			j.Err = r.awaitKept(b.deadline, kept, err)
+			j.Err = r.retry(b.ctx, b.deadline, b.now, b.view.Self, j)
 		})
 	}
 }
 
-func (e *each) alone(j *limiter.Job) { j.Err = e.router.DoBy(e.ctx, e.deadline, j.Call, j.Results) }
+// doSingle routes j outside the batch.
+func (b *batch) doSingle(j *limiter.Job) { j.Err = b.router.DoBy(b.ctx, b.deadline, j.Call, j.Results) }
 
-// queue puts a call on the way to who decides it, unless it can be answered here.
-func (e *each) queue(j *limiter.Job) {
-	w := e.wayTo(e.router.locator.Decider(e.view, j.Call))
-	if w == nil {
-		e.away.Go(func() { e.alone(j) })
+// queue adds j to the calls for the member that decides it, unless the hot-key cache answers
+// it. If that member is unreachable, j is routed separately.
+func (b *batch) queue(j *limiter.Job) {
+	m := b.callsFor(b.router.locator.Decider(b.view, j.Call))
+	if m == nil {
+		b.wg.Go(func() { b.doSingle(j) })
 		return
 	}
-	q := newQuestion(e.view, e.now.Mono, j.Call, j.Results)
-	if j.Err = nil; !e.router.recall(&q, true) {
-		w.jobs, w.questions = append(w.jobs, j), append(w.questions, q)
+	q := newQuestion(b.view, b.now.Mono, j.Call, j.Results)
+	if j.Err = nil; !b.router.answerFromCache(&q, true) {
+		m.jobs, m.questions = append(m.jobs, j), append(m.questions, q)
 	}
 }
 
-// wayTo is nil for a member out of reach.
-func (e *each) wayTo(id string) *way {
-	for i := range e.ways {
-		if e.ways[i].to == id {
-			return &e.ways[i]
+// callsFor returns the calls queued for a member, or nil if the member is unreachable.
+func (b *batch) callsFor(id string) *memberCalls {
+	for i := range b.members {
+		if b.members[i].to == id {
+			return &b.members[i]
 		}
 	}
-	if !e.view.Reaches(id) {
+	if !b.view.Reaches(id) {
 		return nil
 	}
-	n := len(e.ways)
-	e.ways = slices.Grow(e.ways, 1)[:n+1] // with the memory of an earlier run
-	e.ways[n].to = id
-	return &e.ways[n]
+	n := len(b.members)
+	b.members = slices.Grow(b.members, 1)[:n+1] // reuses the slices of an earlier batch
+	b.members[n].to = id
+	return &b.members[n]
 }
 
-// send asks one member.
-func (e *each) send(w *way) {
-	if len(w.jobs) == 0 {
+// send forwards the calls for one member, and retries each failed call in a goroutine.
+func (b *batch) send(m *memberCalls) {
+	if len(m.jobs) == 0 {
 		return
 	}
-	r, clock := e.router, e.router.clock
-	e.forward(w)
+	r, clock := b.router, b.router.clock
+	b.forward(m)
 	now := clock.Now().Mono
-	for i, j := range w.jobs {
-		q := &w.questions[i]
-		if j.Err = r.forwarded(w.to, j.Err); j.Err == nil {
-			r.learn(q, now, j.Err)
+	for i, j := range m.jobs {
+		q := &m.questions[i]
+		if j.Err = r.observeForward(m.to, j.Err); j.Err == nil {
+			r.updateCache(q, now, j.Err)
 			continue
 		}
-		e.away.Go(func() {
-			j.Err = r.follow(e.ctx, e.deadline, e.now, w.to, j)
-			r.learn(q, clock.Now().Mono, j.Err)
+		b.wg.Go(func() {
+			j.Err = r.retry(b.ctx, b.deadline, b.now, m.to, j)
+			r.updateCache(q, clock.Now().Mono, j.Err)
 		})
 	}
 }
 
-func (e *each) forward(w *way) {
-	if r := e.router; r.slow(e.now.Mono) && r.sharable(w.jobs[0].Call) {
-		calls := make([]*limiter.Call, len(w.jobs))
-		for i, j := range w.jobs {
+// forward makes the first attempt for all of m's calls, hedged if a member has been slow.
+func (b *batch) forward(m *memberCalls) {
+	if r := b.router; r.hedging(b.now.Mono) && r.sharable(m.jobs[0].Call) {
+		calls := make([]*limiter.Call, len(m.jobs))
+		for i, j := range m.jobs {
 			calls[i] = j.Call
 		}
-		defer r.hedge(e.ctx, e.deadline, calls...)()
+		defer r.hedge(b.ctx, b.deadline, calls...)()
 	}
-	e.view.Sessions[w.to].DoEach(e.ctx, e.deadline, w.jobs)
+	b.view.Sessions[m.to].DoEach(b.ctx, b.deadline, m.jobs)
 }

@@ -13,19 +13,19 @@ import (
 // A share that starts full would admit a key that is used up. So when an owner does not
 // decide a call, the router asks a replica what is left, and the share starts from that.
 
-// slowFor is for how long after a late answer the router consults standbys in advance.
-const slowFor = 10 * time.Second
+// hedgeFor is how long the router hedges calls after a missed deadline.
+const hedgeFor = 10 * time.Second
 
 // Share is this node's part of the available limits.
 type Share interface {
-	// DoFrom decides call from the share, which admits no more than left says.
+	// DoFrom decides call from the share, admitting no more than what remains in left.
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
-	// Learn gives the share that bound for a call that the failure mode is about to decide.
+	// Learn limits the share to left, for a call that the failure mode is about to decide.
 	Learn(call *limiter.Call, left []limiter.Result)
-	// Undo takes back a charge whose caller was told otherwise. The call was made at asked.
+	// Undo refunds a charge that the caller was not told about. The call was made at asked.
 	// Undo can run with a session locked, so it must not block or use a session.
 	Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant)
-	// Updated hears of each Update that DoEach has had decided.
+	// Updated is called for each Update that succeeds in DoEach.
 	Updated(j *limiter.Job)
 }
 
@@ -54,9 +54,9 @@ func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string
 	return left
 }
 
-// spendShare decides a call whose counters are with a member that may not decide it.
-// refusal is that member's answer.
-func (r *Router) spendShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
+// decideFromShare decides a call from the share, starting from the holder's copy of the
+// counters. It is used when the holder may not decide; refusal is the holder's answer.
+func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
 	if r.sharable(j.Call) {
 		if left := r.estimate(ctx, deadline, holder, j.Call); left != nil {
 			return r.share.DoFrom(j.Call, j.Results, left)
@@ -65,8 +65,8 @@ func (r *Router) spendShare(ctx context.Context, deadline time.Time, holder stri
 	return r.export(&base.UnreachableError{Member: holder, Err: refusal})
 }
 
-// consult tells the share what the standby has left for call.
-func (r *Router) consult(ctx context.Context, deadline time.Time, call *limiter.Call) {
+// consultStandby limits the share to what the standby has left for call.
+func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *limiter.Call) {
 	if !r.sharable(call) {
 		return
 	}
@@ -75,19 +75,21 @@ func (r *Router) consult(ctx context.Context, deadline time.Time, call *limiter.
 	}
 }
 
-// failed follows a call that has returned err.
-func (r *Router) failed(ctx context.Context, deadline time.Time, call *limiter.Call, err error) {
+// prepareFallback prepares the share for a call that has failed with err, if its owner was
+// unreachable. If the call missed its deadline, later calls are hedged.
+func (r *Router) prepareFallback(ctx context.Context, deadline time.Time, call *limiter.Call, err error) {
 	if !errors.Is(err, base.ErrUnreachable) {
 		return
 	}
 	if !time.Now().Before(deadline) {
-		r.slowUntil.Store(r.clock.Now().Mono + int64(slowFor))
+		r.hedgeUntil.Store(r.clock.Now().Mono + int64(hedgeFor))
 	}
-	r.consult(ctx, deadline, call)
+	r.consultStandby(ctx, deadline, call)
 }
 
-// slow reports whether some member has lately missed a deadline. now is of Instant.Mono.
-func (r *Router) slow(now int64) bool { return now < r.slowUntil.Load() }
+// hedging reports whether a member has missed a deadline within hedgeFor of now
+// (Instant.Mono).
+func (r *Router) hedging(now int64) bool { return now < r.hedgeUntil.Load() }
 
 // hedge consults the standbys of calls when half of their time has passed, because
 // none is left once an owner has missed the deadline. The caller must call stop.
@@ -97,7 +99,7 @@ func (r *Router) hedge(ctx context.Context, deadline time.Time, calls ...*limite
 	timer := time.AfterFunc(time.Until(deadline)/2, func() {
 		for _, call := range calls {
 			go func() {
-				r.consult(ctx, deadline, call)
+				r.consultStandby(ctx, deadline, call)
 				done <- struct{}{}
 			}()
 		}

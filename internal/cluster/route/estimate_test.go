@@ -138,7 +138,7 @@ func TestSlowOwnerIsHedged(t *testing.T) {
 			{"the first missed deadline", 0, time.Second, false},
 			{"the second", 0, time.Second, true},
 			{"a quick answer", 0, 10 * time.Millisecond, false},
-			{"a slow answer soon after", slowFor - time.Second, 40 * time.Millisecond, true},
+			{"a slow answer soon after", hedgeFor - time.Second, 40 * time.Millisecond, true},
 			{"a slow answer long after", time.Second, 40 * time.Millisecond, false},
 		} {
 			time.Sleep(step.pause)

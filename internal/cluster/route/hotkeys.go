@@ -8,7 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// contested reports whether other nodes are short of a subject whose counters are here.
+// contested reports whether other nodes are short of tokens for a subject whose counters are
+// on this node.
 func (r *Router) contested(subject limiter.Subject) bool {
 	if r.hot == nil {
 		return false
@@ -17,30 +18,32 @@ func (r *Router) contested(subject limiter.Subject) bool {
 	return until != 0 && r.clock.Now().Mono < until
 }
 
-// newQuestion is a call as the hot keys see it, asked at now.
+// newQuestion returns the hot-key cache's query for a call made at now (Instant.Mono).
 func newQuestion(v *base.View, now int64, call *limiter.Call, results []limiter.Result) hotkey.Question {
 	return hotkey.Question{Call: call, Results: results, At: now, Members: len(v.Ring.Members()) + v.Clients}
 }
 
-// recall answers q from a lease or a remembered denial, and reports whether it has. That is
-// for healthy sessions only: otherwise another may decide by now. If not, learn must follow.
-func (r *Router) recall(q *hotkey.Question, healthy bool) bool {
+// answerFromCache answers q from a token loan or a cached denial, and reports whether it did.
+// It uses the cache only if the session to the owner is healthy, because otherwise another
+// member may have taken over. If it returns false, the caller must call updateCache.
+func (r *Router) answerFromCache(q *hotkey.Question, healthy bool) bool {
 	return r.hot != nil && healthy && r.hot.Answer(q)
 }
 
-// learn takes in, at now, what became of q.
-func (r *Router) learn(q *hotkey.Question, now int64, err error) {
+// updateCache gives the hot-key cache the outcome of q, and schedules the return of a token
+// loan that came with it.
+func (r *Router) updateCache(q *hotkey.Question, now int64, err error) {
 	if r.hot == nil {
 		return
 	}
 	if lease, granted := r.hot.Learn(q, now, err == nil); granted {
-		time.AfterFunc(time.Duration(lease.Ends-now), func() { r.giveBack(lease) })
+		time.AfterFunc(time.Duration(lease.Ends-now), func() { r.returnLoan(lease) })
 	}
 }
 
-// giveBack brings the owner what is left of a lease, once: what does not arrive counts as
-// spent.
-func (r *Router) giveBack(lease hotkey.Lease) {
+// returnLoan returns the unused tokens of a loan to the owner. It tries once; tokens that do
+// not arrive count as spent.
+func (r *Router) returnLoan(lease hotkey.Lease) {
 	call := lease.End()
 	if call == nil {
 		return

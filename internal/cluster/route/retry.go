@@ -21,14 +21,14 @@ const (
 	maxPause          = 10 * time.Millisecond
 )
 
-// search is the rest of a call whose first attempt has failed.
-type search struct {
+// retrier holds the state of a call whose first attempt has failed.
+type retrier struct {
 	router   *Router
 	ctx      context.Context
 	deadline time.Time
 	job      *limiter.Job
 	began    limiter.Instant
-	// to is the member that was asked last, and decider the one that the Locator named last.
+	// to is the member that was tried last, and decider the one that the Locator named last.
 	to, decider string
 	// late are the attempts that have no reply yet, oldest first. A member has at most one.
 	late []attempt
@@ -40,135 +40,141 @@ type attempt struct {
 	*latecall.Error
 }
 
-// follow has j decided, given the error of the attempt at the member to. It follows redirects,
-// and waits for a member that is alive or about to be replaced. The call was made at began.
-func (r *Router) follow(ctx context.Context, deadline time.Time, began limiter.Instant, to string, j *limiter.Job) error {
+// retry continues j after an attempt at the member to has ended with j.Err, which may be nil.
+// It follows redirects, and waits for a member that is alive or about to be replaced. The call
+// was made at began.
+func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.Instant, to string, j *limiter.Job) error {
 	if j.Err == nil {
 		return nil
 	}
-	s := search{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
-	err := s.run(j.Err)
-	for _, a := range s.late {
-		if err != nil || !s.replaces() {
+	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
+	err := rt.run(j.Err)
+	for _, a := range rt.late {
+		if err != nil || !rt.coversLateAttempts() {
 			r.undoLate(a, j.Call, began)
 		}
 	}
-	if len(s.late) > 0 && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
-		err = r.export(&base.UnreachableError{Member: s.late[0].member, Err: s.late[0].Error})
+	if len(rt.late) > 0 && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
+		err = r.export(&base.UnreachableError{Member: rt.late[0].member, Err: rt.late[0].Error})
 	}
 	if err != nil {
-		s.observeFailure(err)
-		r.failed(ctx, deadline, j.Call, err)
+		rt.observeFailure(err)
+		r.prepareFallback(ctx, deadline, j.Call, err)
 	}
 	return err
 }
 
 // observeFailure reports a forward that got no answer, once for all its attempts.
-func (s *search) observeFailure(err error) {
+func (rt *retrier) observeFailure(err error) {
 	_, redirected := errors.AsType[*base.ElsewhereError](err)
 	switch {
-	case redirected, errors.Is(err, limiter.ErrFull), s.to == s.router.view().Self: // answered, or not forwarded
-	case s.ctx.Err() != nil:
-		s.router.observe(ForwardCancelled)
+	case redirected, errors.Is(err, limiter.ErrFull), rt.to == rt.router.view().Self: // answered, or not forwarded
+	case rt.ctx.Err() != nil:
+		rt.router.observe(ForwardCancelled)
 	default:
-		s.router.observe(ForwardUnreachable)
+		rt.router.observe(ForwardUnreachable)
 	}
 }
 
-func (s *search) run(err error) error {
-	r, call := s.router, s.job.Call
+// run makes attempts until one succeeds, the error is final or the deadline passes. err is the
+// error of the first attempt.
+func (rt *retrier) run(err error) error {
+	r, call := rt.router, rt.job.Call
 	for asked := 1; err != nil; asked++ {
-		next := s.next(err)
+		next := rt.nextMember(err)
 		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
 		switch {
-		case redirected && elsewhere.Holder == s.to:
-			return r.spendShare(s.ctx, s.deadline, s.to, s.job, err)
+		case redirected && elsewhere.Holder == rt.to:
+			return r.decideFromShare(rt.ctx, rt.deadline, rt.to, rt.job, err)
 		case next == "" && !redirected:
 			return err
 		}
-		if !s.pause(next, asked) {
+		if !rt.backOff(next, asked) {
 			if redirected {
-				err = r.export(&base.UnreachableError{Member: s.to, Err: err})
+				err = r.export(&base.UnreachableError{Member: rt.to, Err: err})
 			}
 			return err
 		}
-		i := slices.IndexFunc(s.late, func(a attempt) bool { return isClosed(a.Done) })
+		i := slices.IndexFunc(rt.late, func(a attempt) bool { return isClosed(a.Done) })
 		if i < 0 {
-			i = s.lateAt(next)
+			i = rt.lateAt(next)
 		}
 		if i >= 0 {
-			s.to = s.late[i].member
-			err = s.lateAnswer(i)
+			rt.to = rt.late[i].member
+			err = rt.lateOutcome(i)
 			continue
 		}
-		if call.Op == limiter.Hold && len(s.late) > 0 { // the first hold may have been replicated
+		if call.Op == limiter.Hold && len(rt.late) > 0 { // the first hold may have been replicated
 			call.Hold = token.RandomID[limiter.HoldID]()
 		}
-		s.to, err = next, r.ask(s.ctx, s.deadline, next, call, s.job.Results)
+		rt.to, err = next, r.tryMember(rt.ctx, rt.deadline, next, call, rt.job.Results)
 	}
 	return nil
 }
 
-// next returns the member to ask after err, or "" if there is none.
-func (s *search) next(err error) string {
-	r, v := s.router, s.router.view()
+// nextMember returns the member to try after err, or "" if there is none. It adds an
+// unanswered attempt to rt.late.
+func (rt *retrier) nextMember(err error) string {
+	r, v := rt.router, rt.router.view()
 	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
 	late, unanswered := errors.AsType[*latecall.Error](err)
 	switch {
 	case redirected && elsewhere.Holder != "":
 		return elsewhere.Holder
-	case unanswered && s.lateAt(s.to) < 0:
-		s.late = append(s.late, attempt{s.to, late})
+	case unanswered && rt.lateAt(rt.to) < 0:
+		rt.late = append(rt.late, attempt{rt.to, late})
 	case !redirected && !unanswered && !errors.Is(err, base.ErrNotSent) && !errors.Is(err, base.ErrNoSession):
 		return "" // the failure is final, or the call may have been charged
 	}
-	previous := s.decider
-	if s.decider = r.locator.Decider(v, s.job.Call); redirected || s.decider != previous || v.Awaits(s.to) {
-		return s.decider
+	previous := rt.decider
+	if rt.decider = r.locator.Decider(v, rt.job.Call); redirected || rt.decider != previous || v.Awaits(rt.to) {
+		return rt.decider
 	}
 	return ""
 }
 
-// pause waits before next is asked, and reports whether there is time left. The first redirects
-// cost nothing: the counters go the same way as the call, or are there already.
-func (s *search) pause(next string, asked int) bool {
-	r := s.router
-	if s.ctx.Err() != nil {
+// backOff waits before next is tried, and reports whether there is time left. The first
+// redirects are followed at once, because the counters travel the same way as the call or have
+// already arrived.
+func (rt *retrier) backOff(next string, asked int) bool {
+	r := rt.router
+	if rt.ctx.Err() != nil {
 		return false
 	}
-	if next != s.to && next == r.view().Self {
-		r.locator.AwaitHandoff(s.ctx, s.deadline, s.job.Call.Subject)
+	if next != rt.to && next == r.view().Self {
+		r.locator.AwaitHandoff(rt.ctx, rt.deadline, rt.job.Call.Subject)
 	}
-	if next == s.to || asked > eagerRedirects {
+	if next == rt.to || asked > eagerRedirects {
 		var replied chan struct{}
-		if len(s.late) > 0 {
-			replied = s.late[0].Done
+		if len(rt.late) > 0 {
+			replied = rt.late[0].Done
 		}
-		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, maxPause, time.Until(s.deadline)))
+		pause := time.NewTimer(min(time.Millisecond<<min(asked-1, 12), r.deadline/pausesPerDeadline, maxPause, time.Until(rt.deadline)))
 		defer pause.Stop()
 		select {
 		case <-pause.C:
 		case <-replied:
-		case <-s.ctx.Done():
+		case <-rt.ctx.Done():
 		}
 	}
-	return s.ctx.Err() == nil && time.Now().Before(s.deadline)
+	return rt.ctx.Err() == nil && time.Now().Before(rt.deadline)
 }
 
 // lateAt returns the index of a member's unanswered attempt, or -1.
-func (s *search) lateAt(member string) int {
-	return slices.IndexFunc(s.late, func(a attempt) bool { return a.member == member })
+func (rt *retrier) lateAt(member string) int {
+	return slices.IndexFunc(rt.late, func(a attempt) bool { return a.member == member })
 }
 
-// lateAnswer returns the outcome of an unanswered attempt so far, and forgets one that has ended.
-func (s *search) lateAnswer(i int) error {
-	late := s.late[i]
+// lateOutcome returns the current outcome of rt.late[i], and removes the attempt if it has
+// finished.
+func (rt *retrier) lateOutcome(i int) error {
+	late := rt.late[i]
 	var err error = late.Error
 	if isClosed(late.Done) {
-		switch s.late = slices.Delete(s.late, i, i+1); {
+		switch rt.late = slices.Delete(rt.late, i, i+1); {
 		case late.Results != nil:
-			copy(s.job.Results, late.Results)
-			s.router.observe(ForwardOK)
+			copy(rt.job.Results, late.Results)
+			rt.router.observe(ForwardOK)
 			return nil
 		case late.Refused:
 			err = base.ErrNotSent
@@ -176,14 +182,15 @@ func (s *search) lateAnswer(i int) error {
 			err = late.Cause
 		}
 	}
-	return s.router.export(&base.UnreachableError{Member: late.member, Err: err})
+	return rt.router.export(&base.UnreachableError{Member: late.member, Err: err})
 }
 
-// replaces reports whether the decision stands for the unanswered attempt too, so that a charge
-// of that attempt must not be undone. An owner recognizes a repeat of an ID, a lease or a
-// confirmation. A standby that has taken over lacks the last charges of available limits.
-func (s *search) replaces() bool {
-	call, result := s.job.Call, &s.job.Results[0]
+// coversLateAttempts reports whether the final decision also accounts for the unanswered
+// attempts, so that their charges must not be refunded. That is so in two cases: the owner
+// recognizes a repeated ID, lease or confirmation, or a standby has taken over and lacks the
+// last charges of available limits.
+func (rt *retrier) coversLateAttempts() bool {
+	call, result := rt.job.Call, &rt.job.Results[0]
 	switch {
 	case !result.Source.Whole() || call.Op == limiter.Hold || call.Op != limiter.Update && !result.Allowed:
 		return false
@@ -202,7 +209,7 @@ func isClosed(done chan struct{}) bool {
 	}
 }
 
-// undoLate takes back whatever an attempt at call charges, holds or borrows, once its reply arrives.
+// undoLate reverses any charge, hold or token loan of an unanswered attempt when its reply arrives.
 //
 // The refund is recorded before the session reads its next reply. Otherwise the share could
 // reconcile its own charge for the call first, and the owner would count the call twice.

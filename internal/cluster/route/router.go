@@ -13,7 +13,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Forwarded is what became of one call that went to another node.
+// Forwarded is the outcome of a call that was sent to another node.
 type Forwarded string
 
 // The outcomes of a forward, used as metric labels.
@@ -23,7 +23,7 @@ const (
 	ForwardFull        Forwarded = "full"
 	ForwardUnreachable Forwarded = "unreachable"
 	ForwardCancelled   Forwarded = "cancelled" // the caller did not wait
-	ForwardReturned    Forwarded = "returned"  // no check: what was left of a lease
+	ForwardReturned    Forwarded = "returned"  // not a check: the unused part of a token loan
 )
 
 // Local decides the calls whose counters are on this node. It never forwards one.
@@ -31,15 +31,15 @@ type Local interface {
 	// Has reports whether this node has the counters of subject. Every check calls
 	// it, so it must be cheap.
 	Has(subject limiter.Subject) bool
-	// Do decides call without waiting. A redirect ([base.IsElsewhere]) means that
-	// nothing was charged; if it names this node, no node is known that may decide.
-	// If kept is not nil, results are the answer only once kept has returned nil.
+	// Do decides call without waiting. A redirect ([base.IsElsewhere]) means that nothing was
+	// charged; a redirect to this node means that no known node may decide. If kept is not
+	// nil, results are valid only after kept has returned nil.
 	Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error)
 	// Prefetch hints that a call for this counter follows.
 	Prefetch(subject limiter.Subject, tag uint64)
 }
 
-// Locator knows where counters are.
+// Locator finds the member that holds a subject's counters.
 type Locator interface {
 	// Decider returns the member to ask for call, which may be this node. An empty
 	// ID means that there is none.
@@ -59,34 +59,37 @@ type Options struct {
 	Local Local
 	// Locator finds the counters of the other calls. Required.
 	Locator Locator
-	// Share decides when the counters are within reach but their holder may not. Nil: nothing does.
+	// Share decides a call whose counters are on a reachable member that may not decide it. If
+	// Share is nil, such a call fails.
 	Share Share
-	// Clock is the one that Local decides by. Required.
+	// Clock is the clock that Local uses. Required.
 	Clock *base.Clock
-	// Hot is the hot-key cache, shared with Local. Nil: there is none.
+	// Hot is the hot-key cache, shared with Local. It may be nil.
 	Hot *hotkey.Cache
-	// Deadline bounds a call that leaves the node or waits for a disk. 0: latecall.Wait.
+	// Deadline bounds a call that leaves the node or waits for a disk. The default is
+	// latecall.Wait.
 	Deadline time.Duration
-	// Observe hears of every forward, of several at once. Nil: nobody does.
+	// Observe, if not nil, is called with the outcome of every forward. Calls can be
+	// concurrent.
 	Observe func(Forwarded)
-	// Export converts a failure to the error that callers see, which must wrap the
-	// same cause. Nil: they see the failure itself.
+	// Export, if not nil, converts a failure to the error that callers see, which must wrap
+	// the same cause.
 	Export func(*base.UnreachableError) error
 }
 
-// Router has each call decided by the owner of its subject.
+// Router sends each call to the owner of its subject.
 type Router struct {
 	view     func() *base.View
 	local    Local
 	locator  Locator
 	share    Share
 	clock    *base.Clock
-	hot      *hotkey.Cache // nil: there are no hot keys
+	hot      *hotkey.Cache // nil if the cache is disabled
 	deadline time.Duration
 	observe  func(Forwarded)
 	export   func(*base.UnreachableError) error
-	// slowUntil is until when, of Instant.Mono, forwarded calls are hedged.
-	slowUntil atomic.Int64
+	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
+	hedgeUntil atomic.Int64
 }
 
 // New returns a Router.
@@ -103,17 +106,18 @@ func New(o Options) *Router {
 	}
 }
 
-// Do has call decided and fills results, which has one element for each
-// charge. It returns within the deadline, and by that of ctx.
+// Do routes call to its owner and fills results, which has one element for each charge. It
+// returns by the router's deadline or that of ctx, whichever is earlier.
 //
-// limiter.ErrFull: the owner has no room, nothing was charged. Otherwise an
-// *UnreachableError; if a late reply shows that the call was charged, it is undone.
+// It returns limiter.ErrFull if the owner has no room, in which case nothing was charged.
+// Other failures are an *UnreachableError. If a late reply shows that a failed call was
+// charged, the charge is refunded.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
 	return r.DoBy(ctx, time.Time{}, call, results)
 }
 
-// DoBy is Do with a deadline. Without one it has the router's, which costs no
-// look at the clock unless there is something to wait for.
+// DoBy is like Do, but a nonzero deadline replaces the router's. The router's deadline is
+// computed only if the call has to wait, which saves reading the clock.
 func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
@@ -122,34 +126,35 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 			return nil
 		}
 		if kept != nil {
-			deadline = r.ownBound(ctx, deadline)
+			deadline = r.localDeadline(ctx, deadline)
 		}
-		if err = r.outlive(deadline, kept, err); err == nil || !base.IsElsewhere(err) {
+		if err = r.awaitKept(deadline, kept, err); err == nil || !base.IsElsewhere(err) {
 			return err
 		}
 	}
 	v, now := r.view(), r.clock.Now()
-	to := v.Self // which has the counters, or has just handed them over and knows to whom
+	to := v.Self // this node has the counters, or has just handed them off and will redirect
 	if !own {
 		to = r.locator.Decider(v, call)
 	}
 	q := newQuestion(v, now.Mono, call, results)
-	if q.Own = own; r.recall(&q, own || v.Reaches(to)) {
+	if q.Own = own; r.answerFromCache(&q, own || v.Reaches(to)) {
 		return nil
 	}
-	err := r.seek(ctx, r.bound(ctx, deadline, now.Mono), now, to, call, results)
-	r.learn(&q, r.clock.Now().Mono, err)
+	err := r.route(ctx, r.callDeadline(ctx, deadline, now.Mono), now, to, call, results)
+	r.updateCache(&q, r.clock.Now().Mono, err)
 	return err
 }
 
-// own decides call here.
-func (r *Router) own(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+// decideLocally decides call on this node and waits until the decision is stored.
+func (r *Router) decideLocally(deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	kept, err := r.local.Do(call, results)
-	return r.outlive(deadline, kept, err)
+	return r.awaitKept(deadline, kept, err)
 }
 
-// outlive waits for what Local.Do has returned.
-func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
+// awaitKept takes the results of Local.Do and waits until the decision is on the disk or
+// standby, if it has to be. It reports a failure to store it as an *UnreachableError.
+func (r *Router) awaitKept(deadline time.Time, kept base.Kept, err error) error {
 	if err == nil && kept != nil {
 		err = kept(time.Until(deadline))
 	}
@@ -159,9 +164,9 @@ func (r *Router) outlive(deadline time.Time, kept base.Kept, err error) error {
 	return err
 }
 
-// bound returns the deadline of a call that is made at now, of Instant.Mono. deadline is zero
-// unless it replaces the router's.
-func (r *Router) bound(ctx context.Context, deadline time.Time, now int64) time.Time {
+// callDeadline returns the deadline of a call made at now (Instant.Mono): the given deadline,
+// or the router's if that is zero, but no later than that of ctx.
+func (r *Router) callDeadline(ctx context.Context, deadline time.Time, now int64) time.Time {
 	if deadline.IsZero() {
 		deadline = r.clock.TimeAt(now).Add(r.deadline)
 	}
@@ -171,43 +176,45 @@ func (r *Router) bound(ctx context.Context, deadline time.Time, now int64) time.
 	return deadline
 }
 
-// ownBound is bound for a call that waits for this node's disk or standby.
-func (r *Router) ownBound(ctx context.Context, deadline time.Time) time.Time {
+// localDeadline is like callDeadline for a call that waits for this node's disk or standby. A
+// latecall.OwnDeadline in ctx replaces the deadline of ctx.
+func (r *Router) localDeadline(ctx context.Context, deadline time.Time) time.Time {
 	now := r.clock.Now().Mono
 	end, replaced := ctx.Value(latecall.OwnDeadline{}).(time.Time)
 	if !replaced {
-		return r.bound(ctx, deadline, now)
+		return r.callDeadline(ctx, deadline, now)
 	}
-	if deadline = r.bound(context.Background(), deadline, now); end.Before(deadline) {
+	if deadline = r.callDeadline(context.Background(), deadline, now); end.Before(deadline) {
 		return end
 	}
 	return deadline
 }
 
-// seek has call decided by whoever has the counters of its subject, beginning with the member to.
-func (r *Router) seek(ctx context.Context, deadline time.Time, now limiter.Instant, to string, call *limiter.Call, results []limiter.Result) error {
-	if r.slow(now.Mono) {
+// route sends call to the member to, and retries if that attempt fails.
+func (r *Router) route(ctx context.Context, deadline time.Time, now limiter.Instant, to string, call *limiter.Call, results []limiter.Result) error {
+	if r.hedging(now.Mono) {
 		defer r.hedge(ctx, deadline, call)()
 	}
-	if err := r.ask(ctx, deadline, to, call, results); err != nil {
-		return r.follow(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err})
+	if err := r.tryMember(ctx, deadline, to, call, results); err != nil {
+		return r.retry(ctx, deadline, now, to, &limiter.Job{Call: call, Results: results, Err: err})
 	}
 	return nil
 }
 
-// ask has call decided by one member, or by nobody if its id is empty.
-func (r *Router) ask(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
+// tryMember makes one attempt to decide call at the member to, which may be this node. It
+// fails with base.ErrNoOwner if to is empty.
+func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, call *limiter.Call, results []limiter.Result) error {
 	v := r.view()
 	switch {
 	case to == "":
 		return r.export(&base.UnreachableError{Err: base.ErrNoOwner})
 	case to == v.Self:
-		return r.own(deadline, call, results)
+		return r.decideLocally(deadline, call, results)
 	case !v.Reaches(to) && !v.Awaits(to):
 		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
-	return r.forwarded(to, err)
+	return r.observeForward(to, err)
 }
 
 // sendOnce sends call to a member without retrying, and ignores the outcome.
@@ -215,9 +222,9 @@ func sendOnce(peer base.Peer, call *limiter.Call, results []limiter.Result) {
 	_ = peer.Do(context.Background(), time.Now().Add(latecall.Wait), call, results)
 }
 
-// forwarded tells what became of a call to a member, and returns the router's error for
-// the session's.
-func (r *Router) forwarded(to string, err error) error {
+// observeForward records the outcome of an attempt at a member, and converts the session's
+// error to the router's.
+func (r *Router) observeForward(to string, err error) error {
 	switch {
 	case err == nil:
 		r.observe(ForwardOK)
@@ -225,7 +232,7 @@ func (r *Router) forwarded(to string, err error) error {
 		r.observe(ForwardRedirected)
 	case errors.Is(err, limiter.ErrFull):
 		r.observe(ForwardFull)
-	default: // follow reports this if no later attempt succeeds
+	default: // retry reports this if no later attempt succeeds
 		return r.export(&base.UnreachableError{Member: to, Err: err})
 	}
 	return err

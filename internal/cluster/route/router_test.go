@@ -107,9 +107,9 @@ func TestStaleViewIsFollowedOnce(t *testing.T) {
 	})
 }
 
-// The other node may be the one that has not heard: it is asked again, after
-// a moment for the placements to be exchanged.
-func TestOwnerThatHasNotHeardYet(t *testing.T) {
+// If the other node has the stale view, it is retried after a pause in which the placements
+// can be exchanged.
+func TestOwnerWithStaleViewIsRetried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &clustertest.Peer{}
@@ -173,7 +173,7 @@ func TestRedirectToItself(t *testing.T) {
 	})
 }
 
-func TestRedirectsEnd(t *testing.T) {
+func TestRedirectLoopIsBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var f *fixture
@@ -255,7 +255,7 @@ func TestUnreachableOwner(t *testing.T) {
 	}
 }
 
-// A caller that leaves says nothing of the owner.
+// A canceled call does not count as an unreachable owner.
 func TestCancelledForward(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -288,8 +288,7 @@ func TestFullOwnerIsNotUnreachable(t *testing.T) {
 	})
 }
 
-// A forwarded call ends at the Owner: for a partition of somebody else it is
-// refused, and nothing is charged.
+// An owner refuses a call for another member's partition, and charges nothing.
 func TestOwnerNeverForwards(t *testing.T) {
 	t.Parallel()
 	b := &clustertest.Peer{}
