@@ -9,13 +9,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Head is the number of the newest change, 0 before the first. Saved overrides
-// are changes too: peers are told of them.
+// Head returns the number of the newest change, or 0 if there is none. Overrides loaded from
+// the store count as changes, so peers receive them too.
 func (m *Overrides) Head() uint64 { return m.head.Load() }
 
-// Since appends to b the records that changed after the given number, in that
-// order, as far as limit bytes go, and at least one. upTo is the number up to
-// which whoever reads it then knows everything.
+// Since appends to b the records that changed after the given change number, oldest first. It
+// appends at most limit bytes, except that the first record is always included. A peer that
+// merges the output has every change up to upTo.
 func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -25,11 +25,11 @@ func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo u
 	for _, c := range m.changes.since(after) {
 		r := m.records[c.subject]
 		if r == nil || r.change != c.number {
-			continue // a later change has overtaken this one
+			continue // a later change has replaced this one
 		}
 		before := len(b)
-		s := r.say(c.subject, now)
-		b = appendOverride(b, &s)
+		s := r.toUpdate(c.subject, now)
+		b = appendUpdate(b, &s)
 		if len(b)-start > limit && before > start+1 {
 			return b[:before], upTo
 		}
@@ -41,59 +41,58 @@ func (m *Overrides) Since(b []byte, after uint64, limit int) (out []byte, upTo u
 	return b, m.changes.newest
 }
 
-// Merge takes in what another node's Since gave. With an error nothing was
-// taken in.
+// Merge applies the output of another node's Since. On an error nothing has changed.
 func (m *Overrides) Merge(records []byte) error {
-	said, err := decodeOverrides(records)
+	updates, err := decodeUpdates(records)
 	if err != nil {
 		return err
 	}
 	m.mu.Lock()
-	changed := m.hear(said, time.Now())
+	changed := m.apply(updates, time.Now())
 	m.mu.Unlock()
-	m.tell(changed)
+	m.notify(changed)
 	return nil
 }
 
-// hear takes in what was said, and returns for whom something else is in force
-// now. The caller holds mu.
-func (m *Overrides) hear(said []saidOverride, now time.Time) (changed []limiter.Subject) {
-	for i := range said {
-		s := &said[i]
+// apply merges updates into the map, and returns the subjects whose override has changed. The
+// caller holds mu.
+func (m *Overrides) apply(updates []update, now time.Time) (changed []limiter.Subject) {
+	for i := range updates {
+		s := &updates[i]
 		m.counter = max(m.counter, s.counter)
 		old := m.records[s.subject]
-		r := s.heard(now)
-		version, dormant := m.dormant[s.subject]
+		r := s.toRecord(now)
+		stored, dormant := m.dormant[s.subject]
 		switch {
-		case dormant && version.over(s.overrideVersion): // the peer missed it
-			r.overrideVersion = version
+		case dormant && stored.newerThan(s.version): // the peer missed it
+			r.version = stored
 			r.end(now)
 		case dormant: // a running peer knows better whether it has expired
-		case old == nil && s.ended && s.age >= endedLife:
+		case old == nil && s.ended && s.age >= tombstoneLife:
 			continue
 		case old == nil && !s.ended && s.counter <= m.floor:
-			// This node was told of everything of that age, so it was removed,
-			// and the removal forgotten, while whoever says so was away.
+			// This node has seen every version up to the floor, so the override was
+			// removed, and its tombstone deleted, while the sender was away.
 			r.end(now)
 		case old == nil:
-		case s.overrideVersion == old.overrideVersion && s.ended == !old.inForce():
+		case s.version == old.version && s.ended == !old.inForce():
 			continue
-		case s.overrideVersion == old.overrideVersion && s.ended:
-		case !s.over(old.overrideVersion):
-			m.keep(s.subject, old) // say it again to who has not heard it
+		case s.version == old.version && s.ended:
+		case !s.newerThan(old.version):
+			m.put(s.subject, old) // log it again for the peer that missed it
 			continue
 		}
 		if r.inForce() || old != nil && old.inForce() {
 			changed = append(changed, s.subject)
 		}
-		m.keep(s.subject, &r)
+		m.put(s.subject, &r)
 	}
-	m.trim()
+	m.compactLog()
 	return changed
 }
 
-// keep makes r the newest change. The caller holds mu.
-func (m *Overrides) keep(subject limiter.Subject, r *overrideRecord) {
+// put stores r as the record of subject and appends it to the change log. The caller holds mu.
+func (m *Overrides) put(subject limiter.Subject, r *record) {
 	if old := m.records[subject]; old != nil {
 		m.tally(old, -1)
 	}
@@ -102,26 +101,28 @@ func (m *Overrides) keep(subject limiter.Subject, r *overrideRecord) {
 	m.head.Store(r.change)
 	m.records[subject] = r
 	delete(m.dormant, subject)
-	m.mark(subject)
-	if !r.expires.IsZero() && (m.next.IsZero() || r.expires.Before(m.next)) {
-		m.next = r.expires
-		base.Signal(m.sooner)
+	m.markUnsaved(subject)
+	if !r.expires.IsZero() && (m.nextExpiry.IsZero() || r.expires.Before(m.nextExpiry)) {
+		m.nextExpiry = r.expires
+		base.Signal(m.reschedule)
 	}
-	if m.ended > maxEnded {
-		base.Signal(m.sooner)
+	if m.tombstones > maxTombstones {
+		base.Signal(m.reschedule)
 	}
 }
 
-func (m *Overrides) tally(r *overrideRecord, n int) {
+// tally adds n to the count of overrides or of tombstones, whichever r is. The caller holds mu.
+func (m *Overrides) tally(r *record, n int) {
 	if r.inForce() {
 		m.count.Add(int64(n))
 	} else {
-		m.ended += n
+		m.tombstones += n
 	}
 }
 
-// trim keeps the log of changes about as long as there are records.
-func (m *Overrides) trim() {
+// compactLog drops replaced changes once the log is about twice as long as the number of
+// records. The caller holds mu.
+func (m *Overrides) compactLog() {
 	if len(m.changes.log) < 2*len(m.records)+64 {
 		return
 	}
@@ -148,7 +149,7 @@ func (l *changeLog) add(s limiter.Subject) uint64 {
 	return l.newest
 }
 
-// since are the changes after the given number.
+// since returns the changes after the given number.
 func (l *changeLog) since(number uint64) []change {
 	return l.log[sort.Search(len(l.log), func(i int) bool { return l.log[i].number > number }):]
 }

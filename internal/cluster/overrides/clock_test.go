@@ -15,16 +15,16 @@ func TestWrongClockEndsNoOverrideOfPeers(t *testing.T) {
 			d := &disk{}
 			a := overridesOf(t, "a", d)
 			set(t, a, 1, "block", time.Hour)
-			said, _ := a.Since(nil, 0, MaxOverrideBytes)
+			updates, _ := a.Since(nil, 0, MaxOverrideBytes)
 			a.shut()
 			time.Sleep(ahead)
 			a, b := overridesOf(t, "a", d), overridesOf(t, "b", nil)
-			if err := b.Merge(said); err != nil { // no time has passed for b
+			if err := b.Merge(updates); err != nil { // no time has passed for b
 				t.Fatal(err)
 			}
-			tell(t, a, b)
-			tell(t, b, a)
-			shows(t, "after the exchange", "1=block", a, b)
+			replicate(t, a, b)
+			replicate(t, b, a)
+			wantOverrides(t, "after the exchange", "1=block", a, b)
 		})
 	}
 }
@@ -35,16 +35,16 @@ func TestOverrideThatExpiredWhileDown(t *testing.T) {
 		d := &disk{}
 		a, away := overridesOf(t, "a", d), overridesOf(t, "away", nil)
 		set(t, a, 1, "old", 0)
-		tell(t, a, away)
+		replicate(t, a, away)
 		set(t, a, 1, "new", time.Minute)
 		set(t, a, 2, "other", time.Minute)
 		a.shut()
 		time.Sleep(time.Hour)
 		a = overridesOf(t, "a", d)
-		tell(t, away, a)
-		tell(t, a, away)
-		shows(t, "it still replaces an older one", "", a, away)
-		time.Sleep(endedLife + 2*forgetEvery)
+		replicate(t, away, a)
+		replicate(t, a, away)
+		wantOverrides(t, "it still replaces an older one", "", a, away)
+		time.Sleep(tombstoneLife + 2*maxSweepInterval)
 		if n := len(d.saved()); n != 1 {
 			t.Errorf("%d records are saved, want only the floor", n)
 		}
@@ -64,7 +64,7 @@ func TestPermanentOverridesSurviveALongStop(t *testing.T) {
 			remove(t, a, n, true)
 		}
 		a.shut()
-		time.Sleep(2 * endedLife)
+		time.Sleep(2 * tombstoneLife)
 		if n := overridesOf(t, "a", d).Len(); n != 50 {
 			t.Errorf("%d overrides are in force, want 50", n)
 		}

@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// saveAtOnce bounds the records of one write.
-	saveAtOnce = 1000
-	// saveAgain is when a write that has failed is tried again.
-	saveAgain = time.Second
-	// floorKey is the key of the floor in the store; those of records have 16
-	// bytes.
+	// saveBatch is the maximum number of records in one background write.
+	saveBatch = 1000
+	// saveRetry is the pause before a failed write is retried.
+	saveRetry = time.Second
+	// floorKey is the store key of Overrides.floor. It cannot collide with record keys, which
+	// have 16 bytes.
 	floorKey = "floor"
 )
 
 func storeKey(s limiter.Subject) string { return string(appendSubject(nil, s)) }
 
-// storeValue is a message about one record, behind the wall clock's time in
-// Unix milliseconds (8 bytes) as of which it is true.
-func storeValue(s *saidOverride, now time.Time) []byte {
+// encodeStored encodes an update for the store: the time now in Unix milliseconds (8 bytes),
+// followed by a message whose durations are relative to that time.
+func encodeStored(s *update, now time.Time) []byte {
 	b := binary.BigEndian.AppendUint64(nil, uint64(max(0, now.UnixMilli())))
-	return appendOverride(append(b, overrideFormat), s)
+	return appendUpdate(append(b, overrideFormat), s)
 }
 
-// load takes up what was saved, as it is by now.
+// load applies Options.Saved, allowing for the time that has passed since each record was
+// written.
 func (m *Overrides) load() {
 	now := time.Now()
 	m.mu.Lock()
@@ -39,30 +40,30 @@ func (m *Overrides) load() {
 		if key == floorKey {
 			continue
 		}
-		said, elapsed, err := saved(value, now)
+		updates, elapsed, err := decodeStored(value, now)
 		if err != nil {
 			m.o.Logger.Warn("ignoring a stored override that cannot be read", "error", err)
 			continue
 		}
-		for _, s := range said {
+		for _, s := range updates {
 			ended := s.ended
 			s.elapse(elapsed)
 			switch {
-			case s.ended && !ended && len(m.dormant) < maxEnded:
-				m.dormant[s.subject] = s.overrideVersion
+			case s.ended && !ended && len(m.dormant) < maxTombstones:
+				m.dormant[s.subject] = s.version
 				m.counter = max(m.counter, s.counter)
-			case s.ended && s.age >= endedLife:
+			case s.ended && s.age >= tombstoneLife:
 				floor = max(floor, s.counter)
 				stale = append(stale, s.subject)
 			default:
-				m.hear([]saidOverride{s}, now)
+				m.apply([]update{s}, now)
 			}
 		}
 	}
 	m.floor, m.loaded = floor, now
 	clear(m.unsaved)
 	for _, s := range stale {
-		m.mark(s)
+		m.markUnsaved(s)
 	}
 	if floor := m.o.Saved[floorKey]; len(floor) == 8 {
 		m.floor = max(m.floor, binary.BigEndian.Uint64(floor))
@@ -71,39 +72,39 @@ func (m *Overrides) load() {
 	m.o.Saved = nil
 }
 
-// saved reads what storeValue wrote, and how long ago. A wall clock that was set
-// back lets no time go by.
-func saved(value []byte, now time.Time) (said []saidOverride, elapsed time.Duration, err error) {
+// decodeStored decodes the output of encodeStored and returns how long ago it was written. If
+// the wall clock was set back, elapsed is 0.
+func decodeStored(value []byte, now time.Time) (updates []update, elapsed time.Duration, err error) {
 	d := codec.Reader{Rest: value}
 	written := time.UnixMilli(int64(d.BigUint64() & (1<<62 - 1)))
-	said, err = decodeOverrides(d.Rest)
-	return said, min(max(0, now.Sub(written)), maxOverrideTime), err
+	updates, err = decodeUpdates(d.Rest)
+	return updates, min(max(0, now.Sub(written)), maxOverrideTime), err
 }
 
 // forgetDormant deletes the dormant overrides once the node has run for
-// endedLife. The caller holds mu.
+// tombstoneLife. The caller holds mu.
 func (m *Overrides) forgetDormant(now time.Time) {
-	if now.Sub(m.loaded) < endedLife {
+	if now.Sub(m.loaded) < tombstoneLife {
 		return
 	}
-	for subject, version := range m.dormant {
-		m.floor = max(m.floor, version.counter)
-		m.mark(subject)
+	for subject, v := range m.dormant {
+		m.floor = max(m.floor, v.counter)
+		m.markUnsaved(subject)
 	}
 	clear(m.dormant)
 }
 
-// mark has the record of subject saved. The caller holds mu.
-func (m *Overrides) mark(subject limiter.Subject) {
+// markUnsaved schedules the record of subject to be saved. The caller holds mu.
+func (m *Overrides) markUnsaved(subject limiter.Subject) {
 	if m.o.Store != nil {
 		m.unsaved[subject] = struct{}{}
 		base.Signal(m.dirty)
 	}
 }
 
-// save writes what was heard from others, which does not wait for the disk,
-// until the node closes.
-func (m *Overrides) save() {
+// saveLoop writes unsaved records until Close. Changes from peers apply without waiting for
+// the disk, and are saved here.
+func (m *Overrides) saveLoop() {
 	for {
 		select {
 		case <-m.closing:
@@ -116,7 +117,7 @@ func (m *Overrides) save() {
 			select {
 			case <-m.closing:
 				return
-			case <-time.After(saveAgain):
+			case <-time.After(saveRetry):
 			}
 		}
 		if more {
@@ -125,7 +126,7 @@ func (m *Overrides) save() {
 	}
 }
 
-// flush saves some of what is unsaved, and reports whether there is more.
+// flush saves one batch of unsaved records, and reports whether any remain.
 func (m *Overrides) flush() (more bool, err error) {
 	m.saving.Lock()
 	defer m.saving.Unlock()
@@ -143,22 +144,23 @@ func (m *Overrides) flush() (more bool, err error) {
 	return len(m.unsaved) > 0, err
 }
 
-// takeUnsaved are records to be written, and whose they are.
+// takeUnsaved removes up to saveBatch subjects from unsaved, and returns them with the records
+// to write.
 func (m *Overrides) takeUnsaved() (records map[string][]byte, subjects []limiter.Subject) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	records = map[string][]byte{floorKey: binary.BigEndian.AppendUint64(nil, m.floor)}
 	for subject := range m.unsaved {
-		if len(subjects) == saveAtOnce {
+		if len(subjects) == saveBatch {
 			break
 		}
 		subjects = append(subjects, subject)
 		delete(m.unsaved, subject)
 		records[storeKey(subject)] = nil
 		if r := m.records[subject]; r != nil {
-			s := r.say(subject, now)
-			records[storeKey(subject)] = storeValue(&s, now)
+			s := r.toUpdate(subject, now)
+			records[storeKey(subject)] = encodeStored(&s, now)
 		}
 	}
 	return records, subjects

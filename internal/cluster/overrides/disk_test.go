@@ -21,13 +21,13 @@ func TestOverridesSurviveARestart(t *testing.T) {
 		a.shut()
 		time.Sleep(30 * time.Minute)
 		a = overridesOf(t, "a", d)
-		shows(t, "half an hour later", "1=lasting 2=an hour", a)
+		wantOverrides(t, "half an hour later", "1=lasting 2=an hour", a)
 		if o, _ := a.Get(numbered(2)); o.Left() != 30*time.Minute {
 			t.Errorf("%v are left", o.Left())
 		}
 		b := overridesOf(t, "b", nil)
-		tell(t, a, b)
-		shows(t, "at another node", "1=lasting 2=an hour", b)
+		replicate(t, a, b)
+		wantOverrides(t, "at another node", "1=lasting 2=an hour", b)
 		if b.kept()[numbered(4)] == nil {
 			t.Error("the removal is forgotten")
 		}
@@ -35,43 +35,43 @@ func TestOverridesSurviveARestart(t *testing.T) {
 }
 
 // What others have set is saved a moment after it is in force.
-func TestOverridesOfOthersAreSaved(t *testing.T) {
+func TestOverridesFromPeersAreSaved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", d)
-		for n := range 3 * saveAtOnce {
+		for n := range 3 * saveBatch {
 			set(t, a, n, "x", 0)
 		}
-		tell(t, a, b)
+		replicate(t, a, b)
 		synctest.Wait()
-		if n := len(d.saved()); n != 3*saveAtOnce+1 {
+		if n := len(d.saved()); n != 3*saveBatch+1 {
 			t.Errorf("%d are saved", n)
 		}
 		remove(t, a, 0, true)
-		tell(t, a, b)
+		replicate(t, a, b)
 		b.shut()
 		b = overridesOf(t, "b", d)
-		if b.Len() < 3*saveAtOnce-1 {
+		if b.Len() < 3*saveBatch-1 {
 			t.Errorf("%d are left", b.Len())
 		}
 	})
 }
 
-// A node that closes in peace saves what it has heard last.
+// Close saves the latest changes from peers.
 func TestClosingSaves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{broken: true}
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", d)
 		set(t, a, 1, "x", 0)
-		tell(t, a, b)
+		replicate(t, a, b)
 		synctest.Wait()
 		d.setBroken(false)
 		if err := b.Close(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		shows(t, "saved", "1=x", overridesOf(t, "b", d))
+		wantOverrides(t, "saved", "1=x", overridesOf(t, "b", d))
 		if _, err := b.Set(numbered(2), nil, 0); err == nil {
 			t.Error("a closed node took an override")
 		}
@@ -91,37 +91,36 @@ func TestDiskThatFails(t *testing.T) {
 		if _, err := b.Remove(numbered(1)); err == nil {
 			t.Error("removed without a disk")
 		}
-		shows(t, "nothing has changed", "1=x", b)
+		wantOverrides(t, "nothing has changed", "1=x", b)
 		set(t, a, 2, "from elsewhere", 0)
-		tell(t, a, b)
-		shows(t, "what others set holds", "1=x 2=from elsewhere", b)
-		time.Sleep(10 * saveAgain)
+		replicate(t, a, b)
+		wantOverrides(t, "what others set holds", "1=x 2=from elsewhere", b)
+		time.Sleep(10 * saveRetry)
 		d.setBroken(false)
-		time.Sleep(2 * saveAgain)
+		time.Sleep(2 * saveRetry)
 		b.shut()
-		shows(t, "and is saved later", "1=x 2=from elsewhere", overridesOf(t, "b", d))
+		wantOverrides(t, "and is saved later", "1=x 2=from elsewhere", overridesOf(t, "b", d))
 	})
 }
 
-// What a node knows of removals that it has forgotten survives too, and the
-// store does not grow.
-func TestForgettingIsSaved(t *testing.T) {
+// The floor survives a restart, and deleted tombstones leave the store.
+func TestFloorIsSaved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
 		a, away := overridesOf(t, "a", d), overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
 		set(t, a, 2, "y", 0)
-		tell(t, a, away)
+		replicate(t, a, away)
 		remove(t, a, 1, true)
-		time.Sleep(endedLife + 2*forgetEvery)
+		time.Sleep(tombstoneLife + 2*maxSweepInterval)
 		remove(t, a, 2, true)
 		a.shut()
-		time.Sleep(endedLife + time.Second)
+		time.Sleep(tombstoneLife + time.Second)
 		a = overridesOf(t, "a", d)
-		tell(t, away, a)
-		shows(t, "long removed", "", a)
-		time.Sleep(endedLife + 2*forgetEvery)
+		replicate(t, away, a)
+		wantOverrides(t, "long removed", "", a)
+		time.Sleep(tombstoneLife + 2*maxSweepInterval)
 		if n := len(d.saved()); n != 1 {
 			t.Errorf("%d records are saved, want the floor", n)
 		}
@@ -129,7 +128,7 @@ func TestForgettingIsSaved(t *testing.T) {
 }
 
 // Records that were not written here, or by a later version, change nothing.
-func TestSavedThatCannotBeRead(t *testing.T) {
+func TestMalformedStoredRecords(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{}
@@ -141,6 +140,6 @@ func TestSavedThatCannotBeRead(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		shows(t, "the others", "1=x", overridesOf(t, "a", d))
+		wantOverrides(t, "the others", "1=x", overridesOf(t, "a", d))
 	})
 }

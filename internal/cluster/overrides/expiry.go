@@ -8,23 +8,25 @@ import (
 )
 
 const (
-	// expireEvery spaces the looks for what has expired.
-	expireEvery = 10 * time.Millisecond
-	// forgetEvery spaces the looks for what may be forgotten.
-	forgetEvery = time.Minute
+	// minSweepInterval is the shortest time between sweeps, and bounds how late an override
+	// expires.
+	minSweepInterval = 10 * time.Millisecond
+	// maxSweepInterval is the longest time between sweeps, and bounds how late a tombstone is
+	// deleted.
+	maxSweepInterval = time.Minute
 )
 
-// expire ends what has expired, when it does, until the node closes.
-func (m *Overrides) expire() {
+// expireLoop runs each sweep when it is due, until Close.
+func (m *Overrides) expireLoop() {
 	timer := time.NewTimer(m.sweep())
 	defer timer.Stop()
 	for {
 		select {
 		case <-m.closing:
 			return
-		case <-m.sooner:
+		case <-m.reschedule:
 			m.mu.Lock()
-			timer.Reset(m.pause(time.Now()))
+			timer.Reset(m.sweepDelay(time.Now()))
 			m.mu.Unlock()
 		case <-timer.C:
 			timer.Reset(m.sweep())
@@ -32,63 +34,63 @@ func (m *Overrides) expire() {
 	}
 }
 
-// sweep ends what has expired, forgets what ended long ago, and returns when
-// to look again. Nobody is told: they have clocks.
+// sweep ends expired overrides, deletes old tombstones, and returns the time until the next
+// sweep. An expiry is not added to the change log, because each peer expires its own copy.
 func (m *Overrides) sweep() time.Duration {
 	m.mu.Lock()
 	now := time.Now()
 	var expired []limiter.Subject
-	m.next = time.Time{}
+	m.nextExpiry = time.Time{}
 	for subject, r := range m.records {
 		switch {
 		case r.inForce() && r.expires.IsZero():
 		case r.inForce() && r.expires.After(now):
-			if m.next.IsZero() || r.expires.Before(m.next) {
-				m.next = r.expires
+			if m.nextExpiry.IsZero() || r.expires.Before(m.nextExpiry) {
+				m.nextExpiry = r.expires
 			}
 		case r.inForce():
 			m.tally(r, -1)
 			r.end(r.expires)
 			m.tally(r, 1)
-			m.mark(subject)
+			m.markUnsaved(subject)
 			expired = append(expired, subject)
-		case now.Sub(r.ended) >= endedLife:
+		case now.Sub(r.ended) >= tombstoneLife:
 			m.forget(subject)
 		}
 	}
 	m.forgetDormant(now)
-	if m.ended > maxEnded {
+	if m.tombstones > maxTombstones {
 		m.forgetOldest()
 	}
-	m.trim()
-	wait := m.pause(now)
+	m.compactLog()
+	wait := m.sweepDelay(now)
 	m.mu.Unlock()
-	m.tell(expired)
+	m.notify(expired)
 	return wait
 }
 
-// pause is how long to wait for the next sweep. The caller holds mu.
-func (m *Overrides) pause(now time.Time) time.Duration {
+// sweepDelay returns the time until the next sweep. The caller holds mu.
+func (m *Overrides) sweepDelay(now time.Time) time.Duration {
 	switch {
-	case m.ended > maxEnded:
-		return expireEvery
-	case m.next.IsZero():
-		return forgetEvery
+	case m.tombstones > maxTombstones:
+		return minSweepInterval
+	case m.nextExpiry.IsZero():
+		return maxSweepInterval
 	}
-	return min(max(m.next.Sub(now), expireEvery), forgetEvery)
+	return min(max(m.nextExpiry.Sub(now), minSweepInterval), maxSweepInterval)
 }
 
-// forget drops a record that has ended. The caller holds mu.
+// forget deletes a tombstone and raises the floor to its version. The caller holds mu.
 func (m *Overrides) forget(subject limiter.Subject) {
 	r := m.records[subject]
 	m.floor = max(m.floor, r.counter)
 	m.tally(r, -1)
 	delete(m.records, subject)
-	m.mark(subject)
+	m.markUnsaved(subject)
 }
 
-// forgetOldest makes room for as many again as an eighth of those that may be
-// remembered. The caller holds mu.
+// forgetOldest deletes the oldest tombstones until 7/8 of maxTombstones remain. The caller
+// holds mu.
 func (m *Overrides) forgetOldest() {
 	var ended []limiter.Subject
 	for subject, r := range m.records {
@@ -97,7 +99,7 @@ func (m *Overrides) forgetOldest() {
 		}
 	}
 	slices.SortFunc(ended, func(a, b limiter.Subject) int { return m.records[a].ended.Compare(m.records[b].ended) })
-	for _, subject := range ended[:len(ended)-maxEnded*7/8] {
+	for _, subject := range ended[:len(ended)-maxTombstones*7/8] {
 		m.forget(subject)
 	}
 }

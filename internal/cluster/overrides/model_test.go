@@ -11,9 +11,8 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// Whatever is set, removed and told in whatever order, twice or not at all,
-// over restarts and however much time goes by: once everybody has told
-// everybody, all have the same.
+// All nodes agree after a full exchange, whatever the order of changes, and despite lost or
+// repeated messages, restarts and elapsed time.
 func TestOverridesConverge(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -57,7 +56,7 @@ func converge(t *rapid.T) {
 	t.Repeat(map[string]func(*rapid.T){
 		"set": func(t *rapid.T) {
 			i := anybody.Draw(t, "node")
-			left := rapid.SampledFrom([]time.Duration{0, 10 * time.Second, time.Hour, 3 * endedLife}).Draw(t, "left")
+			left := rapid.SampledFrom([]time.Duration{0, 10 * time.Second, time.Hour, 3 * tombstoneLife}).Draw(t, "left")
 			value := fmt.Sprint(g.nodes[i].Head(), " by ", i)
 			if _, err := g.nodes[i].Set(numbered(anything.Draw(t, "subject")), []byte(value), left); err != nil {
 				t.Fatal(err)
@@ -95,7 +94,7 @@ func converge(t *rapid.T) {
 		},
 		"wait": func(t *rapid.T) {
 			g.messages = nil // which last milliseconds
-			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, endedLife / 2, endedLife + time.Hour}).Draw(t, "time"))
+			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, tombstoneLife / 2, tombstoneLife + time.Hour}).Draw(t, "time"))
 		},
 	})
 	time.Sleep(500 * time.Millisecond) // away from the instants at which something expires
@@ -119,8 +118,7 @@ func (g *group) start(i int) *Overrides {
 	return m
 }
 
-// tellAll has everybody tell everybody everything, and reports whether anybody
-// has heard anything new.
+// tellAll replicates every node to every other, and reports whether any node changed.
 func (g *group) tellAll(t *rapid.T) (news bool) {
 	for _, a := range g.nodes {
 		for _, b := range g.nodes {

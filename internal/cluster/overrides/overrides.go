@@ -15,40 +15,40 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// MaxOverrides is how many overrides can be in force. What two sides of a cut
-// have set can be more together.
+// MaxOverrides is the maximum number of overrides in force. It can be exceeded when the two
+// sides of a network split merge.
 const MaxOverrides = 10_000
 
-// Errors of an override that is not set.
+// Errors returned when an override cannot be set.
 var (
-	// ErrOverridesFull means that as many are in force as there can be.
+	// ErrOverridesFull means that the change would exceed MaxOverrides.
 	ErrOverridesFull = fmt.Errorf("%w: %d overrides that were set at run time are in force, and there can be no more: remove some, let them expire, or move lasting ones to the configuration", resources.ErrOverridesFull, MaxOverrides)
-	// ErrOverridesClosed means that they are closed.
+	// ErrOverridesClosed means that Close has been called.
 	ErrOverridesClosed = errors.New("the overrides are closed")
-	errOverrideLong    = fmt.Errorf("an override takes at most %d bytes", MaxOverrideBytes)
+	errValueTooLong    = fmt.Errorf("an override takes at most %d bytes", MaxOverrideBytes)
 )
 
-// Override is one that is in force.
+// Override is an override that is in force.
 type Override struct {
-	// Subject is whom it is for.
+	// Subject is the key that the override applies to.
 	Subject limiter.Subject
-	// Value is what was set; only read.
+	// Value is the value that was set. Callers must not modify it.
 	Value []byte
-	// Node is where it was set.
+	// Node is the ID of the node on which the override was set.
 	Node string
-	// Expires is when it ends; zero: at no time.
+	// Expires is when the override ends, or zero if it is permanent.
 	Expires time.Time
-	// Counter tells what was set for one subject on one node apart.
+	// Counter and Node together are the override's version.
 	Counter uint64
 }
 
-// Over reports whether o was said after other, by the order of all that is
-// said.
+// Over reports whether o has a higher version than other. Versions of different subjects are
+// comparable.
 func (o *Override) Over(other *Override) bool {
-	return overrideVersion{o.Counter, o.Node}.over(overrideVersion{other.Counter, other.Node})
+	return version{o.Counter, o.Node}.newerThan(version{other.Counter, other.Node})
 }
 
-// Left is how long o stays in force, at least 1 ns; 0: for good.
+// Left returns how long o stays in force, at least 1 ns, or 0 if it is permanent.
 func (o *Override) Left() time.Duration {
 	if o.Expires.IsZero() {
 		return 0
@@ -58,65 +58,66 @@ func (o *Override) Left() time.Duration {
 
 // Store keeps overrides on disk.
 type Store interface {
-	// Put has made records durable when it returns nil: all of them, or none. A
-	// nil value takes a record away.
+	// Put writes all records durably, or none if it returns an error. A nil value deletes a
+	// record.
 	Put(records map[string][]byte) error
 }
 
 // Options configure [Overrides].
 type Options struct {
-	// Node is this node's id. Required.
+	// Node is this node's ID. Required.
 	Node string
-	// Store keeps the overrides over a restart. Nil: the other nodes do.
+	// Store keeps the overrides across restarts. If it is nil, a restarted node gets them from
+	// its peers.
 	Store Store
-	// Saved is what Store has been given before.
+	// Saved holds the records that Store had at startup.
 	Saved map[string][]byte
-	// Changed is called with those for whom something else is in force now, or
-	// nothing, and before the change is acknowledged to anybody. Calls may
-	// overtake each other: Get says what holds. Nil: nobody needs to know.
+	// Changed, if not nil, is called with the subjects whose override was set, replaced,
+	// removed or has expired, before the change is acknowledged. Calls can arrive out of
+	// order, so use Get for the current value.
 	Changed func(subjects []limiter.Subject)
-	// Logger hears of what cannot be read or written. Nil: nobody does.
+	// Logger, if not nil, receives errors from reading and writing the store.
 	Logger *slog.Logger
 }
 
-// Overrides are the overrides that were set at run time: a map from subjects
-// to values that every node holds whole, and that becomes equal everywhere by
-// telling the others every change. The last word wins. See cluster/RUNTIME.md.
+// Overrides is a replicated map from subjects to the overrides set at run time. Every node
+// holds the whole map and sends each change to the others. The highest version wins. See
+// cluster/RUNTIME.md.
 //
 // It is safe for concurrent use.
 type Overrides struct {
 	o       Options
 	head    atomic.Uint64 // number of the newest change
-	count   atomic.Int64  // in force
+	count   atomic.Int64  // number of overrides in force
 	closing chan struct{}
 	running sync.WaitGroup
 
-	// saving is held while something is written to the store, and taken
-	// before mu: what is on disk never becomes older.
+	// saving serializes writes to the store, so that an older record never overwrites a newer
+	// one. It is locked before mu.
 	saving sync.Mutex
 
-	mu      sync.Mutex
-	over    bool
-	records map[limiter.Subject]*overrideRecord
-	changes changeLog
-	ended   int    // records that have
-	counter uint64 // the highest that was heard of
-	floor   uint64 // the highest of a record that ended and is forgotten
+	mu         sync.Mutex
+	closed     bool
+	records    map[limiter.Subject]*record
+	changes    changeLog
+	tombstones int    // number of tombstones: records that were removed or have expired
+	counter    uint64 // highest version counter seen
+	floor      uint64 // highest version counter of a deleted tombstone
 	// dormant are stored overrides that expired while the node was down, going by
 	// a wall clock that may be wrong. They do not apply, but they stay on disk as
 	// they are, and peers are not told that they have ended.
-	dormant map[limiter.Subject]overrideVersion
+	dormant map[limiter.Subject]version
 	loaded  time.Time // when the store was read
-	// unsaved are those whose record in the store is not the newest.
+	// unsaved holds the subjects whose stored record is out of date.
 	unsaved map[limiter.Subject]struct{}
-	// next is when something expires or may be forgotten; zero: nothing does.
-	next time.Time
+	// nextExpiry is the earliest time at which an override expires, or zero if none does.
+	nextExpiry time.Time
 
-	dirty  chan struct{} // has room for one signal: there is something to save
-	sooner chan struct{} // has room for one signal: next has come closer
+	dirty      chan struct{} // signals that there are unsaved records; capacity 1
+	reschedule chan struct{} // signals that the next sweep is due earlier; capacity 1
 }
 
-// New takes up what was saved.
+// New returns an Overrides that holds the records in o.Saved.
 func New(o Options) *Overrides {
 	if o.Changed == nil {
 		o.Changed = func([]limiter.Subject) {}
@@ -125,34 +126,34 @@ func New(o Options) *Overrides {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	m := &Overrides{
-		o:       o,
-		closing: make(chan struct{}),
-		records: make(map[limiter.Subject]*overrideRecord),
-		dormant: make(map[limiter.Subject]overrideVersion),
-		unsaved: make(map[limiter.Subject]struct{}),
-		dirty:   make(chan struct{}, 1),
-		sooner:  make(chan struct{}, 1),
+		o:          o,
+		closing:    make(chan struct{}),
+		records:    make(map[limiter.Subject]*record),
+		dormant:    make(map[limiter.Subject]version),
+		unsaved:    make(map[limiter.Subject]struct{}),
+		dirty:      make(chan struct{}, 1),
+		reschedule: make(chan struct{}, 1),
 	}
 	m.load()
 	return m
 }
 
-// Start begins what goes on in the background: what has expired ends, and what
-// others say is saved. The caller ends it with Close.
+// Start starts the goroutines that expire overrides and save changes from peers. The caller
+// must call Close to stop them.
 func (m *Overrides) Start() {
-	m.running.Go(m.expire)
+	m.running.Go(m.expireLoop)
 	if m.o.Store != nil {
-		m.running.Go(m.save)
+		m.running.Go(m.saveLoop)
 	}
 }
 
-// Close ends what goes on in the background. Until ctx ends, it saves what was
-// heard from others last. It is not idempotent.
+// Close stops the background goroutines, and then saves unsaved records until ctx ends. It
+// must be called only once.
 func (m *Overrides) Close(ctx context.Context) error {
 	close(m.closing)
 	m.running.Wait()
 	m.mu.Lock()
-	m.over = true
+	m.closed = true
 	m.mu.Unlock()
 	for ctx.Err() == nil && m.o.Store != nil {
 		if more, err := m.flush(); !more || err != nil {
@@ -162,116 +163,115 @@ func (m *Overrides) Close(ctx context.Context) error {
 	return nil
 }
 
-// Set puts value in force for subject on this node, and ends what is in force
-// for others that it takes the place of. It is durable when Set returns. The
-// other nodes follow when they are next told something. expiresIn 0: until it
-// is removed.
+// Set sets the override for subject and removes the overrides for the subjects in instead. The
+// change applies on this node and is durable when Set returns; peers get it from the change
+// log. If expiresIn is 0, the override is permanent.
 //
-// ErrOverridesFull, or the store's error: nothing has changed.
+// If Set returns an error, such as ErrOverridesFull or the store's, nothing has changed.
 func (m *Overrides) Set(subject limiter.Subject, value []byte, expiresIn time.Duration, instead ...limiter.Subject) (Override, error) {
 	if len(value) > MaxOverrideBytes {
-		return Override{}, errOverrideLong
+		return Override{}, errValueTooLong
 	}
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	said := []saidOverride{{subject: subject, value: slices.Clone(value), left: min(expiresIn, maxOverrideTime)}}
-	said = append(said, m.endings(instead)...)
+	updates := []update{{subject: subject, value: slices.Clone(value), left: min(expiresIn, maxOverrideTime)}}
+	updates = append(updates, m.removals(instead)...)
 	now := time.Now()
-	if err := m.say(said, now); err != nil {
+	if err := m.publish(updates, now); err != nil {
 		return Override{}, err
 	}
-	r := said[0].heard(now)
+	r := updates[0].toRecord(now)
 	return r.override(subject), nil
 }
 
-// Remove ends what is in force for the subjects, and reports whether anything
-// was. It is durable when Remove returns. With an error nothing has changed.
+// Remove removes the overrides for the subjects, and reports whether there were any. The
+// change is durable when Remove returns. On an error nothing has changed.
 func (m *Overrides) Remove(subjects ...limiter.Subject) (bool, error) {
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	said := m.endings(subjects)
-	if len(said) == 0 {
+	updates := m.removals(subjects)
+	if len(updates) == 0 {
 		return false, nil
 	}
-	if err := m.say(said, time.Now()); err != nil {
+	if err := m.publish(updates, time.Now()); err != nil {
 		return false, err
 	}
 	return true, nil
 }
 
-// endings are the words that end those of the subjects that are in force.
-func (m *Overrides) endings(subjects []limiter.Subject) (said []saidOverride) {
+// removals returns an update that removes the override of each subject that has one.
+func (m *Overrides) removals(subjects []limiter.Subject) (updates []update) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range subjects {
 		if r := m.records[s]; r != nil && r.inForce() {
-			said = append(said, saidOverride{subject: s, ended: true})
+			updates = append(updates, update{subject: s, ended: true})
 		}
 	}
-	return said
+	return updates
 }
 
-// say makes this node's word durable, and then valid. The caller holds saving.
-func (m *Overrides) say(said []saidOverride, now time.Time) error {
-	if err := m.stamp(said, now); err != nil {
+// publish versions, stores and applies updates made on this node. The caller holds saving.
+func (m *Overrides) publish(updates []update, now time.Time) error {
+	if err := m.assignVersion(updates, now); err != nil {
 		return err
 	}
-	return m.commit(said, now)
+	return m.commit(updates, now)
 }
 
-// commit stores and applies records that have a version. The caller holds saving.
-func (m *Overrides) commit(said []saidOverride, now time.Time) error {
+// commit stores and applies updates that have a version. The caller holds saving.
+func (m *Overrides) commit(updates []update, now time.Time) error {
 	if m.o.Store != nil {
-		records := make(map[string][]byte, len(said))
-		for i := range said {
-			records[storeKey(said[i].subject)] = storeValue(&said[i], now)
+		records := make(map[string][]byte, len(updates))
+		for i := range updates {
+			records[storeKey(updates[i].subject)] = encodeStored(&updates[i], now)
 		}
 		if err := m.o.Store.Put(records); err != nil {
 			return err
 		}
 	}
 	m.mu.Lock()
-	changed := m.hear(said, now)
-	for i := range said {
-		if r := m.records[said[i].subject]; r.overrideVersion == said[i].overrideVersion {
-			delete(m.unsaved, said[i].subject)
+	changed := m.apply(updates, now)
+	for i := range updates {
+		if r := m.records[updates[i].subject]; r.version == updates[i].version {
+			delete(m.unsaved, updates[i].subject)
 		}
 	}
 	m.mu.Unlock()
-	m.tell(changed)
+	m.notify(changed)
 	return nil
 }
 
-// stamp gives said a version above all that this node has heard of. The wall
-// clock keeps a node that has forgotten, or has not heard, from saying
-// something that is older than what it replaces.
-func (m *Overrides) stamp(said []saidOverride, now time.Time) error {
+// assignVersion gives the updates one version, higher than any that this node has seen. The
+// counter is at least the wall clock in milliseconds, so that a node that has lost or missed a
+// record still supersedes it.
+func (m *Overrides) assignVersion(updates []update, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over {
+	if m.closed {
 		return ErrOverridesClosed
 	}
-	for i := range said {
-		r := m.records[said[i].subject]
-		if !said[i].ended && (r == nil || !r.inForce()) && m.count.Load() >= MaxOverrides {
+	for i := range updates {
+		r := m.records[updates[i].subject]
+		if !updates[i].ended && (r == nil || !r.inForce()) && m.count.Load() >= MaxOverrides {
 			return ErrOverridesFull
 		}
 	}
 	m.counter = max(m.counter+1, uint64(max(0, now.UnixMilli())))
-	for i := range said {
-		said[i].overrideVersion = overrideVersion{m.counter, m.o.Node}
+	for i := range updates {
+		updates[i].version = version{m.counter, m.o.Node}
 	}
 	return nil
 }
 
-// tell calls Changed. The caller does not hold mu.
-func (m *Overrides) tell(changed []limiter.Subject) {
+// notify calls Options.Changed if anything changed. The caller must not hold mu.
+func (m *Overrides) notify(changed []limiter.Subject) {
 	if len(changed) > 0 {
 		m.o.Changed(changed)
 	}
 }
 
-// Get returns what is in force for subject.
+// Get returns the override for subject, if one is in force.
 func (m *Overrides) Get(subject limiter.Subject) (Override, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -282,7 +282,7 @@ func (m *Overrides) Get(subject limiter.Subject) (Override, bool) {
 	return r.override(subject), true
 }
 
-// All returns what is in force, by subject.
+// All returns the overrides in force, sorted by subject.
 func (m *Overrides) All() []Override {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -298,9 +298,9 @@ func (m *Overrides) All() []Override {
 	return all
 }
 
-// Len is the number of overrides in force.
+// Len returns the number of overrides in force.
 func (m *Overrides) Len() int { return int(m.count.Load()) }
 
-func (r *overrideRecord) override(subject limiter.Subject) Override {
+func (r *record) override(subject limiter.Subject) Override {
 	return Override{Subject: subject, Value: r.value, Node: r.node, Expires: r.expires, Counter: r.counter}
 }

@@ -57,8 +57,7 @@ func (d *disk) saved() map[string][]byte {
 	return maps.Clone(d.records)
 }
 
-// overridesOf are those of one node, with a disk if it is not nil, until the
-// test ends.
+// overridesOf starts a node's Overrides for the rest of the test. d may be nil.
 func overridesOf(t *testing.T, node string, d *disk) *Overrides {
 	t.Helper()
 	o := Options{Node: node}
@@ -87,16 +86,16 @@ func (m *Overrides) shut() {
 	}
 }
 
-// kept are the records that m has by now.
-func (m *Overrides) kept() map[limiter.Subject]*overrideRecord {
+// kept returns m's current records.
+func (m *Overrides) kept() map[limiter.Subject]*record {
 	synctest.Wait()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.records)
 }
 
-// tell has b know what a knows, as a new connection does.
-func tell(t *testing.T, a *Overrides, to ...*Overrides) {
+// replicate sends a's change log to the other nodes, as a new connection does.
+func replicate(t *testing.T, a *Overrides, to ...*Overrides) {
 	t.Helper()
 	for _, b := range to {
 		for told := uint64(0); told < a.Head(); {
@@ -127,9 +126,9 @@ func remove(t *testing.T, m *Overrides, subject int, want bool) {
 	}
 }
 
-// shows fails the test unless all nodes have the same overrides in force,
+// wantOverrides fails the test unless all nodes have the same overrides in force,
 // "1=a 2=b".
-func shows(t *testing.T, when, want string, nodes ...*Overrides) {
+func wantOverrides(t *testing.T, when, want string, nodes ...*Overrides) {
 	t.Helper()
 	for _, m := range nodes {
 		var got []string
@@ -142,7 +141,7 @@ func shows(t *testing.T, when, want string, nodes ...*Overrides) {
 	}
 }
 
-func TestTheLastWordWins(t *testing.T) {
+func TestHighestVersionWins(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
@@ -151,12 +150,12 @@ func TestTheLastWordWins(t *testing.T) {
 		set(t, a, 2, "older", 0)
 		time.Sleep(time.Second)
 		set(t, b, 2, "newer", 0)
-		tell(t, a, b)
-		tell(t, b, a)
-		shows(t, "after a cut", "1=from b 2=newer", a, b)
+		replicate(t, a, b)
+		replicate(t, b, a)
+		wantOverrides(t, "after a cut", "1=from b 2=newer", a, b)
 		set(t, a, 1, "corrected", 0) // with a clock that has not moved
-		tell(t, a, b)
-		shows(t, "later", "1=corrected 2=newer", a, b)
+		replicate(t, a, b)
+		wantOverrides(t, "later", "1=corrected 2=newer", a, b)
 		o, ok := b.Get(numbered(1))
 		if !ok || o.Node != "a" || o.Left() != 0 {
 			t.Errorf("%+v, %v", o, ok)
@@ -164,55 +163,55 @@ func TestTheLastWordWins(t *testing.T) {
 	})
 }
 
-func TestRemovalIsAWordToo(t *testing.T) {
+func TestRemovalIsVersioned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b, away := overridesOf(t, "a", nil), overridesOf(t, "b", nil), overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
-		tell(t, a, b, away)
+		replicate(t, a, b, away)
 		remove(t, b, 1, true)
 		remove(t, b, 1, false)
-		tell(t, b, a)
-		shows(t, "removed", "", a, b)
-		time.Sleep(endedLife - time.Minute)
-		tell(t, away, a)
-		shows(t, "told of again", "", a)
-		tell(t, a, away)
-		shows(t, "told of the removal", "", away)
+		replicate(t, b, a)
+		wantOverrides(t, "removed", "", a, b)
+		time.Sleep(tombstoneLife - time.Minute)
+		replicate(t, away, a)
+		wantOverrides(t, "told of again", "", a)
+		replicate(t, a, away)
+		wantOverrides(t, "told of the removal", "", away)
 		set(t, away, 1, "anew", 0)
-		tell(t, away, a)
-		shows(t, "set again", "1=anew", a, away)
+		replicate(t, away, a)
+		wantOverrides(t, "set again", "1=anew", a, away)
 	})
 }
 
-// A removal is remembered for a day. Later it takes its age to tell that an
-// override is older, while one of a node that has forgotten all is not.
-func TestRemovalThatIsForgotten(t *testing.T) {
+// A tombstone is kept for a day. After that the floor rejects the removed override, but
+// accepts a new one from a node that has lost its state.
+func TestRemovalOutlivesItsTombstone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
 		set(t, a, 1, "x", 0)
 		set(t, a, 2, "lasting", 0)
-		tell(t, a, away)
+		replicate(t, a, away)
 		remove(t, a, 1, true)
-		time.Sleep(endedLife + 2*forgetEvery)
+		time.Sleep(tombstoneLife + 2*maxSweepInterval)
 		if left := len(a.kept()); left != 1 {
 			t.Errorf("%d records are left", left)
 		}
-		tell(t, away, a)
-		shows(t, "from a node that was away", "2=lasting", a)
-		tell(t, a, away)
-		shows(t, "and there", "2=lasting", away)
+		replicate(t, away, a)
+		wantOverrides(t, "from a node that was away", "2=lasting", a)
+		replicate(t, a, away)
+		wantOverrides(t, "and there", "2=lasting", away)
 
-		s := saidOverride{subject: numbered(4), overrideVersion: overrideVersion{1, "b"}, ended: true, age: endedLife}
-		if before := a.Head(); a.Merge(appendOverride([]byte{overrideFormat}, &s)) != nil || a.Head() != before {
+		s := update{subject: numbered(4), version: version{1, "b"}, ended: true, age: tombstoneLife}
+		if before := a.Head(); a.Merge(appendUpdate([]byte{overrideFormat}, &s)) != nil || a.Head() != before {
 			t.Error("what ended long ago is news")
 		}
 
 		fresh := overridesOf(t, "fresh", nil)
 		set(t, fresh, 3, "new", 0)
-		tell(t, fresh, a)
-		shows(t, "from a node without memory", "2=lasting 3=new", a)
+		replicate(t, fresh, a)
+		wantOverrides(t, "from a node without memory", "2=lasting 3=new", a)
 	})
 }
 
@@ -223,44 +222,43 @@ func TestExpiry(t *testing.T) {
 		b := startOverrides(t, Options{Node: "b", Changed: func(s []limiter.Subject) { changes.Add(int64(len(s))) }})
 		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
 		set(t, a, 1, "for good", 0)
-		tell(t, a, away)
+		replicate(t, a, away)
 		set(t, a, 1, "for now", 45*time.Second)
 		set(t, a, 2, "for long", time.Hour)
 		time.Sleep(20 * time.Second)
-		tell(t, a, b) // which does not make it longer
+		replicate(t, a, b) // which does not make it longer
 		if o, ok := b.Get(numbered(1)); !ok || o.Left() != 25*time.Second {
 			t.Errorf("%v are left, %v", o.Left(), ok)
 		}
 		time.Sleep(25*time.Second - time.Millisecond)
-		shows(t, "before", "1=for now 2=for long", a, b)
+		wantOverrides(t, "before", "1=for now 2=for long", a, b)
 		before := changes.Load()
-		time.Sleep(2 * expireEvery)
-		shows(t, "after", "2=for long", a, b)
+		time.Sleep(2 * minSweepInterval)
+		wantOverrides(t, "after", "2=for long", a, b)
 		if told := changes.Load() - before; told != 1 {
 			t.Errorf("%d changes were told", told)
 		}
-		tell(t, away, a)
-		shows(t, "what it had replaced does not come back", "2=for long", a)
-		tell(t, a, away)
-		shows(t, "nor stay", "2=for long", away)
+		replicate(t, away, a)
+		wantOverrides(t, "what it had replaced does not come back", "2=for long", a)
+		replicate(t, a, away)
+		wantOverrides(t, "nor stay", "2=for long", away)
 	})
 }
 
-// What is set again before it expires lasts as was said last.
-func TestExpiryIsThatOfTheLastWord(t *testing.T) {
+func TestLatestSetDeterminesExpiry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
 		set(t, a, 1, "short", time.Minute)
-		tell(t, a, b)
+		replicate(t, a, b)
 		set(t, b, 1, "long", time.Hour)
-		tell(t, b, a)
+		replicate(t, b, a)
 		time.Sleep(30 * time.Minute)
-		shows(t, "half an hour later", "1=long", a, b)
+		wantOverrides(t, "half an hour later", "1=long", a, b)
 	})
 }
 
-func TestSetTakesThePlaceOfOthers(t *testing.T) {
+func TestSetRemovesReplacedSubjects(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
@@ -269,12 +267,12 @@ func TestSetTakesThePlaceOfOthers(t *testing.T) {
 		if _, err := a.Set(numbered(3), []byte("z"), 0, numbered(1), numbered(2), numbered(9)); err != nil {
 			t.Fatal(err)
 		}
-		tell(t, a, b)
-		shows(t, "one for all", "3=z", a, b)
+		replicate(t, a, b)
+		wantOverrides(t, "one for all", "3=z", a, b)
 	})
 }
 
-func TestThereIsAnEndToOverrides(t *testing.T) {
+func TestOverridesAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
@@ -289,63 +287,62 @@ func TestThereIsAnEndToOverrides(t *testing.T) {
 		remove(t, a, 6, true)
 		set(t, a, MaxOverrides, "x", 0)
 		set(t, b, MaxOverrides+1, "x", 0)
-		tell(t, a, b)
-		tell(t, b, a)
+		replicate(t, a, b)
+		replicate(t, b, a)
 		if a.Len() != MaxOverrides+1 || b.Len() != a.Len() {
 			t.Errorf("together %d and %d", a.Len(), b.Len())
 		}
-		if _, err := a.Set(numbered(1), make([]byte, MaxOverrideBytes+1), 0); !errors.Is(err, errOverrideLong) {
+		if _, err := a.Set(numbered(1), make([]byte, MaxOverrideBytes+1), 0); !errors.Is(err, errValueTooLong) {
 			t.Errorf("too long: %v", err)
 		}
 	})
 }
 
-// Removals are remembered up to a number, and then the newest of them.
-func TestThereIsAnEndToMemory(t *testing.T) {
+// The newest tombstones are the ones that are kept.
+func TestTombstonesAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, away := overridesOf(t, "a", nil), overridesOf(t, "away", nil)
 		set(t, a, 0, "x", 0)
-		tell(t, a, away)
-		for n := range maxEnded + 1 {
+		replicate(t, a, away)
+		for n := range maxTombstones + 1 {
 			set(t, a, n, "x", 0)
 			remove(t, a, n, true)
 			if n%100 == 0 {
 				time.Sleep(time.Millisecond)
 			}
 		}
-		time.Sleep(2 * expireEvery)
+		time.Sleep(2 * minSweepInterval)
 		kept := a.kept()
-		if len(kept) > maxEnded || len(kept) < maxEnded/2 || len(a.changes.log) > 3*maxEnded {
+		if len(kept) > maxTombstones || len(kept) < maxTombstones/2 || len(a.changes.log) > 3*maxTombstones {
 			t.Errorf("%d are remembered, %d changes", len(kept), len(a.changes.log))
 		}
-		if kept[numbered(maxEnded)] == nil || kept[numbered(0)] != nil {
+		if kept[numbered(maxTombstones)] == nil || kept[numbered(0)] != nil {
 			t.Error("it is not the newest that are remembered")
 		}
-		tell(t, away, a)
-		shows(t, "removed long ago", "", a)
+		replicate(t, away, a)
+		wantOverrides(t, "removed long ago", "", a)
 	})
 }
 
-// A node that says something older is told again what it has missed.
-func TestWhoIsBehindIsTold(t *testing.T) {
+func TestStalePeerGetsTheRecordAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
 		set(t, a, 1, "old", 0)
-		tell(t, a, b)
+		replicate(t, a, b)
 		set(t, a, 1, "new", 0)
 		told := a.Head() // and yet b has not heard
-		tell(t, b, a)
+		replicate(t, b, a)
 		message, _ := a.Since(nil, told, 1000)
 		if err := b.Merge(message); err != nil {
 			t.Fatal(err)
 		}
-		shows(t, "told again", "1=new", a, b)
+		wantOverrides(t, "told again", "1=new", a, b)
 		for range 3 {
 			before := a.Head() + b.Head()
-			tell(t, a, b)
-			tell(t, b, a)
+			replicate(t, a, b)
+			replicate(t, b, a)
 			if again := a.Head() + b.Head() - before; again != 0 {
 				t.Errorf("%d changes among equals", again)
 			}
@@ -353,7 +350,7 @@ func TestWhoIsBehindIsTold(t *testing.T) {
 	})
 }
 
-func TestSinceKeepsToItsLimit(t *testing.T) {
+func TestSinceRespectsItsLimit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := overridesOf(t, "a", nil)
@@ -365,14 +362,14 @@ func TestSinceKeepsToItsLimit(t *testing.T) {
 		records, told := 0, uint64(0)
 		for told < a.Head() {
 			out, upTo := a.Since(slices.Clone(prefix), told, 1000)
-			said, err := decodeOverrides(out[len(prefix):])
+			updates, err := decodeUpdates(out[len(prefix):])
 			if err != nil || upTo <= told || string(out[:len(prefix)]) != "before" {
 				t.Fatalf("%v, up to %d after %d", err, upTo, told)
 			}
-			if len(out)-len(prefix) > 1000 && len(said) > 1 {
-				t.Errorf("%d bytes in %d records", len(out), len(said))
+			if len(out)-len(prefix) > 1000 && len(updates) > 1 {
+				t.Errorf("%d bytes in %d records", len(out), len(updates))
 			}
-			records, told = records+len(said), upTo
+			records, told = records+len(updates), upTo
 		}
 		if records != 101 {
 			t.Errorf("%d records", records)
@@ -383,7 +380,7 @@ func TestSinceKeepsToItsLimit(t *testing.T) {
 	})
 }
 
-func TestMessagesThatCannotBeRead(t *testing.T) {
+func TestMalformedMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := overridesOf(t, "a", nil), overridesOf(t, "b", nil)
@@ -395,21 +392,21 @@ func TestMessagesThatCannotBeRead(t *testing.T) {
 			if cut == len(one) || cut == 1 { // whole records
 				continue
 			}
-			if err := b.Merge(message[:cut]); !errors.Is(err, errOverrides) {
+			if err := b.Merge(message[:cut]); !errors.Is(err, errMalformed) {
 				t.Errorf("%d bytes: %v", cut, err)
 			}
 		}
-		shows(t, "nothing was taken in", "", b)
-		for name, change := range map[string]func(*saidOverride){
-			"a counter without successors": func(s *saidOverride) { s.counter = maxCounter + 1 },
-			"no node":                      func(s *saidOverride) { s.node = "" },
-			"a node that is none":          func(s *saidOverride) { s.node = "a b" },
-			"too long":                     func(s *saidOverride) { s.value = make([]byte, MaxOverrideBytes+1) },
-			"for ever and a day":           func(s *saidOverride) { s.left = maxOverrideTime + time.Second },
+		wantOverrides(t, "nothing was taken in", "", b)
+		for name, change := range map[string]func(*update){
+			"a counter without successors": func(s *update) { s.counter = maxCounter + 1 },
+			"no node":                      func(s *update) { s.node = "" },
+			"a node that is none":          func(s *update) { s.node = "a b" },
+			"too long":                     func(s *update) { s.value = make([]byte, MaxOverrideBytes+1) },
+			"for ever and a day":           func(s *update) { s.left = maxOverrideTime + time.Second },
 		} {
-			s := saidOverride{subject: numbered(1), overrideVersion: overrideVersion{1, "a"}, value: []byte("x")}
+			s := update{subject: numbered(1), version: version{1, "a"}, value: []byte("x")}
 			change(&s)
-			if _, err := decodeOverrides(appendOverride([]byte{overrideFormat}, &s)); !errors.Is(err, errOverrides) {
+			if _, err := decodeUpdates(appendUpdate([]byte{overrideFormat}, &s)); !errors.Is(err, errMalformed) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -417,22 +414,22 @@ func TestMessagesThatCannotBeRead(t *testing.T) {
 }
 
 func FuzzOverrides(f *testing.F) {
-	s := saidOverride{subject: numbered(1), overrideVersion: overrideVersion{300, "n1"}, value: []byte("x"), left: time.Hour}
-	gone := saidOverride{subject: numbered(2), overrideVersion: overrideVersion{5, "n2"}, ended: true, age: time.Minute}
-	f.Add(appendOverride(appendOverride([]byte{overrideFormat}, &s), &gone))
+	s := update{subject: numbered(1), version: version{300, "n1"}, value: []byte("x"), left: time.Hour}
+	gone := update{subject: numbered(2), version: version{5, "n2"}, ended: true, age: time.Minute}
+	f.Add(appendUpdate(appendUpdate([]byte{overrideFormat}, &s), &gone))
 	f.Add([]byte{overrideFormat})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		said, err := decodeOverrides(b)
+		updates, err := decodeUpdates(b)
 		if err != nil {
 			return
 		}
 		again := []byte{overrideFormat}
-		for i := range said {
-			again = appendOverride(again, &said[i])
+		for i := range updates {
+			again = appendUpdate(again, &updates[i])
 		}
-		twice, err := decodeOverrides(again)
-		if err != nil || fmt.Sprint(twice) != fmt.Sprint(said) {
-			t.Errorf("%v became %v, %v", said, twice, err)
+		twice, err := decodeUpdates(again)
+		if err != nil || fmt.Sprint(twice) != fmt.Sprint(updates) {
+			t.Errorf("%v became %v, %v", updates, twice, err)
 		}
 		m := New(Options{Node: "n"})
 		defer m.shut()

@@ -7,79 +7,78 @@ import (
 )
 
 const (
-	// endedLife is how long it is remembered that an override was removed, or
-	// has expired. Whoever was out of touch for less cannot bring it back.
-	endedLife = 24 * time.Hour
-	// maxEnded bounds those that are remembered; beyond it the oldest are
-	// forgotten early.
-	maxEnded = 20_000
+	// tombstoneLife is how long the record of a removed or expired override is kept. A node
+	// that was disconnected for less time cannot bring the override back.
+	tombstoneLife = 24 * time.Hour
+	// maxTombstones bounds the number of such records. Beyond it, the oldest are deleted
+	// early.
+	maxTombstones = 20_000
 )
 
-// overrideVersion orders what is said about one subject: the highest is the
-// last word.
-type overrideVersion struct {
+// version orders the updates of one subject. The highest wins.
+type version struct {
 	counter uint64
-	node    string // that said it; orders equal counters
+	node    string // the node that made the update; breaks ties
 }
 
-func (v overrideVersion) over(o overrideVersion) bool {
+func (v version) newerThan(o version) bool {
 	if v.counter != o.counter {
 		return v.counter > o.counter
 	}
 	return v.node > o.node
 }
 
-// overrideRecord is the last word on one subject, as a node keeps it. At one
-// version it only goes from in force to ended.
-type overrideRecord struct {
-	overrideVersion
+// record is the newest update of one subject, as a node holds it in memory. Within one version
+// it can only change from in force to ended.
+type record struct {
+	version
 	value []byte // nil once it has ended
-	// expires is when it ends by this node's clock; zero: at no time. For one
-	// version it is fixed when the node first hears of it.
+	// expires is when the override ends by this node's clock, or zero if it is permanent. It
+	// is fixed when the node first receives the version.
 	expires time.Time
-	// ended is when it was removed or has expired; zero: it is in force.
+	// ended is when the override was removed or expired, or zero while it is in force.
 	ended time.Time
-	// change is the number of the change that brought it here.
+	// change is the record's number in the change log.
 	change uint64
 }
 
-func (r *overrideRecord) inForce() bool { return r.ended.IsZero() }
+func (r *record) inForce() bool { return r.ended.IsZero() }
 
-// end makes r one that has ended.
-func (r *overrideRecord) end(at time.Time) {
+// end turns r into a tombstone.
+func (r *record) end(at time.Time) {
 	r.ended, r.value, r.expires = at, nil, time.Time{}
 }
 
-// saidOverride is a record on its way between nodes, or to the disk, where
-// instants mean nothing.
-type saidOverride struct {
+// update is a record as it is sent to peers or stored. It has durations instead of times,
+// because clocks differ between nodes and runs.
+type update struct {
 	subject limiter.Subject
-	overrideVersion
+	version
 	value []byte
-	// left is how long it stays in force; 0: for good.
+	// left is how long the override stays in force, or 0 if it is permanent.
 	left time.Duration
-	// ended is set when it is not in force any more, since age.
+	// ended is set for a tombstone, and age is then the time since the override ended.
 	ended bool
 	age   time.Duration
 }
 
-// say is r in words at the given time.
-func (r *overrideRecord) say(subject limiter.Subject, now time.Time) saidOverride {
-	s := saidOverride{subject: subject, overrideVersion: r.overrideVersion, value: r.value}
+// toUpdate converts r to an update whose durations are relative to now.
+func (r *record) toUpdate(subject limiter.Subject, now time.Time) update {
+	s := update{subject: subject, version: r.version, value: r.value}
 	switch {
 	case !r.inForce():
 		s.ended, s.age = true, max(0, now.Sub(r.ended))
 	case !r.expires.IsZero():
-		if s.left = r.expires.Sub(now); s.left <= 0 { // and nobody has looked since
+		if s.left = r.expires.Sub(now); s.left <= 0 { // expired, but not yet swept
 			s.ended, s.age, s.left, s.value = true, -s.left, 0, nil
 		}
 	}
 	return s
 }
 
-// heard is the record that s makes at the given time.
-func (s *saidOverride) heard(now time.Time) overrideRecord {
-	r := overrideRecord{overrideVersion: s.overrideVersion}
+// toRecord converts s, received at now, to a record.
+func (s *update) toRecord(now time.Time) record {
+	r := record{version: s.version}
 	if s.ended {
 		r.ended = now.Add(-s.age)
 		return r
@@ -91,8 +90,8 @@ func (s *saidOverride) heard(now time.Time) overrideRecord {
 	return r
 }
 
-// elapse lets time go by for what was written down.
-func (s *saidOverride) elapse(d time.Duration) {
+// elapse ages s by d, and turns it into a tombstone if it expires in that time.
+func (s *update) elapse(d time.Duration) {
 	switch {
 	case s.ended:
 		s.age += d

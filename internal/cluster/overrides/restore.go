@@ -6,45 +6,46 @@ import (
 	"time"
 )
 
-// SetAll is Set for several overrides, of which it reads Subject, Value and Expires. It
-// sets all of them or none, in one write. Each gets a later version than the one before.
+// SetAll is like Set for several overrides, and uses only their Subject, Value and Expires. It
+// sets all or none, in one write. Each gets a higher version than the one before.
 func (m *Overrides) SetAll(list []Override) error {
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	said := make([]saidOverride, len(list))
+	updates := make([]update, len(list))
 	for i := range list {
 		o := &list[i]
 		if len(o.Value) > MaxOverrideBytes {
-			return errOverrideLong
+			return errValueTooLong
 		}
-		said[i] = saidOverride{subject: o.Subject, value: slices.Clone(o.Value), left: min(o.Left(), maxOverrideTime)}
+		updates[i] = update{subject: o.Subject, value: slices.Clone(o.Value), left: min(o.Left(), maxOverrideTime)}
 	}
 	now := time.Now()
-	if err := m.stampEach(said, now); err != nil {
+	if err := m.assignVersions(updates, now); err != nil {
 		return err
 	}
-	return m.commit(said, now)
+	return m.commit(updates, now)
 }
 
-// stampEach is stamp for values that must all fit, and must keep their order.
-func (m *Overrides) stampEach(said []saidOverride, now time.Time) error {
+// assignVersions gives the updates ascending versions. It fails unless all of them fit within
+// MaxOverrides.
+func (m *Overrides) assignVersions(updates []update, now time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over {
+	if m.closed {
 		return ErrOverridesClosed
 	}
 	added := 0
-	for i := range said {
-		if r := m.records[said[i].subject]; r == nil || !r.inForce() {
+	for i := range updates {
+		if r := m.records[updates[i].subject]; r == nil || !r.inForce() {
 			added++
 		}
 	}
 	if added > 0 && m.Len()+added > MaxOverrides {
 		return fullError{m.Len(), added}
 	}
-	for i := range said {
+	for i := range updates {
 		m.counter = max(m.counter+1, uint64(max(0, now.UnixMilli())))
-		said[i].overrideVersion = overrideVersion{m.counter, m.o.Node}
+		updates[i].version = version{m.counter, m.o.Node}
 	}
 	return nil
 }
@@ -59,7 +60,7 @@ func (e fullError) Error() string {
 
 func (fullError) Unwrap() error { return ErrOverridesFull }
 
-// Flush returns once everything that this node has heard is in the store, if it has one.
+// Flush writes all unsaved records to the store, if there is one.
 func (m *Overrides) Flush() error {
 	for m.o.Store != nil {
 		if more, err := m.flush(); !more || err != nil {

@@ -21,26 +21,25 @@ import (
 //	  counter    uvarint
 //	  node       uvarint length, bytes
 //	  ended      1 byte, 0 or 1
-//	  time       uvarint, milliseconds: since it ended, or until it will, 0 for never
-//	  value      uvarint length, bytes; only of one that has not ended
+//	  time       uvarint, milliseconds: since it ended, or until it expires (0 for never)
+//	  value      uvarint length, bytes; absent if it has ended
 //
 // Integers are big-endian.
 const (
 	overrideFormat = 1
 	// MaxOverrideBytes bounds the value of an override.
 	MaxOverrideBytes = 8 << 10
-	// maxCounter leaves room for the versions after the highest that is taken
-	// from others.
+	// maxCounter is the highest counter accepted from a peer. It leaves room for later
+	// versions.
 	maxCounter = math.MaxUint64 / 2
-	// maxOverrideTime bounds both times, so that sums of them stay durations.
+	// maxOverrideTime bounds an update's left and age, so that their sums do not overflow.
 	maxOverrideTime = 100 * 365 * 24 * time.Hour
 )
 
-// errOverrides is every message about overrides that cannot be read. Nothing
-// of it was taken in.
-var errOverrides = errors.New("invalid overrides")
+// errMalformed is wrapped by every error from decoding a message.
+var errMalformed = errors.New("invalid overrides")
 
-func appendOverride(b []byte, s *saidOverride) []byte {
+func appendUpdate(b []byte, s *update) []byte {
 	b = appendSubject(b, s.subject)
 	b = binary.AppendUvarint(b, s.counter)
 	b = binary.AppendUvarint(b, uint64(len(s.node)))
@@ -57,34 +56,34 @@ func appendSubject(b []byte, s limiter.Subject) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, s.Hi), s.Lo)
 }
 
-// appendMilliseconds rounds up, so that nothing ends early and what has any
-// time left does not become 0, which means never.
+// appendMilliseconds appends d, rounded up so that no override expires early and a short
+// remainder does not become 0, which means never.
 func appendMilliseconds(b []byte, d time.Duration) []byte {
 	return binary.AppendUvarint(b, uint64((d+time.Millisecond-1)/time.Millisecond))
 }
 
-// decodeOverrides reads a message.
-func decodeOverrides(b []byte) ([]saidOverride, error) {
+// decodeUpdates decodes a message.
+func decodeUpdates(b []byte) ([]update, error) {
 	d := codec.Reader{Rest: b}
 	if v := d.Uint8(); d.Bad || v != overrideFormat {
-		return nil, fmt.Errorf("%w: format %d, this node speaks %d", errOverrides, v, overrideFormat)
+		return nil, fmt.Errorf("%w: format %d, this node speaks %d", errMalformed, v, overrideFormat)
 	}
-	var all []saidOverride
+	var all []update
 	for len(d.Rest) > 0 {
-		s := readOverride(&d)
+		s := readUpdate(&d)
 		switch {
 		case d.Bad:
-			return nil, fmt.Errorf("%w: cut short, or a field out of range", errOverrides)
+			return nil, fmt.Errorf("%w: cut short, or a field out of range", errMalformed)
 		case !base.ValidID(s.node):
-			return nil, fmt.Errorf("%w: node %q", errOverrides, s.node)
+			return nil, fmt.Errorf("%w: node %q", errMalformed, s.node)
 		}
 		all = append(all, s)
 	}
 	return all, nil
 }
 
-func readOverride(d *codec.Reader) saidOverride {
-	s := saidOverride{subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}}
+func readUpdate(d *codec.Reader) update {
+	s := update{subject: limiter.Subject{Hi: d.BigUint64(), Lo: d.BigUint64()}}
 	s.counter = d.Uvarint()
 	s.node = string(d.Bytes(base.MaxIDBytes))
 	ended := d.Uint8()
