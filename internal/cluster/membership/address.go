@@ -8,12 +8,12 @@ import (
 	"strconv"
 )
 
-// addresses are the checked addresses of this node.
+// addresses are this node's validated gossip addresses.
 type addresses struct {
 	// bind is where gossip listens; its port may be 0.
 	bind netip.AddrPort
-	// advertise is where others reach bind. Its port is 0 until gossip is
-	// bound, if it follows bind's.
+	// advertise is where other nodes reach bind. If it uses bind's port and that is 0, its
+	// port is 0 until gossip is bound.
 	advertise netip.AddrPort
 }
 
@@ -28,9 +28,10 @@ func checkAddresses(o *Options) (addresses, error) {
 	if a.advertise, err = advertised(o.Advertise, a.bind); err != nil {
 		return a, err
 	}
-	return a, errors.Join(reachableGossip(a, o.Join), reachablePeer(a, o.PeerAddress))
+	return a, errors.Join(checkGossipAddress(a, o.Join), checkPeerAddress(a, o.PeerAddress))
 }
 
+// advertised parses cluster.advertise, taking any missing part from bind.
 func advertised(setting string, bind netip.AddrPort) (netip.AddrPort, error) {
 	if setting == "" {
 		return bind, nil
@@ -44,7 +45,8 @@ func advertised(setting string, bind netip.AddrPort) (netip.AddrPort, error) {
 	return netip.AddrPort{}, fmt.Errorf("cluster.advertise: %q must be an IP address, with or without a port", setting)
 }
 
-func reachableGossip(a addresses, join []string) error {
+// checkGossipAddress rejects a gossip address that the seeds could not reach.
+func checkGossipAddress(a addresses, join []string) error {
 	ip := a.advertise.Addr()
 	if ip.IsUnspecified() {
 		return fmt.Errorf("cluster.gossip (--gossip): %s stands for every address of this host; set cluster.advertise to the one by which the other nodes reach it, or to auto if it has only one", ip)
@@ -60,7 +62,8 @@ func reachableGossip(a addresses, join []string) error {
 	return nil
 }
 
-func reachablePeer(a addresses, peer string) error {
+// checkPeerAddress rejects a peer address that is malformed or that other nodes could not reach.
+func checkPeerAddress(a addresses, peer string) error {
 	host, port, err := net.SplitHostPort(peer)
 	if err != nil || host == "" {
 		return fmt.Errorf("cluster.peer (--peer): %q must be the host:port by which the other nodes reach this one", peer)
@@ -72,7 +75,7 @@ func reachablePeer(a addresses, peer string) error {
 		return fmt.Errorf("cluster.peer (--peer): must be at most %d bytes", maxAddressBytes)
 	}
 	ip, err := netip.ParseAddr(host)
-	literal := err == nil // what a name stands for is for the other nodes to find
+	literal := err == nil // a host name is resolved by the other nodes
 	if literal && ip.IsUnspecified() {
 		return fmt.Errorf("cluster.peer (--peer): %s stands for every address of this host; set cluster.advertise to the one by which the other nodes reach it, or to auto if it has only one", ip)
 	}
@@ -82,7 +85,7 @@ func reachablePeer(a addresses, peer string) error {
 	return nil
 }
 
-// seedHost is the host of an entry of Join, with or without a port.
+// seedHost returns the host of an address whose port is optional.
 func seedHost(seed string) string {
 	if host, _, err := net.SplitHostPort(seed); err == nil {
 		return host

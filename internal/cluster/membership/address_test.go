@@ -43,7 +43,7 @@ func TestCheckAddresses(t *testing.T) {
 	}
 }
 
-func TestOptionsNameEveryFault(t *testing.T) {
+func TestOptionsReportEveryError(t *testing.T) {
 	t.Parallel()
 	o := Options{ID: "a b", Role: base.RoleClient, GossipKey: make([]byte, 7), Version: strings.Repeat("v", 65)}
 	err := o.validate()

@@ -10,17 +10,17 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// apply merges entries into the placement, defends this node's place in it,
-// and swaps the View if something in it changes. On an error nothing has
-// changed. The caller holds mu.
-func (m *Membership) apply(entries []placed) error {
+// apply merges entries into the placement, reclaims this node's entry if necessary, and
+// publishes a new View if anything changed. On an error nothing has changed. The caller holds
+// mu.
+func (m *Membership) apply(entries []wireEntry) error {
 	now := time.Now()
 	next, changed := m.placement.merge(entries, now, m.knownAlive)
 	self := m.self
-	if own, ok := next.records[self.ID]; ok && m.mustDefend(own.entry) {
+	if own, ok := next.records[self.ID]; ok && m.mustReclaim(own.entry) {
 		self.Incarnation = own.incarnation + 1
-		claim := placed{id: self.ID, entry: entry{self.Incarnation, base.StateActive}}
-		next, changed = next.merge([]placed{claim}, now, m.knownAlive)
+		claim := wireEntry{id: self.ID, entry: entry{self.Incarnation, base.StateActive}}
+		next, changed = next.merge([]wireEntry{claim}, now, m.knownAlive)
 	}
 	if !changed {
 		return nil
@@ -38,60 +38,59 @@ func (m *Membership) apply(entries []placed) error {
 	}
 	if self != m.self {
 		m.self = self
-		base.Signal(m.announcing)
+		base.Signal(m.metaChanged)
 	}
 	m.placement, m.ring = next, r
 	m.forgetDeparted()
-	base.Signal(m.saving)
+	base.Signal(m.unsaved)
 	m.buildView(m.table.boots())
 	return nil
 }
 
-// knownAlive reports whether a member with this id is known to live at this
-// incarnation or above.
+// knownAlive reports whether id is this node, or is alive in gossip at this incarnation or a
+// higher one.
 func (m *Membership) knownAlive(id string, incarnation uint64) bool {
 	return id == m.self.ID || m.table.alive(id, incarnation)
 }
 
-// mustDefend reports whether this active owner has to claim its place anew,
-// at a higher incarnation: the others have a word on it that is not its own,
-// such as one from before its clock was set back, or an eviction while it
-// was cut off. If a live node stands behind that word, there is a rivalry to
-// settle instead.
-func (m *Membership) mustDefend(own entry) bool {
-	if !m.owns() || !own.over(entry{m.self.Incarnation, base.StateActive}) {
+// mustReclaim reports whether this active owner must publish its entry again at a higher
+// incarnation, because own, the entry in the placement, supersedes it. That happens after the
+// clock was set back, or after an eviction during a network split. If the entry belongs to
+// another live node, it is a name conflict instead.
+func (m *Membership) mustReclaim(own entry) bool {
+	if !m.isActiveOwner() || !own.supersedes(entry{m.self.Incarnation, base.StateActive}) {
 		return false
 	}
 	return own.state != base.StateActive || !m.table.alive(m.self.ID, own.incarnation)
 }
 
-// Renew takes this node's place anew, at a higher incarnation: the others tell it
-// again which of its counters they have.
+// Renew publishes this node's entry at a higher incarnation, which makes the other members
+// report again which of its counters they hold.
 func (m *Membership) Renew() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.owns() {
+	if !m.isActiveOwner() {
 		return
 	}
 	m.self.Incarnation++
-	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
 		m.log.Error("cannot renew this node's ring entry", "error", err)
 	}
-	base.Signal(m.announcing)
-	base.Signal(m.news)
+	base.Signal(m.metaChanged)
+	base.Signal(m.placementChanged)
 }
 
-// owns reports whether this node claims partitions.
-func (m *Membership) owns() bool {
+// isActiveOwner reports whether this node claims partitions.
+func (m *Membership) isActiveOwner() bool {
 	return m.self.Role == base.RoleOwner && m.self.State == base.StateActive
 }
 
-// refresh brings placement, sessions and View up to what gossip knows.
+// refresh updates the placement, the sessions and the View from the gossip table.
 func (m *Membership) refresh(ctx context.Context) {
 	m.mu.Lock()
-	opened, ended := m.follow()
+	opened, ended := m.refreshLocked()
 	for _, b := range m.table.takeGone() {
-		m.missed(ctx, b, time.Now())
+		m.startSearch(ctx, b, time.Now())
 	}
 	m.mu.Unlock()
 	for _, s := range ended {
@@ -103,44 +102,43 @@ func (m *Membership) refresh(ctx context.Context) {
 	}
 }
 
-// follow is refresh under mu. It returns the sessions that were opened, and
-// those to close.
-func (m *Membership) follow() (opened, ended []*session) {
+// refreshLocked is the part of refresh that needs mu. It returns the sessions that it opened
+// and those that the caller must close.
+func (m *Membership) refreshLocked() (opened, ended []*session) {
 	boots := m.table.boots()
-	var entries []placed
+	var entries []wireEntry
 	for _, b := range boots {
-		// What an owner says of itself is as good as what others say of it.
+		// An owner's own metadata counts as a placement entry.
 		if b.Role == base.RoleOwner && b.State >= base.StateActive && b.State <= base.StateLeft {
-			entries = append(entries, placed{id: b.ID, entry: entry{b.Incarnation, b.State}})
+			entries = append(entries, wireEntry{id: b.ID, entry: entry{b.Incarnation, b.State}})
 		}
 	}
-	chosen := serving(boots)
+	chosen := currentBoots(boots)
 	for _, b := range m.table.lostBoots() {
-		if _, replaced := chosen[b.ID]; !replaced && m.sessions.answers(b) {
+		if _, replaced := chosen[b.ID]; !replaced && m.sessions.reaches(b) {
 			chosen[b.ID] = b
 		}
 	}
-	opened, ended = m.sessions.follow(m.self.ID, chosen)
+	opened, ended = m.sessions.update(m.self.ID, chosen)
 	if err := m.apply(entries); err != nil {
 		m.log.Error("cannot apply gossip to the ring", "error", err)
 	}
 	m.buildView(boots)
-	m.table.keepLost(m.wanted(boots))
+	m.table.keepLost(m.stillExpected(boots))
 	return opened, ended
 }
 
-// wanted returns which lost boots to go on looking for: those whose place
-// nobody has given up or taken.
-func (m *Membership) wanted(boots []boot) func(boot) bool {
-	live := serving(boots)
+// stillExpected returns a filter for the lost boots that are worth looking for: those that are
+// still active in the placement and have no live successor.
+func (m *Membership) stillExpected(boots []boot) func(boot) bool {
+	live := currentBoots(boots)
 	return func(b boot) bool {
 		_, replaced := live[b.ID]
 		return !replaced && b.ID != m.self.ID && m.placement.records[b.ID].state == base.StateActive
 	}
 }
 
-// buildView swaps the View if what it is made of has changed. The caller
-// holds mu.
+// buildView publishes a new View if its inputs have changed. The caller holds mu.
 func (m *Membership) buildView(boots []boot) {
 	parts := viewParts{
 		ring: m.visibleRing(), epoch: m.placement.epoch(),
@@ -154,17 +152,18 @@ func (m *Membership) buildView(boots []boot) {
 		Self: m.self.ID, Role: m.self.Role, Ring: parts.ring, Digest: parts.ring.Digest(),
 		Epoch: parts.epoch, Clients: parts.clients, Sessions: m.sessions.peers(), Ended: parts.ended,
 	}
-	v.Addresses, v.Holders, v.Settings = m.sessions.addresses(), m.placement.keepers(m.self.ID), m.settings
+	v.Addresses, v.Holders, v.Settings = m.sessions.addresses(), m.placement.holders(m.self.ID), m.settings
 	m.view.Store(v)
 	m.o.Follow(v)
 }
 
+// countClients returns the number of live members in the client role, including this node.
 func (m *Membership) countClients(boots []boot) int {
 	n := 0
 	if m.self.Role == base.RoleClient {
 		n++
 	}
-	for _, b := range serving(boots) {
+	for _, b := range currentBoots(boots) {
 		if b.Role == base.RoleClient && b.ID != m.self.ID {
 			n++
 		}
@@ -172,14 +171,14 @@ func (m *Membership) countClients(boots []boot) int {
 	return n
 }
 
-// visibleRing is the ring that this node acts by.
+// visibleRing returns the ring to publish in the View.
 func (m *Membership) visibleRing() *ring.Ring {
 	switch {
 	case !m.progress.admitted:
-		// Another node may hold this one's name: decide for nobody yet.
+		// Another node may have this node's name, so it must not decide yet.
 		return m.rings.empty
 	case m.self.Role == base.RoleOwner && m.self.State >= base.StateLeaving && !m.progress.activated.IsZero() && len(m.ring.Members()) == 0:
-		// The last owner has nobody to leave its keys to.
+		// The last owner keeps its keys while it leaves, because no member can take them.
 		return m.rings.lone
 	}
 	return m.ring

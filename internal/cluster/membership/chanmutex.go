@@ -1,12 +1,11 @@
 package membership
 
-// turn is a lock that may be held while its holder waits for time to pass. A
-// sync.Mutex may not where tests run on virtual time (testing/synctest): time
-// stands still while somebody waits for one.
-type turn chan struct{}
+// chanMutex is a mutex that may be held while waiting for a timer. Under testing/synctest a
+// sync.Mutex may not, because virtual time stands still while a goroutine waits for one.
+type chanMutex chan struct{}
 
-func newTurn() turn { return make(turn, 1) }
+func newChanMutex() chanMutex { return make(chanMutex, 1) }
 
-func (t turn) Lock() { t <- struct{}{} }
+func (t chanMutex) Lock() { t <- struct{}{} }
 
-func (t turn) Unlock() { <-t }
+func (t chanMutex) Unlock() { <-t }

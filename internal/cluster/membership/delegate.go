@@ -9,15 +9,13 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// delegate is what memberlist asks of a Membership, besides telling its
-// gossipTable about events.
+// delegate implements memberlist's Delegate, AliveDelegate and MergeDelegate.
 type delegate struct{ m *Membership }
 
-// NodeMeta is what this node gossips of itself. The Membership's options
-// were checked so that it fits.
+// NodeMeta returns this node's metadata. Options validation ensures that it fits the limit.
 func (d delegate) NodeMeta(int) []byte { return d.m.meta() }
 
-// LocalState is the placement, for a push/pull.
+// LocalState returns the placement for a push/pull.
 func (d delegate) LocalState(bool) []byte { return d.m.State() }
 
 // MergeRemoteState merges the placement of a push/pull. memberlist calls it
@@ -27,11 +25,11 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 		d.m.log.Warn("ignoring a peer's member list", "error", err)
 		return
 	}
-	d.m.contact()
+	d.m.markContacted()
 }
 
-// NotifyMsg and GetBroadcasts belong to user messages, of which there are
-// none: memberlist's queue for them may drop and reorder.
+// NotifyMsg does nothing. User messages are not used, because memberlist may drop and reorder
+// them.
 func (d delegate) NotifyMsg([]byte) {}
 
 // GetBroadcasts has nothing to send.
@@ -42,36 +40,36 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	if n.Name == d.m.table.self {
 		return nil
 	}
-	return d.m.admissible(n)
+	return d.m.checkCompatible(n)
 }
 
-// NotifyMerge refuses to join a cluster that has a node which cannot be a
-// member of this one.
+// NotifyMerge refuses to merge with a cluster that contains an incompatible node.
 func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	for _, n := range nodes {
 		if n.State != memberlist.StateAlive || n.Name == d.m.table.self {
 			continue
 		}
-		if err := d.m.admissible(n); err != nil {
+		if err := d.m.checkCompatible(n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// refusalMark begins what admissible says, so that gossipLog knows it again.
-const refusalMark = "refused the node"
+// refusalPrefix starts every error of checkCompatible, so that gossipLog can recognize it.
+const refusalPrefix = "refused the node"
 
-// admissible returns why the node cannot be a member, or nil.
-func (m *Membership) admissible(n *memberlist.Node) error {
+// checkCompatible returns an error, and logs it, if the node cannot be a member of this
+// cluster.
+func (m *Membership) checkCompatible(n *memberlist.Node) error {
 	meta, err := decodeMeta(n.Meta)
 	if err == nil {
-		err = meta.fits(m.o.Shared)
+		err = meta.compatibleWith(m.o.Shared)
 	}
 	if err == nil {
 		return nil
 	}
-	refusal := fmt.Errorf("%s %s: %w", refusalMark, net.JoinHostPort(n.Addr.String(), fmt.Sprint(n.Port)), err)
+	refusal := fmt.Errorf("%s %s: %w", refusalPrefix, net.JoinHostPort(n.Addr.String(), fmt.Sprint(n.Port)), err)
 	if errors.Is(err, errOldProtocol) {
 		m.lastOld.Store(&oldNode{id: meta.ID, seen: time.Now()})
 	}

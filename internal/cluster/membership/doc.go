@@ -6,6 +6,9 @@
 // It also detects name conflicts, evicts members that stay unreachable, and reports
 // readiness.
 //
+// A boot is one run of a node's process. Each boot of an ID has its own name in gossip
+// and a higher incarnation than the one before.
+//
 // Views converge, but two nodes can hold different ones at the same time. A View
 // alone therefore gives no right to decide for a key; that is the job of ownership.
 package membership

@@ -10,29 +10,29 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// DefaultEvictAfter is how long a member may be out of reach before the others
-// take its place away.
+// DefaultEvictAfter is how long a member may be unreachable before the others evict it.
 const DefaultEvictAfter = 5 * time.Minute
 
-// Why [Membership.Evict] refuses.
+// Errors returned by [Membership.Evict].
 var (
 	ErrNoMember    = base.ErrNoMember
 	ErrMemberAlive = base.ErrMemberAlive
 	ErrMinority    = base.ErrMinority
 )
 
-// absences are since when other owners have been out of this node's reach.
+// absences tracks how long other owners have been unreachable from this node.
 type absences struct {
 	since map[string]time.Time
-	// lingering are since when members that give up a place have been gone.
-	lingering map[string]time.Time
-	// majority is since when this node has been on the side of more than half
-	// of the owners without a break; zero if it is not.
+	// leaving holds, for members in StateLeaving, when they became unreachable.
+	leaving map[string]time.Time
+	// majority is the time since which this node has continuously reached a majority of the
+	// owners, or zero if it does not reach one.
 	majority time.Time
 }
 
-// look notes who of the owners is out of reach at now. absent lists those.
-func (a *absences) look(now time.Time, owners int, absent []string) {
+// update records that the absent owners are unreachable at now. owners is the size of the
+// ring.
+func (a *absences) update(now time.Time, owners int, absent []string) {
 	since := make(map[string]time.Time, len(absent))
 	for _, id := range absent {
 		since[id] = now
@@ -49,8 +49,8 @@ func (a *absences) look(now time.Time, owners int, absent []string) {
 	}
 }
 
-// overdue reports whether the member has been out of reach for that long, all
-// the while on the side of the majority.
+// overdue reports whether the member has been unreachable for the duration after, with this
+// node in the majority for all of that time.
 func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 	since, absent := a.since[id]
 	if !absent || a.majority.IsZero() {
@@ -62,7 +62,7 @@ func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 	return now.Sub(since) >= after
 }
 
-// majority reports whether some members are more than half of all.
+// majority reports whether some is more than half of all.
 func majority(some, all int) bool { return 2*some > all }
 
 // followCore removes the names from the placement that the core has dropped. A name that it
@@ -70,8 +70,8 @@ func majority(some, all int) bool { return 2*some > all }
 // The caller holds mu.
 func (m *Membership) followCore(core base.Core, now time.Time) {
 	since := make(map[string]time.Time)
-	for _, id := range m.placement.keepers(m.self.ID) {
-		if m.reaches(id) || m.seen(id) {
+	for _, id := range m.placement.holders(m.self.ID) {
+		if m.reaches(id) || m.aliveInGossip(id) {
 			continue
 		}
 		since[id] = cmp.Or(m.absences.since[id], now)
@@ -84,24 +84,24 @@ func (m *Membership) followCore(core base.Core, now time.Time) {
 	m.absences.since = since
 }
 
-// evictAbsent takes the places of owners away that have been out of reach for
-// too long. It counts that time itself only if there is no core. The caller holds mu.
+// evictAbsent evicts owners that have been unreachable for EvictAfter. If a core is attached,
+// it follows the core's evictions instead. The caller holds mu.
 func (m *Membership) evictAbsent(now time.Time) {
-	if !m.owns() {
+	if !m.isActiveOwner() {
 		return
 	}
 	if core := m.core.Load(); core != nil {
 		m.followCore(*core, now)
 		return
 	}
-	m.absences.look(now, len(m.ring.Members()), m.absent())
+	m.absences.update(now, len(m.ring.Members()), m.unreachableOwners())
 	var gone []string
 	for _, id := range m.ring.Members() {
-		if m.absences.overdue(id, now, m.o.EvictAfter) && !m.seen(id) {
+		if m.absences.overdue(id, now, m.o.EvictAfter) && !m.aliveInGossip(id) {
 			gone = append(gone, id)
 		}
 	}
-	gone = append(gone, m.lingered(now)...)
+	gone = append(gone, m.overdueLeavers(now)...)
 	for _, id := range gone {
 		m.log.Warn("evicting a member that has been unreachable for too long",
 			"member", id, "after", m.o.EvictAfter)
@@ -111,27 +111,28 @@ func (m *Membership) evictAbsent(now time.Time) {
 	}
 }
 
-// lingered lists the members that have left for so long, and may have kept counters.
-func (m *Membership) lingered(now time.Time) (gone []string) {
+// overdueLeavers returns the members in StateLeaving that have been gone for EvictAfter. They
+// stay in the placement until then because they may still have counters.
+func (m *Membership) overdueLeavers(now time.Time) (gone []string) {
 	since := make(map[string]time.Time)
-	for _, id := range m.placement.keepers(m.self.ID) {
-		if m.placement.records[id].state != base.StateLeaving || m.reaches(id) || m.seen(id) {
+	for _, id := range m.placement.holders(m.self.ID) {
+		if m.placement.records[id].state != base.StateLeaving || m.reaches(id) || m.aliveInGossip(id) {
 			continue
 		}
 		since[id] = now
-		if before, known := m.absences.lingering[id]; known {
+		if before, known := m.absences.leaving[id]; known {
 			since[id] = before
 		}
 		if !m.absences.majority.IsZero() && now.Sub(since[id]) >= m.o.EvictAfter {
 			gone = append(gone, id)
 		}
 	}
-	m.absences.lingering = since
+	m.absences.leaving = since
 	return gone
 }
 
-// absent lists the owners that this node does not reach.
-func (m *Membership) absent() []string {
+// unreachableOwners returns the other owners to which this node has no working session.
+func (m *Membership) unreachableOwners() []string {
 	var absent []string
 	for _, id := range m.ring.Members() {
 		if id != m.self.ID && !m.reaches(id) {
@@ -141,38 +142,38 @@ func (m *Membership) absent() []string {
 	return absent
 }
 
-// seen reports whether gossip knows the member alive: others reach it, and it
-// would claim its place anew.
-func (m *Membership) seen(id string) bool {
+// aliveInGossip reports whether gossip considers the member alive. Evicting it would be
+// useless: other nodes reach it, and it would reclaim its entry.
+func (m *Membership) aliveInGossip(id string) bool {
 	return m.table.alive(id, m.placement.records[id].incarnation)
 }
 
-// evict gives the place of a member to the others, and tells them.
+// evict marks a member as evicted in the placement, and pushes that to other owners. The
+// caller holds mu.
 func (m *Membership) evict(id string) error {
 	own := m.placement.records[id]
-	if err := m.apply([]placed{{id: id, entry: entry{own.incarnation, base.StateEvicted}}}); err != nil {
+	if err := m.apply([]wireEntry{{id: id, entry: entry{own.incarnation, base.StateEvicted}}}); err != nil {
 		return err
 	}
-	base.Signal(m.news)
+	base.Signal(m.placementChanged)
 	return nil
 }
 
-// Evict takes the place of a member away that is gone for good, without waiting
-// until it has been out of reach for EvictAfter. If it comes back all the same,
-// it claims its place anew.
+// Evict removes a member that is permanently gone, without waiting for EvictAfter. If the
+// member does come back, it rejoins the ring.
 //
-// [ErrNoMember], [ErrMemberAlive] and [ErrMinority] say why not. The last one
-// force overrules: it is for the survivors of a cluster most of which is lost.
-// If the others live on elsewhere, both sides then admit every limit in full.
+// Evict can fail with [ErrNoMember], [ErrMemberAlive] or [ErrMinority]. force overrides
+// ErrMinority, for the survivors of a cluster that has lost most of its members. If those
+// members are in fact still running, both sides then admit every limit in full.
 func (m *Membership) Evict(id string, force bool) error {
 	core := m.core.Load()
-	listed := m.mayEvict(id, force || core != nil)
+	listed := m.checkEvictable(id, force || core != nil)
 	err := listed
 	if errors.Is(listed, ErrMemberAlive) && !m.View().Reaches(id) && id != m.o.ID {
 		return listed // gossip still sees it
 	}
 	if core != nil {
-		// The two can differ: a member may have died before the core admitted it, or
+		// The core and the placement can differ: a member may have died before the core admitted it, or
 		// after another took its name.
 		if err = (*core).Evict(id, force); errors.Is(err, ErrNoMember) {
 			err = listed
@@ -190,15 +191,15 @@ func (m *Membership) Evict(id string, force bool) error {
 	return m.evict(id)
 }
 
-// mayEvict returns why the placement refuses an eviction, or nil.
-func (m *Membership) mayEvict(id string, force bool) error {
+// checkEvictable returns an error if the placement does not allow the eviction.
+func (m *Membership) checkEvictable(id string, force bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	owners, absent := len(m.ring.Members()), len(m.absent())
+	owners, absent := len(m.ring.Members()), len(m.unreachableOwners())
 	switch {
-	case !slices.Contains(m.placement.keepers(""), id):
+	case !slices.Contains(m.placement.holders(""), id):
 		return fmt.Errorf("%w: %q", ErrNoMember, id)
-	case id == m.self.ID || m.reaches(id) || m.seen(id):
+	case id == m.self.ID || m.reaches(id) || m.aliveInGossip(id):
 		return base.MemberAlive(id)
 	case !force && 2*(owners-absent) < owners:
 		return fmt.Errorf("%w, %d of %d: ask one on the other side, or use --force if the others are gone for good",

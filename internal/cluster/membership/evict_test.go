@@ -41,7 +41,7 @@ func TestOverdue(t *testing.T) {
 			var a absences
 			for i, s := range steps {
 				now := start.Add(s.at)
-				a.look(now, s.owners, s.absent)
+				a.update(now, s.owners, s.absent)
 				if got := a.overdue("n3", now, after); got != s.gone {
 					t.Errorf("step %d, at %v: overdue %v, want %v", i, s.at, got, s.gone)
 				}

@@ -13,12 +13,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// streamTimeout bounds the dialling, and the reading, of a gossip stream.
+// streamTimeout bounds dialing and reading a gossip stream.
 const streamTimeout = 2 * time.Second
 
-// gossipConfig is memberlist's configuration without its delegates.
-// memberlist discovers members and spreads what they say of themselves,
-// nothing else.
+// gossipConfig returns memberlist's configuration, without the delegates.
 func gossipConfig(o *Options, name string, a addresses, transport memberlist.Transport) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.Name = name
@@ -30,7 +28,7 @@ func gossipConfig(o *Options, name string, a addresses, transport memberlist.Tra
 	c.Transport = transport
 	c.BindAddr = a.bind.Addr().String()
 	c.BindPort = int(a.advertise.Port())
-	// memberlist takes them from elsewhere unless both are set.
+	// memberlist ignores the advertised address and port unless both are set.
 	c.AdvertiseAddr = a.advertise.Addr().String()
 	c.AdvertisePort = int(a.advertise.Port())
 	c.EnableCompression = false
@@ -42,12 +40,11 @@ func gossipConfig(o *Options, name string, a addresses, transport memberlist.Tra
 	return c
 }
 
-// freePortTries is how often a port that is free for TCP is looked for until
-// it is free for UDP too.
+// freePortTries is the number of attempts to find a port that is free for both TCP and UDP.
 const freePortTries = 10
 
-// listenGossip binds the gossip port and returns the addresses with the port
-// that was bound. The error of a bind wraps the *net.OpError.
+// listenGossip binds the gossip port, and returns the transport and the addresses with the
+// bound port. A bind error wraps the *net.OpError.
 func listenGossip(ctx context.Context, o *Options, a addresses) (memberlist.Transport, addresses, error) {
 	tries := 1
 	if a.bind.Port() == 0 {
@@ -62,15 +59,15 @@ func listenGossip(ctx context.Context, o *Options, a addresses) (memberlist.Tran
 			Logger:    newGossipLogger(o.Logger),
 		})
 		if err == nil {
-			a = a.bound(uint16(nt.GetAutoBindPort()))
+			a = a.withPort(uint16(nt.GetAutoBindPort()))
 			return newNetTransport(ctx, o.Logger, nt), a, nil
 		}
 	}
 	return nil, a, bindError(ctx, a.bind, err)
 }
 
-// bound returns a with the port that was bound in place of "any".
-func (a addresses) bound(port uint16) addresses {
+// withPort returns a with the bound port in place of port 0.
+func (a addresses) withPort(port uint16) addresses {
 	a.bind = netip.AddrPortFrom(a.bind.Addr(), port)
 	if a.advertise.Port() == 0 {
 		a.advertise = netip.AddrPortFrom(a.advertise.Addr(), port)
@@ -78,8 +75,8 @@ func (a addresses) bound(port uint16) addresses {
 	return a
 }
 
-// bindError says what to do about a port that cannot be bound. memberlist
-// keeps the cause only as text, so the bind is tried once more for its error.
+// bindError returns an error with advice for a port that cannot be bound. memberlist keeps the
+// cause only as text, so bindError binds again to get the real error.
 func bindError(ctx context.Context, addr netip.AddrPort, text error) error {
 	cause := tryBind(ctx, addr)
 	if cause == nil {

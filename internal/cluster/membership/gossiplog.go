@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// newGossipLogger returns a logger for memberlist whose lines end in to:
-// their level prefix becomes the level, what can be said in plain words is,
-// and what repeats is thinned out.
+// newGossipLogger returns a logger for memberlist that writes to the given one. It converts
+// level prefixes to levels, explains known messages, and throttles repeated warnings.
 func newGossipLogger(to *slog.Logger) *log.Logger {
 	return log.New(&gossipLog{to: to.With("component", "gossip"), seen: newThrottle()}, "", 0)
 }
@@ -22,8 +21,8 @@ type gossipLog struct {
 	seen *throttle
 }
 
-// gossipLevels maps memberlist's prefixes. What it calls an error is at most
-// a warning here: gossip recovers by itself, and anybody can send garbage.
+// gossipLevels maps memberlist's prefixes to levels. Its errors are only warnings here,
+// because gossip recovers by itself and anyone can send it invalid data.
 var gossipLevels = map[string]slog.Level{
 	"[DEBUG]": slog.LevelDebug,
 	"[INFO]":  slog.LevelDebug,
@@ -32,8 +31,9 @@ var gossipLevels = map[string]slog.Level{
 	"[ERROR]": slog.LevelWarn,
 }
 
-// plainWords says what memberlist's lines about foreign nodes mean.
-var plainWords = []struct{ fragment, words string }{
+// gossipExplanations replaces memberlist's messages about foreign nodes with their likely
+// cause.
+var gossipExplanations = []struct{ fragment, explanation string }{
 	{"unacceptable label", "refused gossip from a node with another cluster.label, or from something that is no node"},
 	{"could decrypt the message", "refused gossip from a node with another cluster.secret"},
 	{"is encrypted and encryption is not configured", "refused gossip from a node that has a cluster.secret, which this node has not"},
@@ -46,25 +46,25 @@ var plainWords = []struct{ fragment, words string }{
 	{"failed to read remote state", unreadable},
 }
 
-// routine marks the lines that need no warning: a refusal that is logged already, a probe
-// of a node that has died, and a send during shutdown.
-var routine = []string{refusalMark, "Failed fallback TCP ping", "use of closed network connection"}
+// routineFragments identify the lines that need no warning: a refusal that is already logged,
+// a probe of a dead node, and a send during shutdown.
+var routineFragments = []string{refusalPrefix, "Failed fallback TCP ping", "use of closed network connection"}
 
 const unreadable = "refused gossip that could not be read"
 
-// Write logs one line of memberlist's.
+// Write logs one line from memberlist.
 func (g *gossipLog) Write(line []byte) (int, error) {
 	level, text := splitGossipLine(strings.TrimSpace(string(line)))
-	if slices.ContainsFunc(routine, func(fragment string) bool { return strings.Contains(text, fragment) }) {
+	if slices.ContainsFunc(routineFragments, func(fragment string) bool { return strings.Contains(text, fragment) }) {
 		level = slog.LevelDebug
 	}
 	if !g.to.Enabled(context.Background(), level) {
 		return len(line), nil
 	}
-	message, key := text, kindOf(text)
-	for _, p := range plainWords {
+	message, key := text, constantPrefix(text)
+	for _, p := range gossipExplanations {
 		if strings.Contains(strings.ToLower(text), p.fragment) {
-			message, key = p.words, p.words+from(text)
+			message, key = p.explanation, p.explanation+senderHost(text)
 			break
 		}
 	}
@@ -83,18 +83,18 @@ func splitGossipLine(line string) (slog.Level, string) {
 	return level, strings.TrimPrefix(text, "memberlist: ")
 }
 
-// kindOf is the part of a line that stays when it repeats about something
-// else: everything before the first digit or quote.
-func kindOf(text string) string {
+// constantPrefix returns text up to its first digit or quote, which is the same for all lines
+// of one kind.
+func constantPrefix(text string) string {
 	if i := strings.IndexAny(text, `0123456789"'`); i > 0 {
 		return text[:i]
 	}
 	return text
 }
 
-// from is the host that memberlist names at the end of a line, without its
-// port, which differs in every line.
-func from(text string) string {
+// senderHost returns the host after "from=" in a line. It drops the port, which differs in
+// every line.
+func senderHost(text string) string {
 	_, addr, _ := strings.Cut(text, "from=")
 	return seedHost(addr)
 }

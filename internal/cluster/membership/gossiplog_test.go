@@ -18,7 +18,7 @@ func TestGossipLog(t *testing.T) {
 		{"no prefix at all", `level=WARN msg="no prefix at all"`},
 		{`[ERR] memberlist: discarding stream with unacceptable label "x": from=10.0.0.1:1`, "another cluster.label"},
 		{"[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.1:1", "another cluster.secret"},
-		{"[ERR] memberlist: Failed push/pull merge: " + refusalMark + " 10.0.0.1:1", "level=DEBUG"},
+		{"[ERR] memberlist: Failed push/pull merge: " + refusalPrefix + " 10.0.0.1:1", "level=DEBUG"},
 	} {
 		var out logRecorder
 		newGossipLogger(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))).Print(tc.line)
@@ -28,7 +28,7 @@ func TestGossipLog(t *testing.T) {
 	}
 }
 
-func TestGossipLogIsThinnedOut(t *testing.T) {
+func TestGossipLogIsThrottled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var out logRecorder

@@ -15,29 +15,29 @@ import (
 type boot struct {
 	// name is unique to the boot.
 	name string
-	// gossip is the ip:port of its gossip.
+	// gossip is the boot's gossip address, as ip:port.
 	gossip string
 	// config is its Options.ConfigDigest, or 0.
 	config uint64
 	base.Member
 }
 
-// gossipTable is our own copy of the members, because memberlist changes its
-// own while others read it. It leaves this node out.
+// gossipTable is a copy of memberlist's members, without this node. The copy is needed because
+// memberlist modifies its nodes while others read them.
 //
-// It is memberlist's EventDelegate. memberlist calls it under its lock, so
-// its methods copy, signal and return. Calls after shutdown do no harm.
+// It is memberlist's EventDelegate. memberlist calls it with a lock held, so its methods only
+// copy, signal and return. Calls after shutdown are harmless.
 type gossipTable struct {
 	self string
-	// changed has room for one signal: something is new since the last look.
+	// changed signals that the table has changed. Its capacity is 1.
 	changed chan struct{}
-	// losses has room for one signal: a member has died or left.
+	// losses signals that a member has died or left. Its capacity is 1.
 	losses chan struct{}
 
 	mu   sync.Mutex
 	live map[string]boot
-	// lost holds boots that gossip declared dead, until somebody takes them
-	// off: where to look for them again after a cut.
+	// lost holds the boots that gossip has declared dead, until keepLost drops them. Their
+	// addresses are tried again after a network split.
 	lost map[string]boot
 	// gone holds the boots that died or left since takeGone was called last.
 	gone []boot
@@ -53,10 +53,10 @@ func newGossipTable(self string) *gossipTable {
 	}
 }
 
-// NotifyJoin records a member that has come to life.
+// NotifyJoin records a member that has joined or come back.
 func (t *gossipTable) NotifyJoin(n *memberlist.Node) { t.put(n) }
 
-// NotifyUpdate records what a member newly says of itself.
+// NotifyUpdate records a member's new metadata.
 func (t *gossipTable) NotifyUpdate(n *memberlist.Node) { t.put(n) }
 
 // NotifyLeave records that a member is dead or has left.
@@ -78,7 +78,7 @@ func (t *gossipTable) put(n *memberlist.Node) {
 	}
 	m, err := decodeMeta(n.Meta)
 	if err != nil {
-		return // refused before it got here
+		return // NotifyAlive has already refused such a node
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +114,7 @@ func sortedBoots(m map[string]boot) []boot {
 	return slices.SortedFunc(maps.Values(m), func(a, b boot) int { return strings.Compare(a.name, b.name) })
 }
 
-// keepLost forgets the lost boots that keep does not want.
+// keepLost drops the lost boots for which keep returns false.
 func (t *gossipTable) keepLost(keep func(boot) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,22 +133,22 @@ func (t *gossipTable) alive(id string, incarnation uint64) bool {
 	return false
 }
 
-// serving picks, for each id, the boot that speaks for it. Two boots of one
-// id are live together when a node restarts before its last run is declared
-// dead, or by mistake. One that is active goes before one that is still
-// joining, so that a newcomer under a name in use disturbs nobody; then the
-// newer goes first.
-func serving(boots []boot) map[string]boot {
+// currentBoots picks the boot that represents each ID. Two boots of one ID are live at once
+// when a node restarts before its previous run is declared dead, or when two nodes are given
+// the same name.
+func currentBoots(boots []boot) map[string]boot {
 	chosen := make(map[string]boot, len(boots))
 	for _, b := range boots {
-		if old, ok := chosen[b.ID]; !ok || b.before(old) {
+		if old, ok := chosen[b.ID]; !ok || b.outranks(old) {
 			chosen[b.ID] = b
 		}
 	}
 	return chosen
 }
 
-func (b boot) before(o boot) bool {
+// outranks reports whether b rather than o represents their ID. A boot that is still joining
+// loses, so that a new node with a name in use disrupts nothing. Otherwise the newer one wins.
+func (b boot) outranks(o boot) bool {
 	if bj, oj := b.State == base.StateJoining, o.State == base.StateJoining; bj != oj {
 		return oj
 	}

@@ -9,49 +9,50 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// How a node comes into its place.
+// Timing of a join.
 const (
-	// lookInterval spaces the looks at the view while joining; equalLooks of
-	// them in a row that show the same mean that it has settled.
-	lookInterval = 150 * time.Millisecond
-	equalLooks   = 3
-	// calmInterval spaces the looks of a node that is ready.
-	calmInterval = time.Second
-	// alonePatience is how long a node whose seeds are out of reach waits
-	// before it serves alone.
-	alonePatience = 3 * time.Second
-	// settlePatience bounds the waiting for a cluster that does not settle.
-	settlePatience = 10 * time.Second
+	// joiningTick is the interval between ticks until the node is ready. The view has settled
+	// once it is the same for settledTicks ticks in a row.
+	joiningTick  = 150 * time.Millisecond
+	settledTicks = 3
+	// readyTick is the interval between ticks once the node is ready.
+	readyTick = time.Second
+	// aloneTimeout is how long a node whose seeds are unreachable waits before it serves
+	// alone.
+	aloneTimeout = 3 * time.Second
+	// settleTimeout bounds the wait for a view that keeps changing.
+	settleTimeout = 10 * time.Second
 )
 
-// progress is how far this node has come. It changes under Membership.mu.
+// progress is the state of this node's join. Membership.mu guards it.
 type progress struct {
 	started time.Time
-	// contacted: states were exchanged with some other node.
+	// contacted is set once this node has exchanged state with another.
 	contacted bool
-	// admitted: this node may decide, because nobody else has its name as
-	// far as it knows.
+	// admitted is set once this node may decide, because it knows of no other node with its
+	// name.
 	admitted bool
-	// activated is when it became active; zero before.
+	// activated is when the node became active, or zero.
 	activated time.Time
 	ready     bool
 	failed    bool
 	closed    bool
-	// look is what the last look saw, and equal how often in a row.
-	look  uint64
-	equal int
+	// viewHash is a hash of the ring and the boots at the last tick, and sameTicks the number
+	// of consecutive ticks with that hash.
+	viewHash  uint64
+	sameTicks int
 }
 
-// contact records that states were exchanged with another node.
-func (m *Membership) contact() {
+// markContacted records that this node has exchanged state with another.
+func (m *Membership) markContacted() {
 	m.mu.Lock()
 	m.progress.contacted = true
 	m.mu.Unlock()
 	base.Signal(m.table.changed)
 }
 
-// begin makes a node without seeds a cluster of one at once.
-func (m *Membership) begin() {
+// activateIfSeedless makes a node without seeds a ready cluster of one.
+func (m *Membership) activateIfSeedless() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.o.Join) == 0 {
@@ -62,13 +63,13 @@ func (m *Membership) begin() {
 	}
 }
 
-// OwnersKnown is closed once this node knows an owner, perhaps itself: from
-// then on its View decides. That takes a moment for the first contact, or
-// three seconds if no seed answers; a client does not wait for longer. It
-// stays open if the membership fails or leaves before.
+// OwnersKnown returns a channel that is closed once this node knows an owner, possibly itself,
+// so that its View can route calls. That happens shortly after the first contact, or after
+// three seconds if no seed answers. A client waits no longer than that, even if it knows no
+// owner. The channel stays open if the membership fails or leaves first.
 func (m *Membership) OwnersKnown() <-chan struct{} { return m.ownersKnown }
 
-// noteOwners closes OwnersKnown when it is time. The caller holds mu.
+// noteOwners closes ownersKnown if its condition holds. The caller holds mu.
 func (m *Membership) noteOwners() {
 	known := len(m.view.Load().Ring.Members()) > 0 || m.self.Role == base.RoleClient
 	if m.progress.admitted && known {
@@ -76,9 +77,9 @@ func (m *Membership) noteOwners() {
 	}
 }
 
-// run follows gossip until ctx ends. It alone moves progress forward.
+// run is the main loop. It applies changes from gossip and calls tick until ctx ends.
 func (m *Membership) run(ctx context.Context) {
-	interval := lookInterval
+	interval := joiningTick
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
@@ -88,7 +89,7 @@ func (m *Membership) run(ctx context.Context) {
 		case <-m.table.changed:
 			m.refresh(ctx)
 		case now := <-ticker.C:
-			if next := m.look(ctx, now); next != interval {
+			if next := m.tick(ctx, now); next != interval {
 				interval = next
 				ticker.Reset(interval)
 			}
@@ -96,97 +97,97 @@ func (m *Membership) run(ctx context.Context) {
 	}
 }
 
-// look moves progress forward by what is to be seen now, and returns when to
-// look again.
-func (m *Membership) look(ctx context.Context, now time.Time) time.Duration {
+// tick does the periodic work: it checks for name conflicts, advances the join, tracks outages
+// and evicts absent owners. It returns the interval until the next tick.
+func (m *Membership) tick(ctx context.Context, now time.Time) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := &m.progress
 	if p.failed || m.self.State >= base.StateLeaving {
-		return calmInterval
+		return readyTick
 	}
 	m.placement.sweep(now)
 	boots := m.table.boots()
-	m.countLook(boots)
-	for _, b := range m.sessions.lost() {
-		m.missed(ctx, b, now)
-		base.Signal(m.table.changed) // its session may have outlived its death in gossip
+	m.countSameTicks(boots)
+	for _, b := range m.sessions.newlyDown() {
+		m.startSearch(ctx, b, now)
+		base.Signal(m.table.changed) // the session may have been kept open for a boot that gossip declared dead
 	}
-	if !m.settleRivalry(now, boots) {
-		return lookInterval
+	if !m.checkNameConflict(now, boots) {
+		return joiningTick
 	}
 	waited := now.Sub(p.started)
-	if !p.admitted && (p.contacted || waited >= alonePatience) {
+	if !p.admitted && (p.contacted || waited >= aloneTimeout) {
 		p.admitted = true
 		m.buildView(boots)
 	}
 	if p.admitted && p.activated.IsZero() && m.mayActivate(waited) {
 		m.activate(now)
-		m.running.Go(func() { m.spread(ctx) })
+		m.running.Go(func() { m.pushState(ctx) })
 	}
 	m.watchOwners(now)
 	m.evictAbsent(now)
 	m.noteOwners()
 	if !p.activated.IsZero() && !p.ready {
-		late := now.Sub(p.activated) >= settlePatience
-		p.ready = late || m.o.Settled() && (!p.contacted || p.equal >= equalLooks && m.reachesAll(boots))
+		late := now.Sub(p.activated) >= settleTimeout
+		p.ready = late || m.o.Settled() && (!p.contacted || p.sameTicks >= settledTicks && m.reachesAll(boots))
 		if p.ready {
 			m.log.Info("ready", "owners", len(m.ring.Members()), "alone", m.alone(boots))
 		}
 	}
 	if p.ready {
-		return calmInterval
+		return readyTick
 	}
-	return lookInterval
+	return joiningTick
 }
 
-// countLook counts how often in a row the same was to be seen.
-func (m *Membership) countLook(boots []boot) {
+// countSameTicks counts the consecutive ticks with the same ring and boots.
+func (m *Membership) countSameTicks(boots []boot) {
 	var h maphash.Hash
-	h.SetSeed(lookSeed)
+	h.SetSeed(viewHashSeed)
 	maphash.WriteComparable(&h, m.ring.Digest())
 	for _, b := range boots {
 		maphash.WriteComparable(&h, b)
 	}
-	if seen := h.Sum64(); seen == m.progress.look {
-		m.progress.equal++
+	if seen := h.Sum64(); seen == m.progress.viewHash {
+		m.progress.sameTicks++
 	} else {
-		m.progress.look, m.progress.equal = seen, 1
+		m.progress.viewHash, m.progress.sameTicks = seen, 1
 	}
 }
 
-var lookSeed = maphash.MakeSeed()
+var viewHashSeed = maphash.MakeSeed()
 
-// mayActivate reports whether an admitted node can take its place: it finds
-// nobody, it has one already from its last run, or the view has settled.
+// mayActivate reports whether an admitted node can become active: it has found no other node,
+// it is still in the ring from its previous run, or the view has settled or timed out.
 func (m *Membership) mayActivate(waited time.Duration) bool {
 	return !m.progress.contacted ||
 		m.placement.records[m.self.ID].state == base.StateActive ||
-		m.progress.equal >= equalLooks ||
-		waited >= settlePatience
+		m.progress.sameTicks >= settledTicks ||
+		waited >= settleTimeout
 }
 
-// activate takes this node's place: an owner publishes its own entry, at an
-// incarnation above any that was seen of its id. The caller holds mu.
+// activate makes this node active. An owner adds its entry to the placement, at an incarnation
+// above any seen for its ID. The caller holds mu.
 func (m *Membership) activate(now time.Time) {
 	if own, ok := m.placement.records[m.self.ID]; ok && own.incarnation >= m.self.Incarnation {
 		m.self.Incarnation = own.incarnation + 1
 	}
 	m.self.State = base.StateActive
 	m.progress.activated = now
-	m.progress.equal = 0
-	base.Signal(m.announcing)
+	m.progress.sameTicks = 0
+	base.Signal(m.metaChanged)
 	if m.self.Role != base.RoleOwner {
 		return
 	}
-	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
+	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, base.StateActive}}}); err != nil {
 		m.log.Error("cannot join the ring", "error", err)
 	}
 }
 
-// reachesAll reports whether the sessions to all owners that live are up.
+// reachesAll reports whether the sessions to all live owners are up.
 func (m *Membership) reachesAll(boots []boot) bool {
-	live := serving(boots)
+	live := currentBoots(boots)
 	for id, s := range m.sessions.byID {
 		_, alive := live[id]
 		_, owner := slices.BinarySearch(m.ring.Members(), id)
@@ -197,17 +198,17 @@ func (m *Membership) reachesAll(boots []boot) bool {
 	return true
 }
 
-// spread gives this node's state to the other owners at once, where gossip
-// would take a moment.
-func (m *Membership) spread(ctx context.Context) {
+// pushState exchanges state directly with up to maxTargets owners, which is faster than
+// gossip.
+func (m *Membership) pushState(ctx context.Context) {
 	m.exchange(ctx, sample(m.liveTargets(), maxTargets))
 }
 
-// announcer gossips this node's meta whenever it has changed.
-func (m *Membership) announcer(ctx context.Context) {
+// announceLoop gossips this node's meta whenever it changes, until ctx ends.
+func (m *Membership) announceLoop(ctx context.Context) {
 	for {
 		select {
-		case <-m.announcing:
+		case <-m.metaChanged:
 			m.announce(announceTimeout)
 		case <-ctx.Done():
 			return
@@ -215,12 +216,12 @@ func (m *Membership) announcer(ctx context.Context) {
 	}
 }
 
-// announceTimeout bounds how long an announcement is waited for. It is
-// gossiped on all the same.
+// announceTimeout bounds the wait for an announcement. Gossip continues to spread it
+// afterward.
 const announceTimeout = time.Second
 
-// announce gossips this node's meta, and waits until that has been sent as
-// often as gossip thinks enough.
+// announce gossips this node's meta, and waits until memberlist has finished retransmitting it
+// or the timeout passes.
 func (m *Membership) announce(timeout time.Duration) {
 	m.announceMu.Lock()
 	defer m.announceMu.Unlock()

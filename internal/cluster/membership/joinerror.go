@@ -2,10 +2,9 @@ package membership
 
 import "strings"
 
-// joinFaults says what a failed attempt to join means, by what its error
-// contains in lower case. memberlist keeps causes only as text. The first
-// that fits counts.
-var joinFaults = []struct{ fragment, words string }{
+// joinExplanations maps fragments of a join error, in lower case, to its likely cause.
+// memberlist keeps causes only as text. The first match applies.
+var joinExplanations = []struct{ fragment, explanation string }{
 	{strings.ToLower(otherShared), otherShared},
 	{errOldProtocol.Error(), errOldProtocol.Error()},
 	{"versions are too far apart", "runs a version too far from this node's"},
@@ -22,12 +21,13 @@ var joinFaults = []struct{ fragment, words string }{
 
 const closedUnanswered = "hangs up without an answer: it has another cluster.label, or is not a gossip port"
 
-// explainJoin says in plain words why a seed could not be joined.
+// explainJoin describes why a seed could not be joined, as a phrase that follows the seed's
+// name.
 func explainJoin(err error) string {
 	text := strings.ToLower(err.Error())
-	for _, f := range joinFaults {
+	for _, f := range joinExplanations {
 		if strings.Contains(text, f.fragment) {
-			return f.words
+			return f.explanation
 		}
 	}
 	return "cannot be joined: " + strings.Join(strings.Fields(err.Error()), " ")

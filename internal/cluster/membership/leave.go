@@ -8,43 +8,43 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// The parts of leaving, each bounded.
+// Timeouts for the steps of leaving.
 const (
-	leaveStep      = time.Second
-	gossipFarewell = time.Second
+	broadcastTimeout   = time.Second
+	gossipLeaveTimeout = time.Second
 )
 
-// Drain gives this node's partitions to the others. The node is not ready any
-// more, owns nothing, and still reaches the others. Drain returns when those
-// that can be reached know, or with ctx's error. It is idempotent.
+// Drain gives this node's partitions to the other owners. Afterward the node is not ready and
+// owns nothing, but can still forward calls. Drain returns once the reachable members have
+// been notified, or with ctx's error. It is idempotent.
 func (m *Membership) Drain(ctx context.Context) error {
 	if !m.retire(base.StateLeaving) {
 		return nil
 	}
-	m.tell(ctx)
+	m.broadcastState(ctx)
 	return ctx.Err()
 }
 
-// Leave drains, says farewell and ends the membership. It returns when the others that can be reached know; when
-// ctx ends, it stops waiting for them and ends the membership all the same.
-// The error is then ctx's. Leave is idempotent.
+// Leave drains the node, announces its departure and closes the membership. It returns once
+// the reachable members have been notified. If ctx ends first, Leave closes the membership
+// anyway and returns ctx's error. It is idempotent.
 func (m *Membership) Leave(ctx context.Context) error {
 	m.leaveOnce.Do(func() {
-		_ = m.Drain(ctx) // ctx's error is looked at below
-		// Who could not give all away stays in the placement as one who may have
-		// counters, on its disk.
+		_ = m.Drain(ctx) // ctx's error is checked below
+		// A node that still has counters on its disk stays in the placement as
+		// StateLeaving, so that the others know about them.
 		if !m.o.Keeps() && m.retire(base.StateLeft) {
-			m.tell(ctx)
+			m.broadcastState(ctx)
 		}
-		m.farewell(ctx)
+		m.leaveGossip(ctx)
 		m.leaveErr = ctx.Err()
 		m.Close()
 	})
 	return m.leaveErr
 }
 
-// retire moves this node on to a state in which it owns nothing, and reports
-// whether it had a place to give up.
+// retire advances this node to StateLeaving or StateLeft. It reports whether the node had been
+// active and its state changed, in which case the others must be notified.
 func (m *Membership) retire(to base.State) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,77 +52,77 @@ func (m *Membership) retire(to base.State) bool {
 	if m.progress.failed || m.progress.closed || m.self.State >= to { // a closing session could still pass it on
 		return false
 	}
-	m.self.State = to // from which a node that is still joining does not take its place any more
+	m.self.State = to // this also keeps a joining node from becoming active
 	if m.progress.activated.IsZero() {
-		base.Signal(m.announcing)
+		base.Signal(m.metaChanged)
 		return false
 	}
 	if m.self.Role == base.RoleClient {
 		return true
 	}
-	if err := m.apply([]placed{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {
+	if err := m.apply([]wireEntry{{id: m.self.ID, entry: entry{m.self.Incarnation, to}}}); err != nil {
 		m.log.Error("cannot leave the ring", "error", err)
 	}
 	return true
 }
 
-// tell brings this node's state to the others: the owners directly, everybody
-// by gossip.
-func (m *Membership) tell(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaveStep)
+// broadcastState sends this node's state directly to the owners and by gossip to all members.
+// It waits for at most broadcastTimeout.
+func (m *Membership) broadcastState(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, broadcastTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	patience := time.Until(deadline)
-	if patience <= 0 { // Close would wait for the announcement
+	timeout := time.Until(deadline)
+	if timeout <= 0 { // Close would wait for the announcement
 		return
 	}
-	told := make(chan struct{})
-	started := m.start(func() {
-		defer close(told)
-		var telling sync.WaitGroup
-		telling.Go(func() { m.spread(ctx) })
-		telling.Go(func() { m.announce(patience) })
-		telling.Wait()
+	done := make(chan struct{})
+	started := m.spawn(func() {
+		defer close(done)
+		var wg sync.WaitGroup
+		wg.Go(func() { m.pushState(ctx) })
+		wg.Go(func() { m.announce(timeout) })
+		wg.Wait()
 	})
 	if !started {
 		return
 	}
 	select {
-	case <-told:
+	case <-done:
 	case <-ctx.Done():
 	}
 }
 
-// farewell has gossip say that this node has left, while there is time.
-func (m *Membership) farewell(ctx context.Context) {
-	patience := gossipFarewell
+// leaveGossip announces in gossip that this node has left, unless ctx has ended.
+func (m *Membership) leaveGossip(ctx context.Context) {
+	timeout := gossipLeaveTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline))
+		timeout = min(timeout, time.Until(deadline))
 	}
-	m.ending.Lock()
-	defer m.ending.Unlock()
-	if m.ended || patience <= 0 || ctx.Err() != nil {
+	m.closeMu.Lock()
+	defer m.closeMu.Unlock()
+	if m.closed || timeout <= 0 || ctx.Err() != nil {
 		return
 	}
-	if err := m.gossip.Leave(patience); err != nil {
+	if err := m.gossip.Leave(timeout); err != nil {
 		m.log.Debug("announcing the departure timed out", "error", err)
 	}
 }
 
-// Close ends the membership without a word, as a crash would: the others
-// keep this node's place for it. It is idempotent, and safe after Leave.
+// Close ends the membership without notifying the other members, as a crash would, so they
+// keep this node in the ring. It is idempotent, and safe after Leave.
 func (m *Membership) Close() {
 	m.cancel()
-	m.ending.Lock()
-	m.ended = true
-	m.ending.Unlock()
+	m.closeMu.Lock()
+	m.closed = true
+	m.closeMu.Unlock()
 	if err := m.gossip.Shutdown(); err != nil {
 		m.log.Warn("cannot shut gossip down", "error", err)
 	}
 	m.running.Wait()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.rivalry.endProbe()
+	m.conflict.endProbe()
 	m.sessions.closeAll()
 	m.progress.closed = true
 	m.buildView(nil)

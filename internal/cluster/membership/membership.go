@@ -17,8 +17,8 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Membership knows who is in the cluster and keeps this node in it. It is
-// safe for concurrent use.
+// Membership tracks the members of the cluster and keeps this node in it. It is safe for
+// concurrent use.
 type Membership struct {
 	o         Options
 	log       *slog.Logger
@@ -33,49 +33,50 @@ type Membership struct {
 	ownersKnown chan struct{}
 	ownersOnce  sync.Once
 
-	// cancel ends the goroutines that running counts.
+	// cancel stops the goroutines in running.
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	// ending guards ended, after which nothing may be started and memberlist
-	// may not leave: it panics.
-	ending turn
-	ended  bool
-	// announcing has room for one signal: this node's meta has changed.
-	announcing chan struct{}
-	// news has room for one signal: others have told of a new placement.
-	news chan struct{}
-	// saving has room for one signal: the placement has changed.
-	saving chan struct{}
-	// announceMu keeps one update of the meta from overtaking another.
-	announceMu turn
+	// closeMu guards closed. Once closed is set, no goroutine may be started and memberlist's
+	// Leave must not be called, because it would panic.
+	closeMu chanMutex
+	closed  bool
+	// metaChanged signals that this node's meta must be gossiped. Its capacity is 1.
+	metaChanged chan struct{}
+	// placementChanged signals that the placement must be pushed to other owners. Its capacity
+	// is 1.
+	placementChanged chan struct{}
+	// unsaved signals that the placement must be saved. Its capacity is 1.
+	unsaved chan struct{}
+	// announceMu keeps updates of the meta in order.
+	announceMu chanMutex
 	leaveOnce  sync.Once
 	leaveErr   error
 
 	view     atomic.Pointer[base.View]
 	settings *base.Settings
-	// core is nil unless one has attached itself.
+	// core is the ownership core, or nil until one is attached.
 	core atomic.Pointer[base.Core]
-	// rings are those that do not depend on the placement.
+	// rings are the fixed rings with no member and with only this node.
 	rings struct{ empty, lone *ring.Ring }
 
-	// mu guards what follows. memberlist is never called while it is held.
+	// mu guards the fields below. memberlist is never called while it is held.
 	mu        sync.Mutex
 	self      base.Member
 	placement placement
 	ring      *ring.Ring
 	sessions  sessions
 	progress  progress
-	rivalry   rivalry
+	conflict  nameConflict
 	absences  absences
 	outages   outages
 	config    uint64 // see Options.ConfigDigest
-	// searches are those under way, by gossip address.
+	// searches holds the running searches, by gossip address.
 	searches map[string]search
-	// built is what the current View was made of.
+	// built holds the inputs of the current View.
 	built viewParts
 }
 
-// viewParts are what a View is made of: it is made anew when they change.
+// viewParts are the inputs of a View. A new View is built when they change.
 type viewParts struct {
 	ring     *ring.Ring
 	epoch    uint64
@@ -84,15 +85,13 @@ type viewParts struct {
 	ended    bool
 }
 
-// Start listens for gossip, and joins the cluster in the
-// background. A node without anybody to join is a cluster of one at once;
-// a node whose seeds are out of reach becomes one after a moment, and joins
-// later by itself.
+// Start listens for gossip and joins the cluster in the background. A node without seeds forms
+// a cluster of one immediately. A node whose seeds are unreachable does so after three
+// seconds, and keeps trying to join.
 //
-// The error says which setting is at fault; a port that cannot be bound
-// wraps a *net.OpError. What goes wrong later is reported by
-// [Membership.Failed]. ctx bounds the start only: the caller ends the
-// membership with Leave or Close.
+// An error names the setting that caused it, and wraps a *net.OpError if a port cannot be
+// bound. Later failures are reported by [Membership.Failed]. ctx bounds only the start; the
+// caller ends the membership with Leave or Close.
 func Start(ctx context.Context, o Options) (*Membership, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -122,25 +121,25 @@ func Start(ctx context.Context, o Options) (*Membership, error) {
 		cancel()
 		return nil, errors.Join(err, transport.Shutdown())
 	}
-	m.remember(o.Placement)
-	m.begin()
-	m.start(func() { m.run(running) })
-	m.start(func() { m.saver(running) })
-	m.start(func() { m.announcer(running) })
-	m.start(func() { m.rejoin(running) })
-	m.start(func() { m.passOn(running) })
+	m.restorePlacement(o.Placement)
+	m.activateIfSeedless()
+	m.spawn(func() { m.run(running) })
+	m.spawn(func() { m.saveLoop(running) })
+	m.spawn(func() { m.announceLoop(running) })
+	m.spawn(func() { m.rejoinLoop(running) })
+	m.spawn(func() { m.relayLoop(running) })
 	return m, nil
 }
 
-// start runs f beside the others, and reports false if the membership has
-// ended.
-func (m *Membership) start(f func()) bool {
-	m.ending.Lock()
-	defer m.ending.Unlock()
-	if !m.ended {
+// spawn runs f in a goroutine that Close waits for. It returns false without running f if the
+// membership is closed.
+func (m *Membership) spawn(f func()) bool {
+	m.closeMu.Lock()
+	defer m.closeMu.Unlock()
+	if !m.closed {
 		m.running.Go(f)
 	}
-	return !m.ended
+	return !m.closed
 }
 
 func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Membership, error) {
@@ -153,20 +152,20 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		return nil, err
 	}
 	m := &Membership{
-		o:           *o,
-		log:         o.Logger,
-		addresses:   a,
-		cancel:      cancel,
-		table:       newGossipTable(bootName(o.ID)),
-		seeds:       newSeeds(o, a.advertise),
-		refused:     newThrottle(),
-		failed:      make(chan error, 1),
-		ownersKnown: make(chan struct{}),
-		ending:      newTurn(),
-		announceMu:  newTurn(),
-		announcing:  make(chan struct{}, 1),
-		news:        make(chan struct{}, 1),
-		saving:      make(chan struct{}, 1),
+		o:                *o,
+		log:              o.Logger,
+		addresses:        a,
+		cancel:           cancel,
+		table:            newGossipTable(bootName(o.ID)),
+		seeds:            newSeeds(o, a.advertise),
+		refused:          newThrottle(),
+		failed:           make(chan error, 1),
+		ownersKnown:      make(chan struct{}),
+		closeMu:          newChanMutex(),
+		announceMu:       newChanMutex(),
+		metaChanged:      make(chan struct{}, 1),
+		placementChanged: make(chan struct{}, 1),
+		unsaved:          make(chan struct{}, 1),
 		self: base.Member{
 			ID: o.ID, Incarnation: o.Incarnation, Address: o.PeerAddress,
 			Role: o.Role, State: base.StateJoining, Version: o.Version,
@@ -176,7 +175,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		outages:  outages{byID: make(map[string]*contact)},
 		sessions: sessions{connect: o.Connect, byID: make(map[string]*session)},
 		progress: progress{started: time.Now()},
-		rivalry:  rivalry{dead: make(map[string]bool)},
+		conflict: nameConflict{dead: make(map[string]bool)},
 		searches: make(map[string]search),
 	}
 	m.settings = &base.Settings{
@@ -190,7 +189,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 	return m, nil
 }
 
-// startGossip hands transport to memberlist.
+// startGossip starts memberlist on transport.
 func (m *Membership) startGossip(transport memberlist.Transport) error {
 	config := gossipConfig(&m.o, m.table.self, m.addresses, transport)
 	d := delegate{m}
@@ -204,32 +203,30 @@ func (m *Membership) startGossip(transport memberlist.Transport) error {
 	return nil
 }
 
-// View returns the current picture of the cluster, never nil.
+// View returns the current view of the cluster, which is never nil.
 func (m *Membership) View() *base.View { return m.view.Load() }
 
-// Digest identifies the placement: nodes with equal digests have heard of the
-// same boots, and so agree on who owns what.
+// Digest returns a hash of the placement. Nodes with equal digests know the same incarnations
+// of the same owners, so they agree on who owns each partition.
 func (m *Membership) Digest() uint64 { return m.View().Epoch }
 
-// GossipAddress is where others reach this node's gossip.
+// GossipAddress returns the address at which other nodes reach this node's gossip.
 func (m *Membership) GossipAddress() netip.AddrPort { return m.addresses.advertise }
 
-// Failed receives at most one error: the reason why this node cannot stay in
-// the cluster ([ErrDuplicate]). It serves nobody's keys any more and is to
-// be closed.
+// Failed returns a channel that receives at most one error, the reason why this node cannot
+// stay in the cluster ([ErrDuplicate]). The node then serves no keys and should be closed.
 func (m *Membership) Failed() <-chan error { return m.failed }
 
-// State is the placement as this node knows it, for [Membership.Merge] on
-// another.
+// State returns this node's encoded placement, for [Membership.Merge] on another node.
 func (m *Membership) State() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return encodePlacement(m.o.Shared, m.placement.entries(time.Now()))
 }
 
-// Merge takes over what another node's State knows better. When it returns,
-// the View shows it. The error is an ErrPlacement, or says why no ring can be
-// built of what came; nothing has changed then.
+// Merge merges another node's State into the placement, and updates the View before it
+// returns. It fails with ErrPlacement, or because no ring can be built from the result. On an
+// error nothing has changed.
 func (m *Membership) Merge(state []byte) error {
 	entries, err := decodePlacement(m.o.Shared, state)
 	if err != nil {
@@ -240,12 +237,12 @@ func (m *Membership) Merge(state []byte) error {
 	before := m.ring
 	err = m.apply(entries)
 	if m.ring != before {
-		base.Signal(m.news)
+		base.Signal(m.placementChanged)
 	}
 	return err
 }
 
-// meta is what this node gossips of itself now.
+// meta returns this node's encoded gossip metadata.
 func (m *Membership) meta() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -69,8 +69,8 @@ func TestNodeBeforeItsPeersServesAloneAndJoinsLater(t *testing.T) {
 			t.Errorf("decides for %q before it knows whether somebody else does", v.Ring.Members())
 		}
 		took := c.await(4*time.Second, "n1 serves alone", formed("n1", n1))
-		if took < alonePatience {
-			t.Errorf("served alone after %v, want it to look for %v", took, alonePatience)
+		if took < aloneTimeout {
+			t.Errorf("served alone after %v, want it to look for %v", took, aloneTimeout)
 		}
 		if r := n1.Readiness(); !r.Alone || !strings.HasPrefix(n1.detail("joined"), "alone: the seed 10.0.0.2:7381 refuses") {
 			t.Errorf("readiness %+v", r)
@@ -115,7 +115,7 @@ func TestRestartKeepsThePlace(t *testing.T) {
 		within time.Duration
 	}{
 		{"at once", 2, 0, 2 * time.Second},
-		{"at once, elsewhere", 4, 0, probePatience + 2*time.Second},
+		{"at once, elsewhere", 4, 0, probeTimeout + 2*time.Second},
 		{"after a minute", 2, time.Minute, 2 * time.Second},
 		{"after a minute, elsewhere", 4, time.Minute, 2 * time.Second},
 	} {
@@ -130,7 +130,7 @@ func TestRestartKeepsThePlace(t *testing.T) {
 				c.await(2*time.Second, "n1 and n3 have a session to it", func() bool {
 					return n1.reaches("n2") && n3.reaches("n2")
 				})
-				if after := n1.entryOf("n2"); !after.over(before) || after.state != base.StateActive {
+				if after := n1.entryOf("n2"); !after.supersedes(before) || after.state != base.StateActive {
 					t.Errorf("entry %+v became %+v", before, after)
 				}
 				c.always(time.Minute, "no partition has moved", func() bool {
@@ -148,7 +148,7 @@ func TestRestartWithAClockSetBack(t *testing.T) {
 		n2.Close()
 		n2 = c.start("n2", 2, seedsOn(1, 2, 3), func(o *Options) { o.Incarnation = 5 })
 		c.await(3*time.Second, "n2 is back in its place", formed("n1 n2 n3", n1, n2, n3))
-		c.await(time.Second, "n2 is above its last run", func() bool { return n1.entryOf("n2").over(before) })
+		c.await(time.Second, "n2 is above its last run", func() bool { return n1.entryOf("n2").supersedes(before) })
 	})
 }
 
@@ -207,33 +207,33 @@ func TestLongPartitionHeals(t *testing.T) {
 	})
 }
 
-// A live node that the others have written off, as after an eviction while it
-// was cut off, claims its place at a new incarnation.
-func TestWrittenOffNodeComesBack(t *testing.T) {
+// A live node that was evicted, for example during a network split, rejoins at a higher
+// incarnation.
+func TestEvictedNodeReclaimsItsEntry(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		for _, state := range []base.State{base.StateLeft, base.StateEvicted} {
 			own := n2.entryOf("n2")
-			verdict := placed{id: "n2", entry: entry{own.incarnation, state}}
-			if err := n1.Merge(encodePlacement(1, []placed{verdict})); err != nil {
+			verdict := wireEntry{id: "n2", entry: entry{own.incarnation, state}}
+			if err := n1.Merge(encodePlacement(1, []wireEntry{verdict})); err != nil {
 				t.Fatal(err)
 			}
 			if got := n1.owners(); got != "n1 n3" {
 				t.Errorf("right after merging, n1 has owners %q", got)
 			}
 			c.await(3*time.Second, "n2 is back", func() bool {
-				return formed("n1 n2 n3", n1, n2, n3)() && n1.entryOf("n2").over(own)
+				return formed("n1 n2 n3", n1, n2, n3)() && n1.entryOf("n2").supersedes(own)
 			})
 		}
 	})
 }
 
-// What one node has heard of members that nobody sees alive reaches all.
-func TestNewsOfThePlacementTravels(t *testing.T) {
+// Entries about members that are not alive in gossip still reach every node.
+func TestPlacementChangesAreRelayed(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
-		absent := placed{id: "absent", entry: entry{1, base.StateActive}}
-		if err := n1.Merge(encodePlacement(1, []placed{absent})); err != nil {
+		absent := wireEntry{id: "absent", entry: entry{1, base.StateActive}}
+		if err := n1.Merge(encodePlacement(1, []wireEntry{absent})); err != nil {
 			t.Fatal(err)
 		}
 		c.await(time.Second, "all count on it", formed("absent n1 n2 n3", n1, n2, n3))
@@ -244,9 +244,9 @@ func TestMergeOfGarbageChangesNothing(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n := c.start("n1", 1, nil)
 		view, state := n.View(), n.State()
-		full := make([]placed, maxPlacement)
+		full := make([]wireEntry, maxPlacement)
 		for i := range full {
-			full[i] = placed{id: fmt.Sprintf("x%05d", i), entry: entry{1, base.StateLeft}}
+			full[i] = wireEntry{id: fmt.Sprintf("x%05d", i), entry: entry{1, base.StateLeft}}
 		}
 		for name, b := range map[string][]byte{
 			"nothing":               nil,
@@ -265,15 +265,15 @@ func TestMergeOfGarbageChangesNothing(t *testing.T) {
 	})
 }
 
-func activeMembers(n int) []placed {
-	members := make([]placed, n)
+func activeMembers(n int) []wireEntry {
+	members := make([]wireEntry, n)
 	for i := range members {
-		members[i] = placed{id: fmt.Sprintf("m%05d", i), entry: entry{1, base.StateActive}}
+		members[i] = wireEntry{id: fmt.Sprintf("m%05d", i), entry: entry{1, base.StateActive}}
 	}
 	return members
 }
 
-func TestChangesOnBothSidesOfACutMeet(t *testing.T) {
+func TestChangesMergeAfterANetworkSplit(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		n4 := c.start("n4", 4, seedsOn(1))
@@ -349,12 +349,11 @@ func TestJoinsAndLeavesLeaveNothingBehind(t *testing.T) {
 	})
 }
 
-// Whoever waits for the owners to be known must find some in the View.
-func TestOwnersKnownMeansThatThereAreSome(t *testing.T) {
+func TestOwnersKnownImpliesANonemptyRing(t *testing.T) {
 	for name, row := range map[string]struct {
 		peers  int
 		within time.Duration
-	}{"alone": {0, alonePatience + 2*lookInterval}, "with others": {2, time.Second}} {
+	}{"alone": {0, aloneTimeout + 2*joiningTick}, "with others": {2, time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(c *testCluster) {
 				for i := range row.peers {
@@ -379,7 +378,7 @@ func TestLeavingWhileJoining(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1 := c.start("n1", 1, nil)
 		n2 := c.start("n2", 2, []string{gossipAt(host(1)).String()})
-		time.Sleep(2 * lookInterval)
+		time.Sleep(2 * joiningTick)
 		if len(n1.View().Ring.Members()) != 1 {
 			c.t.Fatal("it has its place already")
 		}

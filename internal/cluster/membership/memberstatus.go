@@ -10,9 +10,8 @@ import (
 // MemberStatus is what this node knows of one member.
 type MemberStatus struct {
 	base.Member
-	// Reachable is set when this node's session to the member is up. It is
-	// always set for this node itself, and never for other clients: they
-	// call, and are not called.
+	// Reachable is set if this node's session to the member is up. It is always set for this
+	// node, and never for other clients, because no sessions are opened to clients.
 	Reachable bool
 	// Placed is set when the member owns partitions.
 	Placed bool
@@ -20,10 +19,9 @@ type MemberStatus struct {
 	Owned float64
 }
 
-// Members returns the members that live or have a place, this node among
-// them, in the order of their ids. Of a placed member that gossip has not
-// known since this node started, only ID, Incarnation, Role and State are
-// known.
+// Members returns the members that are alive or in the ring, including this node, sorted by
+// ID. For a ring member that gossip has not seen since this node started, only ID,
+// Incarnation, Role and State are set.
 func (m *Membership) Members() []MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -33,12 +31,12 @@ func (m *Membership) Members() []MemberStatus {
 			known[id] = base.Member{ID: id, Incarnation: r.incarnation, Role: base.RoleOwner, State: r.state}
 		}
 	}
-	for id, b := range serving(m.table.lostBoots()) {
+	for id, b := range currentBoots(m.table.lostBoots()) {
 		if _, placed := known[id]; placed {
 			known[id] = b.Member
 		}
 	}
-	for id, b := range serving(m.table.boots()) {
+	for id, b := range currentBoots(m.table.boots()) {
 		known[id] = b.Member
 	}
 	known[m.self.ID] = m.self

@@ -11,13 +11,13 @@ import (
 )
 
 // The range of membership protocols that this program speaks. Nodes whose
-// ranges do not meet do not become members of one cluster.
+// ranges do not overlap cannot be in the same cluster.
 const (
 	protocolMin = 3
 	protocolMax = 3
 )
 
-// Bounds of what a node says of itself, so that it fits into the 512 bytes
+// Format and bounds of a node's metadata, which must fit into the 512 bytes
 // that memberlist gossips for each member.
 const (
 	metaFormat      = 1
@@ -27,10 +27,10 @@ const (
 	configTag = 1
 )
 
-// otherShared is the reason to refuse a node with another Shared.
+// otherShared is the reason for refusing a node whose Options.Shared differs.
 const otherShared = "has another identity key (cluster.identity_key) or an incompatible version"
 
-// meta is what a node gossips of itself:
+// meta is the metadata that a node gossips about itself. Its encoding is:
 //
 //	format       1 byte, metaFormat
 //	protocols    2 bytes, lowest and highest
@@ -98,9 +98,9 @@ func decodeMeta(b []byte) (meta, error) {
 	return m, nil
 }
 
-// fits returns why a node with this meta cannot be in one cluster with a
-// node of the given Shared, or nil.
-func (m *meta) fits(shared uint64) error {
+// compatibleWith returns an error if a node with this meta cannot be in a cluster with this
+// program and the given Options.Shared.
+func (m *meta) compatibleWith(shared uint64) error {
 	switch {
 	case m.protocols[1] < protocolMin:
 		return fmt.Errorf("%s (version %q, protocol %d) %w", m.ID, m.Version, m.protocols[1], errOldProtocol)

@@ -69,7 +69,7 @@ func TestConfigIsOnlyAppendedToMeta(t *testing.T) {
 	}
 }
 
-func TestMetaMustFitTheCluster(t *testing.T) {
+func TestMetaMustBeCompatible(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name      string
@@ -85,7 +85,7 @@ func TestMetaMustFitTheCluster(t *testing.T) {
 	} {
 		m := testMeta()
 		m.protocols, m.shared = tc.protocols, tc.shared
-		err := m.fits(42)
+		err := m.compatibleWith(42)
 		if (tc.want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: error %v, want %q", tc.name, err, tc.want)
 		}

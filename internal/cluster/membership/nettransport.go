@@ -12,17 +12,17 @@ import (
 	"github.com/murmurate/murmurate/internal/base/resources"
 )
 
-// maxStreams bounds the gossip streams that others have open here at one
-// time. memberlist serves at most 128 push/pulls at once and gives each
-// stream a goroutine for up to streamTimeout, whatever comes over it.
+// maxStreams bounds the number of open inbound gossip streams. memberlist serves at most 128
+// push/pulls at once, but gives every stream a goroutine for up to streamTimeout, whatever it
+// carries.
 var maxStreams = resources.DescriptorLimit().GossipStreams()
 
-// dialledLife bounds how long a stream to another node stays open:
-// longer than an exchange of states can take.
-const dialledLife = 3 * streamTimeout
+// outboundLife bounds how long an outbound stream stays open. It is longer than any exchange
+// of state.
+const outboundLife = 3 * streamTimeout
 
-// netTransport is memberlist's own, except that others have a bounded number
-// of streams open, and that this node's end when the membership does.
+// netTransport wraps memberlist's transport to bound the number of inbound streams, and to
+// close outbound streams when the membership ends.
 type netTransport struct {
 	*memberlist.NetTransport
 	ctx     context.Context
@@ -38,7 +38,7 @@ type netTransport struct {
 	running       sync.WaitGroup
 }
 
-// newNetTransport starts to take streams from nt. Its owner shuts it down.
+// newNetTransport starts accepting streams from nt. The caller must call Shutdown.
 func newNetTransport(ctx context.Context, log *slog.Logger, nt *memberlist.NetTransport) *netTransport {
 	t := &netTransport{
 		NetTransport: nt,
@@ -54,11 +54,11 @@ func newNetTransport(ctx context.Context, log *slog.Logger, nt *memberlist.NetTr
 	return t
 }
 
-// StreamCh delivers the streams that others have opened, each of which
-// counts until it is closed.
+// StreamCh returns the inbound streams. Each counts toward maxStreams until it is closed.
 func (t *netTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-// accept takes streams until the listeners have ended: they wait for it.
+// accept receives streams until the listeners have stopped, because they block until each
+// stream is received.
 func (t *netTransport) accept() {
 	for {
 		select {
@@ -70,7 +70,8 @@ func (t *netTransport) accept() {
 	}
 }
 
-// admit passes a stream on, or closes it.
+// admit passes a stream to memberlist, or closes it if too many are open or the transport is
+// shutting down.
 func (t *netTransport) admit(conn net.Conn) {
 	select {
 	case t.slots <- struct{}{}:
@@ -89,7 +90,7 @@ func (t *netTransport) admit(conn net.Conn) {
 	}
 }
 
-// Shutdown closes the listeners and waits until nothing runs any more.
+// Shutdown closes the listeners and waits for the transport's goroutines.
 func (t *netTransport) Shutdown() error {
 	var err error
 	t.once.Do(func() {
@@ -108,7 +109,7 @@ func (t *netTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	life, cancel := context.WithTimeout(t.ctx, dialledLife)
+	life, cancel := context.WithTimeout(t.ctx, outboundLife)
 	context.AfterFunc(life, func() { _ = conn.Close() })
 	return &gossipStream{Conn: conn, release: cancel}, nil
 }
@@ -118,7 +119,7 @@ func (t *netTransport) DialAddressTimeout(a memberlist.Address, timeout time.Dur
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// gossipStream is a stream that gives something back when it is closed.
+// gossipStream is a connection that calls release when it is first closed.
 type gossipStream struct {
 	net.Conn
 	once    sync.Once

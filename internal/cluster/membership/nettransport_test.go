@@ -88,7 +88,7 @@ func TestGossipStreamsAreBounded(t *testing.T) {
 }
 
 // A stream that memberlist does not take any more must not hold up the end.
-func TestGossipTransportEndsWithAStreamOnItsWay(t *testing.T) {
+func TestGossipTransportShutsDownWithAPendingStream(t *testing.T) {
 	t.Parallel()
 	transport, addr := openTransport(t.Context(), t, &logRecorder{})
 	waiting := []net.Conn{connectTo(t, addr), connectTo(t, addr), connectTo(t, addr)}

@@ -22,14 +22,13 @@ type Options struct {
 	// ID is the stable name of this node, unique in the cluster: 1 to 128
 	// letters, digits, '.', '_' or '-'. Required.
 	ID string
-	// Incarnation orders the boots of one ID. 0 is the wall clock in
-	// nanoseconds; in any case it is raised above every incarnation that the
-	// cluster has seen of this ID.
+	// Incarnation orders the boots of one ID. The default is the wall clock in nanoseconds. It
+	// is raised above every incarnation that the cluster has seen for this ID.
 	Incarnation uint64
 	// Role says whether this node owns partitions. Empty is RoleOwner. A
 	// client needs Join.
 	Role base.Role
-	// Version is the product version, for people to read. At most 64 bytes.
+	// Version is the product version, for display. At most 64 bytes.
 	Version string
 	// GossipAddress is where to listen, TCP and UDP: an IP literal and a
 	// port, port 0 for any free one. Required.
@@ -40,9 +39,8 @@ type Options struct {
 	// PeerAddress is the host:port at which others reach this node's peer
 	// port. Required.
 	PeerAddress string
-	// Join lists where to look for members: host:port, or a host alone whose
-	// port is that of GossipAddress. Names are resolved at every attempt.
-	// Empty: this is the first node.
+	// Join lists the seeds: host:port, or just a host, which gets this node's gossip port.
+	// Names are resolved on every attempt. It is empty on the first node.
 	Join []string
 	// Label keeps clusters apart. Required, at most 255 bytes.
 	Label string
@@ -51,56 +49,54 @@ type Options struct {
 	// SecondaryGossipKey also decrypts gossip, while GossipKey is rotated. It
 	// requires GossipKey. Nil: none.
 	SecondaryGossipKey []byte
-	// Shared is a hash of what all members must have in common besides Label
-	// and GossipKey: the ring's parameters and the identity key. A node with
-	// another one never becomes a member.
+	// Shared is a hash of the settings that must match on all members besides Label and
+	// GossipKey: the ring's parameters and the identity key. A node with a different hash is
+	// refused.
 	Shared uint64
-	// ConfigDigest is a hash of what the members should have in common, but need not. It is
-	// only compared, for Status. 0: there is none.
+	// ConfigDigest is a hash of the settings that should match on all members but need not.
+	// Status counts mismatches. 0 disables the comparison.
 	ConfigDigest uint64
 	// Connect opens the session to a member. It must not call the Membership
 	// before it returns. Required.
 	Connect base.Connect
-	// Follow is given every new View, one after the other. It must neither block
-	// nor call the Membership. Nil: nobody is.
+	// Follow, if not nil, is called with every new View, in order. It must not block or call
+	// the Membership.
 	Follow func(*base.View)
-	// Settled reports whether this node has the counters of its keys, which it
-	// must before it is ready. Nil: it has.
+	// Settled reports whether this node has the counters of its keys, which readiness waits
+	// for. Nil means true.
 	Settled func() bool
-	// Trouble says why not every key is counted where it should be, empty if all is
-	// well. Nil: it always is.
+	// Trouble describes why some keys are not counted on the right node, or returns "" if all
+	// are. Nil means "".
 	Trouble func() string
-	// Keeps reports whether this node has durable counters that no other one has. Nil:
-	// it has none.
+	// Keeps reports whether this node has durable counters that no other node has. Nil means
+	// false.
 	Keeps func() bool
-	// Placement is the State that Save was given last by an earlier run of this
-	// node: whose places it then knew. So the members of a cluster that is
-	// restarted as a whole do not take over each other's keys while they find
-	// each other. Nil: nothing is known. One that cannot be read is left out.
+	// Placement is the last State passed to Save in an earlier run of this node, or nil. It
+	// keeps the members of a fully restarted cluster from taking over each other's keys while
+	// they reconnect. An unreadable Placement is ignored.
 	Placement []byte
-	// Save is given the State whenever it has changed, by one goroutine. Nil:
-	// nobody keeps it.
+	// Save, if not nil, is called from a single goroutine whenever the State changes.
 	Save func(state []byte)
-	// EvictAfter is how long a member may be out of reach of the majority
-	// before its place is taken away: from a second on. 0 is DefaultEvictAfter.
+	// EvictAfter is how long a member may be unreachable from the majority before it is
+	// evicted. It must be at least a second. The default is DefaultEvictAfter.
 	EvictAfter time.Duration
-	// Logger receives what happens to the membership. Nil discards it.
+	// Logger receives membership events. Nil discards them.
 	Logger *slog.Logger
 	// Transport carries gossip. Nil is TCP and UDP on GossipAddress.
 	Transport GossipTransport
-	// Resolve looks a seed's name up. Nil is the system's resolver.
+	// Resolve looks up a seed's host name. The default is the system's resolver.
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 }
 
 // maxLabelBytes is memberlist's bound.
 const maxLabelBytes = memberlist.LabelMaxSize
 
-// validate reports every fault of o, each beginning with the setting's name.
+// validate returns all errors in o, each beginning with the setting's name.
 func (o *Options) validate() error {
-	var faults []error
+	var errs []error
 	check := func(ok bool, format string, args ...any) {
 		if !ok {
-			faults = append(faults, fmt.Errorf(format, args...))
+			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
 	check(base.ValidID(o.ID), "node.name (--name): %q must be 1 to %d letters, digits, '.', '_' or '-'", o.ID, base.MaxIDBytes)
@@ -117,7 +113,7 @@ func (o *Options) validate() error {
 		"secondary gossip key: must be 16, 24 or 32 bytes, and requires a gossip key")
 	check(o.EvictAfter >= time.Second, "cluster.evict_after: must be at least 1s, got %v", o.EvictAfter)
 	check(o.Connect != nil, "Connect: must be set")
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func (o *Options) withDefaults() Options {

@@ -2,8 +2,8 @@ package membership
 
 import "context"
 
-// remember takes in the placement of an earlier run.
-func (m *Membership) remember(state []byte) {
+// restorePlacement merges the placement that an earlier run has saved.
+func (m *Membership) restorePlacement(state []byte) {
 	if len(state) == 0 {
 		return
 	}
@@ -18,14 +18,14 @@ func (m *Membership) remember(state []byte) {
 	}
 }
 
-// saver hands every new placement to Save.
-func (m *Membership) saver(ctx context.Context) {
+// saveLoop passes every new placement to Options.Save until ctx ends.
+func (m *Membership) saveLoop(ctx context.Context) {
 	if m.o.Save == nil {
 		return
 	}
 	for {
 		select {
-		case <-m.saving:
+		case <-m.unsaved:
 			m.o.Save(m.State())
 		case <-ctx.Done():
 			return

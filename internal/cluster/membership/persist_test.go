@@ -14,9 +14,9 @@ func (s *lastSaved) option(o *Options) {
 	o.Save = func(state []byte) { s.state = state }
 }
 
-// A cluster is started anew as a whole. Each node acts by the places of the
-// last run from the first moment on, so nobody decides for another's keys.
-func TestPlacesOutliveARestartOfAll(t *testing.T) {
+// After the whole cluster restarts, each node uses the saved placement from the start, so no
+// node decides another's keys.
+func TestPlacementSurvivesAFullRestart(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		var kept [3]lastSaved
 		n1 := c.start("n1", 1, nil, kept[0].option)
@@ -47,7 +47,7 @@ func TestPlacesOutliveARestartOfAll(t *testing.T) {
 	})
 }
 
-func TestPlacesThatCannotBeReadAreLeftOut(t *testing.T) {
+func TestUnreadablePlacementIsIgnored(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		for i, state := range [][]byte{[]byte("rubbish"), encodePlacement(2, nil)} {
 			n := c.start("n1", 1, nil, func(o *Options) { o.Placement = state })

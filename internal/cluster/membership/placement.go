@@ -11,53 +11,51 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// tombstoneLife is how long the placement remembers a member that is gone.
-// Whoever was out of touch for less cannot bring the member back.
+// tombstoneLife is how long the placement remembers a member that is gone. A node that was
+// disconnected for less time cannot bring the member back.
 const tombstoneLife = time.Hour
 
-// entry is what the placement says of one member: the newest boot heard of
-// and its state.
+// entry is the placement's data on one member: its highest known incarnation and its state.
 type entry struct {
 	incarnation uint64
 	state       base.State
 }
 
-// over reports whether e is the later word: the higher incarnation, at one
-// incarnation the later state.
-func (e entry) over(o entry) bool {
+// supersedes reports whether e has a higher incarnation than o, or the same incarnation and a
+// later state.
+func (e entry) supersedes(o entry) bool {
 	if e.incarnation != o.incarnation {
 		return e.incarnation > o.incarnation
 	}
 	return e.state > o.state
 }
 
-// placed is an entry on its way between nodes.
-type placed struct {
+// wireEntry is an entry as it is sent between nodes.
+type wireEntry struct {
 	id string
 	entry
-	// age is how long ago the member was gone; 0 for one that is not.
+	// age is how long the member has been gone, or 0 if it is not gone.
 	age time.Duration
 }
 
-// record is an entry as a node keeps it.
+// record is an entry as a node holds it in memory.
 type record struct {
 	entry
-	// since is when the member was gone, by this node's clock. Meaningless
-	// while it is not.
+	// since is when the member left or was evicted, by this node's clock. It is valid only if
+	// the member is gone.
 	since time.Time
 }
 
-// placement says which members own partitions: for each id the highest entry
-// anybody has heard of. Merging is commutative, associative and idempotent,
-// so nodes that hear the same words in any order agree.
+// placement records which members own partitions, as the highest known entry for each ID.
+// Merging is commutative, associative and idempotent, so nodes that receive the same entries
+// in any order agree.
 //
-// Members that are gone stay as tombstones for tombstoneLife. Their age
-// travels along and only grows, so nodes that tell each other of a tombstone
-// do not keep it young. The highest incarnation among forgotten tombstones
-// stays as floor: an unknown member below it that nobody sees alive comes
-// from a node that missed a departure, and is taken for gone.
+// Members that are gone stay as tombstones for tombstoneLife. A tombstone's age is sent with
+// it and only grows, so exchanging it does not extend its life. floor is the highest
+// incarnation of a deleted tombstone. An unknown member at or below the floor that is not
+// alive in gossip must come from a node that missed its departure, and is treated as gone.
 //
-// A placement is immutable except for sweep; the zero value is empty.
+// A placement is immutable except for sweep. The zero value is empty.
 type placement struct {
 	records map[string]record
 	floor   uint64
@@ -66,7 +64,7 @@ type placement struct {
 // merge returns p with the given entries merged in, and whether any record
 // differs from p's. alive reports whether gossip knows a live member with
 // this id at this incarnation or above.
-func (p placement) merge(entries []placed, now time.Time, alive func(id string, incarnation uint64) bool) (placement, bool) {
+func (p placement) merge(entries []wireEntry, now time.Time, alive func(id string, incarnation uint64) bool) (placement, bool) {
 	next, cloned := p, false
 	for _, e := range entries {
 		r := record{entry: e.entry, since: now.Add(-e.age)}
@@ -80,7 +78,7 @@ func (p placement) merge(entries []placed, now time.Time, alive func(id string, 
 			if !e.state.Gone() || !r.since.Before(old.since) {
 				continue
 			}
-		case known && !e.over(old.entry):
+		case known && !e.supersedes(old.entry):
 			continue
 		}
 		if !cloned {
@@ -94,7 +92,7 @@ func (p placement) merge(entries []placed, now time.Time, alive func(id string, 
 	return next, cloned
 }
 
-// sweep forgets the tombstones whose time is over.
+// sweep deletes the tombstones that are older than tombstoneLife.
 func (p *placement) sweep(now time.Time) {
 	for id, r := range p.records {
 		if r.state.Gone() && now.Sub(r.since) >= tombstoneLife {
@@ -104,12 +102,12 @@ func (p *placement) sweep(now time.Time) {
 	}
 }
 
-// entries returns every record in the order of the ids, for the wire.
-func (p placement) entries(now time.Time) []placed {
-	out := make([]placed, 0, len(p.records))
+// entries returns all records in their wire form, sorted by ID.
+func (p placement) entries(now time.Time) []wireEntry {
+	out := make([]wireEntry, 0, len(p.records))
 	for _, id := range slices.Sorted(maps.Keys(p.records)) {
 		r := p.records[id]
-		e := placed{id: id, entry: r.entry}
+		e := wireEntry{id: id, entry: r.entry}
 		if r.state.Gone() {
 			e.age = max(0, now.Sub(r.since))
 		}
@@ -118,8 +116,7 @@ func (p placement) entries(now time.Time) []placed {
 	return out
 }
 
-// epoch is a hash of who has or gives up a place, with their incarnations. Never
-// 0.
+// epoch returns a nonzero hash of the active and leaving members and their incarnations.
 func (p placement) epoch() uint64 {
 	var b []byte
 	for _, id := range slices.Sorted(maps.Keys(p.records)) {
@@ -133,8 +130,9 @@ func (p placement) epoch() uint64 {
 	return max(xxhash.Sum64(b), 1)
 }
 
-// keepers returns the ids of the members but self that have or give up a place.
-func (p placement) keepers(self string) []string {
+// holders returns the IDs of the members that may hold counters, which are the active and
+// leaving ones, except self.
+func (p placement) holders(self string) []string {
 	var ids []string
 	for id, r := range p.records {
 		if id != self && (r.state == base.StateActive || r.state == base.StateLeaving) {

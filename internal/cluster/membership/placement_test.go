@@ -16,22 +16,22 @@ var testEpoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func nobodyAlive(string, uint64) bool { return false }
 
-func word(id string, incarnation uint64, state base.State, age time.Duration) placed {
-	return placed{id: id, entry: entry{incarnation, state}, age: age}
+func newEntry(id string, incarnation uint64, state base.State, age time.Duration) wireEntry {
+	return wireEntry{id: id, entry: entry{incarnation, state}, age: age}
 }
 
 func TestStatesAreOrdered(t *testing.T) {
 	t.Parallel()
 	inOrder := []base.State{base.StateJoining, base.StateActive, base.StateLeaving, base.StateLeft, base.StateEvicted}
 	for i, s := range inOrder[1:] {
-		if later, earlier := (entry{7, s}), (entry{7, inOrder[i]}); !later.over(earlier) || earlier.over(later) {
+		if later, earlier := (entry{7, s}), (entry{7, inOrder[i]}); !later.supersedes(earlier) || earlier.supersedes(later) {
 			t.Errorf("%v is not over %v", s, inOrder[i])
 		}
-		if newer, older := (entry{8, inOrder[i]}), (entry{7, s}); !newer.over(older) {
+		if newer, older := (entry{8, inOrder[i]}), (entry{7, s}); !newer.supersedes(older) {
 			t.Errorf("a new boot's %v is not over the last one's %v", newer.state, older.state)
 		}
 	}
-	if e := (entry{7, base.StateActive}); e.over(e) {
+	if e := (entry{7, base.StateActive}); e.supersedes(e) {
 		t.Error("an entry is over itself")
 	}
 	for _, s := range []base.State{0, base.StateEvicted + 1} {
@@ -47,24 +47,24 @@ func TestPlacementMerge(t *testing.T) {
 	for _, step := range []struct {
 		name    string
 		at      time.Duration
-		word    placed
+		word    wireEntry
 		changed bool
 		owners  []string
 	}{
-		{"a member", 0, word("a", 1, base.StateActive, 0), true, []string{"a"}},
-		{"the same again", 0, word("a", 1, base.StateActive, 0), false, []string{"a"}},
-		{"another one", 0, word("b", 5, base.StateActive, 0), true, []string{"a", "b"}},
-		{"an older boot's leaving", 0, word("b", 4, base.StateLeft, 0), false, []string{"a", "b"}},
-		{"leaving", 0, word("b", 5, base.StateLeaving, 0), true, []string{"a"}},
-		{"late news of its being active", 0, word("b", 5, base.StateActive, 0), false, []string{"a"}},
-		{"left", 0, word("b", 5, base.StateLeft, 0), true, []string{"a"}},
-		{"left, heard of later", 10 * time.Minute, word("b", 5, base.StateLeft, time.Minute), false, []string{"a"}},
-		{"a new boot", 10 * time.Minute, word("b", 6, base.StateActive, 0), true, []string{"a", "b"}},
-		{"evicted", 20 * time.Minute, word("b", 6, base.StateEvicted, 0), true, []string{"a"}},
-		{"left is not over evicted", 20 * time.Minute, word("b", 6, base.StateLeft, 0), false, []string{"a"}},
+		{"a member", 0, newEntry("a", 1, base.StateActive, 0), true, []string{"a"}},
+		{"the same again", 0, newEntry("a", 1, base.StateActive, 0), false, []string{"a"}},
+		{"another one", 0, newEntry("b", 5, base.StateActive, 0), true, []string{"a", "b"}},
+		{"an older boot's leaving", 0, newEntry("b", 4, base.StateLeft, 0), false, []string{"a", "b"}},
+		{"leaving", 0, newEntry("b", 5, base.StateLeaving, 0), true, []string{"a"}},
+		{"late news of its being active", 0, newEntry("b", 5, base.StateActive, 0), false, []string{"a"}},
+		{"left", 0, newEntry("b", 5, base.StateLeft, 0), true, []string{"a"}},
+		{"left, heard of later", 10 * time.Minute, newEntry("b", 5, base.StateLeft, time.Minute), false, []string{"a"}},
+		{"a new boot", 10 * time.Minute, newEntry("b", 6, base.StateActive, 0), true, []string{"a", "b"}},
+		{"evicted", 20 * time.Minute, newEntry("b", 6, base.StateEvicted, 0), true, []string{"a"}},
+		{"left is not over evicted", 20 * time.Minute, newEntry("b", 6, base.StateLeft, 0), false, []string{"a"}},
 	} {
 		var changed bool
-		p, changed = p.merge([]placed{step.word}, testEpoch.Add(step.at), nobodyAlive)
+		p, changed = p.merge([]wireEntry{step.word}, testEpoch.Add(step.at), nobodyAlive)
 		if owners := p.owners(); changed != step.changed || !slices.Equal(owners, step.owners) {
 			t.Errorf("%s: changed %v, owners %q; want %v, %q", step.name, changed, owners, step.changed, step.owners)
 		}
@@ -73,18 +73,18 @@ func TestPlacementMerge(t *testing.T) {
 
 func TestMergeLeavesTheOldPlacementAlone(t *testing.T) {
 	t.Parallel()
-	before, _ := placement{}.merge([]placed{word("a", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
+	before, _ := placement{}.merge([]wireEntry{newEntry("a", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
 	kept := maps.Clone(before.records)
-	before.merge([]placed{word("a", 1, base.StateLeft, 0), word("b", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
+	before.merge([]wireEntry{newEntry("a", 1, base.StateLeft, 0), newEntry("b", 1, base.StateActive, 0)}, testEpoch, nobodyAlive)
 	if !maps.Equal(before.records, kept) {
 		t.Errorf("merging changed %v to %v", kept, before.records)
 	}
 }
 
 // Two nodes that keep telling each other of a tombstone do not keep it alive.
-func TestTombstonesEnd(t *testing.T) {
+func TestTombstonesExpire(t *testing.T) {
 	t.Parallel()
-	a, _ := placement{}.merge([]placed{word("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
+	a, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
 	b := placement{}
 	for at := time.Duration(0); at < tombstoneLife; at += time.Minute {
 		now := testEpoch.Add(at)
@@ -111,8 +111,8 @@ func TestTombstonesEnd(t *testing.T) {
 // bring the member back.
 func TestForgottenMemberIsNotResurrected(t *testing.T) {
 	t.Parallel()
-	stale, _ := placement{}.merge([]placed{word("gone", 3, base.StateActive, 0), word("stayed", 2, base.StateActive, 0)}, testEpoch, nobodyAlive)
-	p, _ := stale.merge([]placed{word("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
+	stale, _ := placement{}.merge([]wireEntry{newEntry("gone", 3, base.StateActive, 0), newEntry("stayed", 2, base.StateActive, 0)}, testEpoch, nobodyAlive)
+	p, _ := stale.merge([]wireEntry{newEntry("gone", 3, base.StateLeft, 0)}, testEpoch, nobodyAlive)
 	now := testEpoch.Add(2 * tombstoneLife)
 	p.sweep(now)
 	p, _ = p.merge(stale.entries(now), now, nobodyAlive)
@@ -125,29 +125,29 @@ func TestForgottenMemberIsNotResurrected(t *testing.T) {
 	}
 
 	alive := func(id string, incarnation uint64) bool { return id == "old-boot" && incarnation <= 1 }
-	p, _ = p.merge([]placed{word("old-boot", 1, base.StateActive, 0), word("new-boot", 9, base.StateActive, 0)}, now, alive)
+	p, _ = p.merge([]wireEntry{newEntry("old-boot", 1, base.StateActive, 0), newEntry("new-boot", 9, base.StateActive, 0)}, now, alive)
 	if got := p.owners(); !slices.Equal(got, []string{"new-boot", "old-boot", "stayed"}) {
 		t.Errorf("owners %q: live members and newer boots are believed", got)
 	}
 }
 
-func drawEntries(t *rapid.T, label string) []placed {
+func drawEntries(t *rapid.T, label string) []wireEntry {
 	ids := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-e]`), 0, 5, rapid.ID[string]).Draw(t, label+" ids")
 	slices.Sort(ids)
-	entries := make([]placed, len(ids))
+	entries := make([]wireEntry, len(ids))
 	for i, id := range ids {
-		entries[i] = word(id,
+		entries[i] = newEntry(id,
 			rapid.Uint64Range(1, 3).Draw(t, "incarnation"),
 			base.State(rapid.IntRange(int(base.StateJoining), int(base.StateEvicted)).Draw(t, "state")), 0)
 	}
 	return entries
 }
 
-// In whatever order and however often words arrive, the outcome is the same.
+// The order and repetition of entries do not affect the result.
 func TestMergeIsALattice(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		words := [][]placed{drawEntries(t, "first"), drawEntries(t, "second"), drawEntries(t, "third")}
+		words := [][]wireEntry{drawEntries(t, "first"), drawEntries(t, "second"), drawEntries(t, "third")}
 		order := rapid.Permutation([]int{0, 1, 2, 0, 1, 2}).Draw(t, "order")
 		var inTurn, shuffled placement
 		for _, w := range words {
@@ -164,8 +164,8 @@ func TestMergeIsALattice(t *testing.T) {
 
 func FuzzPlacement(f *testing.F) {
 	f.Add(encodePlacement(1, nil))
-	f.Add(encodePlacement(1, []placed{
-		word("a", 1, base.StateActive, 0), word("b.c-d_e", 1<<63, base.StateLeft, time.Minute), word("z", 0, base.StateEvicted, 2*tombstoneLife),
+	f.Add(encodePlacement(1, []wireEntry{
+		newEntry("a", 1, base.StateActive, 0), newEntry("b.c-d_e", 1<<63, base.StateLeft, time.Minute), newEntry("z", 0, base.StateEvicted, 2*tombstoneLife),
 	}))
 	f.Add([]byte{placementVersion})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -185,7 +185,7 @@ func FuzzPlacement(f *testing.F) {
 
 func TestDecodePlacementRefuses(t *testing.T) {
 	t.Parallel()
-	good := encodePlacement(1, []placed{word("a", 1, base.StateActive, 0), word("b", 2, base.StateLeft, time.Minute)})
+	good := encodePlacement(1, []wireEntry{newEntry("a", 1, base.StateActive, 0), newEntry("b", 2, base.StateLeft, time.Minute)})
 	if _, err := decodePlacement(1, good); err != nil {
 		t.Fatal(err)
 	}
@@ -193,10 +193,10 @@ func TestDecodePlacementRefuses(t *testing.T) {
 		"nothing":            nil,
 		"another version":    append([]byte{placementVersion + 1}, good[1:]...),
 		"another cluster":    encodePlacement(2, nil),
-		"ids out of order":   encodePlacement(1, []placed{word("b", 1, base.StateActive, 0), word("a", 1, base.StateActive, 0)}),
-		"an id twice":        encodePlacement(1, []placed{word("a", 1, base.StateActive, 0), word("a", 2, base.StateActive, 0)}),
-		"an unusable id":     encodePlacement(1, []placed{word("a b", 1, base.StateActive, 0)}),
-		"an unknown state":   encodePlacement(1, []placed{word("a", 1, 9, 0)}),
+		"ids out of order":   encodePlacement(1, []wireEntry{newEntry("b", 1, base.StateActive, 0), newEntry("a", 1, base.StateActive, 0)}),
+		"an id twice":        encodePlacement(1, []wireEntry{newEntry("a", 1, base.StateActive, 0), newEntry("a", 2, base.StateActive, 0)}),
+		"an unusable id":     encodePlacement(1, []wireEntry{newEntry("a b", 1, base.StateActive, 0)}),
+		"an unknown state":   encodePlacement(1, []wireEntry{newEntry("a", 1, 9, 0)}),
 		"bytes after it":     append(slices.Clone(good), 0),
 		"too many members":   append(encodePlacement(1, nil)[:9], 0xff, 0xff, 0x7f),
 		"more than it holds": append(encodePlacement(1, nil)[:9], 3),

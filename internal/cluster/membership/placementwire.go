@@ -28,7 +28,7 @@ const (
 	maxPlacement = 16384
 )
 
-// ErrPlacement is every placement that cannot be merged. Nothing was changed.
+// ErrPlacement is wrapped by the error for a placement that cannot be merged.
 var ErrPlacement = errors.New("invalid placement")
 
 func placementError(format string, args ...any) error {
@@ -36,7 +36,7 @@ func placementError(format string, args ...any) error {
 }
 
 // encodePlacement returns the wire form of entries, whose ids ascend.
-func encodePlacement(shared uint64, entries []placed) []byte {
+func encodePlacement(shared uint64, entries []wireEntry) []byte {
 	b := make([]byte, 0, 16+32*len(entries))
 	b = append(b, placementVersion)
 	b = binary.BigEndian.AppendUint64(b, shared)
@@ -54,7 +54,7 @@ func encodePlacement(shared uint64, entries []placed) []byte {
 }
 
 // decodePlacement is the inverse of encodePlacement for the given shared.
-func decodePlacement(shared uint64, b []byte) ([]placed, error) {
+func decodePlacement(shared uint64, b []byte) ([]wireEntry, error) {
 	d := codec.Reader{Rest: b}
 	if v := d.Uint8(); !d.Bad && v != placementVersion {
 		return nil, placementError("version %d, this node speaks %d", v, placementVersion)
@@ -66,13 +66,13 @@ func decodePlacement(shared uint64, b []byte) ([]placed, error) {
 	if count > maxPlacement {
 		return nil, placementError("%d members, at most %d", count, maxPlacement)
 	}
-	var entries []placed
+	var entries []wireEntry
 	for range count {
-		e := placed{id: string(d.Bytes(base.MaxIDBytes))}
+		e := wireEntry{id: string(d.Bytes(base.MaxIDBytes))}
 		e.incarnation = d.Uvarint()
 		e.state = base.State(d.Uint8())
 		if e.state.Gone() {
-			// Beyond its life the exact age of a tombstone says nothing more.
+			// All ages from tombstoneLife on are equivalent.
 			ms := min(d.Uvarint(), uint64(tombstoneLife.Milliseconds()))
 			e.age = time.Duration(ms) * time.Millisecond
 		}

@@ -9,29 +9,27 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// Readiness says whether this node should be sent traffic, and why not. Once
-// ready it stays so until it leaves: peers that are slow or gone are a
-// detail, not a reason to take more nodes away.
+// Readiness reports whether this node should be sent traffic, and if not, why. A ready node
+// stays ready until it leaves, because slow or missing peers are no reason to take more nodes
+// out of service.
 type Readiness struct {
-	// Ready is set when the node has taken its place and its view of the
-	// cluster has settled, or when it serves alone.
+	// Ready is set once the node is active and its view of the cluster has settled, or when it
+	// serves alone.
 	Ready bool
-	// Alone is set when the node serves and has seeds, and knows no owner
-	// but itself.
+	// Alone is set if the node is active and has seeds, but knows no other owner.
 	Alone bool
 	// Conditions are in a fixed order.
 	Conditions []Condition
 }
 
-// Condition is one thing that was looked at.
+// Condition is the result of one readiness check.
 type Condition struct {
-	// Name is "joined", "settled" or "peers", or of a node with a data directory
-	// "data_dir".
+	// Name is "joined", "settled", "peers" or, on a node with a data directory, "data_dir".
 	Name string
-	// OK is set when all is well. The conditions "peers" and "data_dir" do not
-	// bear on Ready, nor does "settled" once the node was ready.
+	// OK is set if the check passed. "peers" and "data_dir" do not affect Ready, nor does
+	// "settled" once the node has been ready.
 	OK bool
-	// Detail is for people; empty when there is nothing to say.
+	// Detail is a human-readable explanation. It may be empty.
 	Detail string
 }
 
@@ -65,13 +63,13 @@ func (m *Membership) joinedCondition(alone bool) Condition {
 		c.Detail = ErrDuplicate.Error()
 	case alone:
 		c.Detail = "alone"
-		if trouble := m.seeds.trouble(); trouble != "" {
+		if trouble := m.seeds.errorSummary(); trouble != "" {
 			c.Detail += ": " + trouble
 		}
 	case c.OK:
 	case m.self.State == base.StateJoining:
 		c.Detail = "joining"
-		if trouble := m.seeds.trouble(); trouble != "" && !m.progress.contacted {
+		if trouble := m.seeds.errorSummary(); trouble != "" && !m.progress.contacted {
 			c.Detail += ": " + trouble
 		}
 	default:
@@ -96,17 +94,12 @@ func (m *Membership) settledCondition(boots []boot) Condition {
 }
 
 func (m *Membership) peersCondition() Condition {
-	var missing []string
-	for _, id := range m.ring.Members() {
-		if id != m.self.ID && !m.reaches(id) {
-			missing = append(missing, id)
-		}
-	}
+	missing := m.unreachableOwners()
 	c := Condition{Name: "peers", OK: len(missing) == 0}
 	if !c.OK {
 		c.Detail = fmt.Sprintf("%d of %d owners out of reach: %s", len(missing), len(m.ring.Members()), strings.Join(missing, ", "))
 	}
-	if trouble := m.seeds.trouble(); !c.OK && trouble != "" && !m.progress.contacted {
+	if trouble := m.seeds.errorSummary(); !c.OK && trouble != "" && !m.progress.contacted {
 		c.Detail += "; no seed has accepted this node: " + trouble
 	}
 	if old := m.lastOld.Load(); old != nil && time.Since(old.seen) < oldNodeMemory && !m.reaches(old.id) {

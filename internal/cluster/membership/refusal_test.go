@@ -14,7 +14,7 @@ import (
 
 var testKeys = [2][]byte{[]byte("0123456789abcdef0123456789abcdef"), []byte("fedcba9876543210fedcba9876543210")}
 
-func TestStrangerNeverBecomesAMember(t *testing.T) {
+func TestIncompatibleNodeIsRefused(t *testing.T) {
 	key := func(k []byte) func(*Options) { return func(o *Options) { o.GossipKey = k } }
 	for _, tc := range []struct {
 		name           string
@@ -64,7 +64,7 @@ func TestStrangerNeverBecomesAMember(t *testing.T) {
 	}
 }
 
-func TestNewcomerWithANameInUseGivesWay(t *testing.T) {
+func TestNewNodeWithANameInUseFails(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		digest, entry := n1.Digest(), n1.entryOf("n2")
@@ -95,7 +95,7 @@ func TestNewcomerWithANameInUseGivesWay(t *testing.T) {
 }
 
 // The older one has had no contact either, until the newcomer called.
-func TestNewcomerGivesWayToALoneNode(t *testing.T) {
+func TestNewNodeWithALoneNodesNameFails(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		older := c.start("n", 1, nil)
 		time.Sleep(time.Second)
@@ -106,9 +106,9 @@ func TestNewcomerGivesWayToALoneNode(t *testing.T) {
 	})
 }
 
-// Both became active while they could not see each other: the younger gives
-// way, and the older takes its place again above it.
-func TestTwoOfOneNameThatMeetLater(t *testing.T) {
+// Both nodes became active while they could not see each other. The newer one fails, and the
+// older one reclaims its entry at a higher incarnation.
+func TestNameConflictAfterANetworkSplit(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		c.network.Cut(host(1), host(2))
 		older := c.start("n", 1, nil)
@@ -118,15 +118,15 @@ func TestTwoOfOneNameThatMeetLater(t *testing.T) {
 		claim := younger.entryOf("n")
 		c.network.Heal()
 		c.await(5*time.Second, "the younger fails", func() bool { return len(younger.Failed()) == 1 })
-		c.await(time.Second, "the older hears of its claim", func() bool { return !claim.over(older.entryOf("n")) })
+		c.await(time.Second, "the older hears of its claim", func() bool { return !claim.supersedes(older.entryOf("n")) })
 		younger.leave()
-		c.await(3*time.Second, "the older claims its place", func() bool { return older.entryOf("n").over(claim) })
+		c.await(3*time.Second, "the older claims its place", func() bool { return older.entryOf("n").supersedes(claim) })
 		c.always(time.Minute, "the older stays", func() bool { return formed("n", older)() && len(older.Failed()) == 0 })
 	})
 }
 
 // A node that was stopped and replaced meanwhile finds another in its place.
-func TestReplacedNodeGivesWay(t *testing.T) {
+func TestReplacedNodeFails(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n1, n2, n3 := c.three()
 		for _, n := range []int{1, 3, 4} {

@@ -9,38 +9,39 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// The pace at which a node looks for members that it should know.
+// Timing of the attempts to reach seeds and lost members.
 const (
-	// aloneInterval is for a node that has seeds and knows nobody.
+	// aloneInterval is the interval between rounds on a node that has seeds but knows no
+	// member.
 	aloneInterval = time.Second
-	// rejoinInterval and rejoinJitter space the rounds otherwise: with
-	// streamTimeout, a cut heals within 10 s of the network.
+	// rejoinInterval and rejoinJitter space the rounds otherwise. Together with streamTimeout,
+	// they reconnect the cluster within 10 s after a network split ends.
 	rejoinInterval = 5 * time.Second
 	rejoinJitter   = 2 * time.Second
-	// mixInterval and mixJitter space the exchanges with a random member,
-	// which reconnect halves that both believe to be whole.
+	// mixInterval and mixJitter space the exchanges with a random owner, which reconnect two
+	// halves that each believe they are the whole cluster.
 	mixInterval = 30 * time.Second
 	mixJitter   = 30 * time.Second
 	// maxTargets bounds the streams of one round.
 	maxTargets = 16
-	// News of the placement goes on to newsTargets owners, after a pause that
-	// gathers what comes at the same time. If each that hears it passes it on
-	// to that many at random, all but one in e^newsTargets hear it; those
-	// left out learn it from the next push/pull or call.
-	newsPause   = 100 * time.Millisecond
-	newsTargets = 8
+	// A changed placement is relayed to relayTargets random owners, after relayDelay to batch
+	// simultaneous changes. If every receiver does the same, all but one node in
+	// e^relayTargets get it. The rest learn it from the next push/pull or call.
+	relayDelay   = 100 * time.Millisecond
+	relayTargets = 8
 )
 
 // target is a gossip address to exchange states with.
 type target struct {
 	addr string
-	// seed is the entry of Join that the address stands for, if any.
+	// seed is the entry of Options.Join that resolved to addr, if any.
 	seed string
 }
 
-// rejoin looks for members until ctx ends. memberlist does not do so itself:
-// after a cut of more than half a minute, both sides have forgotten each other.
-func (m *Membership) rejoin(ctx context.Context) {
+// rejoinLoop contacts the seeds and lost members until ctx ends. memberlist does not do that
+// itself: after a network split of more than half a minute, the two sides have forgotten each
+// other.
+func (m *Membership) rejoinLoop(ctx context.Context) {
 	nextMix := time.Now().Add(mixInterval + jitter(mixJitter))
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -59,8 +60,8 @@ func (m *Membership) pauseRejoin(ctx context.Context, began time.Time) {
 	select {
 	case <-time.After(m.rejoinPause()):
 	case <-m.table.losses:
-		// Who has gone may be back at another address of a seed's name. Look
-		// now, but not for each of many that go together.
+		// The lost member may be back at another address of a seed's name. Start a
+		// round early, but at most one per aloneInterval.
 		select {
 		case <-time.After(time.Until(began.Add(aloneInterval))):
 		case <-ctx.Done():
@@ -76,27 +77,26 @@ func (m *Membership) rejoinPause() time.Duration {
 	return rejoinInterval + jitter(rejoinJitter)
 }
 
-// passOn tells other owners of a placement that was news to this one, until
-// ctx ends. Gossip spreads only what live members say of themselves, and so
-// not that one has left which they have not known.
-func (m *Membership) passOn(ctx context.Context) {
+// relayLoop pushes changes of the placement to other owners until ctx ends. Gossip spreads
+// only the metadata of live members, so it would not tell a node about the departure of a
+// member that the node never saw.
+func (m *Membership) relayLoop(ctx context.Context) {
 	for {
 		select {
-		case <-m.news:
+		case <-m.placementChanged:
 		case <-ctx.Done():
 			return
 		}
 		select {
-		case <-time.After(newsPause):
-			m.exchange(ctx, sample(m.liveTargets(), newsTargets))
+		case <-time.After(relayDelay):
+			m.exchange(ctx, sample(m.liveTargets(), relayTargets))
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// lostTargets are the members that the placement counts on and gossip has
-// declared dead.
+// lostTargets returns the members that are active in the placement but dead in gossip.
 func (m *Membership) lostTargets() []target {
 	var targets []target
 	for _, b := range m.table.lostBoots() {
@@ -105,7 +105,7 @@ func (m *Membership) lostTargets() []target {
 	return targets
 }
 
-// liveTargets are the owners that gossip knows.
+// liveTargets returns the owners that are alive in gossip.
 func (m *Membership) liveTargets() []target {
 	var targets []target
 	for _, b := range m.table.boots() {
@@ -116,7 +116,7 @@ func (m *Membership) liveTargets() []target {
 	return targets
 }
 
-// exchange swaps states with every target at once and waits for them.
+// exchange exchanges state with all targets concurrently, and waits for them.
 func (m *Membership) exchange(ctx context.Context, targets []target) {
 	var wg sync.WaitGroup
 	for _, t := range targets {
@@ -125,8 +125,8 @@ func (m *Membership) exchange(ctx context.Context, targets []target) {
 	wg.Wait()
 }
 
-// exchangeWith swaps states with one target. That it succeeds is no proof of
-// membership: only the gossip table is.
+// exchangeWith exchanges state with one target, and records the outcome if it is a seed.
+// Success does not prove that the target is a member; only the gossip table does.
 func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	if ctx.Err() != nil {
 		return
@@ -135,12 +135,12 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	switch {
 	case t.seed == "" || ctx.Err() != nil:
 	case err == nil:
-		m.seeds.note(t.seed, "")
+		m.seeds.setError(t.seed, "")
 	default:
-		fault := explainJoin(err)
-		m.seeds.note(t.seed, fault)
-		if m.refused.allow(t.seed + fault) {
-			m.log.Warn("cannot join a seed yet", "seed", t.seed, "reason", fault)
+		reason := explainJoin(err)
+		m.seeds.setError(t.seed, reason)
+		if m.refused.allow(t.seed + reason) {
+			m.log.Warn("cannot join a seed yet", "seed", t.seed, "reason", reason)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func sample(targets []target, n int) []target {
 	return targets[:min(n, len(targets))]
 }
 
-// jitter is a random duration below limit.
+// jitter returns a random duration below limit.
 func jitter(limit time.Duration) time.Duration {
 	return rand.N(limit) //nolint:gosec // spreads load in time, protects nothing
 }

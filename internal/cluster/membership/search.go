@@ -8,33 +8,32 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// How a node looks for a member that has just gone. One that was started
-// without seeds and comes back at its address looks for nobody, and decides
-// by itself until it is found.
+// Timing of the search for a member that has just disappeared. The search is needed because
+// a node that restarts without seeds contacts no one, and decides alone until it is found.
 const (
-	// searchLife is how long the address is tried; then it is left to rejoin.
+	// searchLife is how long an address is tried before it is left to rejoinLoop.
 	searchLife = 30 * time.Second
 	// searchInterval and searchJitter space the tries of one node.
 	searchInterval = 300 * time.Millisecond
 	searchJitter   = 200 * time.Millisecond
-	// searchers is how many nodes try at that pace. Where there are more,
-	// each tries less often, so that all together try about as often: what
-	// one finds, gossip tells the others.
+	// searchers is the number of nodes that search at the full rate. In a larger cluster each
+	// node tries less often, which keeps the total rate about the same. Gossip spreads what
+	// one node finds.
 	searchers = 8
 	// maxSearches bounds the addresses that are tried at one time.
 	maxSearches = 16
 )
 
-// search is the looking for a member at the address of its gossip.
+// search is a running search for a member at its gossip address.
 type search struct {
-	// gone is the boot that was there last.
+	// gone is the last boot seen at the address.
 	gone  boot
 	until time.Time
 }
 
-// missed starts to look for an owner that has gone, or seems to have. Clients
-// have seeds and look for others themselves. The caller is run, and holds mu.
-func (m *Membership) missed(ctx context.Context, b boot, now time.Time) {
+// startSearch starts or extends the search for an owner that seems to be gone. Clients need no
+// search, because they always have seeds. The caller is the run goroutine and holds mu.
+func (m *Membership) startSearch(ctx context.Context, b boot, now time.Time) {
 	if b.Role != base.RoleOwner || b.ID == m.self.ID || b.gossip == m.addresses.advertise.String() {
 		return
 	}
@@ -43,29 +42,29 @@ func (m *Membership) missed(ctx context.Context, b boot, now time.Time) {
 		return
 	}
 	if old.gone.ID == b.ID && old.gone.Incarnation > b.Incarnation {
-		return // the run before the one that is missed, declared dead only now
+		return // b is an earlier boot that gossip has only now declared dead
 	}
 	m.searches[b.gossip] = search{gone: b, until: now.Add(searchLife)}
 	if running {
 		return
 	}
 	pause := m.searchPause()
-	if b.State < base.StateLeaving { // otherwise it is still on its way out
+	if b.State < base.StateLeaving { // a leaving node needs the whole pause to stop
 		pause = jitter(pause)
 	}
 	m.running.Go(func() { m.search(ctx, b.gossip, pause) })
 }
 
-// searchPause is how long to wait before the next try.
+// searchPause returns how long to wait before the next attempt.
 func (m *Membership) searchPause() time.Duration {
 	turns := max(1, len(m.table.boots())/searchers)
 	return time.Duration(turns) * (searchInterval + jitter(searchJitter))
 }
 
-// search exchanges states with whoever listens at addr, until that is a
-// member or there is no reason to go on. Each try waits for the one before.
+// search tries to exchange state with addr, one attempt at a time, until continueSearch
+// returns false or ctx ends.
 func (m *Membership) search(ctx context.Context, addr string, pause time.Duration) {
-	for answered := false; m.searching(addr, answered); pause = m.searchPause() {
+	for answered := false; m.continueSearch(addr, answered); pause = m.searchPause() {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -76,10 +75,9 @@ func (m *Membership) search(ctx context.Context, addr string, pause time.Duratio
 	}
 }
 
-// searching reports whether to go on looking at addr, and ends the search if
-// not. An answer alone proves nothing: a node that has said farewell answers
-// too while it still listens.
-func (m *Membership) searching(addr string, answered bool) bool {
+// continueSearch reports whether to keep trying addr, and removes the search if not. An answer
+// alone proves nothing, because a node that has left gossip answers for as long as it listens.
+func (m *Membership) continueSearch(addr string, answered bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.searches[addr]
@@ -90,10 +88,9 @@ func (m *Membership) searching(addr string, answered bool) bool {
 	return false
 }
 
-// found reports whether gossip knows a live boot in place of gone: a later
-// one, another node at its address, or, if the address has just answered,
-// gone itself. Until then gone is listed for a while after a crash, and so
-// are boots before it.
+// found reports whether gossip has a live boot in place of gone: a later boot of the same ID,
+// another node at its address, or gone itself if the address has just answered. Being listed
+// is not enough for gone or earlier boots, because gossip lists a crashed boot for a while.
 func (m *Membership) found(gone boot, answered bool) bool {
 	return slices.ContainsFunc(m.table.boots(), func(b boot) bool {
 		switch {

@@ -13,8 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// A node that was started without seeds restarts so. It serves at once, and
-// the others have to find it.
+// A node without seeds serves alone as soon as it restarts, so the others have to find it.
 func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
 	testkit.FullOnly(t)
 	crash, leave := (*testNode).Close, (*testNode).leave
@@ -29,7 +28,7 @@ func TestRestartWithoutSeedsIsFoundSoon(t *testing.T) {
 		{"left, for 25 s", leave, 25 * time.Second, time.Second},
 		{"left, for a minute", leave, time.Minute, rejoinInterval + rejoinJitter},
 		// However soon the node is back, its sessions stay down this long.
-		{"crashed", crash, calmInterval + 50*time.Millisecond, time.Second},
+		{"crashed", crash, readyTick + 50*time.Millisecond, time.Second},
 		{"crashed, for 5 s", crash, 5 * time.Second, time.Second},
 		{"crashed, for 30 s", crash, 30 * time.Second, time.Second},
 		{"crashed, for a minute", crash, time.Minute, rejoinInterval + rejoinJitter},
@@ -59,10 +58,10 @@ func TestCrashLoopWithoutSeedsIsFoundSoon(t *testing.T) {
 		c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 		for range 3 {
 			n1.Close()
-			time.Sleep(calmInterval + 50*time.Millisecond)
+			time.Sleep(readyTick + 50*time.Millisecond)
 			n1 = c.start("n1", 1, nil)
 			c.await(time.Second, "one cluster", formed("n1 n2 n3", n1, n2, n3))
-			time.Sleep(calmInterval + 50*time.Millisecond) // the others see its session up
+			time.Sleep(readyTick + 50*time.Millisecond) // the others see its session up
 		}
 	})
 }
@@ -125,8 +124,8 @@ func TestSearchDoesNotDisturbANodeThatIsLeaving(t *testing.T) {
 			t.Fatal(err)
 		}
 		n2.retire(base.StateLeft)
-		n2.tell(ctx)
-		n2.farewell(ctx)
+		n2.broadcastState(ctx)
+		n2.leaveGossip(ctx)
 		c.await(time.Second, "the others look for it", func() bool { return n1.searchCount() == 1 && n3.searchCount() == 1 })
 		c.always(searchLife+10*time.Second, "it stays away", func() bool {
 			return formed("n1 n3", n1, n3)() && n2.owners() == "n1 n3" && len(n1.table.boots()) == 1 && len(n3.table.boots()) == 1
@@ -159,7 +158,7 @@ func TestSearchesAreBounded(t *testing.T) {
 	})
 }
 
-func TestManyNodesSearchInTurns(t *testing.T) {
+func TestSearchRateIsSharedAmongNodes(t *testing.T) {
 	inBubble(t, func(c *testCluster) {
 		n := c.start("n1", 1, nil)
 		const nodes = 100

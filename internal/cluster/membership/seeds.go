@@ -14,15 +14,14 @@ import (
 // resolveTimeout bounds one look-up of a seed's name.
 const resolveTimeout = 2 * time.Second
 
-// seeds are the places to look for members, and how the last look at each
-// went.
+// seeds holds the entries of Options.Join and the last error of each.
 type seeds struct {
 	list    []string
 	self    netip.AddrPort
 	resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 
-	mu     sync.Mutex
-	faults map[string]string
+	mu   sync.Mutex
+	errs map[string]string
 }
 
 func newSeeds(o *Options, self netip.AddrPort) *seeds {
@@ -32,10 +31,10 @@ func newSeeds(o *Options, self netip.AddrPort) *seeds {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		}
 	}
-	return &seeds{list: o.Join, self: self, resolve: resolve, faults: make(map[string]string)}
+	return &seeds{list: o.Join, self: self, resolve: resolve, errs: make(map[string]string)}
 }
 
-// addresses resolves every seed anew. This node's own address is left out.
+// addresses resolves every seed again, and omits this node's own address.
 func (s *seeds) addresses(ctx context.Context) []target {
 	found := make([][]netip.AddrPort, len(s.list))
 	var lookUps sync.WaitGroup
@@ -43,7 +42,7 @@ func (s *seeds) addresses(ctx context.Context) []target {
 		lookUps.Go(func() {
 			var err error
 			if found[i], err = s.lookUp(ctx, seed); err != nil {
-				s.note(seed, err.Error())
+				s.setError(seed, err.Error())
 			}
 		})
 	}
@@ -54,7 +53,7 @@ func (s *seeds) addresses(ctx context.Context) []target {
 			switch {
 			case ap == s.self:
 			case s.self.Addr().IsLoopback() && !ap.Addr().IsLoopback():
-				s.note(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.advertise", ap, s.self))
+				s.setError(seed, fmt.Sprintf("%s cannot reach this node at %s; set cluster.advertise", ap, s.self))
 			default:
 				targets = append(targets, target{addr: ap.String(), seed: seed})
 			}
@@ -88,29 +87,29 @@ func (s *seeds) lookUp(ctx context.Context, seed string) ([]netip.AddrPort, erro
 	return found, nil
 }
 
-// note remembers what is wrong with a seed; empty is nothing.
-func (s *seeds) note(seed, fault string) {
+// setError records why a seed failed. An empty reason clears the error.
+func (s *seeds) setError(seed, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if fault == "" {
-		delete(s.faults, seed)
+	if reason == "" {
+		delete(s.errs, seed)
 		return
 	}
-	s.faults[seed] = fault
+	s.errs[seed] = reason
 }
 
-// trouble says what is wrong with the seeds, in the order in which they are
-// configured, or is empty.
-func (s *seeds) trouble() string {
+// errorSummary describes the errors of the seeds in their configured order. It returns "" if
+// there are none.
+func (s *seeds) errorSummary() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var b strings.Builder
 	for _, seed := range s.list {
-		if fault := s.faults[seed]; fault != "" {
+		if reason := s.errs[seed]; reason != "" {
 			if b.Len() > 0 {
 				b.WriteString("; ")
 			}
-			fmt.Fprintf(&b, "the seed %s %s", seed, fault)
+			fmt.Fprintf(&b, "the seed %s %s", seed, reason)
 		}
 	}
 	return b.String()

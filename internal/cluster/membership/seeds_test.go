@@ -32,7 +32,7 @@ func TestSeedsAreResolvedEachTime(t *testing.T) {
 	if got := found(); !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q: all but this node itself", got, want)
 	}
-	if got := s.trouble(); got != `the seed gone.example cannot be resolved: no such host; the seed 10.0.0.9:http has no port number in "10.0.0.9:http"` {
+	if got := s.errorSummary(); got != `the seed gone.example cannot be resolved: no such host; the seed 10.0.0.9:http has no port number in "10.0.0.9:http"` {
 		t.Errorf("trouble %q", got)
 	}
 	answers["cluster.example"] = []netip.Addr{netip.MustParseAddr("10.0.0.3")}
@@ -53,7 +53,7 @@ func TestLoopbackNodeDoesNotJoinAnotherHost(t *testing.T) {
 	if got := s.addresses(t.Context()); len(got) != 0 {
 		t.Errorf("found %v", got)
 	}
-	if got := s.trouble(); !strings.Contains(got, "set cluster.advertise") {
+	if got := s.errorSummary(); !strings.Contains(got, "set cluster.advertise") {
 		t.Errorf("trouble %q", got)
 	}
 }

@@ -6,19 +6,19 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// session is the conversation with one boot of one member.
+// session is the connection to one boot of one member.
 type session struct {
 	boot   boot
 	peer   base.Peer
 	opened time.Time
-	// up is whether the peer was within reach at the last look.
+	// up is whether the peer was reachable at the last tick.
 	up bool
 }
 
 // steadyFor is how long a session that was down must be up again to be reported as up.
 const steadyFor = time.Second
 
-// steady reports whether the session is up, and has not just had a break.
+// steady reports whether the session is up and has not recently been down. s may be nil.
 func (s *session) steady() bool {
 	return s != nil && s.peer.Reachable() && s.peer.Lasts() >= min(steadyFor, time.Since(s.opened)-steadyFor)
 }
@@ -31,11 +31,10 @@ type sessions struct {
 	generation int
 }
 
-// follow opens sessions to the boots in chosen that own or may own
-// partitions. Those that ended are for the caller to close. A boot
-// keeps its session as long as it keeps its address, whatever it says of
-// itself meanwhile. Clients are not called: they call.
-func (s *sessions) follow(self string, chosen map[string]boot) (opened, ended []*session) {
+// update opens a session to each owner in chosen, and removes the sessions to other boots,
+// which the caller must close. A boot keeps its session while its address stays the same, even
+// if its other metadata changes. No sessions are opened to clients.
+func (s *sessions) update(self string, chosen map[string]boot) (opened, ended []*session) {
 	for id, old := range s.byID {
 		b, ok := chosen[id]
 		if !ok || b.name != old.boot.name || b.Address != old.boot.Address {
@@ -59,16 +58,16 @@ func (s *sessions) follow(self string, chosen map[string]boot) (opened, ended []
 	return opened, ended
 }
 
-// answers reports whether there is a session to b that is up. Gossip can
-// declare a member dead that a cut has hidden, and that is within reach again.
-func (s *sessions) answers(b boot) bool {
+// reaches reports whether the session to b is up and b is not leaving. Gossip can declare a
+// member dead because of a network split that has already healed.
+func (s *sessions) reaches(b boot) bool {
 	session, ok := s.byID[b.ID]
 	return ok && session.boot.name == b.name && b.State < base.StateLeaving && session.peer.Reachable()
 }
 
-// lost returns the boots that have come out of reach since the last look,
-// but for those that are leaving.
-func (s *sessions) lost() []boot {
+// newlyDown returns the boots that have become unreachable since the last call, except those
+// that are leaving.
+func (s *sessions) newlyDown() []boot {
 	var lost []boot
 	for _, session := range s.byID {
 		was := session.up
@@ -89,7 +88,7 @@ func (s *sessions) peers() map[string]base.Peer {
 	return peers
 }
 
-// addresses returns where the sessions lead, by id.
+// addresses returns the peer address of each session, by ID.
 func (s *sessions) addresses() map[string]string {
 	addresses := make(map[string]string, len(s.byID))
 	for id, session := range s.byID {

@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
-// unreachableAfter is how long an owner must be out of reach to be reported. A session that
+// unreachableAfter is how long an owner must be unreachable to be reported. A session that
 // misses one heartbeat stays down for a second, which is not worth an alert.
 const unreachableAfter = 1500 * time.Millisecond
 
@@ -96,9 +96,9 @@ func (m *Membership) Status() Status {
 		}
 	}
 	owners := len(m.ring.Members())
-	s.Isolated = owners <= 1 && !m.progress.contacted && m.seeds.trouble() != ""
+	s.Isolated = owners <= 1 && !m.progress.contacted && m.seeds.errorSummary() != ""
 	s.Majority = majority(owners-s.Unreachable, owners)
-	for id, b := range serving(m.table.boots()) {
+	for id, b := range currentBoots(m.table.boots()) {
 		if id != m.self.ID && b.State < base.StateLeaving && b.config != 0 && m.config != 0 && b.config != m.config {
 			s.ConfigMismatches++
 		}
@@ -112,6 +112,6 @@ func (m *Membership) SetConfigDigest(digest uint64) {
 	defer m.mu.Unlock()
 	if digest != m.config {
 		m.config = digest
-		base.Signal(m.announcing)
+		base.Signal(m.metaChanged)
 	}
 }
