@@ -49,7 +49,8 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 }
 
 // Debts yields each partition with usage that is not yet reconciled, and whether any of
-// that usage is of a conserved limit. Calls that spend the share block until it returns.
+// that usage is of a conserved limit. Calls that spend the share, and sessions that receive
+// a late reply, block until it returns. So yield must not use the Share or a Peer.
 func (s *Share) Debts(yield func(partition int, conserve bool) bool) { s.impl().Pending(yield) }
 
 // Pay reconciles pending usage until ctx ends: it charges what the share has admitted to
