@@ -2,36 +2,19 @@ package httpapi
 
 import (
 	"net/http"
-	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/web/denial"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// customDenials caches the compiled denials of the policies in force. It is
-// safe for concurrent use.
-type customDenials struct {
-	policies func() *policy.Set
-	compiled atomic.Pointer[compiledDenials]
+// customDenial returns the denial that the named policy configures, or nil.
+func (n *denier) customDenial(policyName string) *denial.Response {
+	return n.custom.get(n.policies(), compileDenials)[policyName]
 }
 
-type compiledDenials struct {
-	set      *policy.Set
-	byPolicy map[string]*denial.Response
-}
-
-// of returns the denial that the named policy configures, or nil.
-func (c *customDenials) of(policyName string) *denial.Response {
-	set, compiled := c.policies(), c.compiled.Load()
-	if compiled == nil || compiled.set != set {
-		compiled = compileDenials(set)
-		c.compiled.Store(compiled)
-	}
-	return compiled.byPolicy[policyName]
-}
-
-func compileDenials(set *policy.Set) *compiledDenials {
-	compiled := &compiledDenials{set: set, byPolicy: make(map[string]*denial.Response)}
+// compileDenials returns the custom denials of set by policy name.
+func compileDenials(set *policy.Set) map[string]*denial.Response {
+	byPolicy := make(map[string]*denial.Response)
 	policies := set.Policies()
 	for i := range policies {
 		d := &policies[i].Deny
@@ -43,7 +26,7 @@ func compileDenials(set *policy.Set) *compiledDenials {
 			headers[j] = denial.Header{Name: http.CanonicalHeaderKey(h.Name), Value: h.Value}
 		}
 		// policy.NewSet has rejected every denial with an error.
-		compiled.byPolicy[policies[i].Name] = denial.Compile(d.Body, d.ContentType, headers, func(string, string, ...any) {})
+		byPolicy[policies[i].Name] = denial.Compile(d.Body, d.ContentType, headers, func(string, string, ...any) {})
 	}
-	return compiled
+	return byPolicy
 }

@@ -103,7 +103,7 @@ func TestCustomDenialFollowsThePolicies(t *testing.T) {
 	t.Parallel()
 	n := denying(t, 0, policy.Denial{Body: "old"})
 	a := New(Options{Node: n})
-	if first := a.denier.custom.of("api"); first == nil || first != a.denier.custom.of("api") {
+	if first := a.denier.customDenial("api"); first == nil || first != a.denier.customDenial("api") {
 		t.Error("the denial is not compiled exactly once")
 	}
 	n.set = denying(t, 0, policy.Denial{Body: "new"}).set

@@ -6,26 +6,29 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// decide has the node decide, which charges every policy that applies or
-// none. A request whose turn would come too late is not charged: it leaves its
-// place to others. An admitted request that has slots of a concurrency limit
-// gets the lease of them. An error means that nothing was decided.
+// decide asks the node for a decision, which charges all applicable policies or none. A request
+// that a leaky bucket would delay beyond its deadline is not charged, so it takes no place in
+// the queue. An admitted request gets a lease if a concurrency limit applies. An error means
+// that nothing was decided.
 func (g *gate) decide(ctx context.Context, check policy.Request) (policy.Lease, policy.Decision, error) {
-	if !g.named && len(g.policies().Policies()) == 0 {
+	set := g.policies()
+	if !g.named && len(set.Policies()) == 0 {
 		return nil, policy.Decision{}, &policy.InputError{Field: "policy", Detail: "the node has none, so nothing would be limited"}
 	}
-	if _, hurried := ctx.Deadline(); hurried && g.anyPlan(&check, (*policy.Plan).Delays) {
-		look := check
-		look.Peek, look.Receipt = true, false
-		d, err := g.ask(ctx, look)
+	peekFirst, needsLease := g.plan(ctx, set, &check)
+	if peekFirst {
+		peek := check
+		peek.Peek, peek.Receipt = true, false
+		d, err := g.ask(ctx, peek)
 		if err != nil || d.Allowed && late(ctx, d.Delay) > 0 {
 			return nil, d, err
 		}
 	}
-	if g.policies().Concurrency() && g.anyPlan(&check, (*policy.Plan).Concurrency) {
+	if needsLease {
 		return g.acquire(ctx, check)
 	}
 	if g.admitter != nil {
@@ -43,11 +46,30 @@ func decided(lease policy.Lease, d policy.Decision, err error) (policy.Lease, po
 	return lease, d, err
 }
 
-// anyPlan reports whether one of the policies that apply is such. The node says
-// what is wrong with a request.
-func (g *gate) anyPlan(check *policy.Request, such func(*policy.Plan) bool) bool {
-	applied, err := g.policies().Apply(nil, check, policy.MatchOptions{})
-	return err == nil && slices.ContainsFunc(applied, func(a policy.Applied) bool { return such(a.Plan) })
+// plan chooses the node calls for check: a peek first if the request has a deadline and may be
+// delayed, and Acquire instead of Check if a concurrency limit applies.
+//
+// The node matches the policies in every call, because Checker and Acquirer take a request and
+// not a match. So plan matches them at most once, and only if set has such a limit.
+func (g *gate) plan(ctx context.Context, set *policy.Set, check *policy.Request) (peekFirst, needsLease bool) {
+	_, hasDeadline := ctx.Deadline()
+	mayDelay := hasDeadline && g.leakyBuckets.get(set, hasLeakyBucket)
+	if !mayDelay && !set.Concurrency() {
+		return false, false
+	}
+	applied, _ := set.Apply(nil, check, policy.MatchOptions{}) // empty after an error, which the node reports
+	for i := range applied {
+		peekFirst = peekFirst || mayDelay && applied[i].Plan.Delays()
+		needsLease = needsLease || set.Concurrency() && applied[i].Plan.Concurrency()
+	}
+	return peekFirst, needsLease
+}
+
+// hasLeakyBucket reports whether any policy, tier or configured override of set has a leaky bucket.
+func hasLeakyBucket(set *policy.Set) bool {
+	return slices.ContainsFunc(set.Policies(), func(p policy.Policy) bool {
+		return anyLimit(&p, func(l limiter.Limit) bool { return l.Algorithm == limiter.LeakyBucket })
+	})
 }
 
 // acquire is ask for a request that needs slots, and waits for them if it may.

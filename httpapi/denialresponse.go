@@ -20,13 +20,14 @@ type denialResponse struct {
 
 // denier prepares denials for the middleware and for gateways.
 type denier struct {
-	fields *fieldWriter
-	cors   *cors
-	custom customDenials
+	fields   *fieldWriter
+	cors     *cors
+	policies func() *policy.Set
+	custom   setCache[map[string]*denial.Response]
 }
 
 func newDenier(fields *fieldWriter, cors *cors, policies func() *policy.Set) *denier {
-	return &denier{fields: fields, cors: cors, custom: customDenials{policies: policies}}
+	return &denier{fields: fields, cors: cors, policies: policies}
 }
 
 // prepare sets the headers of the denial d and returns the rest of it. The rate
@@ -43,7 +44,7 @@ func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d 
 		// gRPC-Web clients go by a status other than 200, and only 429 means RESOURCE_EXHAUSTED.
 		response.problem.Status = http.StatusTooManyRequests
 	}
-	custom := n.custom.of(d.Policy)
+	custom := n.customDenial(d.Policy)
 	if custom == nil {
 		return response
 	}

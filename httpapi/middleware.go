@@ -101,6 +101,8 @@ type gate struct {
 	fault    string // why no request can be decided
 	logged   sync.Once
 
+	leakyBuckets setCache[bool] // whether the policies have any
+
 	settler  Settler   // nil without costs that are known afterwards
 	negative sync.Once // such a cost was logged
 }

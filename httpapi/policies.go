@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
@@ -118,27 +119,25 @@ func shownLimitSpecs(p *policy.Policy) []policy.LimitSpec {
 // defaultStatus is the status of the denials by p if it sets none: that of quotas,
 // or of rates, or 0 if there are both.
 func defaultStatus(p *policy.Policy) int {
-	quotas, others := false, false
-	look := func(limits []limiter.Limit) {
-		for i := range limits {
-			quota := limits[i].Algorithm == limiter.Quota
-			quotas, others = quotas || quota, others || !quota
-		}
-	}
-	look(p.Limits)
-	for i := range p.Tiers.Sets {
-		look(p.Tiers.Sets[i].Limits)
-	}
-	for i := range p.Overrides {
-		look(p.Overrides[i].Limits)
-	}
 	switch {
-	case !quotas:
+	case !anyLimit(p, func(l limiter.Limit) bool { return l.Algorithm == limiter.Quota }):
 		return policy.DefaultDenyStatus
-	case !others:
+	case !anyLimit(p, func(l limiter.Limit) bool { return l.Algorithm != limiter.Quota }):
 		return policy.QuotaDenyStatus
 	}
 	return 0
+}
+
+// anyLimit reports whether a limit of p, of its tiers or of its overrides satisfies f.
+func anyLimit(p *policy.Policy, f func(limiter.Limit) bool) bool {
+	found := slices.ContainsFunc(p.Limits, f)
+	for i := range p.Tiers.Sets {
+		found = found || slices.ContainsFunc(p.Tiers.Sets[i].Limits, f)
+	}
+	for i := range p.Overrides {
+		found = found || slices.ContainsFunc(p.Overrides[i].Limits, f)
+	}
+	return found
 }
 
 // shownCooldown is nil if there is none.

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"sync/atomic"
-
 	"github.com/dunglas/httpsfv"
 
 	"github.com/murmurate/murmurate/policy"
@@ -11,16 +9,10 @@ import (
 // policyField makes RateLimit-Policy: every limit that applied.
 type policyField struct {
 	policies func() *policy.Set
-	made     atomic.Pointer[madeFields]
+	made     setCache[map[string]madeField]
 }
 
-// madeFields holds RateLimit-Policy of every policy of one set, which is the
-// same for each of its decisions.
-type madeFields struct {
-	set      *policy.Set
-	byPolicy map[string]madeField
-}
-
+// madeField is the RateLimit-Policy value of a policy's own limits.
 type madeField struct {
 	limits []limitFields // with only what sameQuotas compares
 	field  string
@@ -47,14 +39,13 @@ func sameQuotas(made, limits []limitFields) bool {
 	return true
 }
 
-// all makes the fields anew after the policies were replaced.
-func (f *policyField) all() map[string]madeField {
-	policies := f.policies()
-	if made := f.made.Load(); made != nil && made.set == policies {
-		return made.byPolicy
-	}
-	made := &madeFields{set: policies, byPolicy: make(map[string]madeField)}
-	for _, p := range policies.Policies() {
+// all returns the header values of the current policies by policy name.
+func (f *policyField) all() map[string]madeField { return f.made.get(f.policies(), formatPolicies) }
+
+// formatPolicies formats RateLimit-Policy for each policy of set.
+func formatPolicies(set *policy.Set) map[string]madeField {
+	byPolicy := make(map[string]madeField)
+	for _, p := range set.Policies() {
 		var m madeField
 		for i := range p.Limits {
 			l := &p.Limits[i]
@@ -63,10 +54,9 @@ func (f *policyField) all() map[string]madeField {
 			})
 		}
 		m.field = quotaField(m.limits)
-		made.byPolicy[p.Name] = m
+		byPolicy[p.Name] = m
 	}
-	f.made.Store(made)
-	return made.byPolicy
+	return byPolicy
 }
 
 func quotaField(limits []limitFields) string {

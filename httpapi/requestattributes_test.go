@@ -179,6 +179,27 @@ func TestLooksBeforehand(t *testing.T) {
 	}
 }
 
+// Each match reads the attribute in the policy's key, so the reads count the matches.
+func TestMiddlewareMatchesAtMostOnce(t *testing.T) {
+	t.Parallel()
+	leaky := policy.Policy{Name: "leaky", Match: policy.Match{Path: "/queue"}, Limits: []limiter.Limit{
+		{Algorithm: limiter.LeakyBucket, Count: 1, Period: time.Second, Burst: 5}}}
+	slots := uploads()
+	slots.Match.Path = "/uploads"
+	reads := func(others ...policy.Policy) (n int) {
+		node := newFake(t, append(others, keyed("api", policy.Match{}, "attr:user"))...)
+		h := Middleware(node, ByMethod(), WithAttributes(func(*http.Request, string) string { n++; return "ana" }))
+		serve(http.TimeoutHandler(h(http.NotFoundHandler()), time.Hour, ""), http.MethodGet, "/", "")
+		return n
+	}
+	if got := reads(); got != 1 {
+		t.Errorf("%d matches, want only the node's", got)
+	}
+	if got := reads(leaky, slots); got != 2 {
+		t.Errorf("%d matches beside a leaky bucket and a concurrency limit, want the node's and one more", got)
+	}
+}
+
 // A policy in shadow makes nobody wait longer.
 func TestRetryAfterLeavesOutShadow(t *testing.T) {
 	t.Parallel()
