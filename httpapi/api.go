@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -104,6 +105,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
+// warningInterval is the shortest time between two warnings of one kind.
+const warningInterval = time.Minute
+
 // API serves one node. It is safe for concurrent use.
 type API struct {
 	node      Node
@@ -122,13 +126,13 @@ type API struct {
 	denier    *denier
 	openAdmin bool
 	log       *slog.Logger
-	// unheeded hears of gateways whose word does not count.
-	unheeded *unheeded
 
 	tokens       atomic.Pointer[tokenSet]
 	inlineLimits atomic.Bool
-	rejections   throttle
 	outline      atomic.Pointer[encodedOutline]
+
+	// These throttle the warnings about denied access and about ignored client addresses.
+	rejections, ignoredAddresses logsample.Sampler[struct{}]
 }
 
 // New returns the API of a node. It begins nothing; see [API.Handler].
@@ -163,7 +167,7 @@ func New(o Options) *API {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
 	a.denier = newDenier(a.fields, a.cors, o.Node.Policies)
-	a.unheeded = &unheeded{client: a.client, log: a.log}
+	a.rejections.Interval, a.ignoredAddresses.Interval = warningInterval, warningInterval
 	a.SetTokens(o.Tokens, o.CheckTokens)
 	a.SetInlineLimits(!o.NoInlineLimits)
 	return a

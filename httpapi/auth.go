@@ -127,7 +127,7 @@ func challenge(w http.ResponseWriter, token string, missing *problem, settings s
 // reject answers with p. Anyone can cause a rejection, so the log is throttled.
 // It omits the path, which may contain a key.
 func (a *API) reject(w http.ResponseWriter, r *http.Request, p *problem) {
-	if skipped, ok := a.rejections.due(time.Now()); ok {
+	if skipped, ok := a.rejections.Due(struct{}{}, time.Now()); ok {
 		a.log.Warn("access denied", "remote", r.RemoteAddr, "reason", p.Detail, "more_since_last_line", skipped)
 	}
 	budget.SkipBody(w, r)

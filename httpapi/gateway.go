@@ -65,7 +65,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, problemOf(err))
 		return
 	}
-	a.unheeded.note(r)
+	a.reportIgnoredAddress(r)
 	// Fetching a token's key leaves most of the time for the counters.
 	original.jwt, original.keyPatience = a.jwt, min(u.bound/3, keyPatience)
 	ctx := withLazyTimeout(r.Context(), u.bound)

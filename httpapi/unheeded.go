@@ -1,29 +1,20 @@
 package httpapi
 
 import (
-	"log/slog"
 	"net/http"
 	"net/netip"
 	"time"
 )
 
-// unheeded counts the requests of gateways that name a client's address in
-// vain, and tells the log: all clients of such a gateway share its own address,
-// and nothing else would show it.
-type unheeded struct {
-	client *ClientAddress
-	log    *slog.Logger
-	throttle
-}
-
-// note looks at a request of a gateway.
-func (u *unheeded) note(r *http.Request) {
-	fault, peer := u.client.inVain(r)
-	if fault == "" {
+// reportIgnoredAddress counts and logs a gateway's request whose forwarded client address is
+// ignored. All clients of that gateway share its address, which is otherwise hard to notice.
+func (a *API) reportIgnoredAddress(r *http.Request) {
+	reason, peer := a.client.inVain(r)
+	if reason == "" {
 		return
 	}
-	u.client.unheeded.Add(1)
-	skipped, ok := u.due(time.Now())
+	a.client.unheeded.Add(1)
+	skipped, ok := a.ignoredAddresses.Due(struct{}{}, time.Now())
 	if !ok {
 		return
 	}
@@ -31,12 +22,12 @@ func (u *unheeded) note(r *http.Request) {
 	if peer.IsLoopback() || peer.IsPrivate() { // of a machine of the operator's, and of no person
 		attrs = append(attrs, "gateway", peer)
 	}
-	u.log.WarnContext(r.Context(), fault, attrs...)
+	a.log.WarnContext(r.Context(), reason, attrs...)
 }
 
 // inVain says why the client's address that r names does not count, and whose
 // request r is. It is empty if r names none, or one that does count.
-func (c *ClientAddress) inVain(r *http.Request) (fault string, peer netip.Addr) {
+func (c *ClientAddress) inVain(r *http.Request) (reason string, peer netip.Addr) {
 	other := xForwardedFor.name
 	if c.header.name == other || len(r.Header[other]) == 0 {
 		other = forwarded.name
