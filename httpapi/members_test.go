@@ -7,6 +7,15 @@ import (
 	"testing"
 )
 
+func TestEvictNeedsCluster(t *testing.T) {
+	t.Parallel()
+	h := New(Options{Node: newFake(t, api()), OpenAdmin: true, Evict: func(string, bool) error {
+		t.Error("a member was evicted")
+		return nil
+	}}).Handler()
+	wantProblem(t, serve(h, "DELETE", "/v1/members/n3", ""), http.StatusNotFound, "", "no such path")
+}
+
 func TestEvict(t *testing.T) {
 	t.Parallel()
 	var asked []string

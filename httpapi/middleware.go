@@ -107,13 +107,15 @@ type gate struct {
 	negative sync.Once // such a cost was logged
 }
 
+const nilNodeMessage = "the node is nil; was the error of murmurate.Start looked at?"
+
 func newGate(node Checker, key Key, opts []Option) *gate {
 	g := &gate{settings: newSettings(opts), node: node, key: key}
 	g.acquirer, _ = node.(Acquirer)
 	g.admitter, _ = node.(admitter)
 	switch fault := g.settings.fault(); {
 	case missing(node):
-		g.fault = "the node is nil; was the error of murmurate.Start looked at?"
+		g.fault = nilNodeMessage
 	case key.check() != "":
 		g.fault = key.check()
 	case fault != "":

@@ -73,6 +73,15 @@ func TestMisuse(t *testing.T) {
 	}
 }
 
+func TestUsageOfANilNode(t *testing.T) {
+	t.Parallel()
+	for _, node := range []Checker{nil, (*fakeNode)(nil)} {
+		if _, err := Usage(node, ordinary(), ByMethod()); !errors.Is(err, policy.ErrInput) || !strings.Contains(err.Error(), "the node is nil") {
+			t.Errorf("node %#v: got %v", node, err)
+		}
+	}
+}
+
 // An infrastructure error comes with the failure mode's decision, which is
 // all that the client hears of.
 func TestFailureModes(t *testing.T) {

@@ -66,7 +66,7 @@ func (a *API) routes() []route {
 	if a.cluster != nil {
 		routes = append(routes, route{http.MethodGet, clusterPath, "the members; ?policy=&key= adds the owner of that key", false, a.clusterStatus, nil})
 	}
-	if a.evict != nil {
+	if a.evict != nil && a.cluster != nil {
 		routes = append(routes, route{http.MethodDelete, memberPath, "give the keys of a member that is gone for good to the others; ?force=1 (administration)", true, a.evictMember, nil})
 	}
 	if a.overrides != nil {

@@ -12,9 +12,12 @@ import (
 // With [WithPolicy] it is about that policy, whatever r's path, so a handler can tell a
 // client how much it has used of another route's limit.
 //
-// The errors are those of [Checker]; an invalid key or option is a policy.ErrInput. If a
+// The errors are those of [Checker]; a nil node or an invalid key or option is a policy.ErrInput. If a
 // policy asks for body:FIELD, r.Body is read and replaced by a reader of the same content.
 func Usage(node Checker, r *http.Request, key Key, opts ...Option) (policy.Decision, error) {
+	if missing(node) {
+		return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, nilNodeMessage)
+	}
 	s := newSettings(opts)
 	for _, fault := range [...]string{key.check(), s.fault()} {
 		if fault != "" {
