@@ -13,57 +13,54 @@ import (
 
 // Node decides checks. It is safe for concurrent use.
 type Node interface {
-	// Check decides one request. An error that is policy.ErrInput means that
-	// nothing was decided or charged. With any other error the decision has
-	// been made by the policy's failure mode.
+	// Check decides one request. If the error is policy.ErrInput, nothing was decided or
+	// charged. With any other error, the policy's failure mode made the decision.
 	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
-	// CheckAll decides many, in their order; each outcome is as of Check. It does not
-	// keep rs. If there is a CheckAllInto as murmurate.Node has, batches go to that.
+	// CheckAll decides the requests in order, each as Check would. It must not retain rs. If
+	// the Node also has the CheckAllInto method of murmurate.Node, batches use that.
 	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
-	// Settle charges what a check with a receipt has really cost in place of
-	// its estimate, once. policy.ErrInput: the receipt or the cost is wrong,
-	// policy.ErrReceiptExpired in particular, and nothing was changed. With any
-	// other error some of it may be left to do, and settling again does it.
+	// Settle replaces a receipt's estimated cost with the actual cost, once. If the error is
+	// policy.ErrInput (such as policy.ErrReceiptExpired), the receipt or the cost is invalid
+	// and nothing changed. After any other error the settlement may be incomplete, and calling
+	// Settle again completes it.
 	Settle(ctx context.Context, receipt string, actual int64) (policy.Decision, error)
-	// Reset makes the counters of a key as if unused, under all of
-	// policy.Set.LookupKeys, and returns what a check would then see. After an
-	// error nothing is known to be reset.
+	// Reset clears the counters of a key, under each of its policy.Set.LookupKeys, and returns
+	// what a check would then see. After an error the counters may not have been reset.
 	Reset(ctx context.Context, policyName, key string) (policy.Decision, error)
-	// Grant decides one request and gives it a lease of its concurrency limits,
-	// if it is admitted. Its errors are those of Check.
+	// Grant decides one request and, if it is admitted, gives it a lease on its concurrency
+	// limits. Its errors are those of Check.
 	Grant(ctx context.Context, r policy.Request) (policy.Grant, error)
-	// Renew begins the TTL of a lease anew. policy.ErrInput: the token is none,
-	// or ttl too long. policy.ErrLapsed: the lease is lost. Other errors: it is
-	// not known to have been renewed, nor to be lost.
+	// Renew restarts the TTL of a lease. The error is policy.ErrInput if the token is invalid
+	// or ttl is too long, and policy.ErrLapsed if the lease is lost. After any other error the
+	// state of the lease is unknown.
 	Renew(ctx context.Context, token string, ttl time.Duration) (policy.Grant, error)
-	// Release frees the slots of a lease, and reports whether that is done. The
-	// error is a policy.ErrInput: the token is none.
+	// Release frees the slots of a lease and reports whether all are free. The only error is a
+	// policy.ErrInput for an invalid token.
 	Release(ctx context.Context, token string) (released bool, err error)
 	// Policies returns the policies in force.
 	Policies() *policy.Set
 }
 
-// Options says what there is to serve.
+// Options configures an [API].
 type Options struct {
-	// Node decides. Required.
+	// Node decides the checks. It is required.
 	Node Node
-	// Client finds who is behind a request to /gateway. Its prefixes make the
-	// keys of the addresses in checks too. Nil: nobody's word on a client's
-	// address counts but the connection's.
+	// Client finds the client address of requests to /gateway. Its prefix lengths also apply
+	// to the addresses in checks. Nil: forwarding headers are ignored, and the connection's
+	// address is used.
 	Client *ClientAddress
-	// Cluster answers GET /v1/cluster. policyName and key are both empty, or
-	// name a key whose owner is wanted; an unknown policy or a bad key is a
-	// policy.ErrInput. Nil: the endpoint does not exist.
+	// Cluster answers GET /v1/cluster. policyName and key are both empty, or name a key whose
+	// owner should be reported; an unknown policy or an invalid key is a policy.ErrInput. Nil:
+	// the endpoint does not exist.
 	Cluster func(policyName, key string) (ClusterStatus, error)
-	// Evict answers DELETE /v1/members/{id}: it gives the place of a member that
-	// is gone for good to the others. Its errors are ErrNoMember, and ErrNotEvicted
-	// with the reason. Nil: the endpoint does not exist. It needs Cluster.
+	// Evict answers DELETE /v1/members/{id}: it reassigns the keys of a member that is
+	// permanently gone. It returns ErrNoMember, or ErrNotEvicted wrapped with the reason. The
+	// endpoint exists only if both Evict and Cluster are set.
 	Evict func(id string, force bool) error
-	// Explain answers POST /v1/check?explain=1: what each policy says of a
-	// request, with fingerprints for keys. Nil: such calls are refused.
+	// Explain answers POST /v1/check?explain=1: it reports how each policy treats a request,
+	// with fingerprints in place of keys. Nil: such calls are refused.
 	Explain func(r policy.Request) []policy.Explanation
-	// Overrides are those that are set at run time. Nil: there are none, nor
-	// their endpoints.
+	// Overrides manages run-time overrides. Nil: their endpoints do not exist.
 	Overrides Overrides
 	// Ready answers GET /readyz. Nil: always ready.
 	Ready func() Readiness
@@ -76,15 +73,15 @@ type Options struct {
 	// /ui/api/, GET needs what /metrics needs, and POST is for administrators. Nil: there
 	// is no dashboard.
 	Dashboard http.Handler
-	// Fields are the header fields of decisions. The zero value sends
-	// Retry-After alone.
+	// Fields selects the rate limit headers of responses. The zero value sends only
+	// Retry-After.
 	Fields Fields
 	// CORSOrigins are the origins whose scripts may read the denials and rate
 	// limit headers that a gateway passes on from /gateway, as with [WithCORS].
 	// No other route is opened to them. Invalid ones are logged and ignored.
 	CORSOrigins []string
-	// JWT reads the tokens of requests, for policies with jwt:CLAIM. Nil: requests
-	// have no claims.
+	// JWT verifies the tokens of requests, for policies with jwt:CLAIM. Nil: requests have no
+	// claims.
 	JWT TokenVerifier
 	// Tokens are the bearer tokens that permit administration.
 	Tokens []string
@@ -108,7 +105,7 @@ type Options struct {
 // warningInterval is the shortest time between two warnings of one kind.
 const warningInterval = time.Minute
 
-// API serves one node. It is safe for concurrent use.
+// API is the HTTP API of one node. It is safe for concurrent use.
 type API struct {
 	node      Node
 	client    *ClientAddress
@@ -121,7 +118,7 @@ type API struct {
 	metrics   http.Handler
 	profiler  http.Handler
 	dashboard http.Handler
-	fields    *fieldWriter
+	headers   *headerWriter
 	cors      *cors
 	denier    *denier
 	openAdmin bool
@@ -135,7 +132,7 @@ type API struct {
 	rejections, ignoredAddresses logsample.Sampler[struct{}]
 }
 
-// New returns the API of a node. It begins nothing; see [API.Handler].
+// New returns the API for o.Node. It does not listen; pass [API.Handler] to a server.
 func New(o Options) *API {
 	a := &API{
 		node:      o.Node,
@@ -149,7 +146,7 @@ func New(o Options) *API {
 		metrics:   o.Metrics,
 		profiler:  o.Profiler,
 		dashboard: o.Dashboard,
-		fields:    newFieldWriter(o.Fields, o.Node.Policies),
+		headers:   newHeaderWriter(o.Fields, o.Node.Policies),
 		openAdmin: o.OpenAdmin,
 		log:       o.Logger,
 	}
@@ -166,7 +163,7 @@ func New(o Options) *API {
 	if a.cors, err = newCORS(o.CORSOrigins); err != nil {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
-	a.denier = newDenier(a.fields, a.cors, o.Node.Policies)
+	a.denier = newDenier(a.headers, a.cors, o.Node.Policies)
 	a.rejections.Interval, a.ignoredAddresses.Interval = warningInterval, warningInterval
 	a.SetTokens(o.Tokens, o.CheckTokens)
 	a.SetInlineLimits(!o.NoInlineLimits)

@@ -8,46 +8,45 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// attributes are those of a check: what its caller says of a request. It is
-// policy.Attributes.
-type attributes struct {
+// checkAttributes implements policy.Attributes for the "attributes" object of a check.
+type checkAttributes struct {
 	method, host, path      string
 	addr                    netip.Addr
 	prefixes                prefixBits
 	jwt                     *tokenSource
 	token                   *requestToken     // nil: not verified yet
 	query, headers, cookies map[string]string // headers by their canonical names
-	others                  map[string]string // members without a meaning of their own
+	custom                  map[string]string // attributes that the caller defines
 }
 
 var (
-	_ policy.Attributes = (*attributes)(nil)
-	_ policy.Claims     = (*attributes)(nil)
+	_ policy.Attributes = (*checkAttributes)(nil)
+	_ policy.Claims     = (*checkAttributes)(nil)
 )
 
-func (a *attributes) Method() string            { return a.method }
-func (a *attributes) Host() string              { return a.host }
-func (a *attributes) Path() string              { return a.path }
-func (a *attributes) Addr() netip.Addr          { return a.addr }
-func (a *attributes) IPKey() string             { return a.prefixes.key(a.addr) }
-func (a *attributes) Header(name string) string { return a.headers[name] }
-func (a *attributes) Cookie(name string) string { return a.cookies[name] }
-func (a *attributes) Query(name string) string  { return a.query[name] }
-func (a *attributes) Attr(name string) string   { return a.others[name] }
+func (a *checkAttributes) Method() string            { return a.method }
+func (a *checkAttributes) Host() string              { return a.host }
+func (a *checkAttributes) Path() string              { return a.path }
+func (a *checkAttributes) Addr() netip.Addr          { return a.addr }
+func (a *checkAttributes) IPKey() string             { return a.prefixes.key(a.addr) }
+func (a *checkAttributes) Header(name string) string { return a.headers[name] }
+func (a *checkAttributes) Cookie(name string) string { return a.cookies[name] }
+func (a *checkAttributes) Query(name string) string  { return a.query[name] }
+func (a *checkAttributes) Attr(name string) string   { return a.custom[name] }
 
-// Repeats are none: each name is there once.
-func (a *attributes) Repeats(policy.KeyKind, string) []string { return nil }
+// Repeats returns nil, because a check gives each name only once.
+func (a *checkAttributes) Repeats(policy.KeyKind, string) []string { return nil }
 
-func (a *attributes) Claim(name string) (value string, verified bool, err error) {
+func (a *checkAttributes) Claim(name string) (value string, verified bool, err error) {
 	if a.token == nil {
-		a.token = a.jwt.read(a, keyPatience)
+		a.token = a.jwt.read(a, maxKeyWait)
 	}
 	return a.token.claim(name)
 }
 
-// attributes reads what a check says of its request.
-func (r *reader) attributes() (*attributes, error) {
-	a := &attributes{others: make(map[string]string), prefixes: defaultPrefixes}
+// attributes reads the "attributes" object of a check.
+func (r *reader) attributes() (*checkAttributes, error) {
+	a := &checkAttributes{custom: make(map[string]string), prefixes: defaultPrefixes}
 	err := r.members(func(name string) (err error) {
 		switch name {
 		case "ip":
@@ -59,23 +58,23 @@ func (r *reader) attributes() (*attributes, error) {
 		case "path":
 			a.path, err = r.text("")
 		case "query":
-			a.query, err = r.texts(asWritten)
+			a.query, err = r.stringMap(keepName)
 		case "headers":
-			a.headers, err = r.texts(textproto.CanonicalMIMEHeaderKey)
+			a.headers, err = r.stringMap(textproto.CanonicalMIMEHeaderKey)
 		case "cookies":
-			a.cookies, err = r.texts(asWritten)
+			a.cookies, err = r.stringMap(keepName)
 		default:
-			if meant := misspelt(name); meant != "" {
-				return fault("", "is no attribute of your own, it is too near to what requests have: write "+meant)
+			if meant := intendedAttribute(name); meant != "" {
+				return inputError("", "is no attribute of your own, it is too near to what requests have: write "+meant)
 			}
-			a.others[name], err = r.scalar()
+			a.custom[name], err = r.scalar()
 		}
 		return err
 	})
-	return a, within("attributes", err)
+	return a, prefixField("attributes", err)
 }
 
-// scalar reads a string, or a number, true or false as it is written.
+// scalar reads a string, or returns the text of a number or boolean.
 func (r *reader) scalar() (string, error) {
 	switch c := r.next(); {
 	case c == '-' || c >= '0' && c <= '9' || c == 't' || c == 'f':
@@ -85,9 +84,9 @@ func (r *reader) scalar() (string, error) {
 	}
 }
 
-// misspelt is the member that a name was meant for, or empty. A rule that is
-// never matched because of a letter would be a limit that nobody has.
-func misspelt(name string) string {
+// intendedAttribute returns the built-in attribute that name probably misspells, or "". A
+// misspelled name would never match, which would silently disable a limit.
+func intendedAttribute(name string) string {
 	switch lower := strings.ToLower(name); lower {
 	case "ip", "method", "host", "path", "query", "headers", "cookies":
 		return lower
@@ -99,16 +98,15 @@ func misspelt(name string) string {
 	return ""
 }
 
-func asWritten(name string) string { return name }
+func keepName(name string) string { return name }
 
-// texts reads an object of strings, by the form of their names that is looked
-// for.
-func (r *reader) texts(form func(name string) string) (map[string]string, error) {
+// stringMap reads an object of strings. It normalizes the names with form.
+func (r *reader) stringMap(form func(name string) string) (map[string]string, error) {
 	texts := make(map[string]string)
 	err := r.members(func(name string) error {
 		key := form(name)
 		if _, twice := texts[key]; twice {
-			return fault("", "is given twice")
+			return inputError("", "is given twice")
 		}
 		text, err := r.text("")
 		texts[key] = text
@@ -117,9 +115,9 @@ func (r *reader) texts(form func(name string) string) (map[string]string, error)
 	return texts, err
 }
 
-// members calls set with the name of each member of the object that follows,
-// whatever names it has, standing before its value. A member that is null is
-// as one left out. The errors of set are of the value itself.
+// members reads an object with arbitrary names. It calls set for each name, with the reader
+// positioned at the value, and skips null values. It adds the name to the field path of set's
+// errors.
 func (r *reader) members(set func(name string) error) error {
 	if r.next() != '{' {
 		return r.wrongType("", "an object")
@@ -131,9 +129,9 @@ func (r *reader) members(set func(name string) error) error {
 		name, err := unquote(r.quoted())
 		switch {
 		case err != nil:
-			return fault("", "holds a name that "+err.Error())
+			return inputError("", "holds a name that "+err.Error())
 		case seen[name]:
-			return fault(clip(name), "is given twice")
+			return inputError(clip(name), "is given twice")
 		}
 		seen[name] = true
 		r.next()
@@ -143,7 +141,7 @@ func (r *reader) members(set func(name string) error) error {
 			continue
 		}
 		if err := set(name); err != nil {
-			return within(clip(name), err)
+			return prefixField(clip(name), err)
 		}
 	}
 	return nil
@@ -157,7 +155,7 @@ func (r *reader) address() (netip.Addr, error) {
 	}
 	addr, err := netip.ParseAddr(text)
 	if err != nil || addr.Zone() != "" {
-		return netip.Addr{}, fault("", // which does not repeat what may be part of a key
+		return netip.Addr{}, inputError("", // the message omits the value, which may be part of a key
 			"must be an IP address without port and zone, such as 203.0.113.9; leave it out if there is none")
 	}
 	return addr.Unmap(), nil

@@ -12,11 +12,12 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// anonymous is the caller of administration without a token.
+// anonymous is the caller that is logged for administration without a token.
 const anonymous = "anonymous"
 
 type callerKey struct{}
 
+// withCaller returns a copy of r that names its caller for the audit log.
 func withCaller(r *http.Request, caller string) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, caller))
 }
@@ -38,9 +39,10 @@ func (a *API) audit(r *http.Request, level slog.Level, message string, attrs ...
 	a.log.Log(r.Context(), level, message, slices.Concat(attrs, who)...)
 }
 
-// targetAttrs names a target in the log by the fingerprint of its key, and by those of
-// the keys that the policy derives from it, such as header:x-api-key=KEY.
-func (a *API) targetAttrs(t *policy.Target) []any {
+// targetLogAttrs returns the log attributes of a target: its policy, the fingerprint of its key,
+// and the fingerprints of the keys that the policy derives from it, such as
+// header:x-api-key=KEY.
+func (a *API) targetLogAttrs(t *policy.Target) []any {
 	attrs := []any{"policy", t.Policy}
 	node, ok := a.node.(interface {
 		Fingerprint(policyName, key string) (string, error)

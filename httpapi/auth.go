@@ -28,6 +28,11 @@ var (
 		"administration is disabled because no admin token is configured: set http.auth_tokens and send one as Authorization: Bearer TOKEN")
 	errAdminElsewhere = newProblem(http.StatusForbidden,
 		"administration is served only on the address in http.admin_listen")
+	errCrossSite = newProblem(http.StatusForbidden,
+		"cross-site browser requests cannot change state: call this API from a server, and do not forward a browser's Origin and Sec-Fetch-Site headers")
+	errRebound  = newProblem(http.StatusForbidden, httpsyntax.ReboundAdvice)
+	errNotLocal = newProblem(http.StatusForbidden,
+		"administration without a token requires localhost or a loopback address in Host and Origin: use such an address, or set http.auth_tokens")
 )
 
 // requireCaller guards every route but the gateway's. It refuses cross-site
@@ -35,7 +40,7 @@ var (
 // if check tokens are set, and otherwise those of a DNS-rebinding page.
 func (a *API) requireCaller(next http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
-	adminRoutes := http.NewServeMux() // only matched, to say which token a route needs
+	adminRoutes := http.NewServeMux() // used only to find which token a route needs
 	for _, r := range a.routes() {
 		if r.admin {
 			adminRoutes.Handle(r.method+" "+r.path, next)
@@ -71,22 +76,22 @@ func (a *API) needsNoToken(path string) bool {
 	return path == livePath || path == readyPath || a.dashboard != nil && isDashboardFile(path)
 }
 
-// fromBrowser reports whether a request has a header by which it could be cross-origin.
-// It is cheaper than the check itself.
+// fromBrowser reports whether a request has a header that could mark it as cross-origin. It is
+// cheaper than the full check.
 func fromBrowser(h http.Header) bool { return h["Sec-Fetch-Site"] != nil || h["Origin"] != nil }
 
-// admitGateway reports whether a gateway's request may be decided, and answers
-// it if not. It ignores Authorization and Origin, which are the client's.
-func (a *API) admitGateway(w http.ResponseWriter, r *http.Request) bool {
+// authorizeGateway reports whether a gateway's request may be decided, and responds if not. It
+// ignores Authorization and Origin, which come from the gateway's client.
+func (a *API) authorizeGateway(w http.ResponseWriter, r *http.Request) bool {
 	tokens := a.tokens.Load()
 	if len(tokens.check) == 0 {
 		return true
 	}
-	token := lastOf(r.Header, tokenHeader)
+	token := lastHeaderValue(r.Header, tokenHeader)
 	if tokens.roleOf(token) != roleNone {
 		return true
 	}
-	set(w.Header(), gatewayStatus, unauthorized)
+	setHeader(w.Header(), gatewayStatus, unauthorized)
 	a.reject(w, r, challenge(w, token, errNeedsGatewayToken, "http.check_tokens"))
 	return false
 }
@@ -134,4 +139,5 @@ func (a *API) reject(w http.ResponseWriter, r *http.Request, p *problem) {
 	writeProblem(w, p)
 }
 
-func adminElsewhere(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errAdminElsewhere) }
+// refuseAdmin responds to administration on a listener that does not serve it.
+func refuseAdmin(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errAdminElsewhere) }

@@ -30,8 +30,9 @@ const (
 	ndjsonType = "application/x-ndjson"
 )
 
-// transfer is the body and the response of a request that can take long. A ResponseWriter
-// without deadlines keeps the timeouts of its server.
+// transfer wraps the body and response of a long request, and extends the deadlines on each
+// read and write. If the ResponseWriter does not support deadlines, the server's timeouts
+// apply.
 type transfer struct {
 	w    http.ResponseWriter
 	body io.Reader
@@ -92,7 +93,7 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 	writeProblem(w, problemOf(err))
 }
 
-// restoreEvent is one line of the answer to a restore that accepts application/x-ndjson.
+// restoreEvent is one line of the response to a restore that accepts application/x-ndjson.
 type restoreEvent struct {
 	Progress *restoreProgress          `json:"progress,omitempty"`
 	Report   *backupfile.RestoreReport `json:"report,omitempty"`
@@ -146,6 +147,7 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// restoreProblem converts the error of a restore to a problem.
 func restoreProblem(err error) *problem {
 	switch {
 	case errors.Is(err, backupfile.ErrInvalid):

@@ -13,16 +13,16 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// checkBatch serves POST /v1/check/batch. Items that are no checks are
-// answered in their place; the others are decided.
+// checkBatch serves POST /v1/check/batch. An invalid item gets an error as its result, and the
+// other items are still decided.
 func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Content-Type") == wire.MediaType {
 		a.clientBatch(w, r)
 		return
 	}
-	x := newExchange()
-	defer x.release()
-	body, err := x.read(w, r)
+	buf := getBuffers()
+	defer buf.release()
+	body, err := buf.read(w, r)
 	if errors.Is(err, errBodySize) {
 		err = errBatchSize
 	}
@@ -30,28 +30,28 @@ func (a *API) checkBatch(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	x.items, err = decodeBatch(x.items, body)
+	buf.items, err = decodeBatch(buf.items, body)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	items, set := x.items, a.node.Policies()
+	items, set := buf.items, a.node.Policies()
 	for i := range items {
 		item := &items[i]
 		if item.err == nil {
 			item.err = a.prepare(&item.checkRequest, set)
 		}
 		if item.err == nil {
-			x.checks = append(x.checks, item.Request)
+			buf.checks = append(buf.checks, item.Request)
 		}
 	}
-	if len(x.checks) > 0 {
-		x.outcomes = a.checkAll(r.Context(), x.outcomes, x.checks)
+	if len(buf.checks) > 0 {
+		buf.outcomes = a.checkAll(r.Context(), buf.outcomes, buf.checks)
 	}
-	writeResults(w, items, x.outcomes)
+	writeResults(w, items, buf.outcomes)
 }
 
-// checkAll uses the memory of old outcomes again, if the node can.
+// checkAll decides rs. It reuses the memory of old if the node supports that.
 func (a *API) checkAll(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	if n, ok := a.node.(interface {
 		CheckAllInto(context.Context, []policy.Outcome, []policy.Request) []policy.Outcome
@@ -61,25 +61,26 @@ func (a *API) checkAll(ctx context.Context, old []policy.Outcome, rs []policy.Re
 	return a.node.CheckAll(ctx, rs)
 }
 
-// batchAnswers are apart from the exchanges: of many batches that wait for other nodes few are
-// being answered, so these stay in the processor's cache.
-var batchAnswers = sync.Pool{New: func() any { return new([]byte) }}
+// batchResponses pools the response buffers of batches. It is separate from bufferPool: many
+// batches may be waiting for other nodes but few are being encoded, so these buffers stay in
+// the CPU cache.
+var batchResponses = sync.Pool{New: func() any { return new([]byte) }}
 
+// writeResults writes the response to a batch.
 func writeResults(w http.ResponseWriter, items []batchItem, outcomes []policy.Outcome) {
-	answer := batchAnswers.Get().(*[]byte)
-	*answer = appendResults((*answer)[:0], items, outcomes)
+	response := batchResponses.Get().(*[]byte)
+	*response = appendResults((*response)[:0], items, outcomes)
 	h := w.Header()
 	h["Content-Type"] = jsonType
 	h["Cache-Control"] = noStore
-	h.Set("Content-Length", strconv.Itoa(len(*answer)))
-	_, _ = w.Write(*answer) // the client has gone: nobody to tell
-	if cap(*answer) <= maxPooled {
-		batchAnswers.Put(answer)
+	h.Set("Content-Length", strconv.Itoa(len(*response)))
+	_, _ = w.Write(*response) // fails only if the client has gone
+	if cap(*response) <= maxPooled {
+		batchResponses.Put(response)
 	}
 }
 
-// appendResults appends the answer to a batch. outcomes are those of the
-// items without error.
+// appendResults appends the response to a batch. outcomes has one entry for each valid item.
 func appendResults(b []byte, items []batchItem, outcomes []policy.Outcome) []byte {
 	b = append(b, `{"results":[`...)
 	for i := range items {
@@ -96,16 +97,16 @@ func appendResults(b []byte, items []batchItem, outcomes []policy.Outcome) []byt
 			b = appendItemError(b, i, outcome.Err)
 			continue
 		}
-		item.asAsked(&outcome.Decision)
+		item.restoreZeroCost(&outcome.Decision)
 		b = appendDecision(b, &outcome.Decision)
 	}
 	return append(b, "]}\n"...)
 }
 
-// appendItemError appends {"error":...} with the problem that the item alone
-// would have been answered with.
+// appendItemError appends {"error":...} with the problem that the item would get as a single
+// check.
 func appendItemError(b []byte, i int, err error) []byte {
-	encoded, _ := json.Marshal(problemOf(within(fmt.Sprintf("checks[%d]", i), err))) // of strings: cannot fail
+	encoded, _ := json.Marshal(problemOf(prefixField(fmt.Sprintf("checks[%d]", i), err))) // strings cannot fail
 	b = append(b, `{"error":`...)
 	b = append(b, encoded...)
 	return append(b, '}')

@@ -16,47 +16,47 @@ import (
 const (
 	// maxBody bounds the body of a request.
 	maxBody = 1 << 20
-	// maxPooled bounds the memory that a request leaves behind for the next.
-	// A batch of 1,000 needs more, which is then garbage.
+	// maxPooled is the largest buffer that is returned to a pool. The buffers of a batch of
+	// 1,000 are larger, and are left to the garbage collector.
 	maxPooled = 64 << 10
-	// maxPooledItems is the same for the checks of a batch.
+	// maxPooledItems is the longest slice of batch items that is returned to the pool.
 	maxPooledItems = 256
 )
 
-// exchange is the memory of one request and its answer.
-type exchange struct {
-	request bytes.Buffer
-	answer  []byte
-	// items are those of a batch, and checks those of them that are decided.
+// buffers is the pooled memory for one request and its response.
+type buffers struct {
+	request  bytes.Buffer
+	response []byte
+	// items holds the items of a batch, and checks the valid ones among them.
 	items    []batchItem
 	checks   []policy.Request
-	outcomes []policy.Outcome // of the checks
-	replies  []wire.Reply     // to the calls of a client's batch
+	outcomes []policy.Outcome // one for each check
+	replies  []wire.Reply     // one for each call of a client's batch
 }
 
-var exchanges = sync.Pool{New: func() any { return new(exchange) }}
+var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
-func newExchange() *exchange { return exchanges.Get().(*exchange) }
+func getBuffers() *buffers { return bufferPool.Get().(*buffers) }
 
-// release gives x back. Nothing may point into its buffers any more.
-func (x *exchange) release() {
-	if x.request.Cap() > maxPooled || cap(x.answer) > maxPooled || cap(x.items) > maxPooledItems {
+// release returns buf to the pool. The caller must hold no references into it.
+func (buf *buffers) release() {
+	if buf.request.Cap() > maxPooled || cap(buf.response) > maxPooled || cap(buf.items) > maxPooledItems {
 		return
 	}
-	x.request.Reset()
-	clear(x.items)
-	clear(x.checks)
-	clear(x.replies)
-	x.answer, x.items, x.checks, x.replies = x.answer[:0], x.items[:0], x.checks[:0], x.replies[:0]
-	exchanges.Put(x)
+	buf.request.Reset()
+	clear(buf.items)
+	clear(buf.checks)
+	clear(buf.replies)
+	buf.response, buf.items, buf.checks, buf.replies = buf.response[:0], buf.items[:0], buf.checks[:0], buf.replies[:0]
+	bufferPool.Put(buf)
 }
 
-// read returns the whole body in UTF-8. Its error is for problemOf.
-func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	if r.ContentLength > maxBody { // answered before a client that expects 100 (Continue) sends it
+// read returns the whole body as UTF-8. Pass its error to problemOf.
+func (buf *buffers) read(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	if r.ContentLength > maxBody { // refuse before a client that expects 100 Continue sends the body
 		return nil, errBodySize
 	}
-	_, err := x.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody))
+	_, err := buf.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody))
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
 		return nil, errBodySize
 	}
@@ -69,7 +69,7 @@ func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) 
 	if err != nil {
 		return nil, newProblem(http.StatusBadRequest, "the body ended early or is malformed: "+err.Error())
 	}
-	body, err := toUTF8(x.request.Bytes())
+	body, err := toUTF8(buf.request.Bytes())
 	if compressed(r.Header, body) {
 		w.Header().Set("Accept-Encoding", "identity") // RFC 9110, section 12.5.3
 		return nil, errCompressed
@@ -77,10 +77,10 @@ func (x *exchange) read(w http.ResponseWriter, r *http.Request) ([]byte, error) 
 	return body, err
 }
 
-// decodeBody reads the body of r by decode. If that fails it has answered, and
-// ok is false.
-func decodeBody[T any](x *exchange, w http.ResponseWriter, r *http.Request, decode func([]byte) (T, error)) (v T, ok bool) {
-	body, err := x.read(w, r)
+// decodeBody reads the body of r and decodes it. On an error it writes the response and
+// returns false.
+func decodeBody[T any](buf *buffers, w http.ResponseWriter, r *http.Request, decode func([]byte) (T, error)) (v T, ok bool) {
+	body, err := buf.read(w, r)
 	if err == nil {
 		v, err = decode(body)
 	}

@@ -12,12 +12,11 @@ import (
 
 var (
 	errCompressed = newProblem(http.StatusUnsupportedMediaType, "compressed bodies are not supported: send plain JSON without Content-Encoding")
-	errUTF16      = fault("", "starts with a UTF-16 byte order mark but is not valid UTF-16: send UTF-8")
+	errUTF16      = inputError("", "starts with a UTF-16 byte order mark but is not valid UTF-16: send UTF-8")
 )
 
-// compressed reports whether body has a content coding, or is gzip without
-// saying so. Some clients put a charset in Content-Encoding, so an unknown
-// value counts only if the body is not JSON.
+// compressed reports whether body has a content coding or starts like gzip. Some clients put a
+// charset in Content-Encoding, so an unknown value counts only if the body is not JSON.
 func compressed(h http.Header, body []byte) bool {
 	unknown := false
 	for _, line := range h["Content-Encoding"] {
@@ -46,8 +45,8 @@ func toUTF8(body []byte) ([]byte, error) {
 	return bytes.TrimPrefix(body, []byte("\ufeff")), nil
 }
 
-// fromUTF16 refuses unpaired surrogates. Library decoders replace them with
-// U+FFFD, which would give different keys one counter.
+// fromUTF16 converts data to UTF-8, and refuses unpaired surrogates. Library decoders replace
+// those with U+FFFD, which would give different keys one counter.
 func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 	if len(data)%2 != 0 {
 		return nil, errUTF16

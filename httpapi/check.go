@@ -10,15 +10,16 @@ import (
 )
 
 // check serves POST /v1/check.
-func (a *API) check(w http.ResponseWriter, r *http.Request) { a.decide(w, r, false) }
+func (a *API) check(w http.ResponseWriter, r *http.Request) { a.serveCheck(w, r, false) }
 
 // explainedCheck serves POST /v1/check?explain=1.
-func (a *API) explainedCheck(w http.ResponseWriter, r *http.Request) { a.decide(w, r, true) }
+func (a *API) explainedCheck(w http.ResponseWriter, r *http.Request) { a.serveCheck(w, r, true) }
 
-func (a *API) decide(w http.ResponseWriter, r *http.Request, explain bool) {
-	x := newExchange()
-	defer x.release()
-	c, ok := a.readCheck(x, w, r, decodeCheck)
+// serveCheck decides one check and writes the response, with an explanation if explain is set.
+func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := a.readCheck(buf, w, r, decodeCheck)
 	if !ok {
 		return
 	}
@@ -32,30 +33,30 @@ func (a *API) decide(w http.ResponseWriter, r *http.Request, explain bool) {
 	}
 	d, err := a.node.Check(r.Context(), c.Request)
 	if errors.Is(err, policy.ErrInput) {
-		if explained != nil { // which says of which policy that is
+		if explained != nil { // the explanation shows which policy caused the error
 			writeJSON(w, undecidedCheck{problemOf(err), explained})
 			return
 		}
 		writeProblem(w, problemOf(err))
 		return
 	}
-	c.asAsked(&d)
+	c.restoreZeroCost(&d)
 	if explained != nil {
 		explained = append([]byte(`"explain":`), explained...)
 	}
-	a.writeDecision(w, x, &d, statusOf(&d), explained)
+	a.writeDecision(w, buf, &d, statusOf(&d), explained)
 }
 
-// asAsked makes the answer to a call of cost 1 that to a call of cost 0, if
-// that was asked.
-func (c *checkRequest) asAsked(d *policy.Decision) {
+// restoreZeroCost adjusts d if the caller asked for cost 0, which is evaluated as a peek of
+// cost 1.
+func (c *checkRequest) restoreZeroCost(d *policy.Decision) {
 	if c.free {
 		d.Cost, d.Delay = 0, 0
 	}
 }
 
-// statusOf is the status of a decision: on a denial the policy's. 503 says
-// that the limiter could not decide; it is not the client's doing.
+// statusOf returns the HTTP status of a decision: 200, the policy's deny status, or 503 if the
+// limiter could not decide.
 func statusOf(d *policy.Decision) int {
 	switch {
 	case d.Allowed:
@@ -66,38 +67,38 @@ func statusOf(d *policy.Decision) int {
 	return cmp.Or(d.DenyStatus, policy.DefaultDenyStatus)
 }
 
-// undecided reports whether d denies because the limiter could not decide and
-// its operator chose to deny then.
+// undecided reports whether d denies because the limiter could not decide and the failure mode
+// is deny.
 func undecided(d *policy.Decision) bool {
 	return !d.Allowed && d.Source == limiter.SourceFailClosed && d.OnUnreachable == policy.Deny
 }
 
-// uncounted reports whether nobody counted for a decision of that source, so
-// that what remains is not known.
+// uncounted reports whether a decision from s was made without a counter, so that the
+// remaining units are unknown.
 func uncounted(s limiter.Source) bool {
 	return s == limiter.SourceFailOpen || s == limiter.SourceFailClosed
 }
 
-// writeDecision answers with d.
+// writeDecision responds with d.
 //
-// beside, if not nil, are the fields that the answer has beside the decision's.
-func (a *API) writeDecision(w http.ResponseWriter, x *exchange, d *policy.Decision, status int, beside []byte) {
+// extra, if not nil, holds more JSON fields to add to the decision's.
+func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decision, status int, extra []byte) {
 	a.writeDecisionHead(w, d, status)
-	x.answer = appendDecision(x.answer, d)
-	if beside != nil {
-		x.answer = append(append(x.answer[:len(x.answer)-1], ','), beside...)
-		x.answer = append(x.answer, '}')
+	buf.response = appendDecision(buf.response, d)
+	if extra != nil {
+		buf.response = append(append(buf.response[:len(buf.response)-1], ','), extra...)
+		buf.response = append(buf.response, '}')
 	}
-	x.answer = append(x.answer, '\n')
-	_, _ = w.Write(x.answer) // the client has gone: nobody to tell
+	buf.response = append(buf.response, '\n')
+	_, _ = w.Write(buf.response) // fails only if the client has gone
 }
 
-// writeDecisionHead answers with d but for the body. No answer may be cached, an
-// admission least of all: it has been spent.
+// writeDecisionHead writes the status and headers for d. A decision must not be cached,
+// because an admission is valid only once.
 func (a *API) writeDecisionHead(w http.ResponseWriter, d *policy.Decision, status int) {
 	h := w.Header()
 	h["Content-Type"] = jsonType
 	h["Cache-Control"] = noStore
-	a.fields.write(h, d, status != http.StatusOK)
+	a.headers.write(h, d, status != http.StatusOK)
 	w.WriteHeader(status)
 }

@@ -2,14 +2,13 @@ package httpapi
 
 import (
 	"net/http"
-	"reflect"
 	"time"
 
 	"github.com/murmurate/murmurate/policy"
 )
 
-// keyPatience is how long a check may wait for the key of its token to be fetched.
-const keyPatience = 100 * time.Millisecond
+// maxKeyWait is how long a check may wait for its token's key to be fetched.
+const maxKeyWait = 100 * time.Millisecond
 
 // TokenVerifier verifies the tokens of requests, for policies that use jwt:CLAIM.
 // A *jwtclaims.Verifier is one. It must be safe for concurrent use.
@@ -24,7 +23,7 @@ type tokenSource struct{ verifier TokenVerifier }
 
 // newTokenSource returns nil if v is nil or a nil pointer.
 func newTokenSource(v TokenVerifier) *tokenSource {
-	if value := reflect.ValueOf(v); v == nil || value.Kind() == reflect.Pointer && value.IsNil() {
+	if isNil(v) {
 		return nil
 	}
 	return &tokenSource{v}
@@ -40,17 +39,18 @@ type requestToken struct {
 var noToken = new(requestToken)
 
 // read verifies the token of a request. s may be nil.
-func (s *tokenSource) read(a policy.Attributes, patience time.Duration) *requestToken {
+func (s *tokenSource) read(a policy.Attributes, maxWait time.Duration) *requestToken {
 	if s == nil {
 		return noToken
 	}
-	claims, err := s.verifier.VerifyToken(a, patience)
+	claims, err := s.verifier.VerifyToken(a, maxWait)
 	if claims == nil && err == nil {
 		return noToken
 	}
 	return &requestToken{claims, err}
 }
 
+// claim implements the Claim method of policy.Claims.
 func (t *requestToken) claim(name string) (value string, verified bool, err error) {
 	if t.claims == nil || t.err != nil {
 		return "", false, t.err

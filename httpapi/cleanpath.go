@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// cleanPathsOnly refuses paths that a ServeMux would clean and redirect to:
-// the clean path of a key is that of another key.
+// cleanPathsOnly refuses paths that a ServeMux would clean and redirect, because cleaning
+// could turn one key into another.
 func cleanPathsOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isClean(r.URL.EscapedPath()) {
@@ -19,8 +19,8 @@ func cleanPathsOnly(next http.Handler) http.Handler {
 	})
 }
 
-// isClean reports whether a ServeMux takes the escaped path as it is. That of
-// a target without one, such as http://host, is empty and means the root.
+// isClean reports whether a ServeMux accepts the escaped path unchanged. A target such as
+// http://host has an empty path, which means the root.
 func isClean(escaped string) bool {
 	if escaped == "" {
 		return true

@@ -22,34 +22,35 @@ var (
 // clientBatch serves POST /v1/check/batch for package client; see package wire. Once it has
 // executed a call it answers 200, so any problem tells the client that nothing was charged.
 func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
-	if _, err := x.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); errors.Is(err, budget.ErrFull) {
+	buf := getBuffers()
+	defer buf.release()
+	if _, err := buf.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); errors.Is(err, budget.ErrFull) {
 		writeProblem(w, problemOf(err))
 		return
 	} else if err != nil {
 		writeProblem(w, errClientBatch)
 		return
 	}
-	calls, err := wire.DecodeBatch(x.request.Bytes())
+	calls, err := wire.DecodeBatch(buf.request.Bytes())
 	if err != nil {
 		writeProblem(w, errClientBatch)
 		return
 	}
-	replies := a.execute(r.Context(), x, calls)
+	replies := a.execute(r.Context(), buf, calls)
 	encoded := make([][]byte, len(replies))
 	for i := range replies {
-		start := len(x.answer)
-		x.answer = replies[i].Append(x.answer)
-		encoded[i] = x.answer[start:]
+		start := len(buf.response)
+		buf.response = replies[i].Append(buf.response)
+		encoded[i] = buf.response[start:]
 	}
 	a.writeReplies(w, r, encoded)
 }
 
-// execute runs the checks together, and each other call in a goroutine beside them.
-func (a *API) execute(ctx context.Context, x *exchange, calls [][]byte) []wire.Reply {
-	x.replies = append(x.replies, make([]wire.Reply, len(calls))...)
-	set, replies := a.node.Policies(), x.replies
+// execute runs the calls of a client's batch: all checks together, and each other call in its
+// own goroutine.
+func (a *API) execute(ctx context.Context, buf *buffers, calls [][]byte) []wire.Reply {
+	buf.replies = append(buf.replies, make([]wire.Reply, len(calls))...)
+	set, replies := a.node.Policies(), buf.replies
 	checks := make([]int, 0, len(calls))
 	var others sync.WaitGroup
 	for i, data := range calls {
@@ -57,17 +58,17 @@ func (a *API) execute(ctx context.Context, x *exchange, calls [][]byte) []wire.R
 		switch {
 		case !a.prepareCall(&call, data, set, &replies[i]):
 		case call.Op == wire.Check:
-			x.checks, checks = append(x.checks, call.Request), append(checks, i)
+			buf.checks, checks = append(buf.checks, call.Request), append(checks, i)
 		default:
 			other := new(call) // only these are allocated
 			others.Go(func() { replies[i] = a.executeOther(ctx, other) })
 		}
 	}
 	if len(checks) > 0 {
-		x.outcomes = a.checkAll(ctx, x.outcomes, x.checks)
+		buf.outcomes = a.checkAll(ctx, buf.outcomes, buf.checks)
 	}
 	for k, i := range checks {
-		replies[i].Decision, replies[i].Err = x.outcomes[k].Decision, x.outcomes[k].Err
+		replies[i].Decision, replies[i].Err = buf.outcomes[k].Decision, buf.outcomes[k].Err
 	}
 	others.Wait()
 	return replies
@@ -86,7 +87,7 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied, _ := set.Apply(nil, new(call.Request), policy.MatchOptions{}) // the node reports what is wrong
+	applied, _ := set.Apply(nil, new(call.Request), policy.MatchOptions{}) // the node reports any error
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}
@@ -99,6 +100,7 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	return len(reply.Missing) == 0
 }
 
+// executeOther runs a call that is not a check: a settlement, renewal, release or acquisition.
 func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Reply) {
 	switch call.Op {
 	case wire.Settle:
@@ -120,14 +122,15 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 	return reply
 }
 
-// writeReplies answers a client, with the outline of the policies unless it has that.
+// writeReplies responds to package client. It includes the outline of the policies unless the
+// client has the current version.
 func (a *API) writeReplies(w http.ResponseWriter, r *http.Request, replies [][]byte) {
 	outline := a.currentOutline()
 	answer := wire.Answer{Version: outline.version, Replies: replies}
 	if !strings.Contains(r.Header.Get(wire.KnownHeader), outline.version) {
 		answer.Outline = outline.data
 	}
-	body := batchAnswers.Get().(*[]byte)
+	body := batchResponses.Get().(*[]byte)
 	*body = answer.Append((*body)[:0])
 	h := w.Header()
 	h["Cache-Control"] = noStore
@@ -135,7 +138,7 @@ func (a *API) writeReplies(w http.ResponseWriter, r *http.Request, replies [][]b
 	h.Set("Content-Length", strconv.Itoa(len(*body)))
 	_, _ = w.Write(*body) // fails only if the client has gone
 	if cap(*body) <= maxPooled {
-		batchAnswers.Put(body)
+		batchResponses.Put(body)
 	}
 }
 

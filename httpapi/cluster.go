@@ -15,11 +15,10 @@ type ClusterStatus struct {
 	Digest string `json:"digest"`
 	// Members are all members, this node included.
 	Members []MemberStatus `json:"members"`
-	// Owner is the id of the owner of the key that was asked for. Empty: no
-	// key was asked for.
+	// Owner is the ID of the owner of the requested key, or empty if no key was requested.
 	Owner string `json:"owner,omitempty"`
-	// MadeOwner is that of the key as the policy makes it of a request. Empty:
-	// no key was asked for, or the policy makes none of it.
+	// MadeOwner is the ID of the owner of the key that the policy derives from the requested
+	// one, such as header:x-api-key=KEY. It is empty if there is no such key.
 	MadeOwner string `json:"made_owner,omitempty"`
 }
 
@@ -27,7 +26,7 @@ type ClusterStatus struct {
 type MemberStatus struct {
 	// ID is the member's stable id.
 	ID string `json:"id"`
-	// Address is that of its peer port, as host:port.
+	// Address is the host:port of the member's peer listener.
 	Address string `json:"address"`
 	// State is joining, active or leaving.
 	State string `json:"state"`
@@ -35,12 +34,13 @@ type MemberStatus struct {
 	Reachable bool `json:"reachable"`
 	// Version is the product version it runs.
 	Version string `json:"version"`
-	// Owned is the part of all keys that it owns, 0 to 1.
+	// Owned is the fraction of all keys that it owns, from 0 to 1.
 	Owned float64 `json:"owned"`
-	// Keys is the number of counters it holds. Nil (null): not known here.
+	// Keys is the number of counters it holds, or nil if the answering node does not know.
 	Keys *int `json:"keys"`
 }
 
+// clusterStatus serves GET /v1/cluster.
 func (a *API) clusterStatus(w http.ResponseWriter, r *http.Request) {
 	status, err := a.clusterQuery(r)
 	if err != nil {
@@ -50,14 +50,15 @@ func (a *API) clusterStatus(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, status)
 }
 
+// clusterQuery validates the query of r and returns the status that it asks for.
 func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 	query := r.URL.Query()
 	name, key := query.Get("policy"), query.Get("key")
 	switch {
 	case query.Has("policy") && !query.Has("key"):
-		return ClusterStatus{}, fault("key", "must be given beside policy: the owner depends on both")
+		return ClusterStatus{}, inputError("key", "must be given beside policy: the owner depends on both")
 	case query.Has("key") && name == "":
-		return ClusterStatus{}, fault("policy", "must be given beside key: the owner depends on both")
+		return ClusterStatus{}, inputError("policy", "must be given beside key: the owner depends on both")
 	case query.Has("key"):
 		if err := policy.CheckKey(key); err != nil {
 			return ClusterStatus{}, err
@@ -67,12 +68,13 @@ func (a *API) clusterQuery(r *http.Request) (ClusterStatus, error) {
 	if err != nil || key == "" {
 		return status, err
 	}
-	status.MadeOwner, err = a.madeOwner(name, key)
+	status.MadeOwner, err = a.derivedKeyOwner(name, key)
 	return status, err
 }
 
-// madeOwner is the owner of key as the named policy makes it, if it does.
-func (a *API) madeOwner(policyName, key string) (string, error) {
+// derivedKeyOwner returns the owner of the key that the named policy derives from key, or ""
+// if it derives none.
+func (a *API) derivedKeyOwner(policyName, key string) (string, error) {
 	keys, err := a.node.Policies().LookupKeys(policyName, key)
 	if err != nil || len(keys) < 2 {
 		return "", err

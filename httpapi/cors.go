@@ -29,10 +29,10 @@ const (
 // tokenList matches what browsers put into a preflight: a method, or header names.
 var tokenList = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z, ]*$")
 
-// cors lets the scripts of some origins read what the limiter says, following
-// the Fetch standard. A refusal is the limiter's own response, so cors grants
-// access to it. An admitted response is the application's: cors only exposes the
-// rate limit headers, which has no effect unless the application grants access.
+// cors lets scripts of some origins read the limiter's responses and headers, following the
+// Fetch standard. A refusal is the limiter's own response, so cors grants access to it. An
+// admitted response is the application's: cors only exposes the rate limit headers, which has
+// no effect unless the application grants access.
 //
 // A nil *cors adds no headers.
 type cors struct {
@@ -108,8 +108,9 @@ func (c *cors) refuse(h http.Header, method string, request http.Header) (approv
 	return method == http.MethodOptions && approvePreflight(h, request, origin != httpsyntax.AnyOrigin)
 }
 
-// approvePreflight allows one request. The application has no say in it, so
-// origins that were not named get only the methods that need no preflight.
+// approvePreflight sets the headers that allow one request, and reports whether it did. The
+// application is not consulted, so origins that match only "*" get only the methods that need
+// no preflight.
 func approvePreflight(h, request http.Header, named bool) bool {
 	method := request.Get(requestMethod)
 	names := strings.Join(request.Values("Access-Control-Request-Headers"), ", ")
@@ -120,12 +121,12 @@ func approvePreflight(h, request http.Header, named bool) bool {
 		return false
 	}
 	h.Set("Access-Control-Allow-Methods", method)
-	set(h, "Access-Control-Allow-Headers", names)
+	setHeader(h, "Access-Control-Allow-Headers", names)
 	h.Set("Access-Control-Max-Age", "0") // the next preflight is for the application again
 	return true
 }
 
-// expose lets scripts read one more header of a refusal that they may read.
+// expose lets permitted scripts read one more header of a refusal.
 func (c *cors) expose(h, request http.Header, name string) {
 	if c != nil && c.grant(request) != "" {
 		addOnce(h, exposeHeaders, name)

@@ -21,11 +21,13 @@ func keepExposed(next http.Handler) http.Handler {
 	})
 }
 
+// exposingWriter restores the CORS headers of an admitted response just before they are sent.
 type exposingWriter struct {
 	http.ResponseWriter
 	sent bool
 }
 
+// restore adds the CORS headers, once.
 func (e *exposingWriter) restore() {
 	if !e.sent {
 		e.sent = true
@@ -63,6 +65,7 @@ func (e *exposingWriter) FlushError() error {
 // Unwrap is for http.ResponseController.
 func (e *exposingWriter) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
+// hijackableExposingWriter is an exposingWriter that implements http.Hijacker.
 type hijackableExposingWriter struct{ *exposingWriter }
 
 func (e hijackableExposingWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {

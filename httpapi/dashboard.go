@@ -10,6 +10,7 @@ const (
 	dashboardDataPath = "/ui/api/"
 )
 
+// dashboardRoutes returns the routes below /ui, if there is a dashboard.
 func (a *API) dashboardRoutes() []route {
 	if a.dashboard == nil {
 		return nil

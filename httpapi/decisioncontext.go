@@ -10,10 +10,9 @@ import (
 // decisionKey is the key of a context's decision.
 type decisionKey struct{}
 
-// DecisionFrom returns what the [Middleware] decided about the request of
-// ctx. If several policies applied, or several middlewares, it is their
-// decisions in one; see [policy.Combine]. ok is false if none decided. The
-// decision is for reading only.
+// DecisionFrom returns the decision that a [Middleware] stored in a request's context. If
+// several policies or middlewares applied, their decisions are combined as by
+// [policy.Combine]. ok is false if there is no decision. The caller must not modify it.
 func DecisionFrom(ctx context.Context) (d policy.Decision, ok bool) {
 	if stored, ok := ctx.Value(decisionKey{}).(*policy.Decision); ok {
 		return *stored, true

@@ -19,18 +19,18 @@ var (
 	settleNames = []string{"receipt", "cost", "costs"}
 )
 
-// checkRequest is one check as asked for.
+// checkRequest is a decoded check.
 type checkRequest struct {
 	policy.Request
-	// free is set when the cost is 0: nothing is charged, and the answer is
-	// that to a call of cost 1. A Request's cost 0 means the default instead.
+	// free is set if the caller gave cost 0. The check is then a peek of cost 1, because
+	// Request.Cost 0 means the default cost.
 	free bool
 }
 
-// readCheck reads a check by decode, with what the node knows of its
-// attributes. If that fails it has answered, and ok is false.
-func (a *API) readCheck(x *exchange, w http.ResponseWriter, r *http.Request, decode func([]byte) (checkRequest, error)) (c checkRequest, ok bool) {
-	if c, ok = decodeBody(x, w, r, decode); !ok {
+// readCheck reads, decodes and prepares a check. On an error it writes the response and
+// returns false.
+func (a *API) readCheck(buf *buffers, w http.ResponseWriter, r *http.Request, decode func([]byte) (checkRequest, error)) (c checkRequest, ok bool) {
+	if c, ok = decodeBody(buf, w, r, decode); !ok {
 		return c, false
 	}
 	if err := a.prepare(&c, a.node.Policies()); err != nil {
@@ -40,7 +40,7 @@ func (a *API) readCheck(x *exchange, w http.ResponseWriter, r *http.Request, dec
 	return c, true
 }
 
-var errInlineOff = fault("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
+var errInlineOff = inputError("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
 
 // prepare makes a decoded check ready for the node. Every route that accepts a
 // check calls it.
@@ -51,22 +51,22 @@ func (a *API) prepare(c *checkRequest, set *policy.Set) error {
 		}
 		c.Isolated = true
 	}
-	if told, ok := c.Attributes.(*attributes); ok {
-		told.jwt = a.jwt
+	if attrs, ok := c.Attributes.(*checkAttributes); ok {
+		attrs.jwt = a.jwt
 	}
-	return c.complete(a.client.prefixes, set)
+	return c.completeAttributes(a.client.prefixes, set)
 }
 
-// complete gives the attributes of c what the node knows of them. An error is
-// for one that was likely meant for another.
-func (c *checkRequest) complete(by prefixBits, set *policy.Set) error {
-	told, ok := c.Attributes.(*attributes)
+// completeAttributes sets the prefix lengths of c's attributes. It returns an error if an
+// attribute that no policy uses looks like a misspelled built-in one.
+func (c *checkRequest) completeAttributes(by prefixBits, set *policy.Set) error {
+	attrs, ok := c.Attributes.(*checkAttributes)
 	if !ok {
 		return nil
 	}
-	told.prefixes = by
+	attrs.prefixes = by
 	var first, write string
-	for name := range told.others {
+	for name := range attrs.custom {
 		if meant := set.MisspeltAttribute(name); meant != "" && (first == "" || name < first) {
 			first, write = name, meant
 		}
@@ -74,15 +74,14 @@ func (c *checkRequest) complete(by prefixBits, set *policy.Set) error {
 	if first == "" {
 		return nil
 	}
-	return fault("attributes."+first, "is an attribute that no policy uses, and a letter away from what requests have: write "+write)
+	return inputError("attributes."+first, "is an attribute that no policy uses, and a letter away from what requests have: write "+write)
 }
 
-// exampleCheck is shown to who sends nothing.
+// exampleCheck appears in the error for an empty body.
 const exampleCheck = `{"policy":"default","key":"user:42"}`
 
-// decodeCheck reads the body of a check. It judges form; what the values
-// mean, and whether a field is missing, is judged when the policy is looked
-// up.
+// decodeCheck decodes the body of a check. It validates only the form. Invalid values and
+// missing fields are reported when the policy is looked up.
 func decodeCheck(data []byte) (checkRequest, error) {
 	r, err := newReader(data, exampleCheck)
 	if err != nil {
@@ -118,16 +117,16 @@ func (r *reader) check(names []string) (checkRequest, error) {
 			c.Receipt, err = r.boolean(name)
 		case "id":
 			if c.ID, err = r.text(name); err == nil && c.ID == "" {
-				err = fault(name, "must not be empty: leave it out, or give a value that is unique to this call")
+				err = inputError(name, "must not be empty: leave it out, or give a value that is unique to this call")
 			}
 		}
 		return err
 	})
 	if err == nil && c.Peek && c.Receipt {
-		err = fault("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
+		err = inputError("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
 	}
 	if err == nil && c.Attributes != nil && c.Limit != nil {
-		err = fault("attributes", "must be empty when the check brings its own limit")
+		err = inputError("attributes", "must be empty when the check brings its own limit")
 	}
 	if err == nil && costGiven && c.Costs != nil {
 		err = errBothCosts
@@ -138,25 +137,32 @@ func (r *reader) check(names []string) (checkRequest, error) {
 	return c, err
 }
 
-var errBothCosts = fault("costs", "give either cost or costs, not both")
+var errBothCosts = inputError("costs", "give either cost or costs, not both")
 
 // costs reads named costs. Their names and range are checked against the policies.
 func (r *reader) costs() (*policy.Costs, error) {
-	costs := policy.Costs{}
+	costs, err := r.integerMap("costs")
+	return new(policy.Costs(costs)), err
+}
+
+// integerMap reads an object of integers.
+func (r *reader) integerMap(field string) (map[string]int64, error) {
+	values := make(map[string]int64)
 	err := r.members(func(name string) (err error) {
-		costs[name], err = r.integer("")
+		values[name], err = r.integer("")
 		return err
 	})
-	return &costs, within("costs", err)
+	return values, prefixField(field, err)
 }
 
 // settlement is the body of POST /v1/settle.
 type settlement struct {
 	receipt string
 	cost    int64
-	costs   *policy.Costs // nil: cost is that of every limit
+	costs   *policy.Costs // nil: cost applies to every limit
 }
 
+// decodeSettlement decodes the body of POST /v1/settle.
 func decodeSettlement(data []byte) (settlement, error) {
 	var s settlement
 	r, err := newReader(data, `{"receipt":"...","cost":812}`)
@@ -182,27 +188,27 @@ func decodeSettlement(data []byte) (settlement, error) {
 	case costGiven && s.costs != nil:
 		err = errBothCosts
 	case !receiptGiven || !costGiven && s.costs == nil:
-		err = fault("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
+		err = inputError("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
 	}
 	return s, err
 }
 
-// limit reads a check's own limit.
+// limit reads a check's inline limit.
 func (r *reader) limit(to *policy.Request) error {
 	var spec policy.LimitSpec
 	err := r.object(limitNames, func(name string) error { return r.specField(&spec, name) })
 	if err != nil {
-		return within("limit", err)
+		return prefixField("limit", err)
 	}
 	limit, err := spec.Limit()
 	if err != nil {
-		return within("limit", err)
+		return prefixField("limit", err)
 	}
 	to.Limit = &limit
 	return nil
 }
 
-// specField reads one of limitNames.
+// specField reads the value of one of limitNames into spec.
 func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 	switch name {
 	case "name":
@@ -212,29 +218,28 @@ func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 	case "rate":
 		spec.Rate, err = r.text(name)
 	case "count":
-		spec.Count, err = r.optional(name)
+		spec.Count, err = r.optionalInt(name)
 	case "period":
 		spec.Period, err = r.text(name)
 	case "ttl":
 		spec.TTL, err = r.text(name)
 	case "burst":
-		spec.Burst, err = r.optional(name)
+		spec.Burst, err = r.optionalInt(name)
 	case "align":
 		spec.Align, err = r.text(name)
 	case "timezone":
 		spec.Timezone, err = r.text(name)
 	case "anchor":
-		spec.Anchor, err = r.optional(name)
+		spec.Anchor, err = r.optionalInt(name)
 	case "unit":
 		spec.Unit, err = r.text(name)
 	}
 	return err
 }
 
-// optional reads an integer whose absence means something else than 0. One
-// beyond int64 is read as the nearest: the limit that it belongs to has
-// narrower bounds, and names them.
-func (r *reader) optional(field string) (*int64, error) {
+// optionalInt reads an integer whose absence differs from 0. A value outside int64 is clamped,
+// because the limit's validation has narrower bounds and reports them.
+func (r *reader) optionalInt(field string) (*int64, error) {
 	n, _, err := r.number(field)
 	if errors.Is(err, strconv.ErrRange) {
 		err = nil
@@ -242,14 +247,14 @@ func (r *reader) optional(field string) (*int64, error) {
 	return &n, err
 }
 
-// batchItem is one item of a batch: a check, or why it is none.
+// batchItem is one item of a batch: a check, or the error that makes it invalid.
 type batchItem struct {
 	checkRequest
 	err error
 }
 
-// decodeBatch reads the body of a batch into the memory of items. Only faults of the
-// batch itself are errors; those of an item stay with the item.
+// decodeBatch decodes the body of a batch, reusing the memory of items. It returns only errors
+// in the batch itself, and stores an item's error in the item.
 func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 	r, err := newReader(data, `{"checks":[`+exampleCheck+`]}`)
 	if err != nil {
@@ -261,19 +266,19 @@ func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 			if i == maxBatch {
 				return errTooMany
 			}
-			begins := r.pos
+			start := r.pos
 			c, err := r.check(checkNames)
-			if items = append(items, batchItem{c, err}); err != nil { // after which r stands anywhere
-				r.pos = begins
+			if items = append(items, batchItem{c, err}); err != nil { // r's position is undefined after an error
+				r.pos = start
 				r.value()
 			}
 			return nil
 		})
 	})
 	if err == nil && len(items) == 0 {
-		err = fault("checks", fmt.Sprintf("must hold 1 to %d checks", maxBatch))
+		err = inputError("checks", fmt.Sprintf("must hold 1 to %d checks", maxBatch))
 	}
 	return items, err
 }
 
-var errTooMany = fault("checks", fmt.Sprintf("must hold at most %d checks; send the others in another batch", maxBatch))
+var errTooMany = inputError("checks", fmt.Sprintf("must hold at most %d checks; send the others in another batch", maxBatch))

@@ -18,10 +18,10 @@ const (
 	reducedCapacity = "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity"
 )
 
-// shownLimits appends to buf the limits of decisions as the fields of one answer show
-// them. Only those of a denial count as violated. A limit that was asked under
-// several keys is shown once, as it is closest to denying.
-func shownLimits(buf []limitFields, decisions ...*policy.Decision) []limitFields {
+// mergeLimits appends the limits of decisions to buf, for the headers of one response. Only
+// the limits of a denied decision count as violated. A limit that was checked under several
+// keys appears once, with the result that is closest to denying.
+func mergeLimits(buf []limitInfo, decisions ...*policy.Decision) []limitInfo {
 	var room [usualLimits]policy.LimitResult
 	all := room[:0]
 	for _, d := range decisions {
@@ -36,33 +36,33 @@ func shownLimits(buf []limitFields, decisions ...*policy.Decision) []limitFields
 			}
 		}
 	}
-	return fieldsOf(buf, &policy.Decision{Limits: all})
+	return appendLimitInfos(buf, &policy.Decision{Limits: all})
 }
 
-// deny answers a denied request. The RateLimit fields are set already.
-func (g *gate) deny(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitFields) {
-	if g.answerPreflight(w, r) {
+// deny responds to a denied request. The rate limit headers are already set.
+func (m *middleware) deny(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitInfo) {
+	if m.answerPreflight(w, r) {
 		return
 	}
-	response := g.denier.prepare(w.Header(), r, requestLine{r.Method, r.URL.EscapedPath()}, d, limits)
-	if g.denied != nil {
-		g.denied.ServeHTTP(w, r)
+	response := m.denier.prepare(w.Header(), r, requestLine{r.Method, r.URL.EscapedPath()}, d, limits)
+	if m.denied != nil {
+		m.denied.ServeHTTP(w, r)
 		return
 	}
 	response.write(toCaller(w, r), r)
 }
 
 // refuse answers a request that does not reach the handler, although no limit denied it.
-func (g *gate) refuse(w http.ResponseWriter, r *http.Request, p *problem) {
-	if !g.answerPreflight(w, r) {
+func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, p *problem) {
+	if !m.answerPreflight(w, r) {
 		refuse(toCaller(w, r), r, p)
 	}
 }
 
 // answerPreflight sets the CORS headers of a refusal. If they approve a
 // preflight, it sends them with status 204 and reports true.
-func (g *gate) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
-	if !g.cors.refuse(w.Header(), r.Method, r.Header) {
+func (m *middleware) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
+	if !m.cors.refuse(w.Header(), r.Method, r.Header) {
 		return false
 	}
 	w.Header()["Cache-Control"] = noStore
@@ -70,9 +70,9 @@ func (g *gate) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// denialOf is what the client is told. A denial for want of capacity is not
-// the client's doing, though it may be its many requests that use up a share.
-func denialOf(d *policy.Decision, limits []limitFields) *problem {
+// denialProblem returns the problem for a denial. A denial by a share or a failure mode is
+// reported as reduced capacity, even if the client's own requests used up the share.
+func denialProblem(d *policy.Decision, limits []limitInfo) *problem {
 	p := &problem{Type: quotaExceeded, Title: "Quota Exceeded", Status: statusOf(d)}
 	for i := range limits {
 		if !limits[i].allowed {
@@ -81,10 +81,10 @@ func denialOf(d *policy.Decision, limits []limitFields) *problem {
 	}
 	reason := "limit exceeded: "
 	switch {
-	case usedUp(limits):
+	case quotaUsedUp(limits):
 		p.Title, p.Policy = "Plan Quota Used Up", d.Policy
 		reason = "the plan's quota is used up: "
-	case slices.ContainsFunc(limits, func(l limitFields) bool { return l.cooling && !l.allowed }):
+	case slices.ContainsFunc(limits, func(l limitInfo) bool { return l.cooling && !l.allowed }):
 		p.Type, p.Title = abnormalUsage, "Abnormal Usage Detected"
 		reason = "limit exceeded, and cooling down: "
 	}
@@ -93,21 +93,21 @@ func denialOf(d *policy.Decision, limits []limitFields) *problem {
 		reason = "the capacity to count is reduced for now, so less is admitted: "
 	}
 	advice, wait := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked", ""
-	if seconds := retryAfter(limits); seconds != never {
-		advice, wait = "; try again in ", spoken(seconds)
+	if seconds := retryAfter(limits); seconds != noRetry {
+		advice, wait = "; try again in ", formatWait(seconds)
 	}
 	p.Detail = reason + strings.Join(p.Violated, ", ") + advice + wait
 	return p
 }
 
-// usedUp reports whether a quota is what stands longest in the way.
-func usedUp(limits []limitFields) bool {
+// quotaUsedUp reports whether the denying limit with the longest wait is a quota.
+func quotaUsedUp(limits []limitInfo) bool {
 	longest := closest(limits)
-	return longest != nil && !longest.allowed && longest.plan
+	return longest != nil && !longest.allowed && longest.isQuota
 }
 
-// misuseOf says what to change after the node found a check to be wrong,
-// which a request cannot mend. It does not repeat what the request held.
+// misuseOf returns the message for a check that the node rejected because the middleware is
+// misconfigured. The message contains nothing from the request.
 func misuseOf(err error) string {
 	if input, ok := errors.AsType[*policy.InputError](err); ok {
 		return input.Error()
@@ -115,12 +115,11 @@ func misuseOf(err error) string {
 	return "the node refuses the checks of this middleware as invalid"
 }
 
-// misused answers for a middleware that cannot decide because of how the
-// program uses it, and tells the log of the first time. To let requests pass
-// instead would be to lose the limit without anybody noticing.
-func (g *gate) misused(w http.ResponseWriter, r *http.Request, fault string) {
-	g.logged.Do(func() {
-		g.log.ErrorContext(r.Context(), "the rate limit middleware answers with 500 until its use is mended", "fault", fault)
+// reportMisuse responds with 500 because the middleware is misconfigured, and logs the first
+// occurrence. Admitting the request would silently disable the limit.
+func (m *middleware) reportMisuse(w http.ResponseWriter, r *http.Request, misuse string) {
+	m.misuseLogged.Do(func() {
+		m.log.ErrorContext(r.Context(), "the rate limit middleware answers with 500 until its use is mended", "fault", misuse)
 	})
-	g.refuse(w, r, newProblem(http.StatusInternalServerError, fault))
+	m.refuse(w, r, newProblem(http.StatusInternalServerError, misuse))
 }

@@ -14,28 +14,28 @@ type denialResponse struct {
 	problem     *problem // its Status is the one to send
 	hasBody     bool     // the policy has its own, which replaces the problem
 	body        string
-	contentType string // empty: that of a problem
+	contentType string // empty: application/problem+json
 	grpcCode    grpcCode
 }
 
 // denier prepares denials for the middleware and for gateways.
 type denier struct {
-	fields   *fieldWriter
+	headers  *headerWriter
 	cors     *cors
 	policies func() *policy.Set
 	custom   setCache[map[string]*denial.Response]
 }
 
-func newDenier(fields *fieldWriter, cors *cors, policies func() *policy.Set) *denier {
-	return &denier{fields: fields, cors: cors, policies: policies}
+func newDenier(headers *headerWriter, cors *cors, policies func() *policy.Set) *denier {
+	return &denier{headers: headers, cors: cors, policies: policies}
 }
 
 // prepare sets the headers of the denial d and returns the rest of it. The rate
 // limit headers are set already. request is what the policies saw.
-func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitFields) denialResponse {
-	n.fields.writeRetryAfter(h, limits)
+func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitInfo) denialResponse {
+	n.headers.writeRetryAfter(h, limits)
 	h["Cache-Control"] = noStore
-	response := denialResponse{problem: denialOf(d, limits), grpcCode: grpcResourceExhausted}
+	response := denialResponse{problem: denialProblem(d, limits), grpcCode: grpcResourceExhausted}
 	if undecided(d) { // a policy's own text would blame the client
 		response.grpcCode = grpcUnavailable
 		return response
@@ -48,9 +48,9 @@ func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d 
 	if custom == nil {
 		return response
 	}
-	values := n.values(h, request, d, limits)
+	values := n.templateValues(h, request, d, limits)
 	for name := range custom.Headers(values) {
-		if name != "Vary" && name != "Set-Cookie" { // other layers have a share in these
+		if name != "Vary" && name != "Set-Cookie" { // other layers also add to these
 			delete(h, name)
 		}
 	}
@@ -66,10 +66,11 @@ func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d 
 // requestLine is the method and path of the client's request.
 type requestLine struct{ method, path string }
 
-// values takes its numbers from the headers, so that the two cannot disagree.
-func (n *denier) values(h http.Header, request requestLine, d *policy.Decision, limits []limitFields) *denial.Values {
+// templateValues returns the values for the placeholders of a custom denial. It takes the
+// numbers from the headers, so that the two cannot disagree.
+func (n *denier) templateValues(h http.Header, request requestLine, d *policy.Decision, limits []limitInfo) *denial.Values {
 	legacy := make(http.Header)
-	(&fieldWriter{legacy: true}).writeLimits(legacy, d.Policy, limits)
+	(&headerWriter{legacy: true}).writeLimits(legacy, d.Policy, limits)
 	v := &denial.Values{
 		Limit:     legacy.Get("Ratelimit-Limit"),
 		Remaining: legacy.Get("Ratelimit-Remaining"),
@@ -79,16 +80,16 @@ func (n *denier) values(h http.Header, request requestLine, d *policy.Decision, 
 		Method:    request.method,
 		Path:      request.path,
 	}
-	if seconds := retryAfter(limits); seconds != never {
+	if seconds := retryAfter(limits); seconds != noRetry {
 		v.RetryAfter = h.Get("Retry-After") // with its jitter
 		if at, err := http.ParseTime(v.RetryAfter); err == nil {
-			v.RetryAfter = strconv.FormatInt(max(seconds, at.Unix()-n.fields.moment(0)), 10)
+			v.RetryAfter = strconv.FormatInt(max(seconds, at.Unix()-n.headers.unixAfter(0)), 10)
 		}
 	}
 	return v
 }
 
-// write sends the denial in the form that r can read.
+// write sends the denial, as a gRPC status if r is a gRPC call.
 func (d *denialResponse) write(w http.ResponseWriter, r *http.Request) {
 	if contentType := grpcTypeOf(r); contentType != "" {
 		writeGRPC(w, d.problem.Status, contentType, d.grpcCode, d.problem.Detail)

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Dialect is a way to tell clients about their limits in header fields.
+// Dialect is a format of rate limit headers.
 type Dialect string
 
 const (
@@ -24,7 +24,7 @@ const (
 	// the limit closest to denying. Its reset is a time in Unix seconds, as in
 	// GitHub's API.
 	X Dialect = "x"
-	// None sends no rate limit fields. It stands alone.
+	// None sends no rate limit headers. It cannot be combined with another dialect.
 	None Dialect = "none"
 )
 
@@ -33,40 +33,38 @@ var dialects = []Dialect{IETF, Legacy, X, IETF12, None}
 // MaxJitter is the largest Jitter of [Fields].
 const MaxJitter = 0.1
 
-// Fields says which header fields tell a client about its limits. The zero
-// value sends Retry-After alone, in seconds.
+// Fields selects the headers that report limits to clients. The zero value sends only
+// Retry-After, in seconds.
 type Fields struct {
-	// Dialects of the rate limit fields, any several at once. They are sent
-	// with every decision. Empty: none, as with None.
+	// Dialects lists the formats of the rate limit headers that are sent with every decision.
+	// Empty is the same as None.
 	Dialects []Dialect
 	// RetryAfterDate makes Retry-After of a denial a date (RFC 9110, section
 	// 10.2.3) instead of seconds. It is rounded up to a whole second, so that
 	// it never comes early.
 	RetryAfterDate bool
-	// Jitter is the share of the wait, from 0 to MaxJitter, by which
-	// Retry-After is put off at random, so that clients that were denied
-	// together do not all return together. Seconds are whole: waits too short
-	// for a second of it stay as they are. 0: none.
+	// Jitter is the largest fraction of the wait, from 0 to MaxJitter, that is randomly added
+	// to Retry-After, so that clients denied together do not all return together. Only whole
+	// seconds are added, so short waits do not change.
 	Jitter float64
 }
 
-// Validate reports every fault at once, each beginning with the field's name.
-// Fields that are used without it have faults without harm: an unknown dialect
-// and a None beside others change nothing, and a Jitter out of range counts as
-// the nearest bound.
+// Validate reports every invalid field, each on a line that starts with the field's name.
+// Invalid Fields are still safe to use: an unknown dialect, or None beside others, is ignored,
+// and Jitter is clamped to its range.
 func (f Fields) Validate() error {
-	var faults []error
-	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
+	var errs []error
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	for i, d := range f.Dialects {
 		switch {
 		case !slices.Contains(dialects, d):
-			fault("Dialects[%d]: must be one of %q, got %q", i, dialects, d)
+			fail("Dialects[%d]: must be one of %q, got %q", i, dialects, d)
 		case d == None && len(f.Dialects) > 1:
-			fault("Dialects[%d]: %q stands alone: remove it, or all the others", i, d)
+			fail("Dialects[%d]: %q stands alone: remove it, or all the others", i, d)
 		}
 	}
 	if !(f.Jitter >= 0 && f.Jitter <= MaxJitter) { // NaN is out of range too
-		fault("Jitter: must be 0 to %v, got %v", MaxJitter, f.Jitter)
+		fail("Jitter: must be 0 to %v, got %v", MaxJitter, f.Jitter)
 	}
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }

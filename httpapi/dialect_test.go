@@ -13,7 +13,7 @@ import (
 
 func TestDialectsTogether(t *testing.T) {
 	t.Parallel()
-	limits := []limitFields{
+	limits := []limitInfo{
 		{name: "burst", algorithm: limiter.FixedWindow, quota: 20, window: time.Minute, remaining: 7, nextUnit: 1500 * time.Millisecond, allowed: true},
 		{name: "inflight", quota: 5, remaining: 3, nextUnit: limiter.Never, allowed: true},
 	}
@@ -48,7 +48,7 @@ func TestDialectsTogether(t *testing.T) {
 					want.Add(name, value)
 				}
 			}
-			f := newFieldWriter(Fields{Dialects: tt.dialects}, emptySet)
+			f := newHeaderWriter(Fields{Dialects: tt.dialects}, emptySet)
 			got, limits := make(http.Header), slices.Clone(limits) // writeLimits sets their paces
 			for range 2 {                                          // with parameters that are new, and used again
 				f.writeLimits(got, "p", limits)
@@ -62,7 +62,7 @@ func TestDialectsTogether(t *testing.T) {
 
 func TestXResetsAtAWholeSecond(t *testing.T) {
 	t.Parallel()
-	f := newFieldWriter(Fields{Dialects: []Dialect{X}}, emptySet)
+	f := newHeaderWriter(Fields{Dialects: []Dialect{X}}, emptySet)
 	for _, tt := range []struct {
 		now  time.Time
 		wait time.Duration
@@ -77,7 +77,7 @@ func TestXResetsAtAWholeSecond(t *testing.T) {
 	} {
 		f.now = func() time.Time { return tt.now }
 		h := make(http.Header)
-		f.writeLimits(h, "p", []limitFields{{name: "a", nextUnit: tt.wait, allowed: true}})
+		f.writeLimits(h, "p", []limitInfo{{name: "a", nextUnit: tt.wait, allowed: true}})
 		if got := h.Get("X-RateLimit-Reset"); got != tt.want {
 			t.Errorf("%v and %v: reset %s, want %s", tt.now.UTC(), tt.wait, got, tt.want)
 		}

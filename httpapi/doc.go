@@ -1,43 +1,36 @@
-// Package httpapi is the HTTP front door of a node: JSON in, a decision and
-// the header fields that a client should see out. For Go programs it has a
-// [Middleware] around their handlers and a [Transport] for their calls.
+// Package httpapi connects a rate limiter to HTTP. It has three parts:
 //
-// A POST /v1/check is read into pooled memory, judged as JSON by
-// encoding/json, walked once by a strict reader that knows the names of the
-// fields, and becomes a [policy.Request], with the attributes of the request
-// that it is about if it has them. The [Node] decides it. The decision
-// gives the status (200, that of the policy's denials, or 503), the RateLimit fields of the dialects
-// that are on, Retry-After ([Fields] says in which form), and the body, which
-// is appended to pooled memory too. A batch is the same for each of its items.
-// ANY /gateway asks the same for reverse proxies: the request in question is
-// put together from the head of theirs, and the status alone is the answer.
-// /v1/acquire, /v1/renew and /v1/release do so for whoever takes time: they are
-// about slots, which a lease has until it is released or lapses.
-// POST /v1/settle charges what a check with a receipt has really cost.
-// The other endpoints look at counters, reset them, set [Overrides] of single
-// keys, and show policies, cluster, health and metrics.
+//   - [Middleware] limits the requests to a Go program's handlers.
+//   - [Transport] paces a Go program's outgoing requests, and honors Retry-After.
+//   - [API] serves a node's JSON API to other programs and to gateways.
 //
-// [ClientAddress] finds who sent a request, for those who key limits by
-// address: the peer, or whom trusted proxies name, and never whom the client
-// names.
+// # Middleware
 //
-// A request that comes through a Middleware is told apart by its [Key]. The
-// [Checker] decides it under every policy that matches, or the one named, and the
-// same fields are set as above. Admitted, it waits for the turn that a leaky
-// bucket gives it and reaches the handler, with the decision in its context.
-// The ResponseWriter is untouched, unless the cost is only known afterwards
-// ([WithCostAfter]): then the check before gives a receipt, and the node settles
-// it when the handler is done. Denied, it is answered with a problem. A
-// Transport waits for its own limit before it sends, and for as long as the
-// other side asks with Retry-After.
+// A [Key] selects what a request is counted by, and a [Checker] decides it under every
+// matching policy. An admitted request reaches the handler with the rate limit headers set
+// and the decision in its context. A denied request gets Retry-After and a problem
+// (RFC 9457). [WithCostAfter] charges a cost that is known only after the handler has run.
+// A misconfigured middleware admits nothing: it responds with 500 and says what to change.
 //
-// Whatever a client sends is answered: a body that is not understood in full
-// (an unknown field, one given twice, a fraction where a whole number
-// belongs) is refused with a problem (RFC 9457) that names the field, and
-// charges nothing. Names are case-sensitive. What was decided is never
-// cached. A Middleware that is used wrongly answers with 500 and says what to
-// change; it lets nobody pass.
+// [ClientAddress] finds a client's address. It believes forwarding headers only from
+// trusted proxies.
 //
-// Not here: TLS, listening, and authentication of those who only check;
-// whoever reaches the port may check. Only administration asks for a token.
+// # API
+//
+// The body of POST /v1/check is read into a pooled buffer and decoded into a
+// [policy.Request], which the [Node] decides. The decision determines the status (200, the
+// policy's deny status, or 503), the headers that [Fields] selects, and the JSON body.
+// A batch does the same for each item. /gateway serves reverse proxies: it reconstructs the
+// client's request from headers, and the status is the decision. /v1/acquire, /v1/renew and
+// /v1/release manage concurrency leases, and /v1/settle replaces an estimated cost. Other
+// routes read and reset counters, set [Overrides], and report policies, members, health and
+// metrics.
+//
+// Decoding is strict and case-sensitive. An unknown or repeated field, or a fraction in
+// place of an integer, gets a problem that names the field, and nothing is charged.
+// Decisions are never cacheable.
+//
+// The API does not listen or handle TLS. Administration needs a token, unless
+// Options.OpenAdmin is set. Anyone who reaches the port may check, unless
+// Options.CheckTokens is set.
 package httpapi

@@ -9,14 +9,13 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// appendDecision appends d as JSON. It is on the way of every check and
-// allocates nothing.
+// appendDecision appends d as JSON. It runs for every check and does not allocate.
 func appendDecision(b []byte, d *policy.Decision) []byte {
 	return appendDecisionWith(b, d, true, appendLimit)
 }
 
-// appendDecisionWith appends d, with or without what was asked for, and each of
-// its limits as limit does.
+// appendDecisionWith appends d as JSON. It includes the "cost" field if cost is set, and calls
+// limit to append each limit.
 func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]byte, *policy.LimitResult) []byte) []byte {
 	b = appendBool(b, `{"allowed":`, d.Allowed)
 	b = appendString(b, `,"policy":`, d.Policy)
@@ -55,6 +54,7 @@ func appendDecisionWith(b []byte, d *policy.Decision, cost bool, limit func([]by
 	return append(b, '}')
 }
 
+// appendLimit appends the result of one limit as JSON.
 func appendLimit(b []byte, l *policy.LimitResult) []byte {
 	b = appendString(b, `{"name":`, l.Name)
 	b = appendInt(b, `,"limit":`, l.Limit)
@@ -76,8 +76,8 @@ func appendInt(b []byte, label string, v int64) []byte {
 	return strconv.AppendInt(append(b, label...), v, 10)
 }
 
-// appendMillis rounds up, so that who waits that long has waited enough.
-// limiter.Never is -1.
+// appendMillis appends d in milliseconds, or -1 for limiter.Never. It rounds up, so that a
+// client that waits that long has waited enough.
 func appendMillis(b []byte, label string, d time.Duration) []byte {
 	if d == limiter.Never {
 		return appendInt(b, label, -1)
@@ -85,7 +85,7 @@ func appendMillis(b []byte, label string, d time.Duration) []byte {
 	return appendInt(b, label, ceil(d, time.Millisecond))
 }
 
-// ceil is d in whole units, rounded up.
+// ceil returns d in whole units, rounded up.
 func ceil(d, unit time.Duration) int64 {
 	n := int64(d / unit)
 	if d%unit > 0 {
@@ -94,23 +94,23 @@ func ceil(d, unit time.Duration) int64 {
 	return n
 }
 
-// appendString writes s as the json package would. Names hold nothing to
-// escape, so they are only copied.
+// appendString appends label and then s, quoted as encoding/json would. Names need no
+// escaping, so they are only copied.
 func appendString(b []byte, label, s string) []byte {
-	if plain(s) {
+	if isPlain(s) {
 		return appendPlain(b, label, s)
 	}
 	quoted, _ := json.Marshal(s) // a string cannot fail
 	return append(append(b, label...), quoted...)
 }
 
-// appendPlain is appendString for a word that is known to be plain.
+// appendPlain is appendString for a string that is known to need no escaping.
 func appendPlain(b []byte, label, s string) []byte {
 	return append(append(append(append(b, label...), '"'), s...), '"')
 }
 
-// plain reports whether s stands between quotes as it is, in JSON and in a structured field.
-func plain(s string) bool {
+// isPlain reports whether s needs no escaping in JSON or in a structured header.
+func isPlain(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
 			return false

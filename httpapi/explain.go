@@ -11,14 +11,14 @@ import (
 // explainQuery is the parameter that asks for an explanation.
 const explainQuery = "explain"
 
-// explained is one policy of an explained check.
-type explained struct {
+// explanationJSON is the explanation of one policy in a response.
+type explanationJSON struct {
 	Policy string `json:"policy"`
-	// Applies says whether the policy matched.
+	// Applies reports whether the policy matched.
 	Applies bool `json:"applies"`
-	// Because is why it did not, or what is wrong.
+	// Because is the reason that it did not match, or its error.
 	Because string `json:"because,omitempty"`
-	// Key is the fingerprint of the key, and KeyFrom what it was made of.
+	// Key is the fingerprint of the key, and KeyFrom lists the key's sources.
 	Key     string   `json:"key,omitempty"`
 	KeyFrom []string `json:"key_from,omitempty"`
 	Cost    int64    `json:"cost,omitempty"`
@@ -33,15 +33,15 @@ type explained struct {
 	UnknownTier bool   `json:"unknown_tier,omitempty"`
 }
 
-// undecidedCheck is the answer to an explained check that some policy cannot
-// decide. Like an item of a batch it has the error in place of the decision.
+// undecidedCheck is the response to an explained check that a policy rejects as invalid. Like
+// a batch item, it has the error in place of the decision.
 type undecidedCheck struct {
 	Error   *problem        `json:"error"`
 	Explain json.RawMessage `json:"explain"`
 }
 
-// wantsExplanation reports whether r asks for one. A check that was meant to be
-// explained would be charged, and its caller none the wiser.
+// wantsExplanation reports whether r has explain=1. An unknown value is an error: ignoring it
+// would charge the check and explain nothing.
 func wantsExplanation(r *http.Request) (bool, error) {
 	if r.URL.RawQuery == "" {
 		return false, nil
@@ -52,22 +52,22 @@ func wantsExplanation(r *http.Request) (bool, error) {
 	case len(values) == 1 && (values[0] == "1" || strings.EqualFold(values[0], "true")):
 		return true, nil
 	}
-	return false, fault(explainQuery, "must be 1 or true, once, or left out")
+	return false, inputError(explainQuery, "must be 1 or true, once, or left out")
 }
 
-// explanation is what every policy says of r, as JSON.
+// explanation returns, as JSON, how each policy treats r.
 func (a *API) explanation(r *policy.Request) ([]byte, error) {
 	if a.explain == nil || r.Attributes == nil || r.Policy != "" || r.Limit != nil {
-		return nil, fault("attributes", "must be given, without policy and limit, for explain=1: it says which policies they match")
+		return nil, inputError("attributes", "must be given, without policy and limit, for explain=1: it says which policies they match")
 	}
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
 	all := a.explain(*r)
-	list := make([]explained, len(all))
+	list := make([]explanationJSON, len(all))
 	for i := range all {
 		e := &all[i]
-		list[i] = explained{Policy: e.Policy, Applies: e.NoMatch == "" && e.Err == nil, Because: e.NoMatch}
+		list[i] = explanationJSON{Policy: e.Policy, Applies: e.NoMatch == "" && e.Err == nil, Because: e.NoMatch}
 		if e.Err != nil {
 			list[i].Because = e.Err.Error()
 		}

@@ -21,7 +21,7 @@ func TestExplainedCheck(t *testing.T) {
 	w := serve(h, "POST", "/v1/check?explain=1", body, "Authorization", "Bearer t")
 	got := decoded[struct {
 		Allowed bool
-		Explain []explained
+		Explain []explanationJSON
 	}](t, w)
 	if !got.Allowed || len(got.Explain) != 2 {
 		t.Fatalf("%s", w.Body)
@@ -65,7 +65,7 @@ func TestExplainedCheckThatCannotBeDecided(t *testing.T) {
 	got := decoded[struct {
 		Allowed *bool
 		Error   problem
-		Explain []explained
+		Explain []explanationJSON
 	}](t, w)
 	if w.Code != 200 || got.Allowed != nil || got.Error.Status != 400 || got.Error.Field != "key" || len(got.Explain) != 2 {
 		t.Fatalf("%d %s", w.Code, w.Body)

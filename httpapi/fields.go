@@ -9,13 +9,13 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// usualLimits is how many limits of one request fit on the stack. More are allocated.
+// usualLimits is how many limits of a request are kept on the stack. More need an allocation.
 const usualLimits = 4
 
-// limitFields is one limit as the fields show it.
-type limitFields struct {
+// limitInfo holds what the rate limit headers need to know about one limit.
+type limitInfo struct {
 	name       string // without its policy, as long as that is unambiguous
-	plan       bool   // it is a quota: a denial is not about the rate
+	isQuota    bool   // the algorithm is limiter.Quota
 	unit       string // the quota unit, empty for requests
 	algorithm  limiter.Algorithm
 	quota      int64         // units per window, as configured
@@ -23,28 +23,28 @@ type limitFields struct {
 	burst      int64         // 0 unless it exceeds quota
 	capacity   int64         // the most units that can be spent at once
 	remaining  int64
-	nextUnit   time.Duration // limiter.Never: not a matter of time
+	nextUnit   time.Duration // limiter.Never: time does not restore units
 	retryAfter time.Duration // limiter.Never: waiting does not help
 	pace       pace          // set by setPaces
 	allowed    bool
-	uncounted  bool // nobody counted: what remains is not known
+	uncounted  bool // decided without a counter, so remaining is unknown
 	aligned    bool // nextUnit ends on a whole second of Unix time
 	partial    bool // a share of the limit decided, and restores units more slowly
-	cooling    bool // a cool-down denies
+	cooling    bool // a cooldown denies
 }
 
-// fieldsOf appends the limits of d to buf, but for those in shadow: a client
-// that slowed down for a limit that nobody enforces would be limited by it.
-func fieldsOf(buf []limitFields, d *policy.Decision) []limitFields {
+// appendLimitInfos appends the limits of d to buf. It skips shadow limits, so that clients do
+// not slow down for a limit that is not enforced.
+func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 	for i := range d.Limits {
 		l := &d.Limits[i]
 		if l.Shadow {
 			continue
 		}
-		buf = append(buf, limitFields{})
-		f := &buf[len(buf)-1] // filled in place, because copying it shows in a check's time
+		buf = append(buf, limitInfo{})
+		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
 		f.name, f.unit = shortName(d.Limits, i), quotaUnit(l.Unit)
-		f.algorithm, f.plan = l.Algorithm, l.Algorithm == limiter.Quota
+		f.algorithm, f.isQuota = l.Algorithm, l.Algorithm == limiter.Quota
 		f.quota, f.window = l.Limit, l.Window
 		f.burst, f.capacity = burstOf(l.Algorithm, l.Limit, l.Capacity), l.Capacity
 		f.remaining, f.nextUnit, f.retryAfter = l.Remaining, l.NextUnit, l.RetryAfter
@@ -66,9 +66,8 @@ func burstOf(a limiter.Algorithm, count, capacity int64) int64 {
 	return capacity
 }
 
-// quotaUnit returns qu of RateLimit-Policy, which is left out for requests. The
-// draft defines "content-bytes" and "concurrent-requests". "tokens" is not in a
-// published draft.
+// quotaUnit returns the qu parameter of RateLimit-Policy, or "" for requests. The draft
+// defines "content-bytes" and "concurrent-requests". "tokens" is not in a published draft.
 func quotaUnit(u limiter.Unit) string {
 	switch u {
 	case limiter.Requests:
@@ -80,35 +79,37 @@ func quotaUnit(u limiter.Unit) string {
 	}
 }
 
-// shortName is the name of limits[i] without its policy, or policy.limit if
-// another one of limits that is shown has that name too.
+// shortName returns the name of limits[i] without its policy, or policy.limit if another
+// enforced limit has the same name.
 func shortName(limits []policy.LimitResult, i int) string {
 	full := limits[i].Name
-	short := plainName(full)
+	short := trimPolicy(full)
 	for j := range limits {
-		if j != i && !limits[j].Shadow && plainName(limits[j].Name) == short {
+		if j != i && !limits[j].Shadow && trimPolicy(limits[j].Name) == short {
 			return strings.Replace(full, "/", ".", 1)
 		}
 	}
 	return short
 }
 
-func plainName(full string) string {
+// trimPolicy removes the "policy/" prefix from the name of a limit.
+func trimPolicy(full string) string {
 	return full[strings.IndexByte(full, '/')+1:]
 }
 
-// maxShown is how many limits the fields tell of at most. Proxies and clients
-// bound the header of an answer, by 4 or 8 KiB often, and what they then do is
-// not to deny: 16 limits with the longest names and numbers make less than 7.
+// maxShown is the most limits that the headers report. Proxies and clients often bound
+// response headers to 4 or 8 KiB, and may admit a request whose response exceeds that. 16
+// limits with the longest names and numbers take less than 7 KiB.
 const maxShown = 16
 
-// shown are those of limits that are closest to denying, in the same order.
-func shown(limits []limitFields) []limitFields {
+// limitsToShow returns the maxShown limits that are closest to denying, in their original
+// order.
+func limitsToShow(limits []limitInfo) []limitInfo {
 	if len(limits) <= maxShown {
 		return limits
 	}
 	ranked := slices.Clone(limits)
-	slices.SortStableFunc(ranked, func(a, b limitFields) int {
+	slices.SortStableFunc(ranked, func(a, b limitInfo) int {
 		switch {
 		case a.closer(&b):
 			return -1
@@ -117,14 +118,12 @@ func shown(limits []limitFields) []limitFields {
 		}
 		return 0
 	})
-	return slices.DeleteFunc(slices.Clone(limits), func(l limitFields) bool { return !slices.Contains(ranked[:maxShown], l) })
+	return slices.DeleteFunc(slices.Clone(limits), func(l limitInfo) bool { return !slices.Contains(ranked[:maxShown], l) })
 }
 
-// closest is the limit that is closest to denying: as for the numbers at the
-// top of a decision, a denial comes before an admission, the longer wait
-// before the shorter, fewer remaining before more. nil: none was counted.
-func closest(limits []limitFields) *limitFields {
-	var found *limitFields
+// closest returns the limit that is closest to denying, or nil if none was counted.
+func closest(limits []limitInfo) *limitInfo {
+	var found *limitInfo
 	for i := range limits {
 		l := &limits[i]
 		if !l.uncounted && (found == nil || l.closer(found)) {
@@ -134,7 +133,9 @@ func closest(limits []limitFields) *limitFields {
 	return found
 }
 
-func (l *limitFields) closer(than *limitFields) bool {
+// closer reports whether l is closer to denying than the other limit. As in a decision, a
+// denial comes first, then the longer wait, then fewer remaining units.
+func (l *limitInfo) closer(than *limitInfo) bool {
 	if l.allowed != than.allowed {
 		return than.allowed
 	}

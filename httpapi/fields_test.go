@@ -43,11 +43,11 @@ func millis(n int64) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-func (c *fieldCase) limits() (limits []limitFields, denied bool) {
+func (c *fieldCase) limits() (limits []limitInfo, denied bool) {
 	for _, l := range c.Limits {
 		algorithm, _ := limiter.ParseAlgorithm(l.Algorithm)
 		capacity := (&limiter.Limit{Algorithm: algorithm, Count: l.Limit, Burst: l.Burst}).Capacity()
-		limits = append(limits, limitFields{
+		limits = append(limits, limitInfo{
 			name: l.Name, unit: strings.TrimPrefix(l.Unit, "requests"), quota: l.Limit, window: millis(l.WindowMS), remaining: l.Remaining,
 			nextUnit: millis(l.NextUnitMS), retryAfter: millis(l.RetryAfterMS), allowed: l.Allowed,
 			algorithm: algorithm, capacity: capacity, burst: burstOf(algorithm, l.Limit, capacity),
@@ -77,7 +77,7 @@ func TestFieldsOfTheCases(t *testing.T) {
 			t.Parallel()
 			limits, denied := c.limits()
 			h := make(http.Header)
-			f := newFieldWriter(Fields{Dialects: c.Dialects}, emptySet)
+			f := newHeaderWriter(Fields{Dialects: c.Dialects}, emptySet)
 			f.now = func() time.Time { return time.UnixMilli(c.NowMS) }
 			f.writeLimits(h, "p", limits)
 			if denied {
@@ -161,7 +161,7 @@ func TestFieldsOfDecisions(t *testing.T) {
 			t.Parallel()
 			d := policy.Decision{Policy: "api", Limits: tt.limits}
 			h := make(http.Header)
-			newFieldWriter(bothDialects, emptySet).write(h, &d, d.Denied())
+			newHeaderWriter(bothDialects, emptySet).write(h, &d, d.Denied())
 			for name, want := range map[string]string{
 				"RateLimit-Policy": tt.policy, "RateLimit": tt.state, "RateLimit-Reset": tt.reset, "Retry-After": tt.retry,
 			} {
@@ -183,25 +183,25 @@ func TestFieldsOfDecisions(t *testing.T) {
 func TestMadePolicyField(t *testing.T) {
 	t.Parallel()
 	node := newFake(t, api())
-	f := policyField{policies: node.Policies}
+	f := policyHeader{policies: node.Policies}
 	d, err := node.Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := fieldsOf(nil, &d)
+	limits := appendLimitInfos(nil, &d)
 	const want = `"burst";q=20;w=1, "minute";q=600;w=60`
-	if got := f.of("api", limits); got != want || f.all()["api"].field != want {
-		t.Errorf("got %s, made %s, want %s", got, f.all()["api"].field, want)
+	if got := f.format("api", limits); got != want || f.all()["api"].value != want {
+		t.Errorf("got %s, made %s, want %s", got, f.all()["api"].value, want)
 	}
 	limits[0].quota = 6
-	if got := f.of("api", limits); got != `"burst";q=6;w=1, "minute";q=600;w=60` {
+	if got := f.format("api", limits); got != `"burst";q=6;w=1, "minute";q=600;w=60` {
 		t.Errorf("the numbers of a share: got %s", got)
 	}
 	changed := api()
 	changed.Limits = changed.Limits[:1]
 	changed.Limits[0].Count = 50
 	node.set = newFake(t, changed).set
-	if got := f.all()["api"].field; got != `"burst";q=50;w=1` {
+	if got := f.all()["api"].value; got != `"burst";q=50;w=1` {
 		t.Errorf("after the policies changed: got %s", got)
 	}
 }

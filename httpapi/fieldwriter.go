@@ -13,28 +13,27 @@ import (
 // 3.3.1).
 const maxInteger = 999_999_999_999_999
 
-// fieldWriter writes the header fields of decisions. It is safe for
-// concurrent use.
-type fieldWriter struct {
+// headerWriter writes the rate limit headers of decisions. It is safe for concurrent use.
+type headerWriter struct {
 	ietf, legacy, x bool
-	policy          policyField
-	state           stateField
+	policy          policyHeader
+	state           stateHeader
 	retryAfterDate  bool
 	jitter          float64
-	// now is read to show a wait as a moment, never to decide anything.
+	// now is used only to convert a wait to an absolute time, never for a decision.
 	now func() time.Time
 }
 
-// newFieldWriter returns the writer of fields for decisions under policies,
-// which returns those in force.
-func newFieldWriter(fields Fields, policies func() *policy.Set) *fieldWriter {
+// newHeaderWriter returns a writer of the headers that fields selects. policies returns the
+// current policies.
+func newHeaderWriter(fields Fields, policies func() *policy.Set) *headerWriter {
 	on := func(d Dialect) bool { return slices.Contains(fields.Dialects, d) }
-	f := &fieldWriter{
+	f := &headerWriter{
 		ietf:           on(IETF) || on(IETF12),
 		legacy:         on(Legacy),
 		x:              on(X),
-		policy:         policyField{policies: policies},
-		state:          stateField{twice: on(IETF12)},
+		policy:         policyHeader{policies: policies},
+		state:          stateHeader{ietf12: on(IETF12)},
 		retryAfterDate: fields.RetryAfterDate,
 		now:            time.Now,
 	}
@@ -44,33 +43,30 @@ func newFieldWriter(fields Fields, policies func() *policy.Set) *fieldWriter {
 	return f
 }
 
-// write sets the fields of a decision: those of the dialects whatever it
-// says, and Retry-After on an answer that denies. To tell about a key that is
-// at its limit denies nothing.
-func (f *fieldWriter) write(h http.Header, d *policy.Decision, denies bool) {
-	var room [usualLimits]limitFields
-	limits := fieldsOf(room[:0], d)
+// write sets the rate limit headers of d, and Retry-After if denies is set. A response that
+// only reports an exhausted key does not deny.
+func (f *headerWriter) write(h http.Header, d *policy.Decision, denies bool) {
+	var room [usualLimits]limitInfo
+	limits := appendLimitInfos(room[:0], d)
 	f.writeLimits(h, d.Policy, limits)
 	if denies {
 		f.writeRetryAfter(h, limits)
 	}
 }
 
-// writeLimits sets the fields of the dialects that are on. Limits that nobody
-// counted (the failure mode admitted or denied) appear in RateLimit-Policy
-// only: they are in force, but what remains of them is not known. Those that
-// a share stood in for appear with the share's numbers. Of more than maxShown
-// limits, the fields tell of those that are closest to denying.
-func (f *fieldWriter) writeLimits(to http.Header, policyName string, limits []limitFields) {
+// writeLimits sets the headers of the enabled dialects. A limit that was not counted appears
+// only in RateLimit-Policy, because its remaining units are unknown. A limit that a share
+// decided appears with the share's numbers. At most maxShown limits are reported.
+func (f *headerWriter) writeLimits(to http.Header, policyName string, limits []limitInfo) {
 	var room [256]byte
 	var values headerValues
-	h, text := &header{fields: to}, room[:0]
+	h, text := &headerSetter{header: to}, room[:0]
 	if f.ietf || f.legacy {
 		setPaces(limits, 0)
 	}
 	if f.ietf {
-		limits := shown(limits)
-		h.set("Ratelimit-Policy", f.policy.of(policyName, limits))
+		limits := limitsToShow(limits)
+		h.set("Ratelimit-Policy", f.policy.format(policyName, limits))
 		text = values.add("Ratelimit", f.state.write(text, limits))
 	}
 	if f.legacy {
@@ -94,8 +90,8 @@ var (
 	xNames      = [...]string{"X-Ratelimit-Limit", "X-Ratelimit-Remaining", "X-Ratelimit-Reset"}
 )
 
-// headerValues lists headers whose values follow each other in one text, so that they
-// take one allocation.
+// headerValues lists headers whose values are concatenated in one string, so that they take
+// one allocation.
 type headerValues struct {
 	count int
 	names [1 + len(legacyNames) + len(xNames)]string
@@ -119,7 +115,8 @@ func (v *headerValues) addNumbers(text []byte, names *[3]string, quota int64, p 
 	return text
 }
 
-func (v *headerValues) setIn(h *header, text string) {
+// setIn sets each listed header to its part of text.
+func (v *headerValues) setIn(h *headerSetter, text string) {
 	start := 0
 	for i, end := range v.ends[:v.count] {
 		h.set(v.names[i], text[start:end])
@@ -127,27 +124,27 @@ func (v *headerValues) setIn(h *header, text string) {
 	}
 }
 
-// header sets several fields, whose values share one allocation.
-type header struct {
-	fields http.Header
-	room   []string
+// headerSetter sets several headers, whose value slices share one allocation.
+type headerSetter struct {
+	header http.Header
+	spare  []string
 }
 
-// set sets a field whose name is in canonical form already. An empty list is
-// a field that is not sent (RFC 9651, section 3.1).
-func (h *header) set(name, value string) {
+// set sets a header, whose name must be canonical. It skips an empty value, because an empty
+// list is not sent (RFC 9651, section 3.1).
+func (h *headerSetter) set(name, value string) {
 	if value == "" {
 		return
 	}
-	if len(h.room) == 0 {
-		h.room = make([]string, 5) // as many as the usual dialects have
+	if len(h.spare) == 0 {
+		h.spare = make([]string, 5) // as many as the usual dialects have
 	}
-	h.room[0] = value
-	h.fields[name], h.room = h.room[:1:1], h.room[1:]
+	h.spare[0] = value
+	h.header[name], h.spare = h.spare[:1:1], h.spare[1:]
 }
 
-// moment is the Unix time in so many seconds, rounded up.
-func (f *fieldWriter) moment(seconds int64) int64 {
+// unixAfter returns the Unix time that is the given seconds from now, rounded up.
+func (f *headerWriter) unixAfter(seconds int64) int64 {
 	now := f.now()
 	if now.Nanosecond() > 0 {
 		seconds++
@@ -155,7 +152,10 @@ func (f *fieldWriter) moment(seconds int64) int64 {
 	return now.Unix() + seconds
 }
 
+// clamp limits n to the range from 0 to maxInteger.
 func clamp(n int64) int64 { return min(max(n, 0), maxInteger) }
 
-// set is header.set for a single field.
-func set(h http.Header, name, value string) { (&header{h, make([]string, 1)}).set(name, value) }
+// setHeader sets a header, whose name must be canonical, unless value is empty.
+func setHeader(h http.Header, name, value string) {
+	(&headerSetter{h, make([]string, 1)}).set(name, value)
+}

@@ -5,22 +5,18 @@ import (
 	"strings"
 )
 
-// forwarded is the field of RFC 7239: elements between commas, each of
-// parameters between semicolons, of which for=NODE names the client. NODE is
-// an address, perhaps with a port, or "unknown", or an obfuscated name such as
-// _proxy7; neither of the last two is an address.
+// forwarded is the Forwarded header of RFC 7239: a comma-separated list of elements, each with
+// semicolon-separated parameters, of which for=NODE names the client. NODE is an address with
+// an optional port, "unknown", or an obfuscated name such as _proxy7.
 //
-// Proxies are not all as strict as the grammar. What it would have quoted (a
-// colon, brackets) is read without quotes too, and so is space around a
-// semicolon, because neither can be mistaken for anything else.
+// Some proxies do not follow the grammar strictly. Unquoted colons and brackets, and spaces
+// around a semicolon, are accepted because they are unambiguous.
 var forwarded = forwardingHeader{"Forwarded", cutLastElement, forAddress}
 
-// cutLastElement splits the last element off a list. A comma inside quotes
-// splits nothing. The list is read from the right, where a quote with an even
-// number of backslashes before it begins or ends a string: so that what stands
-// left of an element, which the client may have sent, cannot change how the
-// element is read. A quote without its other one leaves an element that
-// forAddress refuses.
+// cutLastElement splits the last element off a list, ignoring commas inside quotes. It reads
+// from the right, so text to the left, which the client may have sent, cannot change how the
+// element is parsed. A quote after an even number of backslashes begins or ends a string. An
+// unbalanced quote leaves an element that forAddress refuses.
 func cutLastElement(list string) (rest, element string, more bool) {
 	quoted := false
 	for i := len(list) - 1; i >= 0; i-- {
@@ -44,9 +40,8 @@ func trailingBackslashes(s string) int {
 	return len(s) - len(strings.TrimRight(s, `\`))
 }
 
-// forAddress returns the address in the for parameter of an element. An
-// element that does not follow the grammar, or has the parameter twice, names
-// nobody.
+// forAddress returns the address in the for parameter of an element. ok is false if there is
+// none, the element is malformed, or it has the parameter twice.
 func forAddress(element string) (addr netip.Addr, ok bool) {
 	node, found := "", false
 	for element != "" {
@@ -70,9 +65,8 @@ func forAddress(element string) (addr netip.Addr, ok bool) {
 	return parseNode(unescape(node))
 }
 
-// cutValue splits the value of a parameter, without quotes but with its
-// escapes, off what follows the equals sign. rest is empty or begins with a
-// semicolon.
+// cutValue splits a parameter's value off s, the text after the equals sign. It removes the
+// quotes and keeps the escapes. rest is empty or begins with a semicolon.
 func cutValue(s string) (value, rest string, ok bool) {
 	if !strings.HasPrefix(s, `"`) {
 		end := strings.IndexByte(s, ';')
@@ -85,7 +79,7 @@ func cutValue(s string) (value, rest string, ok bool) {
 	for i := 1; i < len(s); i++ {
 		switch s[i] {
 		case '\\':
-			i++ // the quote that it escapes ends nothing
+			i++ // skip the escaped byte
 		case '"':
 			value, rest = s[1:i], strings.TrimLeft(s[i+1:], " \t")
 			return value, rest, rest == "" || rest[0] == ';'
@@ -94,8 +88,8 @@ func cutValue(s string) (value, rest string, ok bool) {
 	return "", "", false
 }
 
-// unescape resolves the quoted pairs of a quoted-string (RFC 9110, section
-// 5.6.4). An address needs none, so this seldom has to make a string.
+// unescape resolves the quoted pairs of a quoted-string (RFC 9110, section 5.6.4). Addresses
+// need none, so it rarely allocates.
 func unescape(s string) string {
 	if strings.IndexByte(s, '\\') < 0 {
 		return s

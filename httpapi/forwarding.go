@@ -7,18 +7,16 @@ import (
 	"strings"
 )
 
-// forwardingHeader is a field in which proxies name those they forward for:
-// a list to which each proxy appends whom it got the request from.
+// forwardingHeader describes a header to which each proxy appends the address of its peer.
 type forwardingHeader struct {
 	name string // in canonical form
-	// cutLast splits the last entry, without the space around it, off a list.
-	// It looks at no more of the list than that entry.
+	// cutLast splits the last entry off a list and trims its spaces. It reads only that entry.
 	cutLast func(list string) (rest, entry string, more bool)
 	// address returns the address in an entry. ok is false if there is none.
 	address func(entry string) (addr netip.Addr, ok bool)
 }
 
-// xForwardedFor is the field without a standard: addresses between commas.
+// xForwardedFor is the X-Forwarded-For header: a comma-separated list of addresses.
 var xForwardedFor = forwardingHeader{"X-Forwarded-For", cutLastAddress, parseNode}
 
 // forwardingHeaderNamed returns how to read the header with the given name. A header
@@ -47,6 +45,7 @@ func parseViewerAddress(s string) (addr netip.Addr, ok bool) {
 	return parseNode(s)
 }
 
+// cutLastAddress splits the last entry off a comma-separated list.
 func cutLastAddress(list string) (rest, entry string, more bool) {
 	comma := strings.LastIndexByte(list, ',')
 	return list[:max(comma, 0)], trimSpace(list[comma+1:]), comma >= 0
@@ -55,9 +54,8 @@ func cutLastAddress(list string) (rest, entry string, more bool) {
 // trimSpace trims optional whitespace (RFC 9110, section 5.6.3).
 func trimSpace(s string) string { return strings.Trim(s, " \t") }
 
-// parseNode reads an address as proxies and RemoteAddr write it: IPv4, or
-// IPv6 with brackets or without, and a port after an IPv4 address or a
-// bracket. The result has no zone and is not IPv4 mapped into IPv6.
+// parseNode parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
+// an optional port, or bare IPv6. The result has no zone and is not IPv4-mapped.
 func parseNode(s string) (addr netip.Addr, ok bool) {
 	host, bracketed := s, false
 	switch colon := strings.IndexByte(s, ':'); {
@@ -91,6 +89,7 @@ func isPort(s string) bool {
 	return colon && err == nil
 }
 
+// notObfuscated reports whether r is not allowed in an obfuscated port.
 func notObfuscated(r rune) bool {
 	return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && !strings.ContainsRune("._-", r)
 }

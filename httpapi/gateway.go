@@ -12,20 +12,18 @@ import (
 )
 
 const (
-	// gatewayPath is where gateways ask.
+	// gatewayPath is the path that gateways call.
 	gatewayPath = "/gateway"
-	// gatewayStatus is the field that tells a gateway what the status does
-	// not.
+	// gatewayStatus is the header that adds detail to the HTTP status for a gateway.
 	gatewayStatus = "X-Ratelimit-Status"
-	// degraded is its value for what was admitted without the counters.
+	// degraded is its value for a request that was admitted without the counters.
 	degraded = "degraded"
 	// unauthorized is its value when the gateway's own token is refused.
 	unauthorized = "unauthorized"
 )
 
-// gatewayFirst takes the requests for gateways out before next sees them. In
-// the prefix form the rest of the path is that of the client's request, and a
-// ServeMux would have it cleaned.
+// gatewayFirst serves gateway requests and passes the others to next. The path below /gateway
+// is the client's own, and a ServeMux would clean it.
 func (a *API) gatewayFirst(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isGatewayPath(r.URL) {
@@ -36,22 +34,25 @@ func (a *API) gatewayFirst(next http.Handler) http.Handler {
 	})
 }
 
+// isGatewayPath reports whether u is at or below /gateway.
 func isGatewayPath(u *url.URL) bool {
-	if !strings.HasPrefix(u.Path, gatewayPath) { // spares checks the escaping
+	if !strings.HasPrefix(u.Path, gatewayPath) { // avoids the cost of escaping for other paths
 		return false
 	}
 	path := u.EscapedPath()
 	return path == gatewayPath || strings.HasPrefix(path, gatewayPath+"/")
 }
 
-// gateway serves ANY /gateway and below: a reverse proxy asks before it lets a
-// request of its client through, with that request's head. It is charged by
-// every policy that matches, and what is without a key of its own by the
-// client's address. Neither the decision nor the answer waits for a body.
-func (a *API) gateway(w http.ResponseWriter, r *http.Request) { answerFirst(w, r, a.decideForGateway) }
+// gateway serves ANY /gateway and the paths below it. A reverse proxy sends it the headers of
+// a client's request before passing that request on. Every matching policy is charged, and
+// policies without a key use the client's address. The response does not wait for a body.
+func (a *API) gateway(w http.ResponseWriter, r *http.Request) {
+	respondBeforeBody(w, r, a.decideForGateway)
+}
 
+// decideForGateway decides the request that a gateway asks about, and responds.
 func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
-	if !a.admitGateway(w, r) {
+	if !a.authorizeGateway(w, r) {
 		return
 	}
 	original := newOriginalRequest(r, a.client)
@@ -66,12 +67,12 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.reportIgnoredAddress(r)
-	// Fetching a token's key leaves most of the time for the counters.
-	original.jwt, original.keyPatience = a.jwt, min(u.bound/3, keyPatience)
-	ctx := withLazyTimeout(r.Context(), u.bound)
+	// Leave most of the time for the counters, even if a token's key must be fetched.
+	original.jwt, original.keyWait = a.jwt, min(u.wait/3, maxKeyWait)
+	ctx := withLazyTimeout(r.Context(), u.wait)
 	defer ctx.stop()
-	if u.bound == gatewayBound {
-		ctx.ownExtra = gatewayOwnBound - gatewayBound
+	if u.wait == defaultGatewayWait {
+		ctx.ownExtra = defaultGatewayOwnerWait - defaultGatewayWait
 	}
 	d, err := a.node.Check(ctx, policy.Request{
 		Attributes: original,
@@ -86,9 +87,9 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	var room [usualLimits]limitFields
-	limits := shownLimits(room[:0], &d)
-	a.fields.writeLimits(w.Header(), d.Policy, limits)
+	var room [usualLimits]limitInfo
+	limits := mergeLimits(room[:0], &d)
+	a.headers.writeLimits(w.Header(), d.Policy, limits)
 	if d.Allowed {
 		a.admitForGateway(w, r, &d, limits)
 	} else {
@@ -96,10 +97,11 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitFields) {
+// admitForGateway responds to a gateway with 200 and no body.
+func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.Decision, limits []limitInfo) {
 	h := w.Header()
 	if isDegraded(d) {
-		set(h, gatewayStatus, degraded)
+		setHeader(h, gatewayStatus, degraded)
 	}
 	if len(limits) > 0 {
 		a.cors.admit(h, r.Header)
@@ -109,18 +111,19 @@ func (a *API) admitForGateway(w http.ResponseWriter, r *http.Request, d *policy.
 	w.WriteHeader(http.StatusOK)
 }
 
-// denyForGateway never sends a 2xx status, which would admit the request. For
-// approved preflights and gRPC calls, the gateway has to change the status.
-func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitFields, mapping statusMapping) {
+// denyForGateway responds to a gateway with a denial. It never sends a 2xx status, which would
+// admit the request. For approved preflights and gRPC calls, the gateway has to change the
+// status.
+func (a *API) denyForGateway(w http.ResponseWriter, original *originalRequest, d *policy.Decision, limits []limitInfo, mapping statusMapping) {
 	h, r := w.Header(), original.gateway
 	a.cors.refuse(h, original.method, r.Header)
 	response := a.denier.prepare(h, r, requestLine{original.method, original.path}, d, limits)
 	if status, ok := mapping.replacement(response.problem.Status, undecided(d)); ok {
-		set(h, gatewayStatus, strconv.Itoa(response.problem.Status))
+		setHeader(h, gatewayStatus, strconv.Itoa(response.problem.Status))
 		response.problem.Status = status
 	}
 	if mapping.forbidden && grpcTypeOf(r) == "" {
-		set(h, gatewayBodyHeader, lineBreaks.Replace(response.body))
+		setHeader(h, gatewayBodyHeader, lineBreaks.Replace(response.body))
 	}
 	fitGatewayHeaders(h)
 	response.write(w, r)

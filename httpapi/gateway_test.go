@@ -248,7 +248,7 @@ func TestGatewayDoesNotWait(t *testing.T) {
 		n := waitingNode{byMode(t, policy.Allow, limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})}
 		began := time.Now()
 		w := serve(New(Options{Node: n}).Handler(), "GET", "/gateway", "")
-		if waited := time.Since(began); w.Code != 200 || waited != gatewayBound {
+		if waited := time.Since(began); w.Code != 200 || waited != defaultGatewayWait {
 			t.Errorf("status %d after %v", w.Code, waited)
 		}
 	})

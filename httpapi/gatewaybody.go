@@ -2,26 +2,24 @@ package httpapi
 
 import "net/http"
 
-// answerFirst has next answer r, and takes in r's body only then: otherwise
-// HTTP/1 keeps the answer back until the body is there. next must say how long
-// its answer is, as it is sent before next's caller knows that it is whole.
+// respondBeforeBody calls next, flushes the response, and only then drains r's body. Otherwise
+// HTTP/1 holds the response until the body has arrived. next must set Content-Length, because
+// the response is flushed before the handler returns.
 //
-// The body is read to its end here, and not left to the server. After a
-// handler in full duplex that one begins, at the end of the body, to watch for
-// the client to leave, and then trips over its own watching: it drops the
-// connection that the gateway means to use again.
-func answerFirst(w http.ResponseWriter, r *http.Request, next http.HandlerFunc) {
+// The body is drained here and not left to the server. After a full-duplex handler, the server
+// would start its background read at the end of the body, collide with it, and drop the
+// connection that the gateway wants to reuse.
+func respondBeforeBody(w http.ResponseWriter, r *http.Request, next http.HandlerFunc) {
 	if r.ContentLength == 0 {
 		next(w, r)
 		return
 	}
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // who cannot (HTTP/2) does not need to
+	_ = control.EnableFullDuplex() // HTTP/2 is always full duplex
 	next(w, r)
 	_ = control.Flush()
 	if r.Body.Close() != nil {
-		// Where the body ends is not known, and so not where a next request
-		// would begin.
+		// The end of the body is unknown, so the connection cannot be reused.
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -27,6 +27,7 @@ func fitGatewayHeaders(h http.Header) {
 	}
 }
 
+// headerBytes returns the size of h in HTTP/1.
 func headerBytes(h http.Header) (n int) {
 	for name, values := range h {
 		for _, value := range values {

@@ -31,7 +31,7 @@ func statusMappingOf(h http.Header, query, clientQuery string) (m statusMapping,
 	if m.forbidden, err = wantsForbidden(query, clientQuery); err != nil {
 		return m, err
 	}
-	value := lastOf(h, deny5xxHeader)
+	value := lastHeaderValue(h, deny5xxHeader)
 	if value == "" {
 		return m, nil
 	}

@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	// gatewayBound is how long a check waits for other nodes if its gateway names no timeout.
-	// The default timeouts of gateways begin at 20 ms.
-	gatewayBound = 15 * time.Millisecond
-	// gatewayOwnBound is how long it then waits for the disk and the standby, if this node owns the key.
-	gatewayOwnBound = 50 * time.Millisecond
+	// defaultGatewayWait is how long a check waits for other nodes if its gateway gives no
+	// timeout. The shortest default timeout of a gateway is 20 ms.
+	defaultGatewayWait = 15 * time.Millisecond
+	// defaultGatewayOwnerWait is how long such a check waits for the disk and the standby if
+	// this node owns the key.
+	defaultGatewayOwnerWait = 50 * time.Millisecond
 	// timeoutPath is followed by the gateway's timeout, as in /gateway/timeout=1s.
 	timeoutPath = gatewayPath + "/timeout="
 
@@ -22,10 +23,10 @@ const (
 	maxGatewayTimeout = time.Minute
 )
 
-// gatewayURL is what the URL of a gateway's request says.
+// gatewayURL holds the parameters in the URL of a gateway's request.
 type gatewayURL struct {
-	// bound is how long the check may wait for other nodes.
-	bound time.Duration
+	// wait is how long the check may wait for other nodes.
+	wait time.Duration
 	// ownQuery is the query, unless the gateway appended its client's path and query.
 	ownQuery string
 }
@@ -37,7 +38,7 @@ type gatewayURL struct {
 // path to /gateway, so the timeout counts only if a header gives that path. No gateway may
 // take that header from its client, and older nodes ignore the path if it is present.
 func parseGatewayURL(r *http.Request) (gatewayURL, error) {
-	u := gatewayURL{bound: gatewayBound}
+	u := gatewayURL{wait: defaultGatewayWait}
 	if r.URL.Path == gatewayPath {
 		u.ownQuery = r.URL.RawQuery
 		return u, nil
@@ -46,7 +47,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 	if !ok {
 		return u, nil
 	}
-	target := lastOf(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
+	target := lastHeaderValue(r.Header, "X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url")
 	value, _, appended := strings.Cut(rest, "/")
 	if target == "" || appended && hasPath(target, r.URL.Path[len(gatewayPath):]) {
 		return u, nil
@@ -57,7 +58,7 @@ func parseGatewayURL(r *http.Request) (gatewayURL, error) {
 			"from 20ms to 1m, as in /gateway/timeout=1s"}
 	}
 	// The rest is for the response to reach the gateway.
-	u.bound = timeout * 85 / 100
+	u.wait = timeout * 85 / 100
 	if !appended {
 		u.ownQuery = r.URL.RawQuery
 	}

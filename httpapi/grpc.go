@@ -35,7 +35,7 @@ func grpcTypeOf(r *http.Request) string {
 	return mediaType
 }
 
-// grpcCodeOf is the code of a refusal that is not a limit's denial.
+// grpcCodeOf returns the gRPC code for the HTTP status of a refusal that is not a denial.
 func grpcCodeOf(status int) grpcCode {
 	switch {
 	case status == http.StatusUnauthorized:
@@ -90,6 +90,7 @@ func toCaller(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 	return w
 }
 
+// statusOKWriter replaces every status with 200.
 type statusOKWriter struct{ http.ResponseWriter }
 
 func (w statusOKWriter) WriteHeader(int) { w.ResponseWriter.WriteHeader(http.StatusOK) }

@@ -5,31 +5,29 @@ import (
 	"strings"
 )
 
-// Readiness is whether a node should be sent requests.
+// Readiness reports whether a node should be sent requests.
 type Readiness struct {
-	// Ready is the answer. A node that can decide is ready, degraded or not.
+	// Ready is set if the node can decide, even if it is degraded.
 	Ready bool
-	// Alone is set for a node that serves without having found the others
-	// that it was told to join.
+	// Alone is set if the node serves without having found the nodes that it was told to join.
 	Alone bool
-	// Conditions are what the answer follows from.
+	// Conditions are the checks that Ready is based on.
 	Conditions []Condition
 }
 
-// Condition is one thing that readiness looks at.
+// Condition is one readiness check.
 type Condition struct {
 	// Name is short and fixed, such as "joined".
 	Name string `json:"name"`
 	// OK is whether it holds.
 	OK bool `json:"ok"`
-	// Detail tells people what is wrong, without naming the condition again.
-	// Optional.
+	// Detail optionally describes what is wrong, without repeating Name.
 	Detail string `json:"detail,omitempty"`
 }
 
-// detail puts it in one line. A condition that fails without a detail only
-// follows from those that have one.
-func (r *Readiness) detail() string {
+// summary describes r in one line. Failed conditions without a Detail are consequences of
+// those with one, so they are listed only if no condition has one.
+func (r *Readiness) summary() string {
 	var details, names []string
 	for _, c := range r.Conditions {
 		switch {
@@ -57,12 +55,14 @@ func (r *Readiness) detail() string {
 	return "ready"
 }
 
+// livez serves GET /livez.
 func livez(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, struct {
 		Live bool `json:"live"`
 	}{true})
 }
 
+// readyz serves GET /readyz.
 func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
 	ready := a.ready()
 	var conditions []Condition
@@ -70,7 +70,7 @@ func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
 		conditions = ready.Conditions
 	}
 	if !ready.Ready {
-		p := newProblem(http.StatusServiceUnavailable, ready.detail())
+		p := newProblem(http.StatusServiceUnavailable, ready.summary())
 		p.Conditions = conditions
 		writeProblem(w, p)
 		return
@@ -79,5 +79,5 @@ func (a *API) readyz(w http.ResponseWriter, r *http.Request) {
 		Ready      bool        `json:"ready"`
 		Detail     string      `json:"detail"`
 		Conditions []Condition `json:"conditions,omitempty"`
-	}{true, ready.detail(), conditions})
+	}{true, ready.summary(), conditions})
 }

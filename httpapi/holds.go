@@ -8,20 +8,20 @@ import (
 const (
 	// maxHolds bounds how many keys are held back at once.
 	maxHolds = 1024
-	// maxHold bounds for how long one answer can hold a key back: some say
+	// maxHold bounds how long one response can hold a key. Some servers send a Retry-After of
 	// thousands of years.
 	maxHold = time.Hour
 )
 
-// holds remembers until when the other side takes no requests, by key. The
-// zero value holds nothing.
+// holds records, for each key, until when the server has asked for no requests. The zero value
+// is empty.
 type holds struct {
 	mu    sync.Mutex
 	until map[string]time.Time
 }
 
-// set holds key back for pause. Of two answers the later time counts: they
-// may have overtaken each other.
+// set holds key for pause. It keeps an existing later time, because responses can arrive out
+// of order.
 func (h *holds) set(key string, now time.Time, pause time.Duration) {
 	if pause <= 0 {
 		return
@@ -41,7 +41,7 @@ func (h *holds) set(key string, now time.Time, pause time.Duration) {
 	h.until[key] = until
 }
 
-// makeRoom forgets what has ended, and if nothing has, what ends first.
+// makeRoom deletes the expired holds or, if there are none, the one that expires first.
 func (h *holds) makeRoom(now time.Time) {
 	var first string
 	for key, until := range h.until {
@@ -56,8 +56,8 @@ func (h *holds) makeRoom(now time.Time) {
 	}
 }
 
-// pause is how long key is still held back, 0 or less if it is not.
-func (h *holds) pause(key string, now time.Time) time.Duration {
+// remaining returns how much longer key is held, or 0 or less if it is not.
+func (h *holds) remaining(key string, now time.Time) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	until, held := h.until[key]

@@ -29,7 +29,7 @@ func TestHolds(t *testing.T) {
 	}
 	for _, step := range steps {
 		h.set(step.key, at(step.now), time.Duration(step.set)*time.Second)
-		if got := h.pause(step.key, at(step.now)); got != time.Duration(step.want)*time.Second {
+		if got := h.remaining(step.key, at(step.now)); got != time.Duration(step.want)*time.Second {
 			t.Errorf("%s: got %v, want %d s", step.why, got, step.want)
 		}
 	}
@@ -45,7 +45,7 @@ func TestHoldsAreBounded(t *testing.T) {
 	if len(h.until) != maxHolds {
 		t.Errorf("%d are held, want %d", len(h.until), maxHolds)
 	}
-	if h.pause(fmt.Sprint(3*maxHolds-1), now) <= 0 || h.pause("0", now) > 0 {
+	if h.remaining(fmt.Sprint(3*maxHolds-1), now) <= 0 || h.remaining("0", now) > 0 {
 		t.Error("those that end first are to make room")
 	}
 	later := now.Add(2 * time.Hour)

@@ -150,7 +150,7 @@ func TestRemoteKeys(t *testing.T) {
 		o, start := jwtclaims.Options{JWKSURL: "https://localhost/keys", Transport: s}, time.Now()
 		j := newTestJWT(t, o)
 		_, _, err := (&originalRequest{gateway: &http.Request{Header: h}, jwt: newTokenSource(j)}).Claim("sub")
-		if !errors.Is(err, policy.ErrCannotVerify) || time.Since(start) >= gatewayBound {
+		if !errors.Is(err, policy.ErrCannotVerify) || time.Since(start) >= defaultGatewayWait {
 			t.Errorf("a gateway got %v after %v", err, time.Since(start))
 		}
 		time.Sleep(2 * time.Second)

@@ -15,11 +15,11 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// keyPath matches the key with its slashes: of those that are escaped the
-// mux makes slashes anyway, and subject refuses the others.
+// keyPath matches a key that contains slashes. The mux unescapes %2F, and pathPolicyAndKey
+// refuses unescaped slashes.
 const keyPath = "/v1/keys/{policy}/{key...}"
 
-// tierQuery is the parameter that says which tier of the policy the key is in.
+// tierQuery is the parameter that selects a tier of the policy.
 const tierQuery = "tier"
 
 // CounterAdmin is an optional interface of a [Node], and murmurate.Node implements it.
@@ -34,18 +34,18 @@ type CounterAdmin interface {
 	ResetPolicy(policyName string) error
 }
 
-// subject is the policy and key that the path of r names.
-func subject(r *http.Request) (policyName, key string, err error) {
+// pathPolicyAndKey returns the policy and key in the path of r.
+func pathPolicyAndKey(r *http.Request) (policyName, key string, err error) {
 	if strings.Count(r.URL.EscapedPath(), "/") > strings.Count(keyPath, "/") {
-		return "", "", fault("key", "must have its slashes escaped as %2F")
+		return "", "", inputError("key", "must have its slashes escaped as %2F")
 	}
 	return r.PathValue("policy"), r.PathValue("key"), nil
 }
 
-// peekKey serves GET /v1/keys/{policy}/{key}. A key with nothing left is
-// still found, so that is no denial.
+// peekKey serves GET /v1/keys/{policy}/{key}. The status is 200 even if the key has no units
+// left.
 func (a *API) peekKey(w http.ResponseWriter, r *http.Request) {
-	name, key, err := subject(r)
+	name, key, err := pathPolicyAndKey(r)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
@@ -74,9 +74,9 @@ func (a *API) peek(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 		c, err = node.PeekTarget(r.Context(), *t)
 	} else {
 		c.Tier = t.Tier
-		c.Decision, err = a.look(r.Context(), t.Policy, t.Key, t.Request().Tier)
+		c.Decision, err = a.peekByCheck(r.Context(), t.Policy, t.Key, t.Request().Tier)
 	}
-	if answerInputError(w, err) {
+	if writeIfInputError(w, err) {
 		return
 	}
 	fields := append(a.foundFields(&c), a.tierFields(t.Policy, c.Tier)...)
@@ -86,9 +86,9 @@ func (a *API) peek(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	a.writeKey(w, &c.Decision, fields)
 }
 
-// appendDependencies appends what a verdict on c depends on, and the counters in use. For
-// a policy with tiers it also says that this is nothing, which a node of an earlier release
-// cannot.
+// appendDependencies appends the "depends_on" and "in_use" fields. For a policy with tiers it
+// also appends an empty "depends_on", so that callers can tell it from the response of an
+// older node, which omits the field.
 func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters) []byte {
 	if len(c.DependsOn) == 0 {
 		if p, err := a.node.Policies().Policy(policyName); err == nil && len(p.Tiers.Sets) > 0 {
@@ -125,10 +125,11 @@ func appendStrings(b []byte, label string, list []string) []byte {
 	return append(append(b, label...), encoded...)
 }
 
-// foundFields say whether there were counters, if that is known, and why there may be none.
+// foundFields returns the JSON fields that report whether counters exist, if that is known,
+// and why there may be none.
 func (a *API) foundFields(c *policy.Counters) (b []byte) {
-	_, told := a.node.(CounterAdmin)
-	if source := c.Decision.Source; told && (source.Whole() || source == limiter.SourceNone) {
+	_, isAdmin := a.node.(CounterAdmin)
+	if source := c.Decision.Source; isAdmin && (source.Whole() || source == limiter.SourceNone) {
 		b = strconv.AppendBool(append(b, `,"found":`...), !c.NotFound)
 	}
 	if c.Hint != "" {
@@ -137,7 +138,7 @@ func (a *API) foundFields(c *policy.Counters) (b []byte) {
 	return appendStrings(b, `,"needs":`, c.Needs)
 }
 
-// tierOf is the tier that r asks for, empty if it does not.
+// tierOf returns the tier in r's query, or "".
 func tierOf(r *http.Request) (string, error) {
 	switch values, given := r.URL.Query()[tierQuery]; {
 	case !given:
@@ -145,10 +146,11 @@ func tierOf(r *http.Request) (string, error) {
 	case len(values) == 1 && values[0] != "":
 		return values[0], nil
 	}
-	return "", fault(tierQuery, "must be the name of a tier, once, or "+policy.NoTier+" for none, or left out")
+	return "", inputError(tierQuery, "must be the name of a tier, once, or "+policy.NoTier+" for none, or left out")
 }
 
-// tierFields say which tier the key has, or which ones there are if that is not known.
+// tierFields returns the JSON field for the key's tier or, if that is unknown, for the
+// policy's tiers.
 func (a *API) tierFields(policyName, tier string) []byte {
 	if tier != "" {
 		return appendString(nil, `,"tier":`, tier)
@@ -160,19 +162,19 @@ func (a *API) tierFields(policyName, tier string) []byte {
 	return appendStrings(nil, `,"tiers":`, p.TierNames())
 }
 
-// look is a peek for a Node that is no CounterAdmin. Of the counters that key may mean,
-// it shows the most used one of each limit. The error is a policy.ErrInput.
-func (a *API) look(ctx context.Context, policyName, key, tier string) (policy.Decision, error) {
+// peekByCheck peeks through a Node that is not a CounterAdmin. For each limit it returns the
+// most used of the counters that key may refer to. The error is a policy.ErrInput.
+func (a *API) peekByCheck(ctx context.Context, policyName, key, tier string) (policy.Decision, error) {
 	keys, err := a.node.Policies().LookupKeys(policyName, key)
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	looks := make([]policy.Request, len(keys))
+	peeks := make([]policy.Request, len(keys))
 	for i, key := range keys {
-		looks[i] = policy.Request{Policy: policyName, Key: key, Tier: tier, Peek: true}
+		peeks[i] = policy.Request{Policy: policyName, Key: key, Tier: tier, Peek: true}
 	}
 	seen := make([]policy.Decision, len(keys))
-	for i, outcome := range a.node.CheckAll(ctx, looks) {
+	for i, outcome := range a.node.CheckAll(ctx, peeks) {
 		if errors.Is(outcome.Err, policy.ErrInput) {
 			return policy.Decision{}, outcome.Err
 		}
@@ -183,13 +185,13 @@ func (a *API) look(ctx context.Context, policyName, key, tier string) (policy.De
 
 // resetKey serves DELETE /v1/keys/{policy}/{key}.
 func (a *API) resetKey(w http.ResponseWriter, r *http.Request) {
-	name, key, err := subject(r)
+	name, key, err := pathPolicyAndKey(r)
 	if err != nil {
 		writeProblem(w, problemOf(err))
 		return
 	}
 	if r.URL.Query().Has(tierQuery) {
-		writeProblem(w, problemOf(fault(tierQuery, "is of GET only: a reset clears the counters of every tier")))
+		writeProblem(w, problemOf(inputError(tierQuery, "is of GET only: a reset clears the counters of every tier")))
 		return
 	}
 	a.reset(w, r, new(a.keyTarget(name, key)))
@@ -215,10 +217,10 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	} else {
 		c.Decision, err = a.node.Reset(r.Context(), t.Policy, t.Key)
 	}
-	if answerInputError(w, err) {
+	if writeIfInputError(w, err) {
 		return
 	}
-	attrs := a.targetAttrs(t)
+	attrs := a.targetLogAttrs(t)
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "reset not confirmed", append(attrs, "error", err)...)
 		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the reset is not confirmed and may have applied in memory only; repeat it after fixing the cause: "+err.Error()))
@@ -231,7 +233,7 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 // resetPolicy clears all counters of a policy. The node is a CounterAdmin.
 func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
 	switch err := a.node.(CounterAdmin).ResetPolicy(name); {
-	case answerInputError(w, err):
+	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "policy not reset", "policy", name, "error", err)
 		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the policy was not reset: "+err.Error()))
@@ -244,23 +246,23 @@ func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
 	}
 }
 
-// writeKey answers with d and, after its fields, others.
+// writeKey responds with d, the state of its counters, and the JSON fields in others.
 func (a *API) writeKey(w http.ResponseWriter, d *policy.Decision, others []byte) {
 	status := http.StatusOK
-	if uncounted(d.Source) { // its numbers are nobody's
+	if uncounted(d.Source) { // no counter was read
 		status = http.StatusServiceUnavailable
 	}
-	x := newExchange()
-	defer x.release()
+	buf := getBuffers()
+	defer buf.release()
 	a.writeDecisionHead(w, d, status)
 	now := time.Now()
-	x.answer = appendDecisionWith(x.answer, d, true, func(b []byte, l *policy.LimitResult) []byte { return appendCounter(b, l, now) })
-	x.answer = append(append(x.answer[:len(x.answer)-1], others...), '}', '\n')
-	_, _ = w.Write(x.answer) // the client has gone: nobody to tell
+	buf.response = appendDecisionWith(buf.response, d, true, func(b []byte, l *policy.LimitResult) []byte { return appendCounter(b, l, now) })
+	buf.response = append(append(buf.response[:len(buf.response)-1], others...), '}', '\n')
+	_, _ = w.Write(buf.response) // fails only if the client has gone
 }
 
-// appendCounter is appendLimit with what l says of its counter as of now: how
-// much is used and, if it counts in windows, when that one ends.
+// appendCounter is like appendLimit, and adds the algorithm, the units used and, for a window,
+// when it ends.
 func appendCounter(b []byte, l *policy.LimitResult, now time.Time) []byte {
 	b = appendLimit(b, l)
 	b = appendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
@@ -270,14 +272,14 @@ func appendCounter(b []byte, l *policy.LimitResult, now time.Time) []byte {
 			b = appendInt(b, `,"excess":`, l.Excess)
 		}
 		if at, ok := l.Resets(now); ok {
-			b = appendString(b, `,"resets_at":`, shownReset(at, l.Zone))
+			b = appendString(b, `,"resets_at":`, formatReset(at, l.Zone))
 		}
 	}
 	return append(b, '}')
 }
 
-// shownReset is the end of a window. Those of the calendar end on a whole second,
-// and the time that the owner's answer took is far less than one.
-func shownReset(at time.Time, zone *time.Location) string {
+// formatReset formats the end of a window. It rounds to a second, because calendar windows end
+// on whole seconds and the owner's latency is far shorter.
+func formatReset(at time.Time, zone *time.Location) string {
 	return at.Round(time.Second).In(cmp.Or(zone, time.UTC)).Format(time.RFC3339)
 }

@@ -43,6 +43,7 @@ func (c *lazyTimeout) Value(key any) any {
 	return c.start().Value(key)
 }
 
+// start returns the real context, and creates it on first use.
 func (c *lazyTimeout) start() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,40 +17,40 @@ var (
 	releaseNames = []string{"lease"}
 )
 
-// acquire serves POST /v1/acquire. Nobody renews the lease but the client.
+// acquire serves POST /v1/acquire. The client must renew the lease itself.
 func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
-	c, ok := a.readCheck(x, w, r, decodeAcquire)
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := a.readCheck(buf, w, r, decodeAcquire)
 	if !ok {
 		return
 	}
 	grant, err := a.node.Grant(r.Context(), c.Request)
-	c.asAsked(&grant.Decision)
+	c.restoreZeroCost(&grant.Decision)
 	switch {
 	case errors.Is(err, policy.ErrInput):
 		writeProblem(w, problemOf(err))
 	case grant.Token == "":
-		a.writeDecision(w, x, &grant.Decision, statusOf(&grant.Decision), nil)
+		a.writeDecision(w, buf, &grant.Decision, statusOf(&grant.Decision), nil)
 	case r.Context().Err() != nil && c.ID == "": // the client has gone; with an ID, Grant undoes the call itself
-		_, _ = a.node.Release(context.WithoutCancel(r.Context()), grant.Token) // the token is sound
+		_, _ = a.node.Release(context.WithoutCancel(r.Context()), grant.Token) // cannot fail for a valid token
 	default:
-		a.writeDecision(w, x, &grant.Decision, http.StatusOK, leaseFields(&grant))
+		a.writeDecision(w, buf, &grant.Decision, http.StatusOK, leaseFields(&grant))
 	}
 }
 
 // renew serves POST /v1/renew.
 func (a *API) renew(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
-	l, ok := decodeBody(x, w, r, decodeRenewal)
+	buf := getBuffers()
+	defer buf.release()
+	l, ok := decodeBody(buf, w, r, decodeRenewal)
 	if !ok {
 		return
 	}
 	grant, err := a.node.Renew(r.Context(), l.token, l.ttl)
 	switch {
 	case err == nil:
-		a.writeDecision(w, x, &grant.Decision, http.StatusOK, leaseFields(&grant))
+		a.writeDecision(w, buf, &grant.Decision, http.StatusOK, leaseFields(&grant))
 	case errors.Is(err, policy.ErrInput):
 		writeProblem(w, problemOf(err))
 	case errors.Is(err, policy.ErrLapsed):
@@ -61,12 +61,12 @@ func (a *API) renew(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// release serves POST /v1/release. What cannot be released at once is still
-// answered with 200: the node goes on trying, and the client has nothing to add.
+// release serves POST /v1/release. It responds with 200 even if a slot cannot be released yet,
+// because the node keeps trying and the client need not.
 func (a *API) release(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
-	l, ok := decodeBody(x, w, r, decodeRelease)
+	buf := getBuffers()
+	defer buf.release()
+	l, ok := decodeBody(buf, w, r, decodeRelease)
 	if !ok {
 		return
 	}
@@ -80,14 +80,14 @@ func (a *API) release(w http.ResponseWriter, r *http.Request) {
 	}{released})
 }
 
-// leaseFields are what an answer has beside its decision.
+// leaseFields returns the JSON fields of a lease, to add to its decision.
 func leaseFields(g *policy.Grant) []byte {
 	b := appendString(nil, `"lease":`, g.Token)
-	return appendMillis(b, `,"expires_in_ms":`, g.TTL.Truncate(time.Millisecond)) // not later than it does
+	return appendMillis(b, `,"expires_in_ms":`, g.TTL.Truncate(time.Millisecond)) // rounded down, so the client renews in time
 }
 
-// decodeAcquire reads the body of an acquisition. At a cost of 0 the slot is
-// all that there is, until a receipt is settled.
+// decodeAcquire decodes the body of POST /v1/acquire. Cost 0 requires a receipt, and takes
+// only the slot until that is settled.
 func decodeAcquire(data []byte) (checkRequest, error) {
 	r, err := newReader(data, exampleCheck)
 	if err != nil {
@@ -95,15 +95,15 @@ func decodeAcquire(data []byte) (checkRequest, error) {
 	}
 	c, err := r.check(acquireNames)
 	if err == nil && c.free && !c.Receipt {
-		err = fault("cost", "must be at least 1, or be settled with a receipt: whoever has a slot is not free")
+		err = inputError("cost", "must be at least 1, or be settled with a receipt: whoever has a slot is not free")
 	}
 	return c, err
 }
 
-// leaseCall is a call about a lease.
+// leaseCall is the body of a renewal or release.
 type leaseCall struct {
 	token string
-	ttl   time.Duration // 0: as before
+	ttl   time.Duration // 0: keep the lease's TTL
 }
 
 func decodeRenewal(data []byte) (leaseCall, error) { return decodeLease(data, renewNames) }
@@ -125,19 +125,20 @@ func decodeLease(data []byte, names []string) (l leaseCall, err error) {
 		return err
 	})
 	if err == nil && l.token == "" {
-		err = fault("lease", "is required: what the answer to /v1/acquire called so")
+		err = inputError("lease", "is required: what the answer to /v1/acquire called so")
 	}
 	return l, err
 }
 
-// ttl reads a time in ms. What is longer than any may be stays so.
+// ttl reads a duration in milliseconds. It clamps a large value to just above limiter.MaxTTL,
+// so that it cannot overflow and is still refused.
 func (r *reader) ttl(field string) (time.Duration, error) {
 	ms, err := r.integer(field)
 	if err != nil {
 		return 0, err
 	}
 	if ms < 1 {
-		return 0, fault(field, fmt.Sprintf("must be at least 1, got %d", ms))
+		return 0, inputError(field, fmt.Sprintf("must be at least 1, got %d", ms))
 	}
 	return time.Duration(min(ms, limiter.MaxTTL.Milliseconds()+1)) * time.Millisecond, nil
 }

@@ -34,7 +34,7 @@ func TestListsOfErrorsAreBounded(t *testing.T) {
 			t.Errorf("%.30s: status %d with %d errors: %.200s", body, w.Code, len(p.Errors), p.Detail)
 		}
 	}
-	if p := problemOf(errors.Join(slices.Repeat([]error{fault("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
+	if p := problemOf(errors.Join(slices.Repeat([]error{inputError("f", "is wrong")}, 3000)...)); len(p.Errors) != 100 {
 		t.Errorf("a problem lists %d of 3,000 errors", len(p.Errors))
 	}
 }

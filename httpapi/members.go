@@ -8,19 +8,19 @@ import (
 
 const memberPath = "/v1/members/{id}"
 
-// forceQuery is the parameter that overrules ErrNotEvicted where that can be.
+// forceQuery is the parameter that sets the force argument of Options.Evict.
 const forceQuery = "force"
 
-// Why a member is not evicted.
+// Errors of Options.Evict.
 var (
-	// ErrNoMember: there is no such member.
+	// ErrNoMember means that the cluster has no member with that ID.
 	ErrNoMember = errors.New("no such member")
-	// ErrNotEvicted: the member lives, or too few others are within reach.
+	// ErrNotEvicted means that the member is alive, or that too few other members are
+	// reachable.
 	ErrNotEvicted = errors.New("not evicted")
 )
 
-// evictMember serves DELETE /v1/members/{id}, and answers with the cluster as
-// it is then.
+// evictMember serves DELETE /v1/members/{id}, and responds with the new cluster status.
 func (a *API) evictMember(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("id")
 	force := false
@@ -29,7 +29,7 @@ func (a *API) evictMember(w http.ResponseWriter, r *http.Request) {
 	case query.Get(forceQuery) == "1":
 		force = true
 	default:
-		writeProblem(w, problemOf(fault(forceQuery, "must be 1 or left out")))
+		writeProblem(w, problemOf(inputError(forceQuery, "must be 1 or left out")))
 		return
 	}
 	switch err := a.evict(id, force); {

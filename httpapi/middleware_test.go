@@ -67,7 +67,7 @@ type denial struct {
 	Violated                    []string `json:"violated-policies"`
 }
 
-func denialOf(t *testing.T, w *httptest.ResponseRecorder) (d denial) {
+func denialProblem(t *testing.T, w *httptest.ResponseRecorder) (d denial) {
 	t.Helper()
 	if err := json.Unmarshal(w.Body.Bytes(), &d); err != nil {
 		t.Fatalf("status %d, body %q: %v", w.Code, w.Body, err)
@@ -117,7 +117,7 @@ func TestMiddleware(t *testing.T) {
 			t.Errorf("third: got %d %q", third.Code, third.Body)
 		}
 		wantFields(t, third, denied)
-		got := denialOf(t, third)
+		got := denialProblem(t, third)
 		want := denial{
 			Type: "https://iana.org/assignments/http-problem-types#quota-exceeded", Title: "Quota Exceeded", Status: 429,
 			Detail: "limit exceeded: api; try again in 1800 s", Violated: []string{"api"},
@@ -207,7 +207,7 @@ func TestPoliciesChargeAllOrNone(t *testing.T) {
 			for range 20 {
 				denied = send(h, "X-Api-Key", "a")
 			}
-			if got := denialOf(t, denied).Violated; !slices.Equal(got, []string{"user"}) {
+			if got := denialProblem(t, denied).Violated; !slices.Equal(got, []string{"user"}) {
 				t.Errorf("denied by %q", got)
 			}
 			wantFields(t, denied, map[string]string{"Retry-After": "720"})
@@ -234,12 +234,12 @@ func TestSeveralPoliciesDeny(t *testing.T) {
 			t.Fatalf("got %d", w.Code)
 		}
 		w := send(h, "Much", "1")
-		if got := denialOf(t, w).Violated; !slices.Equal(got, []string{"a", "b"}) {
+		if got := denialProblem(t, w).Violated; !slices.Equal(got, []string{"a", "b"}) {
 			t.Errorf("denied by %q", got)
 		}
 		wantFields(t, w, map[string]string{"Retry-After": "", "RateLimit": `"a";r=1;t=1800, "b";r=0;t=3600, "c";r=8;t=3200`}) // b never holds 2
 		w = send(h)
-		if got := denialOf(t, w).Violated; !slices.Equal(got, []string{"b"}) {
+		if got := denialProblem(t, w).Violated; !slices.Equal(got, []string{"b"}) {
 			t.Errorf("denied by %q", got)
 		}
 		wantFields(t, w, map[string]string{"Retry-After": "3600"})
@@ -260,7 +260,7 @@ func TestShadow(t *testing.T) {
 			}
 			if w.Code == http.StatusTooManyRequests {
 				wantFields(t, w, map[string]string{"Retry-After": "1800", "RateLimit": `"real";r=0;t=1800`, "RateLimit-Policy": `"real";q=2;w=3600`})
-				if got := denialOf(t, w).Violated; !slices.Equal(got, []string{"real"}) {
+				if got := denialProblem(t, w).Violated; !slices.Equal(got, []string{"real"}) {
 					t.Errorf("denied by %q", got)
 				}
 			}

@@ -36,7 +36,7 @@ func TestNestedMiddlewares(t *testing.T) {
 		wantFields(t, w, map[string]string{
 			"RateLimit": `"site";r=7;t=2520, "user";r=0;t=1800`, "RateLimit-Remaining": "0", "Retry-After": "1800",
 		})
-		if got := denialOf(t, w).Violated; !slices.Equal(got, []string{"user"}) {
+		if got := denialProblem(t, w).Violated; !slices.Equal(got, []string{"user"}) {
 			t.Errorf("denied by %q", got)
 		}
 

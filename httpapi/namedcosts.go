@@ -7,13 +7,12 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// CostsAfter returns the named costs of a request that has been served. The
-// arguments after r are those of [CostAfter]. header also has the fields that the
-// handler set after it began the response, which are not sent. A handler that
-// streams can pass its usage in one of those.
+// CostsAfter returns the named costs of a request that has been served. The arguments after r
+// are those of [CostAfter]. header includes headers that the handler set after it began the
+// response, which are not sent. A streaming handler can pass its usage in one of those.
 type CostsAfter func(r *http.Request, status int, header http.Header, bytes int64, elapsed time.Duration) policy.Costs
 
-// CostsSettler is a [Settler] for [WithCostsAfter]. A *murmurate.Node is one.
+// CostsSettler is a [Settler] for [WithCostsAfter]. *murmurate.Node implements it.
 type CostsSettler interface {
 	Settler
 	// SettleCostsSoon is SettleSoon with named costs. A limit whose cost is not
@@ -48,8 +47,8 @@ type namedCosts struct {
 	after  CostsAfter
 }
 
-// fault says what to change in the settings or the node, or nothing.
-func (c *namedCosts) fault(s *settings, node Checker) string {
+// misuse describes a conflict with the other settings or the node, or returns "".
+func (c *namedCosts) misuse(s *settings, node Checker) string {
 	_, settles := node.(CostsSettler)
 	switch {
 	case c.before != nil && s.cost != nil:
@@ -62,8 +61,8 @@ func (c *namedCosts) fault(s *settings, node Checker) string {
 	return ""
 }
 
-// add gives check the named costs of r. It returns what to change if they cannot be used.
-func (c *namedCosts) add(check *policy.Request, r *http.Request) (fault string) {
+// add sets the named costs of r in check. It returns a message if they are invalid.
+func (c *namedCosts) add(check *policy.Request, r *http.Request) (misuse string) {
 	check.Receipt = check.Receipt || c.after != nil
 	if c.before == nil {
 		return ""

@@ -5,9 +5,8 @@ import (
 	"net/http"
 )
 
-// openAPIDocument describes every route, for people and generators (OpenAPI
-// 3.1). It leaves the objects of answers open, since fields may be added; a
-// test takes it by its word, both ways.
+// openAPIDocument describes every route in OpenAPI 3.1. Its response objects allow additional
+// properties, since fields may be added. Tests check that it and the handlers agree.
 //
 //go:embed openapi.json
 var openAPIDocument []byte
@@ -17,5 +16,5 @@ func openAPI(w http.ResponseWriter, _ *http.Request) {
 	h := w.Header()
 	h["Content-Type"] = jsonType
 	h["Cache-Control"] = noStore
-	_, _ = w.Write(openAPIDocument) // the client has gone: nobody to tell
+	_, _ = w.Write(openAPIDocument) // fails only if the client has gone
 }

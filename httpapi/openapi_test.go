@@ -142,7 +142,7 @@ func TestOpenAPIListsWhatThereIs(t *testing.T) {
 		}
 	}
 	for name := range schemas["Attributes"].Value.Properties {
-		if misspelt(strings.ToUpper(name)) != name {
+		if intendedAttribute(strings.ToUpper(name)) != name {
 			t.Errorf("%s is an attribute of one's own", name)
 		}
 	}

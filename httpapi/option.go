@@ -8,31 +8,32 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Option changes what a [Middleware] does.
+// Option configures a [Middleware].
 type Option func(*settings)
 
 // settings are the options of one middleware.
 type settings struct {
-	named   bool // only the policy of this name
-	policy  string
-	located bool // by address
-	address *ClientAddress
-	attr    func(r *http.Request, name string) string
-	cost    func(*http.Request) int64
-	after   CostAfter
-	look    bool // nothing is charged beforehand
-	skip    func(*http.Request) bool
-	denied  http.Handler
-	cors    *cors
-	corsErr error
-	mode    *policy.Unreachable
-	wait    time.Duration // for a slot
-	fields  Fields
-	log     *slog.Logger
-	readers requestReaders
-	costs   namedCosts
+	hasPolicy  bool // WithPolicy was given
+	policy     string
+	hasAddress bool // WithClientAddress was given
+	address    *ClientAddress
+	attr       func(r *http.Request, name string) string
+	cost       func(*http.Request) int64
+	after      CostAfter
+	noEstimate bool // WithoutEstimate was given
+	skip       func(*http.Request) bool
+	denied     http.Handler
+	cors       *cors
+	corsErr    error
+	mode       *policy.Unreachable
+	wait       time.Duration // for a slot
+	fields     Fields
+	log        *slog.Logger
+	readers    requestReaders
+	costs      namedCosts
 }
 
+// newSettings applies opts to the defaults.
 func newSettings(opts []Option) settings {
 	s := settings{
 		fields: Fields{Dialects: []Dialect{IETF, Legacy}},
@@ -46,14 +47,14 @@ func newSettings(opts []Option) settings {
 	return s
 }
 
-// fault says what to change in the settings, or nothing.
-func (s *settings) fault() string {
+// misuse describes the first invalid setting, or returns "".
+func (s *settings) misuse() string {
 	switch {
-	case s.named && s.policy == "":
+	case s.hasPolicy && s.policy == "":
 		return "WithPolicy must name a policy; without it every policy applies that matches"
-	case s.look && s.after == nil:
+	case s.noEstimate && s.after == nil:
 		return "WithoutEstimate goes with WithCostAfter; without that nothing would ever be charged. With WithCostsAfter, give a cost of 0 in WithCosts instead"
-	case s.located && s.address == nil:
+	case s.hasAddress && s.address == nil:
 		return "WithClientAddress needs the result of NewClientAddress; was its error looked at?"
 	}
 	if s.corsErr != nil {
@@ -70,44 +71,40 @@ func (s *settings) fault() string {
 	if err := s.fields.Validate(); err != nil {
 		return err.Error()
 	}
-	return s.readers.fault()
+	return s.readers.misuse()
 }
 
-// WithPolicy applies the policy of the given name and no other, whether it
-// matches the request or not; what it exempts stays exempt. Without it every
-// policy of the node applies that matches the request.
+// WithPolicy applies only the named policy, whether or not it matches the request. Its
+// exemptions still hold. By default, every matching policy applies.
 func WithPolicy(name string) Option {
-	return func(s *settings) { s.named, s.policy = true, name }
+	return func(s *settings) { s.hasPolicy, s.policy = true, name }
 }
 
-// WithClientAddress gives requests the address that a finds, for policies that
-// look at it. Without it they have none: no network holds them, and policies
-// with the key ip count all of them together.
+// WithClientAddress uses a to find the client's address for policies. Without it, requests
+// have no address: no CIDR matches them, and policies keyed by ip count them all together.
 func WithClientAddress(a *ClientAddress) Option {
-	return func(s *settings) { s.located, s.address = true, a }
+	return func(s *settings) { s.hasAddress, s.address = true, a }
 }
 
-// WithAttributes gives requests the attributes that attr knows of them by
-// name, such as the plan of the user that the application authenticated, for
-// policies that look at attr:NAME. Empty: the request does not have it. attr
-// must be safe for concurrent use. Nil: requests have none.
+// WithAttributes supplies the values of attr:NAME in policies, such as the plan of the
+// authenticated user. attr returns "" if the request has no such attribute. It must be safe
+// for concurrent use. Nil: requests have no attributes.
 func WithAttributes(attr func(r *http.Request, name string) string) Option {
 	return func(s *settings) { s.attr = attr }
 }
 
-// WithCost charges each request what cost returns instead of what the policy
-// says. 0 is free: the request passes unchecked, and its answer tells
-// nothing of limits. A negative cost is a fault of the program and answered
-// with 500. cost must be safe for concurrent use and should not read the
+// WithCost charges each request what cost returns instead of the policy's cost. At cost 0 the
+// request passes unchecked and gets no rate limit headers. A negative cost is a programming
+// error and is answered with 500. cost must be safe for concurrent use and should not read the
 // body. Nil: the policy's default.
 func WithCost(cost func(*http.Request) int64) Option {
 	return func(s *settings) { s.cost = cost }
 }
 
-// WithCostAfter charges each request what cost returns once the handler is
-// done with it. What is charged before, the policy's cost or that of
-// [WithCost], is an estimate: the difference is charged, whatever the limits
-// say, or given back. So to count failures only is
+// WithCostAfter charges each request what cost returns after the handler has finished. The
+// cost charged before the handler, from the policy or [WithCost], is an estimate. The
+// difference is then refunded, or charged even if it exceeds the limits. For example, to count
+// only failures:
 //
 //	httpapi.WithCostAfter(func(status int, _ http.Header, _ int64, _ time.Duration) int64 {
 //		if status >= 400 {
@@ -116,42 +113,39 @@ func WithCost(cost func(*http.Request) int64) Option {
 //		return 0
 //	})
 //
-// with as many attempts at one time as the limit has units. All policies that
-// apply are charged the same, so name the one whose units these are
-// ([WithPolicy]), and let others have a middleware of their own.
+// The limit's remaining units then also bound the attempts in progress. All applicable
+// policies are charged the same cost, so select one with [WithPolicy] and give the others
+// their own middleware.
 //
-// A request that is not served although it was admitted, because its turn
-// came too late, costs nothing. Of a handler that panics the status is 500, if
-// it has not sent another. A negative cost is a fault of the program: it is
-// logged, and the estimate stays.
+// A request that is admitted but not served, because its delay outlasts its context, costs
+// nothing. If the handler panics before it has sent a status, the status is 500. A negative
+// cost is a programming error: it is logged, and the estimate stays charged.
 //
-// The node has to be a [Settler]. The ResponseWriter that the handler gets is
-// an http.Flusher, an io.ReaderFrom, an http.Hijacker if the server's is, and
-// has Unwrap for http.ResponseController. What goes over a hijacked connection
-// is not counted. cost must be safe for concurrent use. Nil: costs are known
-// before.
+// The node must be a [Settler]. The handler's ResponseWriter implements http.Flusher,
+// io.ReaderFrom, Unwrap for http.ResponseController, and http.Hijacker if the server's does.
+// Bytes sent over a hijacked connection are not counted. cost must be safe for concurrent use.
+// Nil: costs are known in advance.
 func WithCostAfter(cost CostAfter) Option {
 	return func(s *settings) { s.after = cost }
 }
 
-// WithoutEstimate charges nothing before [WithCostAfter] does. A request is
-// admitted if its estimate would be, so that of many at one time all can be,
-// and the limit then owes what they have cost.
+// WithoutEstimate charges nothing until [WithCostAfter] does. A request is admitted if its
+// estimate would be, so any number of concurrent requests can pass and leave the limit in
+// debt.
 func WithoutEstimate() Option {
-	return func(s *settings) { s.look = true }
+	return func(s *settings) { s.noEstimate = true }
 }
 
-// WithSkip lets the requests pass unchecked for which skip returns true, such
-// as health checks. It must be safe for concurrent use. Nil: none.
+// WithSkip lets a request pass unchecked if skip returns true, for example for health checks.
+// skip must be safe for concurrent use. Nil: no request is skipped.
 func WithSkip(skip func(*http.Request) bool) Option {
 	return func(s *settings) { s.skip = skip }
 }
 
-// WithDenied has h answer denied requests, gRPC calls included, instead of the
-// problem or the policy's own body. The RateLimit fields, Retry-After,
-// Cache-Control, the policy's own headers and those of [WithCORS] are set
-// already, the status is h's to choose, and [DecisionFrom] tells who denied.
-// Nil: the default response.
+// WithDenied makes h respond to denied requests, including gRPC calls, in place of the problem
+// or the policy's own body. The rate limit headers, Retry-After, Cache-Control, the policy's
+// own headers and those of [WithCORS] are already set. h chooses the status, and can get the
+// decision from [DecisionFrom]. Nil: the default response.
 func WithDenied(h http.Handler) Option {
 	return func(s *settings) { s.denied = h }
 }
@@ -174,30 +168,26 @@ func WithCORS(origins ...string) Option {
 	return func(s *settings) { s.cors, s.corsErr = c, err }
 }
 
-// WithFailureMode says what happens while the node that counts cannot be
-// asked, in place of what the policies say.
+// WithFailureMode overrides the policies' failure mode, which decides while a key's owner is
+// unreachable.
 func WithFailureMode(mode policy.Unreachable) Option {
 	return func(s *settings) { s.mode = &mode }
 }
 
-// WithConcurrency lets requests that a concurrency limit has no slot for wait
-// for one, up to the given time, instead of denying them at once. Those who
-// wait on one node under the same policies and keys are served in the order in
-// which they came, and a request that leaves gives up its place. 0: none waits.
+// WithConcurrency lets a request wait up to the given time for a slot of a concurrency limit.
+// Requests that wait on one node with the same policies and keys are served in order, and a
+// canceled request gives up its place. 0: requests are denied at once.
 //
-// With or without this option a policy's concurrency limits apply: a request
-// has its slots until its handler has returned, panics included, and however
-// long it takes, as the node renews them. Should they be lost all the same (the
-// node that counts was out of reach for longer than the limit's ttl) the handler
-// goes on: it is at it, whatever is counted. A handler that hijacks its
-// connection gives the slots back when it returns.
+// Concurrency limits apply with or without this option. A request holds its slots until its
+// handler returns or panics, and the node renews them meanwhile. If they are lost because the
+// owner was unreachable for longer than the limit's ttl, the handler keeps running. A handler
+// that hijacks its connection releases the slots when it returns.
 func WithConcurrency(wait time.Duration) Option {
 	return func(s *settings) { s.wait = wait }
 }
 
-// WithDialects chooses the fields that tell clients about their limits.
-// None: only Retry-After on denials. Without this option they are IETF and
-// Legacy.
+// WithDialects selects the rate limit headers. The default is IETF and Legacy. With [None],
+// only Retry-After is sent, on denials.
 func WithDialects(dialects ...Dialect) Option {
 	return func(s *settings) { s.fields.Dialects = dialects }
 }
@@ -207,16 +197,14 @@ func WithRetryAfterDate() Option {
 	return func(s *settings) { s.fields.RetryAfterDate = true }
 }
 
-// WithJitter makes Retry-After longer by a random part of itself, up to
-// fraction: 0 to MaxJitter. It keeps clients that were denied together from
-// coming back together.
+// WithJitter lengthens Retry-After by a random fraction, up to the given one, which is from 0
+// to MaxJitter. It keeps clients that were denied together from returning together.
 func WithJitter(fraction float64) Option {
 	return func(s *settings) { s.fields.Jitter = fraction }
 }
 
-// WithLogger tells log what is wrong with how the middleware is used, the
-// first time that it matters. Keys never appear in it. Denials are not
-// logged, and outages by the node. Nil: nothing is logged.
+// WithLogger logs the first occurrence of a misconfiguration to log. Keys and denials are
+// never logged, and the node logs outages itself. Nil: nothing is logged.
 func WithLogger(log *slog.Logger) Option {
 	return func(s *settings) {
 		if log != nil {

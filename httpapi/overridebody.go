@@ -20,15 +20,15 @@ var (
 	removeOverrideNames = slices.Concat(overrideTargetNames, []string{"layer"})
 )
 
-// overrideRequest is an override as asked for.
+// overrideRequest is a decoded override.
 type overrideRequest struct {
 	policy.Override
 	expiresIn time.Duration // 0: never
-	// base is the override that it replaces, or lies on as a layer. It is zero if there is none.
+	// base is the override that this one replaces or is layered on, or zero if there is none.
 	base policy.Override
 }
 
-// baseWarnings says what may be unexpected about the effect of o on its base.
+// baseWarnings returns warnings about unexpected effects of o on its base.
 func (o *overrideRequest) baseWarnings() []string {
 	switch configured := o.base.Key+o.base.KeyPrefix+o.base.CIDR != ""; {
 	case o.Layer && len(o.Limits) > 0 && o.base.Blocked:
@@ -45,7 +45,7 @@ func decodeLayer(data []byte, names []string) (layer bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = joined(r.fields(names, func(v *reader, name string) (err error) {
+	err = joinInputErrors(r.objectErrors(names, func(v *reader, name string) (err error) {
 		if name == "layer" {
 			layer, err = v.boolean(name)
 		}
@@ -54,9 +54,9 @@ func decodeLayer(data []byte, names []string) (layer bool, err error) {
 	return layer, err
 }
 
-// decodeOverride reads an override in the named policy from a body that may have the
-// given fields. The limits of a layer inherit from those of base. The error joins every
-// fault, each with its field.
+// decodeOverride decodes an override for the named policy from a body that may have the given
+// fields. The limits of a layer inherit from those of base. The error joins the errors of all
+// fields.
 func decodeOverride(data []byte, names []string, set *policy.Set, policyName string, base *policy.Override) (overrideRequest, error) {
 	o := overrideRequest{base: *base}
 	p, err := set.Policy(policyName)
@@ -67,10 +67,10 @@ func decodeOverride(data []byte, names []string, set *policy.Set, policyName str
 	if err != nil {
 		return o, err
 	}
-	if layer, _ := decodeLayer(data, names); layer { // the faults are found again below
+	if layer, _ := decodeLayer(data, names); layer { // any errors are found again below
 		p = withLimits(p, base.Limits)
 	}
-	faults := r.fields(names, func(v *reader, name string) (err error) {
+	errs := r.objectErrors(names, func(v *reader, name string) (err error) {
 		switch name {
 		case "layer":
 			o.Layer, err = v.boolean(name)
@@ -87,15 +87,15 @@ func decodeOverride(data []byte, names []string, set *policy.Set, policyName str
 		}
 		return err
 	})
-	readable := !slices.ContainsFunc(faults, func(f *policy.InputError) bool { return f.Field != "expires_in" && f.Field != "note" })
-	judged := o.Override
-	judged.Key = "any" // whom it is for is said elsewhere
-	for _, f := range bodyFaults(set.CheckOverride(policyName, &judged)) {
-		if readable || f.Field != "" { // what it lacks may be what could not be read
-			faults = append(faults, f)
+	readable := !slices.ContainsFunc(errs, func(f *policy.InputError) bool { return f.Field != "expires_in" && f.Field != "note" })
+	candidate := o.Override
+	candidate.Key = "any" // the target is validated separately
+	for _, f := range bodyErrors(set.CheckOverride(policyName, &candidate)) {
+		if readable || f.Field != "" { // a missing field may be the one that could not be read
+			errs = append(errs, f)
 		}
 	}
-	return o, joined(faults)
+	return o, joinInputErrors(errs)
 }
 
 // withLimits returns a copy of p that has the limits of an override. They keep the
@@ -112,43 +112,43 @@ func withLimits(p *policy.Policy, limits []limiter.Limit) *policy.Policy {
 	return &other
 }
 
-// bodyFaults are the faults that a node finds in an override, by the fields of
-// the body.
-func bodyFaults(err error) []*policy.InputError {
-	faults := policy.InputErrors(err)
-	for i, f := range faults {
+// bodyErrors returns the InputErrors in err, with their field paths made relative to the
+// request body.
+func bodyErrors(err error) []*policy.InputError {
+	errs := policy.InputErrors(err)
+	for i, f := range errs {
 		if rest, ok := strings.CutPrefix(f.Field, "override"); ok {
 			own := *f
 			own.Field = strings.TrimPrefix(rest, ".")
-			faults[i] = &own
+			errs[i] = &own
 		}
 	}
-	return faults
+	return errs
 }
 
-// joined is errors.Join of faults.
-func joined(faults []*policy.InputError) error {
-	errs := make([]error, len(faults))
-	for i, f := range faults {
-		errs[i] = f
+// joinInputErrors is errors.Join for InputErrors.
+func joinInputErrors(list []*policy.InputError) error {
+	errs := make([]error, len(list))
+	for i, err := range list {
+		errs[i] = err
 	}
 	return errors.Join(errs...)
 }
 
-// limitsFor reads limits that take the place of p's. One that cannot be used
-// is replaced, so that its name can still be judged.
+// limitsFor reads limits that replace p's. It substitutes a placeholder for an invalid one, so
+// that its name can still be validated.
 func (r *reader) limitsFor(p *policy.Policy) ([]limiter.Limit, error) {
 	var limits []limiter.Limit
-	var faults []*policy.InputError
+	var errs []*policy.InputError
 	err := r.array("limits", func(i int) error {
 		if i == limiter.MaxCharges {
 			limits = nil
-			return fault("limits", fmt.Sprintf("must hold at most %d limits, as a policy does", limiter.MaxCharges))
+			return inputError("limits", fmt.Sprintf("must hold at most %d limits, as a policy does", limiter.MaxCharges))
 		}
 		var spec policy.LimitSpec
 		item := &reader{data: r.value()}
-		own := item.fields(limitNames, func(v *reader, name string) error { return v.specField(&spec, name) })
-		limit, err := spec.LimitLike(replacedBy(&spec, p))
+		own := item.objectErrors(limitNames, func(v *reader, name string) error { return v.specField(&spec, name) })
+		limit, err := spec.LimitLike(replacedLimit(&spec, p))
 		if len(own) == 0 {
 			own = policy.InputErrors(err)
 		}
@@ -156,17 +156,17 @@ func (r *reader) limitsFor(p *policy.Policy) ([]limiter.Limit, error) {
 			limit = limiter.Limit{Name: spec.Name, Algorithm: limiter.SlidingWindow, Period: time.Second}
 		}
 		for _, f := range own {
-			faults = append(faults, policy.InputErrors(within(fmt.Sprintf("limits[%d]", i), f))...)
+			errs = append(errs, policy.InputErrors(prefixField(fmt.Sprintf("limits[%d]", i), f))...)
 		}
 		limits = append(limits, limit)
 		return nil
 	})
-	return limits, cmp.Or(err, joined(faults))
+	return limits, cmp.Or(err, joinInputErrors(errs))
 }
 
-// replacedBy is the limit of p that spec is for. If there is none, which its
-// name will be refused for, any will do.
-func replacedBy(spec *policy.LimitSpec, p *policy.Policy) *limiter.Limit {
+// replacedLimit returns the limit of p that spec replaces. If there is none it returns the
+// first, and the name is refused later.
+func replacedLimit(spec *policy.LimitSpec, p *policy.Policy) *limiter.Limit {
 	return cmp.Or(p.LimitNamed(spec.Name), &p.Limits[0])
 }
 
@@ -179,9 +179,9 @@ func (r *reader) expiry(field string) (time.Duration, error) {
 	period, err := policy.ParsePeriod(text)
 	switch {
 	case err != nil:
-		return 0, fault(field, err.Error())
+		return 0, inputError(field, err.Error())
 	case period.Length > maxExpiry:
-		return 0, fault(field, fmt.Sprintf("must be at most %d days, got %q", maxExpiry/(24*time.Hour), clip(text)))
+		return 0, inputError(field, fmt.Sprintf("must be at most %d days, got %q", maxExpiry/(24*time.Hour), clip(text)))
 	}
 	return period.Length, nil
 }

@@ -16,29 +16,29 @@ import (
 
 const (
 	overridesPath = "/v1/overrides"
-	// overridePath is as keyPath, with as many slashes.
+	// overridePath must have as many slashes as keyPath; see pathPolicyAndKey.
 	overridePath = overridesPath + "/{policy}/{key...}"
-	// maxExpiry bounds how long an override may last that does not last for ever.
+	// maxExpiry is the longest lifetime of an override that expires.
 	maxExpiry = limiter.MaxPeriod
 )
 
-// ErrOverridesFull is the error of an Overrides that has as many as it can keep.
+// ErrOverridesFull is returned by [Overrides] that cannot store another override.
 var ErrOverridesFull = resources.ErrOverridesFull
 
-// Overrides are the overrides that are set while the policies are in force. A
-// key may be its fingerprint. An error that is policy.ErrInput or
-// ErrOverridesFull means that nothing was done; after another one nothing is
-// known to be done. It is safe for concurrent use. A *murmurate.Node is one.
+// Overrides manages the overrides that are set at run time. A key may be given as its
+// fingerprint. If an error is policy.ErrInput or ErrOverridesFull, nothing was changed; after
+// any other error the result is unknown. It must be safe for concurrent use. *murmurate.Node
+// implements it.
 type Overrides interface {
-	// SetOverride puts o, without Key and KeyPrefix, in the place of what the
-	// key had, for expiresIn or, if that is 0, until it is removed.
+	// SetOverride replaces the key's override with o, which has no Key or KeyPrefix. It lasts
+	// for expiresIn or, if that is 0, until it is removed.
 	SetOverride(policyName, key string, o policy.Override, expiresIn time.Duration) (RuntimeOverride, error)
-	// Override is the one in force, if there is one.
+	// Override returns the key's current override, and whether there is one.
 	Override(policyName, key string) (RuntimeOverride, bool, error)
-	// RemoveOverride reports whether there was one.
+	// RemoveOverride removes the key's override, and reports whether there was one.
 	RemoveOverride(policyName, key string) (bool, error)
-	// Overrides are all that are kept, by policy and then by fingerprint: those
-	// of policies that are not there (any more) too.
+	// Overrides returns all stored overrides, sorted by policy and fingerprint. It includes
+	// those of policies that do not exist.
 	Overrides() []RuntimeOverride
 }
 
@@ -55,8 +55,8 @@ type TargetOverrides interface {
 // LayerOverrides is an optional interface of [TargetOverrides] that support
 // policy.Override.Layer. Without it the API refuses layers.
 type LayerOverrides interface {
-	// BaseOverride returns the override that a layer for t lies on, if there is one. It has
-	// a Key, KeyPrefix or CIDR only if it is in the configuration.
+	// BaseOverride returns the override beneath a layer for t, if there is one. It has a Key,
+	// KeyPrefix or CIDR only if it is in the configuration.
 	BaseOverride(t policy.Target) (policy.Override, bool, error)
 	// RemoveOverrideLayer removes only the layer of t, and reports whether there was one.
 	RemoveOverrideLayer(t policy.Target) (bool, error)
@@ -77,6 +77,7 @@ func (k keyOverrides) RemoveTargetOverride(t policy.Target) (bool, error) {
 	return k.RemoveOverride(t.Policy, t.Key)
 }
 
+// targetOverrides returns the API's overrides as TargetOverrides, with an adapter if needed.
 func (a *API) targetOverrides() TargetOverrides {
 	if o, ok := a.overrides.(TargetOverrides); ok {
 		return o
@@ -87,7 +88,7 @@ func (a *API) targetOverrides() TargetOverrides {
 // RuntimeOverride is an override that was set at run time.
 type RuntimeOverride = policy.RuntimeOverride
 
-// overrideJSON is a RuntimeOverride in answers.
+// overrideJSON is the JSON form of a RuntimeOverride.
 type overrideJSON struct {
 	Policy      string             `json:"policy"`
 	Fingerprint string             `json:"fingerprint"`
@@ -102,13 +103,14 @@ type overrideJSON struct {
 	Note        string             `json:"note,omitempty"`
 	Layer       bool               `json:"layer,omitempty"`
 	Beneath     *overrideJSON      `json:"beneath,omitempty"`
-	// The following are only of one that was just set.
+	// The following fields appear only in the response that sets the override.
 	Replaced []overrideJSON `json:"replaced,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`
 }
 
-func shownOverride(o *RuntimeOverride, set *policy.Set) overrideJSON {
-	shown := overrideJSON{
+// newOverrideJSON converts o for a response.
+func newOverrideJSON(o *RuntimeOverride, set *policy.Set) overrideJSON {
+	out := overrideJSON{
 		Policy:      o.Policy,
 		Fingerprint: o.Subject.String(),
 		Network:     o.Network,
@@ -123,16 +125,16 @@ func shownOverride(o *RuntimeOverride, set *policy.Set) overrideJSON {
 		Layer:       o.Override.Layer,
 	}
 	if o.Beneath != nil {
-		shown.Beneath = new(shownOverride(o.Beneath, set))
+		out.Beneath = new(newOverrideJSON(o.Beneath, set))
 	}
 	for i := range o.Replaced {
-		shown.Replaced = append(shown.Replaced, shownOverride(&o.Replaced[i], set))
+		out.Replaced = append(out.Replaced, newOverrideJSON(&o.Replaced[i], set))
 	}
-	return shown
+	return out
 }
 
-// inForce reports whether o does something: its policy is there and, if it has
-// limits, one of them.
+// inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
+// has one of them.
 func inForce(o *RuntimeOverride, set *policy.Set) bool {
 	p, err := set.Policy(o.Policy)
 	if err != nil {
@@ -146,40 +148,40 @@ func inForce(o *RuntimeOverride, set *policy.Set) bool {
 // listOverrides serves GET /v1/overrides.
 func (a *API) listOverrides(w http.ResponseWriter, r *http.Request) {
 	name, all, set := r.URL.Query().Get("policy"), a.overrides.Overrides(), a.node.Policies()
-	answer := struct {
+	response := struct {
 		Overrides []overrideJSON `json:"overrides"`
 	}{[]overrideJSON{}}
 	for i := range all {
 		if name == "" || name == all[i].Policy {
-			answer.Overrides = append(answer.Overrides, shownOverride(&all[i], set))
+			response.Overrides = append(response.Overrides, newOverrideJSON(&all[i], set))
 		}
 	}
-	if name != "" && len(answer.Overrides) == 0 { // a policy that is gone may have some yet
+	if name != "" && len(response.Overrides) == 0 { // a removed policy may still have overrides
 		if _, err := set.Policy(name); err != nil {
 			writeProblem(w, problemOf(err))
 			return
 		}
 	}
-	writeJSON(w, answer)
+	writeJSON(w, response)
 }
 
 // overrideHandler serves a call about the override of one target.
 type overrideHandler func(w http.ResponseWriter, r *http.Request, t *policy.Target)
 
-// byPath serves /v1/overrides/{policy}/{key} with next.
+// byPath returns a handler that calls next with the target in the request's path.
 func (a *API) byPath(next overrideHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		name, key, err := subject(r)
+		name, key, err := pathPolicyAndKey(r)
 		if err == nil {
 			err = policy.CheckLookup(key)
 		}
-		if !answerInputError(w, err) {
+		if !writeIfInputError(w, err) {
 			next(w, r, new(a.keyTarget(name, key)))
 		}
 	}
 }
 
-// byBody serves a call whose body is a target with next.
+// byBody returns a handler that calls next with the target in the request's body.
 func (a *API) byBody(next overrideHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if t, ok := a.readTarget(w, r, overrideTargetNames); ok {
@@ -195,14 +197,14 @@ func (a *API) getOverride(w http.ResponseWriter, _ *http.Request, t *policy.Targ
 		writeProblem(w, problemOf(err))
 		return
 	}
-	writeJSON(w, shownOverride(&o, a.node.Policies()))
+	writeJSON(w, newOverrideJSON(&o, a.node.Policies()))
 }
 
 // putOverride serves PUT /v1/overrides/{policy}/{key}.
 func (a *API) putOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	x := newExchange()
-	defer x.release()
-	wanted, ok := decodeBody(x, w, r, func(body []byte) (overrideRequest, error) {
+	buf := getBuffers()
+	defer buf.release()
+	wanted, ok := decodeBody(buf, w, r, func(body []byte) (overrideRequest, error) {
 		return a.decodeOverride(body, overrideNames, t)
 	})
 	if ok {
@@ -212,10 +214,10 @@ func (a *API) putOverride(w http.ResponseWriter, r *http.Request, t *policy.Targ
 
 // postOverride serves POST /v1/overrides/set.
 func (a *API) postOverride(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
+	buf := getBuffers()
+	defer buf.release()
 	var t targetRequest
-	wanted, ok := decodeBody(x, w, r, func(body []byte) (_ overrideRequest, err error) {
+	wanted, ok := decodeBody(buf, w, r, func(body []byte) (_ overrideRequest, err error) {
 		if t, err = a.decodeTarget(body, setOverrideNames); err != nil {
 			return overrideRequest{}, err
 		}
@@ -226,7 +228,8 @@ func (a *API) postOverride(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// decodeOverride reads an override for t, and finds the one that it replaces or lies on.
+// decodeOverride decodes an override for t, and looks up the one that it replaces or is
+// layered on.
 func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (overrideRequest, error) {
 	var base policy.Override
 	layers, supported := a.overrides.(LayerOverrides)
@@ -240,7 +243,7 @@ func (a *API) decodeOverride(body []byte, names []string, t *policy.Target) (ove
 	return wanted, err
 }
 
-func errNoLayers() error { return fault("layer", "is not supported by this server: leave it out") }
+func errNoLayers() error { return inputError("layer", "is not supported by this server: leave it out") }
 
 // setOverride gives t an override, and answers with it.
 func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Target, wanted overrideRequest) {
@@ -250,10 +253,10 @@ func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Targ
 		return
 	}
 	set := a.node.Policies()
-	answer := shownOverride(&o, set)
-	answer.Warnings = append(overrideWarnings(set, t, &o), wanted.baseWarnings()...)
-	attrs := overrideAttrs(&o)
-	for _, warning := range answer.Warnings {
+	response := newOverrideJSON(&o, set)
+	response.Warnings = append(overrideWarnings(set, t, &o), wanted.baseWarnings()...)
+	attrs := overrideLogAttrs(&o)
+	for _, warning := range response.Warnings {
 		a.log.Warn("override may not do what is meant", slices.Concat(attrs, []any{"warning", warning})...)
 	}
 	if o.Expires > 0 {
@@ -263,28 +266,30 @@ func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Targ
 		attrs = append(attrs, "replaced", len(o.Replaced))
 	}
 	a.audit(r, slog.LevelInfo, "override set", attrs...)
-	writeJSON(w, answer)
+	writeJSON(w, response)
 }
 
-// overrideWarnings says why o, which was just set for t, may not do what is meant.
+// overrideWarnings returns the reasons why o, which was just set for t, may not have the
+// intended effect.
 func overrideWarnings(set *policy.Set, t *policy.Target, o *RuntimeOverride) []string {
-	judged := o.Override
-	judged.Key = t.Key
+	candidate := o.Override
+	candidate.Key = t.Key
 	switch keys, _ := set.TargetKeys(t); {
 	case t.Key == "":
-		judged.Key = o.Subject.String() // which stands for a valid key
+		candidate.Key = o.Subject.String() // a placeholder that is a valid key
 	case len(keys) > 0 && strings.Contains("&"+keys[len(keys)-1], "&ip="):
-		judged.Key = keys[len(keys)-1] // with its addresses as networks
+		candidate.Key = keys[len(keys)-1] // with its addresses as networks
 	}
-	warnings := set.OverrideWarnings(t.Policy, &judged, t.AddressBits)
+	warnings := set.OverrideWarnings(t.Policy, &candidate, t.AddressBits)
 	if hint, _ := set.TargetHint(t); hint != "" {
 		warnings = append(warnings, hint)
 	}
 	return warnings
 }
 
-// overrideAttrs names o in the log. It leaves out the note, which may be about a person.
-func overrideAttrs(o *RuntimeOverride) []any {
+// overrideLogAttrs returns the log attributes of o. It omits the note, which may contain personal
+// data.
+func overrideLogAttrs(o *RuntimeOverride) []any {
 	attrs := []any{"policy", o.Policy, "fingerprint", o.Subject.String()}
 	if o.Network != "" {
 		attrs = append(attrs, "network", o.Network)
@@ -297,10 +302,10 @@ func overrideAttrs(o *RuntimeOverride) []any {
 
 // postRemoveOverride serves POST /v1/overrides/remove.
 func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
+	buf := getBuffers()
+	defer buf.release()
 	var onlyLayer bool
-	t, ok := decodeBody(x, w, r, func(body []byte) (t targetRequest, err error) {
+	t, ok := decodeBody(buf, w, r, func(body []byte) (t targetRequest, err error) {
 		if t, err = a.decodeTarget(body, removeOverrideNames); err == nil {
 			onlyLayer, err = decodeLayer(body, removeOverrideNames)
 		}
@@ -341,18 +346,18 @@ func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Targ
 	}
 }
 
-// remove calls do for t, and answers with o, which is what that removes.
+// remove calls do to remove the override o of t, and responds with o.
 func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o *RuntimeOverride, do func(policy.Target) (bool, error)) {
 	switch removed, err := do(*t); {
 	case err != nil:
 		a.overrideFailed(w, r, t, "not removed", err)
-	case !removed: // somebody else was quicker
+	case !removed: // another caller removed it first
 		writeProblem(w, a.noOverride(t))
 	default:
 		for each := o; each != nil; each = each.Beneath {
-			a.audit(r, slog.LevelInfo, "override removed", overrideAttrs(each)...)
+			a.audit(r, slog.LevelInfo, "override removed", overrideLogAttrs(each)...)
 		}
-		writeJSON(w, shownOverride(o, a.node.Policies()))
+		writeJSON(w, newOverrideJSON(o, a.node.Policies()))
 	}
 }
 
@@ -365,6 +370,7 @@ func (a *API) overrideOf(t *policy.Target) (RuntimeOverride, error) {
 	return o, err
 }
 
+// noOverride returns the 404 problem for a target without an override.
 func (a *API) noOverride(t *policy.Target) *problem {
 	what := "key"
 	if t.Network.IsValid() {
@@ -377,16 +383,17 @@ func (a *API) noOverride(t *policy.Target) *problem {
 	return newProblem(http.StatusNotFound, detail)
 }
 
-// overrideFailed answers for an override that was not set, or not removed.
+// overrideFailed responds to a failure to set or remove an override, and logs it unless the
+// input was invalid.
 func (a *API) overrideFailed(w http.ResponseWriter, r *http.Request, t *policy.Target, what string, err error) {
 	if errors.Is(err, policy.ErrInput) {
-		writeProblem(w, problemOf(joined(bodyFaults(err))))
+		writeProblem(w, problemOf(joinInputErrors(bodyErrors(err))))
 		return
 	}
-	a.audit(r, slog.LevelWarn, "override "+what, append(a.targetAttrs(t), "error", err)...)
+	a.audit(r, slog.LevelWarn, "override "+what, append(a.targetLogAttrs(t), "error", err)...)
 	status := http.StatusServiceUnavailable
 	if errors.Is(err, ErrOverridesFull) {
-		status = http.StatusInsufficientStorage // RFC 4918, section 11.5: not to be tried again by itself
+		status = http.StatusInsufficientStorage // RFC 4918, section 11.5: clients must not retry automatically
 	}
 	writeProblem(w, newProblem(status, what+": "+err.Error()))
 }

@@ -114,7 +114,7 @@ func TestOverrideFaults(t *testing.T) {
 		p := decoded[problem](t, w)
 		faults := p.Errors
 		if len(faults) == 0 {
-			faults = []fieldFault{{p.Field, strings.TrimPrefix(strings.TrimPrefix(p.Detail, "the body "), p.Field+": ")}}
+			faults = []fieldError{{p.Field, strings.TrimPrefix(strings.TrimPrefix(p.Detail, "the body "), p.Field+": ")}}
 		}
 		want := strings.Split(c.want, "\n")
 		if w.Code != c.status || len(faults) != len(want) || p.Field != faults[0].Field {

@@ -13,7 +13,7 @@ import (
 
 // advertised returns q and w of RateLimit-Policy: the limit's rate over a whole number of
 // seconds, long enough for q to cover the burst. seconds is 0 if the limit has no period.
-func (l *limitFields) advertised() (units, seconds int64) {
+func (l *limitInfo) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
 	if l.window == 0 || l.quota == 0 || size == l.quota && l.window%time.Second == 0 {
 		return l.quota, ceil(l.window, time.Second)
@@ -38,14 +38,14 @@ type pace struct {
 func (p pace) seconds() int64 { return ceil(p.span, time.Second) }
 
 // setPaces sets the pace of every limit for a clock.
-func setPaces(limits []limitFields, clock ticks) {
+func setPaces(limits []limitInfo, clock ticks) {
 	for i := range limits {
 		limits[i].pace = limits[i].paceFor(clock)
 	}
 }
 
 // paceFor returns what the client may spend. The span ends on a tick of the clock.
-func (l *limitFields) paceFor(clock ticks) pace {
+func (l *limitInfo) paceFor(clock ticks) pace {
 	quota, seconds := l.advertised()
 	p := pace{units: l.remaining}
 	if quota > 0 { // an idle leaky bucket has room for its burst and one more
@@ -74,11 +74,11 @@ func (l *limitFields) paceFor(clock ticks) pace {
 
 // spanOf returns how long the units that are available now should last. If there are any,
 // every span is safe, and the choice only sets the client's speed.
-func (l *limitFields) spanOf(units int64, clock ticks) time.Duration {
+func (l *limitInfo) spanOf(units int64, clock ticks) time.Duration {
 	switch {
 	case units == 0, l.algorithm.Windowed() && l.nextUnit > 0:
 		return l.untilMore(clock)
-	case !l.bucket():
+	case !l.isBucket():
 		// A sliding window can take nearly two periods to restore a unit.
 		return clock.up(max(l.timeFor(units), min(l.nextUnit, l.window)))
 	}
@@ -92,7 +92,7 @@ func (l *limitFields) spanOf(units int64, clock ticks) time.Duration {
 }
 
 // untilMore returns the time until the first tick at which another unit is available.
-func (l *limitFields) untilMore(clock ticks) time.Duration {
+func (l *limitInfo) untilMore(clock ticks) time.Duration {
 	if l.aligned && clock != 0 && l.nextUnit > 0 {
 		// The clock is read after the decision, so the window appears to end just after its tick.
 		return clock.up(max(l.nextUnit-100*time.Millisecond, 1))
@@ -107,11 +107,11 @@ const shortPeriod = 10 * time.Second
 // 10/100ms could promise only 10 a second. It leaves room for one more request at the end of
 // the span. It has no units if the limit reaches its rate without it. w is that of
 // RateLimit-Policy.
-func (l *limitFields) evenPace(w int64, clock ticks) pace {
+func (l *limitInfo) evenPace(w int64, clock ticks) pace {
 	switch {
 	case !l.allowed || l.partial:
 		return pace{}
-	case l.bucket():
+	case l.isBucket():
 		return l.evenBucketPace(w, clock)
 	}
 	return l.evenWindowPace(w, clock)
@@ -119,7 +119,7 @@ func (l *limitFields) evenPace(w int64, clock ticks) pace {
 
 // evenBucketPace is the steady rate, for a bucket that holds less than a second of it or
 // holds a single unit.
-func (l *limitFields) evenBucketPace(w int64, clock ticks) pace {
+func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
 	if l.capacity > 1 && l.capacity >= l.quota && l.window >= time.Second { // the usual case needs no division
 		return pace{}
 	}
@@ -133,7 +133,7 @@ func (l *limitFields) evenBucketPace(w int64, clock ticks) pace {
 
 // evenWindowPace is the steady rate of a short window or log, or the slower one at which
 // the available units last until the next is restored.
-func (l *limitFields) evenWindowPace(w int64, clock ticks) pace {
+func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 	if l.window >= shortPeriod || l.nextUnit >= time.Second {
 		return pace{}
 	}
@@ -165,16 +165,16 @@ func (l *limitFields) evenWindowPace(w int64, clock ticks) pace {
 }
 
 // evenSpan is long enough for 20 units, so that rounding them costs little, but at most w seconds.
-func (l *limitFields) evenSpan(w int64) time.Duration {
+func (l *limitInfo) evenSpan(w int64) time.Duration {
 	return time.Duration(min(ceil(l.timeFor(20), time.Second), w)) * time.Second
 }
 
-func (l *limitFields) bucket() bool {
+func (l *limitInfo) isBucket() bool {
 	return l.algorithm == limiter.TokenBucket || l.algorithm == limiter.LeakyBucket
 }
 
 // timeFor returns how long the limit takes to restore units at its steady rate, rounded up.
-func (l *limitFields) timeFor(units int64) time.Duration {
+func (l *limitInfo) timeFor(units int64) time.Duration {
 	d, exact := mulDiv(units, int64(l.window), l.quota)
 	if !exact && d < math.MaxInt64 {
 		d++
@@ -183,7 +183,7 @@ func (l *limitFields) timeFor(units int64) time.Duration {
 }
 
 // unitsIn returns how many whole units the limit restores in span at its steady rate.
-func (l *limitFields) unitsIn(span time.Duration) int64 {
+func (l *limitInfo) unitsIn(span time.Duration) int64 {
 	return scale(l.quota, span, l.window)
 }
 
@@ -224,8 +224,8 @@ func (t ticks) within(longest, shortest time.Duration) time.Duration {
 // tightest returns the figures for dialects that describe one limit: the one that denies
 // longest, or else the one with the fewest units. ok is false if no limit was counted.
 // The paces must have been set for the same clock.
-func tightest(limits []limitFields, clock ticks) (quota int64, p pace, ok bool) {
-	var chosen *limitFields
+func tightest(limits []limitInfo, clock ticks) (quota int64, p pace, ok bool) {
+	var chosen *limitInfo
 	var gap time.Duration // the longest interval that an even pace relies on
 	for i := range limits {
 		l := &limits[i]

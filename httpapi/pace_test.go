@@ -23,7 +23,7 @@ type pacedServer struct {
 	t       *testing.T
 	plan    *policy.Plan
 	table   *limiter.Table
-	writer  *fieldWriter
+	writer  *headerWriter
 	dialect Dialect
 	now     time.Time
 }
@@ -38,7 +38,7 @@ func newPacedServer(t *testing.T, d Dialect, start time.Time, limits ...limiter.
 	}
 	s := &pacedServer{
 		t: t, plan: policy.NewPlan(&policy.Policy{Name: "p", Limits: limits}), dialect: d, now: start,
-		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: newFieldWriter(Fields{Dialects: []Dialect{d}}, emptySet),
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: newHeaderWriter(Fields{Dialects: []Dialect{d}}, emptySet),
 	}
 	s.writer.now = func() time.Time { return s.now }
 	return s
@@ -296,7 +296,7 @@ func TestAdvertisedRate(t *testing.T) {
 		l := randomLimit(rng, 1)
 		s := newPacedServer(t, IETF, pacedEpoch, l)
 		d := s.decide()
-		fields := &fieldsOf(nil, &d)[0]
+		fields := &appendLimitInfos(nil, &d)[0]
 		rate := float64(l.Count) / l.Period.Seconds()
 		if q, w := fields.advertised(); float64(q)/float64(w) > rate*1.000001 || float64(q)/float64(w) < rate*0.979999 || q < l.Burst {
 			t.Errorf("%v: q=%d;w=%d", s, q, w)

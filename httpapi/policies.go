@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// policyJSON is a policy under the names of the configuration file.
+// policyJSON is the JSON form of a policy. It uses the names of the configuration file.
 type policyJSON struct {
 	Name       string             `json:"name"`
 	Match      policy.Match       `json:"match,omitzero"`
@@ -18,7 +18,7 @@ type policyJSON struct {
 	RequireKey bool               `json:"require_key,omitempty"`
 	Limits     []policy.LimitSpec `json:"limits"`
 	Tiers      *tiersJSON         `json:"tiers,omitempty"`
-	// Overrides is how many there are: keys can be personal data.
+	// Overrides is only their number, because keys can be personal data.
 	Overrides     int                `json:"overrides"`
 	Exempt        []policy.Exemption `json:"exempt,omitempty"`
 	Cost          costJSON           `json:"cost"`
@@ -65,46 +65,48 @@ func (a *API) redactedPolicies(w http.ResponseWriter, r *http.Request) {
 	a.writePolicies(w, r, roleNone)
 }
 
+// writePolicies responds with the policies, redacted unless the caller is an administrator.
 func (a *API) writePolicies(w http.ResponseWriter, r *http.Request, caller role) {
 	if r.Header.Get("Accept") == wire.MediaType {
 		a.writeReplies(w, r, nil)
 		return
 	}
 	set := a.node.Policies().Policies()
-	answer := struct {
+	response := struct {
 		Policies []policyJSON `json:"policies"`
 	}{make([]policyJSON, len(set))}
 	for i := range set {
-		answer.Policies[i] = shownPolicy(&set[i])
+		response.Policies[i] = newPolicyJSON(&set[i])
 	}
 	if caller != roleAdmin {
-		redact(answer.Policies)
+		redact(response.Policies)
 	}
-	writeJSON(w, answer)
+	writeJSON(w, response)
 }
 
-func shownPolicy(p *policy.Policy) policyJSON {
+// newPolicyJSON converts p for a response.
+func newPolicyJSON(p *policy.Policy) policyJSON {
 	return policyJSON{
 		Name:          p.Name,
 		Match:         p.Match,
 		Key:           p.Key,
 		RequireKey:    p.RequireKey,
-		Limits:        shownLimitSpecs(p),
-		Tiers:         shownTiers(&p.Tiers),
+		Limits:        ownLimitSpecs(p),
+		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),
 		Exempt:        p.Exempt,
 		Cost:          costJSON{max(p.Cost.Default, 1), p.Cost.ByMethod, p.Cost.Attr, p.Cost.Named},
 		OnUnreachable: p.OnUnreachable.String(),
 		OnCut:         p.OnCut.String(),
 		Shadow:        p.Shadow,
-		Cooldown:      shownCooldown(p.Cooldown),
-		DenyStatus:    cmp.Or(p.DenyStatus, defaultStatus(p)),
+		Cooldown:      newCooldownJSON(p.Cooldown),
+		DenyStatus:    cmp.Or(p.DenyStatus, defaultDenyStatus(p)),
 		Deny:          p.Deny,
 	}
 }
 
-// shownLimitSpecs returns p's own limits, with the sources of their counts.
-func shownLimitSpecs(p *policy.Policy) []policy.LimitSpec {
+// ownLimitSpecs returns p's own limits, with the sources of their counts.
+func ownLimitSpecs(p *policy.Policy) []policy.LimitSpec {
 	specs := specsOf(p.Limits)
 	for _, c := range p.Counts {
 		for i := range specs {
@@ -116,9 +118,9 @@ func shownLimitSpecs(p *policy.Policy) []policy.LimitSpec {
 	return specs
 }
 
-// defaultStatus is the status of the denials by p if it sets none: that of quotas,
-// or of rates, or 0 if there are both.
-func defaultStatus(p *policy.Policy) int {
+// defaultDenyStatus returns the status of p's denials if p sets none, or 0 if p has both
+// quotas and other limits, whose defaults differ.
+func defaultDenyStatus(p *policy.Policy) int {
 	switch {
 	case !anyLimit(p, func(l limiter.Limit) bool { return l.Algorithm == limiter.Quota }):
 		return policy.DefaultDenyStatus
@@ -140,16 +142,16 @@ func anyLimit(p *policy.Policy, f func(limiter.Limit) bool) bool {
 	return found
 }
 
-// shownCooldown is nil if there is none.
-func shownCooldown(c policy.Cooldown) *cooldownJSON {
+// newCooldownJSON converts c for a response. It returns nil if there is no cooldown.
+func newCooldownJSON(c policy.Cooldown) *cooldownJSON {
 	if c.For == 0 {
 		return nil
 	}
 	return &cooldownJSON{wire.FormatPeriod(c.For), c.Extend}
 }
 
-// shownTiers is nil if there are none.
-func shownTiers(t *policy.Tiers) *tiersJSON {
+// newTiersJSON converts t for a response. It returns nil if there are no tiers.
+func newTiersJSON(t *policy.Tiers) *tiersJSON {
 	if len(t.Sets) == 0 {
 		return nil
 	}
@@ -160,6 +162,7 @@ func shownTiers(t *policy.Tiers) *tiersJSON {
 	return shown
 }
 
+// specsOf converts limits to their form in the configuration file.
 func specsOf(limits []limiter.Limit) []policy.LimitSpec {
 	specs := make([]policy.LimitSpec, len(limits))
 	for i := range limits {

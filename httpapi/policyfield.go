@@ -6,32 +6,35 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// policyField makes RateLimit-Policy: every limit that applied.
-type policyField struct {
+// policyHeader formats RateLimit-Policy, which lists every limit that applied.
+type policyHeader struct {
 	policies func() *policy.Set
-	made     setCache[map[string]madeField]
+	cache    setCache[map[string]formattedPolicy]
 }
 
-// madeField is the RateLimit-Policy value of a policy's own limits.
-type madeField struct {
-	limits []limitFields // with only what sameQuotas compares
-	field  string
+// formattedPolicy is the RateLimit-Policy value of a policy's own limits.
+type formattedPolicy struct {
+	limits []limitInfo // with only what sameQuotas compares
+	value  string
 }
 
-func (f *policyField) of(policyName string, limits []limitFields) string {
-	made, ok := f.all()[policyName]
-	if ok && sameQuotas(made.limits, limits) {
-		return made.field
+// format returns the header's value for limits, from the cache if they are the named policy's
+// own.
+func (f *policyHeader) format(policyName string, limits []limitInfo) string {
+	cached, ok := f.all()[policyName]
+	if ok && sameQuotas(cached.limits, limits) {
+		return cached.value
 	}
-	return quotaField(limits) // a caller's own limit, or a share of the policy's
+	return formatQuotas(limits) // such as an inline limit, or a share of the policy's
 }
 
-func sameQuotas(made, limits []limitFields) bool {
-	if len(made) != len(limits) {
+// sameQuotas reports whether two lists of limits have the same RateLimit-Policy value.
+func sameQuotas(cached, limits []limitInfo) bool {
+	if len(cached) != len(limits) {
 		return false
 	}
 	for i := range limits {
-		a, b := &made[i], &limits[i]
+		a, b := &cached[i], &limits[i]
 		if a.name != b.name || a.quota != b.quota || a.window != b.window || a.burst != b.burst || a.unit != b.unit {
 			return false
 		}
@@ -40,26 +43,29 @@ func sameQuotas(made, limits []limitFields) bool {
 }
 
 // all returns the header values of the current policies by policy name.
-func (f *policyField) all() map[string]madeField { return f.made.get(f.policies(), formatPolicies) }
+func (f *policyHeader) all() map[string]formattedPolicy {
+	return f.cache.get(f.policies(), formatPolicies)
+}
 
 // formatPolicies formats RateLimit-Policy for each policy of set.
-func formatPolicies(set *policy.Set) map[string]madeField {
-	byPolicy := make(map[string]madeField)
+func formatPolicies(set *policy.Set) map[string]formattedPolicy {
+	byPolicy := make(map[string]formattedPolicy)
 	for _, p := range set.Policies() {
-		var m madeField
+		var m formattedPolicy
 		for i := range p.Limits {
 			l := &p.Limits[i]
-			m.limits = append(m.limits, limitFields{
+			m.limits = append(m.limits, limitInfo{
 				name: l.Name, unit: quotaUnit(l.Counts()), quota: l.Count, window: policy.WindowOf(l), burst: burstOf(l.Algorithm, l.Count, l.Capacity()),
 			})
 		}
-		m.field = quotaField(m.limits)
+		m.value = formatQuotas(m.limits)
 		byPolicy[p.Name] = m
 	}
 	return byPolicy
 }
 
-func quotaField(limits []limitFields) string {
+// formatQuotas formats limits as the value of RateLimit-Policy.
+func formatQuotas(limits []limitInfo) string {
 	list := make(httpsfv.List, 0, len(limits))
 	for i := range limits {
 		l := &limits[i]
@@ -74,12 +80,12 @@ func quotaField(limits []limitFields) string {
 		}
 		list = append(list, item)
 	}
-	return marshal(list)
+	return marshalList(list)
 }
 
-// marshal writes a field. It is empty, so not sent, for an empty list, and
-// for a name that a field cannot hold, which no policy accepts.
-func marshal(list httpsfv.List) string {
+// marshalList formats a structured header. It returns "" for an empty list, and for a name
+// that a header cannot hold, which no policy accepts.
+func marshalList(list httpsfv.List) string {
 	field, err := httpsfv.Marshal(list)
 	if err != nil {
 		return ""

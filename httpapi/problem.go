@@ -10,30 +10,28 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// problem is an error as a client sees it (RFC 9457). Its type is
-// about:blank, so its title is that of the status, except on a denial.
+// problem is an error response (RFC 9457). Except on a denial, its type is about:blank and its
+// title is the status text.
 type problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	// Detail says what to change.
 	Detail string `json:"detail"`
-	// Field is the path of the field at fault, such as "checks[3].cost".
+	// Field is the path of the invalid field, such as "checks[3].cost".
 	Field string `json:"field,omitempty"`
-	// Errors are all fields at fault, if there are several; Field and Detail
-	// begin with the first.
-	Errors []fieldFault `json:"errors,omitempty"`
-	// Violated are the limits that denied, by the names that the RateLimit
-	// fields give them.
+	// Errors lists the invalid fields if there are several. Field names the first.
+	Errors []fieldError `json:"errors,omitempty"`
+	// Violated lists the limits that denied, by their names in the rate limit headers.
 	Violated []string `json:"violated-policies,omitempty"`
 	// Policy is the policy whose quota is used up.
 	Policy string `json:"policy,omitempty"`
-	// Conditions tell why a node is not ready.
+	// Conditions explain why a node is not ready.
 	Conditions []Condition `json:"conditions,omitempty"`
 }
 
-// fieldFault is one field at fault among several.
-type fieldFault struct {
+// fieldError is one entry of problem.Errors.
+type fieldError struct {
 	Field  string `json:"field"`
 	Detail string `json:"detail"`
 }
@@ -42,11 +40,11 @@ func newProblem(status int, detail string) *problem {
 	return &problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: detail}
 }
 
-// Error makes a problem an error, for what fails before there is a request.
+// Error lets a problem be returned as an error, which problemOf passes through.
 func (p *problem) Error() string { return p.Detail }
 
-// problemOf turns an error into what the client is told: what to mend if the
-// fault is the client's, and otherwise that it may try again.
+// problemOf converts an error to a problem: a 4xx that says what to change for invalid input,
+// and otherwise a 503.
 func problemOf(err error) *problem {
 	if p, ok := errors.AsType[*problem](err); ok {
 		return p
@@ -57,13 +55,13 @@ func problemOf(err error) *problem {
 	}
 	p := newProblem(http.StatusBadRequest, "")
 	p.Field = input.Field
-	faults := policy.InputErrors(err)
+	errs := policy.InputErrors(err)
 	var details []string
-	for _, f := range faults[:min(len(faults), maxFaults)] {
+	for _, f := range errs[:min(len(errs), maxErrors)] {
 		details = append(details, detailOf(f))
-		p.Errors = append(p.Errors, fieldFault{f.Field, f.Detail})
+		p.Errors = append(p.Errors, fieldError{f.Field, f.Detail})
 	}
-	if len(faults) > maxFaults {
+	if len(errs) > maxErrors {
 		details = append(details, "further errors are not listed")
 	}
 	p.Detail = strings.Join(details, "; ")
@@ -80,7 +78,7 @@ func problemOf(err error) *problem {
 	return p
 }
 
-// detailOf is what a problem says of f.
+// detailOf returns the message for f in a problem.
 func detailOf(f *policy.InputError) string {
 	if f.Field == "" {
 		return "the body " + f.Detail
@@ -88,14 +86,14 @@ func detailOf(f *policy.InputError) string {
 	return f.Error()
 }
 
-// fault is an error in a field of a body, or without field in the body.
-func fault(field, detail string) error {
+// inputError returns an error in the named field, or in the whole body if field is empty.
+func inputError(field, detail string) error {
 	return &policy.InputError{Field: field, Detail: detail}
 }
 
-// within moves an error of a nested value to its place in the whole: path is
-// put before the name of the field. Several faults in one value become one.
-func within(path string, err error) error {
+// prefixField prepends path to the field name of an InputError. Of several joined errors it
+// keeps the first. It returns other errors unchanged.
+func prefixField(path string, err error) error {
 	input, ok := errors.AsType[*policy.InputError](err)
 	if !ok {
 		return err
@@ -110,7 +108,7 @@ func within(path string, err error) error {
 	return &moved
 }
 
-// clip shortens what a client sent, for a message.
+// clip truncates a client's input for use in a message.
 func clip(s string) string {
 	const most = 80
 	if len(s) <= most {
@@ -131,18 +129,18 @@ var (
 func writeProblem(w http.ResponseWriter, p *problem) {
 	body := p.encode()
 	writeErrorHead(w, p.Status, problemType, len(body))
-	_, _ = w.Write(body) // nobody to tell if the client has gone
+	_, _ = w.Write(body) // fails only if the client has gone
 }
 
 func (p *problem) encode() []byte {
-	body, _ := json.Marshal(p) // of strings and numbers: cannot fail
+	body, _ := json.Marshal(p) // strings and numbers cannot fail
 	return append(body, '\n')
 }
 
 // writeErrorHead sends the status and headers of an error whose body has length bytes.
 func writeErrorHead(w http.ResponseWriter, status int, contentType string, length int) {
 	h := w.Header()
-	out := header{fields: h}
+	out := headerSetter{header: h}
 	out.set("Content-Type", contentType)
 	out.set("Content-Length", strconv.Itoa(length))
 	h["Cache-Control"] = noStore
@@ -154,5 +152,5 @@ func writeJSON(w http.ResponseWriter, v any) {
 	h := w.Header()
 	h["Content-Type"] = jsonType
 	h["Cache-Control"] = noStore
-	_ = json.NewEncoder(w).Encode(v) // the client has gone: nobody to tell
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has gone
 }

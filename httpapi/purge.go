@@ -19,7 +19,7 @@ type purgeNode interface {
 func (a *API) purge(w http.ResponseWriter, r *http.Request) {
 	origin, _ := limiter.ParseOrigin(r.PathValue("origin")) // the node refuses the zero value
 	switch counters, err := a.node.(purgeNode).Purge(r.Context(), origin); {
-	case answerInputError(w, err):
+	case writeIfInputError(w, err):
 	case err != nil:
 		a.audit(r, slog.LevelWarn, "purge not confirmed", "origin", origin.String(), "counters", counters, "error", err)
 		writeProblem(w, newProblem(http.StatusServiceUnavailable, "not every node has purged its counters; repeat it after fixing the cause: "+err.Error()))

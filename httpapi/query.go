@@ -11,8 +11,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// parameters are those of the query of each path below /v1.
-var parameters = map[string][]string{
+// queryParameters lists the query parameters that each path below /v1 accepts.
+var queryParameters = map[string][]string{
 	checkPath:     {explainQuery},
 	clusterPath:   {"policy", "key"},
 	keyPath:       {tierQuery},
@@ -21,14 +21,13 @@ var parameters = map[string][]string{
 	memberPath:    {forceQuery},
 }
 
-// strictQuery refuses parameters that a path does not know, as bodies refuse
-// fields: one that is misspelt would go unheeded. Paths outside /v1 are asked by
-// programs that add to their queries what they like.
+// strictQuery refuses unknown query parameters, so that a misspelled one is not silently
+// ignored. Paths outside /v1 are exempt, because probes and scrapers add their own.
 func strictQuery(path string, next http.HandlerFunc) http.HandlerFunc {
 	if !strings.HasPrefix(path, "/v1/") {
 		return next
 	}
-	known := parameters[path]
+	known := queryParameters[path]
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery != "" {
 			if err := checkQuery(r.URL.RawQuery, path, known); err != nil {
@@ -40,6 +39,7 @@ func strictQuery(path string, next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// checkQuery returns an error if the query is malformed or has an unknown parameter.
 func checkQuery(raw, path string, known []string) error {
 	query, err := url.ParseQuery(raw)
 	if err != nil {
@@ -53,13 +53,13 @@ func checkQuery(raw, path string, known []string) error {
 	return nil
 }
 
-// unknownParameter says what to write instead. A key with a ? in it is cut off
-// there, and what is left of it may be another key.
+// unknownParameter returns an error that suggests a correction. On a key's path, the likely
+// cause is an unescaped ?, which truncates the key and may select another.
 func unknownParameter(name, path string, known []string) error {
 	detail := "is no parameter of this path"
 	switch near := policy.Nearest(name, known); {
 	case name == "":
-		return fault("query", "has a parameter without a name")
+		return inputError("query", "has a parameter without a name")
 	case near != "":
 		detail += fmt.Sprintf("; did you mean %q?", near)
 	case name == explainQuery:
@@ -71,5 +71,5 @@ func unknownParameter(name, path string, known []string) error {
 	default:
 		detail += ", which takes none"
 	}
-	return fault(clip(name), detail)
+	return inputError(clip(name), detail)
 }

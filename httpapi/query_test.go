@@ -57,7 +57,7 @@ func TestParametersAreDescribed(t *testing.T) {
 		if path == "/v1/keys/{policy}/{key}" {
 			path = keyPath // which matches slashes, too
 		}
-		if known := parameters[path]; !slices.Equal(told, known) {
+		if known := queryParameters[path]; !slices.Equal(told, known) {
 			t.Errorf("%s: described %q, known %q", path, told, known)
 		}
 	}

@@ -13,39 +13,38 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// reader walks a JSON text that newReader has accepted, so it never judges
-// the grammar and only looks where values begin and end.
+// reader decodes JSON that newReader has validated, so it only has to find where values begin
+// and end.
 //
-// The json package alone cannot be strict: decoding into a struct takes
-// "KEY" for "key", the last of two equal names, and U+FFFD for what is not
-// UTF-8, so that two keys could share one counter. Its Decoder.Token is no
-// better at strings and costs 3.2 µs and 45 allocations for a check of 45
-// bytes; decoding into a struct costs 1.3 µs and 11. This reader takes less
-// than 0.4 µs, and allocates only the strings that it returns.
+// encoding/json cannot be made strict. Decoding into a struct accepts "KEY" for "key", keeps
+// the last of two equal names, and replaces invalid UTF-8 with U+FFFD, so that two keys could
+// share one counter. Decoder.Token treats strings the same way, and takes 3.2 µs and 45
+// allocations for a 45-byte check; decoding into a struct takes 1.3 µs and 11. This reader
+// takes less than 0.4 µs, and allocates only the strings that it returns.
 type reader struct {
 	data []byte
 	pos  int
 }
 
-// newReader judges data as JSON. The error says where it is not, and if there
-// is nothing shows example.
+// newReader returns a reader if data is valid JSON. The error gives the offset of a syntax
+// error, or shows example if data is empty.
 func newReader(data []byte, example string) (reader, error) {
-	if simple(data) || json.Valid(data) {
+	if isSimpleJSON(data) || json.Valid(data) {
 		return reader{data: data}, nil
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return reader{}, fault("", "is empty: send a JSON object such as "+example)
+		return reader{}, inputError("", "is empty: send a JSON object such as "+example)
 	}
 	var ignored json.RawMessage
 	err := json.Unmarshal(data, &ignored)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return reader{}, fault("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
+		return reader{}, inputError("", fmt.Sprintf("is not JSON: %v (at byte %d)", syntax, syntax.Offset))
 	}
-	return reader{}, fault("", "is not JSON")
+	return reader{}, inputError("", "is not JSON")
 }
 
-// object calls set with the name of each field of the object that follows,
-// standing before its value. A field that is null is as one left out.
+// object reads an object whose fields must be among names. It calls set for each field, with
+// the reader positioned at the value, and skips null values.
 func (r *reader) object(names []string, set func(name string) error) error {
 	if r.next() != '{' {
 		return r.wrongType("", "an object")
@@ -58,7 +57,7 @@ func (r *reader) object(names []string, set func(name string) error) error {
 		case err != nil:
 			return err
 		case seen[i]:
-			return fault(names[i], "is given twice")
+			return inputError(names[i], "is given twice")
 		}
 		seen[i] = true
 		r.next()
@@ -74,19 +73,19 @@ func (r *reader) object(names []string, set func(name string) error) error {
 	return nil
 }
 
-// maxFaults is how many errors a response lists.
-const maxFaults = 100
+// maxErrors is the most errors that a response lists.
+const maxErrors = 100
 
-// fields is like object, but goes on after an error until it has more than maxFaults.
-// set may return several errors, joined. It is given a reader of the value alone.
-func (r *reader) fields(names []string, set func(v *reader, name string) error) []*policy.InputError {
+// objectErrors is like object, but continues after an error until it has more than maxErrors.
+// set gets a reader of only the value, and may return joined errors.
+func (r *reader) objectErrors(names []string, set func(v *reader, name string) error) []*policy.InputError {
 	if r.next() != '{' {
 		return policy.InputErrors(r.wrongType("", "an object"))
 	}
 	r.pos++
-	var faults []*policy.InputError
+	var errs []*policy.InputError
 	var seen [16]bool
-	for len(faults) <= maxFaults && r.more('}') {
+	for len(errs) <= maxErrors && r.more('}') {
 		i, err := r.name(names)
 		r.next()
 		r.pos++ // the colon
@@ -94,19 +93,19 @@ func (r *reader) fields(names []string, set func(v *reader, name string) error) 
 		switch {
 		case err != nil:
 		case seen[i]:
-			err = fault(names[i], "is given twice")
+			err = inputError(names[i], "is given twice")
 		default:
 			seen[i] = true
 			if v.next() != 'n' {
 				err = set(v, names[i])
 			}
 		}
-		faults = append(faults, policy.InputErrors(err)...)
+		errs = append(errs, policy.InputErrors(err)...)
 	}
-	return faults
+	return errs
 }
 
-// name reads the name of a field and finds it in names.
+// name reads the name of a field and returns its index in names.
 func (r *reader) name(names []string) (int, error) {
 	r.next()
 	raw := r.quoted()
@@ -122,6 +121,7 @@ func (r *reader) name(names []string) (int, error) {
 	return 0, unknownField(strings.ToValidUTF8(name, "\uFFFD"), names)
 }
 
+// unknownField returns an error that suggests the nearest of names, or lists them all.
 func unknownField(name string, names []string) error {
 	near := policy.Nearest(name, names)
 	for _, known := range names {
@@ -130,12 +130,12 @@ func unknownField(name string, names []string) error {
 		}
 	}
 	if near != "" {
-		return fault(clip(name), fmt.Sprintf("unknown field; did you mean %q?", near))
+		return inputError(clip(name), fmt.Sprintf("unknown field; did you mean %q?", near))
 	}
-	return fault(clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
+	return inputError(clip(name), "unknown field; valid fields are "+strings.Join(names, ", "))
 }
 
-// array calls item with the index of each item, standing before it. A single
+// array calls item with the index of each element, with the reader positioned at it. A single
 // object counts as an array of one.
 func (r *reader) array(field string, item func(i int) error) error {
 	if r.next() == '{' {
@@ -153,14 +153,14 @@ func (r *reader) array(field string, item func(i int) error) error {
 	return nil
 }
 
-// text reads a string. What cannot be written in UTF-8 is refused.
+// text reads a string, and refuses one that is not valid Unicode.
 func (r *reader) text(field string) (string, error) {
 	if r.next() != '"' {
 		return "", r.wrongType(field, "a string")
 	}
 	s, err := unquote(r.quoted())
 	if err != nil {
-		return "", fault(field, err.Error())
+		return "", inputError(field, err.Error())
 	}
 	return s, nil
 }
@@ -170,15 +170,15 @@ func (r *reader) integer(field string) (int64, error) {
 	n, raw, err := r.number(field)
 	switch {
 	case errors.Is(err, strconv.ErrRange) && n < 0:
-		err = fault(field, "must not be negative, got "+clip(string(raw)))
+		err = inputError(field, "must not be negative, got "+clip(string(raw)))
 	case errors.Is(err, strconv.ErrRange):
-		err = fault(field, fmt.Sprintf("must be at most %d, got %s", int64(math.MaxInt64), clip(string(raw))))
+		err = inputError(field, fmt.Sprintf("must be at most %d, got %s", int64(math.MaxInt64), clip(string(raw))))
 	}
 	return n, err
 }
 
-// number is as integer, and returns what was written too. Beyond int64 the
-// error is strconv.ErrRange, and n the nearest.
+// number is like integer, and also returns the number's text. Outside the range of int64, the
+// error is strconv.ErrRange and n is clamped.
 func (r *reader) number(field string) (n int64, raw []byte, err error) {
 	if c := r.next(); c != '-' && (c < '0' || c > '9') {
 		return 0, nil, r.wrongType(field, "a whole number")
@@ -186,7 +186,7 @@ func (r *reader) number(field string) (n int64, raw []byte, err error) {
 	raw = r.literal()
 	n, err = parseWhole(raw)
 	if errors.Is(err, strconv.ErrSyntax) {
-		err = fault(field, "must be a whole number, got "+clip(string(raw)))
+		err = inputError(field, "must be a whole number, got "+clip(string(raw)))
 	}
 	return n, raw, err
 }
@@ -235,8 +235,8 @@ func (r *reader) next() byte {
 	return 0
 }
 
-// more reports whether another item follows in an object or array that ends
-// in end; it steps over the comma before the item, or over the end.
+// more reports whether another element follows in an object or array that is closed by end. It
+// consumes the comma or end.
 func (r *reader) more(end byte) bool {
 	c := r.next()
 	if c == ',' || c == end {
@@ -269,7 +269,7 @@ func (r *reader) literal() []byte {
 	return r.data[start:]
 }
 
-// wrongType says what should have followed.
+// wrongType returns the error for a value that does not have the wanted type.
 func (r *reader) wrongType(field, want string) error {
 	got := "a number"
 	switch r.next() {
@@ -284,5 +284,5 @@ func (r *reader) wrongType(field, want string) error {
 	case 'n':
 		got = "null"
 	}
-	return fault(field, "must be "+want+", got "+got)
+	return inputError(field, "must be "+want+", got "+got)
 }

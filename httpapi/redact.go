@@ -36,6 +36,8 @@ func redact(policies []policyJSON) {
 	}
 }
 
+// redactMatch replaces the values in m for which secret returns true. It copies m's slices
+// first.
 func redactMatch(m *policy.Match, secret func(policy.Field) bool) {
 	for _, fields := range []*[]policy.Field{&m.Header, &m.Query, &m.Attribute} {
 		*fields = slices.Clone(*fields)

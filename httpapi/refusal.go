@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// retryAfterOf is how long an answer asks to wait (RFC 9110, section 10.2.3).
-// ok is false if it is not a refusal (429 or 503), or does not say.
-func retryAfterOf(answer *http.Response, now time.Time) (pause time.Duration, ok bool) {
-	if answer.StatusCode != http.StatusTooManyRequests && answer.StatusCode != http.StatusServiceUnavailable {
+// retryAfterOf returns the wait in a response's Retry-After (RFC 9110, section 10.2.3). ok is
+// false unless the status is 429 or 503 and the header is valid.
+func retryAfterOf(response *http.Response, now time.Time) (pause time.Duration, ok bool) {
+	if response.StatusCode != http.StatusTooManyRequests && response.StatusCode != http.StatusServiceUnavailable {
 		return 0, false
 	}
-	field := answer.Header.Get("Retry-After")
+	field := response.Header.Get("Retry-After")
 	if isDigits(field) {
 		seconds, err := strconv.ParseInt(field, 10, 64)
 		if err != nil || seconds > math.MaxInt64/int64(time.Second) {

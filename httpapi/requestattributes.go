@@ -9,14 +9,13 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// requestAttributes are those of a request that reached a middleware. It is
-// policy.Attributes.
+// requestAttributes implements policy.Attributes for a request that reached a middleware.
 type requestAttributes struct {
 	request *http.Request
-	address *ClientAddress                            // nil: nobody says whose word counts, so there is no address
+	address *ClientAddress                            // nil: the request has no address
 	attr    func(r *http.Request, name string) string // nil: there are none
 	readers requestReaders
-	ipKey   string        // empty: not made yet
+	ipKey   string        // empty: not computed yet
 	query   url.Values    // nil: not parsed yet
 	token   *requestToken // nil: not verified yet
 	body    *requestBody  // nil: not read yet
@@ -67,6 +66,7 @@ func (a *requestAttributes) RawQuery() string { return a.request.URL.RawQuery }
 
 func (a *requestAttributes) Query(name string) string { return a.parameters().Get(name) }
 
+// parameters returns the query, which it parses on first use.
 func (a *requestAttributes) parameters() url.Values {
 	if a.query == nil {
 		a.query = a.request.URL.Query()
@@ -76,28 +76,29 @@ func (a *requestAttributes) parameters() url.Values {
 
 func (a *requestAttributes) Repeats(kind policy.KeyKind, name string) []string {
 	if kind == policy.KeyQuery {
-		return behindFirst(a.parameters()[name])
+		return afterFirst(a.parameters()[name])
 	}
-	return repeatsIn(a.request, kind, name)
+	return repeatedValues(a.request, kind, name)
 }
 
-// repeatsIn are the values of a header field or cookie of r behind the first.
-func repeatsIn(r *http.Request, kind policy.KeyKind, name string) []string {
+// repeatedValues returns the values of a header or cookie of r after the first.
+func repeatedValues(r *http.Request, kind policy.KeyKind, name string) []string {
 	if kind == policy.KeyCookie {
-		return behindFirst(cookiesOf(r, name))
+		return afterFirst(cookiesOf(r, name))
 	}
-	return behindFirst(r.Header[name])
+	return afterFirst(r.Header[name])
 }
 
-func behindFirst(values []string) []string { return values[min(1, len(values)):] }
+func afterFirst(values []string) []string { return values[min(1, len(values)):] }
 
+// Claim verifies the request's token on first use. It fails if the middleware has no WithJWT.
 func (a *requestAttributes) Claim(name string) (value string, verified bool, err error) {
 	switch {
 	case a.token != nil:
 	case a.readers.jwt == nil:
 		a.token = &requestToken{err: errNoJWT}
 	default:
-		a.token = a.readers.jwt.read(a, keyPatience)
+		a.token = a.readers.jwt.read(a, maxKeyWait)
 	}
 	return a.token.claim(name)
 }

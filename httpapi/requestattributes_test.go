@@ -207,7 +207,7 @@ func TestRetryAfterLeavesOutShadow(t *testing.T) {
 	d := policy.Decision{Limits: []policy.LimitResult{
 		{Result: wait(limiter.Never), Shadow: true}, {Result: wait(2 * time.Second)}, {Result: wait(time.Hour), Shadow: true},
 	}}
-	if got := retryAfter(fieldsOf(nil, &d)); got != 2 {
+	if got := retryAfter(appendLimitInfos(nil, &d)); got != 2 {
 		t.Errorf("got %d s, want 2", got)
 	}
 }

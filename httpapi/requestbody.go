@@ -32,7 +32,7 @@ func peekBody(r *http.Request, limit int64) *requestBody {
 	return &requestBody{data: data, usable: ended && int64(len(data)) <= limit, partial: !ended}
 }
 
-// field returns the values of a field of r, whose body b is.
+// field returns the values of the named field in b, the body of r.
 func (b *requestBody) field(r *http.Request, name string) []string {
 	values, known := b.fields[name]
 	if !known && b.usable {

@@ -10,30 +10,28 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Key says by what the requests that reach a [Middleware] are told apart, and
-// thereby limited. Keys of different kinds never share a counter, whatever
-// clients send: a header that holds an address does not spend the limit of
-// that address. The zero value is not usable.
+// Key selects the part of a request by which a [Middleware] counts it. Keys of different kinds
+// never share a counter: a header that holds an address does not use up that address's limit.
+// The zero value is not usable.
 //
-// Requests that lack what a Key looks for (no such header, or an empty one)
-// share one counter, which no request that has it can reach: leaving the key
-// out is no way around the limit. [FirstOf] gives them another key, and
-// [WithSkip] lets them pass.
+// Requests that lack the key, such as those with a missing or empty header, share one separate
+// counter, so omitting the key does not bypass the limit. [FirstOf] gives them another key,
+// and [WithSkip] lets them pass.
 //
-// What a client makes up freely, such as a header that nobody checks or a
-// method that does not exist, gives it as many counters as it likes. Limit by
-// what the application authenticates, or by [ByClientAddress].
+// A client that can choose the value freely, such as an unverified header or an invented
+// method, gets as many counters as it likes. Limit by something that the application
+// authenticates, or by [ByClientAddress].
 type Key struct {
 	// A Key is a single part with a value, or is made of other keys.
 	kind    policy.KeyKind
 	name    string
 	value   func(*http.Request) string
-	address *ClientAddress // of ByClientAddress
+	address *ClientAddress // set by ByClientAddress
 
 	keys    []Key
 	firstOf bool // keys are alternatives
 
-	fault string // what to change in how the Key was made
+	misuse string // why the Key is invalid, or ""
 }
 
 // appendParts appends the parts of a request's key.
@@ -49,7 +47,7 @@ func (k *Key) appendParts(parts []policy.KeyPart, a *requestAttributes) []policy
 		if k.firstOf {
 			parts = parts[:before]
 		}
-		if parts = k.keys[i].appendParts(parts, a); k.firstOf && complete(parts[before:]) {
+		if parts = k.keys[i].appendParts(parts, a); k.firstOf && allPresent(parts[before:]) {
 			break
 		}
 	}
@@ -89,42 +87,40 @@ func normalValue(p *policy.KeyPart) string {
 	return p.Value
 }
 
-// ByHeader tells requests apart by the header field of the given name, whose
-// case makes no difference. A request that has it several times, with different
-// values, lacks it: nobody knows by which of them the application goes.
-// Equivalent values of Authorization, such as "Bearer k" and "bearer k", are one key.
+// ByHeader keys requests by the named header. The name is case-insensitive. A header that is
+// repeated with different values counts as missing, because the application could use any of
+// them. Equivalent values of Authorization, such as "Bearer k" and "bearer k", are one key.
 func ByHeader(name string) Key {
 	switch {
 	case !httpsyntax.IsToken(name):
-		return faulty("ByHeader needs the name of a header field, such as X-Api-Key")
+		return invalidKey("ByHeader needs the name of a header field, such as X-Api-Key")
 	case strings.EqualFold(name, "Host"):
-		return faulty("ByHeader does not see the Host field, which net/http takes out of the header; use ByHost")
+		return invalidKey("ByHeader does not see the Host field, which net/http takes out of the header; use ByHost")
 	}
 	canonical := http.CanonicalHeaderKey(name)
-	return one(policy.KeyHeader, strings.ToLower(name), func(r *http.Request) string {
-		return only(r.Header[canonical])
+	return singlePartKey(policy.KeyHeader, strings.ToLower(name), func(r *http.Request) string {
+		return commonValue(r.Header[canonical])
 	})
 }
 
-// ByCookie tells requests apart by the cookie of the given name, whose case
-// matters. A request that has it several times, with different values, lacks
-// it.
+// ByCookie keys requests by the named cookie. The name is case-sensitive. A cookie that is
+// repeated with different values counts as missing.
 func ByCookie(name string) Key {
 	if !httpsyntax.IsToken(name) {
-		return faulty("ByCookie needs the name of a cookie, such as session")
+		return invalidKey("ByCookie needs the name of a cookie, such as session")
 	}
-	return one(policy.KeyCookie, name, func(r *http.Request) string {
+	return singlePartKey(policy.KeyCookie, name, func(r *http.Request) string {
 		var values []string
 		for _, line := range r.Header["Cookie"] {
 			values = httpsyntax.AppendCookies(values, line, name)
 		}
-		return only(values)
+		return commonValue(values)
 	})
 }
 
-// only is what all of values are, without the space around it, or empty if they
+// commonValue returns the value that all of values have after trimming spaces, or "" if they
 // differ.
-func only(values []string) string {
+func commonValue(values []string) string {
 	if len(values) == 0 {
 		return ""
 	}
@@ -137,7 +133,7 @@ func only(values []string) string {
 	return first
 }
 
-// cookieOf is the value of the first cookie of the given name, or empty.
+// cookieOf returns the value of the first cookie with the given name, or "".
 func cookieOf(r *http.Request, name string) string {
 	cookie, err := r.Cookie(name)
 	if err != nil { // there is none
@@ -146,7 +142,7 @@ func cookieOf(r *http.Request, name string) string {
 	return cookie.Value
 }
 
-// cookiesOf are the values of all cookies of the given name.
+// cookiesOf returns the values of all cookies with the given name.
 func cookiesOf(r *http.Request, name string) []string {
 	var values []string
 	for _, cookie := range r.CookiesNamed(name) {
@@ -155,34 +151,31 @@ func cookiesOf(r *http.Request, name string) []string {
 	return values
 }
 
-// ByPathValue tells requests apart by a wildcard of the route's pattern
-// ([http.Request.PathValue]). Only the router knows it, so the middleware
-// must be inside: mux.Handle(pattern, middleware(handler)). Around the whole
-// router every request lacks it.
+// ByPathValue keys requests by a wildcard of the route's pattern ([http.Request.PathValue]).
+// The middleware must be inside the router, as in mux.Handle(pattern, middleware(handler)).
+// Outside it, every request lacks the key.
 func ByPathValue(name string) Key {
 	if name == "" {
-		return faulty("ByPathValue needs the name of a wildcard, such as tenant for /{tenant}/orders")
+		return invalidKey("ByPathValue needs the name of a wildcard, such as tenant for /{tenant}/orders")
 	}
-	return one(policy.KeyPath, name, func(r *http.Request) string { return r.PathValue(name) })
+	return singlePartKey(policy.KeyPath, name, func(r *http.Request) string { return r.PathValue(name) })
 }
 
-// ByPattern tells requests apart by the pattern of their route
-// ([http.Request.Pattern]), so that each route has a limit of its own, which
-// all clients share; [Join] it with who they are. As for [ByPathValue], the
-// middleware must be inside the router.
+// ByPattern keys requests by their route's pattern ([http.Request.Pattern]), so that each
+// route has one counter for all clients. Use [Join] to count each client separately. As for
+// [ByPathValue], the middleware must be inside the router.
 func ByPattern() Key {
-	return one(policy.KeyPattern, "", func(r *http.Request) string { return r.Pattern })
+	return singlePartKey(policy.KeyPattern, "", func(r *http.Request) string { return r.Pattern })
 }
 
-// ByMethod tells requests apart by their method, made-up ones included. HEAD counts as GET.
+// ByMethod keys requests by their method, including nonstandard ones. HEAD counts as GET.
 func ByMethod() Key {
-	return one(policy.KeyMethod, "", func(r *http.Request) string { return r.Method })
+	return singlePartKey(policy.KeyMethod, "", func(r *http.Request) string { return r.Method })
 }
 
-// ByHost tells requests apart by the host that they ask for, without the
-// port, in lower case.
+// ByHost keys requests by their host, in lower case and without the port.
 func ByHost() Key {
-	return one(policy.KeyHost, "", func(r *http.Request) string {
+	return singlePartKey(policy.KeyHost, "", func(r *http.Request) string {
 		host := strings.ToLower(r.Host)
 		if name, _, err := net.SplitHostPort(host); err == nil {
 			host = name
@@ -191,55 +184,55 @@ func ByHost() Key {
 	})
 }
 
-// ByClientAddress tells requests apart by the address of the client, as a
-// prefix. a says which proxies are trusted to name it; without any word on
-// that there is no ClientAddress, because either everybody behind a proxy
-// would share its limit or everybody could choose their own.
+// ByClientAddress keys requests by the prefix of the client's address, which a finds. a must
+// not be nil, because there is no safe default for which proxies to trust.
 func ByClientAddress(a *ClientAddress) Key {
 	if a == nil {
-		return faulty("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
+		return invalidKey("ByClientAddress needs the result of NewClientAddress; was its error looked at?")
 	}
 	return Key{kind: policy.KeyIP, value: a.Key, address: a}
 }
 
-// ByFunc tells requests apart by what f returns, such as the user that the
-// application authenticated. Used alone, that is the key as it is: a counter
-// of "user:42" is found and reset as such. The exceptions are values that
-// begin as keys of the other kinds do (ip=, header:...) or are no keys
-// ([policy.CheckKey]), which are marked as f's. In [Join] and [FirstOf] it is a part like others. f must be safe for
+// ByFunc keys requests by what f returns, such as the authenticated user. f must be safe for
 // concurrent use.
+//
+// Used alone, the result is the key itself, so the counter of "user:42" is read and reset
+// under that name. Results that start like keys of other kinds (ip=, header:...) or are
+// invalid ([policy.CheckKey]) get a prefix. In [Join] and [FirstOf], the result is a part like
+// any other.
 func ByFunc(f func(*http.Request) string) Key {
 	if f == nil {
-		return faulty("ByFunc needs a function")
+		return invalidKey("ByFunc needs a function")
 	}
-	return one(policy.KeyFunc, "", f)
+	return singlePartKey(policy.KeyFunc, "", f)
 }
 
-// Join tells requests apart by all of keys together: each combination has a
-// counter of its own. "a_b" with "c" is not "a" with "b_c".
+// Join keys requests by all of keys, so that each combination has its own counter. "a_b" with
+// "c" differs from "a" with "b_c".
 func Join(keys ...Key) Key {
-	if fault := faultOf("Join", keys); fault != "" {
-		return faulty(fault)
+	if misuse := firstMisuse("Join", keys); misuse != "" {
+		return invalidKey(misuse)
 	}
 	return Key{keys: slices.Clone(keys)}
 }
 
-// FirstOf tells requests apart by the first of keys that they have: an API
-// key, say, or else the client's address. A request has a [Join] if it has
-// all of its parts. One that has none of keys counts as lacking the last.
+// FirstOf keys requests by the first of keys that they have, such as an API key or else the
+// client's address. A request has a [Join] if it has all of its parts. A request that has none
+// of keys counts as lacking the last.
 func FirstOf(keys ...Key) Key {
-	if fault := faultOf("FirstOf", keys); fault != "" {
-		return faulty(fault)
+	if misuse := firstMisuse("FirstOf", keys); misuse != "" {
+		return invalidKey(misuse)
 	}
 	return Key{keys: slices.Clone(keys), firstOf: true}
 }
 
-// one is the Key of a single part.
-func one(kind policy.KeyKind, name string, value func(*http.Request) string) Key {
+// singlePartKey returns a Key that has one part.
+func singlePartKey(kind policy.KeyKind, name string, value func(*http.Request) string) Key {
 	return Key{kind: kind, name: name, value: value}
 }
 
-func complete(parts []policy.KeyPart) bool {
+// allPresent reports whether every part has a value.
+func allPresent(parts []policy.KeyPart) bool {
 	for i := range parts {
 		if parts[i].Value == "" {
 			return false
@@ -248,25 +241,27 @@ func complete(parts []policy.KeyPart) bool {
 	return true
 }
 
-func faulty(fault string) Key { return Key{fault: fault} }
+// invalidKey returns a Key that makes a middleware report misuse.
+func invalidKey(misuse string) Key { return Key{misuse: misuse} }
 
-// faultOf is the first fault among keys, which maker puts together.
-func faultOf(maker string, keys []Key) string {
+// firstMisuse describes the first invalid one of keys, or returns "". maker is the name of the
+// function that combines them.
+func firstMisuse(maker string, keys []Key) string {
 	if len(keys) == 0 {
 		return maker + " needs at least one key"
 	}
 	for i := range keys {
-		if fault := keys[i].check(); fault != "" {
-			return fault
+		if misuse := keys[i].validate(); misuse != "" {
+			return misuse
 		}
 	}
 	return ""
 }
 
-// check returns what to change, or nothing.
-func (k *Key) check() string {
-	if k.fault == "" && k.value == nil && k.keys == nil {
+// validate describes why k is invalid, or returns "".
+func (k *Key) validate() string {
+	if k.misuse == "" && k.value == nil && k.keys == nil {
 		return "the key is the zero Key, which says nothing of requests; make one with ByHeader, ByClientAddress, ByFunc and their like"
 	}
-	return k.fault
+	return k.misuse
 }

@@ -77,7 +77,7 @@ func TestKeys(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.why, func(t *testing.T) {
 			t.Parallel()
-			if fault := tt.key.check(); fault != "" {
+			if fault := tt.key.validate(); fault != "" {
 				t.Fatal(fault)
 			}
 			r := ordinary()

@@ -12,8 +12,8 @@ const (
 	maxBodyLimit     = 64 << 20
 )
 
-// requestReaders are the settings of a middleware that say how tokens and bodies
-// are read. Every request copies them, so they are kept small.
+// requestReaders holds a middleware's settings for reading tokens and bodies. Every request
+// copies it, so it is kept small.
 type requestReaders struct {
 	jwt          *tokenSource
 	bodyLimit    int32 // 0: defaultBodyLimit
@@ -21,8 +21,8 @@ type requestReaders struct {
 	badBodyLimit bool
 }
 
-// fault says what to change in the settings, or nothing.
-func (r *requestReaders) fault() string {
+// misuse describes the first invalid setting, or returns "".
+func (r *requestReaders) misuse() string {
 	switch {
 	case r.nilJWT:
 		return "WithJWT needs the result of jwtclaims.New; check its error"
@@ -55,15 +55,15 @@ func WithBodyLimit(bytes int64) Option {
 // replaced by a reader of the same content. The error is that of an invalid option.
 func AttributesOf(r *http.Request, opts ...Option) (policy.Attributes, error) {
 	s := newSettings(opts)
-	if fault := s.fault(); fault != "" {
-		return nil, errors.New(fault)
+	if misuse := s.misuse(); misuse != "" {
+		return nil, errors.New(misuse)
 	}
 	return &requestAttributes{request: r, address: s.address, attr: s.attr, readers: s.readers}, nil
 }
 
-// afterReading deals with what policies have read of a middleware's request. It
-// returns what to change in how the middleware is used, or "".
-func afterReading(w http.ResponseWriter, read policy.Attributes) (fault string) {
+// afterReading runs after the policies have read a middleware's request. It closes an HTTP/1
+// connection whose body was partly read, and returns a message if a policy needs WithJWT.
+func afterReading(w http.ResponseWriter, read policy.Attributes) (misuse string) {
 	a, ok := read.(*requestAttributes)
 	if !ok {
 		return ""

@@ -10,12 +10,12 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func deniedFor(wait time.Duration) []limitFields {
-	return []limitFields{{name: "a", retryAfter: wait, nextUnit: wait}}
+func deniedFor(wait time.Duration) []limitInfo {
+	return []limitInfo{{name: "a", retryAfter: wait, nextUnit: wait}}
 }
 
 // sent is the Retry-After that f writes.
-func sent(f *fieldWriter, limits []limitFields) string {
+func sent(f *headerWriter, limits []limitInfo) string {
 	h := make(http.Header)
 	f.writeRetryAfter(h, limits)
 	return h.Get("Retry-After")
@@ -40,7 +40,7 @@ func TestRetryAfterAsDate(t *testing.T) {
 		{"never", onTheSecond, limiter.Never, ""},
 		{"as long as can be", onTheSecond, math.MaxInt64, "Sat, 13 Apr 2318 12:47:17 GMT"},
 	} {
-		f := newFieldWriter(Fields{RetryAfterDate: true}, emptySet)
+		f := newHeaderWriter(Fields{RetryAfterDate: true}, emptySet)
 		f.now = func() time.Time { return tt.now }
 		got := sent(f, deniedFor(tt.wait))
 		if got != tt.want {
@@ -68,7 +68,7 @@ func TestJitterOnlyPutsOff(t *testing.T) {
 		{-1, 1000 * time.Second, 1000, 1000},
 		{math.NaN(), 1000 * time.Second, 1000, 1000},
 	} {
-		f := newFieldWriter(Fields{Jitter: tt.jitter}, emptySet)
+		f := newHeaderWriter(Fields{Jitter: tt.jitter}, emptySet)
 		seen := make(map[int64]bool)
 		for range 1000 {
 			seconds, err := strconv.ParseInt(sent(f, deniedFor(tt.wait)), 10, 64)
@@ -81,7 +81,7 @@ func TestJitterOnlyPutsOff(t *testing.T) {
 			t.Errorf("jitter %v on %v: only %v", tt.jitter, tt.wait, seen)
 		}
 	}
-	f := newFieldWriter(Fields{Jitter: MaxJitter}, emptySet)
+	f := newHeaderWriter(Fields{Jitter: MaxJitter}, emptySet)
 	if got := sent(f, deniedFor(limiter.Never)); got != "" {
 		t.Errorf("never became %q", got)
 	}
@@ -89,7 +89,7 @@ func TestJitterOnlyPutsOff(t *testing.T) {
 
 func TestJitterOfADate(t *testing.T) {
 	t.Parallel()
-	f := newFieldWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter}, emptySet)
+	f := newHeaderWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter}, emptySet)
 	f.now = func() time.Time { return time.Unix(0, 0) }
 	seen := make(map[string]bool)
 	for range 1000 {
@@ -112,7 +112,7 @@ func TestTimesForPeople(t *testing.T) {
 		86_340: "23 h 59 min", 86_341: "1 d", 86_400: "1 d", 86_401: "1 d 1 h",
 		2_667_394: "30 d 21 h", 2_678_400: "31 d", 366 * 86_400: "366 d", 1 << 33: "99420 d 13 h",
 	} {
-		if got := spoken(seconds); got != want {
+		if got := formatWait(seconds); got != want {
 			t.Errorf("%d s: %s, want %s", seconds, got, want)
 		}
 	}

@@ -15,7 +15,7 @@ const (
 	readyPath    = "/readyz"
 )
 
-// anyMethod is the method of routes that answer every one.
+// anyMethod marks a route that accepts every method.
 const anyMethod = "ANY"
 
 // route is one endpoint.
@@ -23,13 +23,14 @@ type route struct {
 	method string
 	path   string // a pattern of http.ServeMux
 	about  string // one line for the index; empty: not listed
-	admin  bool   // changes what others rely on: for administrators only
+	admin  bool   // for administrators only
 	serve  http.HandlerFunc
-	// explained, if not nil, serves calls with ?explain=1, which tell of other
-	// people's rules: they are for administrators only.
+	// explained, if not nil, serves calls with ?explain=1. They reveal the rules for other
+	// clients, so they are for administrators only.
 	explained http.HandlerFunc
 }
 
+// routes returns the endpoints that the API's node and options support. Add new routes here.
 func (a *API) routes() []route {
 	routes := []route{
 		{anyMethod, gatewayPath, "decide for a gateway about a request of its client: 200, or the denial; ?deny_status=403 for nginx", false, a.gateway, nil},
@@ -91,7 +92,7 @@ func (a *API) routes() []route {
 	return append(routes, a.dashboardRoutes()...)
 }
 
-// Handler serves everything, administration included.
+// Handler returns a handler for all routes, including administration.
 func (a *API) Handler() http.Handler {
 	return a.mux(func(r route) http.HandlerFunc {
 		if r.admin {
@@ -101,21 +102,22 @@ func (a *API) Handler() http.Handler {
 	})
 }
 
-// Public serves everything but administration, which it refuses. It is for
-// the common listener when administration has one of its own.
+// Public returns a handler that refuses administration and serves the other routes. Use it for
+// the main listener when administration has its own.
 func (a *API) Public() http.Handler {
 	return a.mux(func(r route) http.HandlerFunc {
 		if r.admin {
-			return adminElsewhere
+			return refuseAdmin
 		}
 		if r.path == policiesPath {
 			return a.redactedPolicies
 		}
-		return r.orExplained(func(http.HandlerFunc) http.HandlerFunc { return adminElsewhere })
+		return r.orExplained(func(http.HandlerFunc) http.HandlerFunc { return refuseAdmin })
 	})
 }
 
-// orExplained serves r, and what it explains as protected.
+// orExplained returns the handler of r. Calls with ?explain=1 go to r.explained, wrapped by
+// protect.
 func (r *route) orExplained(protect func(http.HandlerFunc) http.HandlerFunc) http.HandlerFunc {
 	if r.explained == nil {
 		return r.serve
@@ -133,14 +135,15 @@ func (r *route) orExplained(protect func(http.HandlerFunc) http.HandlerFunc) htt
 	}
 }
 
-// mux answers what no route answers with a problem too.
+// mux builds the API's handler, calling serve to get the handler of each route. Unknown paths
+// and methods get a problem.
 func (a *API) mux(serve func(route) http.HandlerFunc) http.Handler {
 	mux, routes := http.NewServeMux(), a.routes()
 	routes = append(routes, route{http.MethodGet, "/{$}", "", false, index(routes), nil})
 	methods := make(map[string][]string)
 	for _, r := range routes {
 		if r.method == anyMethod {
-			continue // is served before the mux
+			continue // served by gatewayFirst
 		}
 		mux.HandleFunc(r.method+" "+r.path, strictQuery(r.path, serve(r)))
 		methods[r.path] = append(methods[r.path], r.method)
@@ -153,14 +156,14 @@ func (a *API) mux(serve func(route) http.HandlerFunc) http.Handler {
 			mux.HandleFunc(path, wrongMethod(allowed))
 		}
 	}
-	mux.HandleFunc("/v1/keys/{policy}", noSuchPath) // and no redirect to the empty key
+	mux.HandleFunc("/v1/keys/{policy}", noSuchPath) // prevents a redirect to the empty key
 	mux.HandleFunc("/v1/overrides/{policy}", noSuchPath)
 	mux.HandleFunc("/", noSuchPath)
 	return a.gatewayFirst(a.requireCaller(a.checksFirst(cleanPathsOnly(mux))))
 }
 
-// checksFirst spares the plain check, which nearly every request is, the search for its route.
-// That saves a node about 5% of its CPU time.
+// checksFirst serves a plain POST /v1/check, the most common request, without searching the
+// mux. That saves a node about 5% of its CPU time.
 func (a *API) checksFirst(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if u := r.URL; r.Method == http.MethodPost && u.Path == "/v1/check" && u.RawPath == "" && u.RawQuery == "" {
@@ -175,6 +178,7 @@ func noSuchPath(w http.ResponseWriter, _ *http.Request) {
 	writeProblem(w, newProblem(http.StatusNotFound, "there is no such path; GET / lists the endpoints"))
 }
 
+// wrongMethod returns a handler that responds with 405 and the allowed methods.
 func wrongMethod(allowed []string) http.HandlerFunc {
 	slices.Sort(allowed)
 	allow := strings.Join(allowed, ", ")
@@ -184,21 +188,21 @@ func wrongMethod(allowed []string) http.HandlerFunc {
 	}
 }
 
-// index says what this is, for whoever opens the port with a browser.
+// index returns the handler of GET /, which lists the endpoints.
 func index(routes []route) http.HandlerFunc {
 	type endpoint struct {
 		Endpoint string `json:"endpoint"`
 		About    string `json:"about"`
 	}
-	answer := struct {
+	response := struct {
 		Name      string     `json:"name"`
 		About     string     `json:"about"`
 		Endpoints []endpoint `json:"endpoints"`
 	}{Name: "murmurate", About: "a distributed rate limiter"}
 	for _, r := range routes {
 		if r.about != "" {
-			answer.Endpoints = append(answer.Endpoints, endpoint{r.method + " " + r.path, r.about})
+			response.Endpoints = append(response.Endpoints, endpoint{r.method + " " + r.path, r.about})
 		}
 	}
-	return func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, answer) }
+	return func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, response) }
 }

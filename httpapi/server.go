@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// readHeaderTimeout ends who sends a request's head drop by drop.
+	// readHeaderTimeout disconnects clients that send headers too slowly.
 	readHeaderTimeout = 5 * time.Second
-	// readTimeout ends who does so with the body.
+	// readTimeout disconnects clients that send the body too slowly.
 	readTimeout = 20 * time.Second
-	// writeTimeout ends who does not read the answer. It runs from the end
-	// of the head, so it covers the reading of the body too.
+	// writeTimeout disconnects clients that do not read the response. It starts after the
+	// headers, so it also covers reading the body.
 	writeTimeout = 40 * time.Second
 	// idleTimeout is longer than that of the usual proxies (60 s): a proxy
 	// that reuses a connection just as the server closes it fails a request.
@@ -22,10 +22,9 @@ const (
 	maxHeaderBytes = 32 << 10
 )
 
-// NewServer returns a server of h with bounds on what a client may take its
-// time with. What it has to say of broken connections goes to log; clients
-// can provoke that at any rate, so it is at level debug. The caller listens,
-// and sets what else it wants.
+// NewServer returns a server for h with timeouts against slow clients. It logs connection
+// errors to log at debug level, because clients can cause them at any rate. The caller may set
+// other fields, and starts the server.
 //
 // The server closes the connection after each HTTP/1.0 request.
 func NewServer(h http.Handler, log *slog.Logger) *http.Server {
@@ -40,8 +39,9 @@ func NewServer(h http.Handler, log *slog.Logger) *http.Server {
 	}
 }
 
-// closeAfterHTTP10 is there because a connection must close after an HTTP/1.0 request with
-// Transfer-Encoding (RFC 9112, section 6.1), and net/http hides that header from handlers.
+// closeAfterHTTP10 closes the connection after every HTTP/1.0 request. That is required if the
+// request has Transfer-Encoding (RFC 9112, section 6.1), and net/http hides that header from
+// handlers.
 func closeAfterHTTP10(next http.Handler) http.Handler {
 	if next == nil {
 		next = http.DefaultServeMux

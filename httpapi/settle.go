@@ -9,9 +9,9 @@ import (
 
 // settle serves POST /v1/settle.
 func (a *API) settle(w http.ResponseWriter, r *http.Request) {
-	x := newExchange()
-	defer x.release()
-	s, ok := decodeBody(x, w, r, decodeSettlement)
+	buf := getBuffers()
+	defer buf.release()
+	s, ok := decodeBody(buf, w, r, decodeSettlement)
 	if !ok {
 		return
 	}
@@ -20,13 +20,13 @@ func (a *API) settle(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, problemOf(err))
 		return
 	}
-	// Without the cost: if the receipt was settled before, that of then counts.
+	// Omit the cost: if the receipt was already settled, the earlier cost stands.
 	a.writeDecisionHead(w, &d, http.StatusOK)
-	x.answer = append(appendDecisionWith(x.answer, &d, false, appendLimit), '\n')
-	_, _ = w.Write(x.answer) // the client has gone: nobody to tell
+	buf.response = append(appendDecisionWith(buf.response, &d, false, appendLimit), '\n')
+	_, _ = w.Write(buf.response) // fails only if the client has gone
 }
 
-// apply has node settle s. Named costs need the SettleCosts method of murmurate.Node.
+// apply settles s on node. Named costs need the SettleCosts method of murmurate.Node.
 func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, error) {
 	if s.costs == nil {
 		return node.Settle(ctx, s.receipt, s.cost)
@@ -35,7 +35,7 @@ func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, err
 		SettleCosts(context.Context, string, policy.Costs) (policy.Decision, error)
 	})
 	if !ok {
-		return policy.Decision{}, fault("costs", "this node cannot settle named costs: give cost instead")
+		return policy.Decision{}, inputError("costs", "this node cannot settle named costs: give cost instead")
 	}
 	return named.SettleCosts(ctx, s.receipt, *s.costs)
 }

@@ -16,22 +16,22 @@ import (
 func TestFieldsHaveABound(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("n", 62)
-	var limits []limitFields
+	var limits []limitInfo
 	for i := range 100 {
-		limits = append(limits, limitFields{
+		limits = append(limits, limitInfo{
 			name: fmt.Sprintf("%s%02d.%[1]s%02[2]d", long, i), unit: "concurrent-requests", quota: maxInteger, window: 366 * 24 * time.Hour,
 			remaining: maxInteger, nextUnit: 366 * 24 * time.Hour, allowed: true,
 		})
 	}
-	for i, change := range map[int]func(l *limitFields){
-		7:  func(l *limitFields) { l.allowed, l.retryAfter = false, time.Second },
-		90: func(l *limitFields) { l.allowed, l.retryAfter = false, limiter.Never },
-		20: func(l *limitFields) { l.remaining = 3 },
+	for i, change := range map[int]func(l *limitInfo){
+		7:  func(l *limitInfo) { l.allowed, l.retryAfter = false, time.Second },
+		90: func(l *limitInfo) { l.allowed, l.retryAfter = false, limiter.Never },
+		20: func(l *limitInfo) { l.remaining = 3 },
 	} {
 		change(&limits[i])
 	}
 	h := make(http.Header)
-	newFieldWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}, emptySet).writeLimits(h, "", limits)
+	newHeaderWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}, emptySet).writeLimits(h, "", limits)
 	size := 0
 	for name, values := range h {
 		size += len(name) + len(": \r\n") + len(values[0])

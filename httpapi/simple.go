@@ -1,16 +1,18 @@
 package httpapi
 
-// simpleDepth is how deep simple texts nest: a batch, its checks, one of them, its attributes.
+// simpleDepth is the deepest nesting of simple JSON: a batch, its array, a check, and its
+// attributes.
 const simpleDepth = 4
 
-// simple reports whether data is JSON as checks usually are: without escapes, empty objects or
-// arrays, and numbers other than natural ones. It takes a fraction of the time of json.Valid,
-// which has the last word on all else. That saves a node 5% of its CPU time in batches.
-func simple(data []byte) bool {
+// isSimpleJSON reports whether data is in the subset of JSON that checks usually use: no
+// escapes, no empty objects or arrays, and only unsigned integers. It is much faster than
+// json.Valid, which checks everything else, and saves a node 5% of its CPU time in batches.
+func isSimpleJSON(data []byte) bool {
 	r := reader{data: data}
 	return r.simpleValue(simpleDepth) && r.next() == 0 && r.pos == len(data)
 }
 
+// simpleValue consumes the next value and reports whether it is simple JSON.
 func (r *reader) simpleValue(depth int) bool {
 	switch r.next() {
 	case '"':
@@ -29,7 +31,8 @@ func (r *reader) simpleValue(depth int) bool {
 	return len(word) == 1 || len(word) > 1 && word[0] != '0'
 }
 
-// simpleItems steps over the object or array that begins here, and ends in end.
+// simpleItems consumes an object or array that is closed by end, and reports whether it is
+// simple JSON.
 func (r *reader) simpleItems(end byte, depth int) bool {
 	for r.pos++; ; {
 		named := end == ']' || r.next() == '"' && r.simpleString() && r.skip(':')
@@ -42,7 +45,7 @@ func (r *reader) simpleItems(end byte, depth int) bool {
 	}
 }
 
-// simpleString steps over the string that begins here.
+// simpleString consumes a string and reports whether it has no escapes or control characters.
 func (r *reader) simpleString() bool {
 	for i, c := range r.data[r.pos+1:] {
 		if c == '"' || c == '\\' || c < ' ' {
@@ -53,7 +56,7 @@ func (r *reader) simpleString() bool {
 	return false
 }
 
-// skip steps over c, if that follows.
+// skip consumes c if it is next, and reports whether it was.
 func (r *reader) skip(c byte) bool {
 	if r.next() != c {
 		return false

@@ -13,7 +13,7 @@ const usualBatch = `{"checks":[{"key":"é","cost":10,"peek":true}, {"cost": 0, "
 func TestSimpleIsJSON(t *testing.T) {
 	t.Parallel()
 	usual := []byte(usualBatch)
-	if !simple(usual) {
+	if !isSimpleJSON(usual) {
 		t.Fatal("a usual batch is not simple")
 	}
 	for i := range usual {
@@ -33,7 +33,7 @@ func FuzzSimple(f *testing.F) {
 
 func simpleIsJSON(t *testing.T, data []byte) {
 	t.Helper()
-	if simple(data) && !json.Valid(data) {
+	if isSimpleJSON(data) && !json.Valid(data) {
 		t.Errorf("%q is taken for JSON", data)
 	}
 }

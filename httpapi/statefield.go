@@ -2,14 +2,14 @@ package httpapi
 
 import "github.com/dunglas/httpsfv"
 
-// stateField makes RateLimit: every limit that was evaluated. It differs from answer to
-// answer, and a list of httpsfv's, whose parameters are maps, costs more than the check.
-type stateField struct {
-	twice bool // repeat r and t as a and w, for IETF12
+// stateHeader formats the RateLimit header, which lists every limit that was counted. The
+// value differs in each response, and building an httpsfv.List would cost more than the check.
+type stateHeader struct {
+	ietf12 bool // repeat r and t as a and w, for IETF12
 }
 
 // write writes the header's value into b, which is empty.
-func (f *stateField) write(b []byte, limits []limitFields) []byte {
+func (f *stateHeader) write(b []byte, limits []limitInfo) []byte {
 	for i := range limits {
 		l := &limits[i]
 		if l.uncounted {
@@ -18,14 +18,14 @@ func (f *stateField) write(b []byte, limits []limitFields) []byte {
 		if len(b) > 0 {
 			b = append(b, ", "...)
 		}
-		if plain(l.name) {
+		if isPlain(l.name) {
 			b = append(append(append(b, '"'), l.name...), '"')
-		} else if name := marshal(httpsfv.List{httpsfv.NewItem(l.name)}); name != "" {
+		} else if name := marshalList(httpsfv.List{httpsfv.NewItem(l.name)}); name != "" {
 			b = append(b, name...)
 		} else {
 			return b[:0]
 		}
-		if b = appendPace(b, l.pace, ";r=", ";t="); f.twice {
+		if b = appendPace(b, l.pace, ";r=", ";t="); f.ietf12 {
 			b = appendPace(b, l.pace, ";a=", ";w=")
 		}
 	}

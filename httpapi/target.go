@@ -35,9 +35,9 @@ func (a *API) addressBits() policy.AddressBits {
 
 // readTarget reads a body with the given fields. If that fails, it has answered and ok is false.
 func (a *API) readTarget(w http.ResponseWriter, r *http.Request, names []string) (t targetRequest, ok bool) {
-	x := newExchange()
-	defer x.release()
-	return decodeBody(x, w, r, func(body []byte) (targetRequest, error) { return a.decodeTarget(body, names) })
+	buf := getBuffers()
+	defer buf.release()
+	return decodeBody(buf, w, r, func(body []byte) (targetRequest, error) { return a.decodeTarget(body, names) })
 }
 
 // decodeTarget reads the fields of a target, and skips the other ones among names.
@@ -55,7 +55,9 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 		case "tier":
 			t.Tier, err = r.text(name)
 		case "counts":
-			t.Counts, err = r.counts()
+			var counts map[string]int64
+			counts, err = r.integerMap(name)
+			t.Counts = &counts
 		case "key":
 			selectors++
 			t.Key, err = r.text(name)
@@ -78,9 +80,9 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	case err != nil:
 		return t, err
 	case t.Policy == "":
-		return t, fault("policy", "is required: give the name of a policy")
+		return t, inputError("policy", "is required: give the name of a policy")
 	case selectors != 1:
-		return t, fault("", "must have exactly one of "+selectorsIn(names))
+		return t, inputError("", "must have exactly one of "+selectorsIn(names))
 	}
 	c := checkRequest{Request: policy.Request{Policy: t.Policy, Attributes: t.Attributes}}
 	err = a.prepare(&c, a.node.Policies())
@@ -88,6 +90,7 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	return t, err
 }
 
+// selectorsIn lists, for an error message, the fields among names that select a target.
 func selectorsIn(names []string) string {
 	switch {
 	case slices.Contains(names, "all"):
@@ -98,16 +101,6 @@ func selectorsIn(names []string) string {
 	return "key and attributes"
 }
 
-// counts reads the counts of limits by name.
-func (r *reader) counts() (*map[string]int64, error) {
-	counts := make(map[string]int64)
-	err := r.members(func(name string) (err error) {
-		counts[name], err = r.integer("")
-		return err
-	})
-	return &counts, within("counts", err)
-}
-
 // cidr reads a network, or an address as a network of one.
 func (r *reader) cidr(field string) (netip.Prefix, error) {
 	text, err := r.text(field)
@@ -116,13 +109,13 @@ func (r *reader) cidr(field string) (netip.Prefix, error) {
 	}
 	network, err := policy.ParseAddressRange(text)
 	if err != nil {
-		return netip.Prefix{}, fault(field, err.Error())
+		return netip.Prefix{}, inputError(field, err.Error())
 	}
 	return network, nil
 }
 
-// answerInputError answers with err and reports true if the caller's input caused it.
-func answerInputError(w http.ResponseWriter, err error) bool {
+// writeIfInputError answers with err and reports true if the caller's input caused it.
+func writeIfInputError(w http.ResponseWriter, err error) bool {
 	if !errors.Is(err, policy.ErrInput) {
 		return false
 	}

@@ -28,6 +28,7 @@ func (a *API) SetTokens(admin, check []string) {
 	a.tokens.Store(&tokenSet{admin: token.NewList(admin), check: token.NewList(check)})
 }
 
+// roleOf returns the role that a token grants.
 func (s *tokenSet) roleOf(text string) role {
 	if text == "" {
 		return roleNone
@@ -45,7 +46,7 @@ func (s *tokenSet) roleOf(text string) role {
 // identify returns the token of r that permits the most, and its role. The
 // token is empty only if r has none.
 func (s *tokenSet) identify(r *http.Request) (string, role) {
-	first, second := bearer(r), lastOf(r.Header, tokenHeader)
+	first, second := bearer(r), lastHeaderValue(r.Header, tokenHeader)
 	firstRole, secondRole := s.roleOf(first), s.roleOf(second)
 	if first == "" || secondRole > firstRole {
 		return second, secondRole

@@ -13,7 +13,7 @@ import (
 
 const topPath = "/v1/top"
 
-// topNode is a Node that serves GET /v1/top, as that of package server does.
+// topNode is a Node that can serve GET /v1/top, such as the node of package server.
 type topNode interface {
 	TopKeys(ctx context.Context, q topkeys.Query) topkeys.Report
 }
@@ -40,24 +40,24 @@ func (a *API) top(w http.ResponseWriter, r *http.Request) {
 // topQuery reads the parameters. An empty one counts as left out.
 func topQuery(values url.Values) (topkeys.Query, error) {
 	q := topkeys.Query{Policy: values.Get("policy"), Limit: topkeys.DefaultLimit, Window: topkeys.DefaultWindow}
-	for _, name := range parameters[topPath] {
+	for _, name := range queryParameters[topPath] {
 		if len(values[name]) > 1 {
-			return q, fault(name, "must be given at most once")
+			return q, inputError(name, "must be given at most once")
 		}
 	}
 	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
-		return q, fault("policy", policy.NameRule+", or redis:counter, redis:throttle or envoy:DOMAIN")
+		return q, inputError("policy", policy.NameRule+", or redis:counter, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error
 		if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > topkeys.MaxLimit {
-			return q, fault("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
+			return q, inputError("limit", "must be a whole number from 1 to "+strconv.Itoa(topkeys.MaxLimit))
 		}
 	}
 	if text := values.Get("window"); text != "" {
 		period, err := policy.ParsePeriod(text)
 		if q.Window = period.Length; err != nil || q.Window < topkeys.MinWindow || q.Window > topkeys.MaxWindow {
-			return q, fault("window", "must be a duration from 1m to 1h, such as 15m")
+			return q, inputError("window", "must be a duration from 1m to 1h, such as 15m")
 		}
 	}
 	return q, nil

@@ -18,118 +18,112 @@ const (
 	DefaultMaxWait = time.Minute
 )
 
-// maxDrain is how much of an answer that nobody gets is read, and for how long
-// at most, so that its connection can be used again.
+// maxDrain and maxDrainTime bound the reading of a discarded response, which lets its
+// connection be reused.
 const (
 	maxDrain     = 4 << 10
 	maxDrainTime = 100 * time.Millisecond
 )
 
-// Waiter lets calls pass at the rate of a limit. It is safe for concurrent
-// use. A *murmurate.Node is one, and so is a *client.Client.
+// Waiter paces calls at the rate of a limit. It must be safe for concurrent use.
+// *murmurate.Node and *client.Client implement it.
 type Waiter interface {
-	// Wait blocks until the policy admits a call of key, and charges it. The
-	// error is nil exactly if it did; otherwise ctx ended, or the call can
-	// never be admitted.
+	// Wait blocks until the policy admits a call for key, and charges it. It returns an error
+	// if ctx ends first or the call can never be admitted.
 	Wait(ctx context.Context, policyName, key string) (policy.Decision, error)
 }
 
-// Transport keeps outgoing calls within limits: our own, and those of the
-// other side. A request is sent when Node admits it. If it is answered with
-// 429 or 503 and Retry-After (RFC 9110, section 10.2.3), later requests with
-// the same key are held back until then, and this one is sent again, if it
-// can be: if it has no body, or a GetBody that makes another one.
+// Transport is an [http.RoundTripper] that keeps outgoing requests within a local limit and
+// the server's. It sends a request when Node admits it. If the response is 429 or 503 with
+// Retry-After (RFC 9110, section 10.2.3), it holds later requests with the same key until
+// then. It also retries the request, if that has no body or has GetBody.
 //
-// All waiting is bounded by the request's context and by MaxWait. A longer
-// Retry-After is returned as the answer that it is, as is the one after the
-// last attempt, or when there is no time left to send again. A request that
-// would be held longer before it is first sent fails with a [*HeldError].
-// Nobody is held for more than an hour after one answer, whatever it says:
-// then a request is sent to see.
+// All waiting is bounded by the request's context and by MaxWait. If there is no time or
+// attempt left for a retry, the 429 or 503 response is returned. A request that would wait too
+// long before its first attempt fails with a [*HeldError]. One response holds a key for at
+// most an hour, whatever its Retry-After.
 //
-// The zero value sends with http.DefaultTransport, has no limit of its own and
-// honours Retry-After. A Transport is safe for concurrent use, but not for
-// copying, and its fields must not change once it is used.
+// The zero value uses http.DefaultTransport, has no local limit and honors Retry-After. A
+// Transport is safe for concurrent use. It must not be copied or modified after first use.
 type Transport struct {
-	// Node has our own limits. Nil: there is none.
+	// Node enforces the local limit. Nil: there is none.
 	Node Waiter
 	// Policy names Node's policy for these calls.
 	Policy string
-	// Key says which limit a request belongs to, ours and the other side's.
-	// Nil: the host and port of its URL. It must be safe for concurrent use.
+	// Key returns a request's key, for both the local limit and Retry-After. It must be safe
+	// for concurrent use. Nil: the host and port of the URL.
 	Key func(*http.Request) string
-	// Base sends. Nil: http.DefaultTransport.
+	// Base sends the requests. Nil: http.DefaultTransport.
 	Base http.RoundTripper
-	// Retries is how often a refused request is sent again at most. 0:
-	// DefaultRetries. Negative: never.
+	// Retries is the most times that a refused request is sent again. 0: DefaultRetries.
+	// Negative: never.
 	Retries int
-	// MaxWait bounds how long a request is held in all, the time it is under
-	// way not counted. 0: DefaultMaxWait. Negative: it is never held. Node has
-	// a tenth of a second to answer in any case.
+	// MaxWait bounds the total time that a request waits, not counting its round trips. 0:
+	// DefaultMaxWait. Negative: it never waits. Node always gets at least 100 ms to answer.
 	MaxWait time.Duration
 
 	holds holds
 }
 
-// RoundTrip sends r when its turn has come. See [Transport].
+// RoundTrip sends r when the limits allow it. See [Transport].
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if err := t.check(r); err != nil {
+	if err := t.validate(r); err != nil {
 		closeBody(r)
 		return nil, err
 	}
-	wait := waiting{transport: t, key: t.key(r), left: t.maxWait()}
-	if err := wait.turn(r.Context()); err != nil {
+	wait := requestWait{transport: t, key: t.key(r), left: t.maxWait()}
+	if err := wait.untilReady(r.Context()); err != nil {
 		closeBody(r)
 		return nil, err
 	}
 	for attempt, send := 0, r; ; attempt++ {
-		answer, err := t.base().RoundTrip(send)
+		response, err := t.base().RoundTrip(send)
 		if err != nil {
 			return nil, err
 		}
-		pause, refused := retryAfterOf(answer, time.Now())
+		pause, refused := retryAfterOf(response, time.Now())
 		if !refused {
-			return answer, nil
+			return response, nil
 		}
 		t.holds.set(wait.key, time.Now(), pause)
-		if attempt >= t.retries() || !wait.bears(r.Context(), pause) {
-			return answer, nil
+		if attempt >= t.retries() || !wait.canWait(r.Context(), pause) {
+			return response, nil
 		}
-		if send, err = again(r); err != nil {
-			return answer, nil //nolint:nilerr // what cannot be sent again has its answer
+		if send, err = rewind(r); err != nil {
+			return response, nil //nolint:nilerr // r cannot be retried, so its response stands
 		}
-		if err := wait.turn(r.Context()); err != nil {
-			return keep(r.Context(), answer, send, err)
+		if err := wait.untilReady(r.Context()); err != nil {
+			return abandonRetry(r.Context(), response, send, err)
 		}
-		discard(answer)
+		discard(response)
 	}
 }
 
-// keep returns the answer to a request that is not sent again for want of
-// time, unless its caller has left.
-func keep(ctx context.Context, answer *http.Response, send *http.Request, err error) (*http.Response, error) {
+// abandonRetry ends a retry whose wait failed with err. It returns the last response if the
+// wait would merely take too long, and err if ctx has ended or there is another cause.
+func abandonRetry(ctx context.Context, response *http.Response, send *http.Request, err error) (*http.Response, error) {
 	closeBody(send)
 	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
-		_ = answer.Body.Close()
+		_ = response.Body.Close()
 		return nil, err
 	}
-	return answer, nil
+	return response, nil
 }
 
-// CloseIdleConnections closes those of Base, if it can. It is what
-// [http.Client.CloseIdleConnections] calls.
+// CloseIdleConnections closes the idle connections of Base, if Base supports that.
+// [http.Client.CloseIdleConnections] calls it.
 func (t *Transport) CloseIdleConnections() {
 	if base, ok := t.base().(interface{ CloseIdleConnections() }); ok {
 		base.CloseIdleConnections()
 	}
 }
 
-// check reports what is wrong with how the Transport is used.
-func (t *Transport) check(r *http.Request) error {
+// validate returns an error if r or the Transport is unusable.
+func (t *Transport) validate(r *http.Request) error {
 	switch {
 	case r.URL == nil:
 		return errors.New("httpapi: the request has no URL")
-	case t.Node != nil && missing(t.Node):
+	case t.Node != nil && isNil(t.Node):
 		return errors.New("httpapi: Transport.Node is a nil pointer; was the error of murmurate.Start looked at?")
 	}
 	return nil
@@ -163,11 +157,11 @@ func (t *Transport) maxWait() time.Duration {
 	return max(t.MaxWait, 0)
 }
 
-// errNoBody says that a request cannot be sent twice.
+// errNoBody means that a request's body cannot be sent again.
 var errNoBody = errors.New("the body is gone")
 
-// again is r with a new body. r itself stays as it is.
-func again(r *http.Request) (*http.Request, error) {
+// rewind returns r with a fresh body for a retry. It does not modify r.
+func rewind(r *http.Request) (*http.Request, error) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return r, nil
 	}
@@ -189,10 +183,10 @@ func closeBody(r *http.Request) {
 	}
 }
 
-// discard reads what little there is of an answer and lets go of it.
-func discard(answer *http.Response) {
-	late := time.AfterFunc(maxDrainTime, func() { _ = answer.Body.Close() })
-	defer late.Stop()
-	_, _ = io.CopyN(io.Discard, answer.Body, maxDrain)
-	_ = answer.Body.Close()
+// discard drains a short response body and closes it.
+func discard(response *http.Response) {
+	timer := time.AfterFunc(maxDrainTime, func() { _ = response.Body.Close() })
+	defer timer.Stop()
+	_, _ = io.CopyN(io.Discard, response.Body, maxDrain)
+	_ = response.Body.Close()
 }

@@ -5,28 +5,28 @@ import (
 	"time"
 )
 
-// turnComes waits until the turn of a request comes after delay. It returns
-// false if the request ends before, at once if that is known beforehand.
-func turnComes(ctx context.Context, delay time.Duration) bool {
+// sleep waits for delay and reports true, unless ctx ends first. It returns false at once if
+// the deadline of ctx is too early.
+func sleep(ctx context.Context, delay time.Duration) bool {
 	if delay <= 0 {
 		return true
 	}
-	if late(ctx, delay) > 0 {
+	if pastDeadline(ctx, delay) > 0 {
 		return false
 	}
-	turn := time.NewTimer(delay)
-	defer turn.Stop()
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
 	select {
-	case <-turn.C:
+	case <-timer.C:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// late is by how much a turn after delay comes too late for ctx, 0 or less if
-// it does not.
-func late(ctx context.Context, delay time.Duration) time.Duration {
+// pastDeadline returns how far beyond the deadline of ctx a delay would end, or 0 or less if
+// it would not.
+func pastDeadline(ctx context.Context, delay time.Duration) time.Duration {
 	deadline, limited := ctx.Deadline()
 	if !limited || delay <= 0 {
 		return 0

@@ -9,25 +9,25 @@ import (
 // reportIgnoredAddress counts and logs a gateway's request whose forwarded client address is
 // ignored. All clients of that gateway share its address, which is otherwise hard to notice.
 func (a *API) reportIgnoredAddress(r *http.Request) {
-	reason, peer := a.client.inVain(r)
+	reason, peer := a.client.whyIgnored(r)
 	if reason == "" {
 		return
 	}
-	a.client.unheeded.Add(1)
+	a.client.ignored.Add(1)
 	skipped, ok := a.ignoredAddresses.Due(struct{}{}, time.Now())
 	if !ok {
 		return
 	}
 	attrs := []any{"more_since_last_line", skipped}
-	if peer.IsLoopback() || peer.IsPrivate() { // of a machine of the operator's, and of no person
+	if peer.IsLoopback() || peer.IsPrivate() { // the operator's machine, so not personal data
 		attrs = append(attrs, "gateway", peer)
 	}
 	a.log.WarnContext(r.Context(), reason, attrs...)
 }
 
-// inVain says why the client's address that r names does not count, and whose
-// request r is. It is empty if r names none, or one that does count.
-func (c *ClientAddress) inVain(r *http.Request) (reason string, peer netip.Addr) {
+// whyIgnored returns why the client address in r's forwarding headers is ignored, and r's
+// peer. The reason is empty if r has no such address or it is used.
+func (c *ClientAddress) whyIgnored(r *http.Request) (reason string, peer netip.Addr) {
 	other := xForwardedFor.name
 	if c.header.name == other || len(r.Header[other]) == 0 {
 		other = forwarded.name

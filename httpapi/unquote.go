@@ -14,7 +14,7 @@ var (
 	errSurrogate = errors.New("has an escaped surrogate without its other half, which is no character")
 )
 
-// unquote returns the string that raw, with its quotes, stands for.
+// unquote decodes a JSON string, given with its quotes. It refuses invalid Unicode.
 func unquote(raw []byte) (string, error) {
 	inner := raw[1 : len(raw)-1]
 	if !utf8.Valid(inner) {
@@ -23,7 +23,7 @@ func unquote(raw []byte) (string, error) {
 	if bytes.IndexByte(inner, '\\') < 0 {
 		return string(inner), nil
 	}
-	if loneSurrogate(inner) { // json.Unmarshal would put U+FFFD in its place
+	if hasLoneSurrogate(inner) { // json.Unmarshal would put U+FFFD in its place
 		return string(inner), errSurrogate
 	}
 	var s string
@@ -31,9 +31,9 @@ func unquote(raw []byte) (string, error) {
 	return s, err
 }
 
-// loneSurrogate looks for a \u escape that is half a character (RFC 8259,
-// section 8.2).
-func loneSurrogate(s []byte) bool {
+// hasLoneSurrogate reports whether s has a \u escape that is half of a surrogate pair (RFC
+// 8259, section 8.2).
+func hasLoneSurrogate(s []byte) bool {
 	high := false // the escape just before was the first half of a pair
 	for i := 0; i < len(s); {
 		unit, size := rune(0), 1

@@ -9,19 +9,20 @@ import (
 
 // Usage reads the counters that a [Middleware] with the same node, key and options would
 // charge for r, and charges nothing. The decision has the limits of r's tier and overrides.
-// With [WithPolicy] it is about that policy, whatever r's path, so a handler can tell a
-// client how much it has used of another route's limit.
+// With [WithPolicy] it reads that policy whatever r's path is, so a handler can report a
+// client's usage of another route's limit.
 //
-// The errors are those of [Checker]; a nil node or an invalid key or option is a policy.ErrInput. If a
-// policy asks for body:FIELD, r.Body is read and replaced by a reader of the same content.
+// The errors are those of [Checker]. A nil node, or an invalid key or option, is a
+// policy.ErrInput. If a policy asks for body:FIELD, r.Body is read and replaced by a reader of
+// the same content.
 func Usage(node Checker, r *http.Request, key Key, opts ...Option) (policy.Decision, error) {
-	if missing(node) {
+	if isNil(node) {
 		return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, nilNodeMessage)
 	}
 	s := newSettings(opts)
-	for _, fault := range [...]string{key.check(), s.fault()} {
-		if fault != "" {
-			return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, fault)
+	for _, misuse := range [...]string{key.validate(), s.misuse()} {
+		if misuse != "" {
+			return policy.Decision{}, fmt.Errorf("%w: %s", policy.ErrInput, misuse)
 		}
 	}
 	a := &requestAttributes{request: r, address: s.address, attr: s.attr, readers: s.readers}

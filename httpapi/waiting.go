@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// HeldError is the error of a request that a [Transport] did not send,
-// because its turn comes later than the request's context or MaxWait permit.
-// It is a context.DeadlineExceeded to errors.Is, and a timeout to net.Error.
+// HeldError is returned for a request that a [Transport] did not send because it would have to
+// wait longer than its context or MaxWait allows. It wraps context.DeadlineExceeded, and is a
+// net.Error that reports a timeout.
 type HeldError struct {
-	// Until is when the other side takes requests again. Zero if it is our
-	// own limit that the request waited for.
+	// Until is when the server accepts requests again. It is zero if the request waited for
+	// the local limit.
 	Until time.Time
 }
 
-// Error says until when the request would have been held.
+// Error describes which limit held the request.
 func (e *HeldError) Error() string {
 	if e.Until.IsZero() {
 		return "httpapi: request not sent: its own limit has no room for it in the time that it may wait"
@@ -28,64 +28,64 @@ func (e *HeldError) Error() string {
 // Unwrap returns context.DeadlineExceeded.
 func (e *HeldError) Unwrap() error { return context.DeadlineExceeded }
 
-// Timeout is true.
+// Timeout returns true.
 func (e *HeldError) Timeout() bool { return true }
 
-// Temporary is true. With Timeout it makes a net.Error.
+// Temporary returns true. It completes the net.Error interface.
 func (e *HeldError) Temporary() bool { return true }
 
-// leastAsk is given to our own limit in any case: to ask takes time, even if
-// the answer is that there is nothing to wait for.
-const leastAsk = 100 * time.Millisecond
+// minNodeTimeout is the shortest timeout for Node.Wait, which takes time even if the request
+// need not wait.
+const minNodeTimeout = 100 * time.Millisecond
 
-// waiting is the time that one request waits, over all its attempts.
-type waiting struct {
+// requestWait tracks how much longer one request may wait, over all its attempts.
+type requestWait struct {
 	transport *Transport
 	key       string
 	left      time.Duration
 }
 
-// turn returns when the request may be sent. The other side comes first: our
-// own units are not spent while it takes nothing. What it says meanwhile
-// counts too.
-func (w *waiting) turn(ctx context.Context) error {
-	if err := w.held(ctx); err != nil {
+// untilReady blocks until the request may be sent. It waits for Retry-After first, so that no
+// local units are spent while the server refuses requests, and again afterwards, in case a new
+// one has arrived.
+func (w *requestWait) untilReady(ctx context.Context) error {
+	if err := w.untilReleased(ctx); err != nil {
 		return err
 	}
 	if w.transport.Node == nil {
 		return nil
 	}
-	if err := w.admitted(ctx); err != nil {
+	if err := w.untilAdmitted(ctx); err != nil {
 		return err
 	}
-	return w.held(ctx)
+	return w.untilReleased(ctx)
 }
 
-// held waits for as long as the other side takes no requests.
-func (w *waiting) held(ctx context.Context) error {
+// untilReleased blocks while a Retry-After holds the request's key.
+func (w *requestWait) untilReleased(ctx context.Context) error {
 	for {
-		pause := w.transport.holds.pause(w.key, time.Now())
+		pause := w.transport.holds.remaining(w.key, time.Now())
 		if pause <= 0 {
 			return ctx.Err()
 		}
 		until := time.Now().Add(pause)
-		if !w.bears(ctx, pause) || !turnComes(ctx, pause) {
+		if !w.canWait(ctx, pause) || !sleep(ctx, pause) {
 			return cmp.Or(ctx.Err(), error(&HeldError{Until: until}))
 		}
 		w.left -= pause
 	}
 }
 
-// bears reports whether the request can wait that long.
-func (w *waiting) bears(ctx context.Context, pause time.Duration) bool {
+// canWait reports whether the request can wait for pause.
+func (w *requestWait) canWait(ctx context.Context, pause time.Duration) bool {
 	deadline, ok := ctx.Deadline()
 	return pause <= w.left && (!ok || time.Until(deadline) >= pause)
 }
 
-// admitted waits for our own limit.
-func (w *waiting) admitted(ctx context.Context) error {
+// untilAdmitted blocks until the local limit admits the request.
+func (w *requestWait) untilAdmitted(ctx context.Context) error {
 	begin := time.Now()
-	bounded, cancel := context.WithTimeout(ctx, max(w.left, leastAsk))
+	bounded, cancel := context.WithTimeout(ctx, max(w.left, minNodeTimeout))
 	defer cancel()
 	_, err := w.transport.Node.Wait(bounded, w.transport.Policy, w.key)
 	w.left = max(w.left-time.Since(begin), 0)

@@ -25,8 +25,8 @@ type Issuer struct {
 	SharedSubjects bool
 }
 
-// main returns the issuer that o's own fields describe.
-func (o *Options) main() Issuer {
+// mainIssuer returns the issuer that o's own fields describe.
+func (o *Options) mainIssuer() Issuer {
 	return Issuer{Name: o.Issuer, Secret: o.Secret, PublicKey: o.PublicKey, JWKS: o.JWKS, JWKSURL: o.JWKSURL, Audience: o.Audience, SharedSubjects: true}
 }
 

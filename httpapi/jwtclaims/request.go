@@ -19,11 +19,12 @@ type tokenReader struct {
 	verifier *jwtauth.Verifier
 }
 
-// claims are those of one verified token.
+// claims implements policy.Claims for one token.
 type claims struct {
 	token    jwtauth.Token
 	verified bool
-	// uncounted is the Verifier until a claim that cannot be read has been counted as a rejection.
+	// uncounted is the Verifier that counts an unreadable claim as a rejection. It becomes nil
+	// after the first, so that a token counts once.
 	uncounted *Verifier
 }
 
@@ -58,6 +59,7 @@ func (v *Verifier) VerifyToken(a policy.Attributes, maxWait time.Duration) (poli
 	return nil, err
 }
 
+// count counts a rejected token by its reason.
 func (v *Verifier) count(rejection error) { v.rejections[jwtauth.ReasonOf(rejection)].Add(1) }
 
 // Rejections returns how many requests had a token that could not be used, by reason, such

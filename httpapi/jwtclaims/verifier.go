@@ -16,9 +16,8 @@ import (
 
 const defaultLeeway = 30 * time.Second
 
-// Options says where a request's token is and how it is verified. Set one or
-// more of Secret, PublicKey, JWKS and JWKSURL, or else Unverified. With Issuers, they
-// are optional.
+// Options configures where a request's token is and how it is verified. Set one or more of
+// Secret, PublicKey, JWKS and JWKSURL, or else Unverified. With Issuers, they are optional.
 type Options struct {
 	// Secret verifies HS256, HS384 and HS512. It has at least 16 bytes.
 	Secret []byte
@@ -39,8 +38,8 @@ type Options struct {
 	// Audience, if not empty, must contain one of the token's aud or, if it has none,
 	// its client_id, as Amazon Cognito's access tokens need.
 	Audience []string
-	// Issuers are further issuers. Beside them, the keys above need an Issuer, and
-	// tokens of other issuers are rejected.
+	// Issuers lists additional issuers. If it is not empty, the keys above need an Issuer, and
+	// tokens of unlisted issuers are rejected.
 	Issuers []Issuer
 	// Leeway is the clock difference allowed for exp and nbf. 0: 30 seconds.
 	Leeway time.Duration
@@ -53,7 +52,7 @@ type Options struct {
 
 	// Transport fetches JWKSURL. Nil: [http.DefaultTransport].
 	Transport http.RoundTripper
-	// Logger is told when JWKSURL cannot be fetched. Nil: nothing is logged.
+	// Logger receives failures to fetch JWKSURL. Nil: nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -62,7 +61,7 @@ type Options struct {
 type Verifier struct {
 	mu         sync.Mutex // guards remotes and retired
 	remotes    *remotes   // nil: none; a pointer keeps Verifier comparable
-	retired    JWKSStatus // of the remotes that are closed
+	retired    JWKSStatus // the totals of closed remotes
 	reader     atomic.Pointer[tokenReader]
 	rejections [jwtauth.Reasons]atomic.Uint64
 }
@@ -80,6 +79,7 @@ func New(o Options) (*Verifier, error) {
 // remotes are the key sets that are being fetched.
 type remotes struct{ byURL map[string]*jwtauth.Remote }
 
+// all returns the key sets by URL. r may be nil.
 func (r *remotes) all() map[string]*jwtauth.Remote {
 	if r == nil {
 		return nil
@@ -91,7 +91,7 @@ func (r *remotes) all() map[string]*jwtauth.Remote {
 // nothing has changed. If a JWKSURL stays the same, so do the keys fetched from it,
 // its Transport and its Logger.
 func (v *Verifier) Update(o Options) error {
-	issuers := append([]Issuer{o.main()}, o.Issuers...)
+	issuers := append([]Issuer{o.mainIssuer()}, o.Issuers...)
 	verifiers, errs := make([]*jwtauth.Verifier, len(issuers)), make([]error, len(issuers))
 	for i := range issuers {
 		option := ""
@@ -100,7 +100,7 @@ func (v *Verifier) Update(o Options) error {
 		}
 		verifiers[i], errs[i] = issuers[i].verifier(&o, option)
 	}
-	if err := errors.Join(append(errs, o.check(), o.checkIssuers())...); err != nil {
+	if err := errors.Join(append(errs, o.validate(), o.checkIssuers())...); err != nil {
 		return err
 	}
 	v.mu.Lock()
@@ -139,7 +139,7 @@ func (v *Verifier) setRemotes(next map[string]*jwtauth.Remote) {
 	v.remotes = &remotes{next}
 }
 
-// JWKSStatus says how fetching the key sets of all issuers has gone.
+// JWKSStatus summarizes the key set fetches of all issuers.
 type JWKSStatus struct {
 	// Succeeded and Failed count the fetches. They keep counting when the URL changes.
 	Succeeded, Failed uint64
@@ -162,11 +162,11 @@ func (v *Verifier) JWKSStatus() JWKSStatus {
 	return status
 }
 
-// check validates the options that are not those of one issuer.
-func (o *Options) check() error {
+// validate checks the options that do not belong to one issuer.
+func (o *Options) validate() error {
 	var errs []error
 	fail := func(text string) { errs = append(errs, errors.New(text)) }
-	switch hasKeys := new(o.main()).hasKeys(); {
+	switch hasKeys := new(o.mainIssuer()).hasKeys(); {
 	case hasKeys && o.Unverified:
 		fail("Unverified: cannot be combined with keys: remove one or the other")
 	case hasKeys && o.Issuer == "" && len(o.Issuers) > 0:
