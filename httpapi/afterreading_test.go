@@ -18,7 +18,7 @@ func TestClaimsNeedWithJWT(t *testing.T) {
 		p := keyedBy(10, key)
 		p.Match.Method = []string{http.MethodPost}
 		h := httpapi.Middleware(alone(t, p), byKey)(ok)
-		if w := sendMethod(h, http.MethodPost); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "WithJWT") {
+		if w := httpapi.Serve(h, http.MethodPost, "/", ""); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "WithJWT") {
 			t.Errorf("%s: %d %s", key, w.Code, w.Body)
 		}
 		if w := send(h); w.Code != http.StatusOK {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,9 +20,7 @@ func TestAttributesAreRead(t *testing.T) {
 	t.Parallel()
 	c, err := decodeCheck([]byte(`{"attributes":{"ip":"203.0.113.9","method":"GET","host":"API.example.com:80","path":"/v1/%78",
 		"query":{"q":"x y","Q":"z"},"headers":{"x-API-key":"k"},"cookies":{"session":"s","Session":"other"},"plan":"pro","Plan":"free","note":null,"empty":""}}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	a := c.Attributes
 	for _, tt := range []struct{ what, got, want string }{
 		{"method", a.Method(), "GET"},

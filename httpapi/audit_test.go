@@ -18,10 +18,7 @@ func TestAuditLines(t *testing.T) {
 	p := bucket("api", 3)
 	p.Key = []string{"header:X-Api-Key"}
 	node := alone(t, p)
-	client, err := httpapi.NewClientAddress(httpapi.ClientAddressOptions{TrustedProxies: []string{"192.0.2.0/24"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := httpapi.NewAddress(t, httpapi.ClientAddressOptions{TrustedProxies: []string{"192.0.2.0/24"}})
 	var log strings.Builder
 	h := httpapi.New(httpapi.Options{
 		Node: node, Client: client, Tokens: []string{"other", "test"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -94,9 +95,7 @@ func TestBackupRoutes(t *testing.T) {
 			}
 			request.Header.Set("Accept", test.accept)
 			response, err := server.Client().Do(request)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			body, err := io.ReadAll(response.Body)
 			if response.StatusCode != test.status || !strings.Contains(string(body), test.body) || (err != nil) != test.broken {
 				t.Errorf("%s %s, %v", response.Status, body, err)
@@ -117,9 +116,7 @@ func TestStalledRestoreIsABadRequest(t *testing.T) {
 			protocols.SetHTTP1(major == 1)
 			protocols.SetUnencryptedHTTP2(major == 2)
 			listener, err := host.Listen(80)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			server := NewServer(New(Options{Node: scriptedBackups{}, OpenAdmin: true}).Handler(), slog.New(slog.DiscardHandler))
 			server.Protocols = protocols
 			go server.Serve(listener)

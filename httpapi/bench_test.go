@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -17,18 +18,18 @@ const benchBody = `{"policy":"default","key":"user:42","cost":1}`
 // sink is a ResponseWriter that keeps only the header.
 type sink struct{ header http.Header }
 
+func newSink() *sink { return &sink{make(http.Header)} }
+
 func (s *sink) Header() http.Header         { return s.header }
 func (s *sink) Write(b []byte) (int, error) { return len(b), nil }
 func (s *sink) WriteHeader(int)             {}
 
 // benchmark serves one request again and again.
 func benchmark(b *testing.B, h http.Handler, path, body string) {
-	w := &sink{make(http.Header)}
+	w := newSink()
 	content := bytes.NewReader([]byte(body))
 	r, err := http.NewRequestWithContext(b.Context(), http.MethodPost, path, content)
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	r.Body = io.NopCloser(content)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -47,13 +48,9 @@ type quickNode struct {
 func newQuick(b *testing.B, body string) *quickNode {
 	fake := newFake(b, policy.Default(), api())
 	c, err := decodeCheck([]byte(body))
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	d, err := fake.Check(b.Context(), c.Request)
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	return &quickNode{fake, d}
 }
 

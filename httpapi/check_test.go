@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -257,14 +258,10 @@ func TestBodySize(t *testing.T) {
 	// Without a length in the head the size shows only in the reading.
 	server := newServer(t, h)
 	request, err := http.NewRequest(http.MethodPost, server.URL+"/v1/check", struct{ *strings.Reader }{strings.NewReader(fits + " ")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	request.ContentLength = -1
 	response, err := server.Client().Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusRequestEntityTooLarge {
 		t.Errorf("chunked: status %d", response.StatusCode)

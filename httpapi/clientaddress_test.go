@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // addressCase is one row of testdata/client_ip.json.
@@ -37,9 +39,7 @@ func newAddress(t testing.TB, o ClientAddressOptions) *ClientAddress {
 		o.TrustedProxies = []string{NoProxies}
 	}
 	c, err := NewClientAddress(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return c
 }
 
@@ -54,13 +54,9 @@ var behindProxies = ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}}
 func TestClientAddressOfTheCases(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/client_ip.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var file struct{ Cases []addressCase }
-	if err := json.Unmarshal(text, &file); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal(text, &file))
 	if len(file.Cases) == 0 {
 		t.Fatal("no cases")
 	}

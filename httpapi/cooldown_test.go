@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -84,9 +85,7 @@ func wantDecision(t *testing.T, step int, body []byte, millis int64) {
 		RetryAfter int64    `json:"retry_after_ms"`
 		DeniedBy   []string `json:"denied_by"`
 	}
-	if err := json.Unmarshal(body, &d); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal(body, &d))
 	denied := len(d.DeniedBy) == 1 && d.DeniedBy[0] == "login/guesses"
 	if d.RetryAfter != millis || denied != (millis > 0) {
 		t.Errorf("step %d: %s", step, body)

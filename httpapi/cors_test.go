@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -174,9 +175,7 @@ func TestCORSKeepsHijacking(t *testing.T) {
 	r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
 	r.Header.Set("Origin", appOrigin)
 	resp, err := server.Client().Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusTeapot {
 		t.Errorf("status %d", resp.StatusCode)

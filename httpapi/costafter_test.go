@@ -17,6 +17,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -29,9 +30,7 @@ const keyOfSend = "header:x-api-key"
 func hasLeft(t *testing.T, node *murmurate.Node, policyName string) int64 {
 	t.Helper()
 	d, err := node.Peek(t.Context(), policyName, keyOfSend)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return d.Remaining
 }
 
@@ -249,15 +248,7 @@ func metered(t *testing.T, h2 bool, app http.HandlerFunc) (s *httptest.Server, c
 		told <- fmt.Sprint(status, " ", n)
 		return 0
 	}
-	s = httptest.NewUnstartedServer(httpapi.Middleware(alone(t, bucket("api", 100)), byKey, httpapi.WithCostAfter(after))(app))
-	s.EnableHTTP2, s.Config.ErrorLog = h2, slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo) // of second statuses
-	if h2 {
-		s.StartTLS()
-	} else {
-		s.Start()
-	}
-	t.Cleanup(s.Close)
-	return s, told
+	return limited(t, h2, 100, app, httpapi.WithCostAfter(after)), told
 }
 
 // The writer that a handler gets does what the server's does, and counts.
@@ -339,8 +330,7 @@ func TestMeteredHijack(t *testing.T) {
 // post sends a body to the API and decodes the answer.
 func post(t *testing.T, h http.Handler, path, body string) (status int, header http.Header, answer map[string]any) {
 	t.Helper()
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path, strings.NewReader(body)))
+	w := httpapi.Serve(h, http.MethodPost, path, body)
 	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
 		t.Fatalf("%s: %v", w.Body, err)
 	}

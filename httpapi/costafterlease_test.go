@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -39,9 +40,7 @@ func TestCostAfterASlot(t *testing.T) {
 				last := test.policies[len(test.policies)-1].Name
 				remaining := func(policyName string, limit int) int64 {
 					d, err := node.Peek(t.Context(), policyName, keyOfSend)
-					if err != nil {
-						t.Fatal(err)
-					}
+					testkit.Must(t, err)
 					return d.Limits[limit].Remaining
 				}
 				app := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -25,17 +26,13 @@ var (
 func TestCostsPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/costs.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var calls, answers []string
 	file := filepath.Join(t.TempDir(), "page.yaml")
 	for _, block := range pageBlock.FindAllStringSubmatch(string(page), -1) {
 		switch block[1] {
 		case "yaml":
-			if err := os.WriteFile(file, []byte(block[2]), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(file, []byte(block[2]), 0o600))
 		case "sh":
 			calls = append(calls, block[2])
 		case "json":
@@ -45,16 +42,12 @@ func TestCostsPage(t *testing.T) {
 		}
 	}
 	c, err := config.Load(config.Source{File: file})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if warnings := c.Warnings(); warnings != nil {
 		t.Errorf("the policies have warnings: %v", warnings)
 	}
 	set, err := c.PolicySet()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if len(calls) != len(answers) || len(calls) < 5 {
 		t.Fatalf("%d calls, %d answers", len(calls), len(answers))
 	}
@@ -68,9 +61,7 @@ func TestCostsPage(t *testing.T) {
 			}
 			_, _, got := post(t, h, parts[1], strings.ReplaceAll(parts[2], "RECEIPT", receipt))
 			var want map[string]any
-			if err := json.Unmarshal([]byte(answers[i]), &want); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, json.Unmarshal([]byte(answers[i]), &want))
 			if want["receipt"] != nil {
 				receipt, _ = got["receipt"].(string)
 				want["receipt"] = receipt
@@ -110,9 +101,7 @@ func inExamples(t *testing.T, code string) {
 	var all strings.Builder
 	for _, name := range []string{"costafterexample_test.go", "namedcostsexample_test.go", "../example_test.go"} {
 		source, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		all.Write(source)
 	}
 	for len(code) > 0 && strings.HasPrefix(code, "//") {

@@ -47,11 +47,11 @@ func keepInputError(lease policy.Lease, d policy.Decision, err error) (policy.Le
 	return lease, d, err
 }
 
-// chooseCalls chooses the node calls for check: a peek first if the request has a deadline and may be
-// delayed, and Acquire instead of Check if a concurrency limit applies.
+// chooseCalls reports which node calls check needs: a peek first if the request has a deadline
+// and may be delayed, and Acquire instead of Check if a concurrency limit applies.
 //
 // The node matches the policies in every call, because Checker and Acquirer take a request and
-// not a match. So plan matches them at most once, and only if set has such a limit.
+// not a match. chooseCalls adds at most one match, and only if set has such a limit.
 func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *policy.Request) (peekFirst, needsLease bool) {
 	_, hasDeadline := ctx.Deadline()
 	mayDelay := hasDeadline && m.leakyBuckets.get(set, hasLeakyBucket)

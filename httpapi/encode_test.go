@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -115,9 +116,7 @@ func TestMillisecondsRoundUp(t *testing.T) {
 func TestAppendDecisionAllocatesNothing(t *testing.T) {
 	node := newFake(t, api())
 	d, err := node.Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	buf := make([]byte, 0, 4096)
 	if n := testing.AllocsPerRun(100, func() { buf = appendDecision(buf[:0], &d) }); n != 0 {
 		t.Errorf("%v allocations", n)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -35,9 +36,7 @@ type fakeNode struct {
 func newFake(t testing.TB, policies ...policy.Policy) *fakeNode {
 	t.Helper()
 	set, err := policy.NewSet(policies...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return &fakeNode{set: set}
 }
 

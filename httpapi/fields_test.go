@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunglas/httpsfv"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -62,13 +63,9 @@ func emptySet() *policy.Set { return new(policy.Set) }
 func TestFieldsOfTheCases(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/headers.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var file struct{ Cases []fieldCase }
-	if err := json.Unmarshal(text, &file); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal(text, &file))
 	if len(file.Cases) == 0 {
 		t.Fatal("no cases")
 	}
@@ -185,9 +182,7 @@ func TestMadePolicyField(t *testing.T) {
 	node := newFake(t, api())
 	f := policyHeader{policies: node.Policies}
 	d, err := node.Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	limits := appendLimitInfos(nil, &d)
 	const want = `"burst";q=20;w=1, "minute";q=600;w=60`
 	if got := f.format("api", limits); got != want || f.all()["api"].value != want {

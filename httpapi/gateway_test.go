@@ -182,10 +182,7 @@ func TestGatewayPaths(t *testing.T) {
 
 func TestGatewayKeys(t *testing.T) {
 	t.Parallel()
-	client, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{"192.0.2.1"}, IPv4Prefix: 24})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"192.0.2.1"}, IPv4Prefix: 24})
 	n := newFake(t)
 	h := New(Options{Node: n, Client: client}).Handler()
 	for _, c := range []struct{ forwardedFor, want string }{
@@ -216,10 +213,7 @@ func TestGatewayKeys(t *testing.T) {
 // The prefixes hold for addresses that checks tell of too.
 func TestPrefixesOfChecks(t *testing.T) {
 	t.Parallel()
-	client, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := newAddress(t, ClientAddressOptions{TrustedProxies: []string{NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
 	n := newFake(t, policy.Policy{Name: "api", Key: []string{"ip"}, Limits: bucket("", 5)})
 	h := New(Options{Node: n, Client: client}).Handler()
 	serve(h, "POST", "/v1/check", `{"attributes":{"ip":"203.0.113.9"}}`)

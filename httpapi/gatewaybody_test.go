@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -26,13 +27,9 @@ func gatewayConn(t *testing.T, node Node) (conn net.Conn, answers *bufio.Reader,
 	s.Start()
 	t.Cleanup(s.Close)
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", s.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, conn.SetDeadline(time.Now().Add(10*time.Second)))
 	return conn, bufio.NewReader(conn), func() string {
 		_ = conn.Close()
 		s.Close()

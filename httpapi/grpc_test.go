@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -76,9 +77,7 @@ func TestGRPCDenialIsTrailersOnly(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	resp, err := server.Client().Post(server.URL, "application/grpc", strings.NewReader("\x00\x00\x00\x00\x00"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer resp.Body.Close()
 	if resp.ProtoMajor != 2 || resp.StatusCode != http.StatusOK || resp.Header.Get("Grpc-Status") != "8" || resp.ContentLength != 0 {
 		t.Errorf("%s %d, length %d, headers %v", resp.Proto, resp.StatusCode, resp.ContentLength, resp.Header)

@@ -46,19 +46,14 @@ var tokenDoors = map[string]func(t *testing.T, p policy.Policy, j *jwtclaims.Ver
 	"gateway": func(t *testing.T, p policy.Policy, j *jwtclaims.Verifier) func(string) *httptest.ResponseRecorder {
 		h := httpapi.New(httpapi.Options{Node: alone(t, p), JWT: j, Fields: legacyFields}).Handler()
 		return func(authorization string) *httptest.ResponseRecorder {
-			r, w := httptest.NewRequest(http.MethodGet, "/gateway", nil), httptest.NewRecorder()
-			r.Header.Set("Authorization", authorization)
-			h.ServeHTTP(w, r)
-			return w
+			return httpapi.Serve(h, http.MethodGet, "/gateway", "", "Authorization", authorization)
 		}
 	},
 	"check": func(t *testing.T, p policy.Policy, j *jwtclaims.Verifier) func(string) *httptest.ResponseRecorder {
 		h := httpapi.New(httpapi.Options{Node: alone(t, p), JWT: j, Fields: legacyFields}).Handler()
 		return func(authorization string) *httptest.ResponseRecorder {
 			body := fmt.Sprintf(`{"attributes":{"ip":"192.0.2.1","headers":{"authorization":%q}}}`, authorization)
-			w := httptest.NewRecorder()
-			h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/check", strings.NewReader(body)))
-			return w
+			return httpapi.Serve(h, http.MethodPost, "/v1/check", body)
 		}
 	},
 }
@@ -158,11 +153,11 @@ func BenchmarkIdentity(b *testing.B) {
 			h := httpapi.Middleware(alone(b, keyedBy(limiter.MaxCount, source)), byKey, httpapi.WithJWT(j))(ok)
 			r := httptest.NewRequest(http.MethodPost, "/", nil)
 			r.Header = http.Header{"X-Api-Key": {"ana"}, "Authorization": {token}, "Content-Type": {"application/json"}}
-			w, body := &discarding{header: make(http.Header)}, new(strings.Reader)
+			w, body := httpapi.NewSink(), new(strings.Reader)
 			closer := io.NopCloser(body)
 			b.ReportAllocs()
 			for b.Loop() {
-				clear(w.header)
+				clear(w.Header())
 				body.Reset(`{"user":"ana","password":"correct horse battery staple"}`)
 				r.Body = closer
 				h.ServeHTTP(w, r)

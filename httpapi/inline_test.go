@@ -31,9 +31,7 @@ func setPolicies(t *testing.T, n interface{ SetPolicies(*policy.Set) error }, po
 	if err == nil {
 		err = n.SetPolicies(set)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 }
 
 // admittedAround counts the logins of key "a" that pass before and after a call.
@@ -109,9 +107,7 @@ func TestWhichCounterAnInlineLimitUses(t *testing.T) {
 		receipt := mustPost(t, h, "/v1/check", `{"key":"a","receipt":true,%s}`, limit)["receipt"]
 		mustPost(t, h, "/v1/settle", `{"receipt":%q,"cost":4}`, receipt)
 		fingerprint, err := n.Fingerprint("login", "a")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for fields, want := range map[string]float64{
 			`"key":"a","policy":"login"`:                                   9, // shared with Go code only
 			`"key":"a","limit":{"algorithm":"token_bucket","rate":"10/h"}`: 9, // unnamed: shared with Go code

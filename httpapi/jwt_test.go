@@ -16,6 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,9 +25,7 @@ var jwtSecret = []byte("a secret of sixteen bytes or more")
 func signed(t testing.TB, method jwt.SigningMethod, key any, claims jwt.MapClaims) string {
 	t.Helper()
 	token, err := jwt.NewWithClaims(method, claims).SignedString(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return token
 }
 
@@ -38,9 +37,7 @@ func tokenFor(t testing.TB, subject string) string {
 func newTestJWT(t testing.TB, o jwtclaims.Options) *jwtclaims.Verifier {
 	t.Helper()
 	j, err := jwtclaims.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(j.Close)
 	return j
 }
@@ -49,9 +46,7 @@ func newTestJWT(t testing.TB, o jwtclaims.Options) *jwtclaims.Verifier {
 func claimsOf(t testing.TB, j *jwtclaims.Verifier, h http.Header) policy.Claims {
 	t.Helper()
 	a, err := AttributesOf(&http.Request{Header: h}, WithJWT(j))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return a.(policy.Claims)
 }
 
@@ -154,9 +149,7 @@ func TestRemoteKeys(t *testing.T) {
 			t.Errorf("a gateway got %v after %v", err, time.Since(start))
 		}
 		time.Sleep(2 * time.Second)
-		if err := j.Update(o); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, j.Update(o))
 		j.Close()
 		time.Sleep(time.Hour)
 		if got, verified, err := claimsOf(t, j, h).Claim("sub"); got != "ana" || !verified || err != nil || s.fetches.Load() != 1 {

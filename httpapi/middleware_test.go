@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -20,15 +22,10 @@ import (
 func alone(t testing.TB, policies ...policy.Policy) *murmurate.Node {
 	t.Helper()
 	set, err := policy.NewSet(policies...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	// A deadline that a busy machine keeps: after it a share would admit more.
+	testkit.Must(t, err)
 	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = node.Close(t.Context()) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, node.Close(context.Background())) })
 	return node
 }
 
@@ -47,17 +44,7 @@ var (
 
 // send has h answer a GET with the given header fields, by name and value.
 func send(h http.Handler, header ...string) *httptest.ResponseRecorder {
-	return sendMethod(h, http.MethodGet, header...)
-}
-
-func sendMethod(h http.Handler, method string, header ...string) *httptest.ResponseRecorder {
-	r := httptest.NewRequest(method, "/", nil)
-	for i := 0; i+1 < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
-	}
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
-	return w
+	return httpapi.Serve(h, http.MethodGet, "/", "", header...)
 }
 
 // denial is the problem of a denied request.
@@ -126,7 +113,7 @@ func TestMiddleware(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 
-		head := sendMethod(h, http.MethodHead, "X-Api-Key", "a")
+		head := httpapi.Serve(h, http.MethodHead, "/", "", "X-Api-Key", "a")
 		if head.Code != http.StatusTooManyRequests || head.Body.Len() != 0 {
 			t.Errorf("HEAD: got %d %q", head.Code, head.Body)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,9 +29,9 @@ func BenchmarkMiddleware(b *testing.B) {
 		b.Run("ServeHTTP/"+h.name, func(b *testing.B) {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
 			r.Header.Set("X-Api-Key", "secret")
-			w := &discarding{header: make(http.Header)}
+			w := httpapi.NewSink()
 			percentiles(b, func() {
-				clear(w.header)
+				clear(w.Header())
 				h.handler.ServeHTTP(w, r)
 			})
 		})
@@ -41,28 +42,17 @@ func BenchmarkMiddleware(b *testing.B) {
 			defer s.Close()
 			client := s.Client()
 			r, err := http.NewRequestWithContext(b.Context(), http.MethodGet, s.URL, nil)
-			if err != nil {
-				b.Fatal(err)
-			}
+			testkit.Must(b, err)
 			r.Header.Set("X-Api-Key", "secret")
 			percentiles(b, func() {
 				answer, err := client.Do(r)
-				if err != nil {
-					b.Fatal(err)
-				}
+				testkit.Must(b, err)
 				_, _ = io.Copy(io.Discard, answer.Body)
 				_ = answer.Body.Close()
 			})
 		})
 	}
 }
-
-// discarding is a ResponseWriter that keeps only the header.
-type discarding struct{ header http.Header }
-
-func (d *discarding) Header() http.Header         { return d.header }
-func (d *discarding) Write(p []byte) (int, error) { return len(p), nil }
-func (d *discarding) WriteHeader(int)             {}
 
 // percentiles measures op again and again.
 func percentiles(b *testing.B, op func()) {

@@ -165,10 +165,7 @@ func TestShadowIsOnlySeen(t *testing.T) {
 // sends; the middleware's key is for the others.
 func TestPoliciesKeepTheirOwnKeys(t *testing.T) {
 	t.Parallel()
-	address, err := httpapi.NewClientAddress(httpapi.ClientAddressOptions{TrustedProxies: []string{httpapi.NoProxies}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := httpapi.NewAddress(t, httpapi.ClientAddressOptions{TrustedProxies: []string{httpapi.NoProxies}})
 	perAddress := bucket("address", 2)
 	perAddress.Key = []string{"ip"}
 	perAddress.Cost.Attr = "units"

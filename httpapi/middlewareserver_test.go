@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,13 +14,15 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // limited serves app on loopback behind a middleware, over TLS and with
 // HTTP/2 if h2.
-func limited(t *testing.T, h2 bool, limit int64, app http.HandlerFunc) *httptest.Server {
+func limited(t *testing.T, h2 bool, limit int64, app http.HandlerFunc, opts ...httpapi.Option) *httptest.Server {
 	t.Helper()
-	s := httptest.NewUnstartedServer(httpapi.Middleware(alone(t, bucket("api", limit)), byKey)(app))
+	s := httptest.NewUnstartedServer(httpapi.Middleware(alone(t, bucket("api", limit)), byKey, opts...)(app))
+	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo) // some tests send a second status
 	if h2 {
 		s.EnableHTTP2 = true
 		s.StartTLS()
@@ -33,13 +36,9 @@ func limited(t *testing.T, h2 bool, limit int64, app http.HandlerFunc) *httptest
 func get(t *testing.T, s *httptest.Server) *http.Response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	answer, err := s.Client().Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = answer.Body.Close() })
 	return answer
 }
@@ -62,17 +61,13 @@ func TestHijack(t *testing.T) {
 		_, _ = fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nRateLimit: %s\r\n\r\necho %s", w.Header().Get("RateLimit"), line)
 	})
 	conn, err := net.Dial("tcp", s.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
 	if _, err := io.WriteString(conn, "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\nhello\n"); err != nil {
 		t.Fatal(err)
 	}
 	answer, err := io.ReadAll(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if got := string(answer); !strings.Contains(got, `"api";r=1;t=1800`) || !strings.HasSuffix(got, "echo hello\n") {
 		t.Errorf("got %q", got)
 	}
@@ -170,9 +165,7 @@ func TestSlowBody(t *testing.T) {
 	})
 	const head = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\nConnection: close\r\n\r\n"
 	conn, err := net.Dial("tcp", s.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
 	if _, err := io.WriteString(conn, head+"b"); err != nil {
 		t.Fatal(err)
@@ -186,17 +179,13 @@ func TestSlowBody(t *testing.T) {
 	}
 
 	conn, err = net.Dial("tcp", s.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
 	if _, err := io.WriteString(conn, head); err != nil {
 		t.Fatal(err)
 	}
 	answer, err := http.ReadResponse(bufio.NewReader(conn), nil) // without a byte of the body
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("got %d", answer.StatusCode)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -71,10 +72,8 @@ func TestNamedCostsOverHTTP(t *testing.T) {
 		t.Errorf("the batch is answered with %v", results)
 	}
 
-	r := httptest.NewRequest(http.MethodPost, "/v1/check?explain=1", strings.NewReader(`{"attributes":{},"key":"f","costs":{"tokens":7}}`))
-	r.Header.Set("Authorization", "Bearer t")
-	w := httptest.NewRecorder()
-	if h.ServeHTTP(w, r); !strings.Contains(w.Body.String(), `"costs":{"requests":1,"slots":1,"tokens":7}`) {
+	w := httpapi.Serve(h, http.MethodPost, "/v1/check?explain=1", `{"attributes":{},"key":"f","costs":{"tokens":7}}`, "Authorization", "Bearer t")
+	if !strings.Contains(w.Body.String(), `"costs":{"requests":1,"slots":1,"tokens":7}`) {
 		t.Errorf("explained as %s", w.Body)
 	}
 }
@@ -140,9 +139,7 @@ func TestMiddlewareSettlesNamedCosts(t *testing.T) {
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"?used="+step.used, nil)
 		r.Header.Set("X-Api-Key", "k")
 		response, err := server.Client().Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		_, _ = io.Copy(io.Discard, response.Body)
 		_ = response.Body.Close()
 		d, err := node.Peek(t.Context(), "llm", "header:x-api-key=k")

@@ -2,13 +2,11 @@ package httpapi_test
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -20,25 +18,12 @@ import (
 func inBubble(t *testing.T, fields httpapi.Fields, test func(t *testing.T, check func() (status int, h http.Header))) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		set, err := policy.NewSet(policy.Policy{Name: "api", Limits: []limiter.Limit{
+		node := alone(t, policy.Policy{Name: "api", Limits: []limiter.Limit{
 			{Algorithm: limiter.FixedWindow, Count: 2, Period: time.Minute},
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			if err := node.Close(t.Context()); err != nil {
-				t.Error(err)
-			}
-		}()
 		api := httpapi.New(httpapi.Options{Node: node, Fields: fields}).Handler()
 		test(t, func() (int, http.Header) {
-			w := httptest.NewRecorder()
-			api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/check", strings.NewReader(`{"policy":"api","key":"k"}`)))
+			w := httpapi.Serve(api, http.MethodPost, "/v1/check", `{"policy":"api","key":"k"}`)
 			return w.Code, w.Header()
 		})
 	})

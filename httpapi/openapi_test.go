@@ -10,6 +10,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -19,20 +20,14 @@ import (
 func described(t *testing.T, closed bool) *openapi3.T {
 	t.Helper()
 	var document any
-	if err := json.Unmarshal(serve(full(t).Handler(), "GET", "/openapi.json", "").Body.Bytes(), &document); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal(serve(full(t).Handler(), "GET", "/openapi.json", "").Body.Bytes(), &document))
 	if closed {
 		closeObjects(document)
 	}
 	text, err := json.Marshal(document)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	loaded, err := openapi3.NewLoader().LoadFromData(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return loaded
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -355,13 +356,9 @@ func servedBy(t *testing.T, openAdmin bool, tokens ...string) http.Handler {
 		})
 	}
 	set, err := policy.NewSet(append(policies, slotPolicies()...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: set})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := node.Close(t.Context()); err != nil {
 			t.Error(err)

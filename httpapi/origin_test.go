@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestOpenAdministrationNeedsLocalHostAndOrigin(t *testing.T) {
@@ -32,18 +34,14 @@ func TestOpenAdministrationNeedsLocalHostAndOrigin(t *testing.T) {
 	} {
 		for method, path := range map[string]string{"GET": "/v1/overrides", "DELETE": "/v1/keys/api/a"} {
 			r, err := http.NewRequestWithContext(t.Context(), method, c.server.URL+path, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			r.Host = c.host
 			r.Header.Set("Authorization", "Bearer t")
 			if c.origin != "" {
 				r.Header.Set("Origin", c.origin)
 			}
 			resp, err := c.server.Client().Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			_ = resp.Body.Close()
 			if resp.StatusCode != c.want {
 				t.Errorf("%s with Host %q, Origin %q: status %d, want %d", method, c.host, c.origin, resp.StatusCode, c.want)

@@ -31,9 +31,7 @@ type pacedServer struct {
 func newPacedServer(t *testing.T, d Dialect, start time.Time, limits ...limiter.Limit) *pacedServer {
 	t.Helper()
 	for i := range limits {
-		if err := limits[i].Validate(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, limits[i].Validate())
 		limits[i].Name = "l" + strconv.Itoa(i)
 	}
 	s := &pacedServer{

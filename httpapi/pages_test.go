@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The page on HTTP has what the document has: paths, parameters, fields of
@@ -14,13 +16,9 @@ import (
 func TestHTTPPageHasEverything(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../docs/http.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	headers, err := os.ReadFile("../docs/headers.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	page, document := string(text)+string(headers), described(t, false)
 	need := func(what string) { // alone, or with a method or query beside it
 		if !strings.Contains(page, "`"+what+"`") && !strings.Contains(page, "`"+what+" ") && !strings.Contains(page, " "+what+"`") {
@@ -52,9 +50,7 @@ var jsonBlock = regexp.MustCompile("(?ms)^```json\n(.*?)^```$")
 func TestChecksOfThePoliciesPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/policies.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	checks := 0
 	for _, block := range jsonBlock.FindAllSubmatch(page, -1) {
 		if !strings.Contains(string(block[1]), `"attributes"`) {

@@ -3,7 +3,6 @@ package httpapi_test
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,8 +15,7 @@ import (
 // counterOf is the limit of that name as GET of a path below /v1/keys shows it.
 func counterOf(t *testing.T, h http.Handler, path, name string) map[string]any {
 	t.Helper()
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/keys/"+path, nil))
+	w := httpapi.Serve(h, http.MethodGet, "/v1/keys/"+path, "")
 	var d struct{ Limits []map[string]any }
 	if err := json.Unmarshal(w.Body.Bytes(), &d); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%s: status %d, %v, %s", path, w.Code, err, w.Body)

@@ -17,10 +17,7 @@ func TestRequestAttributes(t *testing.T) {
 	r.Header = http.Header{
 		"X-Api-Key": {"k", "other"}, "Cookie": {"session=s; session=t"}, "X-Forwarded-For": {"2001:db8:1:2:3::4"},
 	}
-	proxied, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	proxied := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}})
 	bare := &requestAttributes{request: r}
 	full := &requestAttributes{request: r, address: proxied, attr: func(r *http.Request, name string) string { return name + " of " + r.Method }}
 	for _, tt := range []struct{ what, got, want string }{
@@ -73,10 +70,7 @@ func sameRepeats(t *testing.T, a policy.Attributes, header, query string) {
 // and those that exempt say nothing.
 func TestMiddlewareMatches(t *testing.T) {
 	t.Parallel()
-	direct, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{NoProxies}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	direct := newAddress(t, ClientAddressOptions{TrustedProxies: []string{NoProxies}})
 	search := policy.Policy{
 		Name: "search", Match: policy.Match{Path: "/search"},
 		Limits: []limiter.Limit{{Algorithm: limiter.TokenBucket, Count: 10, Period: time.Minute}},

@@ -26,15 +26,6 @@ func ordinary() *http.Request {
 	return r
 }
 
-func address(t testing.TB) *ClientAddress {
-	t.Helper()
-	a, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{"none"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a
-}
-
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	user := ByFunc(func(*http.Request) string { return "user:42" })
@@ -60,7 +51,7 @@ func TestKeys(t *testing.T) {
 		{"the route", ByPattern(), "pattern=PUT /v1/{tenant}"},
 		{"the method", ByMethod(), "method=PUT"},
 		{"the host in its normal form", ByHost(), "host=api.example"},
-		{"the address", ByClientAddress(address(t)), "ip=203.0.113.9/32"},
+		{"the address", ByClientAddress(newAddress(t, ClientAddressOptions{})), "ip=203.0.113.9/32"},
 		{"an address in a header is none", ByHeader("X-Address"), "header:x-address=203.0.113.9/32"},
 		{"a function's key as it is", user, "user:42"},
 		{"unless it poses as another kind's", posing, "func=ip=203.0.113.9/32"},

@@ -15,10 +15,7 @@ func TestTargets(t *testing.T) {
 	address, login := bucket("address", 3), bucket("login", 3)
 	address.Key, login.Key = []string{"ip"}, []string{"attr:user", "ip"}
 	node := alone(t, address, login, bucket("keyless", 3))
-	client, err := httpapi.NewClientAddress(httpapi.ClientAddressOptions{TrustedProxies: []string{httpapi.NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := httpapi.NewAddress(t, httpapi.ClientAddressOptions{TrustedProxies: []string{httpapi.NoProxies}, IPv4Prefix: 24, IPv6Prefix: 48})
 	var log strings.Builder
 	api := httpapi.New(httpapi.Options{Node: node, Client: client, Tokens: []string{"test"}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	const ana = `{"policy":"login","attributes":{"user":"ana","ip":"2001:db8:1:2::1"}}`
@@ -71,8 +68,7 @@ func TestTargets(t *testing.T) {
 		t.Errorf("the log holds a key:\n%s", &log)
 	}
 	for status, h := range map[int]http.Handler{401: api.Handler(), 403: api.Public()} {
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/reset", strings.NewReader(`{"policy":"login","all":true}`)))
+		w := httpapi.Serve(h, http.MethodPost, "/v1/reset", `{"policy":"login","all":true}`)
 		if w.Code != status {
 			t.Errorf("a reset without rights: status %d, want %d", w.Code, status)
 		}

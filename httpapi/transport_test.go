@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -88,9 +89,7 @@ func request(t *testing.T, text string) *http.Request {
 		content = strings.NewReader(text)
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://other.example/", content)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return r
 }
 
@@ -136,9 +135,7 @@ func TestTransportHonoursRetryAfter(t *testing.T) {
 				r := request(t, "question")
 				before := *r
 				answer, err := tt.transport.RoundTrip(r)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				if r.Body != before.Body || r.URL != before.URL || len(r.Header) != 0 {
 					t.Errorf("the request was changed: %+v", r)
 				}
@@ -186,16 +183,12 @@ func TestTransportHoldsLaterRequests(t *testing.T) {
 			return err
 		}
 		for _, tenant := range []string{"a", "b", "a", "a"} {
-			if err := send(tenant, t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, send(tenant, t.Context()))
 		}
 		wantSent(t, other, 0, 0, 30*time.Second, 30*time.Second)
 
 		other.script = []string{"429 3600"}
-		if err := send("a", t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, send("a", t.Context()))
 		until := time.Now().Add(time.Hour)
 		wantHeld(t, send("a", t.Context()), until)
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -380,13 +373,9 @@ func TestZeroTransport(t *testing.T) {
 	defer client.CloseIdleConnections()
 	for i, want := range []int{200, 429} { // Retry-After is an hour
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		answer, err := client.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		text, err := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
 		if err != nil || answer.StatusCode != want || len(text) == 0 {
@@ -394,9 +383,7 @@ func TestZeroTransport(t *testing.T) {
 		}
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if _, err := client.Do(r); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("third: got %v", err)
 	}

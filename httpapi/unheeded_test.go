@@ -35,10 +35,7 @@ func TestUnheededGateways(t *testing.T) {
 		{"a custom header that is absent", "10.0.0.1:80", "x-real-ip", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, which " + misnamed, "10.0.0.1"},
 		{"the other field of the two", "10.0.0.1:80", "forwarded", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "in X-Forwarded-For, which " + misnamed, "10.0.0.1"},
 	} {
-		client, err := NewClientAddress(ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}, Header: c.field})
-		if err != nil {
-			t.Fatal(err)
-		}
+		client := newAddress(t, ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}, Header: c.field})
 		var said bytes.Buffer
 		h := New(Options{Node: newFake(t), Client: client, Logger: slog.New(slog.NewTextHandler(&said, nil))}).Handler()
 		r := httptest.NewRequest(http.MethodGet, "/gateway", nil)
