@@ -10,7 +10,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// keyed is a policy that makes its keys itself.
+// keyed returns a policy that has its own key.
 func keyed(name string, match policy.Match, key ...string) policy.Policy {
 	return policy.Policy{Name: name, Match: match, Key: key, Limits: []limiter.Limit{
 		{Algorithm: limiter.TokenBucket, Count: 10, Period: time.Hour}}}
@@ -107,8 +107,8 @@ func TestCheckWithAttributes(t *testing.T) {
 	}
 }
 
-// A caller writes a number of its own as JSON has it, and no quotes around it.
-func TestAttributesThatAreNoStrings(t *testing.T) {
+// A numeric attribute needs no quotes.
+func TestNonStringAttributes(t *testing.T) {
 	t.Parallel()
 	p := keyed("api", policy.Match{Attribute: []policy.Field{{Name: "points", Value: "70"}, {Name: "paid", Value: "true"}}}, "attr:points")
 	p.Cost.Attr = "points"
@@ -172,8 +172,7 @@ func TestAttributesRefused(t *testing.T) {
 	}
 }
 
-// A denial has the status of the policy that denied, with what a policy in
-// shadow beside it would have denied left out.
+// A denial has the status of the enforced policy that denied, not that of a shadow policy.
 func TestDenyStatus(t *testing.T) {
 	t.Parallel()
 	forbidding, shadow := keyed("quota", policy.Match{}), keyed("shadow", policy.Match{})
@@ -200,9 +199,8 @@ func TestDenyStatus(t *testing.T) {
 	}
 }
 
-// What is nearly a member of every request is not taken for an attribute of
-// the caller's own.
-func TestMisspeltAttributes(t *testing.T) {
+// A near miss of a built-in attribute is not taken for a custom one.
+func TestMisspelledAttributes(t *testing.T) {
 	t.Parallel()
 	h := New(Options{Node: newFake(t, api())}).Handler()
 	for written, meant := range map[string]string{"Host": "host", "IP": "ip", "header": "headers", "cookie": "cookies", "queries": "query"} {

@@ -41,7 +41,7 @@ func TestAdministration(t *testing.T) {
 					t.Errorf("%s", w.Body)
 				}
 			}
-			// To look is no administration.
+			// Reading counters is not administration.
 			if w := serve(New(tt.options).Handler(), "GET", "/v1/keys/api/a", ""); w.Code != http.StatusOK {
 				t.Errorf("GET: status %d", w.Code)
 			}

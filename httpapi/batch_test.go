@@ -18,7 +18,7 @@ type batchAnswer struct {
 	}
 }
 
-func TestBatchKeepsOrderAndSparesTheGood(t *testing.T) {
+func TestBatchKeepsOrderAndDecidesValidItems(t *testing.T) {
 	t.Parallel()
 	node := newFake(t, api(), policy.Default())
 	h := New(Options{Node: node, Fields: bothDialects}).Handler()

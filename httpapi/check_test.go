@@ -134,7 +134,7 @@ func TestCheckRequests(t *testing.T) {
 	}
 }
 
-func TestCostZeroIsAnsweredAsSuch(t *testing.T) {
+func TestCostZeroIsReportedAsZero(t *testing.T) {
 	t.Parallel()
 	node := newFake(t, policy.Policy{Name: "q", Cost: policy.Cost{Default: 5}, Limits: []limiter.Limit{
 		{Algorithm: limiter.LeakyBucket, Count: 10, Period: time.Second, Burst: 10}}})

@@ -80,7 +80,7 @@ func naiveClient(c *ClientAddress, r *http.Request) netip.Addr {
 }
 
 // Both fields, written in any of their ways, name the same client.
-func TestForwardedNamesWhomXForwardedForNames(t *testing.T) {
+func TestForwardedAgreesWithXForwardedFor(t *testing.T) {
 	t.Parallel()
 	byX := newAddress(t, behindProxies)
 	byForwarded := newAddress(t, ClientAddressOptions{TrustedProxies: behindProxies.TrustedProxies, Header: "Forwarded"})

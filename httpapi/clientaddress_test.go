@@ -51,7 +51,7 @@ func keyOf(c *ClientAddress, lines ...string) string {
 
 var behindProxies = ClientAddressOptions{TrustedProxies: []string{"10.0.0.0/8"}}
 
-func TestClientAddressOfTheCases(t *testing.T) {
+func TestClientAddressTestdata(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/client_ip.json")
 	testkit.Must(t, err)
@@ -229,7 +229,7 @@ func TestClientAddressFromAnyHeader(t *testing.T) {
 	}
 }
 
-func TestFaultsOfClientAddressOptions(t *testing.T) {
+func TestInvalidClientAddressOptions(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		why     string

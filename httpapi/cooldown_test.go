@@ -15,8 +15,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Whoever was denied is told how long it stays so, by the middleware, the
-// gateway and a check alike, and passes when that time has passed.
+// The middleware, the gateway and a check all report how long a cooldown lasts, and admit the
+// client after it.
 func TestRetryAfterOfACooldown(t *testing.T) {
 	t.Parallel()
 	p := policy.Policy{
@@ -77,8 +77,7 @@ func TestRetryAfterOfACooldown(t *testing.T) {
 	}
 }
 
-// wantDecision looks at what a check says of a cool-down, of which so much is
-// left.
+// wantDecision checks that a decision reports the remaining time of a cooldown.
 func wantDecision(t *testing.T, step int, body []byte, millis int64) {
 	t.Helper()
 	var d struct {

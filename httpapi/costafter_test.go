@@ -26,7 +26,7 @@ import (
 // keyOfSend is the key of requests that send sends without a key.
 const keyOfSend = "header:x-api-key"
 
-// hasLeft is what the key of send's requests has left.
+// hasLeft returns the remaining units of keyOfSend.
 func hasLeft(t *testing.T, node *murmurate.Node, policyName string) int64 {
 	t.Helper()
 	d, err := node.Peek(t.Context(), policyName, keyOfSend)
@@ -146,7 +146,7 @@ func TestWithoutEstimate(t *testing.T) {
 }
 
 // scenario 37: the first look is at the cost, too.
-func TestALookIsAtTheCost(t *testing.T) {
+func TestPeekWithoutEstimateUsesTheCost(t *testing.T) {
 	t.Parallel()
 	node := alone(t, bucket("api", 10))
 	cost := func(*http.Request) int64 { return 11 }
@@ -203,8 +203,8 @@ func TestNegativeCosts(t *testing.T) {
 	}
 }
 
-// What is not served because its turn comes too late costs nothing.
-func TestLateTurnsAreGivenBack(t *testing.T) {
+// A request whose delay outlasts its context costs nothing.
+func TestDelayPastDeadlineIsRefunded(t *testing.T) {
 	t.Parallel()
 	queue := policy.Policy{Name: "api", Limits: []limiter.Limit{limiter.PerHour(1).WithBurst(5).WithAlgorithm(limiter.LeakyBucket)}}
 	synctest.Test(t, func(t *testing.T) {
@@ -239,8 +239,8 @@ func TestServingDoesNotWaitForSettling(t *testing.T) {
 	}, bucket("api", 10))
 }
 
-// metered serves app over HTTP/1 or HTTP/2 and charges what cost says, of
-// which it tells.
+// metered serves app over HTTP/1 or HTTP/2, and sends each response's status and size to
+// costs.
 func metered(t *testing.T, h2 bool, app http.HandlerFunc) (s *httptest.Server, costs <-chan string) {
 	t.Helper()
 	told := make(chan string, 1)

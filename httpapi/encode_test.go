@@ -63,7 +63,7 @@ func expected(d *policy.Decision) decisionJSON {
 	return e
 }
 
-func TestAppendDecisionIsTheJSONOfTheContract(t *testing.T) {
+func TestAppendDecisionMatchesEncodingJSON(t *testing.T) {
 	t.Parallel()
 	duration := rapid.OneOf(rapid.Just(limiter.Never), rapid.Map(rapid.Int64Range(0, 1<<53), func(n int64) time.Duration { return time.Duration(n) }))
 	result := rapid.Custom(func(t *rapid.T) limiter.Result {

@@ -139,7 +139,7 @@ func (n *fakeNode) Settle(_ context.Context, receipt string, actual int64) (poli
 
 func (n *fakeNode) Policies() *policy.Set { return n.set }
 
-// api is a policy with two limits.
+// api returns a policy with two limits.
 func api() policy.Policy {
 	return policy.Policy{Name: "api", Limits: []limiter.Limit{
 		{Name: "burst", Algorithm: limiter.TokenBucket, Count: 20, Period: time.Second},
@@ -161,7 +161,7 @@ func serve(h http.Handler, method, target, body string, header ...string) *httpt
 	return w
 }
 
-// decoded is the answer's body as JSON.
+// decoded decodes the response's JSON body.
 func decoded[T any](t *testing.T, w *httptest.ResponseRecorder) T {
 	t.Helper()
 	var v T

@@ -60,7 +60,7 @@ func (c *fieldCase) limits() (limits []limitInfo, denied bool) {
 
 func emptySet() *policy.Set { return new(policy.Set) }
 
-func TestFieldsOfTheCases(t *testing.T) {
+func TestHeadersTestdata(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/headers.json")
 	testkit.Must(t, err)
@@ -94,7 +94,7 @@ func TestFieldsOfTheCases(t *testing.T) {
 	}
 }
 
-func TestFieldsOfDecisions(t *testing.T) {
+func TestHeadersOfDecisions(t *testing.T) {
 	t.Parallel()
 	counted := limiter.Result{Allowed: true, Limit: 20, Remaining: 7, NextUnit: 1500 * time.Millisecond}
 	result := func(change func(*limiter.Result)) limiter.Result {
@@ -175,9 +175,9 @@ func TestFieldsOfDecisions(t *testing.T) {
 	}
 }
 
-// The field that is made once for a policy must be the one that its limits
-// would give, and only stand in where it is.
-func TestMadePolicyField(t *testing.T) {
+// The cached header must equal the one formatted from the policy's limits, and be used only
+// for those limits.
+func TestCachedPolicyHeader(t *testing.T) {
 	t.Parallel()
 	node := newFake(t, api())
 	f := policyHeader{policies: node.Policies}

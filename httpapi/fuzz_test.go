@@ -63,9 +63,8 @@ func orZero[T any](p *T) (zero T) {
 	return *p
 }
 
-// FuzzDecodeCheck holds the strict decoder against encoding/json: what the
-// first accepts the second reads alike, and no fault is anything but the
-// client's.
+// FuzzDecodeCheck compares the strict decoder with encoding/json. Both must decode an accepted
+// body alike, and every error must be an input error.
 func FuzzDecodeCheck(f *testing.F) {
 	for _, seed := range []string{
 		`{"policy":"api","key":"user:42","cost":1}`,
@@ -123,8 +122,7 @@ func FuzzDecodeCheck(f *testing.F) {
 	})
 }
 
-// sameAttributes holds the attributes that were read against those that
-// encoding/json reads.
+// sameAttributes compares the decoded attributes with those that encoding/json decodes.
 func sameAttributes(t *testing.T, body []byte, got policy.Attributes, loose map[string]any) {
 	t.Helper()
 	if (got == nil) != (loose == nil) {
@@ -192,7 +190,7 @@ func FuzzDecodeBatch(f *testing.F) {
 }
 
 // The other direction: whatever encoding/json writes is read.
-func TestWhatTheJSONPackageWritesIsRead(t *testing.T) {
+func TestDecodeAcceptsEncodingJSONOutput(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		want := policy.Request{

@@ -131,9 +131,8 @@ func TestGatewayIgnoresTheClientsQuery(t *testing.T) {
 	}
 }
 
-// No client is cut off for what its key would be made of, and what it has several
-// times makes none.
-func TestGatewayCountsWhatever(t *testing.T) {
+// No value of a key's source causes a refusal, and a repeated source gives no key.
+func TestGatewayCountsAnyKeyValue(t *testing.T) {
 	t.Parallel()
 	keyed := policy.Policy{Name: "api", Key: []string{"header:X-Api-Key | cookie:c | query:q | ip", "path"}, Limits: bucket("", 5)}
 	long := strings.Repeat("k", policy.MaxKeyBytes)
@@ -166,7 +165,7 @@ func TestGatewayCountsWhatever(t *testing.T) {
 	}
 }
 
-// Nothing that looks like /gateway is.
+// Paths that only resemble /gateway are not served by it.
 func TestGatewayPaths(t *testing.T) {
 	t.Parallel()
 	h := New(Options{Node: newFake(t, policy.Policy{Name: "api", Limits: bucket("", 5)})}).Handler()

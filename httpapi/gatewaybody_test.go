@@ -95,8 +95,8 @@ func TestGatewayDoesNotWaitForABody(t *testing.T) {
 	}
 }
 
-// A client that would be told when to send its body is told not to, and may
-// send it all the same.
+// A client that expects 100 Continue gets the final status instead, and may still send its
+// body.
 func TestGatewayAnswersExpectations(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{"", "hello"} {
@@ -110,8 +110,7 @@ func TestGatewayAnswersExpectations(t *testing.T) {
 	}
 }
 
-// What follows a body that is malformed or too large to be read is nobody's
-// request.
+// Bytes after a malformed or oversized body are not read as a request.
 func TestGatewayHangsUpAfterABrokenBody(t *testing.T) {
 	t.Parallel()
 	for why, rest := range map[string]string{

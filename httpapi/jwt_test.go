@@ -86,7 +86,7 @@ func TestWhereTheTokenIs(t *testing.T) {
 	}
 }
 
-func TestUnverifiedClaimsSaySo(t *testing.T) {
+func TestUnverifiedClaimsAreMarked(t *testing.T) {
 	t.Parallel()
 	j := newTestJWT(t, jwtclaims.Options{Unverified: true})
 	if got, verified, err := claimsOf(t, j, bearerHeader(tokenFor(t, "ana"))).Claim("sub"); got != "ana" || verified || err != nil {
@@ -187,7 +187,7 @@ func TestInvalidJWTOptions(t *testing.T) {
 	}
 }
 
-func TestMisuseOfTheReaders(t *testing.T) {
+func TestInvalidJWTAndBodyOptions(t *testing.T) {
 	t.Parallel()
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	for _, opt := range []Option{WithJWT(nil), WithJWT((*jwtclaims.Verifier)(nil)), WithBodyLimit(0), WithBodyLimit(1<<32 + 1)} {

@@ -14,7 +14,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-func TestKeysAreLookedAtAndReset(t *testing.T) {
+func TestPeekAndResetKey(t *testing.T) {
 	t.Parallel()
 	tests := []struct{ path, policy, key string }{
 		{"/v1/keys/api/user:42", "api", "user:42"},
@@ -50,8 +50,8 @@ func TestKeysAreLookedAtAndReset(t *testing.T) {
 	}
 }
 
-// A policy makes its keys of requests, and people call them by the value alone.
-func TestKeysThatPoliciesMake(t *testing.T) {
+// A key that a policy derives from requests can be looked up by its value alone.
+func TestDerivedKeys(t *testing.T) {
 	t.Parallel()
 	h := servedBy(t, true)
 	ask := func(what, method, path, body string, left int64) {
@@ -83,8 +83,7 @@ func TestKeysThatPoliciesMake(t *testing.T) {
 	ask("after that, the value", "GET", "/v1/keys/keyed/k", "", 99) // of the key as given
 }
 
-// A key is looked at as of a tier, if that is said, and otherwise the answer says
-// that there are tiers.
+// A peek uses the given tier. Without one, the response lists the tiers.
 func TestKeysOfTiers(t *testing.T) {
 	t.Parallel()
 	type answer struct {

@@ -74,7 +74,7 @@ func TestLeaseCalls(t *testing.T) {
 }
 
 // The fields of a concurrency limit have its unit and no window.
-func TestFieldsOfSlots(t *testing.T) {
+func TestHeadersOfConcurrencyLimits(t *testing.T) {
 	t.Parallel()
 	w := serve(New(Options{Node: newFake(t, uploads()), Fields: bothDialects}).Handler(), "POST", "/v1/acquire", `{"policy":"uploads","key":"k"}`)
 	if got := w.Header().Get("RateLimit-Policy"); got != `"uploads";q=10;qu="concurrent-requests"` {
@@ -89,7 +89,7 @@ func TestFieldsOfSlots(t *testing.T) {
 }
 
 // A client that has left while its lease was made will not release it.
-func TestAcquiredForNobody(t *testing.T) {
+func TestAcquireReleasesIfTheClientHasGone(t *testing.T) {
 	t.Parallel()
 	node := newFake(t, uploads())
 	serveGone(New(Options{Node: node}).Handler(), "/v1/acquire", `{"policy":"uploads","key":"k"}`)

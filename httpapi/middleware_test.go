@@ -18,7 +18,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// alone is a lone node with the given policies.
+// alone starts a single node with the given policies.
 func alone(t testing.TB, policies ...policy.Policy) *murmurate.Node {
 	t.Helper()
 	set, err := policy.NewSet(policies...)
@@ -42,7 +42,7 @@ var (
 	byKey = httpapi.ByHeader("X-Api-Key")
 )
 
-// send has h answer a GET with the given header fields, by name and value.
+// send serves a GET with the given pairs of header name and value.
 func send(h http.Handler, header ...string) *httptest.ResponseRecorder {
 	return httpapi.Serve(h, http.MethodGet, "/", "", header...)
 }

@@ -52,7 +52,7 @@ func status(ctx context.Context, h http.Handler, key string) int {
 
 // A client that resets its requests, or brings too little time, reaches the
 // handler no more often than others, though the owner has not answered yet.
-func TestLeavingIsNoWayAroundALimit(t *testing.T) {
+func TestCancellationDoesNotBypassALimit(t *testing.T) {
 	p := bucket("api", 10)
 	p.OnUnreachable = policy.Allow
 	twoNodes(t, func(t *testing.T, c *testcluster.Cluster, limited http.Handler, key string) {
@@ -97,7 +97,7 @@ func TestParallelRequestsChargeTheLargerLimitOnlyOnce(t *testing.T) {
 
 // Requests that cannot wait for their turn in a leaky bucket leave their
 // places to others.
-func TestLateTurnsAreNotCharged(t *testing.T) {
+func TestDelayPastDeadlineIsNotCharged(t *testing.T) {
 	t.Parallel()
 	leaky := policy.Policy{Name: "api", Limits: []limiter.Limit{limiter.PerSecond(1).WithBurst(10).WithAlgorithm(limiter.LeakyBucket)}}
 	synctest.Test(t, func(t *testing.T) {
@@ -132,7 +132,7 @@ func TestLateTurnsAreNotCharged(t *testing.T) {
 
 // A policy in shadow delays nobody, and is not what clients see beside
 // another.
-func TestShadowIsOnlySeen(t *testing.T) {
+func TestShadowPolicyDoesNotAffectClients(t *testing.T) {
 	t.Parallel()
 	shadow := policy.Policy{Name: "queue", Shadow: true, Limits: []limiter.Limit{limiter.PerHour(1).WithBurst(3).WithAlgorithm(limiter.LeakyBucket)}}
 	synctest.Test(t, func(t *testing.T) {

@@ -16,12 +16,12 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// atOnce is a policy of so many slots, for 3 s without a renewal.
+// atOnce returns a policy with count slots and a TTL of 3 s.
 func atOnce(name string, count int64) policy.Policy {
 	return policy.Policy{Name: name, Limits: []limiter.Limit{{Algorithm: limiter.Concurrency, Count: count, Period: 3 * time.Second}}}
 }
 
-// slow is a handler that takes a time, and counts how many are at it.
+// slow is a handler that sleeps, and counts its concurrent calls.
 type slow struct {
 	takes         time.Duration
 	running, most atomic.Int64
@@ -88,8 +88,8 @@ func TestMiddlewareLimitsConcurrency(t *testing.T) {
 	}
 }
 
-// A request that is told when to come again tells of the slots.
-func TestDenialForWantOfASlot(t *testing.T) {
+// The headers of a denial report the concurrency limit.
+func TestDenialWithoutAFreeSlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := httpapi.Middleware(alone(t, atOnce("api", 1)), byKey)(&slow{takes: time.Second})
@@ -107,7 +107,7 @@ func TestDenialForWantOfASlot(t *testing.T) {
 }
 
 // However a handler ends, its slot is free.
-func TestEveryEndFreesTheSlot(t *testing.T) {
+func TestSlotIsFreedHoweverTheHandlerEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		node := alone(t, atOnce("api", 1))

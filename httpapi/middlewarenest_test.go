@@ -67,7 +67,7 @@ func TestNestedMiddlewaresOfOnePolicy(t *testing.T) {
 
 // scenario 40: what the application writes about limits of its own stays as
 // it is, and what was there before ours is replaced.
-func TestFieldsOfOthers(t *testing.T) {
+func TestRateLimitHeadersOfOtherLayers(t *testing.T) {
 	t.Parallel()
 	app := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("RateLimit", `"app";r=1`)

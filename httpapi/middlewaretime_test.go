@@ -15,7 +15,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// seconds is a field that holds a number of them.
+// seconds parses a header that holds seconds.
 func seconds(t *testing.T, w *httptest.ResponseRecorder, name string) time.Duration {
 	t.Helper()
 	n, err := strconv.Atoi(w.Header().Get(name))
@@ -65,7 +65,7 @@ func TestClientThatSleepsRetryAfterPasses(t *testing.T) {
 
 // scenario 39: a denial tells of the window that it falls into, and a value
 // of 0 is sent as one.
-func TestDenialHasFreshFields(t *testing.T) {
+func TestDenialHasFreshHeaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := policy.Policy{Name: "api", Limits: []limiter.Limit{{Algorithm: limiter.FixedWindow, Count: 1, Period: time.Minute}}}
@@ -100,7 +100,7 @@ func TestDenialHasFreshFields(t *testing.T) {
 }
 
 // The fields are those of the decision, however long the handler takes.
-func TestFieldsOfTheDecisionTaken(t *testing.T) {
+func TestHeadersReflectTheDecisionTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		slow := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -116,7 +116,7 @@ func TestFieldsOfTheDecisionTaken(t *testing.T) {
 }
 
 // A leaky bucket gives each request its turn, and none that it cannot have.
-func TestTurns(t *testing.T) {
+func TestLeakyBucketDelays(t *testing.T) {
 	t.Parallel()
 	leaky := policy.Policy{Name: "api", Limits: []limiter.Limit{{Algorithm: limiter.LeakyBucket, Count: 1, Period: 2 * time.Second, Burst: 3}}}
 	tests := []struct {

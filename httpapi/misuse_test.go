@@ -15,15 +15,15 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// refusing is a Checker that finds every check to be wrong in its own way.
+// refusing is a Checker that rejects every check with an ErrInput that is not an InputError.
 type refusing struct{ *fakeNode }
 
 func (refusing) Check(_ context.Context, r policy.Request) (policy.Decision, error) {
 	return policy.Decision{}, errors.Join(policy.ErrInput, errors.New(r.Key))
 }
 
-// A middleware that is put together wrongly says so, to the log once and to
-// everybody else each time, and lets nobody pass.
+// A misconfigured middleware admits nothing, explains the error in every response, and logs it
+// once.
 func TestMisuse(t *testing.T) {
 	t.Parallel()
 	var nilNode *fakeNode

@@ -59,7 +59,7 @@ var everyDialect = httpapi.Fields{Dialects: []httpapi.Dialect{httpapi.IETF, http
 
 // scenario 39: denied requests got the reset time of a previous window, or no
 // field when its value was 0.
-func TestDenialsTellOfThePresentWindow(t *testing.T) {
+func TestDenialsReportTheCurrentWindow(t *testing.T) {
 	t.Parallel()
 	told := func(remaining, reset, unix, retryAfter string) map[string]string {
 		return map[string]string{

@@ -90,7 +90,7 @@ func TestOpenAPIHasTheRoutes(t *testing.T) {
 }
 
 // What the document lists is what the program knows.
-func TestOpenAPIListsWhatThereIs(t *testing.T) {
+func TestOpenAPIListsKnownValues(t *testing.T) {
 	t.Parallel()
 	schemas := described(t, false).Components.Schemas
 	property := func(schema, name string) *openapi3.Schema {

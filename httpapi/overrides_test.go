@@ -13,8 +13,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// overridden is the API of a node with two policies and its overrides. Whoever
-// calls it may administer.
+// overridden returns an API with open administration, and its overrides.
 func overridden(t *testing.T, logger *slog.Logger) (http.Handler, *fakeOverrides) {
 	t.Helper()
 	monthly := policy.Policy{Name: "lone", Cost: policy.Cost{Default: 3}, Limits: []limiter.Limit{
@@ -72,7 +71,7 @@ func TestOverridesAreSetAndRemoved(t *testing.T) {
 	}
 }
 
-func TestOverrideFaults(t *testing.T) {
+func TestInvalidOverrides(t *testing.T) {
 	t.Parallel()
 	h, f := overridden(t, nil)
 	for _, c := range []struct {
@@ -206,8 +205,8 @@ func TestOverridesInTheLog(t *testing.T) {
 	}
 }
 
-// Who blocks a key hears at once that it is nobody's.
-func TestOverridesThatMatchNobody(t *testing.T) {
+// Blocking a key that no client can have returns a warning.
+func TestOverridesThatMatchNoClient(t *testing.T) {
 	t.Parallel()
 	h, _ := overridden(t, nil)
 	for _, c := range []struct {

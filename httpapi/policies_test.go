@@ -37,7 +37,7 @@ func TestPolicies(t *testing.T) {
 }
 
 // The status that is shown is the one that a denial will have.
-func TestShownDenyStatus(t *testing.T) {
+func TestPoliciesReportDenyStatus(t *testing.T) {
 	t.Parallel()
 	rate := limiter.PerSecond(1).WithName("rate")
 	quota := limiter.Limit{Name: "quota", Algorithm: limiter.Quota, Count: 1, Period: time.Hour}

@@ -52,7 +52,7 @@ func TestUsedQuotaIsShownBesideAFullBucket(t *testing.T) {
 }
 
 // Virtual time begins at the beginning of 2000, UTC.
-func TestUsedUpQuotaIsToldApart(t *testing.T) {
+func TestUsedUpQuotaHasItsOwnProblem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		node := alone(t, policy.Policy{Name: "plan", Limits: []limiter.Limit{{

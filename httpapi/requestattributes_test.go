@@ -142,8 +142,8 @@ func TestNestedWithNothingToLimit(t *testing.T) {
 	}
 }
 
-// Only a policy that applies and delays is worth a look beforehand.
-func TestLooksBeforehand(t *testing.T) {
+// The middleware peeks first only if an applicable policy can delay.
+func TestPeeksOnlyIfADelayIsPossible(t *testing.T) {
 	t.Parallel()
 	leaky := policy.Policy{Name: "leaky", Match: policy.Match{Path: "/queue"}, Limits: []limiter.Limit{
 		{Algorithm: limiter.LeakyBucket, Count: 1, Period: time.Second, Burst: 5}}}

@@ -81,7 +81,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-func TestKeysThatSayNothing(t *testing.T) {
+func TestInvalidKeys(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		why   string
@@ -175,7 +175,7 @@ func TestKeysOfRoutes(t *testing.T) {
 	}
 }
 
-// Nobody is cut off for what its key is made of.
+// No value of a key's source causes a refusal.
 func TestAnyKeyCanBeCounted(t *testing.T) {
 	t.Parallel()
 	fromHeader := ByFunc(func(r *http.Request) string { return r.Header.Get("X-Api-Key") })

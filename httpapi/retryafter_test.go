@@ -52,7 +52,7 @@ func TestRetryAfterAsDate(t *testing.T) {
 	}
 }
 
-func TestJitterOnlyPutsOff(t *testing.T) {
+func TestJitterOnlyLengthensTheWait(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		jitter      float64
@@ -104,7 +104,7 @@ func TestJitterOfADate(t *testing.T) {
 	}
 }
 
-func TestTimesForPeople(t *testing.T) {
+func TestFormatWait(t *testing.T) {
 	t.Parallel()
 	for seconds, want := range map[int64]string{
 		1: "1 s", 59: "59 s", 60: "60 s", 3599: "3599 s",

@@ -55,7 +55,7 @@ func TestUnknownPathsAndMethods(t *testing.T) {
 	}
 }
 
-func TestIndexListsWhatThereIs(t *testing.T) {
+func TestIndexListsTheRoutes(t *testing.T) {
 	t.Parallel()
 	w := serve(full(t).Handler(), "GET", "/", "")
 	for _, endpoint := range []string{"POST /v1/check", "DELETE /v1/keys/{policy}/{key", "GET /v1/cluster", "PUT /v1/overrides/{policy}/{key", "GET /metrics", "GET /readyz"} {

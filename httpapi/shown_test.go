@@ -13,7 +13,7 @@ import (
 
 // However many limits apply, the fields have a bound, in every dialect, and
 // tell of those that deny.
-func TestFieldsHaveABound(t *testing.T) {
+func TestHeadersAreBounded(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("n", 62)
 	var limits []limitInfo

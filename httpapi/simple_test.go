@@ -8,8 +8,8 @@ import (
 
 const usualBatch = `{"checks":[{"key":"é","cost":10,"peek":true}, {"cost": 0, "key": null, "attributes": {"a": ""}}]}` + "\n"
 
-// The reader relies on it: what is simple is JSON. Here with every text that is one byte away
-// from a usual one, or cut short.
+// The reader relies on simple JSON being valid JSON. This tries every truncation and one-byte
+// change of typical bodies.
 func TestSimpleIsJSON(t *testing.T) {
 	t.Parallel()
 	usual := []byte(usualBatch)

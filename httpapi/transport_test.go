@@ -463,9 +463,9 @@ func (o *once) Wait(ctx context.Context, _, _ string) (policy.Decision, error) {
 	return policy.Decision{}, ctx.Err()
 }
 
-// A refused request for which our own limit has no second unit has its
-// refusal for an answer, which says more than that there was no time.
-func TestRefusalThatCannotBeSentAgainIsTheAnswer(t *testing.T) {
+// If the local limit has no unit for a retry, the caller gets the server's refusal, which is
+// more useful than a timeout.
+func TestRefusalIsReturnedIfRetryIsImpossible(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		other := newOtherSide(t, "429 1")

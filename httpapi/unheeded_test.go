@@ -12,7 +12,7 @@ import (
 )
 
 // A gateway that is not in trusted_proxies makes one client of all its clients.
-func TestUnheededGateways(t *testing.T) {
+func TestIgnoredForwardedAddresses(t *testing.T) {
 	t.Parallel()
 	const untrusted, misnamed = "is not in http.trusted_proxies", "is not http.client_ip_header"
 	for _, c := range []struct {
@@ -51,7 +51,7 @@ func TestUnheededGateways(t *testing.T) {
 }
 
 // scenario 54: one log line per request filled the disk.
-func TestUnheededGatewaysAreLoggedOnceAMinute(t *testing.T) {
+func TestIgnoredForwardedAddressesAreLoggedOnceAMinute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var said bytes.Buffer
