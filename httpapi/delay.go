@@ -34,7 +34,7 @@ func pastDeadline(ctx context.Context, delay time.Duration) time.Duration {
 	return delay - time.Until(deadline)
 }
 
-// hasEnded reports whether ctx is cancelled or past its deadline. A check that ends at
+// hasEnded reports whether ctx is canceled or past its deadline. A check that ends at
 // the deadline can return before ctx has an error.
 func hasEnded(ctx context.Context) bool {
 	deadline, limited := ctx.Deadline()

@@ -166,7 +166,7 @@ func sameAttributes(t *testing.T, body []byte, got policy.Attributes, loose map[
 	}
 }
 
-// FuzzDecodeBatch: no item disturbs its neighbours, and nothing panics.
+// FuzzDecodeBatch: no item disturbs its neighbors, and nothing panics.
 func FuzzDecodeBatch(f *testing.F) {
 	for _, seed := range []string{`{"policy":"api","key":"a"}`, `null`, `[{"a":"]}"}, 1]`, `"\""`, `1e5`, `{"key":{"}":[]}}`} {
 		f.Add([]byte(seed))
