@@ -102,7 +102,7 @@ func (c *Custody) Trouble() string { return c.impl().Trouble() }
 func (c *Custody) ClockSkew() string { return c.impl().ClockSkew() }
 
 // Keeps reports whether this node has durable counters on its disk that no other node is known
-// to have. It also reports true once the node has resigned.
+// to have.
 func (c *Custody) Keeps() bool { return c.impl().Keeps() }
 
 // Repay waits until the pending usage of a leaving node has been charged to the owners, for at
@@ -113,11 +113,6 @@ func (c *Custody) Repay(ctx context.Context) { c.impl().Repay(ctx) }
 // Drain hands this node's partitions to the other members. It returns nil once they have
 // them, or if no other member is left. It fails when ctx ends, or if they do not answer.
 func (c *Custody) Drain(ctx context.Context) error { return c.impl().Drain(ctx) }
-
-// Resign gives up this node's vote after a Drain that did not finish, so that the other members
-// keep their majority. They treat the node as down, and it decides no key again. After a Drain
-// that finished, Resign does nothing.
-func (c *Custody) Resign(ctx context.Context) error { return c.impl().Resign(ctx) }
 
 // Close stops the background work. It hands nothing off.
 func (c *Custody) Close() { c.impl().Close() }

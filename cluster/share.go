@@ -41,13 +41,6 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	return s.impl().Do(call, results, unsure)
 }
 
-// Undo refunds a call that its owner has admitted with these results, but whose caller will
-// not hear of it. asked is when the call was made. If the call has an ID, Undo also frees its
-// slots, and does nothing once a retry has repeated the ID.
-func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
-	s.impl().Undo(call, results, asked)
-}
-
 // Debts yields each partition with usage that is not yet reconciled, and whether any of
 // that usage is of a conserved limit. Calls that spend the share, and sessions that receive
 // a late reply, block until it returns. So yield must not use the Share or a Peer.

@@ -36,8 +36,3 @@ func Durable(call *limiter.Call) bool {
 	}
 	return false
 }
-
-// HasSlots reports whether one of call's limits is a concurrency limit.
-func HasSlots(call *limiter.Call) bool {
-	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
-}
