@@ -14,7 +14,7 @@ const (
 	batchCalls = 64
 	// batchMemory is how long a record is kept after its last charge, in ns. It is an hour
 	// longer than ForReconcile promises, because the sender uses another clock.
-	batchMemory = int64(25 * time.Hour)
+	batchRetention = int64(25 * time.Hour)
 	// maxSequences bounds the records of one partition. The oldest is dropped first.
 	maxSequences = 1 << 10
 )
@@ -53,10 +53,10 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 }
 
 // recordOf returns the record of a numbered call, and whether the shard has charged it before.
-func (s *shard) recordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
+func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
 	record = batchRecord{
 		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
-		lo: call.Subject.Lo, expires: now.Mono + batchMemory, conserve: call.Conserve,
+		lo: call.Subject.Lo, expires: now.Mono + batchRetention, conserve: call.Conserve,
 	}
 	known := s.findBatch(batchKey{partition, record.sequence})
 	return record, known != nil && known.covers(&record)
@@ -64,7 +64,7 @@ func (s *shard) recordOf(now Instant, partition uint, call *Call) (record batchR
 
 // reconcile decides a numbered Confirm, Occupy or Refund. A repeat is admitted without a charge.
 func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
-	record, repeat := s.recordOf(now, partition, call)
+	record, repeat := s.batchRecordOf(now, partition, call)
 	if repeat {
 		s.peek(now, call, results)
 		admitAll(results)
@@ -104,13 +104,13 @@ func (s *shard) mergeBatch(partition uint, record batchRecord) {
 		known.charged |= record.charged
 		known.expires = max(known.expires, record.expires)
 	}
-	s.changes.batch(key)
+	s.changes.addBatch(key)
 }
 
 // intersectConserved prepares the merge of p into a partition. A merge keeps only one of two
 // counts, so a call that only one side has charged may be lost. A conserved one must then be
 // charged again when it is repeated, so its record remains only if both sides have it.
-func (s *shard) intersectConserved(partition uint, p *parcel) {
+func (s *shard) intersectConserved(partition uint, p *snapshot) {
 	records := s.batches[partition]
 	kept := records[:0]
 	for _, own := range records {
@@ -135,10 +135,10 @@ func (s *shard) intersectConserved(partition uint, p *parcel) {
 }
 
 // packBatches adds to p the unexpired records of the partition that mine selects.
-func (s *shard) packBatches(now Instant, mine func(lo uint64) bool, p *parcel) {
+func (s *shard) packBatches(now Instant, match func(lo uint64) bool, p *snapshot) {
 	for _, records := range s.batches {
 		for _, b := range records {
-			if mine(b.lo) && b.expires > now.Mono {
+			if match(b.lo) && b.expires > now.Mono {
 				p.batches = append(p.batches, b)
 			}
 		}

@@ -10,27 +10,27 @@ const maxSpent = 1 << 59
 // judgeBeside is [judge] while others hold q.held units of the counter s. It
 // answers as if they had been charged this instant, so whatever it admits
 // leaves room for them; the state that it returns does not contain them.
-func judgeBeside(s state, q *request, r *Result) state {
+func evaluateWithHolds(s state, q *request, r *Result) state {
 	if q.held == 0 {
-		return judge(s, q, r)
+		return evaluate(s, q, r)
 	}
-	look := *q
-	look.take, look.held = false, 0
-	full := charged(s, q, q.held)
-	judge(full, &look, r)
+	peek := *q
+	peek.take, peek.held = false, 0
+	withHeld := forceCharge(s, q, q.held)
+	evaluate(withHeld, &peek, r)
 	if !r.Allowed {
-		var alone Result
-		judge(s, &look, &alone)
-		r.Contended = alone.Allowed
+		var withoutHeld Result
+		evaluate(s, &peek, &withoutHeld)
+		r.Contended = withoutHeld.Allowed
 		return s
 	}
 	if !q.charges() {
 		return s
 	}
 	delay := r.Delay
-	judge(charged(full, q, q.cost), &look, r)
+	evaluate(forceCharge(withHeld, q, q.cost), &peek, r)
 	r.admit(delay)
-	return charged(s, q, q.cost)
+	return forceCharge(s, q, q.cost)
 }
 
 // admit makes r, which describes a counter after a charge, the answer to the
@@ -41,16 +41,16 @@ func (r *Result) admit(delay time.Duration) {
 
 // charged is the counter s, not a sliding log's, after units more, whatever
 // the limit of q says.
-func charged(s state, q *request, units int64) state {
-	t := q.limit.terms()
+func forceCharge(s state, q *request, units int64) state {
+	t := q.limit.params()
 	units = min(units, maxSpent)
 	switch q.limit.Algorithm {
 	case TokenBucket, LeakyBucket:
-		debt := bucketOf(s).debtAt(q.now.Mono, t).plus(product(uint64(units), t.period))
-		return bucketOwing(debt, q.now.Mono, t).state()
+		debt := bucketOf(s).debtAt(q.now.Mono, t).add(mul128(uint64(units), t.period))
+		return bucketWithDebt(debt, q.now.Mono, t).state()
 	case SlidingWindow:
 		period := int64(t.period)
-		w := sliding{s.a, s.b, s.c}.at(epochStart(q.now.Wall, period), period)
+		w := slidingState{s.a, s.b, s.c}.at(epochStart(q.now.Wall, period), period)
 		return state{w.start, min(w.current+units, maxSpent), w.previous}
 	default:
 		if s.a == 0 || q.now.Wall >= s.b {

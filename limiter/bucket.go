@@ -17,20 +17,20 @@ type bucket struct {
 // The debt is a whole number of those at every nanosecond, because count
 // drains count of them per nanosecond: the arithmetic is exact, and polling
 // cannot wear a fraction away.
-func (b bucket) debtAt(now int64, t terms) wide {
+func (b bucket) debtAt(now int64, t params) uint128 {
 	if now <= b.last {
 		return b.owed(t)
 	}
-	return b.owed(t).minus(product(uint64(now-b.last), t.count))
+	return b.owed(t).sub(mul128(uint64(now-b.last), t.count))
 }
 
 // owed returns the debt at b.last.
-func (b bucket) owed(t terms) wide {
-	return product(uint64(b.spent), t.period).plus(wide{lo: uint64(b.fraction)})
+func (b bucket) owed(t params) uint128 {
+	return mul128(uint64(b.spent), t.period).add(uint128{lo: uint64(b.fraction)})
 }
 
 // bucketOwing returns the bucket that has the given debt at last.
-func bucketOwing(debt wide, last int64, t terms) bucket {
+func bucketWithDebt(debt uint128, last int64, t params) bucket {
 	spent, fraction := debt.quoRem(t.period)
 	return bucket{int64(min(spent, maxSpent)), int64(fraction), last}
 }
@@ -40,23 +40,25 @@ func bucketOf(s state) bucket { return bucket{s.a, s.b, s.c} }
 func (b bucket) state() state { return state{b.spent, b.fraction, b.last} }
 
 // less returns b with less debt, in units of 1/period.
-func (b bucket) less(debt wide, t terms) bucket { return bucketOwing(b.owed(t).minus(debt), b.last, t) }
+func (b bucket) reduce(debt uint128, t params) bucket {
+	return bucketWithDebt(b.owed(t).sub(debt), b.last, t)
+}
 
 // judge is the rule of both buckets: a call passes if the debt and its cost
 // together stay within the capacity. It also returns the debt before the
 // call, in units of 1/period.
-func (b bucket) judge(q *request, t terms, r *Result) (next bucket, before wide) {
+func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before uint128) {
 	debt := b.debtAt(q.now.Mono, t)
 	before = debt
-	full := product(t.capacity, t.period)
-	wanted := debt.plus(product(q.units(), t.period))
+	full := mul128(t.capacity, t.period)
+	wanted := debt.add(mul128(q.units(), t.period))
 
 	*r = Result{Limit: q.limit.Count}
 	switch {
 	case q.units() > t.capacity:
 		r.RetryAfter = Never
 	case wanted.exceeds(full):
-		r.RetryAfter = wanted.minus(full).durationUp(t.count)
+		r.RetryAfter = wanted.sub(full).durationUp(t.count)
 	default:
 		r.Allowed = true
 		if q.charges() {
@@ -79,19 +81,19 @@ func (b bucket) judge(q *request, t terms, r *Result) (next bucket, before wide)
 }
 
 // nextUnit is the time until one more than remaining fits.
-func nextUnit(debt wide, remaining uint64, t terms) time.Duration {
+func nextUnit(debt uint128, remaining uint64, t params) time.Duration {
 	if t.count == 0 {
 		return Never
 	}
-	if debt.zero() {
+	if debt.isZero() {
 		return 0
 	}
 	// A debt leaves less than the capacity, so the subtraction is safe.
-	return debt.minus(product(t.capacity-remaining-1, t.period)).durationUp(t.count)
+	return debt.sub(mul128(t.capacity-remaining-1, t.period)).durationUp(t.count)
 }
 
 // RefillTime is how long l takes to earn so many units at its steady rate, rounded up.
 func (l *Limit) RefillTime(units int64) time.Duration {
-	t := l.terms()
-	return product(uint64(max(units, 0)), t.period).durationUp(t.count)
+	t := l.params()
+	return mul128(uint64(max(units, 0)), t.period).durationUp(t.count)
 }

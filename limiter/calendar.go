@@ -26,8 +26,8 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 	case Hour:
 		return clockWindow(wall, int64(time.Hour), zone)
 	default:
-		from, to := dateBounds(latestDate(wall, zone), l.Calendar, l.Anchor)
-		return firstReach(from, zone), firstReach(to, zone)
+		from, to := dateBounds(latestLocalTime(wall, zone), l.Calendar, l.Anchor)
+		return firstInstantAt(from, zone), firstInstantAt(to, zone)
 	}
 }
 
@@ -36,11 +36,11 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 // full minute or hour: an hour that is shown twice is two windows, and a
 // shift by half an hour leaves a window of half an hour.
 func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
-	s := spanAt(wall, zone)
+	s := zoneSpanAt(wall, zone)
 	start = epochStart(wall+s.offset, length) - s.offset
 	end = start + length
 	for start < s.start { // spans may follow each other with the same offset
-		before := spanAt(s.start-1, zone)
+		before := zoneSpanAt(s.start-1, zone)
 		if before.offset != s.offset {
 			start = s.start
 			break
@@ -48,7 +48,7 @@ func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
 		s.start = before.start
 	}
 	for end > s.end {
-		after := spanAt(s.end, zone)
+		after := zoneSpanAt(s.end, zone)
 		if after.offset != s.offset {
 			end = s.end
 			break
@@ -60,14 +60,14 @@ func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
 
 // span is a stretch of time [start, end) in Unix ns during which a zone's
 // clock runs at a constant offset, in ns east of UTC.
-type span struct{ offset, start, end int64 }
+type zoneSpan struct{ offset, start, end int64 }
 
 // spanAt is a span that contains wall. It can begin and end where nothing
 // changes.
-func spanAt(wall int64, zone *time.Location) span {
+func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 	t := time.Unix(0, wall).In(zone)
 	_, seconds := t.Zone()
-	s := span{offset: int64(seconds) * int64(time.Second), start: math.MinInt64, end: math.MaxInt64}
+	s := zoneSpan{offset: int64(seconds) * int64(time.Second), start: math.MinInt64, end: math.MaxInt64}
 	start, end := t.ZoneBounds()
 	if !start.IsZero() && start.Unix() > minClock/int64(time.Second) {
 		s.start = start.UnixNano()
@@ -90,12 +90,12 @@ func spanAt(wall int64, zone *time.Location) span {
 // latestDate is the latest local time that the zone's clock has shown up to
 // wall. After a clock was put back it stays where it was until the clock
 // has caught up, so a date once reached is not left again.
-func latestDate(wall int64, zone *time.Location) int64 {
-	s := spanAt(wall, zone)
+func latestLocalTime(wall int64, zone *time.Location) int64 {
+	s := zoneSpanAt(wall, zone)
 	latest := wall + s.offset
 	for s.start > wall-2*maxOffset {
 		end := s.start
-		s = spanAt(end-1, zone)
+		s = zoneSpanAt(end-1, zone)
 		latest = max(latest, end-1+s.offset)
 	}
 	return latest
@@ -103,10 +103,10 @@ func latestDate(wall int64, zone *time.Location) int64 {
 
 // firstReach is the first instant at which the zone's clock shows local or
 // a later time.
-func firstReach(local int64, zone *time.Location) int64 {
+func firstInstantAt(local int64, zone *time.Location) int64 {
 	at := local - maxOffset // no clock is this far ahead
 	for {
-		s := spanAt(at, zone)
+		s := zoneSpanAt(at, zone)
 		at = max(at, local-s.offset)
 		if at < s.end {
 			return at

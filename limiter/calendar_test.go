@@ -159,35 +159,35 @@ func TestCalendarExtremes(t *testing.T) {
 func TestWide(t *testing.T) {
 	t.Parallel()
 	numbers := []uint64{0, 1, 2, 3, 999_999_937, 1 << 32, 1<<50 - 1, 1 << 62, 1<<63 - 1, 1 << 63, 1<<64 - 1}
-	asBig := func(x wide) *big.Int {
+	asBig := func(x uint128) *big.Int {
 		b := new(big.Int).SetUint64(x.hi)
 		return b.Lsh(b, 64).Add(b, new(big.Int).SetUint64(x.lo))
 	}
 	for _, a := range numbers {
 		for _, b := range numbers {
 			for _, d := range numbers {
-				x, y := product(a, b), product(b, d)
+				x, y := mul128(a, b), mul128(b, d)
 				checkWide(t, x, y, d, asBig)
 			}
 		}
 	}
 }
 
-func checkWide(t *testing.T, x, y wide, d uint64, asBig func(wide) *big.Int) {
+func checkWide(t *testing.T, x, y uint128, d uint64, asBig func(uint128) *big.Int) {
 	t.Helper()
 	bx, by, bd := asBig(x), asBig(y), new(big.Int).SetUint64(d)
-	if x.exceeds(y) != (bx.Cmp(by) > 0) || x.zero() != (bx.Sign() == 0) {
+	if x.exceeds(y) != (bx.Cmp(by) > 0) || x.isZero() != (bx.Sign() == 0) {
 		t.Errorf("%v against %v", bx, by)
 	}
-	if sum := new(big.Int).Add(bx, by); sum.BitLen() <= 128 && asBig(x.plus(y)).Cmp(sum) != 0 {
-		t.Errorf("%v + %v = %v", bx, by, asBig(x.plus(y)))
+	if sum := new(big.Int).Add(bx, by); sum.BitLen() <= 128 && asBig(x.add(y)).Cmp(sum) != 0 {
+		t.Errorf("%v + %v = %v", bx, by, asBig(x.add(y)))
 	}
 	difference := new(big.Int).Sub(bx, by)
 	if difference.Sign() < 0 {
 		difference.SetInt64(0)
 	}
-	if asBig(x.minus(y)).Cmp(difference) != 0 {
-		t.Errorf("%v - %v = %v", bx, by, asBig(x.minus(y)))
+	if asBig(x.sub(y)).Cmp(difference) != 0 {
+		t.Errorf("%v - %v = %v", bx, by, asBig(x.sub(y)))
 	}
 	want := big.NewInt(1<<63 - 1)
 	switch {

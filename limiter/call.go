@@ -108,7 +108,7 @@ type Charge struct {
 }
 
 // units is what a hold reserves in c.
-func (c *Charge) units() int64 {
+func (c *Charge) unitsToHold() int64 {
 	if c.Limit.Algorithm == Concurrency {
 		return min(c.Cost, 1)
 	}
@@ -116,7 +116,7 @@ func (c *Charge) units() int64 {
 }
 
 // counts reports whether charging c changes a counter.
-func (c *Charge) counts() bool { return c.Cost > 0 && c.Limit.Algorithm != Concurrency }
+func (c *Charge) changesCounter() bool { return c.Cost > 0 && c.Limit.Algorithm != Concurrency }
 
 // occupies reports whether c has a slot for a lease.
 func (c *Charge) occupies() bool { return c.Cost > 0 && c.Limit.Algorithm == Concurrency }
@@ -166,7 +166,7 @@ type Call struct {
 }
 
 // late reports whether c completes an earlier call, and so has the limits of that time.
-func (c *Call) late() bool { return c.Op == Settle || c.Op == Refund || c.Purpose == ForReconcile }
+func (c *Call) isLate() bool { return c.Op == Settle || c.Op == Refund || c.Purpose == ForReconcile }
 
 // Job is one of many calls that are decided each by itself, with the place for its answer.
 type Job struct {

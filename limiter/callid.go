@@ -34,7 +34,7 @@ func (id ReceiptID) First(r *Result) ReceiptID {
 }
 
 // doOnce is run for a call with an ID.
-func (s *shard) doOnce(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
+func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	known := s.findID(now, call)
 	switch call.Op {
 	case Peek:
@@ -44,37 +44,37 @@ func (s *shard) doOnce(now Instant, partition uint, until int64, call *Call, res
 		}
 	case Take, Hold, Acquire, Confirm, Occupy:
 		if known != nil {
-			s.repeat(now, partition, known, call, results)
+			s.runRepeat(now, partition, known, call, results)
 			return nil
 		}
 		if call.Op != Hold {
-			return s.doFirst(now, partition, until, call, results, last)
+			return s.runFirstAttempt(now, partition, until, call, results, useSketch)
 		}
 	default:
 	}
-	return s.run(now, partition, until, call, results, last)
+	return s.run(now, partition, until, call, results, useSketch)
 }
 
 // doFirst decides a call whose ID is not known, and records the ID if the call is charged.
-func (s *shard) doFirst(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
+func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	record := newIDRecord(now, call)
-	if call.Op == Acquire && s.hasSlots(now, call) > 0 { // the lease has outlived the record
-		s.repeat(now, partition, s.putID(record), call, results)
+	if call.Op == Acquire && s.leaseSlotCount(now, call) > 0 { // the lease has outlived the record
+		s.runRepeat(now, partition, s.putID(record), call, results)
 		return nil
 	}
 	confirms := call.Op.OfHold()
 	if confirms && s.isConfirmed(now, partition, call) {
-		return s.run(now, partition, until, call, results, last)
+		return s.run(now, partition, until, call, results, useSketch)
 	}
 	if confirms { // its answer has no Delay
 		s.peek(now, call, results)
-		record.noteDelay(results)
+		record.recordDelay(results)
 	}
-	if err := s.run(now, partition, until, call, results, last); err != nil {
+	if err := s.run(now, partition, until, call, results, useSketch); err != nil {
 		return err
 	}
 	if confirms || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
-		record.noteDelay(results)
+		record.recordDelay(results)
 		s.putID(record)
 	}
 	return nil
@@ -83,14 +83,14 @@ func (s *shard) doFirst(now Instant, partition uint, until int64, call *Call, re
 // isConfirmed reports whether a Confirm or Occupy has arrived before, or its hold was cancelled.
 func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 	if call.Purpose == ForReconcile {
-		_, again := s.recordOf(now, partition, call)
+		_, again := s.batchRecordOf(now, partition, call)
 		return again
 	}
-	return s.book != nil && s.book.hasEnded(call.Hold)
+	return s.holds != nil && s.holds.hasEnded(call.Hold)
 }
 
 // repeat decides a call whose ID is known.
-func (s *shard) repeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
+func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
 	switch confirms := call.Op == Confirm || call.Op == Occupy; {
 	case !confirms && !known.matches(call):
 		s.peek(now, call, results)
@@ -104,7 +104,7 @@ func (s *shard) repeat(now Instant, partition uint, known *idRecord, call *Call,
 		s.answerRepeat(now, known, call, results)
 		return
 	case confirms && call.Purpose == ForReconcile:
-		batch, _ := s.recordOf(now, partition, call)
+		batch, _ := s.batchRecordOf(now, partition, call)
 		s.mergeBatch(partition, batch)
 	case confirms:
 		s.cancel(now, call, results)
@@ -114,7 +114,7 @@ func (s *shard) repeat(now Instant, partition uint, known *idRecord, call *Call,
 	}
 	if known.flags&idRepeated == 0 {
 		known.flags |= idRepeated
-		s.changes.id(known.key)
+		s.changes.addID(known.key)
 	}
 	s.answerRepeat(now, known, call, results)
 }
@@ -125,8 +125,8 @@ func (s *shard) renewHeld(now Instant, call *Call) {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.occupies() {
 			holders := s.holdersOf(now, call.Subject, c)
-			if at := holderOf(holders, call.Lease); at >= 0 {
-				s.seat(now, call, c, slices.Delete(holders, at, at+1), c.Origin == OriginInline)
+			if at := holderIndex(holders, call.Lease); at >= 0 {
+				s.addHolder(now, call, c, slices.Delete(holders, at, at+1), c.Origin == OriginInline)
 			}
 		}
 	}
@@ -135,7 +135,7 @@ func (s *shard) renewHeld(now Instant, call *Call) {
 // answerRepeat admits call with the counters as they are, and the rest of the first call's delay.
 func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results []Result) {
 	s.peek(now, call, results)
-	age := time.Duration(idMemory - (known.expires - now.Mono))
+	age := time.Duration(idRetention - (known.expires - now.Mono))
 	for i := range results {
 		r := &results[i]
 		r.admit(0)
@@ -159,7 +159,7 @@ func (s *shard) revokeID(now Instant, call *Call) bool {
 		return false
 	}
 	known.expires = now.Mono
-	s.changes.id(known.key)
+	s.changes.addID(known.key)
 	return true
 }
 
@@ -174,7 +174,7 @@ func (s *shard) holdsAgainst(call *Call, now Instant) []hold {
 }
 
 func newIDRecord(now Instant, call *Call) idRecord {
-	r := idRecord{key: call.idKey(), expires: now.Mono + idMemory, costs: call.costDigest(), receipt: uint32(call.Receipt.Lo)}
+	r := idRecord{key: call.idKey(), expires: now.Mono + idRetention, costs: call.costDigest(), receipt: uint32(call.Receipt.Lo)}
 	if call.Receipt != (ReceiptID{}) {
 		r.flags |= idReceipt
 	}
@@ -184,7 +184,7 @@ func newIDRecord(now Instant, call *Call) idRecord {
 	return r
 }
 
-func (r *idRecord) noteDelay(results []Result) {
+func (r *idRecord) recordDelay(results []Result) {
 	for i := range results {
 		ms := (min(results[i].Delay, math.MaxUint32*time.Millisecond) + time.Millisecond - 1) / time.Millisecond
 		r.delay = max(r.delay, uint32(ms))
@@ -197,8 +197,8 @@ func (r *idRecord) matches(call *Call) bool {
 	return asked.costs == r.costs && asked.flags&^r.flags == 0
 }
 
-func (c *Call) idKey() identity {
-	return identity{lo: c.Subject.Lo, hi: scramble(scramble(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
+func (c *Call) idKey() slotKey {
+	return slotKey{lo: c.Subject.Lo, hi: mix64(mix64(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
 }
 
 // costDigest is a hash of the call's costs. If all limits have one cost it depends on that
@@ -208,11 +208,11 @@ func (c *Call) costDigest() uint32 {
 	seen, uniform := false, true
 	for i := range c.Charges {
 		if charge := &c.Charges[i]; charge.Limit.Algorithm != Concurrency {
-			all = scramble(all ^ uint64(charge.Cost))
+			all = mix64(all ^ uint64(charge.Cost))
 			if !seen {
 				first, seen = all, true
 			}
-			uniform = uniform && scramble(uint64(charge.Cost)) == first
+			uniform = uniform && mix64(uint64(charge.Cost)) == first
 		}
 	}
 	if uniform {
@@ -222,7 +222,7 @@ func (c *Call) costDigest() uint32 {
 }
 
 // scramble is a bijection that spreads every bit over the whole word.
-func scramble(x uint64) uint64 {
+func mix64(x uint64) uint64 {
 	x = pointOf(x + 1)
 	return pointOf(x ^ x>>32)
 }

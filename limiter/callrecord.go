@@ -30,7 +30,7 @@ func (c *Call) idRecordID() CounterID {
 }
 
 func (c *Call) receiptRecordID(kind Algorithm, tag uint64) CounterID {
-	hi := scramble(scramble(c.Receipt.Hi^c.Subject.Hi) ^ c.Receipt.Lo)
+	hi := mix64(mix64(c.Receipt.Hi^c.Subject.Hi) ^ c.Receipt.Lo)
 	return CounterID{Subject: Subject{Hi: hi, Lo: c.Subject.Lo}, Tag: tag, Algorithm: kind}
 }
 
@@ -46,9 +46,9 @@ func (r *idRecord) window(now Instant) Window {
 	}
 }
 
-func idRecordOf(now Instant, key identity, w Window) idRecord {
+func idRecordOf(now Instant, key slotKey, w Window) idRecord {
 	return idRecord{
-		key: key, expires: now.Mono + min(w.End-now.Wall, idMemory), receipt: uint32(w.Used), flags: uint8(w.End) & 0xf,
+		key: key, expires: now.Mono + min(w.End-now.Wall, idRetention), receipt: uint32(w.Used), flags: uint8(w.End) & 0xf,
 		costs: uint32(uint8(w.End)>>4)<<costBitsInUsed | uint32(w.Used>>32)%(1<<costBitsInUsed),
 	}
 }
@@ -70,15 +70,15 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	switch known := s.findID(now, call); {
 	case known == nil && call.Op == Refund && call.ID != (CallID{}):
 		add(call.idRecordID(), 0, 0)
-	case known != nil && len(s.ids.records) < maxShardIDs && s.budget.ids.used.Load() < s.budget.ids.most:
+	case known != nil && len(s.ids.records) < maxShardIDs && s.budget.ids.used.Load() < s.budget.ids.limit:
 		records = append(records, WindowCount{ID: call.idRecordID(), Window: known.window(now)})
 	}
 	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
 		return records
 	}
-	settled := call.Op == Settle && s.receipts.isSettled(call.Receipt.about(call.Subject))
+	settled := call.Op == Settle && s.receipts.isSettled(call.Receipt.forSubject(call.Subject))
 	if settled {
-		add(call.receiptRecordID(recordOfSettlement, 0), 1, now.Wall+settledMemory)
+		add(call.receiptRecordID(recordOfSettlement, 0), 1, now.Wall+settledRetention)
 	}
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -88,7 +88,7 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 		counter, id := c.counterOf(call.Subject), call.receiptRecordID(recordOfCharge, c.Tag)
 		if at := s.receipts.indexOf(counter, call.Receipt); at >= 0 {
 			o := &s.receipts.open[counter][at]
-			add(id, min(o.cost, maxSpent), min(now.Wall+o.until-now.Mono, o.then.b))
+			add(id, min(o.cost, maxSpent), min(now.Wall+o.until-now.Mono, o.position.b))
 		} else if settled {
 			add(id, 0, 0)
 		}
@@ -128,8 +128,8 @@ func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 		s.putID(idRecordOf(now, call.idKey(), id))
 	}
 	if rest(settlement) > 0 {
-		ends := now.Mono + min(rest(settlement), settledMemory)
-		s.mergeReceipts(&parcel{settled: []settledCharge{{call.Receipt.about(call.Subject), call.Subject.Lo, ends, false}}})
+		ends := now.Mono + min(rest(settlement), settledRetention)
+		s.mergeReceipts(&snapshot{settled: []settledCharge{{call.Receipt.forSubject(call.Subject), call.Subject.Lo, ends, false}}})
 		return
 	}
 	for i, w := range charges {
@@ -138,8 +138,8 @@ func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 		}
 		c := &call.Charges[i]
 		if at := s.find(call.Subject, c); at >= 0 {
-			open := openCharge{id: call.Receipt, until: now.Mono + openFor(ReceiptLife), cost: w.Used, then: s.slots.at(at).state}
-			s.mergeReceipts(&parcel{charges: []counterCharges{{c.counterOf(call.Subject), []openCharge{open}}}})
+			open := openCharge{id: call.Receipt, until: now.Mono + refundableFor(ReceiptLife), cost: w.Used, position: s.slots.at(at).state}
+			s.mergeReceipts(&snapshot{charges: []counterCharges{{c.counterOf(call.Subject), []openCharge{open}}}})
 		}
 	}
 }

@@ -5,7 +5,7 @@ import "time"
 // DefaultMaxDebt returns the longest wait that a [Settle] can cause in a bucket
 // when [TableOptions.MaxDebt] is not set: the longer of 30 days and ten periods.
 func (l *Limit) DefaultMaxDebt() time.Duration {
-	return max(30*24*time.Hour, product(10, l.terms().period).durationUp(1))
+	return max(30*24*time.Hour, mul128(10, l.params().period).durationUp(1))
 }
 
 func (s *shard) maxDebt(l *Limit) time.Duration {
@@ -19,18 +19,18 @@ func (s *shard) maxDebt(l *Limit) time.Duration {
 // without exceeding the debt cap. Only buckets have a cap: other algorithms
 // forget a debt within two periods.
 func (s *shard) cappedCost(now Instant, subject Subject, c *Charge) int64 {
-	t := c.Limit.terms()
+	t := c.Limit.params()
 	if !c.Limit.Algorithm.isBucket() || t.count == 0 {
 		return c.Cost
 	}
 	wait := s.maxDebt(c.Limit)
 	// A call of cost 1 passes when the debt has drained to capacity-1 units.
 	// However short the wait is, a settlement can empty the bucket.
-	ceiling := product(t.capacity, t.period).plus(product(uint64(wait), t.count).minus(wide{lo: t.period}))
-	var debt wide
+	ceiling := mul128(t.capacity, t.period).add(mul128(uint64(wait), t.count).sub(uint128{lo: t.period}))
+	var debt uint128
 	if i := s.find(subject, c); i >= 0 {
-		debt = s.slots.at(i).visible(t).debtAt(now.Mono, t)
+		debt = s.slots.at(i).visibleBucket(t).debtAt(now.Mono, t)
 	}
-	room, _ := ceiling.minus(debt).quoRem(t.period)
+	room, _ := ceiling.sub(debt).quoRem(t.period)
 	return int64(min(uint64(c.Cost), room))
 }

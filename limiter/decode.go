@@ -10,49 +10,49 @@ import (
 // reader decodes what a writer wrote. Its numbers are within the bounds of the
 // arithmetic, whoever made the bytes. After a fault it reads zeros.
 type reader struct {
-	now  int64 // Instant.Mono
-	mine func(lo uint64) bool
-	left []byte
-	bad  bool
+	now   int64 // Instant.Mono
+	match func(lo uint64) bool
+	buf   []byte
+	bad   bool
 }
 
 // fail notes that the bytes are no state.
-func (r *reader) fail() { r.bad, r.left = true, nil }
+func (r *reader) fail() { r.bad, r.buf = true, nil }
 
 func (r *reader) byte() byte {
-	if len(r.left) == 0 {
+	if len(r.buf) == 0 {
 		r.fail()
 		return 0
 	}
-	b := r.left[0]
-	r.left = r.left[1:]
+	b := r.buf[0]
+	r.buf = r.buf[1:]
 	return b
 }
 
-func (r *reader) word() uint64 {
-	if len(r.left) < 8 {
+func (r *reader) fixed64() uint64 {
+	if len(r.buf) < 8 {
 		r.fail()
 		return 0
 	}
-	word := binary.LittleEndian.Uint64(r.left)
-	r.left = r.left[8:]
+	word := binary.LittleEndian.Uint64(r.buf)
+	r.buf = r.buf[8:]
 	return word
 }
 
 func (r *reader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.left)
+	n, size := binary.Uvarint(r.buf)
 	if size <= 0 {
 		r.fail()
 		return 0
 	}
-	r.left = r.left[size:]
+	r.buf = r.buf[size:]
 	return n
 }
 
 // number is from 0 to most.
-func (r *reader) number(most int64) int64 {
+func (r *reader) number(limit int64) int64 {
 	n := r.uvarint()
-	if n > uint64(most) {
+	if n > uint64(limit) {
 		r.fail()
 		return 0
 	}
@@ -61,15 +61,15 @@ func (r *reader) number(most int64) int64 {
 
 // flagged reports whether the next number has a flag. It does not consume the number.
 func (r *reader) flagged() bool {
-	_, flag := (&codec.Reader{Rest: r.left}).Flagged()
+	_, flag := (&codec.Reader{Rest: r.buf}).Flagged()
 	return flag
 }
 
 // withExtras reads a duration from 0 to most, and its extras.
-func (r *reader) withExtras(most int64) (ns int64, extras uint32) {
-	in := codec.Reader{Rest: r.left}
+func (r *reader) withExtras(limit int64) (ns int64, extras uint32) {
+	in := codec.Reader{Rest: r.buf}
 	n, extras := in.WithExtras()
-	if r.left = in.Rest; in.Bad || n > uint64(most) {
+	if r.buf = in.Rest; in.Bad || n > uint64(limit) {
 		r.fail()
 		return 0, 0
 	}
@@ -78,19 +78,19 @@ func (r *reader) withExtras(most int64) (ns int64, extras uint32) {
 
 // lo is that of a subject of the partition.
 func (r *reader) lo() uint64 {
-	lo := r.word()
-	if !r.mine(lo) {
+	lo := r.fixed64()
+	if !r.match(lo) {
 		r.fail()
 	}
 	return lo
 }
 
-func (r *reader) age(most int64) int64  { return r.now - min(r.number(most), r.now-minClock) }
-func (r *reader) rest(most int64) int64 { return r.now + r.number(most) }
-func (r *reader) wall() int64           { return min(max(int64(r.word()), minClock), maxClock) }
+func (r *reader) age(limit int64) int64      { return r.now - min(r.number(limit), r.now-minClock) }
+func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
+func (r *reader) wall() int64                { return min(max(int64(r.fixed64()), minClock), maxClock) }
 
 // list reads as many elements as a number says that goes before them.
-func list[T any](r *reader, element func() T) (all []T) {
+func readList[T any](r *reader, element func() T) (all []T) {
 	for n := r.uvarint(); n > 0 && !r.bad; n-- {
 		all = append(all, element())
 	}
@@ -98,36 +98,36 @@ func list[T any](r *reader, element func() T) (all []T) {
 }
 
 // decode is the parcel that a state is at now, or ErrState.
-func decode(now Instant, encoded []byte, mine func(lo uint64) bool) (*parcel, error) {
-	r := reader{now: now.Mono, mine: mine, left: encoded}
+func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot, error) {
+	r := reader{now: now.Mono, match: match, buf: encoded}
 	if r.byte() != stateVersion {
 		return nil, ErrState
 	}
-	p := parcels.Get().(*parcel)
-	for len(r.left) > 0 {
+	p := snapshotPool.Get().(*snapshot)
+	for len(r.buf) > 0 {
 		switch kind := r.byte(); kind {
 		case recordHolds:
 			p.holds = append(p.holds, r.holds())
 		case recordEnded:
-			p.ended = append(p.ended, endedHold{lo: r.lo(), id: HoldID{r.word(), r.word()}, at: r.age(holdMemory)})
+			p.ended = append(p.ended, endedHold{lo: r.lo(), id: HoldID{r.fixed64(), r.fixed64()}, at: r.age(endedHoldRetention)})
 		case recordHolders:
 			p.holders = append(p.holders, r.holders())
 		case recordCharges:
 			p.charges = append(p.charges, r.charges())
 		case recordSettled:
-			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.word(), r.word()}, inline: r.flagged(), ends: r.rest(settledMemory)})
+			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.fixed64(), r.fixed64()}, inline: r.flagged(), ends: r.deadline(settledRetention)})
 		case recordBatch:
 			p.batches = append(p.batches, batchRecord{
-				lo: r.lo(), sequence: r.word(), number: r.word(), charged: r.word(), expires: r.rest(batchMemory), conserve: r.byte() != 0,
+				lo: r.lo(), sequence: r.fixed64(), number: r.fixed64(), charged: r.fixed64(), expires: r.deadline(batchRetention), conserve: r.byte() != 0,
 			})
 		case recordGone:
 			if id := r.counter(Algorithm(r.byte())); id.algorithm == Concurrency {
-				p.ids = append(p.ids, r.id(id.identity))
+				p.ids = append(p.ids, r.id(id.slotKey))
 			} else {
-				p.gone = append(p.gone, id)
+				p.deleted = append(p.deleted, id)
 			}
 		case recordChanges:
-			p.changes = true
+			p.incremental = true
 		default:
 			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
 		}
@@ -138,20 +138,20 @@ func decode(now Instant, encoded []byte, mine func(lo uint64) bool) (*parcel, er
 	return p, nil
 }
 
-func (r *reader) counter(a Algorithm) counterID {
-	if !(a &^ coolingDown).known() {
+func (r *reader) counter(a Algorithm) counterKey {
+	if !(a &^ cooldownBit).known() {
 		r.fail()
 	}
-	return counterID{identity{lo: r.lo(), hi: r.word()}, a}
+	return counterKey{slotKey{lo: r.lo(), hi: r.fixed64()}, a}
 }
 
 func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	if a == Concurrency { // which has holders
 		r.fail()
 	}
-	e := slot{id: r.counter(a).identity, algorithm: a}
+	e := slot{id: r.counter(a).slotKey, algorithm: a}
 	life, extras := r.withExtras(math.MaxInt64)
-	e.expires, e.flags = tickIn(r.now, life), slotFlags(extras>>16)
+	e.expires, e.flags = tickAfter(r.now, life), slotFlags(extras>>16)
 	if a == SlidingLog {
 		e.state = r.log(logs).state()
 	} else {
@@ -160,7 +160,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	if a == counterAlgorithm && isCounter(&e.state) && e.origin() == OriginPolicy { // from an earlier release
 		e.flags |= slotFlags(OriginRedis)
 	}
-	if a&coolingDown != 0 {
+	if a&cooldownBit != 0 {
 		e.state.c = int64(uint16(extras))
 	} else if e.pace = pace(extras); e.pace.rate() > paceOf(MaxCount) {
 		r.fail()
@@ -199,15 +199,15 @@ func (r *reader) log(logs *logSlab) (g callLog) {
 
 func (r *reader) holds() subjectHolds {
 	return subjectHolds{
-		subject: Subject{Lo: r.lo(), Hi: r.word()},
-		open: list(r, func() hold {
+		subject: Subject{Lo: r.lo(), Hi: r.fixed64()},
+		open: readList(r, func() hold {
 			h := hold{
-				id:       HoldID{r.word(), r.word()},
-				lapses:   r.rest(int64(MaxLapse)),
+				id:       HoldID{r.fixed64(), r.fixed64()},
+				expires:  r.deadline(int64(MaxLapse)),
 				reserved: int(r.number(3 * MaxCharges)), // a counter, a block and a receipt for each
-				lender:   refill{r.number(MaxCount), r.number(maxPeriod)},
-				units: list(r, func() heldUnits {
-					return heldUnits{r.word(), Algorithm(r.byte()), r.number(math.MaxInt64)}
+				loanRate: refillRate{r.number(MaxCount), r.number(maxPeriod)},
+				units: readList(r, func() heldUnits {
+					return heldUnits{r.fixed64(), Algorithm(r.byte()), r.number(math.MaxInt64)}
 				}),
 			}
 			if h.isLoan() && (len(h.units) != 1 || h.units[0].algorithm != TokenBucket) {
@@ -219,23 +219,23 @@ func (r *reader) holds() subjectHolds {
 }
 
 func (r *reader) holders() limitHolders {
-	h := limitHolders{counterID: r.counter(Algorithm(r.byte()))}
+	h := limitHolders{counterKey: r.counter(Algorithm(r.byte()))}
 	if h.algorithm != Concurrency {
 		r.fail()
 	}
-	h.holders = list(r, func() holder {
-		return holder{lease: LeaseID{r.word(), r.word()}, inline: r.flagged(), lapses: r.rest(maxPeriod)}
+	h.holders = readList(r, func() holder {
+		return holder{lease: LeaseID{r.fixed64(), r.fixed64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
 	})
 	return h
 }
 
 func (r *reader) charges() counterCharges {
-	c := counterCharges{counterID: r.counter(Algorithm(r.byte()))}
+	c := counterCharges{counterKey: r.counter(Algorithm(r.byte()))}
 	if !c.algorithm.known() || c.algorithm == Concurrency { // a cool-down has none either
 		r.fail()
 	}
-	c.open = list(r, func() openCharge {
-		return openCharge{id: ReceiptID{r.word(), r.word()}, until: r.rest(openFor(ReceiptLife)), cost: r.number(math.MaxInt64), then: r.state(c.algorithm)}
+	c.open = readList(r, func() openCharge {
+		return openCharge{id: ReceiptID{r.fixed64(), r.fixed64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(c.algorithm)}
 	})
 	return c
 }

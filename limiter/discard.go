@@ -4,81 +4,81 @@ import "slices"
 
 // discard removes everything of the subjects that are mine, by their Lo, and
 // gives its places back.
-func (s *shard) discard(mine func(lo uint64) bool) {
+func (s *shard) discard(match func(lo uint64) bool) {
 	for i := range s.slots.len() {
-		if s.slots.full(i) && mine(s.slots.at(i).id.lo) {
+		if s.slots.full(i) && match(s.slots.at(i).id.lo) {
 			s.remove(i)
 		}
 	}
 	if s.holders != nil {
-		for id := range s.holders.of {
-			if mine(id.lo) {
+		for id := range s.holders.byCounter {
+			if match(id.lo) {
 				s.dropHolders(id)
 			}
 		}
 	}
-	if b := s.book; b != nil {
+	if b := s.holds; b != nil {
 		for subject := range b.open {
-			if mine(subject.Lo) {
+			if match(subject.Lo) {
 				s.dropHolds(subject)
 			}
 		}
-		if b.discardEnded(mine); b.empty() {
-			s.book = nil
+		if b.discardEnded(match); b.empty() {
+			s.holds = nil
 		}
 	}
 	if b := s.receipts; b != nil {
 		for id := range b.open {
-			if mine(id.lo) {
-				s.forget(id)
+			if match(id.lo) {
+				s.dropOpenCharges(id)
 			}
 		}
-		if s.budget.give(b.discardSettled(mine)); b.empty() {
+		if s.budget.release(b.discardSettled(match)); b.empty() {
 			s.receipts = nil
 		}
 	}
-	s.discardIDs(mine)
-	s.dropBatches(func(b batchRecord) bool { return mine(b.lo) })
+	s.discardIDs(match)
+	s.dropBatches(func(b batchRecord) bool { return match(b.lo) })
 }
 
 // discardTold removes everything of which p tells how it is now, but for the counters
 // that merge overwrites.
-func (s *shard) discardTold(p *parcel) {
-	for _, id := range p.gone {
+func (s *shard) discardReplaced(p *snapshot) {
+	for _, id := range p.deleted {
 		s.dropCounter(id)
 	}
 	for i := range p.holds {
 		s.dropHolds(p.holds[i].subject)
 	}
 	for i := range p.holders {
-		s.dropHolders(p.holders[i].counterID)
+		s.dropHolders(p.holders[i].counterKey)
 	}
 	for i := range p.charges {
-		s.forget(p.charges[i].counterID)
+		s.dropOpenCharges(p.charges[i].counterKey)
 	}
 }
 
-func (s *shard) dropCounter(id counterID) {
-	if at := s.slots.find(id.identity, id.algorithm); at >= 0 {
+func (s *shard) dropCounter(id counterKey) {
+	if at := s.slots.find(id.slotKey, id.algorithm); at >= 0 {
 		s.remove(at)
 	}
 }
 
 // dropHolds removes all open holds on subject.
 func (s *shard) dropHolds(subject Subject) {
-	if s.book == nil {
+	if s.holds == nil {
 		return
 	}
-	open := s.book.open[subject]
+	open := s.holds.open[subject]
 	for i := range open {
-		s.release(&open[i])
+		s.freeHold(&open[i])
 	}
-	delete(s.book.open, subject)
+	delete(s.holds.open, subject)
 }
 
-func (b *holdBook) discardEnded(mine func(lo uint64) bool) {
+func (b *holdStore) discardEnded(match func(lo uint64) bool) {
 	b.order = slices.DeleteFunc(b.order, func(e endedHold) bool {
-		if !mine(e.lo) {
+		if !match(e.lo) {
 			return false
 		}
 		delete(b.ended, e.id)
@@ -87,10 +87,10 @@ func (b *holdBook) discardEnded(mine func(lo uint64) bool) {
 }
 
 // discardSettled returns how many places that frees.
-func (b *receiptBook) discardSettled(mine func(lo uint64) bool) (freed int) {
+func (b *receiptStore) discardSettled(match func(lo uint64) bool) (freed int) {
 	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
 		for id, lo := range g.ids {
-			if mine(lo) {
+			if match(lo) {
 				freed++
 				delete(g.ids, id)
 			}

@@ -28,7 +28,7 @@ func (t *Table) Window(id CounterID) Window {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := s.slots.find(identify(id.Subject, id.Tag), id.Algorithm)
+	at := s.slots.find(slotKeyOf(id.Subject, id.Tag), id.Algorithm)
 	if at < 0 || !id.Algorithm.Windowed() {
 		return Window{}
 	}
@@ -42,13 +42,13 @@ func (t *Table) Rewind(id CounterID, w Window) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := s.slots.find(identify(id.Subject, id.Tag), id.Algorithm)
+	at := s.slots.find(slotKeyOf(id.Subject, id.Tag), id.Algorithm)
 	if at < 0 || !id.Algorithm.Windowed() {
 		return
 	}
 	if e := s.slots.at(at); w.End < e.state.b {
 		e.state = state{a: min(max(w.Used, 0), maxSpent), b: w.End}
-		s.note(e)
+		s.markDirty(e)
 	}
 }
 
@@ -63,13 +63,13 @@ func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := identify(id.Subject, id.Tag)
+	key := slotKeyOf(id.Subject, id.Tag)
 	at := s.slots.find(key, id.Algorithm)
 	if at < 0 {
-		if !s.slots.room(1) {
+		if !s.slots.hasRoom(1) {
 			s.rebuild(now, 1)
 		}
-		if !s.budget.take(1) {
+		if !s.budget.reserve(1) {
 			return ErrFull
 		}
 		at = s.insert(key, id.Algorithm, OriginPolicy)
@@ -77,7 +77,7 @@ func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 	if e := s.slots.at(at); w.End > e.state.b || w.End == e.state.b && w.Used > e.state.a {
 		e.state = state{a: min(w.Used, maxSpent), b: w.End}
 		e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
-		s.note(e)
+		s.markDirty(e)
 	} else if w.End == e.state.b { // the clock may have been set back
 		e.expires = max(e.expires, expiry(now.Mono, time.Duration(w.End-now.Wall)))
 	}

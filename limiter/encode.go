@@ -41,28 +41,28 @@ type writer struct {
 func (w *writer) byte(b byte)    { w.buf = append(w.buf, b) }
 func (w *writer) number(n int64) { w.buf = binary.AppendUvarint(w.buf, uint64(n)) }
 
-func (w *writer) words(words ...uint64) {
+func (w *writer) fixed64(words ...uint64) {
 	for _, word := range words {
 		w.buf = binary.LittleEndian.AppendUint64(w.buf, word)
 	}
 }
 
-func (w *writer) age(mono int64)  { w.number(max(w.now-mono, 0)) }
-func (w *writer) rest(mono int64) { w.number(max(mono-w.now, 0)) }
-func (w *writer) wall(t int64)    { w.words(uint64(t)) }
+func (w *writer) age(mono int64)      { w.number(max(w.now-mono, 0)) }
+func (w *writer) deadline(mono int64) { w.number(max(mono-w.now, 0)) }
+func (w *writer) wall(t int64)        { w.fixed64(uint64(t)) }
 
 // encode is the state that p is at now.
-func (p *parcel) encode(now Instant) []byte {
+func (p *snapshot) encode(now Instant) []byte {
 	return p.append(make([]byte, 0, 1+slotBytes*len(p.slots)), now)
 }
 
-func (p *parcel) append(b []byte, now Instant) []byte {
+func (p *snapshot) append(b []byte, now Instant) []byte {
 	w := writer{now: now.Mono, buf: b}
 	w.byte(stateVersion)
-	if p.changes {
+	if p.incremental {
 		w.byte(recordChanges)
 	}
-	for _, id := range p.gone {
+	for _, id := range p.deleted {
 		w.byte(recordGone)
 		w.counter(id)
 	}
@@ -74,7 +74,7 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 	}
 	for _, e := range p.ended {
 		w.byte(recordEnded)
-		w.words(e.lo, e.id.Hi, e.id.Lo)
+		w.fixed64(e.lo, e.id.Hi, e.id.Lo)
 		w.age(e.at)
 	}
 	for i := range p.holders {
@@ -85,13 +85,13 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 	}
 	for _, c := range p.settled {
 		w.byte(recordSettled)
-		w.words(c.lo, c.id.Hi, c.id.Lo)
-		w.buf = codec.AppendFlagged(w.buf, uint64(min(c.ends-w.now, settledMemory)), c.inline)
+		w.fixed64(c.lo, c.id.Hi, c.id.Lo)
+		w.buf = codec.AppendFlagged(w.buf, uint64(min(c.ends-w.now, settledRetention)), c.inline)
 	}
 	for _, b := range p.batches {
 		w.byte(recordBatch)
-		w.words(b.lo, b.sequence, b.number, b.charged)
-		w.rest(b.expires)
+		w.fixed64(b.lo, b.sequence, b.number, b.charged)
+		w.deadline(b.expires)
 		if b.conserve {
 			w.byte(1)
 		} else {
@@ -104,14 +104,14 @@ func (p *parcel) append(b []byte, now Instant) []byte {
 	return w.buf
 }
 
-func (w *writer) counter(id counterID) {
+func (w *writer) counter(id counterKey) {
 	w.byte(byte(id.algorithm))
-	w.words(id.lo, id.hi)
+	w.fixed64(id.lo, id.hi)
 }
 
 func (w *writer) slot(e *slot, logs *logSlab) {
 	w.counter(e.counter())
-	w.buf = codec.AppendWithExtras(w.buf, uint64(e.expires.rest(w.now)), e.extras())
+	w.buf = codec.AppendWithExtras(w.buf, uint64(e.expires.remaining(w.now)), e.extras())
 	if e.algorithm == SlidingLog {
 		w.log(loadLog(e.state), logs)
 	} else {
@@ -123,10 +123,10 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 // bucket's pace or a cooldown's shortfall.
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
-	if e.algorithm&coolingDown != 0 {
+	if e.algorithm&cooldownBit != 0 {
 		low = uint32(e.state.c)
 	}
-	return uint32(e.flags&^noted)<<16 | low
+	return uint32(e.flags&^dirty)<<16 | low
 }
 
 // state encodes that of a counter or cool-down, or where an open charge is.
@@ -155,7 +155,7 @@ func (w *writer) state(a Algorithm, s state) {
 func (w *writer) log(g callLog, logs *logSlab) {
 	for h, i := g.oldest, g.first; h != 0; h, i = logs.block(h).next, 0 {
 		b := logs.block(h)
-		for ; i < g.lastIn(h); i++ {
+		for ; i < g.endIn(h); i++ {
 			w.number(int64(b.units[i]))
 			w.age(b.at[i])
 		}
@@ -165,18 +165,18 @@ func (w *writer) log(g callLog, logs *logSlab) {
 
 func (w *writer) holds(h *subjectHolds) {
 	w.byte(recordHolds)
-	w.words(h.subject.Lo, h.subject.Hi)
+	w.fixed64(h.subject.Lo, h.subject.Hi)
 	w.number(int64(len(h.open)))
 	for i := range h.open {
 		one := &h.open[i]
-		w.words(one.id.Hi, one.id.Lo)
-		w.rest(one.lapses)
+		w.fixed64(one.id.Hi, one.id.Lo)
+		w.deadline(one.expires)
 		w.number(int64(one.reserved))
-		w.number(one.lender.count)
-		w.number(one.lender.period)
+		w.number(one.loanRate.count)
+		w.number(one.loanRate.period)
 		w.number(int64(len(one.units)))
 		for _, u := range one.units {
-			w.words(u.tag)
+			w.fixed64(u.tag)
 			w.byte(byte(u.algorithm))
 			w.number(u.cost)
 		}
@@ -185,23 +185,23 @@ func (w *writer) holds(h *subjectHolds) {
 
 func (w *writer) holders(h *limitHolders) {
 	w.byte(recordHolders)
-	w.counter(h.counterID)
+	w.counter(h.counterKey)
 	w.number(int64(len(h.holders)))
 	for _, one := range h.holders {
-		w.words(one.lease.Hi, one.lease.Lo)
-		w.buf = codec.AppendFlagged(w.buf, uint64(max(one.lapses-w.now, 0)), one.inline)
+		w.fixed64(one.lease.Hi, one.lease.Lo)
+		w.buf = codec.AppendFlagged(w.buf, uint64(max(one.expires-w.now, 0)), one.inline)
 	}
 }
 
 func (w *writer) charges(c *counterCharges) {
 	w.byte(recordCharges)
-	w.counter(c.counterID)
+	w.counter(c.counterKey)
 	w.number(int64(len(c.open)))
 	for i := range c.open {
 		o := &c.open[i]
-		w.words(o.id.Hi, o.id.Lo)
-		w.rest(o.until)
+		w.fixed64(o.id.Hi, o.id.Lo)
+		w.deadline(o.until)
 		w.number(o.cost)
-		w.state(c.algorithm, o.then)
+		w.state(c.algorithm, o.position)
 	}
 }

@@ -38,10 +38,10 @@ func (e *CallError) Error() string { return "limiter: " + e.Field + ": " + e.Det
 
 // check returns a CallError if the call cannot be decided or its results do
 // not fit. It does not validate the limits: see [Limit.Validate].
-func (c *Call) check(results int) error {
+func (c *Call) validate(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:
-		return c.checkUpdate(results)
+		return c.validateUpdate(results)
 	case c.Op > Refund || c.Op == Update:
 		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle or refund, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:

@@ -30,12 +30,14 @@ func expiry(mono int64, rest time.Duration) tick {
 
 // rest is the longest time, in ns, after which the tick has not passed, seen
 // from mono.
-func (t tick) rest(mono int64) int64 { return int64((uint64(t)+1)<<31 - 1 - uint64(mono-minClock)) }
+func (t tick) remaining(mono int64) int64 {
+	return int64((uint64(t)+1)<<31 - 1 - uint64(mono-minClock))
+}
 
 // tickIn is the first tick that has not passed rest ns after mono.
-func tickIn(mono, rest int64) tick {
+func tickAfter(mono, rest int64) tick {
 	return tick(min((uint64(mono-minClock)+uint64(rest))>>31, uint64(never)))
 }
 
 // over reports whether the tick has passed at mono.
-func (t tick) over(mono int64) bool { return t < tickAt(mono) }
+func (t tick) passed(mono int64) bool { return t < tickAt(mono) }

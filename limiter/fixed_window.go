@@ -8,7 +8,7 @@ import "time"
 // alike, spares all but a window's first charge the calendar, and lets a
 // window that is open end as it began when its limit's alignment changes.
 func fixedWindow(s state, q *request, r *Result) state {
-	t, now := q.limit.terms(), q.now.Wall
+	t, now := q.limit.params(), q.now.Wall
 	used, end := uint64(s.a), s.b
 	if now >= end {
 		used = 0
@@ -43,7 +43,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 // windowEnd is the end of the window that contains wall, or that a first
 // charge at wall opens.
 func (l *Limit) windowEnd(wall int64) int64 {
-	period := int64(l.terms().period)
+	period := int64(l.params().period)
 	switch l.Align {
 	case AlignCalendar:
 		_, end := l.calendarWindow(wall)
@@ -58,9 +58,9 @@ func (l *Limit) windowEnd(wall int64) int64 {
 // epochStart is the last multiple of period, counted from the Unix epoch,
 // that is not after wall.
 func epochStart(wall, period int64) int64 {
-	into := wall % period
-	if into < 0 {
-		into += period
+	elapsed := wall % period
+	if elapsed < 0 {
+		elapsed += period
 	}
-	return wall - into
+	return wall - elapsed
 }

@@ -11,26 +11,26 @@ package limiter
 // agree; only windows go by Instant.Wall, which names them. The state takes some
 // 40 bytes for a counter.
 func (t *Table) Withdraw(now Instant, partition int) (state []byte) {
-	return t.state(now, partition, nil, func(s *shard, mine func(lo uint64) bool) {
+	return t.encodePartition(now, partition, nil, func(s *shard, match func(lo uint64) bool) {
 		t.partitions.set(uint(partition), false)
-		s.discard(mine)
+		s.discard(match)
 	})
 }
 
 // state packs a partition without the given counters, and calls then under the same lock.
-func (t *Table) state(now Instant, partition int, without []CounterID, then func(s *shard, mine func(lo uint64) bool)) []byte {
+func (t *Table) encodePartition(now Instant, partition int, without []CounterID, after func(s *shard, match func(lo uint64) bool)) []byte {
 	if !t.partitions.exists(partition) {
 		return nil
 	}
-	mine := t.partitions.holding(partition)
+	match := t.partitions.matcher(partition)
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
 	s.sweepHolds(now) // a loan that is over goes as the charge that it is
-	p := s.pack(now, mine)
-	then(s, mine)
+	p := s.pack(now, match)
+	after(s, match)
 	s.mu.Unlock()
-	p.drop(without)
+	p.dropWindows(without)
 	return p.encode(now)
 }
 
@@ -49,7 +49,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 		return err
 	}
 	defer p.recycle()
-	if p.changes {
+	if p.incremental {
 		return ErrState // without what has not changed
 	}
 	s := t.shard(uint(partition))
@@ -65,7 +65,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 
 // decode reads a partition's state by the clock of its shard, of which it
 // returns the time.
-func (t *Table) decode(now Instant, partition int, state []byte) (*parcel, Instant, error) {
+func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Instant, error) {
 	if !t.partitions.exists(partition) {
 		return nil, now, ErrState
 	}
@@ -73,13 +73,13 @@ func (t *Table) decode(now Instant, partition int, state []byte) (*parcel, Insta
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
 	s.mu.Unlock()
-	p, err := decode(now, state, t.partitions.holding(partition))
+	p, err := decode(now, state, t.partitions.matcher(partition))
 	return p, now, err
 }
 
 // advance brings now to a shard's clock, which is locked, and returns what that
 // then shows.
 func (t *Table) advance(s *shard, now Instant) Instant {
-	s.clock = t.latest.after(now, s.clock)
+	s.clock = t.clock.advance(now, s.clock)
 	return s.clock
 }

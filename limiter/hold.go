@@ -21,18 +21,18 @@ const (
 	maxEndedHolds = 1 << 12
 	// holdMemory is how long an ended hold is remembered at most, in ns: much
 	// longer than a call is on its way.
-	holdMemory = int64(2 * time.Second)
+	endedHoldRetention = int64(2 * time.Second)
 )
 
 // hold is the units that one open hold reserves.
 type hold struct {
 	id       HoldID
 	call     CallID // of the call that holds; it is not part of a state
-	lapses   int64  // Instant.Mono from which it counts no more
+	expires  int64  // Instant.Mono from which it counts no more
 	reserved int    // counters, log blocks and places of receipts that charging it may take
 	units    []heldUnits
-	lender   refill // of a loan, which has one element in units
-	origin   Origin // of the call that holds; it is not part of a state
+	loanRate refillRate // of a loan, which has one element in units
+	origin   Origin     // of the call that holds; it is not part of a state
 }
 
 // heldUnits is a hold's part in one counter.
@@ -43,7 +43,7 @@ type heldUnits struct {
 }
 
 // holdBook is the holds of one shard. Most shards have none, and no book.
-type holdBook struct {
+type holdStore struct {
 	open  map[Subject][]hold
 	ended map[HoldID]struct{}
 	order []endedHold // of ended, oldest first
@@ -57,8 +57,8 @@ type endedHold struct {
 	at int64  // Instant.Mono
 }
 
-func newHoldBook() *holdBook {
-	return &holdBook{open: make(map[Subject][]hold), ended: make(map[HoldID]struct{})}
+func newHoldStore() *holdStore {
+	return &holdStore{open: make(map[Subject][]hold), ended: make(map[HoldID]struct{})}
 }
 
 // heldBy is the units that the holds reserve in the counter of c.
@@ -83,7 +83,7 @@ func sumHeld(open []hold, c *Charge) int64 {
 }
 
 // indexOf is the place of a hold among a subject's, or -1.
-func indexOf(open []hold, id HoldID) int {
+func holdIndex(open []hold, id HoldID) int {
 	for i := range open {
 		if open[i].id == id {
 			return i
@@ -93,13 +93,13 @@ func indexOf(open []hold, id HoldID) int {
 }
 
 // hasEnded reports whether the hold was confirmed or cancelled.
-func (b *holdBook) hasEnded(id HoldID) bool {
+func (b *holdStore) hasEnded(id HoldID) bool {
 	_, ended := b.ended[id]
 	return ended
 }
 
 // end remembers that the hold has ended.
-func (b *holdBook) end(id HoldID, subject Subject, now int64) {
+func (b *holdStore) end(id HoldID, subject Subject, now int64) {
 	if more := len(b.order) - maxEndedHolds; more >= 0 {
 		b.forget(more + 1)
 	}
@@ -108,7 +108,7 @@ func (b *holdBook) end(id HoldID, subject Subject, now int64) {
 }
 
 // forget drops the oldest n ended holds.
-func (b *holdBook) forget(n int) {
+func (b *holdStore) forget(n int) {
 	for _, e := range b.order[:n] {
 		delete(b.ended, e.id)
 	}
@@ -116,13 +116,13 @@ func (b *holdBook) forget(n int) {
 }
 
 // forgetOld drops the ended holds that are older than the memory for them.
-func (b *holdBook) forgetOld(now int64) {
+func (b *holdStore) forgetOld(now int64) {
 	n := 0
-	for n < len(b.order) && now-b.order[n].at > holdMemory {
+	for n < len(b.order) && now-b.order[n].at > endedHoldRetention {
 		n++
 	}
 	b.forget(n)
 }
 
 // empty reports whether the book can go.
-func (b *holdBook) empty() bool { return len(b.open) == 0 && len(b.order) == 0 }
+func (b *holdStore) empty() bool { return len(b.open) == 0 && len(b.order) == 0 }

@@ -8,7 +8,7 @@ import (
 
 const (
 	// idMemory is how long an ID is remembered, in ns.
-	idMemory = int64(10 * time.Minute)
+	idRetention = int64(10 * time.Minute)
 	// A table's budget is one ID for every keysPerID of MaxKeys, within these bounds. An ID
 	// takes about 100 bytes.
 	keysPerID, minIDs, maxIDs = 8, 1 << 14, 1 << 20
@@ -26,26 +26,26 @@ const (
 
 // idRecord is what a table remembers of an admitted call with an ID.
 type idRecord struct {
-	key     identity // the subject's Lo, and a hash of its Hi and the ID
-	expires int64    // Instant.Mono
-	costs   uint32   // see costDigest
-	receipt uint32   // the low bits of the receipt's Lo
-	delay   uint32   // of the admission, in ms
+	key     slotKey // the subject's Lo, and a hash of its Hi and the ID
+	expires int64   // Instant.Mono
+	costs   uint32  // see costDigest
+	receipt uint32  // the low bits of the receipt's Lo
+	delay   uint32  // of the admission, in ms
 	flags   uint8
 }
 
 // idBook holds the IDs of one shard.
-type idBook struct {
+type idStore struct {
 	// records are in order of arrival. A key can occur again after it has expired.
 	records []idRecord
 	// index has the position of each key's latest record. That of records[0] is first.
-	index map[identity]uint32
+	index map[slotKey]uint32
 	first uint32
 	peak  int // of len(records), since index was made
 }
 
 // find returns the latest record of key, which may have expired, or nil.
-func (b *idBook) find(key identity) *idRecord {
+func (b *idStore) find(key slotKey) *idRecord {
 	if b == nil {
 		return nil
 	}
@@ -71,11 +71,11 @@ func (s *shard) findID(now Instant, call *Call) *idRecord {
 // table never holds more than twice its budget.
 func (s *shard) putID(r idRecord) *idRecord {
 	if s.ids == nil {
-		s.ids = &idBook{index: make(map[identity]uint32)}
+		s.ids = &idStore{index: make(map[slotKey]uint32)}
 	}
 	b, budget := s.ids, &s.budget.ids
 	for range 2 { // one more than is added, to return to the budget
-		if n := len(b.records); n >= maxShardIDs || n >= s.budget.shardIDs && budget.used.Load() >= budget.most {
+		if n := len(b.records); n >= maxShardIDs || n >= s.budget.shardIDs && budget.used.Load() >= budget.limit {
 			s.dropOldestID()
 		}
 	}
@@ -83,7 +83,7 @@ func (s *shard) putID(r idRecord) *idRecord {
 	b.records = append(b.records, r)
 	b.peak = max(b.peak, len(b.records))
 	budget.add(1)
-	s.changes.id(r.key)
+	s.changes.addID(r.key)
 	return &b.records[len(b.records)-1]
 }
 
@@ -93,7 +93,7 @@ func (s *shard) dropOldestID() {
 		delete(b.index, key)
 	}
 	b.records, b.first = b.records[1:], b.first+1
-	s.budget.ids.give(1)
+	s.budget.ids.release(1)
 }
 
 // sweepIDs drops the expired IDs, and frees the memory of a book that is mostly empty.
@@ -106,14 +106,14 @@ func (s *shard) sweepIDs(now Instant) {
 		s.dropOldestID()
 	}
 	if len(b.records) <= b.peak/4 {
-		s.keepIDs(s.liveIDs(now, func(uint64) bool { return true }))
+		s.setIDs(s.liveIDs(now, func(uint64) bool { return true }))
 	}
 }
 
 // liveIDs copies the unexpired records that mine selects by their subject's Lo.
-func (s *shard) liveIDs(now Instant, mine func(lo uint64) bool) (live []idRecord) {
+func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecord) {
 	for i := 0; s.ids != nil && i < len(s.ids.records); i++ {
-		if r := &s.ids.records[i]; r.expires > now.Mono && mine(r.key.lo) {
+		if r := &s.ids.records[i]; r.expires > now.Mono && match(r.key.lo) {
 			live = append(live, *r)
 		}
 	}
@@ -121,28 +121,28 @@ func (s *shard) liveIDs(now Instant, mine func(lo uint64) bool) (live []idRecord
 }
 
 // keepIDs replaces the shard's book with one of records, whose keys must differ.
-func (s *shard) keepIDs(records []idRecord) {
+func (s *shard) setIDs(records []idRecord) {
 	s.budget.ids.add(len(records) - len(s.ids.records))
 	if s.ids = nil; len(records) == 0 {
 		return
 	}
 	slices.SortStableFunc(records, func(a, b idRecord) int { return cmp.Compare(a.expires, b.expires) })
-	s.ids = &idBook{records: records, index: make(map[identity]uint32, len(records)), peak: len(records)}
+	s.ids = &idStore{records: records, index: make(map[slotKey]uint32, len(records)), peak: len(records)}
 	for i := range records {
 		s.ids.index[records[i].key] = uint32(i)
 	}
 }
 
 // discardIDs removes the records that mine selects.
-func (s *shard) discardIDs(mine func(lo uint64) bool) {
-	if s.ids != nil && slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return mine(r.key.lo) }) {
-		s.keepIDs(s.liveIDs(s.clock, func(lo uint64) bool { return !mine(lo) }))
+func (s *shard) discardIDs(match func(lo uint64) bool) {
+	if s.ids != nil && slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return match(r.key.lo) }) {
+		s.setIDs(s.liveIDs(s.clock, func(lo uint64) bool { return !match(lo) }))
 	}
 }
 
 // mergeIDs adds the records of p. Changes replace what is there. Otherwise the record that is
 // there stays, and counts as repeated if either does.
-func (s *shard) mergeIDs(now Instant, p *parcel) {
+func (s *shard) mergeIDs(now Instant, p *snapshot) {
 	for _, r := range p.ids {
 		switch known := s.ids.find(r.key); {
 		case known == nil || known.expires <= now.Mono:
@@ -150,15 +150,15 @@ func (s *shard) mergeIDs(now Instant, p *parcel) {
 				s.putID(r)
 			}
 			continue
-		case p.changes:
+		case p.incremental:
 			*known = r
 		default:
 			known.flags |= r.flags & idRepeated
 		}
-		s.changes.id(r.key)
+		s.changes.addID(r.key)
 	}
-	if !p.changes && len(p.ids) > 0 && s.ids != nil { // restore the order of age
-		s.keepIDs(s.liveIDs(now, func(uint64) bool { return true }))
+	if !p.incremental && len(p.ids) > 0 && s.ids != nil { // restore the order of age
+		s.setIDs(s.liveIDs(now, func(uint64) bool { return true }))
 	}
 }
 
@@ -170,20 +170,20 @@ func (w *writer) id(r *idRecord) {
 	rest := uint64(max(r.expires-w.now, 0)+int64(time.Millisecond)-1) / uint64(time.Millisecond)
 	for _, word := range [...]uint64{r.key.hi, uint64(r.costs)<<32 | uint64(r.receipt), uint64(r.delay)<<32 | rest<<8 | uint64(r.flags)} {
 		w.byte(recordGone)
-		w.counter(counterID{identity{lo: r.key.lo, hi: word}, Concurrency})
+		w.counter(counterKey{slotKey{lo: r.key.lo, hi: word}, Concurrency})
 	}
 }
 
 // id reads the rest of the record that begins with key.
-func (r *reader) id(key identity) idRecord {
+func (r *reader) id(key slotKey) idRecord {
 	var words [2]uint64
 	for i := range words {
-		if r.byte() != recordGone || Algorithm(r.byte()) != Concurrency || r.word() != key.lo {
+		if r.byte() != recordGone || Algorithm(r.byte()) != Concurrency || r.fixed64() != key.lo {
 			r.fail()
 		}
-		words[i] = r.word()
+		words[i] = r.fixed64()
 	}
-	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idMemory)
+	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idRetention)
 	return idRecord{
 		key: key, expires: r.now + rest, costs: uint32(words[0] >> 32), receipt: uint32(words[0]),
 		delay: uint32(words[1] >> 32), flags: uint8(words[1]),

@@ -45,13 +45,13 @@ func (now Instant) clamp() Instant {
 // terms are the numbers of a limit, forced into the bounds of the
 // arithmetic: a limit that was never validated gives odd answers, not
 // overflows.
-type terms struct {
+type params struct {
 	count    uint64 // units per period, at most MaxCount
 	capacity uint64 // at most MaxCount + 1; 0 if count is 0
 	period   uint64 // ns, at least 1
 }
 
-func (l *Limit) terms() terms {
+func (l *Limit) params() params {
 	count := min(max(l.Count, 0), MaxCount)
 	longest, capacity := int64(MaxPeriod), count // of the windows
 	switch l.Algorithm {
@@ -74,7 +74,7 @@ func (l *Limit) terms() terms {
 	if count == 0 {
 		capacity = 0
 	}
-	return terms{
+	return params{
 		count:    uint64(count),
 		capacity: uint64(capacity),
 		period:   uint64(min(max(int64(l.Period), 1), longest)),
@@ -90,7 +90,7 @@ func (l *Limit) terms() terms {
 // return values travel in.
 //
 // It knows nothing of q.held: see [judgeBeside].
-func judge(s state, q *request, r *Result) state {
+func evaluate(s state, q *request, r *Result) state {
 	switch q.limit.Algorithm {
 	case TokenBucket:
 		return tokenBucket(s, q, r)

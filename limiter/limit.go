@@ -223,10 +223,10 @@ var (
 
 // Validate reports every fault of l, each beginning with the field's name, or nil.
 func (l *Limit) Validate() error {
-	var faults []error
-	check := func(ok bool, fault error) {
+	var errs []error
+	check := func(ok bool, err error) {
 		if !ok {
-			faults = append(faults, fault)
+			errs = append(errs, err)
 		}
 	}
 	check(l.Algorithm.known(), errAlgorithm)
@@ -247,7 +247,7 @@ func (l *Limit) Validate() error {
 	check(l.Unit < ConcurrentRequests, errUnit)
 	check(l.Unit == Requests || l.Algorithm != Concurrency, errNoUnit)
 	check(!l.Durable || l.Algorithm.Windowed(), errDurable)
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // Counts is what the units of l are: its Unit, or ConcurrentRequests.

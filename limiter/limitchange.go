@@ -6,28 +6,28 @@ import "time"
 // "A bucket whose limit changes" in DESIGN.md explains the rules.
 
 // steady reports whether the bucket at e was last charged and last checked with l's count.
-func (e *slot) steady(l *Limit) bool {
+func (e *slot) rateUnchanged(l *Limit) bool {
 	return e.pace == paceOf(uint64(l.Count)) && e.flags&(lowered|raised) == 0
 }
 
 // visible returns the bucket at e as a limit with the terms t sees it. A debt that a higher
 // limit admitted leaves a lower one empty at the time of the last charge, and no worse. An
 // overdrawn bucket takes as long to drain as it would at its own pace.
-func (e *slot) visible(t terms) bucket {
+func (e *slot) visibleBucket(t params) bucket {
 	b := bucketOf(e.state)
-	owed, most := b.owed(t), product(t.capacity, t.period)
-	if !owed.exceeds(most) || e.pace.rate() == 0 || t.count == 0 {
+	owed, ceiling := b.owed(t), mul128(t.capacity, t.period)
+	if !owed.exceeds(ceiling) || e.pace.rate() == 0 || t.count == 0 {
 		return b
 	}
 	if e.pace&overdrawn != 0 {
 		if paceOf(t.count) >= e.pace.rate() {
 			return b
 		}
-		if scaled := product(uint64(owed.durationUp(e.pace.count())), t.count); scaled.exceeds(most) {
-			most = scaled.atMost(owed)
+		if scaled := mul128(uint64(owed.durationUp(e.pace.count())), t.count); scaled.exceeds(ceiling) {
+			ceiling = scaled.atMost(owed)
 		}
 	}
-	return bucketOwing(most, b.last, t)
+	return bucketWithDebt(ceiling, b.last, t)
 }
 
 // load returns the state by which q's limit judges the counter at e.
@@ -40,11 +40,11 @@ func (s *shard) load(e *slot, q *request) state {
 
 // loadBucket is load for a bucket. Unless q is late, it records how q's limit compares with the pace.
 func (s *shard) loadBucket(e *slot, q *request) state {
-	t := q.limit.terms()
+	t := q.limit.params()
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
 		s.estimatePace(e, q, t)
 	}
-	seen := e.visible(t).state()
+	seen := e.visibleBucket(t).state()
 	if q.late || t.count == 0 || e.pace.rate() == 0 {
 		return seen
 	}
@@ -59,32 +59,32 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	case p < e.pace.rate(): // the whole debt fits the lower limit, so it drains at that rate
 		s.rebaseCharges(e, bucketOf(e.state).last, t)
 		e.pace = p
-		s.note(e)
+		s.markDirty(e)
 	}
 	if e.flags&(lowered|raised) != flags {
 		e.flags = e.flags&^(lowered|raised) | flags
-		s.note(e)
+		s.markDirty(e)
 	}
 	return seen
 }
 
 // estimatePace gives a pace to a bucket from an earlier release if t cannot be the limit that
 // charged it: under t it would outlast its own expiry, or owe more than a settlement can cause.
-func (s *shard) estimatePace(e *slot, q *request, t terms) {
+func (s *shard) estimatePace(e *slot, q *request, t params) {
 	b := bucketOf(e.state)
-	owed, capacity := b.owed(t), product(t.capacity, t.period)
+	owed, capacity := b.owed(t), mul128(t.capacity, t.period)
 	if e.expires == 0 || !owed.exceeds(capacity) { // the slot is new, or fits t
 		return
 	}
-	switch life := e.expires.rest(b.last); {
+	switch life := e.expires.remaining(b.last); {
 	case life > 0 && owed.durationUp(t.count) > time.Duration(life):
 		e.pace = paceOf(min(uint64(owed.durationUp(uint64(life))), MaxCount))
-	case owed.minus(capacity).durationUp(t.count)/2 > s.maxDebt(q.limit): // a check under t has delayed the expiry
+	case owed.sub(capacity).durationUp(t.count)/2 > s.maxDebt(q.limit): // a check under t has delayed the expiry
 		e.pace = paceOf(min(uint64(b.spent), MaxCount))
 	default:
 		return
 	}
-	s.note(e)
+	s.markDirty(e)
 }
 
 // store replaces seen, which load has returned for q, with next.
@@ -92,17 +92,17 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 	if !e.algorithm.isBucket() {
 		e.state = next
 	} else if next != seen {
-		s.storeBucket(e, q.now.Mono, q.limit.terms(), bucketOf(seen), bucketOf(next))
+		s.storeBucket(e, q.now.Mono, q.limit.params(), bucketOf(seen), bucketOf(next))
 	}
 }
 
 // storeBucket is store for a bucket. If the limit sees only a part of the debt, the change is
 // made to both that part and the whole.
-func (s *shard) storeBucket(e *slot, now int64, t terms, seen, next bucket) {
-	part, capacity := next.debtAt(now, t), product(t.capacity, t.period)
-	whole, fast := part, t.atLeast(e.pace)
+func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
+	part, capacity := next.debtAt(now, t), mul128(t.capacity, t.period)
+	whole, fast := part, t.withPaceIfFaster(e.pace)
 	if seen.state() != e.state {
-		whole = bucketOf(e.state).debtAt(now, fast).plus(part).minus(seen.debtAt(now, t))
+		whole = bucketOf(e.state).debtAt(now, fast).add(part).sub(seen.debtAt(now, t))
 	}
 	switch {
 	case !whole.exceeds(part):
@@ -116,73 +116,73 @@ func (s *shard) storeBucket(e *slot, now int64, t terms, seen, next bucket) {
 		return
 	case !part.exceeds(capacity):
 		// Date the state back to when the lower limit was empty. Both debts follow from there.
-		back, _ := capacity.minus(part).quoRem(t.count)
+		back, _ := capacity.sub(part).quoRem(t.count)
 		back = min(back, uint64(now-minClock))
-		e.state = bucketOwing(whole.plus(product(back, fast.count)), now-int64(back), t).state()
+		e.state = bucketWithDebt(whole.add(mul128(back, fast.count)), now-int64(back), t).state()
 	default:
 		// The lower limit is overdrawn, and its debt decides how long the whole takes to drain.
 		s.rebaseCharges(e, now, t)
-		e.owe(whole, now, part.durationUp(t.count), fast)
+		e.setDebt(whole, now, part.durationUp(t.count), fast)
 	}
 	e.keepUntilDrained(now, t)
 }
 
 // owe gives the bucket at e a debt that drains within d from since, or later if t's count is too
 // low for that. The pace is rounded up, and the debt with it.
-func (e *slot) owe(debt wide, since int64, d time.Duration, t terms) {
+func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	count := min(uint64(debt.durationUp(uint64(d))), t.count)
 	p := paceOf(count)
 	if p.count() < count && p < paceOf(t.count) {
 		p++
 	}
-	if rounded := product(uint64(d), p.count()); rounded.exceeds(debt) {
+	if rounded := mul128(uint64(d), p.count()); rounded.exceeds(debt) {
 		debt = rounded
 	}
-	e.state, e.pace = bucketOwing(debt, since, t).state(), p|overdrawn
+	e.state, e.pace = bucketWithDebt(debt, since, t).state(), p|overdrawn
 }
 
 // keepUntilDrained delays the expiry of the bucket at e until it has drained at its pace.
-func (e *slot) keepUntilDrained(now int64, t terms) {
-	t = t.at(e.pace)
+func (e *slot) keepUntilDrained(now int64, t params) {
+	t = t.withPace(e.pace)
 	e.expires = max(e.expires, expiry(now, bucketOf(e.state).debtAt(now, t).durationUp(t.count)))
 }
 
 // chargeLate adds q's cost to the bucket at e. q's limit, whose terms are t, may be outdated.
-func (s *shard) chargeLate(e *slot, q *request, t terms) {
+func (s *shard) chargeLate(e *slot, q *request, t params) {
 	now := q.now.Mono
 	if e.outdated(t) {
 		e.chargeOutdated(now, t, q.cost)
 		return
 	}
-	seen, was := e.visible(t), e.pace&overdrawn
-	s.storeBucket(e, now, t, seen, bucketOf(charged(seen.state(), q, q.cost)))
-	if !seen.debtAt(now, t).zero() { // the debt may be that of a limit with a smaller burst
+	seen, was := e.visibleBucket(t), e.pace&overdrawn
+	s.storeBucket(e, now, t, seen, bucketOf(forceCharge(seen.state(), q, q.cost)))
+	if !seen.debtAt(now, t).isZero() { // the debt may be that of a limit with a smaller burst
 		e.pace |= was
 	}
 }
 
 // outdated reports whether the latest check of the bucket at e had a lower limit than t.
-func (e *slot) outdated(t terms) bool {
+func (e *slot) outdated(t params) bool {
 	if e.flags&lowered != 0 {
-		return e.visible(t).state() == e.state
+		return e.visibleBucket(t).state() == e.state
 	}
 	return e.flags&raised == 0 && e.pace.rate() != 0 && paceOf(t.count) > e.pace.rate()
 }
 
 // chargeOutdated adds units that were admitted under t, which is outdated. Nothing drains at
 // t's rate except those units.
-func (e *slot) chargeOutdated(now int64, t terms, units int64) {
-	b, own := bucketOf(e.state), t.at(e.pace)
+func (e *slot) chargeOutdated(now int64, t params, units int64) {
+	b, own := bucketOf(e.state), t.withPace(e.pace)
 	debt, since := b.debtAt(now, own), now
 	if e.flags&lowered != 0 { // the lower limit refills from b.last on
 		since = min(b.last, now)
 	}
-	added := product(uint64(min(units, maxSpent)), t.period)
-	total := debt.plus(added).plus(product(uint64(now-since), max(t.count, own.count)))
+	added := mul128(uint64(min(units, maxSpent)), t.period)
+	total := debt.add(added).add(mul128(uint64(now-since), max(t.count, own.count)))
 	if t.count > own.count {
-		drain := wide{lo: uint64(now - since)}.plus(wide{lo: uint64(debt.durationUp(own.count))}).plus(wide{lo: uint64(added.durationUp(t.count))})
-		e.owe(total, since, drain.durationUp(1), t)
-	} else if e.state = bucketOwing(total, since, t).state(); total.exceeds(product(t.capacity, t.period)) {
+		drain := uint128{lo: uint64(now - since)}.add(uint128{lo: uint64(debt.durationUp(own.count))}).add(uint128{lo: uint64(added.durationUp(t.count))})
+		e.setDebt(total, since, drain.durationUp(1), t)
+	} else if e.state = bucketWithDebt(total, since, t).state(); total.exceeds(mul128(t.capacity, t.period)) {
 		e.pace |= overdrawn
 	}
 	e.keepUntilDrained(now, t)
@@ -190,31 +190,31 @@ func (e *slot) chargeOutdated(now int64, t terms, units int64) {
 
 // refundBucket takes a debt out of the bucket at e. partial says that it was charged under t
 // while t saw only a part of the debt. Otherwise t may be outdated, and its count is not used.
-func (s *shard) refundBucket(e *slot, now int64, t terms, debt wide, partial bool) {
-	switch b, seen := bucketOf(e.state), e.visible(t); {
+func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial bool) {
+	switch b, seen := bucketOf(e.state), e.visibleBucket(t); {
 	case partial && seen != b:
-		s.storeBucket(e, now, t, seen, bucketOwing(seen.debtAt(now, t).minus(debt), now, t))
+		s.storeBucket(e, now, t, seen, bucketWithDebt(seen.debtAt(now, t).sub(debt), now, t))
 	case e.flags&lowered != 0: // the lower limit refills from b.last on
-		e.state = b.less(debt, t).state()
+		e.state = b.reduce(debt, t).state()
 	default:
-		e.state = bucketOwing(b.debtAt(now, t.at(e.pace)).minus(debt), now, t).state()
+		e.state = bucketWithDebt(b.debtAt(now, t.withPace(e.pace)).sub(debt), now, t).state()
 	}
 }
 
 // rebaseCharges drains the open charges of the bucket at e at its pace, up to the given time.
 // Call it before a lower rate applies, or they would seem to have drained less than they have.
-func (s *shard) rebaseCharges(e *slot, until int64, t terms) {
+func (s *shard) rebaseCharges(e *slot, until int64, t params) {
 	if s.receipts == nil {
 		return
 	}
 	open := s.receipts.open[e.counter()]
 	for i := range open {
 		o := &open[i]
-		then := bucketOf(o.then)
-		last := max(then.last, until)
-		o.then, o.partial = bucketOwing(then.debtAt(last, t.at(e.pace)), last, t).state(), false
+		position := bucketOf(o.position)
+		last := max(position.last, until)
+		o.position, o.partial = bucketWithDebt(position.debtAt(last, t.withPace(e.pace)), last, t).state(), false
 	}
 	if len(open) > 0 {
-		s.changes.list(e.counter())
+		s.changes.addList(e.counter())
 	}
 }

@@ -101,9 +101,9 @@ func TestRulesWithAnEarlierNow(t *testing.T) {
 	for _, a := range []Algorithm{TokenBucket, LeakyBucket, FixedWindow, SlidingWindow} {
 		l := &Limit{Algorithm: a, Count: 1, Period: time.Second}
 		var r Result
-		s := judge(state{}, &request{now: At(5_000_000_000), limit: l, cost: 1, take: true}, &r)
+		s := evaluate(state{}, &request{now: At(5_000_000_000), limit: l, cost: 1, take: true}, &r)
 		for _, at := range []int64{4_999_999_999, 0, minClock} {
-			if judge(s, &request{now: At(at), limit: l, cost: 1, take: true}, &r); r.Allowed || r.Remaining != 0 {
+			if evaluate(s, &request{now: At(at), limit: l, cost: 1, take: true}, &r); r.Allowed || r.Remaining != 0 {
 				t.Errorf("%v at %d: %+v", a, at, r)
 			}
 		}

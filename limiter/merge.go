@@ -6,8 +6,8 @@ import (
 )
 
 // merge adds p to what is there, also beyond the table's bounds.
-func (s *shard) merge(now Instant, partition uint, p *parcel) {
-	if !s.slots.room(len(p.slots)) {
+func (s *shard) merge(now Instant, partition uint, p *snapshot) {
+	if !s.slots.hasRoom(len(p.slots)) {
 		s.rebuild(now, len(p.slots))
 	}
 	for i := range p.slots {
@@ -17,14 +17,14 @@ func (s *shard) merge(now Instant, partition uint, p *parcel) {
 		s.mergeHolds(p)
 	}
 	for _, h := range p.holders {
-		var there []holder
+		var existing []holder
 		if s.holders != nil {
-			there = s.holders.of[h.counterID]
+			existing = s.holders.byCounter[h.counterKey]
 		}
-		if all := withHolders(there, h.holders); len(all) > 0 {
-			s.budget.add(len(all) - len(there))
-			s.keepHolders(h.counterID, all)
-			s.changes.list(h.counterID)
+		if all := unionHolders(existing, h.holders); len(all) > 0 {
+			s.budget.add(len(all) - len(existing))
+			s.setHolders(h.counterKey, all)
+			s.changes.addList(h.counterKey)
 		}
 	}
 	if len(p.charges)+len(p.settled) > 0 {
@@ -38,13 +38,13 @@ func (s *shard) merge(now Instant, partition uint, p *parcel) {
 
 // mergeSlot makes the counter that of e, a slot of p, unless the one that is there
 // outlasts it. A change counts in any case.
-func (s *shard) mergeSlot(now Instant, e *slot, p *parcel) {
+func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	at := s.slots.find(e.id, e.algorithm)
 	switch {
 	case at < 0:
 		at = s.insert(e.id, e.algorithm, e.origin())
 		s.budget.add(1)
-	case !p.changes && !s.slots.at(at).expires.over(now.Mono) && !e.outlasts(s.slots.at(at), now):
+	case !p.incremental && !s.slots.at(at).expires.passed(now.Mono) && !e.outlasts(s.slots.at(at), now):
 		return
 	case e.algorithm == SlidingLog:
 		s.budget.free(s.slots.at(at).origin(), s.logs.drop(loadLog(s.slots.at(at).state)))
@@ -53,13 +53,13 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *parcel) {
 	to.state, to.expires, to.pace = e.state, e.expires, e.pace
 	to.flags = to.flags&^(lowered|raised) | e.flags&(lowered|raised)
 	s.setOrigin(to, max(to.origin(), e.origin())) // an earlier release drops the origin
-	s.note(to)
+	s.markDirty(to)
 	if e.algorithm == SlidingLog {
 		if s.logs == nil {
 			s.logs = new(logSlab)
 		}
 		used := s.logs.used()
-		to.state = p.logs.move(loadLog(e.state), s.logs).state()
+		to.state = p.logs.copyTo(loadLog(e.state), s.logs).state()
 		s.budget.add(s.logs.used() - used)
 		s.budget.entries[to.origin()].Add(int64(s.logs.used() - used))
 	}
@@ -97,78 +97,78 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 }
 
 // withHolders is the holders of both lists, each with the later of its lapses.
-func withHolders(there, more []holder) []holder {
-	all := slices.Concat(there, more)
-	slices.SortStableFunc(all, func(a, b holder) int { return cmp.Compare(b.lapses, a.lapses) })
+func unionHolders(existing, more []holder) []holder {
+	all := slices.Concat(existing, more)
+	slices.SortStableFunc(all, func(a, b holder) int { return cmp.Compare(b.expires, a.expires) })
 	known := make(map[LeaseID]struct{}, len(all))
 	all = slices.DeleteFunc(all, func(h holder) bool {
-		_, twice := known[h.lease]
+		_, duplicate := known[h.lease]
 		known[h.lease] = struct{}{}
-		return twice
+		return duplicate
 	})
 	slices.Reverse(all)
 	return all
 }
 
-func (s *shard) mergeHolds(p *parcel) {
-	if s.book == nil {
-		s.book = newHoldBook()
+func (s *shard) mergeHolds(p *snapshot) {
+	if s.holds == nil {
+		s.holds = newHoldStore()
 	}
-	b := s.book
+	b := s.holds
 	for _, h := range p.ended {
 		if !b.hasEnded(h.id) {
 			b.ended[h.id] = struct{}{}
 			b.order = append(b.order, h)
-			s.changes.end(h)
+			s.changes.addEnded(h)
 		}
 	}
 	slices.SortStableFunc(b.order, func(a, b endedHold) int { return cmp.Compare(a.at, b.at) })
 	for _, h := range p.holds {
 		open := b.open[h.subject]
 		for _, one := range h.open {
-			if len(open) < maxSubjectHolds && !b.hasEnded(one.id) && indexOf(open, one.id) < 0 {
+			if len(open) < maxSubjectHolds && !b.hasEnded(one.id) && holdIndex(open, one.id) < 0 {
 				open = append(open, one)
 				s.budget.add(one.reserved)
 				s.budget.holds.add(1)
 			}
 		}
-		s.keepHolds(h.subject, open)
-		s.changes.hold(h.subject)
+		s.setHolds(h.subject, open)
+		s.changes.addHolds(h.subject)
 	}
 }
 
-func (s *shard) mergeReceipts(p *parcel) {
+func (s *shard) mergeReceipts(p *snapshot) {
 	if s.receipts == nil {
-		s.receipts = newReceiptBook()
+		s.receipts = newReceiptStore()
 	}
 	b := s.receipts
 	for _, c := range p.settled {
 		if !b.isSettled(c.id) {
 			b.settle(c)
-			s.changes.settle(c)
+			s.changes.addSettled(c)
 			s.budget.add(1)
 		}
 	}
 	for _, c := range p.charges {
-		there := b.open[c.counterID]
-		all := withCharges(there, c.open)
-		s.budget.add(len(all) - len(there))
-		b.keep(c.counterID, all)
-		s.changes.list(c.counterID)
+		existing := b.open[c.counterKey]
+		all := unionCharges(existing, c.open)
+		s.budget.add(len(all) - len(existing))
+		b.set(c.counterKey, all)
+		s.changes.addList(c.counterKey)
 	}
 }
 
 // withCharges is the open charges of both lists, and of too many the last.
-func withCharges(there, more []openCharge) []openCharge {
-	known := make(map[ReceiptID]struct{}, len(there)+len(more))
-	for i := range there {
-		known[there[i].id] = struct{}{}
+func unionCharges(existing, more []openCharge) []openCharge {
+	known := make(map[ReceiptID]struct{}, len(existing)+len(more))
+	for i := range existing {
+		known[existing[i].id] = struct{}{}
 	}
 	for _, o := range more {
-		if _, twice := known[o.id]; !twice {
+		if _, duplicate := known[o.id]; !duplicate {
 			known[o.id] = struct{}{}
-			there = append(there, o)
+			existing = append(existing, o)
 		}
 	}
-	return there[max(len(there)-maxOpenCharges, 0):]
+	return existing[max(len(existing)-maxOpenCharges, 0):]
 }

@@ -7,13 +7,13 @@ import (
 
 // takeNarrow is tokenBucket for a take whose numbers fit 64 bits, as those of 500,000 an hour
 // do: the same answer and state in half the time. If it reports false it has changed neither.
-func takeNarrow(s *state, mono int64, c *Charge, r *Result) bool {
+func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	l := c.Limit
 	count, capacity, period, cost := uint64(l.Count), uint64(l.Burst), uint64(l.Period), uint64(c.Cost)
 	if capacity == 0 {
 		capacity = count
 	}
-	if most := product(count|capacity|uint64(s.a), period); most.hi|most.lo>>61 != 0 ||
+	if bound := mul128(count|capacity|uint64(s.a), period); bound.hi|bound.lo>>61 != 0 ||
 		l.Period < MinPeriod || count == 0 || cost == 0 || cost > capacity {
 		return false
 	}
@@ -21,23 +21,23 @@ func takeNarrow(s *state, mono int64, c *Charge, r *Result) bool {
 	if debt > capacity*period {
 		return false // the burst was lowered: see slot.visible
 	}
-	if beyond, drained := bits.Mul64(uint64(max(mono-s.c, 0)), count); beyond != 0 {
+	if overflow, drained := bits.Mul64(uint64(max(mono-s.c, 0)), count); overflow != 0 {
 		debt = 0
 	} else {
 		debt -= min(debt, drained)
 	}
-	drains := func(debt uint64) time.Duration { return time.Duration((debt + count - 1) / count) }
+	drainTime := func(debt uint64) time.Duration { return time.Duration((debt + count - 1) / count) }
 
 	*r = Result{}
 	used := capacity
-	if most := (capacity - cost) * period; debt <= most {
+	if bound := (capacity - cost) * period; debt <= bound {
 		debt += cost * period
 		s.a, s.b, s.c = int64(debt/period), int64(debt%period), mono
 		r.Allowed, used = true, uint64(s.a+min(s.b, 1))
-	} else if r.RetryAfter = drains(debt - most); cost > 1 {
+	} else if r.RetryAfter = drainTime(debt - bound); cost > 1 {
 		used = min((debt+period-1)/period, capacity)
 	}
 	r.Limit, r.Remaining = int64(count), int64(capacity-used)
-	r.ResetAfter, r.NextUnit = drains(debt), drains(debt-(used-1)*period)
+	r.ResetAfter, r.NextUnit = drainTime(debt), drainTime(debt-(used-1)*period)
 	return true
 }

@@ -19,7 +19,7 @@ func TestNarrowIsWide(t *testing.T) {
 		before := state{below(size), below(62), At(q.now.Mono + 1 - below(62)).clamp().Mono}
 		var want, got Result
 		next, narrow := tokenBucket(before, &q, &want), before
-		if takeNarrow(&narrow, q.now.Mono, &Charge{Limit: l, Cost: q.cost}, &got) {
+		if takeTokens64(&narrow, q.now.Mono, &Charge{Limit: l, Cost: q.cost}, &got) {
 			outcomes[got.Allowed]++
 		} else {
 			next, want = before, Result{}

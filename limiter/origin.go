@@ -48,7 +48,7 @@ func (c *Call) origin() Origin { return c.Charges[0].Origin }
 // ReserveForPolicies sets whether the table keeps half of its MaxKeys for [OriginPolicy] even
 // while it has no such counter. Whenever it has one, it does so in any case. To the other
 // origins, the table is full once only that reserve is free.
-func (t *Table) ReserveForPolicies(on bool) { t.budget.reserves.Store(on) }
+func (t *Table) ReserveForPolicies(on bool) { t.budget.policyReserve.Store(on) }
 
 // Room returns how many more entries of MaxKeys the calls of an origin may take.
 func (t *Table) Room(o Origin) int { return int(max(t.budget.limitOf(o)-t.budget.used.Load(), 0)) }
@@ -75,25 +75,25 @@ func (s *shard) purge(o Origin) (counters int) {
 		if !s.slots.full(i) || e.origin() != o {
 			continue
 		}
-		if e.algorithm&coolingDown == 0 {
+		if e.algorithm&cooldownBit == 0 {
 			counters++
 		}
 		if s.receipts != nil && len(s.receipts.open[e.counter()]) > 0 {
-			s.forget(e.counter())
-			s.changes.list(e.counter())
+			s.dropOpenCharges(e.counter())
+			s.changes.addList(e.counter())
 		}
-		s.note(e)
+		s.markDirty(e)
 		s.remove(i)
 	}
 	if s.holders != nil && o == OriginInline {
 		for id := range s.holders.inline {
 			counters++
 			s.dropHolders(id)
-			s.changes.list(id)
+			s.changes.addList(id)
 		}
 	}
 	if s.receipts != nil && o == OriginInline {
-		s.budget.give(s.receipts.purgeInline())
+		s.budget.release(s.receipts.purgeInline())
 	}
 	if s.sketches != nil {
 		s.sketches.purge(o)

@@ -30,7 +30,7 @@ func (p pace) count() uint64 {
 }
 
 // at returns t with the count of p. It keeps t's exact count if that has the same pace, or p is unknown.
-func (t terms) at(p pace) terms {
+func (t params) withPace(p pace) params {
 	if p.rate() != 0 && p.rate() != paceOf(t.count) {
 		t.count = p.count()
 	}
@@ -38,4 +38,4 @@ func (t terms) at(p pace) terms {
 }
 
 // atLeast is at if that does not lower the count.
-func (t terms) atLeast(p pace) terms { return t.at(max(p.rate(), paceOf(t.count))) }
+func (t params) withPaceIfFaster(p pace) params { return t.withPace(max(p.rate(), paceOf(t.count))) }

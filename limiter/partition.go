@@ -38,7 +38,7 @@ func (p *partitions) of(lo uint64) uint {
 }
 
 // holding tells the subjects of a partition, by their Lo, from others.
-func (p *partitions) holding(partition int) func(lo uint64) bool {
+func (p *partitions) matcher(partition int) func(lo uint64) bool {
 	return func(lo uint64) bool { return p.of(lo) == uint(partition) }
 }
 
@@ -65,12 +65,12 @@ func (t *Table) Has(partition int) bool {
 }
 
 // Open opens a partition with what is there, usually nothing.
-func (t *Table) Open(partition int) { t.turn(partition, true) }
+func (t *Table) Open(partition int) { t.setOpen(partition, true) }
 
 // Close closes a partition and leaves there what it has.
-func (t *Table) Close(partition int) { t.turn(partition, false) }
+func (t *Table) Close(partition int) { t.setOpen(partition, false) }
 
-func (t *Table) turn(partition int, open bool) {
+func (t *Table) setOpen(partition int, open bool) {
 	if !t.partitions.exists(partition) {
 		return
 	}

@@ -15,18 +15,18 @@ const PrefetchDistance = 6
 // Prefetch has the processor fetch the counter of a subject with the given [Charge.Tag],
 // without waiting for it. It takes no lock, and makes no difference to any answer.
 func (t *Table) Prefetch(subject Subject, tag uint64) {
-	i := t.index(t.partitions.of(subject.Lo))
+	i := t.shardIndex(t.partitions.of(subject.Lo))
 	t.prefetchShard(i)
-	t.locations[i].prefetch(identify(subject, tag).hash())
+	t.addresses[i].prefetch(slotKeyOf(subject, tag).hash())
 }
 
 // PrefetchChanges is Prefetch for the [Table.Update] with a state of [Table.Changed],
 // which seldom tells of more than one counter. Any bytes will do.
 func (t *Table) PrefetchChanges(state []byte) {
-	r := reader{left: state}
+	r := reader{buf: state}
 	version, first, second := r.byte(), r.byte(), r.byte()
 	if version == stateVersion && first == recordChanges && Algorithm(second).known() {
-		t.Prefetch(Subject{Lo: r.word(), Hi: r.word()}, 0) // which has the tag folded in
+		t.Prefetch(Subject{Lo: r.fixed64(), Hi: r.fixed64()}, 0) // which has the tag folded in
 	}
 }
 
@@ -39,9 +39,9 @@ func (t *Table) prefetchShard(i int) {
 
 // location says where the slots of a shard are, to those who have not got its lock. They may
 // see half of a move: the addresses are only ever given to prefetch.
-type location struct{ control, entries, groups atomic.Uintptr }
+type slotAddresses struct{ control, entries, groups atomic.Uintptr }
 
-func (l *location) set(s *slots) {
+func (l *slotAddresses) set(s *slots) {
 	l.control.Store(addressOf(unsafe.SliceData(s.control))) //nolint:gosec // see addressOf
 	l.entries.Store(addressOf(unsafe.SliceData(s.entries))) //nolint:gosec // see addressOf
 	l.groups.Store(uintptr(len(s.control)))
@@ -54,12 +54,12 @@ const (
 )
 
 // of is where the control word of a hash is, and the slots that it prefers.
-func (l *location) of(hash uint64) (control, half uintptr) {
-	g := uintptr(homeAmong(hash, int(l.groups.Load())))
-	return l.control.Load() + g*controlBytes, l.entries.Load() + (2*g+uintptr(halfOf(hash)))*halfBytes
+func (l *slotAddresses) of(hash uint64) (control, half uintptr) {
+	g := uintptr(homeGroup(hash, int(l.groups.Load())))
+	return l.control.Load() + g*controlBytes, l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
 }
 
-func (l *location) prefetch(hash uint64) {
+func (l *slotAddresses) prefetch(hash uint64) {
 	control, half := l.of(hash)
 	prefetch(half, halfBytes)
 	prefetch(control, controlBytes)

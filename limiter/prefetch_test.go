@@ -22,7 +22,7 @@ func TestMostSlotsAreWhereTheyAreFetched(t *testing.T) {
 	there := 0
 	for _, subject := range subjects {
 		s := table.shardOf(subject)
-		_, half := s.location.of(identify(subject, 7).hash())
+		_, half := s.addresses.of(slotKeyOf(subject, 7).hash())
 		if addressOf(s.slots.at(s.find(subject, &call.Charges[0])))-half < halfBytes {
 			there++
 		}

@@ -25,8 +25,8 @@ func (t *Table) Preview(now Instant, call *Call, results []Result) []Reservation
 }
 
 func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []Result) []Reservation {
-	usual := len(results) == 1 && call.usual()
-	if !usual && call.check(len(results)) != nil {
+	simple := len(results) == 1 && call.isSimpleTake()
+	if !simple && call.validate(len(results)) != nil {
 		return nil
 	}
 	s := t.shardOf(call.Subject)
@@ -36,9 +36,9 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 		return nil
 	}
 	now = t.advance(s, now.clamp())
-	if s.book != nil {
-		s.lapseLoans(call.Subject, now)
-	} else if usual {
+	if s.holds != nil {
+		s.expireLoans(call.Subject, now)
+	} else if simple {
 		if w, ok := s.windowWithRoom(now, call); ok {
 			return append(needs, Reservation{Units: call.Charges[0].Cost, Window: w})
 		}
@@ -51,10 +51,10 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 // counter fails with [ErrNotReserved]. No sketch counts the call.
 func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Result) error {
 	now = now.clamp()
-	if len(results) == 1 && call.usual() && t.takeUsual(now, until, call, &results[0]) {
+	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, until, call, &results[0]) {
 		return nil
 	}
-	if err := call.check(len(results)); err != nil {
+	if err := call.validate(len(results)); err != nil {
 		return err
 	}
 	err := t.do(now, until, call, results, false)
@@ -71,8 +71,8 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 //
 // Deprecated: Call [Table.Preview] and [Table.DoReserved].
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
-	usual := len(results) == 1 && call.usual()
-	if !usual && (call.Op != Take || call.Loan.any() || call.ID != (CallID{}) || call.check(len(results)) != nil) {
+	simple := len(results) == 1 && call.isSimpleTake()
+	if !simple && (call.Op != Take || call.Loan.isSet() || call.ID != (CallID{}) || call.validate(len(results)) != nil) {
 		return false
 	}
 	partition := t.partitions.of(call.Subject.Lo)
@@ -83,9 +83,9 @@ func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Wi
 		return false
 	}
 	now = t.advance(s, now.clamp())
-	if s.book != nil {
-		s.lapseLoans(call.Subject, now)
-		s.rerateLoans(call)
+	if s.holds != nil {
+		s.expireLoans(call.Subject, now)
+		s.updateLoanRates(call)
 	}
 	if !s.fitsMarks(now, call, marks) || s.take(now, call, results) != nil {
 		return false
@@ -158,14 +158,14 @@ func (s *shard) wouldCharge(now Instant, call *Call, results []Result) bool {
 	}
 	switch call.Op {
 	case Take, Acquire:
-		s.expireFirst(now, call)
+		s.rebuildIfNeeded(now, call)
 		return s.peek(now, call, results)
 	case Hold:
 		return s.peek(now, call, results)
 	case Confirm, Occupy:
-		return s.book == nil || !s.book.hasEnded(call.Hold)
+		return s.holds == nil || !s.holds.hasEnded(call.Hold)
 	case Settle:
-		return s.receipts == nil || !s.receipts.isSettled(call.Receipt.about(call.Subject))
+		return s.receipts == nil || !s.receipts.isSettled(call.Receipt.forSubject(call.Subject))
 	default:
 		return false
 	}

@@ -18,18 +18,18 @@ const ReceiptLife = time.Hour
 const (
 	// settledMemory is how long a settled id is remembered, in ns: for as long
 	// as its receipt is good, by the clocks of other nodes too.
-	settledMemory = int64(ReceiptLife + time.Minute)
+	settledRetention = int64(ReceiptLife + time.Minute)
 	// settledSpan is how long ids go to one generation, in ns, so that a shard
 	// has at most eight of each origin to look into.
-	settledSpan = int64(10 * time.Minute)
+	generationSpan = int64(10 * time.Minute)
 	// maxOpenCharges is how many may be open on one counter: giving one back
 	// looks at those that came after it.
 	maxOpenCharges = 1 << 12
 )
 
 // counterID names a counter of a shard.
-type counterID struct {
-	identity
+type counterKey struct {
+	slotKey
 	algorithm Algorithm
 }
 
@@ -43,7 +43,7 @@ type openCharge struct {
 	// the form of the bucket's own state. In a fixed window it is the state
 	// after the charge, in a sliding one too, and a log has the time of its
 	// entry in a.
-	then state
+	position state
 	// partial is set if then is only the part of a bucket's debt that a lowered limit sees.
 	// It is not replicated.
 	partial bool
@@ -58,22 +58,22 @@ type generation struct {
 
 // receiptBook is what one shard knows of charges that can be settled. Most
 // shards have none, and no book.
-type receiptBook struct {
-	open    map[counterID][]openCharge // in the order in which they were charged
-	settled []generation               // oldest first
+type receiptStore struct {
+	open    map[counterKey][]openCharge // in the order in which they were charged
+	settled []generation                // oldest first
 }
 
 // about makes the id one for the part of the receipt that concerns subject: a
 // receipt over several can have two of them in one shard.
-func (id ReceiptID) about(s Subject) ReceiptID { return ReceiptID{id.Hi ^ s.Hi, id.Lo ^ s.Lo} }
+func (id ReceiptID) forSubject(s Subject) ReceiptID { return ReceiptID{id.Hi ^ s.Hi, id.Lo ^ s.Lo} }
 
-func newReceiptBook() *receiptBook {
-	return &receiptBook{open: make(map[counterID][]openCharge)}
+func newReceiptStore() *receiptStore {
+	return &receiptStore{open: make(map[counterKey][]openCharge)}
 }
 
 // add remembers an open charge. It returns how many others went for it: the
 // oldest, of which nothing can be given back or that are too many.
-func (b *receiptBook) add(counter counterID, o openCharge, now int64) (gone int) {
+func (b *receiptStore) add(counter counterKey, o openCharge, now int64) (gone int) {
 	list := b.open[counter]
 	for gone < len(list) && (list[gone].until <= now || len(list)-gone >= maxOpenCharges) {
 		gone++
@@ -83,7 +83,7 @@ func (b *receiptBook) add(counter counterID, o openCharge, now int64) (gone int)
 }
 
 // indexOf is the place of a charge in its counter's list, or -1.
-func (b *receiptBook) indexOf(counter counterID, id ReceiptID) int {
+func (b *receiptStore) indexOf(counter counterKey, id ReceiptID) int {
 	list := b.open[counter]
 	for i := range list {
 		if list[i].id == id {
@@ -94,12 +94,12 @@ func (b *receiptBook) indexOf(counter counterID, id ReceiptID) int {
 }
 
 // drop forgets a counter's open charge.
-func (b *receiptBook) drop(counter counterID, i int) {
-	b.keep(counter, slices.Delete(b.open[counter], i, i+1))
+func (b *receiptStore) drop(counter counterKey, i int) {
+	b.set(counter, slices.Delete(b.open[counter], i, i+1))
 }
 
 // keep leaves a counter with the given open charges.
-func (b *receiptBook) keep(counter counterID, list []openCharge) {
+func (b *receiptStore) set(counter counterKey, list []openCharge) {
 	if len(list) == 0 {
 		delete(b.open, counter)
 	} else {
@@ -108,7 +108,7 @@ func (b *receiptBook) keep(counter counterID, list []openCharge) {
 }
 
 // isSettled reports whether the id is remembered as settled.
-func (b *receiptBook) isSettled(id ReceiptID) bool {
+func (b *receiptStore) isSettled(id ReceiptID) bool {
 	for i := range b.settled {
 		if _, known := b.settled[i].ids[id]; known {
 			return true
@@ -118,8 +118,8 @@ func (b *receiptBook) isSettled(id ReceiptID) bool {
 }
 
 // settle remembers a settled id until c.ends, and less than a settledSpan longer.
-func (b *receiptBook) settle(c settledCharge) {
-	ends := -epochStart(-c.ends, settledSpan) // rounded up
+func (b *receiptStore) settle(c settledCharge) {
+	ends := -epochStart(-c.ends, generationSpan) // rounded up
 	at := slices.IndexFunc(b.settled, func(g generation) bool { return g.ends == ends && g.inline == c.inline })
 	if at < 0 {
 		at, _ = slices.BinarySearchFunc(b.settled, ends, func(g generation, ends int64) int { return cmp.Compare(g.ends, ends) })
@@ -129,7 +129,7 @@ func (b *receiptBook) settle(c settledCharge) {
 }
 
 // purgeInline forgets the settled ids of inline limits, and returns their number.
-func (b *receiptBook) purgeInline() (freed int) {
+func (b *receiptStore) purgeInline() (freed int) {
 	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
 		if g.inline {
 			freed += len(g.ids)
@@ -141,11 +141,11 @@ func (b *receiptBook) purgeInline() (freed int) {
 
 // sweep forgets what nobody can settle any more, and returns how many places
 // that frees.
-func (b *receiptBook) sweep(now int64) (freed int) {
+func (b *receiptStore) sweep(now int64) (freed int) {
 	for counter, list := range b.open {
 		kept := slices.DeleteFunc(list, func(o openCharge) bool { return o.until <= now })
 		freed += len(list) - len(kept)
-		b.keep(counter, kept)
+		b.set(counter, kept)
 	}
 	for len(b.settled) > 0 && b.settled[0].ends <= now {
 		freed += len(b.settled[0].ids)
@@ -155,4 +155,4 @@ func (b *receiptBook) sweep(now int64) (freed int) {
 }
 
 // empty reports whether the book can go.
-func (b *receiptBook) empty() bool { return len(b.open) == 0 && len(b.settled) == 0 }
+func (b *receiptStore) empty() bool { return len(b.open) == 0 && len(b.settled) == 0 }

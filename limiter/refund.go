@@ -9,35 +9,35 @@ func (s *shard) refund(now Instant, call *Call, results []Result) {
 	}
 	s.peek(now, call, results) // trims the logs
 	for i := range call.Charges {
-		if c := &call.Charges[i]; c.counts() {
+		if c := &call.Charges[i]; c.changesCounter() {
 			s.relieveCooldown(call.Subject, c, c.Cost)
-			s.takeBack(now, call.Subject, c)
+			s.refundNewest(now, call.Subject, c)
 		}
 	}
-	s.leave(now, call, results)
+	s.releaseLease(now, call, results)
 	admitAll(results)
 }
 
 // takeBack removes the newest c.Cost units from a counter, or all if it has fewer.
-func (s *shard) takeBack(now Instant, subject Subject, c *Charge) {
+func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	i := s.find(subject, c)
 	if i < 0 {
 		return
 	}
-	e, t, units := s.slots.at(i), c.Limit.terms(), min(c.Cost, maxSpent)
+	e, t, units := s.slots.at(i), c.Limit.params(), min(c.Cost, maxSpent)
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		s.refundBucket(e, now.Mono, t, product(uint64(units), t.period), e.flags&lowered != 0)
+		s.refundBucket(e, now.Mono, t, mul128(uint64(units), t.period), e.flags&lowered != 0)
 	case SlidingWindow:
 		period := int64(t.period)
-		w := sliding{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, period), period)
-		w = w.less(max(units-w.current, 0), w.start-period, period).less(units, w.start, period)
+		w := slidingState{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, period), period)
+		w = w.reduce(max(units-w.current, 0), w.start-period, period).reduce(units, w.start, period)
 		e.state = state{w.start, w.current, w.previous}
 	case SlidingLog:
 		log := loadLog(e.state)
 		for want := max(log.units-units, 0); log.units > want; {
 			var freed int
-			log, freed = s.logs.less(log, log.units-want, s.logs.newestAt(log))
+			log, freed = s.logs.reduce(log, log.units-want, s.logs.newestAt(log))
 			s.budget.free(e.origin(), freed)
 		}
 		e.state = log.state()
@@ -46,7 +46,7 @@ func (s *shard) takeBack(now Instant, subject Subject, c *Charge) {
 			e.state.a -= min(units, e.state.a)
 		}
 	}
-	if s.note(e); e.unused() {
+	if s.markDirty(e); e.unused() {
 		s.remove(i)
 	}
 }

@@ -22,15 +22,15 @@ type shardFields struct {
 	logs   *logSlab // nil until the first log
 	budget *budgets // of the table
 
-	book     *holdBook    // nil while there are no holds
-	receipts *receiptBook // nil while there are none
-	holders  *holderBook  // nil while nobody has a slot
-	changes  *changes     // nil if the table does not track them
-	sketches *sketchBook  // nil while nobody was counted without a slot
-	location *location    // of slots
+	holds     *holdStore     // nil while there are no holds
+	receipts  *receiptStore  // nil while there are none
+	holders   *holderStore   // nil while nobody has a slot
+	changes   *changes       // nil if the table does not track them
+	sketches  *sketchStore   // nil while nobody was counted without a slot
+	addresses *slotAddresses // of slots
 
 	batches map[uint][]batchRecord // by partition
-	ids     *idBook                // nil while there are none
+	ids     *idStore               // nil while there are none
 }
 
 // peek answers every charge as the counters are, and reports whether all
@@ -40,19 +40,19 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.late()}
+		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.isLate()}
 		if c.Limit.Algorithm == Concurrency {
 			concurrency(s.holdersOf(now, call.Subject, c), &q, &results[i])
 		} else if at := s.find(call.Subject, c); at < 0 && s.sketches != nil {
-			s.askNewcomer(call.Subject, c, &q, &results[i])
+			s.peekUntracked(call.Subject, c, &q, &results[i])
 		} else {
-			s.ask(at, &q, &results[i])
+			s.peekSlot(at, &q, &results[i])
 		}
 		if q.held > 0 {
-			awaitLoans(now, open, c, &results[i])
+			delayRetryForLoans(now, open, c, &results[i])
 		}
 		if c.Cooldown > 0 {
-			s.coolDown(now, call.Subject, c, &results[i])
+			s.applyCooldown(now, call.Subject, c, &results[i])
 		}
 		admitted = admitted && results[i].Allowed
 	}
@@ -61,13 +61,13 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 
 // take charges every limit if all admit the call.
 func (s *shard) take(now Instant, call *Call, results []Result) error {
-	if len(call.Charges) == 1 && call.Charges[0].plain() && call.Receipt == (ReceiptID{}) &&
-		(s.book == nil || len(s.holdsOn(call.Subject, now)) == 0) {
+	if len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{}) &&
+		(s.holds == nil || len(s.holdsOn(call.Subject, now)) == 0) {
 		return s.takeOne(now, call, &results[0])
 	}
-	s.expireFirst(now, call)
+	s.rebuildIfNeeded(now, call)
 	if !s.peek(now, call, results) {
-		s.beginCooldowns(now, call, results)
+		s.startCooldowns(now, call, results)
 		return nil
 	}
 	return s.charge(now, call, results)
@@ -75,22 +75,22 @@ func (s *shard) take(now Instant, call *Call, results []Result) error {
 
 // charge charges every limit of a call that all admit.
 func (s *shard) charge(now Instant, call *Call, results []Result) error {
-	if err := s.makeRoom(now, call, -call.opens()); err != nil {
+	if err := s.makeRoom(now, call, -call.openChargeCount()); err != nil {
 		return err
 	}
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
-		if c := &call.Charges[i]; c.counts() {
+		if c := &call.Charges[i]; c.changesCounter() {
 			q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}
 			s.chargeOne(call.Subject, c, &q, &results[i])
 		}
 	}
-	s.remember(now, call, results)
+	s.recordOpenCharges(now, call, results)
 	return nil
 }
 
 // plain reports whether all that is kept of c is the state of its counter.
-func (c *Charge) plain() bool {
+func (c *Charge) isSimple() bool {
 	a := c.Limit.Algorithm
 	return a != SlidingLog && a != Concurrency && c.Cooldown == 0
 }
@@ -99,31 +99,31 @@ func (c *Charge) plain() bool {
 // beside no holds: it judges once.
 func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
-	i := s.slots.find(identify(call.Subject, c.Tag), c.Limit.Algorithm)
+	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
 	if i < 0 {
-		return s.takeFirst(now, call, r)
+		return s.takeUntracked(now, call, r)
 	}
 	var q request // a literal would be made aside and copied, which stalls for a tenth of a take
 	q.now, q.limit, q.cost, q.take = now, c.Limit, c.Cost, true
 	e := s.slots.at(i)
 	if !e.algorithm.isBucket() {
-		e.state = judge(e.state, &q, r)
-	} else if e.algorithm != TokenBucket || !e.steady(c.Limit) || !takeNarrow(&e.state, now.Mono, c, r) {
+		e.state = evaluate(e.state, &q, r)
+	} else if e.algorithm != TokenBucket || !e.rateUnchanged(c.Limit) || !takeTokens64(&e.state, now.Mono, c, r) {
 		seen := s.loadBucket(e, &q)
-		s.store(e, &q, seen, judge(seen, &q, r))
+		s.store(e, &q, seen, evaluate(seen, &q, r))
 	}
-	s.keep(e, &q, r)
+	s.updateExpiry(e, &q, r)
 	return nil
 }
 
 // takeFirst is takeOne for a counter that has no slot.
-func (s *shard) takeFirst(now Instant, call *Call, r *Result) error {
+func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
-	known := s.guess(now, call.Subject, c)
-	next := judge(known, &q, r)
+	estimated := s.estimate(now, call.Subject, c)
+	next := evaluate(estimated, &q, r)
 	if !r.Allowed || c.Cost == 0 {
-		if known != (state{}) {
+		if estimated != (state{}) {
 			r.Source = SourceSketch
 		}
 		return nil
@@ -131,21 +131,21 @@ func (s *shard) takeFirst(now Instant, call *Call, r *Result) error {
 	if !s.makeRoomForOne(now, c.Origin) {
 		return ErrFull
 	}
-	e := s.slots.at(s.insert(identify(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin))
+	e := s.slots.at(s.insert(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm, c.Origin))
 	if e.state = next; e.algorithm.isBucket() {
-		e.pace = paceOf(c.Limit.terms().count)
+		e.pace = paceOf(c.Limit.params().count)
 	}
-	s.keep(e, &q, r)
+	s.updateExpiry(e, &q, r)
 	return nil
 }
 
 // insert adds an unused slot, for which there is room, and returns its index.
-func (s *shard) insert(id identity, a Algorithm, o Origin) int {
+func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
 	if s.receipts != nil && a.isBucket() {
 		// The bucket has drained, also of charges that its new pace would leave in it.
-		open := s.receipts.open[counterID{id, a}]
+		open := s.receipts.open[counterKey{id, a}]
 		for i := range open {
-			open[i].then.a, open[i].then.b = 0, 0
+			open[i].position.a, open[i].position.b = 0, 0
 		}
 	}
 	i := s.slots.insert(id, a)
@@ -165,10 +165,10 @@ func (s *shard) setOrigin(e *slot, o Origin) {
 
 // makeRoomForOne takes the room for one more slot, if there is any.
 func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
-	if !s.slots.room(1) {
+	if !s.slots.hasRoom(1) {
 		s.rebuild(now, 1)
 	}
-	return s.budget.takeFor(o, 1)
+	return s.budget.reserveFor(o, 1)
 }
 
 // reset makes the counters as if unused and answers as peek then would.
@@ -178,15 +178,15 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 		c := &call.Charges[i]
 		for _, at := range [...]int{s.find(call.Subject, c), s.findCooldown(call.Subject, c)} {
 			if at >= 0 {
-				s.note(s.slots.at(at))
+				s.markDirty(s.slots.at(at))
 				s.remove(at)
 			}
 		}
 		id := c.counterOf(call.Subject)
 		s.dropHolders(id)
-		s.forget(id)
-		s.changes.list(id)
-		if !s.acquit(now, call.Subject, c) {
+		s.dropOpenCharges(id)
+		s.changes.addList(id)
+		if !s.resetUntracked(now, call.Subject, c) {
 			return ErrFull
 		}
 	}
@@ -198,7 +198,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 // given answer r. A charge settles that. Any other call can only put it off, as
 // when its limit's count was lowered, so that debts take longer to drain; but
 // not for a count of 0, with which they never would.
-func (s *shard) keep(e *slot, q *request, r *Result) {
+func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	switch expires := expiry(q.now.Mono, r.ResetAfter); {
 	case q.charges() && r.Allowed:
 		if e.flags&lowered == 0 || expires > e.expires { // r may describe only a part of the debt
@@ -209,30 +209,30 @@ func (s *shard) keep(e *slot, q *request, r *Result) {
 	default:
 		return
 	}
-	s.note(e)
+	s.markDirty(e)
 }
 
 func (s *shard) find(subject Subject, c *Charge) int {
-	return s.slots.find(identify(subject, c.Tag), c.Limit.Algorithm)
+	return s.slots.find(slotKeyOf(subject, c.Tag), c.Limit.Algorithm)
 }
 
 // ask answers q, which does not take, as the counter at i is beside what is
 // held. -1 is an unused counter.
-func (s *shard) ask(i int, q *request, r *Result) {
+func (s *shard) peekSlot(i int, q *request, r *Result) {
 	isLog := q.limit.Algorithm == SlidingLog
 	switch {
 	case i < 0 && isLog:
 		s.logs.slidingLog(callLog{}, q, r)
 	case i < 0:
-		judgeBeside(state{}, q, r)
+		evaluateWithHolds(state{}, q, r)
 	case isLog:
 		e := s.slots.at(i)
-		s.logs.slidingLog(s.trimmed(e, q), q, r)
-		s.keep(e, q, r)
+		s.logs.slidingLog(s.trimLog(e, q), q, r)
+		s.updateExpiry(e, q, r)
 	default:
 		e := s.slots.at(i)
-		judgeBeside(s.load(e, q), q, r)
-		s.keep(e, q, r)
+		evaluateWithHolds(s.load(e, q), q, r)
+		s.updateExpiry(e, q, r)
 	}
 }
 
@@ -240,13 +240,13 @@ func (s *shard) ask(i int, q *request, r *Result) {
 // or returns ErrFull. Of a reservation it gives back what is not needed. A
 // negative reservation is what the call needs besides.
 func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
-	counters, others := s.needs(call)
-	if counters > 0 && !s.slots.room(counters) {
+	counters, others := s.entriesNeeded(call)
+	if counters > 0 && !s.slots.hasRoom(counters) {
 		// This may drop counters of the call that had expired.
 		s.rebuild(now, len(call.Charges))
-		counters, others = s.needs(call)
+		counters, others = s.entriesNeeded(call)
 	}
-	if !s.budget.takeFor(call.origin(), counters+others-reserved) {
+	if !s.budget.reserveFor(call.origin(), counters+others-reserved) {
 		return ErrFull
 	}
 	return nil
@@ -254,13 +254,13 @@ func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 
 // needs is the counters, and the log blocks and slots of leases, that charging
 // the call adds. Its logs must be trimmed.
-func (s *shard) needs(call *Call) (counters, others int) {
+func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		if call.Op.occupies() && c.occupies() {
 			others++
 		}
-		if !c.counts() {
+		if !c.changesCounter() {
 			continue
 		}
 		log := callLog{}
@@ -281,22 +281,22 @@ func (s *shard) needs(call *Call) (counters, others int) {
 func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 	i := s.find(subject, c)
 	if i < 0 {
-		i = s.enter(q.now, subject, c)
+		i = s.insertEstimated(q.now, subject, c)
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {
-		log := s.push(e, q)
+		log := s.appendToLog(e, q)
 		s.logs.slidingLog(log, q, r)
 		r.admit(0) // the call is in the log already
 	} else {
 		seen := s.load(e, q)
-		s.store(e, q, seen, judgeBeside(seen, q, r))
+		s.store(e, q, seen, evaluateWithHolds(seen, q, r))
 	}
-	s.keep(e, q, r)
+	s.updateExpiry(e, q, r)
 }
 
 // push appends q's units to the log at e.
-func (s *shard) push(e *slot, q *request) callLog {
+func (s *shard) appendToLog(e *slot, q *request) callLog {
 	if s.logs == nil {
 		s.logs = new(logSlab)
 	}
@@ -310,8 +310,8 @@ func (s *shard) push(e *slot, q *request) callLog {
 }
 
 // trimmed is the log at e without what has left it, which it frees.
-func (s *shard) trimmed(e *slot, q *request) callLog {
-	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.terms().period))
+func (s *shard) trimLog(e *slot, q *request) callLog {
+	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.params().period))
 	e.state = log.state()
 	s.budget.free(e.origin(), freed)
 	return log
@@ -330,7 +330,7 @@ func (s *shard) remove(i int) {
 // dropExpired removes the counters in slots [from, to) that have expired.
 func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 	for i := from; i < to; i++ {
-		if s.slots.full(i) && s.slots.at(i).expires.over(now.Mono) {
+		if s.slots.full(i) && s.slots.at(i).expires.passed(now.Mono) {
 			s.remove(i)
 			dropped++
 		}
@@ -343,16 +343,16 @@ func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	dropped = s.dropExpired(now, 0, s.slots.len())
 	s.slots = s.slots.rebuilt(n)
-	s.location.set(&s.slots)
+	s.addresses.set(&s.slots)
 	return dropped
 }
 
 // moveLogs copies the logs to a slab of just their size.
-func (s *shard) moveLogs() {
+func (s *shard) compactLogs() {
 	fresh := new(logSlab)
 	for i := range s.slots.len() {
 		if e := s.slots.at(i); s.slots.full(i) && e.algorithm == SlidingLog {
-			e.state = s.logs.move(loadLog(e.state), fresh).state()
+			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()
 		}
 	}
 	s.logs = fresh

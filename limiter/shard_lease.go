@@ -5,13 +5,13 @@ import "slices"
 // acquire charges every limit if all admit the call, and gives its lease a
 // slot of each that has slots.
 func (s *shard) acquire(now Instant, call *Call, results []Result) error {
-	if s.hasSlots(now, call) > 0 {
-		s.describe(now, call, results)
+	if s.leaseSlotCount(now, call) > 0 {
+		s.reportAdmitted(now, call, results)
 		return nil
 	}
-	s.expireFirst(now, call)
+	s.rebuildIfNeeded(now, call)
 	if !s.peek(now, call, results) {
-		s.beginCooldowns(now, call, results)
+		s.startCooldowns(now, call, results)
 		return nil
 	}
 	if err := s.charge(now, call, results); err != nil {
@@ -28,8 +28,8 @@ func (s *shard) acquire(now Instant, call *Call, results []Result) error {
 // occupy is confirm for a lease, with a slot of each limit that has slots. What
 // was held has room for it, whatever the limit says by now.
 func (s *shard) occupy(now Instant, call *Call, results []Result) error {
-	held := indexOf(s.holdsOn(call.Subject, now), call.Hold) >= 0
-	repeated := s.book != nil && s.book.hasEnded(call.Hold)
+	held := holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0
+	repeated := s.holds != nil && s.holds.hasEnded(call.Hold)
 	if err := s.confirm(now, call, results); err != nil || repeated {
 		return err
 	}
@@ -38,13 +38,13 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 		if !c.occupies() {
 			continue
 		}
-		if s.askSlots(now, call, c, r); holderOf(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
-			s.budget.give(1) // an earlier attempt took the slot
+		if s.peekConcurrency(now, call, c, r); holderIndex(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
+			s.budget.release(1) // an earlier attempt took the slot
 			r.admit(0)
 		} else if held || r.Allowed {
 			s.occupyOne(now, call, c, r)
 		} else {
-			s.budget.give(1)
+			s.budget.release(1)
 		}
 	}
 	return nil
@@ -53,30 +53,30 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 // occupyOne gives the call's lease a slot of c, for which there is room, and
 // answers as the admission that it is.
 func (s *shard) occupyOne(now Instant, call *Call, c *Charge, r *Result) {
-	s.seat(now, call, c, s.holdersOf(now, call.Subject, c), c.Origin == OriginInline)
-	s.askSlots(now, call, c, r)
+	s.addHolder(now, call, c, s.holdersOf(now, call.Subject, c), c.Origin == OriginInline)
+	s.peekConcurrency(now, call, c, r)
 	r.admit(0)
 }
 
 // seat adds the call's lease to the holders of c.
-func (s *shard) seat(now Instant, call *Call, c *Charge, holders []holder, inline bool) {
-	ttl := min(int64(call.TTL), int64(c.Limit.terms().period))
+func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, inline bool) {
+	ttl := min(int64(call.TTL), int64(c.Limit.params().period))
 	id := c.counterOf(call.Subject)
-	s.keepHolders(id, withHolder(holders, holder{call.Lease, now.Mono + ttl, inline}))
-	s.changes.list(id)
+	s.setHolders(id, insertHolder(holders, holder{call.Lease, now.Mono + ttl, inline}))
+	s.changes.addList(id)
 }
 
 // askSlots answers c, which has slots.
-func (s *shard) askSlots(now Instant, call *Call, c *Charge, r *Result) {
+func (s *shard) peekConcurrency(now Instant, call *Call, c *Charge, r *Result) {
 	q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(s.holdsOn(call.Subject, now), c)}
 	concurrency(s.holdersOf(now, call.Subject, c), &q, r)
 }
 
 // hasSlots is in how many limits of the call its lease has a slot.
-func (s *shard) hasSlots(now Instant, call *Call) (n int) {
+func (s *shard) leaseSlotCount(now Instant, call *Call) (n int) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		if c.occupies() && holderOf(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
+		if c.occupies() && holderIndex(s.holdersOf(now, call.Subject, c), call.Lease) >= 0 {
 			n++
 		}
 	}
@@ -86,16 +86,16 @@ func (s *shard) hasSlots(now Instant, call *Call) (n int) {
 // renew begins the TTL of the lease's slots anew if it has them all. It adds
 // none, so it needs no room.
 func (s *shard) renew(now Instant, call *Call, results []Result) {
-	whole := s.hasSlots(now, call) == len(call.Charges)
+	whole := s.leaseSlotCount(now, call) == len(call.Charges)
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
 		holders := s.holdersOf(now, call.Subject, c)
-		at := holderOf(holders, call.Lease)
+		at := holderIndex(holders, call.Lease)
 		if whole {
 			inline := holders[at].inline // a renewal does not say
-			s.seat(now, call, c, slices.Delete(holders, at, at+1), inline)
+			s.addHolder(now, call, c, slices.Delete(holders, at, at+1), inline)
 		}
-		s.askSlots(now, call, c, r)
+		s.peekConcurrency(now, call, c, r)
 		if r.admit(0); at < 0 {
 			r.Allowed, r.RetryAfter = false, Never
 		}
@@ -103,15 +103,15 @@ func (s *shard) renew(now Instant, call *Call, results []Result) {
 }
 
 // leave frees the slots of the lease and answers as peek then would.
-func (s *shard) leave(now Instant, call *Call, results []Result) {
+func (s *shard) releaseLease(now Instant, call *Call, results []Result) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		holders := s.holdersOf(now, call.Subject, c)
-		if at := holderOf(holders, call.Lease); at >= 0 {
-			s.budget.give(1)
+		if at := holderIndex(holders, call.Lease); at >= 0 {
+			s.budget.release(1)
 			id := c.counterOf(call.Subject)
-			s.keepHolders(id, slices.Delete(holders, at, at+1))
-			s.changes.list(id)
+			s.setHolders(id, slices.Delete(holders, at, at+1))
+			s.changes.addList(id)
 		}
 	}
 	s.peek(now, call, results)

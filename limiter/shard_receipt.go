@@ -2,18 +2,18 @@ package limiter
 
 import "time"
 
-func (c *Charge) counterOf(subject Subject) counterID {
-	return counterID{identify(subject, c.Tag), c.Limit.Algorithm}
+func (c *Charge) counterOf(subject Subject) counterKey {
+	return counterKey{slotKeyOf(subject, c.Tag), c.Limit.Algorithm}
 }
 
 // opens is how many open charges the call leaves once it has been charged. A
 // slot is none: it is released, and not settled.
-func (c *Call) opens() (n int) {
+func (c *Call) openChargeCount() (n int) {
 	if c.Receipt == (ReceiptID{}) {
 		return 0
 	}
 	for i := range c.Charges {
-		if c.Charges[i].counts() {
+		if c.Charges[i].changesCounter() {
 			n++
 		}
 	}
@@ -22,71 +22,71 @@ func (c *Call) opens() (n int) {
 
 // remember keeps what the call, which has just been charged, may be given
 // back. Its places are taken already.
-func (s *shard) remember(now Instant, call *Call, results []Result) {
-	if call.opens() == 0 {
+func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
+	if call.openChargeCount() == 0 {
 		return
 	}
 	if s.receipts == nil {
-		s.receipts = newReceiptBook()
+		s.receipts = newReceiptStore()
 	}
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		if !c.counts() {
+		if !c.changesCounter() {
 			continue
 		}
-		o := openCharge{id: call.Receipt, until: now.Mono + openFor(results[i].ResetAfter), cost: c.Cost}
+		o := openCharge{id: call.Receipt, until: now.Mono + refundableFor(results[i].ResetAfter), cost: c.Cost}
 		if c.Limit.Algorithm == SlidingLog {
-			o.then.a = now.Mono
+			o.position.a = now.Mono
 		} else {
 			e := s.slots.at(s.find(call.Subject, c))
-			o.then = s.load(e, &request{limit: c.Limit, late: true})
-			o.partial = o.then != e.state
+			o.position = s.load(e, &request{limit: c.Limit, late: true})
+			o.partial = o.position != e.state
 		}
-		s.budget.give(s.receipts.add(c.counterOf(call.Subject), o, now.Mono))
-		s.changes.list(c.counterOf(call.Subject))
+		s.budget.release(s.receipts.add(c.counterOf(call.Subject), o, now.Mono))
+		s.changes.addList(c.counterOf(call.Subject))
 	}
 }
 
 // openFor is how long, in ns, something of a charge may be given back whose
 // counter is as if unused in rest: until then, and with the margin that
 // [expiry] has. After the receipt's life nobody asks.
-func openFor(rest time.Duration) int64 {
+func refundableFor(rest time.Duration) int64 {
 	rest = min(rest, ReceiptLife)
 	return int64(rest + rest>>9 + time.Second)
 }
 
 // settle charges the call's costs in place of what was charged before, once.
 func (s *shard) settle(now Instant, call *Call, results []Result) error {
-	id := call.Receipt.about(call.Subject)
+	id := call.Receipt.forSubject(call.Subject)
 	s.peek(now, call, results) // trims the logs, which makeRoom asks for
 	if s.receipts != nil && s.receipts.isSettled(id) {
 		admitAll(results)
 		return nil
 	}
 	if s.receipts == nil {
-		s.receipts = newReceiptBook()
+		s.receipts = newReceiptStore()
 	}
-	open := s.openBy(call)
+	open := s.openChargeIndexes(call)
 	if err := s.makeRoomToSettle(now, call, &open); err != nil {
 		return err
 	}
-	settled := settledCharge{id, call.Subject.Lo, now.Mono + settledMemory, call.origin() == OriginInline}
+	settled := settledCharge{id, call.Subject.Lo, now.Mono + settledRetention, call.origin() == OriginInline}
 	s.receipts.settle(settled)
-	s.changes.settle(settled)
+	s.changes.addSettled(settled)
 	for i := range call.Charges {
 		c, at := call.Charges[i], open[i]
 		if c.Cost -= call.Charged; c.Cost > 0 {
 			c.Cost = s.cappedCost(now, call.Subject, &c)
-			s.force(now, call, &c)
+			s.forceCharge(now, call, &c)
 		} else if c.Cost < 0 && at >= 0 {
 			if o := &s.receipts.open[c.counterOf(call.Subject)][at]; o.until > now.Mono {
 				s.relieveCooldown(call.Subject, &c, min(-c.Cost, o.cost))
 			}
-			s.giveBack(now, call, &c, at)
+			s.refundOpenCharge(now, call, &c, at)
 		}
 		if at >= 0 {
 			s.receipts.drop(c.counterOf(call.Subject), at)
-			s.changes.list(c.counterOf(call.Subject))
+			s.changes.addList(c.counterOf(call.Subject))
 		}
 	}
 	s.peek(now, call, results)
@@ -96,7 +96,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 
 // openBy is the places of the receipt's open charges, each in the list of its
 // counter, -1 where there is none.
-func (s *shard) openBy(call *Call) (at [MaxCharges]int) {
+func (s *shard) openChargeIndexes(call *Call) (at [MaxCharges]int) {
 	for i := range call.Charges {
 		at[i] = s.receipts.indexOf(call.Charges[i].counterOf(call.Subject), call.Receipt)
 	}
@@ -116,7 +116,7 @@ func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int)
 	if more {
 		return s.makeRoom(now, call, -places)
 	}
-	if !s.budget.takeFor(call.origin(), places) {
+	if !s.budget.reserveFor(call.origin(), places) {
 		return ErrFull
 	}
 	return nil
@@ -132,50 +132,50 @@ func admitAll(results []Result) {
 
 // giveBack takes -c.Cost units out of their counter, as far as they are still
 // there. at is the place of the open charge.
-func (s *shard) giveBack(now Instant, call *Call, c *Charge, at int) {
+func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
 		return // it is as if unused
 	}
 	e, list := s.slots.at(i), s.receipts.open[c.counterOf(call.Subject)]
-	o, t := &list[at], c.Limit.terms()
+	o, t := &list[at], c.Limit.params()
 	units := min(-c.Cost, o.cost)
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
-		partial, drain := o.partial && e.flags&lowered != 0, t.atLeast(e.pace)
+		partial, drain := o.partial && e.flags&lowered != 0, t.withPaceIfFaster(e.pace)
 		if partial {
 			drain = t
 		}
-		debt := product(uint64(units), t.period).atMost(bucketOf(o.then).debtAt(now.Mono, drain))
+		debt := mul128(uint64(units), t.period).atMost(bucketOf(o.position).debtAt(now.Mono, drain))
 		for j := at + 1; j < len(list); j++ {
-			list[j].then = bucketOf(list[j].then).less(debt, t).state()
+			list[j].position = bucketOf(list[j].position).reduce(debt, t).state()
 		}
 		s.refundBucket(e, now.Mono, t, debt, partial)
 	case SlidingWindow:
-		w := sliding{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, int64(t.period)), int64(t.period))
-		w = w.less(units, o.then.a, int64(t.period))
+		w := slidingState{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, int64(t.period)), int64(t.period))
+		w = w.reduce(units, o.position.a, int64(t.period))
 		e.state = state{w.start, w.current, w.previous}
 	case SlidingLog:
-		log, freed := s.logs.less(loadLog(e.state), units, o.then.a)
+		log, freed := s.logs.reduce(loadLog(e.state), units, o.position.a)
 		e.state = log.state()
 		s.budget.free(e.origin(), freed)
 	default:
-		if o.then.b == e.state.b && now.Wall < e.state.b {
+		if o.position.b == e.state.b && now.Wall < e.state.b {
 			e.state.a -= min(units, e.state.a)
 		}
 	}
-	if s.note(e); e.unused() {
+	if s.markDirty(e); e.unused() {
 		s.remove(i)
 	}
 }
 
 // forget drops the open charges of a counter that is reset: there is nothing
 // left to give back.
-func (s *shard) forget(counter counterID) {
+func (s *shard) dropOpenCharges(counter counterKey) {
 	if s.receipts == nil {
 		return
 	}
-	s.budget.give(len(s.receipts.open[counter]))
+	s.budget.release(len(s.receipts.open[counter]))
 	delete(s.receipts.open, counter)
 }
 
@@ -186,7 +186,7 @@ func (s *shard) sweepReceipts(now Instant) (freed int) {
 		return 0
 	}
 	freed = s.receipts.sweep(now.Mono)
-	s.budget.give(freed)
+	s.budget.release(freed)
 	if s.receipts.empty() {
 		s.receipts = nil
 	}

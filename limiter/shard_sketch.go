@@ -2,14 +2,14 @@ package limiter
 
 // takeRoughly charges a call that all limits admit, and for whose new counters
 // there is no room: sketches count for them. ErrFull: they cannot.
-func (s *shard) takeRoughly(now Instant, call *Call, results []Result) error {
-	if _, others := s.needs(call); others+call.opens() > 0 || !s.sketchesAll(call) || !s.openSketches(now, call) {
+func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) error {
+	if _, others := s.entriesNeeded(call); others+call.openChargeCount() > 0 || !s.canSketch(call) || !s.openSketches(now, call) {
 		return ErrFull
 	}
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
-		if !c.counts() {
+		if !c.changesCounter() {
 			continue
 		}
 		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), take: true}
@@ -17,20 +17,20 @@ func (s *shard) takeRoughly(now Instant, call *Call, results []Result) error {
 			s.chargeOne(call.Subject, c, &q, r)
 			continue
 		}
-		judgeBeside(s.sketched(now, call.Subject, c), &q, r)
+		evaluateWithHolds(s.estimateFromSketch(now, call.Subject, c), &q, r)
 		r.Source = SourceSketch
-		s.spend(now, call.Subject, c)
+		s.chargeSketch(now, call.Subject, c)
 	}
 	return nil
 }
 
 // needsSlot reports whether charging c takes a slot that is not there.
 func (s *shard) needsSlot(subject Subject, c *Charge) bool {
-	return c.counts() && s.find(subject, c) < 0
+	return c.changesCounter() && s.find(subject, c) < 0
 }
 
 // sketchesAll reports whether sketches can count for all slots that are missing.
-func (s *shard) sketchesAll(call *Call) bool {
+func (s *shard) canSketch(call *Call) bool {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; s.needsSlot(call.Subject, c) && !c.sketchable() {
 			return false
@@ -42,7 +42,7 @@ func (s *shard) sketchesAll(call *Call) bool {
 // openSketches makes those that are needed, and reports whether there was room.
 func (s *shard) openSketches(now Instant, call *Call) bool {
 	if s.sketches == nil {
-		s.sketches = new(sketchBook)
+		s.sketches = new(sketchStore)
 	}
 	for i := range call.Charges {
 		if c := &call.Charges[i]; s.needsSlot(call.Subject, c) && !s.openSketch(now, c) {
@@ -62,7 +62,7 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 	if id.algorithm != SlidingWindow {
 		return true
 	}
-	period := int64(c.Limit.terms().period)
+	period := int64(c.Limit.params().period)
 	id.start -= period
 	return s.sketches.open(now, id, ends-period, s.budget)
 }
@@ -72,9 +72,9 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 // window must be one that all keys share.
 func (c *Charge) sketchable() bool {
 	l := c.Limit
-	switch t := l.terms(); l.Algorithm {
+	switch t := l.params(); l.Algorithm {
 	case TokenBucket, LeakyBucket:
-		return c.Cooldown == 0 && product(t.capacity, t.period).durationUp(t.count) <= MaxPeriod
+		return c.Cooldown == 0 && mul128(t.capacity, t.period).durationUp(t.count) <= MaxPeriod
 	case FixedWindow, SlidingWindow:
 		return c.Cooldown == 0 && !l.Durable && l.Align != AlignFirst
 	default:

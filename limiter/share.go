@@ -35,7 +35,7 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	case k >= n:
 		return part, l.Capacity() > 0
 	}
-	part.Count = divide(l.Count, k, n)
+	part.Count = scaleDown(l.Count, k, n)
 	if !l.Algorithm.isBucket() {
 		return part, part.Count > 0
 	}
@@ -43,28 +43,28 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	if l.Algorithm == TokenBucket {
 		burst = l.Capacity()
 	}
-	part.Burst = divide(burst, k, n)
+	part.Burst = scaleDown(burst, k, n)
 	switch {
 	case l.Count <= 0 || part.Burst < 1 && (l.Algorithm == TokenBucket || part.Count < 1):
 		return part, false
 	case part.Count < 1:
 		part.Count = l.Count * int64(k) // less than n
-		part.Period = stretch(l.Period, n)
+		part.Period = stretchPeriod(l.Period, n)
 	}
 	return part, true
 }
 
 // divide is k n-ths of units, rounded down, for k from 1 to n. Of less than
 // nothing it is nothing.
-func divide(units int64, k, n int) int64 {
-	part, _ := product(uint64(max(units, 0)), uint64(k)).quoRem(uint64(n))
+func scaleDown(units int64, k, n int) int64 {
+	part, _ := mul128(uint64(max(units, 0)), uint64(k)).quoRem(uint64(n))
 	return int64(part)
 }
 
 // stretch is n times the period, or the longest there is.
-func stretch(period time.Duration, n int) time.Duration {
-	p := product(uint64(max(period, 0)), uint64(n))
-	return time.Duration(p.atMost(wide{lo: maxPeriod}).lo)
+func stretchPeriod(period time.Duration, n int) time.Duration {
+	p := mul128(uint64(max(period, 0)), uint64(n))
+	return time.Duration(p.atMost(uint128{lo: maxPeriod}).lo)
 }
 
 // WindowEnd is the rest of l's window at now. A limit that counts
@@ -72,7 +72,7 @@ func stretch(period time.Duration, n int) time.Duration {
 // period.
 func (l *Limit) WindowEnd(now Instant) time.Duration {
 	wall := now.clamp().Wall
-	period := int64(l.terms().period)
+	period := int64(l.params().period)
 	switch l.Algorithm {
 	case FixedWindow, Quota:
 		return time.Duration(l.windowEnd(wall) - wall)

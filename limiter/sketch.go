@@ -29,7 +29,7 @@ type sketchID struct {
 }
 
 // sketchBook is the sketches of one shard. Most shards have none, and no book.
-type sketchBook struct{ all []sketch }
+type sketchStore struct{ all []sketch }
 
 // Sizes of sketches. All of a table together take at most 2 KB for each of
 // MaxKeys, and 128 KB for each shard.
@@ -48,10 +48,10 @@ func cellsFor(keys, shards int) int {
 }
 
 // ofBucket reports whether the limit has no windows.
-func (id sketchID) ofBucket() bool { return id.algorithm.isBucket() }
+func (id sketchID) isBucket() bool { return id.algorithm.isBucket() }
 
 // places are the key's cells.
-func (k *sketch) places(key identity) (at [sketchRows]uint64) {
+func (k *sketch) cellIndexes(key slotKey) (at [sketchRows]uint64) {
 	hash := key.hash()
 	for i := range at {
 		hash = (hash ^ hash>>32) * 0xd6e8feb86659fd93
@@ -61,12 +61,12 @@ func (k *sketch) places(key identity) (at [sketchRows]uint64) {
 }
 
 // spent is the most that the key can have spent. A nil sketch has seen nobody.
-func (k *sketch) spent(key identity) int64 {
+func (k *sketch) estimate(key slotKey) int64 {
 	if k == nil {
 		return 0
 	}
 	least := int64(math.MaxInt64)
-	for _, at := range k.places(key) {
+	for _, at := range k.cellIndexes(key) {
 		least = min(least, k.cells[at])
 	}
 	return least
@@ -74,22 +74,22 @@ func (k *sketch) spent(key identity) int64 {
 
 // raise notes that the key has spent up to the given amount by now. What is
 // above it is others', and stays.
-func (k *sketch) raise(key identity, spent int64) {
-	for _, at := range k.places(key) {
+func (k *sketch) raise(key slotKey, spent int64) {
+	for _, at := range k.cellIndexes(key) {
 		k.cells[at] = max(k.cells[at], spent)
 	}
 }
 
 // over reports whether the sketch does not matter any more.
-func (k *sketch) over(now Instant) bool {
-	if k.id.ofBucket() {
+func (k *sketch) expired(now Instant) bool {
+	if k.id.isBucket() {
 		return now.Mono >= k.ends
 	}
 	return now.Wall >= k.ends
 }
 
 // of returns the sketch with that id, or nil.
-func (b *sketchBook) of(id sketchID) *sketch {
+func (b *sketchStore) find(id sketchID) *sketch {
 	for i := range b.all {
 		if b.all[i].id == id {
 			return &b.all[i]
@@ -99,20 +99,20 @@ func (b *sketchBook) of(id sketchID) *sketch {
 }
 
 // knows reports whether there is a sketch of the limit.
-func (b *sketchBook) knows(tag uint64) bool {
+func (b *sketchStore) hasLimit(tag uint64) bool {
 	return slices.ContainsFunc(b.all, func(k sketch) bool { return k.id.tag == tag })
 }
 
 // open makes a sketch unless it is there, in the place of one that is over if
 // there is any. It reports whether there was room.
-func (b *sketchBook) open(now Instant, id sketchID, ends int64, budget *budgets) bool {
-	if k := b.of(id); k != nil {
+func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets) bool {
+	if k := b.find(id); k != nil {
 		k.ends = max(k.ends, ends)
 		return true
 	}
-	at := slices.IndexFunc(b.all, func(k sketch) bool { return k.over(now) && (k.id.tag == id.tag || !b.needs(now, k.id.tag)) })
+	at := slices.IndexFunc(b.all, func(k sketch) bool { return k.expired(now) && (k.id.tag == id.tag || !b.hasLive(now, k.id.tag)) })
 	switch {
-	case id.origin != OriginPolicy && budget.reserving() && b.others(at) >= maxSketches/2:
+	case id.origin != OriginPolicy && budget.hasPolicyReserve() && b.countNonPolicy(at) >= maxSketches/2:
 		return false
 	case at >= 0:
 		clear(b.all[at].cells)
@@ -127,7 +127,7 @@ func (b *sketchBook) open(now Instant, id sketchID, ends int64, budget *budgets)
 }
 
 // others counts the sketches that are not of policies, except the one at the given index.
-func (b *sketchBook) others(except int) (n int) {
+func (b *sketchStore) countNonPolicy(except int) (n int) {
 	for i := range b.all {
 		if i != except && b.all[i].id.origin != OriginPolicy {
 			n++
@@ -137,13 +137,13 @@ func (b *sketchBook) others(except int) (n int) {
 }
 
 // purge drops the sketches of an origin.
-func (b *sketchBook) purge(o Origin) {
+func (b *sketchStore) purge(o Origin) {
 	b.all = slices.DeleteFunc(b.all, func(k sketch) bool { return k.id.origin == o })
 }
 
 // nextSize returns the number of cells for a new sketch. Under a memory bound a
 // sketch takes a third of what is free, because most floods hit only one or two limits.
-func (b *sketchBook) nextSize(budget *budgets) int {
+func (b *sketchStore) nextSize(budget *budgets) int {
 	free := budget.shardCells
 	if free == 0 {
 		return budget.cells
@@ -155,10 +155,10 @@ func (b *sketchBook) nextSize(budget *budgets) int {
 }
 
 // sweep drops the sketches of limits that need none any more.
-func (b *sketchBook) sweep(now Instant) {
+func (b *sketchStore) sweep(now Instant) {
 	var kept []sketch
 	for _, k := range b.all {
-		if b.needs(now, k.id.tag) {
+		if b.hasLive(now, k.id.tag) {
 			kept = append(kept, k)
 		}
 	}
@@ -167,6 +167,6 @@ func (b *sketchBook) sweep(now Instant) {
 
 // needs reports whether some sketch of the limit is not over. Those that are keep
 // the place of its next window then.
-func (b *sketchBook) needs(now Instant, tag uint64) bool {
-	return slices.ContainsFunc(b.all, func(k sketch) bool { return k.id.tag == tag && !k.over(now) })
+func (b *sketchStore) hasLive(now Instant, tag uint64) bool {
+	return slices.ContainsFunc(b.all, func(k sketch) bool { return k.id.tag == tag && !k.expired(now) })
 }

@@ -7,7 +7,7 @@ import "time"
 // it at exactly one period of age. The answer describes g as it is, and as if
 // the held units had been charged this instant.
 func (s *logSlab) slidingLog(g callLog, q *request, r *Result) {
-	t, now := q.limit.terms(), q.now.Mono
+	t, now := q.limit.params(), q.now.Mono
 	*r = Result{Limit: q.limit.Count}
 	used := uint64(g.units + q.held)
 	switch {

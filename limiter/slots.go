@@ -5,20 +5,20 @@ import "math/bits"
 // identity names a counter: 128 bits of a subject's keyed fingerprint, with
 // the limit's tag folded in. Whoever does not know the key cannot make one
 // that meets another's.
-type identity struct{ hi, lo uint64 }
+type slotKey struct{ hi, lo uint64 }
 
-func identify(s Subject, tag uint64) identity { return identity{s.Hi ^ tag, s.Lo} }
+func slotKeyOf(s Subject, tag uint64) slotKey { return slotKey{s.Hi ^ tag, s.Lo} }
 
 // hash spreads any identity, also that of a test which counts upwards. It
 // multiplies the halves to 128 bits and folds them.
-func (id identity) hash() uint64 {
+func (id slotKey) hash() uint64 {
 	hi, lo := bits.Mul64(id.hi^0x9e3779b97f4a7c15, id.lo^0xd1b54a32d192ed03)
 	return hi ^ lo
 }
 
 // slot is one counter, or the cool-down of one: 48 bytes without a pointer.
 type slot struct {
-	id        identity
+	id        slotKey
 	state     state
 	expires   tick
 	algorithm Algorithm // with coolingDown for a cool-down
@@ -37,10 +37,10 @@ const (
 	// raised is set if the latest check of a bucket had a count above its pace.
 	raised slotFlags = 1 << 3
 	// noted is set while the slot is among the shard's changes.
-	noted slotFlags = 1 << 4
+	dirty slotFlags = 1 << 4
 )
 
-func (e *slot) counter() counterID { return counterID{e.id, e.algorithm} }
+func (e *slot) counter() counterKey { return counterKey{e.id, e.algorithm} }
 
 // unused reports whether the counter's state is that of an unused one.
 func (e *slot) unused() bool {
@@ -92,19 +92,19 @@ const (
 
 // tagOf is the control byte of a full slot. Its bits are not those that
 // choose the group (the highest).
-func tagOf(hash uint64) uint64 { return controlFull | hash>>20&0x7f }
+func controlByte(hash uint64) uint64 { return controlFull | hash>>20&0x7f }
 
 // home is the group where the search for a hash begins.
-func (s *slots) home(hash uint64) int { return homeAmong(hash, len(s.control)) }
+func (s *slots) home(hash uint64) int { return homeGroup(hash, len(s.control)) }
 
-func homeAmong(hash uint64, groups int) int {
+func homeGroup(hash uint64, groups int) int {
 	hi, _ := bits.Mul64(hash, uint64(groups))
 	return int(hi)
 }
 
 // halfOf is the half of a group, 0 or 1, in which a hash gets its slot if there is room. So
 // most slots can be fetched before their control word has come.
-func halfOf(hash uint64) int { return int(hash >> 19 & 1) }
+func preferredHalf(hash uint64) int { return int(hash >> 19 & 1) }
 
 // len is the number of slots, full or not.
 func (s *slots) len() int { return len(s.entries) }
@@ -113,12 +113,12 @@ func (s *slots) len() int { return len(s.entries) }
 func (s *slots) at(i int) *slot { return &s.entries[i] }
 
 // find returns the index of a counter, or -1.
-func (s *slots) find(id identity, a Algorithm) int {
+func (s *slots) find(id slotKey, a Algorithm) int {
 	if len(s.control) == 0 {
 		return -1
 	}
 	hash := id.hash()
-	pattern := tagOf(hash) * everyByte
+	pattern := controlByte(hash) * everyByte
 	for g := s.home(hash); ; {
 		word := s.control[g]
 		// A byte is 0 where the tag matches; borrowing can make its upper
@@ -142,11 +142,11 @@ func (s *slots) find(id identity, a Algorithm) int {
 func hasEmpty(word uint64) bool { return (word-everyByte)&^word&everyHigh != 0 }
 
 // room reports whether n more counters fit as the table is.
-func (s *slots) room(n int) bool { return int(s.filled)+n <= len(s.control)*maxFilledPerGroup }
+func (s *slots) hasRoom(n int) bool { return int(s.filled)+n <= len(s.control)*maxFilledPerGroup }
 
 // insert adds a counter that is not there, and for which there is room, and
 // returns its index.
-func (s *slots) insert(id identity, a Algorithm) int {
+func (s *slots) insert(id slotKey, a Algorithm) int {
 	hash := id.hash()
 	g := s.home(hash)
 	for s.control[g]&everyHigh == everyHigh {
@@ -154,7 +154,7 @@ func (s *slots) insert(id identity, a Algorithm) int {
 			g = 0
 		}
 	}
-	first := halfOf(hash) * groupSize / 2
+	first := preferredHalf(hash) * groupSize / 2
 	free := bits.RotateLeft64(^s.control[g]&everyHigh, -8*first)
 	place := (first + bits.TrailingZeros64(free)/8) % groupSize
 	i := g*groupSize + place
@@ -162,7 +162,7 @@ func (s *slots) insert(id identity, a Algorithm) int {
 		s.filled++
 	}
 	s.live++
-	s.setControl(i, tagOf(hash))
+	s.setControl(i, controlByte(hash))
 	s.entries[i] = slot{id: id, algorithm: a}
 	return i
 }

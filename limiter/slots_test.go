@@ -26,9 +26,9 @@ func TestSlotsAgainstMap(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(5, 6))
 	var s slots
-	want := map[identity]int64{}
+	want := map[slotKey]int64{}
 	for i := range 200_000 {
-		id := identity{hi: random.Uint64N(700), lo: random.Uint64N(2)}
+		id := slotKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
 		at := s.find(id, TokenBucket)
 		value, there := want[id]
 		if (at >= 0) != there || there && s.at(at).state.a != value {
@@ -39,7 +39,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 			s.remove(at)
 			delete(want, id)
 		case !there:
-			if !s.room(1) {
+			if !s.hasRoom(1) {
 				s = s.rebuilt(1)
 			}
 			at = s.insert(id, TokenBucket)
@@ -50,7 +50,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 			t.Fatalf("step %d: %d live, want %d", i, s.live, len(want))
 		}
 	}
-	if s.find(identity{hi: 1 << 40}, TokenBucket) >= 0 {
+	if s.find(slotKey{hi: 1 << 40}, TokenBucket) >= 0 {
 		t.Error("found what was never there")
 	}
 	for id := range want {
@@ -66,7 +66,7 @@ func TestRebuiltLoad(t *testing.T) {
 	for n := 1; n < 3000; n++ {
 		s := (&slots{live: int32(n - 1)}).rebuilt(1)
 		s.live, s.filled = int32(n-1), int32(n-1)
-		if !s.room(1) {
+		if !s.hasRoom(1) {
 			t.Fatalf("no room for one more than %d", n-1)
 		}
 		if n > 100 && s.len()*10 > n*16 {
@@ -104,7 +104,7 @@ func TestLogSlab(t *testing.T) {
 		if at%5000 == 0 {
 			fresh := new(logSlab)
 			for i := range logs {
-				logs[i] = slab.move(logs[i], fresh)
+				logs[i] = slab.copyTo(logs[i], fresh)
 			}
 			slab = fresh
 		}
@@ -124,7 +124,7 @@ func checkLog(t *testing.T, slab *logSlab, g callLog, want []int64) {
 		t.Fatalf("%d units, want %d", g.units, len(want))
 	}
 	for _, units := range []int{1, len(want)/2 + 1, len(want)} {
-		if len(want) > 0 && slab.leaveAt(g, int64(units)) != want[units-1] {
+		if len(want) > 0 && slab.timeOfUnit(g, int64(units)) != want[units-1] {
 			t.Fatalf("entry %d of %d leaves wrongly", units, len(want))
 		}
 	}
@@ -142,10 +142,10 @@ func TestExpiryIsNeverEarly(t *testing.T) {
 				}
 				continue
 			}
-			if e.over(min(mono+slow, maxClock)) {
+			if e.passed(min(mono+slow, maxClock)) {
 				t.Errorf("%d + %d is over too early", mono, rest)
 			}
-			if soon := mono + rest + rest>>8 + 5_000_000_000; e != never && soon < maxClock && !e.over(soon) {
+			if soon := mono + rest + rest>>8 + 5_000_000_000; e != never && soon < maxClock && !e.passed(soon) {
 				t.Errorf("%d + %d is not over at %d", mono, rest, soon)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 // of it that [Table.Changed] has not told yet are forgotten, as they are in the
 // copy.
 func (t *Table) Copy(now Instant, partition int) (state []byte) {
-	return t.state(now, partition, nil, (*shard).forgetChanges)
+	return t.encodePartition(now, partition, nil, (*shard).forgetChanges)
 }
 
 // State is Copy, except that [Table.Changed] still tells the changes that it includes.
@@ -20,7 +20,7 @@ func (t *Table) State(now Instant, partition int) (state []byte) {
 // StateWithout is State without some windowed counters, for a receiver that knows them
 // and calls [Table.UpdateWith].
 func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (state []byte) {
-	return t.state(now, partition, counters, func(*shard, func(uint64) bool) {})
+	return t.encodePartition(now, partition, counters, func(*shard, func(uint64) bool) {})
 }
 
 // Changed tells the changes of a table with Track since it was last asked: for
@@ -31,7 +31,7 @@ func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (
 // It costs next to nothing if there are none. It must not run twice at once, and
 // holds no lock while it calls visit, which may keep the state.
 func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
-	var room changesRoom
+	var buffers changeBuffers
 	for i := range t.changed {
 		if t.changed[i].Load() == 0 {
 			continue
@@ -46,7 +46,7 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 			s.prefetchChanged()
 		}
 		for _, s := range shards {
-			t.tellChanges(now.clamp(), s, -1, &room, visit)
+			t.flushChanges(now.clamp(), s, -1, &buffers, visit)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (t *Table) CloseChanged(now Instant, partition int, visit func(partition in
 		return
 	}
 	if s := t.shard(uint(partition)); s.changes != nil {
-		t.tellChanges(now.clamp(), s, partition, new(changesRoom), visit)
+		t.flushChanges(now.clamp(), s, partition, new(changeBuffers), visit)
 	} else {
 		t.Close(partition)
 	}
@@ -95,29 +95,29 @@ func (t *Table) News() <-chan struct{} { return t.news }
 type partitionChanges struct {
 	partition uint
 	open      bool
-	parcel
+	snapshot
 }
 
 // changesRoom is the memory that one call of Changed uses from shard to shard: most
 // partitions have a change or two.
-type changesRoom struct {
-	made []*partitionChanges
-	used int
+type changeBuffers struct {
+	partitions []*partitionChanges
+	used       int
 	// states has room for the next ones. What was given away is never written again.
 	states []byte
 }
 
-func (r *changesRoom) next(partition uint, open bool) *parcel {
-	if r.used == len(r.made) {
-		r.made = append(r.made, new(partitionChanges))
+func (r *changeBuffers) next(partition uint, open bool) *snapshot {
+	if r.used == len(r.partitions) {
+		r.partitions = append(r.partitions, new(partitionChanges))
 	}
-	p := r.made[r.used]
-	*p = partitionChanges{partition, open, parcel{changes: true, slots: p.slots[:0]}}
+	p := r.partitions[r.used]
+	*p = partitionChanges{partition, open, snapshot{incremental: true, slots: p.slots[:0]}}
 	r.used++
-	return &p.parcel
+	return &p.snapshot
 }
 
-func (r *changesRoom) encode(p *parcel, now Instant) []byte {
+func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 	if cap(r.states) < 2*slotBytes*(1+len(p.slots)) {
 		r.states = make([]byte, 0, slotBytes*(32+len(p.slots)))
 	}
@@ -127,26 +127,26 @@ func (r *changesRoom) encode(p *parcel, now Instant) []byte {
 }
 
 // tellChanges tells those of a shard. In the same step it closes a partition, unless that is -1.
-func (t *Table) tellChanges(now Instant, s *shard, closing int, room *changesRoom, visit func(partition int, state []byte)) {
+func (t *Table) flushChanges(now Instant, s *shard, closing int, buffers *changeBuffers, visit func(partition int, state []byte)) {
 	s.mu.Lock()
 	now = t.advance(s, now)
-	room.used = 0
-	s.packChanges(now, func(lo uint64) *parcel {
+	buffers.used = 0
+	s.packChanges(now, func(lo uint64) *snapshot {
 		partition := t.partitions.of(lo)
-		for _, p := range room.made[:room.used] { // a shard has few partitions, or few counters
+		for _, p := range buffers.partitions[:buffers.used] { // a shard has few partitions, or few counters
 			if p.partition == partition {
-				return &p.parcel
+				return &p.snapshot
 			}
 		}
-		return room.next(partition, t.partitions.isOpen(partition))
+		return buffers.next(partition, t.partitions.isOpen(partition))
 	})
 	if closing >= 0 {
 		t.partitions.set(uint(closing), false)
 	}
 	s.mu.Unlock()
-	for _, p := range room.made[:room.used] {
+	for _, p := range buffers.partitions[:buffers.used] {
 		if p.open && visit != nil {
-			visit(int(p.partition), room.encode(&p.parcel, now))
+			visit(int(p.partition), buffers.encode(&p.snapshot, now))
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 	defer p.recycle()
 	for _, c := range counters {
 		if c.ID.Algorithm.Windowed() && c.Used > 0 && c.End > now.Wall && t.partitions.of(c.ID.Subject.Lo) == uint(partition) {
-			p.add(now, c)
+			p.addWindow(now, c)
 		}
 	}
 	s := t.shard(uint(partition))
@@ -182,10 +182,10 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 	if t.partitions.isOpen(uint(partition)) {
 		return ErrOpen
 	}
-	if p.changes {
-		s.discardTold(p)
+	if p.incremental {
+		s.discardReplaced(p)
 	} else {
-		s.discard(t.partitions.holding(partition))
+		s.discard(t.partitions.matcher(partition))
 	}
 	s.merge(now, uint(partition), p)
 	return nil
@@ -195,19 +195,19 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 // copy. Every other call is answered in the same way, and changes nothing. The error is
 // a [*CallError].
 func (t *Table) Look(now Instant, call *Call, results []Result) error {
-	if err := call.check(len(results)); err != nil {
+	if err := call.validate(len(results)); err != nil {
 		return err
 	}
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now = t.latest.after(now.clamp(), s.clock)
+	now = t.clock.advance(now.clamp(), s.clock)
 	s.clock = now
 	if call.Op == Update {
 		s.readCounter(now, call.Subject, results)
 		return nil
 	}
-	s.lapseLoans(call.Subject, now)
+	s.expireLoans(call.Subject, now)
 	s.peek(now, call, results)
 	return nil
 }

@@ -30,29 +30,29 @@ func (t *Table) Sweep(now Instant, budget int) (dropped int) {
 
 // search remembers that a table has been looked through in vain. Counters expire
 // by the tick, so until the next there is nothing to find.
-type search struct {
-	tick  tick          // of the last visit
-	vain  int           // shards since the tick began, or since something was found
-	ended atomic.Uint32 // the tick in which all were seen
+type sweepProgress struct {
+	tick      tick          // of the last visit
+	fruitless int           // shards since the tick began, or since something was found
+	exhausted atomic.Uint32 // the tick in which all were seen
 }
 
 // note takes down a visit that may have ended a shard, of all that there are.
-func (s *search) note(now Instant, dropped int, done bool, all int) {
+func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards int) {
 	if at := tickAt(now.Mono); at != s.tick || dropped > 0 {
-		s.tick, s.vain = at, 0
+		s.tick, s.fruitless = at, 0
 	}
 	if done {
-		s.vain++
+		s.fruitless++
 	}
-	if s.vain > all { // one more, as the first visit may have begun amid a shard
-		s.ended.Store(uint32(s.tick))
+	if s.fruitless > shards { // one more, as the first visit may have begun amid a shard
+		s.exhausted.Store(uint32(s.tick))
 	}
 }
 
 // reclaim looks for room in a full table, unless another call does, or nothing
 // can be found.
 func (t *Table) reclaim(now Instant) bool {
-	if t.sweep.ended.Load() == uint32(tickAt(now.Mono)) || !t.sweep.TryLock() {
+	if t.sweep.exhausted.Load() == uint32(tickAt(now.Mono)) || !t.sweep.TryLock() {
 		return false
 	}
 	defer t.sweep.Unlock()
@@ -63,11 +63,11 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	// One more than all, as the first visit may begin amid a shard.
 	for finished := 0; budget > 0 && finished <= len(t.shards); {
 		from := t.sweep.slot
-		n, next, done := t.shards[t.sweep.shard].sweep(&t.latest, now, from, min(budget, maxVisit))
+		n, next, done := t.shards[t.sweep.shard].sweep(&t.clock, now, from, min(budget, maxVisit))
 		dropped += n
 		budget -= max(next-from, minVisit)
 		t.sweep.slot = next
-		t.sweep.note(now, n, done, len(t.shards))
+		t.sweep.recordVisit(now, n, done, len(t.shards))
 		if done {
 			t.sweep.slot = 0
 			t.sweep.shard = (t.sweep.shard + 1) % len(t.shards)
@@ -79,10 +79,10 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 
 // sweep looks at n slots from the given one on. It returns how many counters
 // or receipts it dropped, where to go on, and whether that is the end of the shard.
-func (s *shard) sweep(m *mark, now Instant, from, n int) (dropped, next int, done bool) {
+func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next int, done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.clock = m.after(now, s.clock)
+	s.clock = m.advance(now, s.clock)
 	next = min(from+n, s.slots.len())
 	dropped = s.dropExpired(s.clock, from, next)
 	if next < s.slots.len() {
@@ -98,7 +98,7 @@ func (s *shard) sweep(m *mark, now Instant, from, n int) (dropped, next int, don
 		dropped += s.rebuild(s.clock, 0)
 	}
 	if s.logs != nil && s.logs.sparse() {
-		s.moveLogs()
+		s.compactLogs()
 	}
 	return dropped, next, true
 }

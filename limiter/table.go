@@ -51,49 +51,49 @@ type TableOptions struct {
 // starts no goroutine: its owner calls [Table.Sweep] now and then.
 type Table struct {
 	shards     []shard
-	locations  []location // of each shard's slots
-	changes    []changes  // of each shard; nil if they are not tracked
+	addresses  []slotAddresses // of each shard's slots
+	changes    []changes       // of each shard; nil if they are not tracked
 	partitions partitions
 	changed    []atomic.Uint64 // a bit for each shard with changes; nil if they are not tracked
 	news       chan struct{}   // has room for one signal: there are some
-	latest     mark
+	clock      tableClock
 	_          [112]byte // the mark is read by every call, so nothing hot may share its cache lines
 	budget     budgets
 	options    TableOptions
 	sweep      struct {
 		sync.Mutex
 		shard, slot int // where the next sweep goes on
-		search
+		sweepProgress
 	}
 }
 
 // NewTable returns an empty table.
 func NewTable(o TableOptions) *Table {
-	most := max(o.MaxKeys, 1)
+	maxKeys := max(o.MaxKeys, 1)
 	if o.MaxKeys == 0 {
-		most = DefaultMaxKeys
+		maxKeys = DefaultMaxKeys
 	}
 	t := &Table{partitions: newPartitions(o), options: o}
-	t.shards = make([]shard, shardsFor(most, t.partitions.len()))
-	t.locations = make([]location, len(t.shards))
+	t.shards = make([]shard, shardsFor(maxKeys, t.partitions.len()))
+	t.addresses = make([]slotAddresses, len(t.shards))
 	if o.Track {
 		t.changes = make([]changes, len(t.shards))
 		t.changed = make([]atomic.Uint64, (len(t.shards)+63)/64)
 		t.news = make(chan struct{}, 1)
 	}
-	t.budget.most = int64(most)
-	t.budget.holds.most = maxHolds
-	t.budget.ids.most = int64(min(max(most/keysPerID, minIDs), maxIDs))
-	t.budget.shardIDs = max(int(t.budget.ids.most)/len(t.shards), 1)
-	t.budget.cells = cellsFor(most, len(t.shards))
+	t.budget.limit = int64(maxKeys)
+	t.budget.holds.limit = maxHolds
+	t.budget.ids.limit = int64(min(max(maxKeys/keysPerID, minIDs), maxIDs))
+	t.budget.shardIDs = max(int(t.budget.ids.limit)/len(t.shards), 1)
+	t.budget.cells = cellsFor(maxKeys, len(t.shards))
 	if o.MaxSketchBytes > 0 {
 		t.budget.shardCells = max(o.MaxSketchBytes/cellBytes/int64(len(t.shards)), 1)
 	}
 	t.budget.maxDebt = o.MaxDebt
-	t.latest.init()
+	t.clock.init()
 	for i := range t.shards {
 		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}
-		t.shards[i].budget, t.shards[i].location = &t.budget, &t.locations[i]
+		t.shards[i].budget, t.shards[i].addresses = &t.budget, &t.addresses[i]
 		if o.Track {
 			t.shards[i].changes = newChanges(t, i)
 		}
@@ -165,10 +165,10 @@ func shardsFor(keys, partitions int) int {
 // sketch needs a counter too.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
-	if len(results) == 1 && call.usual() && t.takeUsual(now, math.MaxInt64, call, &results[0]) {
+	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, math.MaxInt64, call, &results[0]) {
 		return nil
 	}
-	if err := call.check(len(results)); err != nil {
+	if err := call.validate(len(results)); err != nil {
 		return err
 	}
 	err := t.do(now, math.MaxInt64, call, results, false)
@@ -180,7 +180,7 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 
 // do decides call. last says that no room will be looked for, so that sketches
 // count for what there is none for. until is that of DoReserved.
-func (t *Table) do(now Instant, until int64, call *Call, results []Result, last bool) error {
+func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSketch bool) error {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -195,31 +195,31 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, last 
 	if call.Op == Update {
 		return s.update(now, partition, call, results)
 	}
-	if s.book != nil {
-		s.lapseLoans(call.Subject, now)
-		s.rerateLoans(call)
+	if s.holds != nil {
+		s.expireLoans(call.Subject, now)
+		s.updateLoanRates(call)
 	}
 	if call.ID != (CallID{}) {
-		return s.doOnce(now, partition, until, call, results, last)
+		return s.runWithID(now, partition, until, call, results, useSketch)
 	}
-	return s.run(now, partition, until, call, results, last)
+	return s.run(now, partition, until, call, results, useSketch)
 }
 
 // run decides call by its operation. The other arguments are those of do.
-func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, last bool) error {
+func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
 		return ErrNotReserved
 	}
 	switch call.Op {
 	case Take:
 		var err error
-		if call.Loan.any() && call.Lendable() {
-			err = s.borrow(now, call, results)
+		if call.Loan.isSet() && call.Lendable() {
+			err = s.takeWithLoan(now, call, results)
 		} else {
 			err = s.take(now, call, results)
 		}
-		if err != nil && last {
-			return s.takeRoughly(now, call, results)
+		if err != nil && useSketch {
+			return s.takeWithSketches(now, call, results)
 		}
 		return err
 	case Reset:
@@ -238,7 +238,7 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 	case Renew:
 		s.renew(now, call, results)
 	case Release:
-		s.leave(now, call, results)
+		s.releaseLease(now, call, results)
 	case Occupy:
 		if call.Purpose == ForReconcile {
 			return s.reconcile(now, partition, call, results)
@@ -261,10 +261,10 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 func (t *Table) shardOf(s Subject) *shard { return t.shard(t.partitions.of(s.Lo)) }
 
 // shard holds all counters of a partition.
-func (t *Table) shard(partition uint) *shard { return &t.shards[t.index(partition)] }
+func (t *Table) shard(partition uint) *shard { return &t.shards[t.shardIndex(partition)] }
 
 // index is that of a partition's shard.
-func (t *Table) index(partition uint) int { return int(partition) & (len(t.shards) - 1) }
+func (t *Table) shardIndex(partition uint) int { return int(partition) & (len(t.shards) - 1) }
 
 // Len is the number of live counters and cool-downs, those included that have
 // expired and are not swept yet, the blocks of sliding logs and the slots of

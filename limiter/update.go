@@ -36,7 +36,7 @@ func unpackCounter(s state) counter.State {
 func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 
 // checkUpdate is [Call.check] for an Update.
-func (c *Call) checkUpdate(results int) error {
+func (c *Call) validateUpdate(results int) error {
 	if n := len(c.Counter); n > MaxCharges || n != len(c.Charges) || n != results {
 		return &CallError{"counter", fmt.Sprintf("needs one charge and one result for each of at most %d operations", MaxCharges)}
 	}
@@ -56,7 +56,7 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 	if call.Purpose != ForReconcile || call.Hold == (HoldID{}) {
 		return s.updateCounter(now, call, results)
 	}
-	record, repeat := s.recordOf(now, partition, call)
+	record, repeat := s.batchRecordOf(now, partition, call)
 	if repeat {
 		s.readCounter(now, call.Subject, results)
 		return nil
@@ -69,8 +69,8 @@ func (s *shard) update(now Instant, partition uint, call *Call, results []Result
 }
 
 // loadCounter returns a plain counter and the index of its slot, or -1.
-func (s *shard) loadCounter(now Instant, id identity) (c counter.State, at int) {
-	if at = s.slots.find(id, counterAlgorithm); at >= 0 && !s.slots.at(at).expires.over(now.Mono) {
+func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
+	if at = s.slots.find(id, counterAlgorithm); at >= 0 && !s.slots.at(at).expires.passed(now.Mono) {
 		c = unpackCounter(s.slots.at(at).state)
 	}
 	return c, at
@@ -78,7 +78,7 @@ func (s *shard) loadCounter(now Instant, id identity) (c counter.State, at int) 
 
 // readCounter fills every result with the answer to a Get.
 func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
-	c, _ := s.loadCounter(now, identify(subject, counter.Tag))
+	c, _ := s.loadCounter(now, slotKeyOf(subject, counter.Tag))
 	_, r := new(counter.Op).Apply(c, now.Wall)
 	for i := range results {
 		results[i].setCounter(r)
@@ -87,7 +87,7 @@ func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
 
 // updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
 func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
-	id := identify(call.Subject, counter.Tag)
+	id := slotKeyOf(call.Subject, counter.Tag)
 	before, at := s.loadCounter(now, id)
 	after := before
 	for i := range call.Counter {
@@ -99,7 +99,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	case after == before:
 		return nil
 	case after == counter.State{}:
-		s.note(s.slots.at(at))
+		s.markDirty(s.slots.at(at))
 		s.remove(at)
 		return nil
 	case at < 0:
@@ -115,7 +115,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 		rest := min(after.End-now.Wall/int64(time.Millisecond), math.MaxInt64/int64(time.Millisecond))
 		e.expires = expiry(now.Mono, time.Duration(rest)*time.Millisecond)
 	}
-	s.note(e)
+	s.markDirty(e)
 	return nil
 }
 

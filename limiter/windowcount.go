@@ -14,7 +14,7 @@ type WindowCount struct {
 // Untagged returns another ID of the same counter, whose Tag is 0. A table folds the tag
 // into the subject, so this is the only ID that it can report.
 func (id CounterID) Untagged() CounterID {
-	key := identify(id.Subject, id.Tag)
+	key := slotKeyOf(id.Subject, id.Tag)
 	return CounterID{Subject: Subject{Hi: key.hi, Lo: key.lo}, Algorithm: id.Algorithm}
 }
 
@@ -65,13 +65,13 @@ func (t *Table) raise(now Instant, id CounterID, w Window) (bool, error) {
 	if !t.partitions.isOpen(t.partitions.of(id.Subject.Lo)) {
 		return false, ErrElsewhere
 	}
-	key := identify(id.Subject, id.Tag)
+	key := slotKeyOf(id.Subject, id.Tag)
 	at := s.slots.find(key, id.Algorithm)
 	if at < 0 {
-		if !s.slots.room(1) {
+		if !s.slots.hasRoom(1) {
 			s.rebuild(now, 1)
 		}
-		if !s.budget.take(1) {
+		if !s.budget.reserve(1) {
 			return false, ErrFull
 		}
 		at = s.insert(key, id.Algorithm, OriginPolicy)
@@ -82,6 +82,6 @@ func (t *Table) raise(now Instant, id CounterID, w Window) (bool, error) {
 	}
 	e.state = state{a: w.Used, b: w.End}
 	e.expires = expiry(now.Mono, time.Duration(w.End-now.Wall))
-	s.note(e)
+	s.markDirty(e)
 	return true, nil
 }
