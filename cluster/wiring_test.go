@@ -143,19 +143,12 @@ func newWiredCluster(t *testing.T) *wiredCluster {
 	}
 	identity, err := cluster.NewIdentity(make([]byte, cluster.IdentityKeyBytes))
 	c := &wiredCluster{t: t, identity: identity}
-	c.must(err)
+	testkit.Must(c.t, err)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.start(name, t.TempDir())
 	}
 	c.awaitAgreement()
 	return c
-}
-
-func (c *wiredCluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 // start wires a node as murmurate.Start did in the release, and has it join
@@ -175,14 +168,14 @@ func (c *wiredCluster) start(name, dir string) {
 	partition := func(s limiter.Subject) int { return ring.Partition(s.Point()) }
 
 	disk, err := journal.Open(dir, log)
-	c.must(err)
+	testkit.Must(c.t, err)
 	closers = append(closers, func() { _ = disk.Close() })
 	counters, err := disk.Counters(log, clock.Now().Wall, partition) //nolint:staticcheck // the released API must keep working
-	c.must(err)
+	testkit.Must(c.t, err)
 	closers = append(closers, counters.Close)
 	places := disk.Bucket(journal.Placement)
 	saved, err := places.All()
-	c.must(err)
+	testkit.Must(c.t, err)
 
 	placement := &wiredPlacement{started: make(chan struct{})}
 	view := func() *cluster.View { return placement.members.View() }
@@ -202,7 +195,7 @@ func (c *wiredCluster) start(name, dir string) {
 		},
 	})
 	restored := make(map[int]bool)
-	c.must(counters.Each(func(id limiter.CounterID, w limiter.Window) error {
+	testkit.Must(c.t, counters.Each(func(id limiter.CounterID, w limiter.Window) error {
 		restored[partition(id.Subject)] = true
 		return table.Restore(clock.Now(), id, w)
 	}))
@@ -212,12 +205,12 @@ func (c *wiredCluster) start(name, dir string) {
 
 	self := transport.Identity{ID: name, Incarnation: uint64(time.Now().UnixNano()), Cluster: c.identity.Check() ^ ring.Parameters()}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	c.must(err)
+	testkit.Must(c.t, err)
 	server, err = transport.Listen(transport.ServerOptions{
 		Listener: listener, Self: self, Handler: wiredHandler{owner}, Prefetch: owner.Prefetch,
 		Parcels: n.custody, Placement: placement, Logger: log,
 	})
-	c.must(err)
+	testkit.Must(c.t, err)
 	var background sync.WaitGroup
 	closers = append(closers, background.Wait, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), wiredPatience)
@@ -245,7 +238,7 @@ func (c *wiredCluster) start(name, dir string) {
 			}
 		},
 	})
-	c.must(err)
+	testkit.Must(c.t, err)
 	placement.members = n.members
 	close(placement.started)
 	background.Go(func() { _ = server.Serve() })
@@ -263,9 +256,9 @@ func (c *wiredCluster) leave(n *wiredNode) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), wiredPatience)
 	defer cancel()
 	n.custody.Repay(ctx)
-	c.must(n.members.Drain(ctx))
-	c.must(n.custody.Drain(ctx))
-	c.must(n.members.Leave(ctx))
+	testkit.Must(c.t, n.members.Drain(ctx))
+	testkit.Must(c.t, n.custody.Drain(ctx))
+	testkit.Must(c.t, n.members.Leave(ctx))
 	c.crash(n)
 }
 

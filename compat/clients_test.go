@@ -30,8 +30,8 @@ func TestGoClients(t *testing.T) {
 	for _, file := range recordings(t, "client.txt") {
 		source := releasedSource(t, file)
 		program := filepath.Join(source, "compat/testdata/client")
-		must(t, os.RemoveAll(program))
-		must(t, os.CopyFS(program, os.DirFS("testdata/client")))
+		testkit.Must(t, os.RemoveAll(program))
+		testkit.Must(t, os.CopyFS(program, os.DirFS("testdata/client")))
 		runClient(source).compareFile(t, file)
 	}
 }
@@ -48,12 +48,12 @@ func TestNPMClients(t *testing.T) {
 		need(t, program, err)
 	}
 	tools, err := filepath.Abs("../contrib/npm/node_modules")
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = os.Stat(tools)
 	need(t, "`npm ci --prefix contrib/npm`", err)
 	for _, file := range recordings(t, "client.txt") { // both clients were first released together
 		dir := filepath.Join(releasedSource(t, file), "contrib/npm")
-		must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
+		testkit.Must(t, os.Symlink(tools, filepath.Join(dir, "node_modules")))
 		t.Log(execute(t, dir, []string{"E2E_PROGRAM=" + binary}, "node", "test/run.mjs", "client.test.mjs", "store.test.mjs"))
 	}
 }

@@ -134,14 +134,14 @@ func recordDirectory(t *testing.T, dir, name string) {
 	links, _ := filepath.Glob(filepath.Join(dir, "*", "murmurate.db"))
 	for _, link := range links {
 		if _, err := os.Readlink(link); err == nil { // which an archive cannot have
-			must(t, os.Remove(link))
+			testkit.Must(t, os.Remove(link))
 		}
 	}
 	var buf bytes.Buffer
 	archive := zip.NewWriter(&buf)
-	must(t, archive.AddFS(os.DirFS(dir)))
-	must(t, archive.Close())
-	must(t, os.WriteFile(filepath.Join(*recordDir, name), buf.Bytes(), 0o644))
+	testkit.Must(t, archive.AddFS(os.DirFS(dir)))
+	testkit.Must(t, archive.Close())
+	testkit.Must(t, os.WriteFile(filepath.Join(*recordDir, name), buf.Bytes(), 0o644))
 }
 
 // writeData makes the quotas and overrides that checkData expects.
@@ -149,7 +149,7 @@ func writeData(t *testing.T, n *testcluster.Node) {
 	t.Helper()
 	override := func(key string, o policy.Override, expiresIn time.Duration) {
 		_, err := n.SetOverride("plan", key, o, expiresIn)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	for i := range int64(customers) {
 		admit(t, n.Node, policy.Request{Policy: "plan", Key: fmt.Sprint("customer-", i), Cost: i + 1})
@@ -160,7 +160,7 @@ func writeData(t *testing.T, n *testcluster.Node) {
 	admit(t, n.Node, policy.Request{Policy: "plan", Key: "raised", Cost: 300})
 	override("unblocked", policy.Override{Blocked: true}, 0)
 	_, err := n.RemoveOverride("plan", "unblocked")
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 func admit(t *testing.T, n *murmurate.Node, r policy.Request) policy.Decision {

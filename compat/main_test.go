@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var recordDir = flag.String("record", "", "write recordings to this directory instead of checking them")
@@ -67,8 +69,8 @@ func serve(t *testing.T, config, dataDir string) daemon {
 	}
 	d.cmd.Stderr = t.Output()
 	stdout, err := d.cmd.StdoutPipe()
-	must(t, err)
-	must(t, d.cmd.Start())
+	testkit.Must(t, err)
+	testkit.Must(t, d.cmd.Start())
 	t.Cleanup(func() { d.cmd.Wait() })
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		switch name, rest, _ := strings.Cut(lines.Text(), " "); name {
@@ -82,13 +84,6 @@ func serve(t *testing.T, config, dataDir string) daemon {
 	}
 	t.Fatal("the node exited before it was ready")
 	return d
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // recordings returns the path of the named recording for every release.
@@ -124,7 +119,7 @@ func (f facts) compare(t *testing.T, name string) {
 func (f facts) compareFile(t *testing.T, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	must(t, err)
+	testkit.Must(t, err)
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); !f[line] && !f[changedFacts[line]] {
 			t.Errorf("%s: no longer true: %s", file, line)

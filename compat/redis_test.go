@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // redisCommands run in order on one connection. A reply is recorded whole, except that an error
@@ -83,8 +85,8 @@ func TestSavedRedisCounters(t *testing.T) {
 		for _, command := range []string{"SET k 42 EX 3153600000", "SELECT 15", "SET k -7 EX 3153600000"} {
 			send(command)
 		}
-		must(t, d.cmd.Process.Signal(syscall.SIGTERM))
-		must(t, d.cmd.Wait())
+		testkit.Must(t, d.cmd.Process.Signal(syscall.SIGTERM))
+		testkit.Must(t, d.cmd.Wait())
 		recordDirectory(t, dir, "redis.zip")
 		return
 	}
@@ -102,14 +104,14 @@ func TestSavedRedisCounters(t *testing.T) {
 func dialRedis(t *testing.T, d daemon) (send func(command string) string) {
 	t.Helper()
 	conn, err := net.Dial("tcp", d.redis)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
-	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	testkit.Must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	replies := bufio.NewReader(conn)
 	return func(command string) string {
 		t.Helper()
 		_, err := fmt.Fprintf(conn, "%s\r\n", command)
-		must(t, err)
+		testkit.Must(t, err)
 		return readReply(t, replies)
 	}
 }
@@ -117,7 +119,7 @@ func dialRedis(t *testing.T, d daemon) (send func(command string) string) {
 func readReply(t *testing.T, r *bufio.Reader) string {
 	t.Helper()
 	line, err := r.ReadString('\n')
-	must(t, err)
+	testkit.Must(t, err)
 	line = strings.TrimSpace(line)
 	size, _ := strconv.Atoi(line[1:])
 	switch line[0] {
@@ -127,7 +129,7 @@ func readReply(t *testing.T, r *bufio.Reader) string {
 		if size >= 0 {
 			text := make([]byte, size+len("\r\n"))
 			_, err := io.ReadFull(r, text)
-			must(t, err)
+			testkit.Must(t, err)
 			return fmt.Sprintf("%c%q", line[0], text[:size])
 		}
 	case '%':

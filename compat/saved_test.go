@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -54,7 +55,7 @@ func TestOrderlyStop(t *testing.T) {
 		dir := unzip(t, file)
 		read := func(name string) string {
 			content, err := os.ReadFile(filepath.Join(dir, name))
-			must(t, err)
+			testkit.Must(t, err)
 			return string(content)
 		}
 		read("n3/murmurate.snapshot")
@@ -79,11 +80,11 @@ func TestOrderlyStop(t *testing.T) {
 			n := c.Node("new-n1")
 			for _, receipt := range []string{"open-receipt", "settled-receipt"} {
 				_, err := n.Settle(t.Context(), read(receipt), 20)
-				must(t, err)
+				testkit.Must(t, err)
 				wantRemaining(t, n.Node, "window", receipt, 100-20)
 			}
 			_, err := n.Release(t.Context(), read("lease"))
-			must(t, err)
+			testkit.Must(t, err)
 			wantRemaining(t, n.Node, "slots", "k", 3)
 		})
 	}
@@ -91,7 +92,9 @@ func TestOrderlyStop(t *testing.T) {
 
 func recordOrderlyStop(t *testing.T) {
 	dir := t.TempDir()
-	write := func(name, token string) { must(t, os.WriteFile(filepath.Join(dir, name), []byte(token), 0o644)) }
+	write := func(name, token string) {
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(token), 0o644))
+	}
 	c := testcluster.New(t, testcluster.Options{Policies: savedPolicies()})
 	startNodes(c, dir, nodeNames)
 	n := c.Node("n1")
@@ -101,15 +104,15 @@ func recordOrderlyStop(t *testing.T) {
 	}
 	for range 2 { // the second call starts the cooldown
 		_, err := n.Allow(t.Context(), "login", "k")
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	grant, err := n.Grant(t.Context(), policy.Request{Policy: "slots", Key: "k"})
-	must(t, err)
+	testkit.Must(t, err)
 	write("lease", grant.Token)
 	write("open-receipt", admit(t, n.Node, policy.Request{Policy: "window", Key: "open-receipt", Receipt: true}).Receipt)
 	receipt := admit(t, n.Node, policy.Request{Policy: "window", Key: "settled-receipt", Receipt: true}).Receipt
 	_, err = n.Settle(t.Context(), receipt, 20)
-	must(t, err)
+	testkit.Must(t, err)
 	write("settled-receipt", receipt)
 	for _, name := range nodeNames {
 		c.Stop(name)
@@ -131,14 +134,14 @@ func TestBackup(t *testing.T) {
 			writeDurable(t, n)
 			var backup bytes.Buffer
 			_, err := n.Backup(t.Context(), &backup)
-			must(t, err)
-			must(t, os.WriteFile(filepath.Join(*recordDir, "quotas.backup"), backup.Bytes(), 0o644))
+			testkit.Must(t, err)
+			testkit.Must(t, os.WriteFile(filepath.Join(*recordDir, "quotas.backup"), backup.Bytes(), 0o644))
 		})
 		return
 	}
 	for _, file := range recordings(t, "quotas.backup") {
 		backup, err := os.ReadFile(file)
-		must(t, err)
+		testkit.Must(t, err)
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(downtime)
 			c := start(t, nodeNames[:2])
@@ -158,9 +161,9 @@ func writeDurable(t *testing.T, n *testcluster.Node) {
 	t.Helper()
 	writeData(t, n)
 	admit(t, n.Node, policy.Request{Policy: "renewed", Key: "k", Cost: 90})
-	must(t, n.ResetPolicy("renewed"))
+	testkit.Must(t, n.ResetPolicy("renewed"))
 	_, err := n.SetTargetOverride(blockedNetwork, policy.Override{Blocked: true}, 0)
-	must(t, err)
+	testkit.Must(t, err)
 	time.Sleep(5 * time.Second)
 	admit(t, n.Node, policy.Request{Policy: "renewed", Key: "k", Cost: 4})
 }
@@ -180,12 +183,12 @@ func TestQuotaHistory(t *testing.T) {
 	t.Parallel()
 	runNode := func(t *testing.T, dir string, ahead time.Duration, use func(*murmurate.Node)) {
 		set, err := policy.NewSet(plan)
-		must(t, err)
+		testkit.Must(t, err)
 		n, err := murmurate.Start(t.Context(), murmurate.Options{
 			Name: "n1", Alone: true, Policies: set, DataDir: dir, WallClock: func() time.Time { return time.Now().Add(ahead) },
 		})
-		must(t, err)
-		defer func() { must(t, n.Close(context.Background())) }()
+		testkit.Must(t, err)
+		defer func() { testkit.Must(t, n.Close(context.Background())) }()
 		use(n)
 	}
 	if *recordDir != "" {

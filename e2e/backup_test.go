@@ -39,8 +39,8 @@ type storingCluster struct {
 }
 
 func newStoringCluster(t *testing.T, size int) *storingCluster {
-	c, config, seed := &storingCluster{t: t}, configured(t, planned), freeAddr(t)
-	for i, gossip := 0, seed; i < size; i, gossip = i+1, freeAddr(t) {
+	c, config, seed := &storingCluster{t: t}, configured(t, planned), testkit.FreeAddr(t)
+	for i, gossip := 0, seed; i < size; i, gossip = i+1, testkit.FreeAddr(t) {
 		c.setups = append(c.setups, setup{
 			name: fmt.Sprint("n", i+1),
 			args: slices.Concat(config.args, []string{"--data-dir", t.TempDir(), "--gossip", gossip, "--join", seed}),

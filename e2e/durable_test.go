@@ -88,11 +88,11 @@ func killed(t *testing.T, size, times int) {
 		t.Fatal(err)
 	}
 	setups := make([]setup, size)
-	first := freeAddr(t)
+	first := testkit.FreeAddr(t)
 	for i := range setups {
 		gossip := first
 		if i > 0 {
-			gossip = freeAddr(t)
+			gossip = testkit.FreeAddr(t)
 		}
 		setups[i] = setup{name: fmt.Sprintf("n%d", i+1), args: []string{
 			"--config", file, "--data-dir", t.TempDir(), "--gossip", gossip, "--join", first,
@@ -181,7 +181,7 @@ func TestCopiedDataDirectoryIsReported(t *testing.T) {
 func TestFirstStartReportsNoLoss(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	seeds := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
+	seeds := []string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
 	var nodes []*node
 	for i, gossip := range seeds {
 		args := []string{"--data-dir", t.TempDir(), "--gossip", gossip, "--join", strings.Join(seeds, ",")}

@@ -120,7 +120,7 @@ func metric(n *node, part string) bool {
 func TestNodeBeforeItsPeers(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	later := freeAddr(t)
+	later := testkit.FreeAddr(t)
 	early := start(t, setup{name: "early", args: []string{"--join", later}})
 	early.await(early.ready, "serve alone")
 	if ready := string(early.get("/readyz")); !strings.Contains(ready, "alone") {

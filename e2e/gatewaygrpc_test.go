@@ -19,16 +19,10 @@ import (
 // where gRPC clients look for it: in a HEADERS frame that ends the stream.
 func grpcStatusOf(t *testing.T, addr, method string) string {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	conn, err := net.Dial("tcp", addr)
-	must(err)
+	testkit.Must(t, err)
 	defer conn.Close()
-	must(conn.SetDeadline(time.Now().Add(patience)))
+	testkit.Must(t, conn.SetDeadline(time.Now().Add(patience)))
 
 	var block bytes.Buffer
 	encoder := hpack.NewEncoder(&block)
@@ -36,19 +30,19 @@ func grpcStatusOf(t *testing.T, addr, method string) string {
 		{":method", "POST"}, {":scheme", "http"}, {":authority", addr}, {":path", method},
 		{"content-type", "application/grpc"}, {"te", "trailers"},
 	} {
-		must(encoder.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]}))
+		testkit.Must(t, encoder.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]}))
 	}
 	_, err = io.WriteString(conn, http2.ClientPreface)
-	must(err)
+	testkit.Must(t, err)
 	framer := http2.NewFramer(conn, conn)
 	framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	must(framer.WriteSettings())
-	must(framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true}))
-	must(framer.WriteData(1, true, make([]byte, 5))) // an empty message
+	testkit.Must(t, framer.WriteSettings())
+	testkit.Must(t, framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true}))
+	testkit.Must(t, framer.WriteData(1, true, make([]byte, 5))) // an empty message
 
 	for {
 		frame, err := framer.ReadFrame()
-		must(err)
+		testkit.Must(t, err)
 		switch frame := frame.(type) {
 		case *http2.MetaHeadersFrame:
 			if status := frame.PseudoValue("status"); status != "" && status != "200" {

@@ -166,7 +166,7 @@ func TestGatewaysDoNotAdmitUndecidedDenials(t *testing.T) {
 	t.Parallel()
 	// A client node without a cluster can reach no owner.
 	config := `
-cluster: {role: client, join: ["` + freeAddr(t) + `"]}
+cluster: {role: client, join: ["` + testkit.FreeAddr(t) + `"]}
 http: {cors_origins: [https://page.example]}
 policies: [{name: all, match: {path: /**}, on_unreachable: deny, limits: [{algorithm: sliding_log, rate: 1/h}]}]
 `

@@ -121,9 +121,9 @@ func notInstalled(t *testing.T, what string) {
 // start runs the gateway before app and limiter, and returns its address.
 func (g *gateway) start(t *testing.T, program, app, limiter string, change *strings.Replacer) string {
 	t.Helper()
-	dir, addr := t.TempDir(), freeAddr(t)
+	dir, addr := t.TempDir(), testkit.FreeAddr(t)
 	ours := strings.NewReplacer("127.0.0.1:8000", addr, ":8000", addr[strings.LastIndexByte(addr, ':'):],
-		"127.0.0.1:8001", freeAddr(t), "127.0.0.1:8080", app, "127.0.0.1:7380", limiter, "abns@murmurate", "abns@"+addr)
+		"127.0.0.1:8001", testkit.FreeAddr(t), "127.0.0.1:8080", app, "127.0.0.1:7380", limiter, "abns@murmurate", "abns@"+addr)
 	for _, name := range g.files {
 		text := change.Replace(read(name))
 		changed := ours.Replace(text)

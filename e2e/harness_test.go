@@ -26,7 +26,7 @@ import (
 )
 
 // patience bounds every wait for something that must happen in the end.
-const patience = 30 * time.Second
+const patience = testkit.Timeout
 
 // program is the binary under test: built from this tree, unless E2E_PROGRAM names another.
 var program string
@@ -354,17 +354,6 @@ func (n *node) check(body string) answer {
 		n.t.Fatal(err)
 	}
 	return a
-}
-
-// freeAddr is a loopback address that nobody listens on at the moment.
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // exact reports whether the key's owner has decided, now or a moment ago.

@@ -57,14 +57,14 @@ func startKubeAPI(t *testing.T, helm *helmCLI) *kubeAPI {
 		return file
 	}
 
-	etcd, etcdPeer := "http://"+freeAddr(t), "http://"+freeAddr(t)
+	etcd, etcdPeer := "http://"+testkit.FreeAddr(t), "http://"+testkit.FreeAddr(t)
 	serveKube(t, "etcd", "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", etcdPeer, "--initial-advertise-peer-urls", etcdPeer, "--initial-cluster", "default="+etcdPeer)
 
 	cert, key := testkit.SelfSigned(t)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(cert)
-	addr := freeAddr(t)
+	addr := testkit.FreeAddr(t)
 	host, port, _ := net.SplitHostPort(addr)
 	api := &kubeAPI{t: t, url: "https://" + addr, token: rand.Text(), client: &http.Client{
 		Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},

@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // kubelet runs a chart's pods as processes. Each has a network namespace, an
@@ -57,7 +59,7 @@ func newKubelet(t *testing.T, objects kubeObjects, network string, hosts int) *k
 	conn, err := openInside(k.bridge.hub, func() (net.PacketConn, error) {
 		return net.ListenPacket("udp", netip.AddrPortFrom(k.address(gatewayHost), 53).String())
 	})
-	k.must(err)
+	testkit.Must(k.t, err)
 	t.Cleanup(func() { conn.Close() })
 	for _, service := range objects {
 		if service.at("spec", "clusterIP").String() == "None" && service.at("spec", "publishNotReadyAddresses").v == true {
@@ -67,13 +69,6 @@ func newKubelet(t *testing.T, objects kubeObjects, network string, hosts int) *k
 	}
 	t.Fatal("no headless Service publishes pods that are not ready")
 	return nil
-}
-
-func (k *kubelet) must(err error) {
-	k.t.Helper()
-	if err != nil {
-		k.t.Fatal(err)
-	}
 }
 
 func (k *kubelet) address(host int) netip.Addr {
@@ -168,7 +163,7 @@ func (k *kubelet) start(name string) *kubePod {
 
 	root := filepath.Join(k.roots, name)
 	k.unpackImage(root)
-	k.must(os.WriteFile(filepath.Join(root, "etc/resolv.conf"), fmt.Appendf(nil,
+	testkit.Must(k.t, os.WriteFile(filepath.Join(root, "etc/resolv.conf"), fmt.Appendf(nil,
 		"nameserver %v\nsearch %v.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n",
 		k.address(gatewayHost), object.at("metadata", "namespace")), 0o644))
 	p.mountVolumes(root)
@@ -188,7 +183,7 @@ func (k *kubelet) start(name string) *kubePod {
 	p.node = &node{t: t, name: name, http: p.endpoint("http"), cmd: exec.Command(line[0], line[1:]...), done: make(chan struct{})}
 	ways.Store(p.http, inside(k.bridge.hub))
 	p.cmd.Stdout, p.cmd.Stderr = p.node, p.node
-	k.must(p.cmd.Start())
+	testkit.Must(k.t, p.cmd.Start())
 	go func() { p.cmd.Wait(); close(p.done) }()
 	t.Cleanup(func() {
 		p.cmd.Process.Kill()
@@ -203,7 +198,7 @@ func (k *kubelet) start(name string) *kubePod {
 // unpackImage puts the program in root, with the libraries that a build with cgo needs.
 func (k *kubelet) unpackImage(root string) {
 	k.t.Helper()
-	k.must(os.MkdirAll(filepath.Join(root, "etc"), 0o755))
+	testkit.Must(k.t, os.MkdirAll(filepath.Join(root, "etc"), 0o755))
 	run(k.t, "", "install", program, filepath.Join(root, "murmurate"))
 	libraries, _ := exec.Command(find(k.t, "ldd"), program).Output() // fails for a static program
 	for _, library := range regexp.MustCompile(`/\S+`).FindAllString(string(libraries), -1) {
@@ -221,12 +216,12 @@ func (p *kubePod) mountVolumes(root string) {
 			k.t.Fatalf("Kubernetes does not update the volume %s, because it is mounted with subPath", name)
 		}
 		if p.spec.at("volumes").named(name).at("persistentVolumeClaim").v != nil {
-			k.must(os.MkdirAll(dir, 0o755))
+			testkit.Must(k.t, os.MkdirAll(dir, 0o755))
 			p.setMode(dir, 0o775|fs.ModeSetgid)
 			continue
 		}
-		k.must(os.RemoveAll(dir))
-		k.must(os.MkdirAll(dir, 0o755))
+		testkit.Must(k.t, os.RemoveAll(dir))
+		testkit.Must(k.t, os.MkdirAll(dir, 0o755))
 		p.volumes[name] = &volume{t: k.t, dir: dir, links: map[string]bool{}}
 		p.syncVolume(name)
 	}
@@ -250,7 +245,7 @@ func (p *kubePod) syncVolume(name string) {
 		files[key] = value.(string)
 		if object.at("kind").String() == "Secret" {
 			decoded, err := base64.StdEncoding.DecodeString(files[key])
-			k.must(err)
+			testkit.Must(k.t, err)
 			files[key] = string(decoded)
 		}
 	}
@@ -276,9 +271,9 @@ func (p *kubePod) syncVolume(name string) {
 // setMode leaves a file to root and gives it to the pod's fsGroup.
 func (p *kubePod) setMode(file string, mode fs.FileMode) {
 	group, err := strconv.Atoi(p.spec.at("securityContext", "fsGroup").String())
-	p.kubelet.must(err)
-	p.kubelet.must(os.Chown(file, 0, group))
-	p.kubelet.must(os.Chmod(file, mode))
+	testkit.Must(p.kubelet.t, err)
+	testkit.Must(p.kubelet.t, os.Chown(file, 0, group))
+	testkit.Must(p.kubelet.t, os.Chmod(file, mode))
 }
 
 // endpoint returns the address of a named container port.
@@ -319,7 +314,7 @@ func (p *kubePod) terminate() (wait func()) {
 	p.t.Helper()
 	p.signal(syscall.SIGTERM)
 	seconds, err := strconv.Atoi(p.spec.at("terminationGracePeriodSeconds").String())
-	p.kubelet.must(err)
+	testkit.Must(p.kubelet.t, err)
 	killed := time.After(time.Duration(seconds) * time.Second)
 	return func() {
 		p.t.Helper()

@@ -241,7 +241,7 @@ func TestDeployHelmEnvoyGateway(t *testing.T) {
 	ways.Store(address, inside(k.bridge.hub))
 	for _, certificates := range [][]tls.Certificate{nil, {pair}} {
 		plain, err := dial(t.Context(), "tcp", address)
-		k.must(err)
+		testkit.Must(k.t, err)
 		conn := tls.Client(plain, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}, Certificates: certificates})
 		conn.SetDeadline(time.Now().Add(patience))
 		_, err = conn.Read(make([]byte, 1)) // the server's HTTP/2 settings

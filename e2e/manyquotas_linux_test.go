@@ -107,7 +107,7 @@ func newQuotaCluster(t *testing.T, size, quotas int) *quotaCluster {
 	gossip, each := make(map[string]string), c.each
 	c.each = func(name string) setup {
 		if gossip[name] == "" {
-			gossip[name] = freeAddr(t)
+			gossip[name] = testkit.FreeAddr(t)
 		}
 		s := each(name)
 		s.args = append(s.args, "--gossip", gossip[name])

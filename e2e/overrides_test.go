@@ -54,12 +54,12 @@ func TestOverridesHoldOnEveryNode(t *testing.T) {
 	if err := os.WriteFile(file, []byte(allowing(100_000)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	first := freeAddr(t)
+	first := testkit.FreeAddr(t)
 	var setups []setup
 	for i := range 3 {
 		gossip := first
 		if i > 0 {
-			gossip = freeAddr(t)
+			gossip = testkit.FreeAddr(t)
 		}
 		setups = append(setups, setup{name: fmt.Sprintf("n%d", i+1), args: []string{
 			"--config", file, "--data-dir", t.TempDir(), "--gossip", gossip, "--join", first,

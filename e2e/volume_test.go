@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // volume is a directory as Kubernetes mounts a ConfigMap or a Secret: each
@@ -32,27 +34,21 @@ func (v *volume) swap(texts map[string]string) {
 	v.t.Helper()
 	v.versions++
 	version := fmt.Sprintf("..version-%d", v.versions)
-	must := func(err error) {
-		v.t.Helper()
-		if err != nil {
-			v.t.Fatal(err)
-		}
-	}
-	must(os.Mkdir(v.file(version), 0o700))
+	testkit.Must(v.t, os.Mkdir(v.file(version), 0o700))
 	for name, text := range texts {
-		must(os.WriteFile(filepath.Join(v.dir, version, name), []byte(text), 0o600))
+		testkit.Must(v.t, os.WriteFile(filepath.Join(v.dir, version, name), []byte(text), 0o600))
 	}
-	must(os.Symlink(version, v.file("..data_tmp")))
-	must(os.Rename(v.file("..data_tmp"), v.file("..data")))
+	testkit.Must(v.t, os.Symlink(version, v.file("..data_tmp")))
+	testkit.Must(v.t, os.Rename(v.file("..data_tmp"), v.file("..data")))
 	for name := range texts {
 		if !v.links[name] {
-			must(os.Symlink(filepath.Join("..data", name), v.file(name)))
+			testkit.Must(v.t, os.Symlink(filepath.Join("..data", name), v.file(name)))
 			v.links[name] = true
 		}
 	}
 	for name := range v.links {
 		if _, stays := texts[name]; !stays {
-			must(os.Remove(v.file(name)))
+			testkit.Must(v.t, os.Remove(v.file(name)))
 			delete(v.links, name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -32,7 +33,7 @@ func TestConnectionEndsAfterAPartlyReadBody(t *testing.T) {
 	s := httptest.NewServer(httpapi.Middleware(alone(t, keyedBy(10, "body:user")), byKey, httpapi.WithBodyLimit(10))(ok))
 	defer s.Close()
 	for body, closes := range map[string]bool{"user=ana": false, "user=ana&" + strings.Repeat("x", 100): true} {
-		response := must(s.Client().Post(s.URL, "", io.MultiReader(strings.NewReader(body))))
+		response := testkit.Value(s.Client().Post(s.URL, "", io.MultiReader(strings.NewReader(body))))
 		response.Body.Close()
 		if response.Close != closes {
 			t.Errorf("%d bytes: the connection closes: %v", len(body), response.Close)

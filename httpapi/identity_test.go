@@ -14,21 +14,15 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/httpapi/jwtclaims"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 var signingSecret = []byte("a secret of sixteen bytes or more")
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func bearerOf(secret []byte, claims jwt.MapClaims) string {
-	return "Bearer " + must(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret))
+	return "Bearer " + testkit.Value(jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret))
 }
 
 func keyedBy(count int64, key ...string) policy.Policy {
@@ -67,7 +61,7 @@ func TestLimitsByClaims(t *testing.T) {
 	p.Counts = []policy.CountFrom{{From: "jwt:limits.hour", Max: 1000}}
 	ana := jwt.MapClaims{"sub": "ana"}
 	for door, open := range tokenDoors {
-		ask := open(t, p, must(jwtclaims.New(jwtclaims.Options{Secret: signingSecret})))
+		ask := open(t, p, testkit.Value(jwtclaims.New(jwtclaims.Options{Secret: signingSecret})))
 		for _, step := range []struct{ why, authorization, remaining, refusal string }{
 			{"ana", bearerOf(signingSecret, ana), "9", ""},
 			{"forged", bearerOf([]byte("a guess"), ana), "", "bad signature"},
@@ -97,12 +91,12 @@ func TestTokensAreCountedByAddressWithoutKeys(t *testing.T) {
 	t.Parallel()
 	issuer := httptest.NewServer(http.NotFoundHandler())
 	defer issuer.Close()
-	j := must(jwtclaims.New(jwtclaims.Options{JWKSURL: issuer.URL}))
+	j := testkit.Value(jwtclaims.New(jwtclaims.Options{JWKSURL: issuer.URL}))
 	defer j.Close()
 	for door, open := range tokenDoors {
 		ask := open(t, keyedBy(10, "jwt:sub"), j)
 		for i, subject := range []string{"ana", "bob"} {
-			token := must(jwt.NewWithClaims(jwt.SigningMethodRS256, jwt.MapClaims{"sub": subject}).SigningString()) + ".c2ln"
+			token := testkit.Value(jwt.NewWithClaims(jwt.SigningMethodRS256, jwt.MapClaims{"sub": subject}).SigningString()) + ".c2ln"
 			if w := ask("Bearer " + token); w.Code != http.StatusOK || w.Header().Get("RateLimit-Remaining") != fmt.Sprint(9-i) {
 				t.Errorf("%s, %s: %d %v", door, subject, w.Code, w.Header())
 			}
@@ -114,7 +108,7 @@ func TestLimitsByBodyField(t *testing.T) {
 	t.Parallel()
 	p := keyedBy(10, "lower(body:user)")
 	p.Match.Path = "/login"
-	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Write(must(io.ReadAll(r.Body))) })
+	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Write(testkit.Value(io.ReadAll(r.Body))) })
 	limited := httpapi.Middleware(alone(t, p), byKey)
 	s := httptest.NewServer(limited(echo))
 	defer s.Close()
@@ -131,8 +125,8 @@ func TestLimitsByBodyField(t *testing.T) {
 		{"too large", "application/json", `{"user":"ana","x":"` + strings.Repeat("x", 1<<20) + `"}`, "8"},
 	} {
 		chunked := io.MultiReader(strings.NewReader(step.body))
-		response := must(s.Client().Post(s.URL+"/login", step.contentType, chunked))
-		if got := response.Header.Get("RateLimit-Remaining"); got != step.remaining || string(must(io.ReadAll(response.Body))) != step.body {
+		response := testkit.Value(s.Client().Post(s.URL+"/login", step.contentType, chunked))
+		if got := response.Header.Get("RateLimit-Remaining"); got != step.remaining || string(testkit.Value(io.ReadAll(response.Body))) != step.body {
 			t.Errorf("%s: remaining %s, want %s, or the handler read another body", step.why, got, step.remaining)
 		}
 		response.Body.Close()
@@ -146,7 +140,7 @@ func TestLimitsByBodyField(t *testing.T) {
 
 // BenchmarkIdentity is a whole request through the middleware, for each source of its key.
 func BenchmarkIdentity(b *testing.B) {
-	j := must(jwtclaims.New(jwtclaims.Options{Secret: signingSecret}))
+	j := testkit.Value(jwtclaims.New(jwtclaims.Options{Secret: signingSecret}))
 	token := bearerOf(signingSecret, jwt.MapClaims{"sub": "ana", "scope": strings.Repeat("read ", 100)})
 	for _, source := range []string{"header:X-Api-Key", "jwt:sub", "body:user"} {
 		b.Run(source, func(b *testing.B) {

@@ -1,36 +1,17 @@
 package journal
 
 import (
-	"bytes"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-// logBuffer is a log that is read while it is written.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (d *logBuffer) Write(line []byte) (int, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.text.Write(line)
-}
-
-func (d *logBuffer) String() string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.text.String()
-}
 
 // The removal of the directory is noticed while the process runs, and logged once a minute.
 func TestRemovedDirectoryIsReported(t *testing.T) {
@@ -53,7 +34,7 @@ func TestRemovedDirectoryIsReported(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				var log logBuffer
+				var log testkit.Log
 				c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
 				if err != nil {
 					t.Fatal(err)
@@ -91,7 +72,7 @@ func TestTroubleReportsFailedWrites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var log logBuffer
+		var log testkit.Log
 		c, err := j.Counters(slog.New(slog.NewTextHandler(&log, nil)), 0, onePart)
 		if err != nil {
 			t.Fatal(err)

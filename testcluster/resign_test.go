@@ -5,33 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
-
-// incomplete counts the warnings about an incomplete handoff.
-type incomplete struct {
-	sync.Mutex
-	n int
-}
-
-func (w *incomplete) Write(line []byte) (int, error) {
-	w.Lock()
-	defer w.Unlock()
-	if strings.Contains(string(line), "the handoff is incomplete") {
-		w.n++
-	}
-	return len(line), nil
-}
 
 // Three of five nodes close at once, with too little time for a handoff. The others keep
 // their majority, and count no quota from zero.
 func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
-	o, warnings := withDisks(), new(incomplete)
+	o, warnings := withDisks(), new(testkit.Log)
 	o.Logger = slog.New(slog.NewTextHandler(warnings, nil))
 	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		for i := range 5 {
@@ -59,8 +44,9 @@ func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
 			c.Stop(n.Name())
 		}
 		time.Sleep(2 * time.Second)
-		if !stays.Status().Majority || warnings.n != len(leaving) {
-			t.Fatalf("majority %t and %d warnings, want true and %d", stays.Status().Majority, warnings.n, len(leaving))
+		incomplete := len(warnings.Lines("the handoff is incomplete"))
+		if !stays.Status().Majority || incomplete != len(leaving) {
+			t.Fatalf("majority %t and %d warnings, want true and %d", stays.Status().Majority, incomplete, len(leaving))
 		}
 		known := func() (n int) {
 			for key := range keys {

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -269,9 +270,9 @@ func TestRefreshFindsADeadPeer(t *testing.T) {
 
 func TestRecordsThatCannotBeMerged(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		var out logBuffer
+		var out testkit.Log
 		odd := closeFrame(append(openFrame(nil, frameFeed), "odd"...), 0)
-		c, server := dialed(t, ClientOptions{Logger: out.logger(), Peer: "server", Feed: holding()})
+		c, server := dialed(t, ClientOptions{Logger: out.Logger(), Peer: "server", Feed: holding()})
 		server.send(odd)
 		failed := asking(c, time.Second)
 		slots, _ := server.entries()
@@ -282,7 +283,7 @@ func TestRecordsThatCannotBeMerged(t *testing.T) {
 		mustLog(t, &out, "ignoring a peer's overrides", "odd length")
 
 		m := newMemory()
-		startServer(t, ServerOptions{Listener: m, Logger: out.logger(), Feed: holding()})
+		startServer(t, ServerOptions{Listener: m, Logger: out.Logger(), Feed: holding()})
 		client := introduced(t, m)
 		client.send(odd)
 		client.send(appendPing(nil, framePing, 0, 1))

@@ -1,11 +1,9 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
-	"log/slog"
 	"net"
 	"slices"
 	"sync"
@@ -136,26 +134,6 @@ func ask(c *Client, within time.Duration, call *limiter.Call) (limiter.Result, e
 	err := c.Do(context.Background(), time.Now().Add(within), call, r[:len(call.Charges)])
 	return r[0], err
 }
-
-// logBuffer is a logger's output.
-type logBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(p)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
-}
-
-func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
 // startServer serves on loopback, or on o.Listener, until the test ends.
 func startServer(t testing.TB, o ServerOptions) *Server {

@@ -39,11 +39,11 @@ func TestStrangersAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var serverLog, clientLog logBuffer
+			var serverLog, clientLog testkit.Log
 			count := &spendings{}
-			test.server.Handler, test.server.Logger = count, serverLog.logger()
+			test.server.Handler, test.server.Logger = count, serverLog.Logger()
 			s := startServer(t, test.server)
-			test.client.Address, test.client.Logger = s.Addr().String(), clientLog.logger()
+			test.client.Address, test.client.Logger = s.Addr().String(), clientLog.Logger()
 			c := startClient(t, test.client)
 			testkit.Eventually(t, "a reason at the client", func() bool {
 				return c.LastError() != nil && strings.Contains(c.LastError().Error(), test.atClient)

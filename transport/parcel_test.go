@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -353,9 +354,9 @@ func TestParcelsOfAClosingServer(t *testing.T) {
 // The memory for a peer that posts and does not read is bounded.
 func TestUnreadAnswersAreBounded(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		var out logBuffer
+		var out testkit.Log
 		box, m := new(postbox), newMemory()
-		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.logger()})
+		s := startServer(t, ServerOptions{Listener: m, Parcels: box, Logger: out.Logger()})
 		peer := introduced(t, m)
 		p := part{status: 1e6, bytes: make([]byte, maxInlineAnswer+1)}
 		for range maxParcels + 2 { // the first one's answer is under way

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -113,8 +114,8 @@ func TestClientSendsItsPlacement(t *testing.T) {
 
 func TestPlacementThatCannotBeMerged(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		var out logBuffer
-		c, peer := dialed(t, ClientOptions{Logger: out.logger(), Peer: "server"})
+		var out testkit.Log
+		c, peer := dialed(t, ClientOptions{Logger: out.Logger(), Peer: "server"})
 		peer.send(appendState(nil, []byte("odd")))
 		failed := asking(c, time.Second)
 		slots, _ := peer.entries()

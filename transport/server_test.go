@@ -32,7 +32,7 @@ func introduced(t *testing.T, m *memory) *script {
 	return s
 }
 
-func mustLog(t *testing.T, out *logBuffer, want ...string) {
+func mustLog(t *testing.T, out *testkit.Log, want ...string) {
 	t.Helper()
 	for _, w := range want {
 		if !strings.Contains(out.String(), w) {
@@ -135,10 +135,10 @@ func TestMalformedClientFrames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				var out logBuffer
+				var out testkit.Log
 				count := &spendings{}
 				m := newMemory()
-				s := startServer(t, ServerOptions{Listener: m, Handler: count, Logger: out.logger()})
+				s := startServer(t, ServerOptions{Listener: m, Handler: count, Logger: out.Logger()})
 				peer := introduced(t, m)
 				peer.send(frame)
 				peer.discard()
@@ -159,9 +159,9 @@ func TestRandomBytes(t *testing.T) {
 	for name, secret := range map[string]string{"plain": "", "TLS": "secret"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var out logBuffer
+			var out testkit.Log
 			count := &spendings{}
-			so, co := ServerOptions{Handler: count, Logger: out.logger()}, ClientOptions{}
+			so, co := ServerOptions{Handler: count, Logger: out.Logger()}, ClientOptions{}
 			if secret != "" {
 				so.TLS, co.TLS = secretTLS(t, secret), secretTLS(t, secret)
 			}
@@ -255,9 +255,9 @@ func TestAnIdlePeerMayStay(t *testing.T) {
 
 func TestConnectionsAreBounded(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		var out logBuffer
+		var out testkit.Log
 		m := newMemory()
-		s := startServer(t, ServerOptions{Listener: m, MaxConnections: 2, Logger: out.logger()})
+		s := startServer(t, ServerOptions{Listener: m, MaxConnections: 2, Logger: out.Logger()})
 		first := introduced(t, m)
 		introduced(t, m)
 		conn, _ := m.dial(t.Context(), "", "")

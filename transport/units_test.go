@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestBackoff(t *testing.T) {
@@ -160,8 +162,8 @@ func TestZonesAreCached(t *testing.T) {
 func TestLogIsSampled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var out logBuffer
-		log := newSampledLog(out.logger(), newClock())
+		var out testkit.Log
+		log := newSampledLog(out.Logger(), newClock())
 		lines := func() int { return strings.Count(out.String(), "\n") }
 		for port := range 100 { // the same but for the port
 			log.write(slog.LevelWarn, "rejected", "", &net.OpError{Op: "read", Err: errors.New("reset"), Source: &net.TCPAddr{Port: port}})

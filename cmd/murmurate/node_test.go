@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // patience bounds every wait for something that must happen in the end.
-const patience = 30 * time.Second
+const patience = testkit.Timeout
 
 // process is a node in a process of its own, as a script knows it.
 type process struct {

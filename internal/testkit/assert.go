@@ -18,6 +18,14 @@ func Must(t testing.TB, errs ...error) {
 	}
 }
 
+// Value returns v, and panics if err is not nil. It wraps a call inside an expression.
+func Value[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 // Eventually polls done until it returns true, and fails the test after [Timeout]. It works on
 // real time and in a synctest bubble.
 func Eventually(t testing.TB, what string, done func() bool) {

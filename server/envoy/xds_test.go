@@ -5,7 +5,6 @@ package envoy_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"testing"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
@@ -18,15 +17,13 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/servertest"
 )
 
 func TestRulesOverXDSWithClientCertificate(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", servertest.AnyPort)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	s := servertest.New(t, fmt.Sprintf(`
 grpc:
   listen: 127.0.0.1:0

@@ -163,11 +163,7 @@ func TestCrashClosesConnections(t *testing.T) {
 
 func TestAddressInUse(t *testing.T) {
 	t.Parallel()
-	taken, err := net.Listen("tcp", servertest.AnyPort)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
+	taken := testkit.Listen(t)
 	s := servertest.New(t, "redis: {listen: '"+taken.Addr().String()+"'}")
 	if _, err := server.Start(t.Context(), s.Options); err == nil || !strings.Contains(err.Error(), "choose another with redis.listen or --redis") {
 		t.Errorf("got %v", err)

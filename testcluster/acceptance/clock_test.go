@@ -109,16 +109,16 @@ func (c *trial) requireSkewReport(n *testcluster.Node, want string) {
 
 func TestWrongClockIsReported(t *testing.T) {
 	testkit.FullOnly(t)
-	var log logBuffer
+	var log testkit.Log
 	run(t, 3, testcluster.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Stall("n2", 5*time.Second)
 		time.Sleep(10 * time.Second)
-		c.require(!log.contains("clock skew") && !log.contains("time of windows"), "a stall is not taken for skew")
+		c.require(!log.Contains("clock skew") && !log.Contains("time of windows"), "a stall is not taken for skew")
 		c.startSkewed("skewed", testcluster.NodeOptions{}, -time.Hour)
 		for _, n := range c.Nodes() {
 			c.requireSkewReport(n, "the clock of skewed is 1h0m0s behind, compared with the rest of the cluster: synchronize")
 		}
-		c.require(log.contains("clock skew detected"), "the log has a warning")
+		c.require(log.Contains("clock skew detected"), "the log has a warning")
 		c.StepClock("skewed", time.Hour)
 		time.Sleep(3 * time.Second)
 		for _, n := range c.Nodes() {

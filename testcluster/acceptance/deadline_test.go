@@ -14,7 +14,7 @@ import (
 // The deadline condition reports an owner that stays slow, and nothing else.
 func TestDeadlineConditionComesAndGoes(t *testing.T) {
 	testkit.FullOnly(t)
-	var log logBuffer
+	var log testkit.Log
 	run(t, 3, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		detail := func() string {
 			r := c.Node("n1").Readiness()
@@ -28,7 +28,7 @@ func TestDeadlineConditionComesAndGoes(t *testing.T) {
 		for _, stall := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
 			c.Stall("n2", stall)
 			load()
-			c.require(detail() == "" && !log.contains("cluster.deadline"), "after a stall of %v the condition reads %q, want none and no log line", stall, detail())
+			c.require(detail() == "" && !log.Contains("cluster.deadline"), "after a stall of %v the condition reads %q, want none and no log line", stall, detail())
 		}
 		time.Sleep(time.Minute)
 

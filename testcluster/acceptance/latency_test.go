@@ -1,7 +1,6 @@
 package acceptance_test
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -69,11 +68,11 @@ func TestRoundTripOverDeadline(t *testing.T) {
 	testkit.FullOnly(t)
 	slow(t)
 	const setting = "cluster.deadline"
-	var log logBuffer
+	var log testkit.Log
 	run(t, 10, testcluster.Options{Deadline: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(c *trial) {
 		c.Delay(40*time.Millisecond, 0)
 		c.requireFirstCalls(c.logins(10*time.Second), "at a round trip of 80 ms")
-		c.require(log.contains(setting), "the log names %s: %t", setting, log.contains(setting))
+		c.require(log.Contains(setting), "the log names %s: %t", setting, log.Contains(setting))
 		naming := 0
 		for _, n := range c.Nodes() {
 			if strings.Contains(fmt.Sprint(n.Readiness().Conditions), setting) {
@@ -82,23 +81,4 @@ func TestRoundTripOverDeadline(t *testing.T) {
 		}
 		c.require(naming == 10, "the readiness of %d of 10 nodes names %s, want all", naming, setting)
 	})
-}
-
-// logBuffer is a log that can be read while nodes write to it.
-type logBuffer struct {
-	mu   sync.Mutex
-	text []byte
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.text = append(l.text, p...)
-	return len(p), nil
-}
-
-func (l *logBuffer) contains(s string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return bytes.Contains(l.text, []byte(s))
 }

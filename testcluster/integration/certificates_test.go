@@ -77,7 +77,7 @@ func TestSetCertificatesFaults(t *testing.T) {
 // scenario 57: broken TLS between peers silently admitted everything.
 func TestPeersThatDistrustEachOtherSaySo(t *testing.T) {
 	t.Parallel()
-	var log lockedBuilder
+	var log testkit.Log
 	options := func(name string) murmurate.Options {
 		cert, key := testkit.SelfSigned(t)
 		return murmurate.Options{Name: name, Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0", TLS: pemFiles(t, cert, key)}

@@ -44,7 +44,7 @@ func TestAnotherIdentityKey(t *testing.T) {
 				dir, take := t.TempDir(), taker(t)
 				run := func(o options, warns bool, steps func(n *murmurate.Node)) {
 					t.Helper()
-					var log lockedBuilder
+					var log testkit.Log
 					o.Alone, o.DataDir, o.Policies, o.Logger = true, dir, policies(t, monthly), slog.New(slog.NewTextHandler(&log, nil))
 					n := start(t, o)
 					defer n.Close(t.Context())

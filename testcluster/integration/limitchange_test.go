@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -31,7 +32,7 @@ func apiWith(limits ...limiter.Limit) policy.Policy {
 }
 
 // startLogged starts a lone node that writes its log to log, and closes it with the test.
-func startLogged(t *testing.T, dir string, log *lockedBuilder, p policy.Policy) *murmurate.Node {
+func startLogged(t *testing.T, dir string, log *testkit.Log, p policy.Policy) *murmurate.Node {
 	t.Helper()
 	return start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: policies(t, p), Logger: slog.New(slog.NewTextHandler(log, nil))})
 }
@@ -59,7 +60,7 @@ func TestQuotaKeepsItsCountsOrSaysHowTo(t *testing.T) {
 		for _, how := range []string{"reload", "restart"} {
 			t.Run(name+", "+how, func(t *testing.T) {
 				t.Parallel()
-				dir, log := t.TempDir(), new(lockedBuilder)
+				dir, log := t.TempDir(), new(testkit.Log)
 				n := startLogged(t, dir, log, apiWith(monthlyQuota))
 				before, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 700, Receipt: true})
 				if err == nil && how == "reload" {
@@ -94,7 +95,7 @@ func TestQuotaKeepsItsCountsOrSaysHowTo(t *testing.T) {
 
 func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 	t.Parallel()
-	dir, log := t.TempDir(), new(lockedBuilder)
+	dir, log := t.TempDir(), new(testkit.Log)
 	for _, l := range []limiter.Limit{monthlyQuota, monthlyAs("month", ""), monthlyAs("month", ""), monthlyAs("month", "api")} {
 		n := startLogged(t, dir, log, apiWith(l))
 		d, err := n.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Cost: 100})
@@ -112,7 +113,7 @@ func TestFollowingTheAdviceRestoresTheCountsQuietly(t *testing.T) {
 
 func TestOverrideFollowsARenamedLimit(t *testing.T) {
 	t.Parallel()
-	n, larger := startLogged(t, t.TempDir(), new(lockedBuilder), apiWith(monthlyAs("old", ""))), monthlyAs("old", "")
+	n, larger := startLogged(t, t.TempDir(), new(testkit.Log), apiWith(monthlyAs("old", ""))), monthlyAs("old", "")
 	larger.Count = 3000
 	if _, err := n.SetOverride("api", "k", policy.Override{Limits: []limiter.Limit{larger}}, 0); err != nil {
 		t.Fatal(err)
@@ -158,11 +159,11 @@ func TestBucketLoweredByADeploy(t *testing.T) {
 	spend := policy.Request{Policy: "api", Key: "k", Cost: 50_000}
 
 	dir := t.TempDir()
-	n := startLogged(t, dir, new(lockedBuilder), daily(100_000))
+	n := startLogged(t, dir, new(testkit.Log), daily(100_000))
 	if _, err := n.Check(t.Context(), spend); err != nil || n.Close(t.Context()) != nil {
 		t.Fatal("cannot spend and save:", err)
 	}
-	verify(t, startLogged(t, dir, new(lockedBuilder), daily(100)))
+	verify(t, startLogged(t, dir, new(testkit.Log), daily(100)))
 
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Options{Policies: []policy.Policy{daily(100_000)}})

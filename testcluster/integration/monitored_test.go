@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/observe"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -59,7 +60,7 @@ type monitored struct {
 	*testcluster.Cluster
 	t       *testing.T
 	metrics map[string]*observe.Metrics
-	log     lockedBuilder
+	log     testkit.Log
 }
 
 func runMonitored(t *testing.T, size int, o testcluster.Options, test func(t *testing.T, c *monitored)) {

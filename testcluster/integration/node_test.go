@@ -19,7 +19,7 @@ import (
 func TestMain(m *testing.M) { testkit.Main(m) }
 
 // patience bounds every wait for something that must happen in the end.
-const patience = 30 * time.Second
+const patience = testkit.Timeout
 
 func policies(t testing.TB, list ...policy.Policy) *policy.Set {
 	t.Helper()
@@ -234,7 +234,7 @@ func TestStartAndCloseLeaveNothing(t *testing.T) {
 // and in the metrics.
 func TestLogNamesTheOutageOnceAndNoKey(t *testing.T) {
 	t.Parallel()
-	var log lockedBuilder
+	var log testkit.Log
 	node := start(t, murmurate.Options{Alone: true, MaxKeys: 10, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	for i := range 2000 {
 		_, _ = node.Check(t.Context(), policy.Request{Policy: "default", Key: fmt.Sprint("secret-person-", i)})
@@ -251,7 +251,7 @@ func TestLogNamesTheOutageOnceAndNoKey(t *testing.T) {
 // operator can look up, and never by the key.
 func TestLogNamesWhoIsDenied(t *testing.T) {
 	t.Parallel()
-	var log lockedBuilder
+	var log testkit.Log
 	limit := []limiter.Limit{{Name: "few", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}}
 	node := start(t, murmurate.Options{Alone: true, Logger: slog.New(slog.NewTextHandler(&log, nil)), Policies: policies(t,
 		policy.Policy{Name: "earnest", Limits: limit}, policy.Policy{Name: "tried", Limits: limit, Shadow: true})})

@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/race"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -358,7 +359,7 @@ func TestOverridesOnDisk(t *testing.T) {
 	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var log lockedBuilder
+	var log testkit.Log
 	n = start(t, murmurate.Options{Alone: true, DataDir: dir, Logger: logTo(&log)})
 	if !strings.Contains(log.String(), "the stored data is damaged") {
 		t.Errorf("the log says %s", log.String())
@@ -371,7 +372,7 @@ func TestOverridesOnDisk(t *testing.T) {
 // What a later version may say is kept and told, and has no effect here.
 func TestOverridesOfALaterVersion(t *testing.T) {
 	t.Parallel()
-	var log lockedBuilder
+	var log testkit.Log
 	n := start(t, murmurate.Options{Alone: true, Logger: logTo(&log), Policies: policies(t, keyed())})
 	for key, value := range map[string]string{
 		"unknown": `{"policy":"api","quick":true}`,

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -310,7 +309,7 @@ func TestSavedCountersAndTheIdentityKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const key = "someone@example.com"
-		var log lockedBuilder
+		var log testkit.Log
 		o := murmurate.Options{
 			Alone: true, DataDir: t.TempDir(), IdentityKey: firstSecret, Policies: policies(t, sixtyAnHour()...),
 			Logger: slog.New(slog.NewTextHandler(&log, nil)),
@@ -338,11 +337,7 @@ func TestFailedStartKeepsSavedCounters(t *testing.T) {
 	spendUnits(t, n, "p", "k", 4)
 	closeNode(t, n)
 
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
+	taken := testkit.Listen(t)
 	clustered := o
 	clustered.Alone, clustered.Gossip, clustered.Peer = false, "127.0.0.1:0", taken.Addr().String()
 	ctx, cancel := context.WithCancel(t.Context())

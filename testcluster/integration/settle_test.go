@@ -430,7 +430,7 @@ func TestSettleSoon(t *testing.T) {
 // What cannot be settled is counted, and in the background told to the log.
 func TestSettleSoonThatFails(t *testing.T) {
 	t.Parallel()
-	log, seen := new(lockedBuilder), &observer{}
+	log, seen := new(testkit.Log), &observer{}
 	n := start(t, murmurate.Options{Alone: true, Logger: slog.New(slog.NewTextHandler(log, nil)), Observer: seen, Policies: policies(t, tokens(10))})
 	receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: "secret"})
 	for range 3 {

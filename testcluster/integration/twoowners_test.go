@@ -2,7 +2,6 @@ package integration
 
 import (
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,29 +12,16 @@ import (
 )
 
 // twoOwnerWarnings collects the warnings about a cluster of two.
-type twoOwnerWarnings struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-func (w *twoOwnerWarnings) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if strings.Contains(string(line), "two owners cannot survive") {
-		w.lines = append(w.lines, string(line))
-	}
-	return len(line), nil
-}
+type twoOwnerWarnings struct{ testkit.Log }
 
 func (w *twoOwnerWarnings) expect(t *testing.T, after time.Duration, want int) {
 	t.Helper()
 	time.Sleep(after)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.lines) != want {
-		t.Fatalf("got the warnings %q, want %d", w.lines, want)
+	lines := w.Lines("two owners cannot survive")
+	if len(lines) != want {
+		t.Fatalf("got the warnings %q, want %d", lines, want)
 	}
-	for _, line := range w.lines {
+	for _, line := range lines {
 		if !strings.Contains(line, "first=n1 limits=[plan]") || !strings.Contains(line, "on_unreachable: share") {
 			t.Errorf("the warning lacks the node, the limit or the fix: %s", line)
 		}

@@ -210,11 +210,7 @@ func TestNoAllocation(t *testing.T) {
 
 // A peer connection that is given up must discard its unsent calls.
 func TestWrappedConnectionCanBeReset(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
+	listener := testkit.Listen(t)
 	dialed, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -10,16 +10,10 @@ import (
 	"github.com/murmurate/murmurate/config"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/cli/logsort"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var noon = time.Date(2025, 3, 3, 12, 0, 0, 0, time.UTC)
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func writeConfig(t testing.TB, yaml string) string {
 	t.Helper()
@@ -46,7 +40,7 @@ func run(t testing.TB, records []accesslog.Record, yaml string, against ...strin
 	if len(against) > 0 {
 		other = &Config{Name: "old.yaml", Config: configOf(t, against[0]).Config}
 	}
-	r := must(New(configOf(t, yaml), other))
+	r := testkit.Value(New(configOf(t, yaml), other))
 	sorted := logsort.New(r.Fields())
 	defer sorted.Close()
 	for i := range records {
@@ -57,7 +51,7 @@ func run(t testing.TB, records []accesslog.Record, yaml string, against ...strin
 	if err := sorted.Each(r.Add); err != nil {
 		t.Fatal(err)
 	}
-	return must(r.Report(10))
+	return testkit.Value(r.Report(10))
 }
 
 // get is a request from 192.0.2.host, with headers as pairs of name and value.

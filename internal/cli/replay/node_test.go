@@ -20,6 +20,7 @@ import (
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -133,7 +134,7 @@ func (metrics) Forward(string)                                    {}
 type asker func(t *testing.T, node *murmurate.Node, cfg Config, inFlight *sync.WaitGroup) func(*accesslog.Record) bool
 
 func askGateway(t *testing.T, node *murmurate.Node, cfg Config, _ *sync.WaitGroup) func(*accesslog.Record) bool {
-	handler := httpapi.New(httpapi.Options{Node: node, Client: must(fromconfig.ClientAddress(&cfg.HTTP))}).Handler()
+	handler := httpapi.New(httpapi.Options{Node: node, Client: testkit.Value(fromconfig.ClientAddress(&cfg.HTTP))}).Handler()
 	return func(r *accesslog.Record) bool {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httpRequest(r, "/gateway"))
@@ -146,9 +147,9 @@ func askGateway(t *testing.T, node *murmurate.Node, cfg Config, _ *sync.WaitGrou
 
 // askLease holds a lease for the request's duration, as the middleware does.
 func askLease(t *testing.T, node *murmurate.Node, cfg Config, inFlight *sync.WaitGroup) func(*accesslog.Record) bool {
-	client := httpapi.WithClientAddress(must(fromconfig.ClientAddress(&cfg.HTTP)))
+	client := httpapi.WithClientAddress(testkit.Value(fromconfig.ClientAddress(&cfg.HTTP)))
 	return func(r *accesslog.Record) bool {
-		attributes := must(httpapi.AttributesOf(httpRequest(r, ""), client, httpapi.WithAttributes(func(_ *http.Request, name string) string {
+		attributes := testkit.Value(httpapi.AttributesOf(httpRequest(r, ""), client, httpapi.WithAttributes(func(_ *http.Request, name string) string {
 			for _, a := range r.Attrs {
 				if a.Name == name {
 					return a.Value
@@ -205,7 +206,7 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 	// In New York this day has 23 hours, and ends at 04:00 UTC.
 	time.Sleep(time.Until(time.Date(2000, 4, 3, 3, 30, 0, 0, time.UTC)))
 	observed := metrics{make(map[string]int64)}
-	node := must(murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: must(cfg.PolicySet()), Observer: observed}))
+	node := testkit.Value(murmurate.Start(t.Context(), murmurate.Options{Alone: true, Policies: testkit.Value(cfg.PolicySet()), Observer: observed}))
 	var inFlight sync.WaitGroup
 	defer func() {
 		inFlight.Wait()
@@ -213,7 +214,7 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 			t.Error(err)
 		}
 	}()
-	ask, r := newAsk(t, node, cfg, &inFlight), must(New(cfg, nil))
+	ask, r := newAsk(t, node, cfg, &inFlight), testkit.Value(New(cfg, nil))
 	for i := range 2500 {
 		time.Sleep(time.Duration(rng.Int64N(int64(pace))).Truncate(50 * time.Millisecond))
 		record := randomRecord(rng)
@@ -226,7 +227,7 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 		}
 	}
 	replayed := make(map[string]int64)
-	for _, p := range must(r.Report(0)).Policies {
+	for _, p := range testkit.Value(r.Report(0)).Policies {
 		replayed[p.Name+" allowed"], replayed[p.Name+" denied"] = p.Admitted, p.Denied-p.Invalid
 		for _, l := range p.Limits {
 			if l.Admitted == 0 || l.Denied == 0 {

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const hostile = "<script>alert(1)</script>\"'\\\x1b[2J\u009b\u202e\U000e0001\xff"
@@ -45,7 +46,7 @@ func TestHostileTextStaysText(t *testing.T) {
 	var text strings.Builder
 	r.WriteText(&text)
 	page := pageOf(t, r)
-	for form, output := range map[string]string{"text": text.String(), "HTML": html.UnescapeString(page), "JSON": string(must(json.Marshal(r)))} {
+	for form, output := range map[string]string{"text": text.String(), "HTML": html.UnescapeString(page), "JSON": string(testkit.Value(json.Marshal(r)))} {
 		if !utf8.ValidString(output) || strings.ContainsFunc(output, func(r rune) bool { return r != '\n' && !strconv.IsPrint(r) }) {
 			t.Errorf("%s has unprintable characters: %q", form, output)
 		}
@@ -57,7 +58,7 @@ func TestHostileTextStaysText(t *testing.T) {
 		t.Errorf("the key is not escaped: %s", page)
 	}
 	var decoded string
-	if err := json.Unmarshal(must(json.Marshal(Text(hostile))), &decoded); err != nil {
+	if err := json.Unmarshal(testkit.Value(json.Marshal(Text(hostile))), &decoded); err != nil {
 		t.Fatal(err)
 	}
 	equal(t, "decoded JSON", decoded, strings.ToValidUTF8(hostile, "\ufffd"))

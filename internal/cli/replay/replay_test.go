@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cli/accesslog"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func equal[T any](t *testing.T, what string, got, want T) {
@@ -111,14 +112,14 @@ func TestManyClients(t *testing.T) {
 
 func TestExpiredCountersAreSwept(t *testing.T) {
 	t.Parallel()
-	r := must(New(configOf(t, `policies: [{name: p, limits: [{algorithm: token_bucket, rate: 1/s}]}]`), nil))
+	r := testkit.Value(New(configOf(t, `policies: [{name: p, limits: [{algorithm: token_bucket, rate: 1/s}]}]`), nil))
 	const requests = 60_000
 	for i := range requests {
 		if err := r.Add(&accesslog.Record{Time: at(i), Addr: address(i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(r.Report(0))
+	testkit.Value(r.Report(0))
 	if n := r.sides[0].engine.table.Len(); n > requests/4 {
 		t.Errorf("the table has %d counters, although only a few are live", n)
 	}
@@ -127,7 +128,7 @@ func TestExpiredCountersAreSwept(t *testing.T) {
 func TestFullTableIsAnError(t *testing.T) {
 	t.Parallel()
 	for _, algorithm := range []string{"token_bucket", "sliding_log"} { // one has a sketch, the other none
-		r := must(New(configOf(t, "policies: [{name: p, limits: [{rate: 1/day, algorithm: "+algorithm+"}]}]"), nil))
+		r := testkit.Value(New(configOf(t, "policies: [{name: p, limits: [{rate: 1/day, algorithm: "+algorithm+"}]}]"), nil))
 		r.sides[0].engine = newEngine(8)
 		for i := range 9 {
 			if err := r.Add(&accesslog.Record{Time: noon, Addr: address(i)}); err != nil {
@@ -142,7 +143,7 @@ func TestFullTableIsAnError(t *testing.T) {
 
 func TestOrderIsRequired(t *testing.T) {
 	t.Parallel()
-	r := must(New(configOf(t, "{}"), nil))
+	r := testkit.Value(New(configOf(t, "{}"), nil))
 	if err := errors.Join(r.Add(new(get(1, 1, "/"))), r.Add(new(get(0, 1, "/")))); !errors.Is(err, errOrder) {
 		t.Errorf("got %v, want %v", err, errOrder)
 	}
@@ -160,7 +161,7 @@ func TestWildTimesChangeNoOtherDecision(t *testing.T) {
 }
 
 func BenchmarkAdd(b *testing.B) {
-	r := must(New(configOf(b, "{}"), nil))
+	r := testkit.Value(New(configOf(b, "{}"), nil))
 	record := get(0, 1, "/")
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
@@ -169,5 +170,5 @@ func BenchmarkAdd(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	must(r.Report(0))
+	testkit.Value(r.Report(0))
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestGossipLog(t *testing.T) {
@@ -20,7 +22,7 @@ func TestGossipLog(t *testing.T) {
 		{"[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.1:1", "another cluster.secret"},
 		{"[ERR] memberlist: Failed push/pull merge: " + refusalPrefix + " 10.0.0.1:1", "level=DEBUG"},
 	} {
-		var out logRecorder
+		var out testkit.Log
 		newGossipLogger(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))).Print(tc.line)
 		if !strings.Contains(out.String(), tc.want) {
 			t.Errorf("%s\nis logged as %s\nwant %q", tc.line, &out, tc.want)
@@ -31,14 +33,14 @@ func TestGossipLog(t *testing.T) {
 func TestGossipLogIsThrottled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var out logRecorder
+		var out testkit.Log
 		logger := newGossipLogger(slog.New(slog.NewTextHandler(&out, nil)))
 		for range 100 {
 			logger.Printf("[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.1:%d", time.Now().Nanosecond())
 			logger.Print("[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.2:1")
 			time.Sleep(time.Second)
 		}
-		if n := out.matching("cluster.secret"); n != 4 {
+		if n := len(out.Lines("cluster.secret")); n != 4 {
 			t.Errorf("%d lines in 100 s about two hosts, want one a minute for each:\n%s", n, &out)
 		}
 	})

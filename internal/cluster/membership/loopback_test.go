@@ -48,11 +48,7 @@ func TestRealSocketsFormACluster(t *testing.T) {
 
 func TestGossipPortInUse(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testkit.Listen(t)
 	o := loopbackOptions("n1")
 	o.GossipAddress = l.Addr().String()
 	m, err := Start(t.Context(), o)

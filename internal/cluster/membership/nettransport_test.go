@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // openTransport listens on a free port of 127.0.0.1.
-func openTransport(ctx context.Context, t *testing.T, log *logRecorder) (transport memberlist.Transport, addr string) {
+func openTransport(ctx context.Context, t *testing.T, log *testkit.Log) (transport memberlist.Transport, addr string) {
 	t.Helper()
 	o := loopbackOptions("n1")
 	o.Logger = slog.New(slog.NewTextHandler(log, nil))
@@ -56,7 +58,7 @@ func hungUp(c net.Conn) bool {
 
 func TestGossipStreamsAreBounded(t *testing.T) {
 	t.Parallel()
-	var log logRecorder
+	var log testkit.Log
 	transport, addr := openTransport(t.Context(), t, &log)
 	open := make([]net.Conn, maxStreams)
 	for i := range open {
@@ -68,7 +70,7 @@ func TestGossipStreamsAreBounded(t *testing.T) {
 			t.Fatalf("stream %d beyond the bound stays open", i)
 		}
 	}
-	if n := log.matching("level=WARN", "too many are open", "from=127.0.0.1"); n != 1 {
+	if n := len(log.Lines("level=WARN", "too many are open", "from=127.0.0.1")); n != 1 {
 		t.Errorf("logged %d times, want once:\n%s", n, &log)
 	}
 	for _, c := range open[:2] {
@@ -90,7 +92,7 @@ func TestGossipStreamsAreBounded(t *testing.T) {
 // A stream that memberlist does not take any more must not hold up the end.
 func TestGossipTransportShutsDownWithAPendingStream(t *testing.T) {
 	t.Parallel()
-	transport, addr := openTransport(t.Context(), t, &logRecorder{})
+	transport, addr := openTransport(t.Context(), t, &testkit.Log{})
 	waiting := []net.Conn{connectTo(t, addr), connectTo(t, addr), connectTo(t, addr)}
 	if err := transport.Shutdown(); err != nil {
 		t.Error(err)
@@ -105,13 +107,9 @@ func TestGossipTransportShutsDownWithAPendingStream(t *testing.T) {
 // Waiting for a node that accepts and is silent must not hold up the end.
 func TestDialledGossipStreamEndsWithTheMembership(t *testing.T) {
 	t.Parallel()
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
+	silent := testkit.Listen(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	transport, _ := openTransport(ctx, t, &logRecorder{})
+	transport, _ := openTransport(ctx, t, &testkit.Log{})
 	conn, err := transport.DialTimeout(silent.Addr().String(), streamTimeout)
 	if err != nil {
 		t.Fatal(err)

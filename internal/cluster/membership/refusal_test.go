@@ -43,7 +43,7 @@ func TestIncompatibleNodeIsRefused(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			inBubble(t, func(c *testCluster) {
 				n1 := c.start("n1", 1, nil, tc.member)
-				c.log.reset()
+				c.log.Reset()
 				n2 := c.start("n2", 2, seedsOn(1), tc.other)
 				c.await(4*time.Second, "the newcomer serves alone", formed("n2", n2))
 				c.always(time.Minute, "they stay apart", func() bool {
@@ -52,7 +52,7 @@ func TestIncompatibleNodeIsRefused(t *testing.T) {
 				if got := n2.detail("joined"); !strings.HasPrefix(got, "alone: the seed 10.0.0.1:7381 ") || !strings.Contains(got, tc.newcomer) {
 					t.Errorf("the newcomer's readiness says %q, want %q", got, tc.newcomer)
 				}
-				lines := c.log.matching("node=n1", tc.seed)
+				lines := len(c.log.Lines("node=n1", tc.seed))
 				if lines == 0 || lines > 3 {
 					t.Errorf("the member logs %q %d times in a minute, want once or so:\n%s", tc.seed, lines, c.log)
 				}

@@ -98,7 +98,7 @@ func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
 		c.await(10*time.Second, "three nodes form a cluster", formed("n1 n2 n3", n1, n2, n3))
 		n2.leave()
 		before := counter.dials.Load()
-		c.log.reset()
+		c.log.Reset()
 		time.Sleep(searchLife + time.Second)
 		tries := counter.dials.Load() - before
 		if least, most := int64(searchLife/(searchInterval+searchJitter)), int64(searchLife/searchInterval); tries < least || tries > most {
@@ -108,7 +108,7 @@ func TestMemberThatLeftForGoodCostsLittle(t *testing.T) {
 		if n := counter.dials.Load() - before; n != tries || n1.searchCount() != 0 {
 			t.Errorf("%d more tries in the next hour, %d searches", n-tries, n1.searchCount())
 		}
-		if n := c.log.matching("node=n1"); n > 2 {
+		if n := len(c.log.Lines("node=n1")); n > 2 {
 			t.Errorf("logged %d lines about it:\n%s", n, c.log)
 		}
 	})

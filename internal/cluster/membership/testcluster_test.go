@@ -15,6 +15,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
@@ -22,7 +23,7 @@ import (
 type testCluster struct {
 	t       *testing.T
 	network *memnet.Network
-	log     *logRecorder
+	log     *testkit.Log
 }
 
 // testNode is one membership of a testCluster.
@@ -58,7 +59,7 @@ func inBubble(t *testing.T, test func(c *testCluster)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // the last one: probes in flight run out
-		test(&testCluster{t: t, network: memnet.New(1), log: &logRecorder{}})
+		test(&testCluster{t: t, network: memnet.New(1), log: &testkit.Log{}})
 	})
 }
 
@@ -213,39 +214,4 @@ func (n *testNode) leave() {
 	if err := n.Leave(ctx); err != nil {
 		n.cluster.t.Fatalf("leave: %v", err)
 	}
-}
-
-// logRecorder keeps log lines for a failing test to show.
-type logRecorder struct {
-	mu sync.Mutex
-	b  strings.Builder
-}
-
-func (r *logRecorder) Write(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Write(p)
-}
-
-func (r *logRecorder) String() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.String()
-}
-
-func (r *logRecorder) reset() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.b.Reset()
-}
-
-// matching counts the lines that contain all fragments.
-func (r *logRecorder) matching(fragments ...string) int {
-	n := 0
-	for line := range strings.Lines(r.String()) {
-		if !slices.ContainsFunc(fragments, func(f string) bool { return !strings.Contains(line, f) }) {
-			n++
-		}
-	}
-	return n
 }

@@ -7,14 +7,13 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestListenerReplacesOnlyIdleConnections(t *testing.T) {
 	t.Parallel()
-	socket, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	socket := testkit.Listen(t)
 	l := Listen(socket, 2, slog.New(slog.DiscardHandler))
 	accepted := make(chan *conn)
 	go func() {

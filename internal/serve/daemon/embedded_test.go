@@ -148,12 +148,8 @@ func TestReloadReturnsErrorsAndKeepsPoliciesFromCode(t *testing.T) {
 func joining(t *testing.T) (url string, started <-chan *Server) {
 	t.Helper()
 	o := testOptions(t, "cluster: {join: ['127.0.0.1:1']}")
-	free, err := net.Listen("tcp", anyPort)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.Settings["http.listen"] = free.Addr().String()
-	free.Close()
+	free := testkit.FreeAddr(t)
+	o.Settings["http.listen"] = free
 	result := make(chan *Server, 1)
 	go func() {
 		s, err := Start(t.Context(), o)
@@ -162,7 +158,7 @@ func joining(t *testing.T) (url string, started <-chan *Server) {
 		}
 		result <- s
 	}()
-	return "http://" + free.Addr().String(), result
+	return "http://" + free, result
 }
 
 func TestProbesAnswerWhileJoining(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/internal/testkit"
@@ -23,7 +22,7 @@ import (
 const (
 	anyPort = "127.0.0.1:0"
 	// patience bounds every wait for something that must happen in the end.
-	patience = 30 * time.Second
+	patience = testkit.Timeout
 	body     = `{"policy":"default","key":"in-flight"}`
 )
 

@@ -258,12 +258,9 @@ func TestTopOfThreeNodes(t *testing.T) {
 	const settings = "top: {reveal_keys: true}" + topPolicies
 	first := startTop(t, "n1", settings)
 	nodes := []topServer{first, startTop(t, "n2", settings, first), startTop(t, "n3", settings, first)}
-	for end := time.Now().Add(patience); slices.ContainsFunc(nodes, func(s topServer) bool { return s.report("").Nodes < 3 }); {
-		if time.Now().After(end) {
-			t.Fatal("the nodes do not reach each other")
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	testkit.Eventually(t, "the nodes to reach each other", func() bool {
+		return !slices.ContainsFunc(nodes, func(s topServer) bool { return s.report("").Nodes < 3 })
+	})
 
 	const checks = 36_000 // enough keys to overflow each node's sketch
 	zipf, counts := rand.NewZipf(rand.New(rand.NewPCG(20, 3)), 1.01, 1, 1_000_000), make(map[string]uint64)

@@ -19,6 +19,7 @@ import (
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/internal/testkit/memnet"
 )
 
@@ -39,7 +40,7 @@ type site struct {
 
 	mu    sync.Mutex
 	paths string // for each call of the handler: F for the fast path, S for net/http
-	log   strings.Builder
+	log   testkit.Log
 }
 
 func newSite(t *testing.T) *site {
@@ -76,7 +77,7 @@ func startTLS(t *testing.T, h http.Handler, config *tls.Config) *site {
 
 func startWithin(t *testing.T, h http.Handler, config *tls.Config, b *budget.Budget) *site {
 	s := newSite(t)
-	log := slog.New(slog.NewTextHandler(s, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	log := slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	s.server = New(s.listener, Options{
 		HTTP: newHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			s.note(w)
@@ -100,12 +101,6 @@ func (s *site) note(w http.ResponseWriter) {
 	} else {
 		s.paths += "S"
 	}
-}
-
-func (s *site) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.log.Write(p)
 }
 
 func (s *site) dialContext(ctx context.Context, _, _ string) (net.Conn, error) {

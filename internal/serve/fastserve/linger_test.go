@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var refuseBody = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -21,7 +22,7 @@ var refuseBody = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 // Clients such as Python's urllib read no answer until they have sent the whole request.
 func TestAClientThatSendsFirstGetsItsRefusal(t *testing.T) {
 	t.Parallel()
-	l, log := listen(t), slog.New(slog.DiscardHandler)
+	l, log := testkit.Listen(t), slog.New(slog.DiscardHandler)
 	s := New(l, Options{HTTP: httpapi.NewServer(refuseBody, log), Limiter: connlimit.New(10, log), Hot: func(string, bool) bool { return true }})
 	go s.Serve()
 	defer s.Close()

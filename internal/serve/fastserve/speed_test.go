@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 var (
@@ -25,15 +26,6 @@ func constant(w http.ResponseWriter, r *http.Request) {
 	w.Write(allowed)
 }
 
-func listen(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	return l
-}
-
 func dial(t testing.TB, l net.Listener) net.Conn {
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -46,7 +38,7 @@ func dial(t testing.TB, l net.Listener) net.Conn {
 // connect starts a server on loopback, and returns a function that makes one request to it. The
 // server is "fast", "lent" (nothing is hot) or "net/http".
 func connect(t testing.TB, kind string) (roundTrip func()) {
-	l := listen(t)
+	l := testkit.Listen(t)
 	log := slog.New(slog.DiscardHandler)
 	standard := httpapi.NewServer(http.HandlerFunc(constant), log)
 	if kind == "net/http" {

@@ -16,13 +16,14 @@ import (
 
 	"github.com/murmurate/murmurate/httpapi"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // The wait is counted in requests, so it does not depend on the speed of the machine.
 func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const clients, pipelined, sendAt = 100, 100, 500
-	peers := listen(t)
+	peers := testkit.Listen(t)
 	sender := dial(t, peers)
 	receiver, err := peers.Accept()
 	if err != nil {
@@ -43,7 +44,7 @@ func TestOtherSocketsDoNotWaitBehindAFlood(t *testing.T) {
 			io.WriteString(sender, "x")
 		}
 	})
-	l, log := listen(t), slog.New(slog.DiscardHandler)
+	l, log := testkit.Listen(t), slog.New(slog.DiscardHandler)
 	s := New(l, Options{HTTP: httpapi.NewServer(handler, log), Limiter: connlimit.New(clients, log), Hot: func(string, bool) bool { return true }})
 	go s.Serve()
 	defer s.Close()

@@ -191,7 +191,7 @@ func TestShutdownEndsAnOpenTransactionAtItsDeadline(t *testing.T) {
 // Over TCP, clients that never pause must have seen the reply to each command that was counted.
 func TestShutdownAnswersWhatItCounted(t *testing.T) {
 	t.Parallel()
-	node, l, other := testnode.Start(t, murmurate.Options{}), listen(t), listen(t)
+	node, l, other := testnode.Start(t, murmurate.Options{}), testkit.Listen(t), testkit.Listen(t)
 	s := serve(t, node, l, Options{})
 	serve(t, node, other, Options{})
 	const clients, depth = 8, 50

@@ -18,6 +18,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
@@ -35,32 +36,28 @@ func startRedis(t *testing.T) string {
 		}
 		t.Skip("redis-server 8.8 is not on PATH")
 	}
-	l := listen(t)
-	address := l.Addr().String()
+	address := testkit.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(address)
-	l.Close()
 	cmd := osexec.Command("redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "", "--appendonly", "no", "--dir", t.TempDir())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	testkit.Eventually(t, "Redis to listen", func() bool {
 		c, err := net.Dial("tcp", address)
 		if err == nil {
 			c.Close()
-			return address
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err == nil
+	})
+	return address
 }
 
 // startCluster returns the addresses of three nodes that agree on their members.
 func startCluster(t *testing.T) (addresses []string) {
 	c := testcluster.New(t, testcluster.Options{})
 	for _, name := range []string{"a", "b", "c"} {
-		l := listen(t)
+		l := testkit.Listen(t)
 		serve(t, c.Start(name, testcluster.NodeOptions{}).Node, l, Options{})
 		addresses = append(addresses, l.Addr().String())
 	}
@@ -260,7 +257,7 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 
 func TestInlineCommandsAsInRedis(t *testing.T) {
 	t.Parallel()
-	redis, l := startRedis(t), listen(t)
+	redis, l := startRedis(t), testkit.Listen(t)
 	serve(t, testnode.Start(t, murmurate.Options{}), l, Options{})
 	for _, input := range []string{
 		"PING\n", "\r\n  \r\n*0\r\n*-1\r\nping\r\n", "echo\ta  \r\n", `echo a"b c"` + "\r\n", `echo "\x41\n\q\xZ1\""` + "\n",

@@ -43,15 +43,6 @@ func serve(t testing.TB, n *murmurate.Node, l net.Listener, o Options) *Server {
 	return s
 }
 
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
 // pipes is a listener for synctest bubbles. Its connections have no buffers, so a write blocks
 // until the other side reads.
 type pipes struct {

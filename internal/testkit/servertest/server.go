@@ -42,20 +42,13 @@ func New(t *testing.T, config string) *Server {
 	return s
 }
 
-func (s *Server) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // Write replaces a file, and returns its path.
 func (s *Server) Write(name, text string) string {
 	s.t.Helper()
 	file, next := filepath.Join(s.dir, name), filepath.Join(s.dir, "next")
-	s.must(os.MkdirAll(filepath.Dir(file), 0o700))
-	s.must(os.WriteFile(next, []byte(text), 0o600))
-	s.must(os.Rename(next, file))
+	testkit.Must(s.t, os.MkdirAll(filepath.Dir(file), 0o700))
+	testkit.Must(s.t, os.WriteFile(next, []byte(text), 0o600))
+	testkit.Must(s.t, os.Rename(next, file))
 	return file
 }
 
@@ -64,7 +57,7 @@ func (s *Server) Start() *Server {
 	s.t.Helper()
 	var err error
 	s.Server, err = server.Start(s.t.Context(), s.Options)
-	s.must(err)
+	testkit.Must(s.t, err)
 	s.t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			s.t.Error(err)
@@ -76,7 +69,7 @@ func (s *Server) Start() *Server {
 // MustReload reloads the files, which must be valid.
 func (s *Server) MustReload() {
 	s.t.Helper()
-	s.must(s.Reload(s.t.Context(), "test"))
+	testkit.Must(s.t, s.Reload(s.t.Context(), "test"))
 }
 
 // NewCertificate writes a new certificate that also signs clients, and sets the group of TLS
@@ -90,7 +83,7 @@ func (s *Server) NewCertificate(group, caSetting string) *tls.Config {
 	}
 	s.Write("cert.pem", string(cert)+string(key))
 	pair, err := tls.X509KeyPair(cert, key)
-	s.must(err)
+	testkit.Must(s.t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(pair.Leaf)
 	return &tls.Config{
@@ -119,7 +112,7 @@ func (s *Server) Expect(path string, texts ...string) {
 func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	s.t.Helper()
 	page, err := os.ReadFile("../../../docs/metrics.md")
-	s.must(err)
+	testkit.Must(s.t, err)
 	unseen := make(map[string]bool)
 	for _, m := range regexp.MustCompile("(?m)^\\| `(murmurate_"+prefix+"_\\w+)` \\| (\\w+) ").FindAllStringSubmatch(string(page), -1) {
 		unseen[m[1]+" "+m[len(m)-1]] = true

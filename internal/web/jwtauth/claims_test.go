@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestClaims(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 2*maxCachedBytes)
-	token := must(withSecret().Verify(sign("HS256", secret, "", `{
+	token := testkit.Value(withSecret().Verify(sign("HS256", secret, "", `{
 		"sub": "ana", "id": 9007199254740993, "ratio": 1.50, "admin": false, "nothing": null, "roles": ["a"],
 		"https://example.com/plan": "pro", "a.b": "literal", "a": {"b": "nested", "c": {"d": 7}},
 		"https://example.com/claims": {"org": "acme"}, "long": "`+long+`", "twice": "first", "twice": "last",
@@ -46,7 +48,7 @@ func TestValidTextSurvivesJSON(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
 		want := rapid.String().Draw(r, "text")
-		if got, err := text(must(json.Marshal(want))); got != want || err != nil {
+		if got, err := text(testkit.Value(json.Marshal(want))); got != want || err != nil {
 			r.Fatalf("got %q, %v", got, err)
 		}
 	})

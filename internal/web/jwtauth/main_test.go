@@ -21,19 +21,12 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 var (
 	secret     = []byte("a secret of sixteen bytes or more")
-	rsaKey     = must(rsa.GenerateKey(rand.Reader, 2048))
-	p256Key    = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	p384Key    = must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))
-	p521Key    = must(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
+	rsaKey     = testkit.Value(rsa.GenerateKey(rand.Reader, 2048))
+	p256Key    = testkit.Value(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	p384Key    = testkit.Value(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))
+	p521Key    = testkit.Value(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
 	edKey      = ed25519.NewKeyFromSeed([]byte(strings.Repeat("a", 32)))
 	otherEdKey = ed25519.NewKeyFromSeed([]byte(strings.Repeat("b", 32)))
 )
@@ -45,11 +38,11 @@ func encode[T string | []byte](data T) string {
 // sign returns a token with exactly the given payload. more holds further members of the header.
 func sign(algorithm string, key any, more, payload string) string {
 	signed := encode(`{"alg":"`+algorithm+`"`+more+`}`) + "." + encode(payload)
-	return signed + "." + encode(must(jwt.GetSigningMethod(algorithm).Sign(signed, key)))
+	return signed + "." + encode(testkit.Value(jwt.GetSigningMethod(algorithm).Sign(signed, key)))
 }
 
 func pemOf(key crypto.Signer) []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(key.Public()))})
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: testkit.Value(x509.MarshalPKIXPublicKey(key.Public()))})
 }
 
 // jwkOf returns the public JWK of key, with the members in more.
@@ -58,7 +51,7 @@ func jwkOf(key any, more string) string {
 	case *rsa.PrivateKey:
 		return fmt.Sprintf(`{"kty":"RSA","n":%q,"e":"AQAB"%s}`, encode(k.N.Bytes()), more)
 	case *ecdsa.PrivateKey:
-		point := must(k.PublicKey.Bytes())[1:]
+		point := testkit.Value(k.PublicKey.Bytes())[1:]
 		return fmt.Sprintf(`{"kty":"EC","crv":%q,"x":%q,"y":%q%s}`, k.Params().Name, encode(point[:len(point)/2]), encode(point[len(point)/2:]), more)
 	case ed25519.PrivateKey:
 		return fmt.Sprintf(`{"kty":"OKP","crv":"Ed25519","x":%q%s}`, encode([]byte(k[32:])), more)
@@ -70,4 +63,4 @@ func jwksOf(keys ...string) string { return `{"keys":[` + strings.Join(keys, ","
 
 func kid(id string) string { return `,"kid":"` + id + `"` }
 
-func withSecret() *Verifier { return &Verifier{Keys: must(ParseSecret(secret))} }
+func withSecret() *Verifier { return &Verifier{Keys: testkit.Value(ParseSecret(secret))} }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const (
@@ -94,9 +96,9 @@ func TestRemovedKeyIsNoticedInTheBackground(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		v, i := startRemote(t, oldKeys)
-		cached := must(v.Verify(oldToken, patience)).entry
+		cached := testkit.Value(v.Verify(oldToken, patience)).entry
 		time.Sleep(refreshEvery + time.Second)
-		if must(v.Verify(oldToken, 0)).entry != cached || i.fetches() != 2 {
+		if testkit.Value(v.Verify(oldToken, 0)).entry != cached || i.fetches() != 2 {
 			t.Errorf("the cache did not survive, or there were %d fetches", i.fetches())
 		}
 		i.set(newKeys)
@@ -167,7 +169,7 @@ func TestHangingServerDelaysOnlyTheFirstCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		v, _ := startRemote(t, hanging)
-		v.Keys = must(ParseSecret(secret))
+		v.Keys = testkit.Value(ParseSecret(secret))
 		expect(t, v, sign("HS256", secret, "", ana), nil)
 		expect(t, v, "garbage", errMalformed)
 		if waited := time.Since(start); waited != 0 {

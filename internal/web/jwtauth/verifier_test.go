@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 const ana = `{"sub":"ana"}`
@@ -24,11 +26,11 @@ func TestEveryAlgorithmAndKeyFormat(t *testing.T) {
 	}
 	for _, algorithm := range algorithms {
 		key := signers[algorithm]
-		direct := must(ParseSecret(secret))
+		direct := testkit.Value(ParseSecret(secret))
 		if signer, ok := key.(crypto.Signer); ok {
-			direct = must(ParsePEM(slices.Concat(pemOf(otherEdKey), pemOf(signer))))
+			direct = testkit.Value(ParsePEM(slices.Concat(pemOf(otherEdKey), pemOf(signer))))
 		}
-		for _, keys := range [][]Key{direct, must(ParseJWKS([]byte(jwksOf(jwkOf(key, kid("k"))))))} {
+		for _, keys := range [][]Key{direct, testkit.Value(ParseJWKS([]byte(jwksOf(jwkOf(key, kid("k"))))))} {
 			v := &Verifier{Keys: keys}
 			for _, header := range []string{"", kid("k")} {
 				text := sign(algorithm, key, header, ana)
@@ -51,7 +53,7 @@ func TestEveryAlgorithmAndKeyFormat(t *testing.T) {
 func TestInvalidTokens(t *testing.T) {
 	t.Parallel()
 	keys := jwksOf(jwkOf(rsaKey, kid("r")+`,"alg":"RS256"`), jwkOf(edKey, kid("e")))
-	v := &Verifier{Keys: must(ParseJWKS([]byte(keys))), Issuer: "login", Audience: []string{"api", "web"}}
+	v := &Verifier{Keys: testkit.Value(ParseJWKS([]byte(keys))), Issuer: "login", Audience: []string{"api", "web"}}
 	const good = `{"iss":"login","aud":["other","web"]}`
 	ed := func(payload string) string { return sign("EdDSA", edKey, "", payload) }
 	for _, tt := range []struct {
@@ -170,13 +172,13 @@ func BenchmarkVerify(b *testing.B) {
 		cached          bool
 	}{{"cached", "RS256", rsaKey, true}, {"first/RS256", "RS256", rsaKey, false}, {"first/ES256", "ES256", p256Key, false}} {
 		b.Run(tt.name, func(b *testing.B) {
-			v, text := &Verifier{Keys: must(ParsePEM(pemOf(tt.key)))}, sign(tt.algorithm, tt.key, "", payload)
+			v, text := &Verifier{Keys: testkit.Value(ParsePEM(pemOf(tt.key)))}, sign(tt.algorithm, tt.key, "", payload)
 			b.ReportAllocs()
 			for b.Loop() {
 				if !tt.cached {
 					clear(v.cache.young)
 				}
-				if must(must(v.Verify(text, 0)).Claim("sub")) != "ana" {
+				if testkit.Value(testkit.Value(v.Verify(text, 0)).Claim("sub")) != "ana" {
 					b.Fatal("wrong claim")
 				}
 			}
