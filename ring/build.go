@@ -10,10 +10,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Constants of the protocol: a node with others would compute other owners.
+// These constants are part of the protocol: different values give different owners.
 const (
-	// virtualNodes spread a member over the circle. The number is the same at every
-	// size, or the join that changed it would move most partitions.
+	// virtualNodes is the number of points that each member has on the hash circle. It does not depend
+	// on the cluster's size, because changing it moves most partitions.
 	virtualNodes = 64
 	// loadFactor bounds a member's partitions to this multiple of the mean.
 	loadFactor = 1.25
@@ -23,10 +23,9 @@ const (
 // must not share a cluster. Data directories store a hash of it, so it never changes.
 func Parameters() uint64 { return 0xd085fdc82b63a38b }
 
-// Build assigns the partitions to the members with the given ids. Order and
-// repetitions do not matter: the same set gives the same Ring everywhere.
-// Without ids the ring has no owners. It returns an error for an empty id
-// and for more than [MaxMembers] members.
+// Build assigns the partitions to the members with the given IDs. Order and duplicates do not
+// matter: the same set gives the same Ring on every node. An empty set gives a ring without owners.
+// Build returns an error for an empty ID or more than [MaxMembers] members.
 func Build(ids []string) (*Ring, error) {
 	members := slices.Clone(ids)
 	slices.Sort(members)
@@ -57,9 +56,8 @@ type hasher struct{}
 
 func (hasher) Sum64(b []byte) uint64 { return xxhash.Sum64(b) }
 
-// assign fills owners and owned. The object of the library is made anew each
-// time, because one that members are added to and removed from remembers its
-// history, and it reports what it cannot do by panicking.
+// assign fills owners and owned. It creates a new consistent.Consistent each time, because a reused
+// one depends on earlier additions and removals. The library reports errors by panicking.
 func (r *Ring) assign() (err error) {
 	defer func() {
 		if p := recover(); p != nil {

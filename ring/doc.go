@@ -1,12 +1,10 @@
-// Package ring says which member owns a partition.
+// Package ring assigns partitions of the key space to cluster members.
 //
-// [Build] turns a set of member ids into an immutable [Ring]: the same ids
-// give the same owners on every node, whatever came before. A key's
-// fingerprint is a point that falls into one of [Partitions] partitions
-// ([Ring.Partition]), and [Ring.Owner] is one read of a table.
+// [Build] turns a set of member IDs into an immutable [Ring]. The same IDs give the same owners on
+// every node, regardless of earlier membership. [Partition] maps a key's hash to one of
+// [Partitions] partitions, and [Ring.Owner] looks up that partition's owner in an array.
 //
-// The hashing with bounded loads is that of buraksezer/consistent (after
-// Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded
-// Loads", 2016). Its parameters are constants of the protocol: nodes with
-// others do not join.
+// The assignment uses buraksezer/consistent, which implements "Consistent Hashing with Bounded
+// Loads" (Mirrokni, Thorup and Zadimoghaddam, 2016). Its parameters are part of the protocol: a
+// node with different ones cannot join.
 package ring

@@ -8,11 +8,11 @@ import (
 // Partitions is the number of partitions that keys fall into.
 const Partitions = 4093
 
-// MaxMembers bounds a ring: with more, some members would own nothing.
+// MaxMembers is the largest number of members in a ring. With more, some would own nothing.
 const MaxMembers = Partitions
 
 // Ring is one immutable assignment of partitions to members. It is safe for
-// concurrent use. Only [Build] makes one.
+// concurrent use. Create one with [Build].
 type Ring struct {
 	members []string
 	// owners holds, for each partition, an index into members.
@@ -22,22 +22,20 @@ type Ring struct {
 	digest uint64
 }
 
-// Members returns the members' ids in ascending order, for reading only. An
-// index into it is what [Ring.Owner] returns.
+// Members returns the member IDs in ascending order. The caller must not modify the slice.
 func (r *Ring) Members() []string { return r.members }
 
-// Index returns the place of the member in Members, or -1.
+// Index returns the index of id in [Ring.Members], or -1.
 func (r *Ring) Index(id string) int {
-	if i, there := slices.BinarySearch(r.members, id); there {
+	if i, found := slices.BinarySearch(r.members, id); found {
 		return i
 	}
 	return -1
 }
 
-// Partition returns the partition, 0 to Partitions-1, of a subject at the given
-// point of the circle (its Point): floor(point × Partitions / 2^64). The
-// mapping is the same in every ring. For uniformly distributed points no
-// partition is likelier than another by more than one part in 2^51.
+// Partition maps a subject's Point to a partition from 0 to Partitions-1: floor(point × Partitions
+// / 2^64). The mapping is the same in every ring. For uniformly distributed points, the
+// probabilities of two partitions differ by at most one part in 2^51.
 func Partition(point uint64) int {
 	partition, _ := bits.Mul64(point, Partitions)
 	return int(partition)

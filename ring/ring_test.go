@@ -116,9 +116,8 @@ func TestRingWithoutMembers(t *testing.T) {
 	}
 }
 
-// No member owns more than the load factor allows, and all partitions have
-// an owner, at every size up to 1,000 members (those sizes at which rounding
-// leaves the least room included).
+// Every partition has an owner, and no member exceeds the load factor. The sizes include those at
+// which rounding leaves the least room.
 func TestLoadIsBounded(t *testing.T) {
 	t.Parallel()
 	sizes := testkit.Pick([]int{1, 2, 3, 7, 16}, []int{1, 2, 3, 4, 5, 7, 10, 16, 33, 50, 99, 100, 101, 128, 250})
@@ -142,7 +141,7 @@ func TestLoadIsBounded(t *testing.T) {
 	}
 }
 
-// A join moves about one share of the partitions, not most of them.
+// A join moves about as many partitions as one member owns.
 func TestJoinMovesFewPartitions(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3, 5, 10, 30} {
@@ -162,19 +161,19 @@ func TestJoinMovesFewPartitions(t *testing.T) {
 
 func TestPartition(t *testing.T) {
 	t.Parallel()
-	const cell = math.MaxUint64 / Partitions // a partition's stretch of the 64 bits, rounded down
+	const width = math.MaxUint64 / Partitions // points per partition, rounded down
 	for _, tc := range []struct {
-		hi   uint64
-		want int
+		point uint64
+		want  int
 	}{
 		{0, 0},
-		{cell, 0},
-		{cell + 1, 1},
+		{width, 0},
+		{width + 1, 1},
 		{math.MaxUint64 / 2, Partitions / 2},
 		{math.MaxUint64, Partitions - 1},
 	} {
-		if got := Partition(tc.hi); got != tc.want {
-			t.Errorf("Partition(%#x) = %d, want %d", tc.hi, got, tc.want)
+		if got := Partition(tc.point); got != tc.want {
+			t.Errorf("Partition(%#x) = %d, want %d", tc.point, got, tc.want)
 		}
 	}
 }
@@ -193,7 +192,7 @@ func TestPartitionIsUniform(t *testing.T) {
 		d := float64(c - perPartition)
 		chi2 += d * d / perPartition
 	}
-	// Mean Partitions-1, standard deviation sqrt(2(Partitions-1)): six of them.
+	// Allow six standard deviations, sqrt(2 × dof) each, above the mean of dof.
 	if dof := float64(Partitions - 1); chi2 > dof+6*math.Sqrt(2*dof) {
 		t.Errorf("chi-squared %.0f over %d partitions: not uniform", chi2, Partitions)
 	}
@@ -201,9 +200,9 @@ func TestPartitionIsUniform(t *testing.T) {
 
 func TestLookupDoesNotAllocate(t *testing.T) {
 	r := build(t, ids(3))
-	hi := uint64(0x9e3779b97f4a7c15)
+	point := uint64(0x9e3779b97f4a7c15)
 	sum := 0
-	if n := testing.AllocsPerRun(100, func() { sum += r.Owner(Partition(hi)) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { sum += r.Owner(Partition(point)) }); n != 0 {
 		t.Errorf("a lookup allocates %v times", n)
 	}
 }
@@ -211,10 +210,10 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 func BenchmarkLookup(b *testing.B) {
 	r := build(b, ids(3))
 	b.ReportAllocs()
-	hi, sum := uint64(0), 0
+	point, sum := uint64(0), 0
 	for b.Loop() {
-		hi += 0x9e3779b97f4a7c15
-		sum += r.Owner(Partition(hi))
+		point += 0x9e3779b97f4a7c15
+		sum += r.Owner(Partition(point))
 	}
 	_ = sum
 }

@@ -6,13 +6,12 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// putBack is more than any zone's clock has ever been put back at once.
-const putBack = 26 * time.Hour
+// maxClockShift exceeds the largest step by which any time zone's clock was ever set back.
+const maxClockShift = 26 * time.Hour
 
-// CalendarEnd is the end, in Unix ns, of the calendar window of l that
-// contains wall. It looks at the zone's clock, second by second where that
-// matters, and knows nothing of the zone's rules, so it takes up to some
-// milliseconds.
+// CalendarEnd returns the end, in Unix ns, of the calendar window of l that contains wall. It
+// searches by reading the local time, second by second where necessary, instead of using the zone's
+// transitions. A call can take a few milliseconds.
 func CalendarEnd(l *limiter.Limit, wall int64) int64 {
 	zone := l.Zone
 	if zone == nil {
@@ -29,13 +28,13 @@ func CalendarEnd(l *limiter.Limit, wall int64) int64 {
 	}
 }
 
-// dateEnd is the first full second after now at which the clock reaches the
-// date of the next window.
+// dateEnd returns the first whole second after now at which the local date reaches the first day of
+// the next window.
 func dateEnd(l *limiter.Limit, now time.Time) time.Time {
-	next := nextBeginning(l, latestDate(now))
+	next := nextWindowDate(l, latestDate(now))
 	at := now
 	const day = 24 * time.Hour
-	for dateOf(at.Add(day + putBack)).Before(next) {
+	for dateOf(at.Add(day + maxClockShift)).Before(next) {
 		at = at.Add(day)
 	}
 	// The first time that the date is reached counts, even if the clock is
@@ -50,8 +49,8 @@ func dateEnd(l *limiter.Limit, now time.Time) time.Time {
 	return at
 }
 
-// clockEnd is the first full second after now at which the clock shows the
-// beginning of a window, or was just put forward or back.
+// clockEnd returns the first whole second after now at which a window begins or the zone's offset
+// changes.
 func clockEnd(now time.Time, begins func(time.Time) bool) int64 {
 	for at := now.Truncate(time.Second).Add(time.Second); ; at = at.Add(time.Second) {
 		_, offset := at.Zone()
@@ -62,16 +61,17 @@ func clockEnd(now time.Time, begins func(time.Time) bool) int64 {
 	}
 }
 
-// dateOf is the date that the clock shows at t, as midnight UTC.
+// dateOf returns the local date of t, as midnight UTC.
 func dateOf(t time.Time) time.Time {
 	year, month, day := t.Date()
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 }
 
-// latestDate is the latest date that the clock has shown up to t.
+// latestDate returns the latest local date up to t. It differs from t's date if the clock was set
+// back across midnight.
 func latestDate(t time.Time) time.Time {
 	latest := dateOf(t)
-	for at := t.Add(-putBack).Truncate(time.Minute); at.Before(t); at = at.Add(time.Minute) {
+	for at := t.Add(-maxClockShift).Truncate(time.Minute); at.Before(t); at = at.Add(time.Minute) {
 		if d := dateOf(at); d.After(latest) {
 			latest = d
 		}
@@ -79,9 +79,8 @@ func latestDate(t time.Time) time.Time {
 	return latest
 }
 
-// nextBeginning is the first date after the given one on which a window
-// begins.
-func nextBeginning(l *limiter.Limit, date time.Time) time.Time {
+// nextWindowDate returns the first date after the given one on which a window begins.
+func nextWindowDate(l *limiter.Limit, date time.Time) time.Time {
 	for {
 		date = date.AddDate(0, 0, 1)
 		if begins(l, date) {

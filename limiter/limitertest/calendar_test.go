@@ -8,9 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
 
-// The calendar of the limiter agrees with a walk along the zone's clock, at
-// and around changes of it, and on the days of a leap year that catch out
-// simple arithmetic.
+// The limiter's calendar windows agree with CalendarEnd's search, around offset changes and on the
+// edge days of leap years.
 func TestCalendarAgainstWalk(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
@@ -23,7 +22,7 @@ func TestCalendarAgainstWalk(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, at := range moments(zone) {
+			for _, at := range sampleTimes(zone) {
 				for c := limiter.Minute; c <= limiter.Year; c++ {
 					l := &limiter.Limit{
 						Algorithm: limiter.FixedWindow, Period: time.Hour,
@@ -40,8 +39,8 @@ func TestCalendarAgainstWalk(t *testing.T) {
 	}
 }
 
-// moments are some times around every few changes of a zone's clock.
-func moments(zone *time.Location) []int64 {
+// sampleTimes returns leap-year edge cases, and times around a sample of the zone's offset changes.
+func sampleTimes(zone *time.Location) []int64 {
 	at := []int64{
 		time.Date(2024, 2, 29, 12, 0, 0, 0, zone).UnixNano(),
 		time.Date(2024, 12, 31, 12, 0, 0, 0, zone).UnixNano(),
@@ -54,7 +53,7 @@ func moments(zone *time.Location) []int64 {
 		if next.IsZero() {
 			break
 		}
-		if !next.After(change) { // so it is on the last day of a leap year
+		if !next.After(change) { // ZoneBounds does this on the last day of a leap year
 			next = change.AddDate(0, 0, 1)
 		}
 		change = next

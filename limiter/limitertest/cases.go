@@ -11,14 +11,14 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// CaseFile is a file of recorded histories.
+// CaseFile is a parsed file of test cases.
 type CaseFile struct {
-	// Tolerance is by how much a duration may differ.
+	// Tolerance is the largest accepted difference between an actual and an expected duration.
 	Tolerance time.Duration
 	Cases     []Case
 }
 
-// Case is one history of one counter, from its first call on.
+// Case is a sequence of calls on one counter, which starts unused.
 type Case struct {
 	Name  string
 	Why   string
@@ -26,7 +26,7 @@ type Case struct {
 	Steps []Step
 }
 
-// Step is one call and its right answer.
+// Step is one call and its expected result.
 type Step struct {
 	// At is Unix time in ns, and may be earlier than the step before.
 	At   int64
@@ -36,12 +36,12 @@ type Step struct {
 	Remaining  int64
 	RetryAfter time.Duration // -1: never
 	ResetAfter time.Duration
-	// Delay is compared if HasDelay.
+	// Delay is compared only if HasDelay is set.
 	Delay    time.Duration
 	HasDelay bool
 }
 
-// The file as it is written. Pointers tell what is missing from what is 0.
+// These types mirror the JSON. Pointers distinguish a missing field from a zero value.
 type (
 	fileJSON struct {
 		Tolerance *int64     `json:"tolerance_ns"`
@@ -70,9 +70,8 @@ type (
 	}
 )
 
-// ReadCases reads a file of cases in JSON. An unknown or missing field, an
-// unknown algorithm, a limit that cannot be used and a case without steps
-// are errors that say where they are.
+// ReadCases parses a JSON file of cases. It rejects unknown or missing fields, unknown algorithms,
+// invalid limits and cases without steps. The error gives the location.
 func ReadCases(r io.Reader) (*CaseFile, error) {
 	data, err := io.ReadAll(r)
 	if err != nil {

@@ -37,7 +37,7 @@ func TestRecordedCases(t *testing.T) {
 	}
 }
 
-// checkOracle holds the oracle to the same answers.
+// checkOracle checks that the oracle also gives the case's expected results.
 func checkOracle(t *testing.T, c *limitertest.Case, tolerance time.Duration) {
 	t.Helper()
 	oracle := limitertest.NewOracle()
@@ -92,7 +92,6 @@ func TestUnreadableCases(t *testing.T) {
 	}
 }
 
-// Each field that a step can get wrong is found.
 func TestPlantedFaultsAreFound(t *testing.T) {
 	t.Parallel()
 	limit := limiter.Limit{Name: "l", Algorithm: limiter.LeakyBucket, Count: 5, Period: time.Second, Burst: 4}
@@ -101,8 +100,8 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 		Delay: 200 * time.Millisecond, HasDelay: true,
 	}
 	tests := []struct {
-		want  string // "": right
-		plant func(*limitertest.Step)
+		want   string // empty if the step matches
+		change func(*limitertest.Step)
 	}{
 		{"", func(*limitertest.Step) {}},
 		{"", func(s *limitertest.Step) { s.ResetAfter += 1000 }},
@@ -115,7 +114,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	}
 	for _, test := range tests {
 		step := right
-		test.plant(&step)
+		test.change(&step)
 		c := limitertest.Case{Limit: limit, Steps: []limitertest.Step{step}}
 		wrong, err := c.Run(1000)
 		switch {

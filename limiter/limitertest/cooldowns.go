@@ -8,17 +8,17 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// cooldown is one that a limit began. It is never forgotten: it is over once
-// a call of its duration, or of the longest that it ever had before, finds it
-// to be.
+// cooldown records a cooldown that a denial started. It ends after the duration that the current
+// call asks for, or after longest if that is shorter. Its record does not expire.
 type cooldown struct {
 	began   int64 // Instant.Mono
 	longest time.Duration
-	// shortfall is the units that its first denial lacked, less those refunded since.
+	// shortfall is the number of units that the first denied call lacked, minus those refunded since.
 	shortfall int64
 }
 
-// cooldownLeft is how many ns c cools down for.
+// cooldownLeft returns the remaining cooldown of c in ns. It lengthens a running cooldown if c asks
+// for a longer one.
 func (o *Oracle) cooldownLeft(call *limiter.Call, c *limiter.Charge) *big.Int {
 	cool, began := o.cooldowns[idOf(call, c)]
 	left := since(o.now.Mono, cool.began, big.NewInt(int64(min(c.Cooldown, cool.longest))))
@@ -30,19 +30,20 @@ func (o *Oracle) cooldownLeft(call *limiter.Call, c *limiter.Charge) *big.Int {
 	return since(o.now.Mono, cool.began, big.NewInt(int64(c.Cooldown)))
 }
 
-// coolDown begins what the denial of call begins, and answers again.
-func (o *Oracle) coolDown(call *limiter.Call, results []limiter.Result) {
+// startCooldowns starts or extends the cooldowns of the limits that denied call, and updates their
+// results.
+func (o *Oracle) startCooldowns(call *limiter.Call, results []limiter.Result) {
 	if call.Patient {
 		return
 	}
-	lasts := false
+	active := false
 	for i := range call.Charges {
-		lasts = lasts || o.cooldownLeft(call, &call.Charges[i]).Sign() > 0
+		active = active || o.cooldownLeft(call, &call.Charges[i]).Sign() > 0
 	}
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
-		own := !r.Allowed && !r.Contended && r.RetryAfter != limiter.Never
-		if !own || c.Cost == 0 || c.Cooldown == 0 || lasts && !c.Extend {
+		exhausted := !r.Allowed && !r.Contended && r.RetryAfter != limiter.Never
+		if !exhausted || c.Cost == 0 || c.Cooldown == 0 || active && !c.Extend {
 			continue
 		}
 		id := idOf(call, c)
@@ -56,11 +57,12 @@ func (o *Oracle) coolDown(call *limiter.Call, results []limiter.Result) {
 			}
 		}
 		o.cooldowns[id] = cooldown{o.now.Mono, c.Cooldown, shortfall}
-		*r = o.ask(call, c)
+		*r = o.evaluate(call, c)
 	}
 }
 
-// keepRefundable lets the refund of a charge end a cooldown for d, and the table's margin.
+// keepRefundable records that a refund of the charge can end a cooldown during the next d, plus the
+// table's expiry margin.
 func (o *Oracle) keepRefundable(id counterID, receipt limiter.ReceiptID, d time.Duration) {
 	if o.refundable[id] == nil {
 		o.refundable[id] = make(map[limiter.ReceiptID]int64)
@@ -72,8 +74,9 @@ func (o *Oracle) keepRefundable(id counterID, receipt limiter.ReceiptID, d time.
 	}
 }
 
-// relieve ends a cooldown once its shortfall has been refunded.
-func (o *Oracle) relieve(id counterID, receipt limiter.ReceiptID, units int64) {
+// reduceShortfall credits a refund to the counter's cooldown, which ends once its whole shortfall
+// is refunded.
+func (o *Oracle) reduceShortfall(id counterID, receipt limiter.ReceiptID, units int64) {
 	cool, began := o.cooldowns[id]
 	if until, known := o.refundable[id][receipt]; !began || !known || until <= o.now.Mono || units == 0 {
 		return

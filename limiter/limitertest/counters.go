@@ -21,17 +21,17 @@ func newCounter(a limiter.Algorithm) counter {
 	}
 }
 
-// charged is the units of one charge, where it matters which.
-type charged struct {
-	id    limiter.ReceiptID // zero: they are not given back
-	at    int64             // of a log, Instant.Mono
+// chargeEntry is one charge in a bucket's queue or in a log.
+type chargeEntry struct {
+	id    limiter.ReceiptID // zero if the charge cannot be refunded
+	at    int64             // Instant.Mono; logs only
 	units *big.Rat
 }
 
-// bucketCounter is a queue of units that drains in their order.
+// bucketCounter is a queue of charges that drains first in, first out.
 type bucketCounter struct {
-	queue []charged
-	at    int64 // means nothing before there is a debt
+	queue []chargeEntry
+	at    int64 // Instant.Mono of the last drain; irrelevant while the queue is empty
 }
 
 func (b *bucketCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit) *big.Rat {
@@ -48,7 +48,7 @@ func (b *bucketCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit) 
 	return debt
 }
 
-// drain brings the queue to now.
+// drain removes the units that have drained by now.
 func (b *bucketCounter) drain(now limiter.Instant, l *limiter.Limit) {
 	gone := drained(since(b.at, now.Mono, new(big.Int)), l)
 	for len(b.queue) > 0 && b.queue[0].units.Cmp(gone) <= 0 {
@@ -63,14 +63,14 @@ func (b *bucketCounter) drain(now limiter.Instant, l *limiter.Limit) {
 
 func (b *bucketCounter) charge(now limiter.Instant, l *limiter.Limit, cost int64, id limiter.ReceiptID) {
 	b.drain(now, l)
-	b.queue = append(b.queue, charged{id: id, units: whole(cost)})
+	b.queue = append(b.queue, chargeEntry{id: id, units: rat(cost)})
 }
 
-func (b *bucketCounter) giveBack(now limiter.Instant, l *limiter.Limit, id limiter.ReceiptID, units int64) {
+func (b *bucketCounter) refund(now limiter.Instant, l *limiter.Limit, id limiter.ReceiptID, units int64) {
 	b.drain(now, l)
 	for i := range b.queue {
 		if c := &b.queue[i]; c.id == id {
-			if c.units = new(big.Rat).Sub(c.units, whole(units)); c.units.Sign() < 0 {
+			if c.units = new(big.Rat).Sub(c.units, rat(units)); c.units.Sign() < 0 {
 				c.units = new(big.Rat)
 			}
 		}
@@ -89,7 +89,7 @@ func (w *windowCounter) used(now limiter.Instant, d *big.Int, _ *limiter.Limit) 
 	if since(w.end, now.Wall, d).Sign() >= 0 {
 		return new(big.Rat)
 	}
-	return whole(w.units)
+	return rat(w.units)
 }
 
 func (w *windowCounter) charge(now limiter.Instant, l *limiter.Limit, cost int64, id limiter.ReceiptID) {
@@ -109,7 +109,7 @@ func (w *windowCounter) charge(now limiter.Instant, l *limiter.Limit, cost int64
 	w.open[id] = true
 }
 
-func (w *windowCounter) giveBack(now limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
+func (w *windowCounter) refund(now limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
 	if w.open[id] && now.Wall < w.end {
 		w.units -= units
 	}
@@ -119,7 +119,7 @@ func (w *windowCounter) clone() counter {
 	return &windowCounter{w.units, w.end, maps.Clone(w.open)}
 }
 
-// slidingCounter remembers every window there ever was, by its number.
+// slidingCounter keeps the usage of every window, by window number.
 type slidingCounter struct {
 	units map[int64]int64
 	open  map[limiter.ReceiptID]int64 // the windows of charges that can be settled
@@ -129,8 +129,8 @@ func (s *slidingCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit)
 	period := big.NewInt(int64(l.Period))
 	number, into := new(big.Int).DivMod(since(0, now.Wall, d), period, new(big.Int))
 	covered := new(big.Rat).SetFrac(new(big.Int).Sub(period, into), period)
-	covered.Mul(covered, whole(s.units[number.Int64()-1]))
-	return covered.Add(covered, whole(s.units[number.Int64()]))
+	covered.Mul(covered, rat(s.units[number.Int64()-1]))
+	return covered.Add(covered, rat(s.units[number.Int64()]))
 }
 
 func (s *slidingCounter) charge(now limiter.Instant, l *limiter.Limit, cost int64, id limiter.ReceiptID) {
@@ -142,7 +142,7 @@ func (s *slidingCounter) charge(now limiter.Instant, l *limiter.Limit, cost int6
 	s.open[id] = number
 }
 
-func (s *slidingCounter) giveBack(_ limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
+func (s *slidingCounter) refund(_ limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
 	if number, known := s.open[id]; known {
 		s.units[number] -= units
 	}
@@ -153,7 +153,7 @@ func (s *slidingCounter) clone() counter {
 }
 
 // logCounter remembers every charge.
-type logCounter struct{ charges []charged }
+type logCounter struct{ charges []chargeEntry }
 
 func (g *logCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit) *big.Rat {
 	sum := new(big.Rat)
@@ -166,13 +166,13 @@ func (g *logCounter) used(now limiter.Instant, d *big.Int, l *limiter.Limit) *bi
 }
 
 func (g *logCounter) charge(now limiter.Instant, _ *limiter.Limit, cost int64, id limiter.ReceiptID) {
-	g.charges = append(g.charges, charged{id, now.Mono, whole(cost)})
+	g.charges = append(g.charges, chargeEntry{id, now.Mono, rat(cost)})
 }
 
-func (g *logCounter) giveBack(_ limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
+func (g *logCounter) refund(_ limiter.Instant, _ *limiter.Limit, id limiter.ReceiptID, units int64) {
 	for i := range g.charges {
 		if c := &g.charges[i]; c.id == id {
-			c.units = new(big.Rat).Sub(c.units, whole(units))
+			c.units = new(big.Rat).Sub(c.units, rat(units))
 		}
 	}
 }

@@ -1,10 +1,10 @@
-// Package limitertest checks limiters against what limits mean.
+// Package limitertest provides a reference implementation and conformance cases for testing
+// limiters.
 //
-// [Oracle] is a second, naive implementation of every algorithm in rational
-// numbers, slow and without bounds, for tests that compare a table, or a
-// whole cluster, with it. [ReadCases] reads recorded histories with their
-// right answers, and [Case.Run] plays one against a fresh table; the program
-// in the folder conformance does so from the command line.
+// [Oracle] implements the algorithms naively, in rational numbers. Tests compare a table or a whole
+// cluster with it. [ReadCases] reads recorded calls with their expected results, and [Case.Run]
+// replays one case against a new table. The command in the conformance directory does the same for
+// whole files.
 //
 // Nothing here is meant for production use.
 package limitertest

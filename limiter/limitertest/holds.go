@@ -6,21 +6,20 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// oracleHolds are the holds of an Oracle. They never touch a counter: one
-// that is confirmed is a charge at that instant, and one that is cancelled or
-// lapses has left nothing behind.
+// oracleHolds tracks an Oracle's holds, apart from its counters. A hold is charged at the time of
+// its confirmation. A canceled or expired hold has no effect.
 type oracleHolds struct {
 	open  map[limiter.HoldID]oracleHold
-	ended map[limiter.HoldID]bool // confirmed or cancelled
+	ended map[limiter.HoldID]bool // confirmed or canceled
 }
 
 type oracleHold struct {
-	lapses int64 // Instant.Mono
-	units  map[counterID]int64
+	expires int64 // Instant.Mono
+	units   map[counterID]int64
 }
 
-func (h *oracleHolds) lapse(now limiter.Instant) {
-	maps.DeleteFunc(h.open, func(_ limiter.HoldID, hold oracleHold) bool { return hold.lapses <= now.Mono })
+func (h *oracleHolds) dropExpired(now limiter.Instant) {
+	maps.DeleteFunc(h.open, func(_ limiter.HoldID, hold oracleHold) bool { return hold.expires <= now.Mono })
 }
 
 func (h *oracleHolds) add(now limiter.Instant, call *limiter.Call) {
@@ -36,7 +35,7 @@ func (h *oracleHolds) end(id limiter.HoldID) {
 	h.ended[id] = true
 }
 
-// units is what all holds reserve in one counter.
+// units returns the total that open holds reserve in one counter.
 func (h *oracleHolds) units(id counterID) int64 {
 	sum := int64(0)
 	for _, hold := range h.open {

@@ -8,18 +8,18 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Mismatch is a step that was answered wrongly.
+// Mismatch describes a step whose result was not the expected one.
 type Mismatch struct {
-	// Step is its place in the case, from 0.
+	// Step is the index in [Case.Steps].
 	Step int
-	// Detail names the fields that differ, with what came and what was due.
+	// Detail lists the fields that differ, with their actual and expected values.
 	Detail string
 }
 
-// Run plays the case against a fresh table and returns the steps that were
-// answered wrongly, in order. An error is a call that was not answered.
+// Run replays the case against a new table and returns the mismatches in order. It stops at the
+// first call that returns an error.
 func (c *Case) Run(tolerance time.Duration) ([]Mismatch, error) {
-	var wrong []Mismatch
+	var mismatches []Mismatch
 	table := limiter.NewTable(limiter.TableOptions{})
 	call := limiter.Call{
 		Subject: limiter.Subject{Hi: 1, Lo: 2},
@@ -29,23 +29,23 @@ func (c *Case) Run(tolerance time.Duration) ([]Mismatch, error) {
 	for i := range c.Steps {
 		call.Charges[0].Cost = c.Steps[i].Cost
 		if err := table.Do(limiter.At(c.Steps[i].At), &call, results); err != nil {
-			return wrong, fmt.Errorf("step %d: %w", i, err)
+			return mismatches, fmt.Errorf("step %d: %w", i, err)
 		}
 		if detail := c.Steps[i].compare(&results[0], tolerance); detail != "" {
-			wrong = append(wrong, Mismatch{Step: i, Detail: detail})
+			mismatches = append(mismatches, Mismatch{Step: i, Detail: detail})
 		}
 	}
-	return wrong, nil
+	return mismatches, nil
 }
 
-// compare names what differs, or returns "".
+// compare describes how got differs from the expected result, or returns "".
 func (s *Step) compare(got *limiter.Result, tolerance time.Duration) string {
 	var parts []string
 	differ := func(field string, got, want any) {
 		parts = append(parts, fmt.Sprintf("%s: got %v, want %v", field, got, want))
 	}
 	duration := func(field string, got, want time.Duration) {
-		// never, -1, is next to 0 in number only.
+		// The tolerance must not make limiter.Never (-1) match 0.
 		if (got < 0) != (want < 0) || (got-want).Abs() > tolerance {
 			differ(field, int64(got), int64(want))
 		}

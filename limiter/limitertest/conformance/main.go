@@ -1,11 +1,10 @@
-// Conformance plays recorded histories of limits, with their right answers,
-// against the table of this module:
+// Conformance replays recorded calls against a limiter table and compares the results with the
+// expected ones:
 //
 //	go run ./limiter/limitertest/conformance FILE...
 //
-// It prints the first steps that were answered wrongly and exits with 1, as
-// it does if a file cannot be read; otherwise it says how much it checked
-// and exits with 0.
+// If a result differs or a file cannot be read, it prints the first errors and exits with status 1.
+// Otherwise it prints the number of cases and steps.
 package main
 
 import (
@@ -16,11 +15,11 @@ import (
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
 
-// Wrong steps that are printed: after the first, a case's later ones often
-// follow from it.
+// Limits on the number of mismatches printed. The first mismatch in a case often causes the later
+// ones.
 const (
 	maxPerCase = 3
-	maxInAll   = 20
+	maxTotal   = 20
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -49,14 +48,14 @@ func run(files []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// report counts what was checked and prints what was wrong.
+// report counts cases and steps, and prints mismatches.
 type report struct {
 	out                          io.Writer
 	cases, steps, wrong, printed int
 	failed                       bool
 }
 
-// check plays all cases of one file.
+// check runs all cases in one file.
 func (r *report) check(name string) error {
 	in, err := os.Open(name) //nolint:gosec // reading the files it is given is the program's purpose
 	if err != nil {
@@ -82,7 +81,7 @@ func (r *report) check(name string) error {
 
 func (r *report) print(file, name string, wrong []limitertest.Mismatch) {
 	r.wrong += len(wrong)
-	for _, m := range wrong[:min(len(wrong), maxPerCase, maxInAll-r.printed)] {
+	for _, m := range wrong[:min(len(wrong), maxPerCase, maxTotal-r.printed)] {
 		r.printed++
 		_, _ = fmt.Fprintf(r.out, "%s: case %q, step %d: %s\n", file, name, m.Step, m.Detail)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -34,13 +35,13 @@ func TestRun(t *testing.T) {
 		lines int
 	}{
 		{"right", []string{write(t, good), write(t, good)}, 0, []string{"ok: 2 cases, 4 steps"}, 1},
-		{"a planted fault", []string{write(t, good), write(t, planted)}, 1,
+		{"one mismatch", []string{write(t, good), write(t, planted)}, 1,
 			[]string{`case "short", step 1: remaining: got 3, want 2`, "FAIL: 2 cases, 4 steps, 1 wrong"}, 2},
-		{"many faults are cut short", []string{write(t, many)}, 1, []string{"and 47 more wrong steps", "50 wrong"}, 5},
-		{"many files are, too", repeat(write(t, many), 9), 1, []string{"and 430 more wrong steps", "450 wrong"}, 22},
+		{"output is limited per case", []string{write(t, many)}, 1, []string{"and 47 more wrong steps", "50 wrong"}, 5},
+		{"output is limited in total", slices.Repeat([]string{write(t, many)}, 9), 1, []string{"and 430 more wrong steps", "450 wrong"}, 22},
 		{"an unknown algorithm, and the rest is still checked", []string{write(t, strings.Replace(good, "fixed", "fixd", 1)), write(t, planted)}, 1,
 			[]string{`algorithm: "fixd_window" is unknown`, "step 1"}, 3},
-		{"not there", []string{"/nowhere/cases.json"}, 1, []string{"/nowhere/cases.json"}, 2},
+		{"missing file", []string{"/nowhere/cases.json"}, 1, []string{"/nowhere/cases.json"}, 2},
 		{"no files", nil, 1, []string{"usage"}, 1},
 	}
 	for _, test := range tests {
@@ -56,12 +57,4 @@ func TestRun(t *testing.T) {
 			}
 		}
 	}
-}
-
-func repeat(name string, n int) []string {
-	files := make([]string, n)
-	for i := range files {
-		files[i] = name
-	}
-	return files
 }
