@@ -13,10 +13,10 @@ import (
 
 var yearly = &limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignFirst, Count: 10_000, Period: 365 * 24 * time.Hour}
 
-// numbered returns a call that reconciles one unit.
-func numbered(sequence, batch, place uint64) *limiter.Call {
-	call := callOf(limiter.Confirm, somebody, yearly, 1)
-	call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: sequence, Lo: batch*64 + place}
+// reconcileCall returns a call that reconciles one unit.
+func reconcileCall(sequence, batch, index uint64) *limiter.Call {
+	call := callOf(limiter.Confirm, testSubject, yearly, 1)
+	call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: sequence, Lo: batch*64 + index}
 	return call
 }
 
@@ -32,7 +32,7 @@ func TestReconciledCallIsChargedOnce(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
 	for _, row := range []struct {
-		sequence, batch, place uint64
+		sequence, batch, index uint64
 		used                   int64
 	}{
 		{1, 1, 63, 1},
@@ -44,7 +44,7 @@ func TestReconciledCallIsChargedOnce(t *testing.T) {
 		{1, 5, 63, 5},
 		{1, 5, 0, 5},
 	} {
-		wantReconciled(t, table, 0, numbered(row.sequence, row.batch, row.place), row.used)
+		wantReconciled(t, table, 0, reconcileCall(row.sequence, row.batch, row.index), row.used)
 	}
 	if table.Len() != 1 {
 		t.Errorf("Len is %d, want only the counter", table.Len())
@@ -55,18 +55,18 @@ func TestRefusedReconciledCallIsNotRecorded(t *testing.T) {
 	t.Parallel()
 	table, other := limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), perHour(5)
 	take(t, table, other, 0, 1)
-	if err := table.Do(limiter.At(epoch), numbered(1, 1, 0), make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
+	if err := table.Do(limiter.At(epoch), reconcileCall(1, 1, 0), make([]limiter.Result, 1)); !errors.Is(err, limiter.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}
-	do(t, table, epoch, callOf(limiter.Reset, somebody, other, 1))
-	wantReconciled(t, table, 0, numbered(1, 1, 0), 1)
+	do(t, table, epoch, callOf(limiter.Reset, testSubject, other, 1))
+	wantReconciled(t, table, 0, reconcileCall(1, 1, 0), 1)
 }
 
 // A repeat must be admitted even by a full limit: only admitted calls wait for replicas.
 func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
 	t.Parallel()
 	table := newTable()
-	call := callOf(limiter.Occupy, somebody, &limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: time.Hour}, 1)
+	call := callOf(limiter.Occupy, testSubject, &limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: time.Hour}, 1)
 	call.Purpose, call.Hold, call.Lease, call.TTL = limiter.ForReconcile, limiter.HoldID{Hi: 1, Lo: 64}, limiter.LeaseID{Lo: 1}, time.Hour
 	for range 2 {
 		if r := do(t, table, epoch, call); !r.Allowed || r.Remaining != 0 {
@@ -83,7 +83,7 @@ func TestReconciledSlotIsOccupiedOnce(t *testing.T) {
 
 func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 	t.Parallel()
-	now, p := limiter.At(epoch), partitionOf(somebody)
+	now, p := limiter.At(epoch), partitionOf(testSubject)
 	for name, move := range map[string]func(t *testing.T, from, to *limiter.Table){
 		"handoff": func(t *testing.T, from, to *limiter.Table) {
 			testkit.Must(t, to.Deposit(now, p, from.Withdraw(now, p)))
@@ -93,18 +93,18 @@ func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 			from.Changed(now, func(p int, state []byte) { testkit.Must(t, to.Update(now, p, state)) })
 		},
 		"merge with an older state": func(t *testing.T, from, to *limiter.Table) {
-			older := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
-			do(t, older, epoch, numbered(1, 1, 0))
-			do(t, older, epoch, numbered(2, 1, 0))
+			older := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+			do(t, older, epoch, reconcileCall(1, 1, 0))
+			do(t, older, epoch, reconcileCall(2, 1, 0))
 			testkit.Must(t, to.Deposit(now, p, from.State(now, p)))
 			testkit.Must(t, to.Deposit(now, p, older.State(now, p)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
-			to := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
-			calls := []*limiter.Call{numbered(1, 1, 0), numbered(1, 2, 1), numbered(2, 1, 0), numbered(2, 1, 1)}
+			from := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+			to := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+			calls := []*limiter.Call{reconcileCall(1, 1, 0), reconcileCall(1, 2, 1), reconcileCall(2, 1, 0), reconcileCall(2, 1, 1)}
 			for _, call := range calls {
 				do(t, from, epoch, call)
 			}
@@ -113,7 +113,7 @@ func TestBatchRecordsMoveWithThePartition(t *testing.T) {
 			for _, call := range calls {
 				wantReconciled(t, to, 0, call, 4)
 			}
-			wantReconciled(t, to, 0, numbered(1, 2, 0), 5)
+			wantReconciled(t, to, 0, reconcileCall(1, 2, 0), 5)
 
 			// The records leave with the counters.
 			to.Withdraw(now, p)
@@ -128,13 +128,13 @@ func TestBatchRecordsAreBounded(t *testing.T) {
 	const sequences = 1024
 	table := newTable()
 	for i := range uint64(sequences + 1) {
-		do(t, table, epoch+int64(i), numbered(i, 1, 0))
+		do(t, table, epoch+int64(i), reconcileCall(i, 1, 0))
 	}
 	table.Sweep(limiter.At(epoch+int64(24*time.Hour)), 1<<30)
-	wantReconciled(t, table, 24*time.Hour, numbered(1, 1, 0), sequences+1)
-	wantReconciled(t, table, 24*time.Hour, numbered(0, 1, 0), sequences+2) // the oldest was dropped
+	wantReconciled(t, table, 24*time.Hour, reconcileCall(1, 1, 0), sequences+1)
+	wantReconciled(t, table, 24*time.Hour, reconcileCall(0, 1, 0), sequences+2) // the oldest was dropped
 	table.Sweep(limiter.At(epoch+int64(26*time.Hour)), 1<<30)
-	wantReconciled(t, table, 26*time.Hour, numbered(2, 1, 0), sequences+3)
+	wantReconciled(t, table, 26*time.Hour, reconcileCall(2, 1, 0), sequences+3)
 }
 
 // A former owner charged a call that it never confirmed. Its count loses the merge, so
@@ -142,8 +142,8 @@ func TestBatchRecordsAreBounded(t *testing.T) {
 // A call that both tables have charged stays a repeat.
 func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
 	t.Parallel()
-	conserved := func(sequence, batch, place uint64) *limiter.Call {
-		call := numbered(sequence, batch, place)
+	conserved := func(sequence, batch, index uint64) *limiter.Call {
+		call := reconcileCall(sequence, batch, index)
 		call.Conserve = true
 		return call
 	}
@@ -162,9 +162,7 @@ func TestMergeForgetsConservedCallsThatItMayHaveLost(t *testing.T) {
 				if intoFormer {
 					from, to = owner, former
 				}
-				if err := to.Deposit(limiter.At(epoch), 0, from.Withdraw(limiter.At(epoch), 0)); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, to.Deposit(limiter.At(epoch), 0, from.Withdraw(limiter.At(epoch), 0)))
 				wantReconciled(t, to, 0, shared, 4)
 				wantReconciled(t, to, 0, lost, 5)
 				wantReconciled(t, to, 0, lost, 5)

@@ -14,7 +14,7 @@ import (
 
 const manyKeys = 1_000_000
 
-// subjects returns n fingerprints that look as SipHash makes them.
+// subjects returns n uniformly random fingerprints.
 func subjects(n int) []limiter.Subject {
 	random := rand.New(rand.NewPCG(1, 2))
 	s := make([]limiter.Subject, n)
@@ -24,9 +24,8 @@ func subjects(n int) []limiter.Subject {
 	return s
 }
 
-// sequence returns a long order in which to take among keys, made outside of
-// the timed loop.
-func sequence(next func(*rand.Rand) uint64, keys []limiter.Subject) []limiter.Subject {
+// accessOrder returns a long sequence of keys, so that the timed loop need not choose them.
+func accessOrder(next func(*rand.Rand) uint64, keys []limiter.Subject) []limiter.Subject {
 	random := rand.New(rand.NewPCG(3, 4))
 	s := make([]limiter.Subject, 1<<21)
 	for i := range s {
@@ -49,14 +48,13 @@ func zipf() func(*rand.Rand) uint64 {
 	}
 }
 
-func limitOf(a limiter.Algorithm) *limiter.Limit {
+func benchLimit(a limiter.Algorithm) *limiter.Limit {
 	return &limiter.Limit{Name: "bench", Algorithm: a, Count: 1000, Period: time.Minute}
 }
 
-// takes runs one take for each element of the sequence, on all processors.
-// Each reads the sequence from another place, and the clock that is given
-// advances by 100 ns a call.
-func takes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []limiter.Subject) {
+// benchTakes runs takes on all processors. Each goroutine starts at a different offset in order,
+// and advances its clock by 100 ns per call.
+func benchTakes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []limiter.Subject) {
 	b.Helper()
 	var starts, ticks atomic.Int64
 	b.ReportAllocs()
@@ -80,40 +78,40 @@ func takes(b *testing.B, table *limiter.Table, l *limiter.Limit, order []limiter
 }
 
 func BenchmarkTakeHot(b *testing.B) {
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		b.Run(a.String(), func(b *testing.B) {
-			takes(b, limiter.NewTable(limiter.TableOptions{}), limitOf(a), subjects(1))
+			benchTakes(b, limiter.NewTable(limiter.TableOptions{}), benchLimit(a), subjects(1))
 		})
 	}
 }
 
-// BenchmarkTakeFew has a set of keys that the caches hold.
+// BenchmarkTakeFew uses a set of keys that fits in the CPU caches.
 func BenchmarkTakeFew(b *testing.B) {
-	takes(b, limiter.NewTable(limiter.TableOptions{}), limitOf(limiter.TokenBucket), subjects(1000))
+	benchTakes(b, limiter.NewTable(limiter.TableOptions{}), benchLimit(limiter.TokenBucket), subjects(1000))
 }
 
 func BenchmarkTakeMillion(b *testing.B) {
 	keys := subjects(manyKeys)
 	for name, next := range map[string]func(*rand.Rand) uint64{"uniform": uniform, "zipf": zipf(), "hot": hot} {
-		order := sequence(next, keys)
+		order := accessOrder(next, keys)
 		b.Run(name, func(b *testing.B) {
 			table := limiter.NewTable(limiter.TableOptions{})
-			fill(b, table, limitOf(limiter.TokenBucket), keys)
-			takes(b, table, limitOf(limiter.TokenBucket), order)
+			fill(b, table, benchLimit(limiter.TokenBucket), keys)
+			benchTakes(b, table, benchLimit(limiter.TokenBucket), order)
 		})
 	}
 }
 
-// BenchmarkTakeAhead is a take in a batch, of whose keys the next ones are known.
+// BenchmarkTakeAhead measures a take that prefetches later keys, as in a batch.
 func BenchmarkTakeAhead(b *testing.B) {
-	l := limitOf(limiter.TokenBucket)
+	l := benchLimit(limiter.TokenBucket)
 	for _, n := range []uint64{100_000, manyKeys, 10_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			table, keys := limiter.NewTable(limiter.TableOptions{}), subjects(int(n))
 			fill(b, table, l, keys)
-			order := sequence(func(r *rand.Rand) uint64 { return r.Uint64N(n) }, keys)
-			call, results := callOf(limiter.Take, somebody, l, 1), make([]limiter.Result, 1)
-			last := len(order) - 1 // of a power of two
+			order := accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(n) }, keys)
+			call, results := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1)
+			last := len(order) - 1 // a mask: the length is a power of two
 			for i := 0; b.Loop(); i++ {
 				table.Prefetch(order[(i+limiter.PrefetchDistance)&last], call.Charges[0].Tag)
 				call.Subject = order[i&last]
@@ -125,22 +123,21 @@ func BenchmarkTakeAhead(b *testing.B) {
 	}
 }
 
-// BenchmarkTakeFull is a newcomer's take in a table that is full of live
-// counters.
+// BenchmarkTakeFull measures a take of an untracked key in a full table.
 func BenchmarkTakeFull(b *testing.B) {
-	order := sequence(uniform, subjects(manyKeys))
+	order := accessOrder(uniform, subjects(manyKeys))
 	for _, a := range sketchable {
 		b.Run(a.String(), func(b *testing.B) {
 			table := limiter.NewTable(limiter.TableOptions{MaxKeys: 50_000})
 			fill(b, table, &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: 24 * time.Hour}, subjects(50_000))
-			takes(b, table, limitOf(a), order)
+			benchTakes(b, table, benchLimit(a), order)
 		})
 	}
 }
 
-// BenchmarkHarness is what the other benchmarks spend beside the table.
+// BenchmarkHarness measures the loop overhead of the other benchmarks.
 func BenchmarkHarness(b *testing.B) {
-	order := sequence(uniform, subjects(manyKeys))
+	order := accessOrder(uniform, subjects(manyKeys))
 	var sum uint64
 	at, now := 0, int64(0)
 	for b.Loop() {
@@ -154,18 +151,17 @@ func BenchmarkHarness(b *testing.B) {
 	_ = sum
 }
 
-// BenchmarkGrow inserts a million keys into an empty table; ns/key and
-// bytes/key are for one of them.
+// BenchmarkGrow inserts a million keys into an empty table.
 func BenchmarkGrow(b *testing.B) {
 	keys := subjects(manyKeys)
-	l := limitOf(limiter.TokenBucket)
+	l := benchLimit(limiter.TokenBucket)
 	for b.Loop() {
-		before := heap()
+		before := liveHeap()
 		start := time.Now()
 		table := limiter.NewTable(limiter.TableOptions{})
 		fill(b, table, l, keys)
 		b.ReportMetric(float64(time.Since(start).Nanoseconds())/manyKeys, "ns/key")
-		b.ReportMetric(float64(heap()-before)/manyKeys, "bytes/key")
+		b.ReportMetric(float64(liveHeap()-before)/manyKeys, "bytes/key")
 		runtime.KeepAlive(table)
 	}
 }
@@ -182,32 +178,24 @@ func fill(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []limiter.S
 	}
 }
 
-// heap is the bytes that are in use after everything dead is collected.
-func heap() uint64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
-}
-
-// BenchmarkSweep looks at a million live counters; ns/key is for one.
+// BenchmarkSweep scans a million live counters.
 func BenchmarkSweep(b *testing.B) {
 	table := limiter.NewTable(limiter.TableOptions{})
-	fill(b, table, limitOf(limiter.TokenBucket), subjects(manyKeys))
+	fill(b, table, benchLimit(limiter.TokenBucket), subjects(manyKeys))
 	for b.Loop() {
 		table.Sweep(limiter.At(1_700_000_000_000_000_000), 1<<30)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/manyKeys, "ns/key")
 }
 
-// A hold and its end, and a take beside open holds of others.
+// BenchmarkHold measures a hold with its confirmation or cancellation, and a take while holds are
+// open.
 func BenchmarkHold(b *testing.B) {
 	l := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: limiter.MaxCount, Period: time.Hour}
 	results := make([]limiter.Result, 1)
 	for _, end := range []limiter.Op{limiter.Confirm, limiter.Cancel} {
 		b.Run(map[limiter.Op]string{limiter.Confirm: "confirm", limiter.Cancel: "cancel"}[end], func(b *testing.B) {
-			table, call := newTable(), callOf(limiter.Hold, somebody, l, 1)
+			table, call := newTable(), callOf(limiter.Hold, testSubject, l, 1)
 			b.ReportAllocs()
 			for b.Loop() {
 				call.Op, call.Lapse = limiter.Hold, sec
@@ -220,7 +208,7 @@ func BenchmarkHold(b *testing.B) {
 	}
 	for _, open := range []uint64{1, 10, 100} {
 		b.Run(fmt.Sprint("take beside ", open), func(b *testing.B) {
-			table, call := newTable(), callOf(limiter.Hold, somebody, l, 1)
+			table, call := newTable(), callOf(limiter.Hold, testSubject, l, 1)
 			for i := range open {
 				call.Hold.Lo, call.Lapse = i+1, sec
 				do(b, table, epoch, call)
@@ -236,8 +224,8 @@ func BenchmarkHold(b *testing.B) {
 	}
 }
 
-// A take of a limit with a cool-down: one that is admitted, one that is denied
-// during the cool-down, and one that begins it anew.
+// BenchmarkCooldown measures takes of a limit with a cooldown: admitted, denied, and denied with an
+// extension.
 func BenchmarkCooldown(b *testing.B) {
 	for name, c := range map[string]struct {
 		count  int64
@@ -245,7 +233,7 @@ func BenchmarkCooldown(b *testing.B) {
 	}{"admitted": {count: limiter.MaxCount}, "denied": {count: 1}, "extended": {count: 1, extend: true}} {
 		b.Run(name, func(b *testing.B) {
 			l := &limiter.Limit{Name: "bench", Algorithm: limiter.TokenBucket, Count: c.count, Period: time.Hour}
-			table, call := newTable(), callOf(limiter.Take, somebody, l, 1)
+			table, call := newTable(), callOf(limiter.Take, testSubject, l, 1)
 			call.Charges[0].Cooldown, call.Charges[0].Extend = time.Hour, c.extend
 			results := make([]limiter.Result, 1)
 			b.ReportAllocs()
@@ -258,13 +246,13 @@ func BenchmarkCooldown(b *testing.B) {
 	}
 }
 
-// BenchmarkRenew is a renewal of the lease that lapses first, so that it is
-// found at once and moved to the end.
+// BenchmarkRenew renews the lease that expires first, so it is found immediately and moved to the
+// end.
 func BenchmarkRenew(b *testing.B) {
 	for _, holders := range []int{1, 100, limiter.MaxHolders} {
 		b.Run(strconv.Itoa(holders), func(b *testing.B) {
-			table, l := newTable(), slots(limiter.MaxHolders)
-			call, results := leased(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+			table, l := newTable(), concurrencyLimit(limiter.MaxHolders)
+			call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
 			ask := func(op limiter.Op, i int) {
 				call.Op, call.Lease.Lo = op, uint64(i+1)
 				if err := table.Do(limiter.At(epoch), call, results); err != nil || !results[0].Allowed {
@@ -281,18 +269,18 @@ func BenchmarkRenew(b *testing.B) {
 	}
 }
 
-// A take and its settlement, beside open charges of others on the counter.
+// BenchmarkSettle measures a take and its settlement while the counter has other open charges.
 func BenchmarkSettle(b *testing.B) {
 	l := &limiter.Limit{Name: "bench", Algorithm: limiter.FixedWindow, Count: limiter.MaxCount, Period: time.Hour}
 	results := make([]limiter.Result, 1)
 	for _, open := range []uint64{0, 100, 4000} {
 		b.Run(fmt.Sprint("beside ", open), func(b *testing.B) {
-			table, call := newTable(), receipted(0, l, 10)
+			table, call := newTable(), withReceipt(l, 0, 10)
 			for call.Receipt.Lo < open {
 				call.Receipt.Lo++
 				do(b, table, epoch, call)
 			}
-			settle := settled(call, 3)
+			settle := settlementOf(call, 3)
 			b.ReportAllocs()
 			for b.Loop() {
 				call.Receipt.Lo++

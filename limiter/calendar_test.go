@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"math/big"
 	"os"
 	"strings"
 	"testing"
@@ -13,9 +12,7 @@ import (
 func allZones(t *testing.T) []*time.Location {
 	t.Helper()
 	names, err := os.ReadFile("testdata/zones.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var zones []*time.Location
 	for name := range strings.FieldsSeq(string(names)) {
 		zones = append(zones, zone(t, name))
@@ -26,9 +23,7 @@ func allZones(t *testing.T) []*time.Location {
 func zone(t *testing.T, name string) *time.Location {
 	t.Helper()
 	z, err := time.LoadLocation(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return z
 }
 
@@ -36,7 +31,7 @@ func calendarLimit(c Calendar, zone *time.Location, anchor int) *Limit {
 	return &Limit{Algorithm: FixedWindow, Count: 1, Period: time.Hour, Align: AlignCalendar, Calendar: c, Zone: zone, Anchor: anchor}
 }
 
-// Windows tile the line in every zone, around every change of its clock.
+// Windows have no gaps or overlaps around any offset change of any zone.
 func TestCalendarWindowsTile(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -59,7 +54,7 @@ func TestCalendarWindowsTile(t *testing.T) {
 			if next.IsZero() {
 				break
 			}
-			if !next.After(at) { // so it is on the last day of a leap year
+			if !next.After(at) { // ZoneBounds does this on the last day of a leap year
 				next = at.AddDate(0, 0, 1)
 			}
 			at = next
@@ -68,7 +63,7 @@ func TestCalendarWindowsTile(t *testing.T) {
 }
 
 // checkTile checks that the window of wall contains it, and that its
-// neighbours meet it without a gap or an overlap.
+// neighbors meet it without a gap or an overlap.
 func checkTile(t *testing.T, l *Limit, wall int64) {
 	t.Helper()
 	start, end := l.calendarWindow(wall)
@@ -136,13 +131,11 @@ func TestCalendarWindows(t *testing.T) {
 func unix(t *testing.T, text string) int64 {
 	t.Helper()
 	at, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return at.UnixNano()
 }
 
-// The ends of the clock's range, and offsets that no zone has, are answered.
+// Windows are valid at the ends of the clock's range, and with offsets that no real zone has.
 func TestCalendarExtremes(t *testing.T) {
 	t.Parallel()
 	for _, z := range []*time.Location{nil, zone(t, "Europe/Berlin"), time.FixedZone("far", 1<<30), time.FixedZone("back", -1<<30)} {
@@ -153,53 +146,5 @@ func TestCalendarExtremes(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestWide(t *testing.T) {
-	t.Parallel()
-	numbers := []uint64{0, 1, 2, 3, 999_999_937, 1 << 32, 1<<50 - 1, 1 << 62, 1<<63 - 1, 1 << 63, 1<<64 - 1}
-	asBig := func(x uint128) *big.Int {
-		b := new(big.Int).SetUint64(x.hi)
-		return b.Lsh(b, 64).Add(b, new(big.Int).SetUint64(x.lo))
-	}
-	for _, a := range numbers {
-		for _, b := range numbers {
-			for _, d := range numbers {
-				x, y := mul128(a, b), mul128(b, d)
-				checkWide(t, x, y, d, asBig)
-			}
-		}
-	}
-}
-
-func checkWide(t *testing.T, x, y uint128, d uint64, asBig func(uint128) *big.Int) {
-	t.Helper()
-	bx, by, bd := asBig(x), asBig(y), new(big.Int).SetUint64(d)
-	if x.exceeds(y) != (bx.Cmp(by) > 0) || x.isZero() != (bx.Sign() == 0) {
-		t.Errorf("%v against %v", bx, by)
-	}
-	if sum := new(big.Int).Add(bx, by); sum.BitLen() <= 128 && asBig(x.add(y)).Cmp(sum) != 0 {
-		t.Errorf("%v + %v = %v", bx, by, asBig(x.add(y)))
-	}
-	difference := new(big.Int).Sub(bx, by)
-	if difference.Sign() < 0 {
-		difference.SetInt64(0)
-	}
-	if asBig(x.sub(y)).Cmp(difference) != 0 {
-		t.Errorf("%v - %v = %v", bx, by, asBig(x.sub(y)))
-	}
-	want := big.NewInt(1<<63 - 1)
-	switch {
-	case bx.Sign() == 0:
-		want.SetInt64(0)
-	case d > 0:
-		up := new(big.Int).Div(new(big.Int).Add(bx, new(big.Int).Sub(bd, big.NewInt(1))), bd)
-		if up.Cmp(want) < 0 {
-			want = up
-		}
-	}
-	if got := int64(x.durationUp(d)); got != want.Int64() {
-		t.Errorf("%v / %d rounded up = %d, want %v", bx, d, got, want)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -26,9 +27,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 			case 0:
 				state := table.Withdraw(limiter.At(now), 0)
 				table = limiter.NewTable(options)
-				if err := table.Deposit(limiter.At(now), 0, state); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, table.Deposit(limiter.At(now), 0, state))
 			case 1:
 				table.Sweep(limiter.At(now), 1<<20)
 			}
@@ -39,7 +38,7 @@ func TestIDsFollowTheModel(t *testing.T) {
 			if allowed && !known {
 				admitted[id], used = admission{now, cost}, used+cost
 			}
-			call := withID(callOf(limiter.Take, somebody, l, cost), id)
+			call := withID(callOf(limiter.Take, testSubject, l, cost), id)
 			if rng.IntN(2) == 0 {
 				call.Op, call.Hold, call.Lapse = limiter.Hold, limiter.HoldID{Lo: step + 1}, time.Second
 			}
@@ -60,28 +59,28 @@ func TestFloodOfIDsDeniesNobody(t *testing.T) {
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1 << 30, Period: time.Hour}
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 1})
 	for id := range uint64(flood) {
-		if r := do(t, table, epoch, withID(callOf(limiter.Take, somebody, l, 1), id+1)); !r.Allowed || r.Repeated {
+		if r := do(t, table, epoch, withID(callOf(limiter.Take, testSubject, l, 1), id+1)); !r.Allowed || r.Repeated {
 			t.Fatalf("call %d: %+v", id, r)
 		}
 	}
 	for id, want := range map[uint64]bool{1: false, flood - 17_000: false, flood - 16_000: true, flood: true} {
-		if r := do(t, table, epoch, withID(callOf(limiter.Peek, somebody, l, 1), id)); r.Repeated != want {
+		if r := do(t, table, epoch, withID(callOf(limiter.Peek, testSubject, l, 1), id)); r.Repeated != want {
 			t.Errorf("ID %d is remembered: %v, want %v", id, r.Repeated, want)
 		}
 	}
 	if table.Len() != 1 {
-		t.Errorf("%d places of MaxKeys are taken, want 1", table.Len())
+		t.Errorf("%d entries of MaxKeys are taken, want 1", table.Len())
 	}
 }
 
 func TestReconciledCallWithKnownIDIsFree(t *testing.T) {
 	l, table := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}, newTable()
-	do(t, table, epoch, withID(callOf(limiter.Take, somebody, l, 1), 1))
+	do(t, table, epoch, withID(callOf(limiter.Take, testSubject, l, 1), 1))
 	for i, c := range []struct {
 		id   uint64
 		left int64
 	}{{1, 9}, {2, 8}, {2, 8}} {
-		call := withID(callOf(limiter.Confirm, somebody, l, 1), c.id)
+		call := withID(callOf(limiter.Confirm, testSubject, l, 1), c.id)
 		call.Purpose, call.Hold = limiter.ForReconcile, limiter.HoldID{Hi: 1, Lo: uint64(i)}
 		if r := do(t, table, epoch, call); r.Remaining != c.left {
 			t.Errorf("call %d leaves %d, want %d", i, r.Remaining, c.left)
@@ -95,7 +94,7 @@ func TestRefundSparesRepeatedCall(t *testing.T) {
 		op   limiter.Op
 		left int64
 	}{{limiter.Take, 9}, {limiter.Refund, 10}, {limiter.Take, 9}, {limiter.Take, 9}, {limiter.Refund, 9}} {
-		if r := do(t, table, epoch, withID(callOf(step.op, somebody, l, 1), 1)); r.Remaining != step.left {
+		if r := do(t, table, epoch, withID(callOf(step.op, testSubject, l, 1), 1)); r.Remaining != step.left {
 			t.Errorf("step %d leaves %d, want %d", i, r.Remaining, step.left)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // A table that crashes at any point, and then has only its durable counter and its call records,
@@ -65,9 +67,7 @@ func TestCallRecordsKeepTheirFormat(t *testing.T) {
 	settle := take
 	settle.Op, settle.ID, settle.Charged = Settle, CallID{}, 8
 	for _, call := range []*Call{&take, &settle} {
-		if err := table.Do(At(0), call, make([]Result, 1)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(At(0), call, make([]Result, 1)))
 		for _, r := range table.CallRecords(At(0), call) {
 			got += fmt.Sprintf("%x %d %d %x: %x %d\n", r.ID.Subject.Hi, r.ID.Subject.Lo, r.ID.Tag, uint8(r.ID.Algorithm), r.Used, r.End)
 		}
@@ -89,9 +89,7 @@ func TestAFloodOfIDsGetsBoundedCallRecords(t *testing.T) {
 	table, records := NewTable(TableOptions{MaxKeys: 100}), 0
 	for i := range uint64(3 * minIDs) {
 		call := Call{ID: CallID{Hi: i + 1}, Charges: []Charge{{Limit: quota, Tag: quota.Tag(), Cost: 1}}}
-		if err := table.Do(At(1), &call, make([]Result, 1)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(At(1), &call, make([]Result, 1)))
 		records += len(table.CallRecords(At(1), &call))
 	}
 	if records < minIDs/2 || records > minIDs {

@@ -7,26 +7,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// coolStep is one call at a time after the epoch. A take of cost 1 if it does
-// not say otherwise.
-type coolStep struct {
+// cooldownStep is one call at a time after the epoch, and its expected result. The default is a
+// take of cost 1.
+type cooldownStep struct {
 	at       time.Duration
 	op       limiter.Op
-	cost     int64         // -1: 0
-	cooldown time.Duration // from here on; 0 leaves it, -1: none
+	cost     int64         // 0 means 1, and -1 means 0
+	cooldown time.Duration // applies to later steps too; 0 keeps the previous value, and -1 means none
 	patient  bool
-	extend   bool // from here on
-	sweep    bool // first
+	extend   bool // applies to later steps too
+	sweep    bool // sweep before the call
 
 	allowed                       bool
 	remaining                     int64
 	retryAfter, nextUnit, resetIn time.Duration
 }
 
-func (s *coolStep) call(l *limiter.Limit, c *limiter.Charge) *limiter.Call {
+func (s *cooldownStep) call(l *limiter.Limit, c *limiter.Charge) *limiter.Call {
 	switch {
 	case s.cooldown < 0:
 		c.Cooldown = 0
@@ -41,7 +42,7 @@ func (s *coolStep) call(l *limiter.Limit, c *limiter.Charge) *limiter.Call {
 	case -1:
 		c.Cost = 0
 	}
-	return &limiter.Call{Op: s.op, Subject: somebody, Charges: []limiter.Charge{*c}, Patient: s.patient}
+	return &limiter.Call{Op: s.op, Subject: testSubject, Charges: []limiter.Charge{*c}, Patient: s.patient}
 }
 
 func TestCooldownSteps(t *testing.T) {
@@ -51,71 +52,71 @@ func TestCooldownSteps(t *testing.T) {
 	tests := []struct {
 		name  string
 		limit limiter.Limit
-		steps []coolStep
+		steps []cooldownStep
 	}{
-		{"token bucket", limiter.Limit{Algorithm: limiter.TokenBucket, Count: 2, Period: sec}, []coolStep{
+		{"token bucket", limiter.Limit{Algorithm: limiter.TokenBucket, Count: 2, Period: sec}, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 500 * ms, resetIn: sec},
-			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute}, // the denial that begins it
+			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute}, // this denial starts the cooldown
 			{at: 30 * sec, retryAfter: 30 * sec, nextUnit: 30 * sec, resetIn: 30 * sec},
-			{at: 0, retryAfter: 30 * sec, nextUnit: 30 * sec, resetIn: 30 * sec}, // back: counts at 30 s
+			{at: 0, retryAfter: 30 * sec, nextUnit: 30 * sec, resetIn: 30 * sec}, // an earlier time counts as 30 s
 			{at: minute - 1, cost: 2, retryAfter: 1, nextUnit: 1, resetIn: 1},
-			{at: minute, cost: 2, allowed: true, nextUnit: 500 * ms, resetIn: sec}, // who waits exactly that long is admitted
-			{at: minute, retryAfter: minute, nextUnit: minute, resetIn: minute},    // and another denial begins another
+			{at: minute, cost: 2, allowed: true, nextUnit: 500 * ms, resetIn: sec}, // admitted after exactly that wait
+			{at: minute, retryAfter: minute, nextUnit: minute, resetIn: minute},    // a new denial starts a new cooldown
 		}},
-		{"the limit's own wait is longer", limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: minute}, []coolStep{
+		{"the limit's own wait is longer", limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: minute}, []cooldownStep{
 			{at: 0, cooldown: sec, allowed: true, nextUnit: minute, resetIn: minute},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 2 * sec, retryAfter: 58 * sec, nextUnit: 58 * sec, resetIn: 58 * sec},
 			{at: minute, allowed: true, nextUnit: minute, resetIn: minute},
 		}},
-		{"part of the units is left", window, []coolStep{
+		{"part of the units is left", window, []cooldownStep{
 			{at: 0, cooldown: minute, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
-			{at: sec, cost: 2, retryAfter: minute, nextUnit: minute, resetIn: minute}, // none is to be had now
+			{at: sec, cost: 2, retryAfter: minute, nextUnit: minute, resetIn: minute}, // the cooldown blocks the remaining unit
 			{at: 2 * sec, retryAfter: 59 * sec, nextUnit: 59 * sec, resetIn: 59 * sec},
 			{at: 61 * sec, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"a window that lasts longer", window, []coolStep{
+		{"a window that lasts longer", window, []cooldownStep{
 			{at: 0, cooldown: 3 * sec, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
-			{at: sec, cost: 2, retryAfter: 9 * sec, nextUnit: 3 * sec, resetIn: 9 * sec}, // one unit is there after the cool-down, two after the window
+			{at: sec, cost: 2, retryAfter: 9 * sec, nextUnit: 3 * sec, resetIn: 9 * sec}, // one unit is available after the cooldown, two after the window
 			{at: 3 * sec, retryAfter: sec, nextUnit: sec, resetIn: 7 * sec},
 			{at: 4 * sec, allowed: true, nextUnit: 6 * sec, resetIn: 6 * sec},
 		}},
-		{"leaky bucket", limiter.Limit{Algorithm: limiter.LeakyBucket, Count: 1, Period: sec}, []coolStep{
+		{"leaky bucket", limiter.Limit{Algorithm: limiter.LeakyBucket, Count: 1, Period: sec}, []cooldownStep{
 			{at: 0, cooldown: minute, allowed: true, nextUnit: sec, resetIn: sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: minute, allowed: true, nextUnit: sec, resetIn: sec},
 		}},
-		{"sliding window", limiter.Limit{Algorithm: limiter.SlidingWindow, Count: 1, Period: 10 * sec}, []coolStep{ // 8 s are left of the window
+		{"sliding window", limiter.Limit{Algorithm: limiter.SlidingWindow, Count: 1, Period: 10 * sec}, []cooldownStep{ // 8 s are left of the window
 			{at: 0, cooldown: 30 * sec, allowed: true, nextUnit: 18 * sec, resetIn: 18 * sec},
 			{at: 0, retryAfter: 30 * sec, nextUnit: 30 * sec, resetIn: 30 * sec},
 			{at: 30*sec - 1, retryAfter: 1, nextUnit: 1, resetIn: 1},
 			{at: 30 * sec, allowed: true, nextUnit: 18 * sec, resetIn: 18 * sec},
 		}},
-		{"sliding log", limiter.Limit{Algorithm: limiter.SlidingLog, Count: 1, Period: 10 * sec}, []coolStep{
+		{"sliding log", limiter.Limit{Algorithm: limiter.SlidingLog, Count: 1, Period: 10 * sec}, []cooldownStep{
 			{at: 0, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: sec, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 61*sec - 1, retryAfter: 1, nextUnit: 1, resetIn: 1},
 			{at: 61 * sec, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"what begins none", window, []coolStep{
+		{"calls that start no cooldown", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, op: limiter.Peek, retryAfter: 10 * sec, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, cost: -1, retryAfter: 10 * sec, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, patient: true, retryAfter: 10 * sec, nextUnit: 10 * sec, resetIn: 10 * sec},
-			{at: 0, cost: 3, retryAfter: never, nextUnit: 10 * sec, resetIn: 10 * sec}, // more than it ever holds
+			{at: 0, cost: 3, retryAfter: never, nextUnit: 10 * sec, resetIn: 10 * sec}, // exceeds the capacity
 			{at: 10 * sec, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"who sees it", window, []coolStep{
+		{"calls that a cooldown denies", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 20 * sec, op: limiter.Peek, retryAfter: 40 * sec, nextUnit: 40 * sec, resetIn: 40 * sec},
 			{at: 20 * sec, cost: -1, retryAfter: 40 * sec, nextUnit: 40 * sec, resetIn: 40 * sec},
 			{at: 20 * sec, patient: true, retryAfter: 40 * sec, nextUnit: 40 * sec, resetIn: 40 * sec},
 			{at: 20 * sec, cost: 3, retryAfter: never, nextUnit: 40 * sec, resetIn: 40 * sec},
-			{at: 20 * sec, cooldown: -1, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec}, // a call without cool-down does not
+			{at: 20 * sec, cooldown: -1, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec}, // a call without a cooldown ignores it
 			{at: 21 * sec, cooldown: minute, retryAfter: 39 * sec, nextUnit: 39 * sec, resetIn: 39 * sec},
 		}},
-		{"extended by attempts only", window, []coolStep{
+		{"extended by attempts only", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, extend: true, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 50 * sec, retryAfter: minute, nextUnit: minute, resetIn: minute},
@@ -125,19 +126,19 @@ func TestCooldownSteps(t *testing.T) {
 			{at: 100 * sec, cost: 3, retryAfter: never, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 110 * sec, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"reset", window, []coolStep{
+		{"reset", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: sec, op: limiter.Reset, allowed: true, remaining: 2},
 			{at: sec, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"reset by who knows of none", window, []coolStep{
+		{"reset by a call without a cooldown", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: sec, op: limiter.Reset, cooldown: -1, allowed: true, remaining: 2},
 			{at: sec, cooldown: minute, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"the duration changes", window, []coolStep{
+		{"the duration changes", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 20 * sec, cooldown: time.Hour, retryAfter: time.Hour - 20*sec, nextUnit: time.Hour - 20*sec, resetIn: time.Hour - 20*sec},
@@ -145,20 +146,20 @@ func TestCooldownSteps(t *testing.T) {
 			{at: 30 * time.Minute, cooldown: 31 * time.Minute, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 31 * time.Minute, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"what was over stays over, not yet swept", window, []coolStep{
+		{"an ended cooldown cannot be lengthened", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: minute, cooldown: time.Hour, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"and swept", window, []coolStep{
+		{"a swept cooldown cannot be lengthened", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: minute, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: minute, nextUnit: minute, resetIn: minute},
 			{at: 2 * minute, sweep: true, cooldown: time.Hour, allowed: true, remaining: 1, nextUnit: 10 * sec, resetIn: 10 * sec},
 		}},
-		{"a limit of nothing needs none", limiter.Limit{Algorithm: limiter.FixedWindow, Period: sec}, []coolStep{
+		{"a count of 0 starts no cooldown", limiter.Limit{Algorithm: limiter.FixedWindow, Period: sec}, []cooldownStep{
 			{at: 0, cooldown: minute, retryAfter: never, nextUnit: never},
 		}},
-		{"the longest", window, []coolStep{
+		{"maximum duration", window, []cooldownStep{
 			{at: 0, cost: 2, cooldown: limiter.MaxCooldown, allowed: true, nextUnit: 10 * sec, resetIn: 10 * sec},
 			{at: 0, retryAfter: limiter.MaxCooldown, nextUnit: limiter.MaxCooldown, resetIn: limiter.MaxCooldown},
 			{at: limiter.MaxCooldown - 1, sweep: true, retryAfter: 1, nextUnit: 1, resetIn: 1},
@@ -180,9 +181,9 @@ func TestCooldownSteps(t *testing.T) {
 				}
 				got := do(t, table, epoch+int64(s.at), s.call(&test.limit, &charge))
 				if got.Cooling && got.Allowed {
-					t.Errorf("step %d is admitted in a cool-down", i)
+					t.Errorf("step %d is admitted in a cooldown", i)
 				}
-				if got.Cooling = false; got != want { // the oracle says when it is
+				if got.Cooling = false; got != want { // TestTableAgainstOracle checks Cooling
 					t.Fatalf("step %d:\n got %+v\nwant %+v", i, got, want)
 				}
 			}
@@ -190,10 +191,10 @@ func TestCooldownSteps(t *testing.T) {
 	}
 }
 
-// pair is a call of two limits with a cool-down of a minute each: 2 per 10 s
-// from the first call on, and 5 per hour.
-func pair(op limiter.Op, cost int64, extend bool) *limiter.Call {
-	call := &limiter.Call{Op: op, Subject: somebody}
+// twoLimitCall returns a call with the limits 2 per 10 s and 5 per hour, each with a cooldown of a
+// minute.
+func twoLimitCall(op limiter.Op, cost int64, extend bool) *limiter.Call {
+	call := &limiter.Call{Op: op, Subject: testSubject}
 	for _, l := range []*limiter.Limit{
 		{Name: "narrow", Algorithm: limiter.FixedWindow, Count: 2, Period: 10 * sec, Align: limiter.AlignFirst},
 		{Name: "wide", Algorithm: limiter.FixedWindow, Count: 5, Period: time.Hour, Align: limiter.AlignFirst},
@@ -203,17 +204,15 @@ func pair(op limiter.Op, cost int64, extend bool) *limiter.Call {
 	return call
 }
 
-// Of several limits only those that denied cool down, and an attempt while
-// any does begins no other, unless attempts extend.
+// Only the limits that deny a call start a cooldown. While one is running, no other starts unless
+// Extend is set.
 func TestCooldownOfSeveralLimits(t *testing.T) {
 	t.Parallel()
 	for _, extend := range []bool{false, true} {
 		table := newTable()
 		ask := func(at time.Duration, call *limiter.Call) string {
 			results := make([]limiter.Result, len(call.Charges))
-			if err := table.Do(limiter.At(epoch+int64(at)), call, results); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, table.Do(limiter.At(epoch+int64(at)), call, results))
 			return fmt.Sprintf("%v %v %v, %v %v %v",
 				results[0].Allowed, results[0].Remaining, results[0].RetryAfter, results[1].Allowed, results[1].Remaining, results[1].RetryAfter)
 		}
@@ -224,7 +223,7 @@ func TestCooldownOfSeveralLimits(t *testing.T) {
 			want, extended string // as "allowed remaining retry_after" of both
 		}{
 			{at: 0, op: limiter.Take, cost: 2, want: "true 0 0s, true 3 0s"},
-			{at: 0, op: limiter.Take, cost: 1, want: "false 0 1m0s, true 3 0s"}, // nothing was charged to the wide one, nor does it cool down
+			{at: 0, op: limiter.Take, cost: 1, want: "false 0 1m0s, true 3 0s"}, // the wide limit is not charged and starts no cooldown
 			{at: 30 * sec, op: limiter.Peek, cost: 1, want: "false 0 30s, true 3 0s"},
 			{at: 60 * sec, op: limiter.Take, cost: 2, want: "true 0 0s, true 1 0s"},
 			{at: 60 * sec, op: limiter.Take, cost: 1, want: "false 0 1m0s, true 1 0s"},
@@ -238,21 +237,21 @@ func TestCooldownOfSeveralLimits(t *testing.T) {
 			if extend && test.extended != "" {
 				want = test.extended
 			}
-			if got := ask(test.at, pair(test.op, test.cost, extend)); got != want {
+			if got := ask(test.at, twoLimitCall(test.op, test.cost, extend)); got != want {
 				t.Errorf("extend %v, step %d: %s, want %s", extend, i, got, want)
 			}
 		}
 	}
 }
 
-// A hold that is denied begins a cool-down like a take, but not if only the
-// holds of others are in its way. One that is open is not touched by it.
+// A denied hold starts a cooldown like a take, unless only other holds caused the denial. A
+// cooldown does not affect open holds.
 func TestCooldownAndHolds(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	l := &limiter.Limit{Name: "l", Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour, Align: limiter.AlignFirst}
 	ask := func(at time.Duration, op limiter.Op, id uint64, cost int64) limiter.Result {
-		call := callOf(op, somebody, l, cost)
+		call := callOf(op, testSubject, l, cost)
 		call.Charges[0].Cooldown, call.Hold.Lo = time.Minute, id
 		if op == limiter.Hold {
 			call.Lapse = sec
@@ -273,13 +272,13 @@ func TestCooldownAndHolds(t *testing.T) {
 		{at: 0, op: limiter.Hold, id: 2, cost: 5, contended: true, remaining: 2, retryAfter: time.Hour, nextUnit: time.Hour, resetIn: time.Hour},
 		{at: 0, op: limiter.Take, cost: 2, allowed: true, nextUnit: time.Hour, resetIn: time.Hour},
 		{at: 0, op: limiter.Hold, id: 3, cost: 9, cooling: true, retryAfter: time.Hour, nextUnit: time.Hour, resetIn: time.Hour}, // 2 are spent
-		{at: 0, op: limiter.Take, cost: 1, cooling: true, retryAfter: time.Hour, nextUnit: time.Hour, resetIn: time.Hour},        // not contended: it cools down
+		{at: 0, op: limiter.Take, cost: 1, cooling: true, retryAfter: time.Hour, nextUnit: time.Hour, resetIn: time.Hour},        // denied by the cooldown, so not contended
 		{at: 500 * ms, op: limiter.Confirm, id: 1, cost: 8, allowed: true, nextUnit: time.Hour - 500*ms, resetIn: time.Hour - 500*ms},
 		{at: sec, op: limiter.Reset, cost: 1, allowed: true, remaining: 10},
 		{at: sec, op: limiter.Take, cost: 9, allowed: true, remaining: 1, nextUnit: time.Hour, resetIn: time.Hour},
 		{at: sec, op: limiter.Hold, id: 4, cost: 1, allowed: true, nextUnit: time.Hour, resetIn: time.Hour},
 		{at: sec, op: limiter.Hold, id: 5, cost: 2, cooling: true, retryAfter: time.Hour, nextUnit: time.Hour, resetIn: time.Hour},
-		{at: sec, op: limiter.Cancel, id: 4, cost: 1, cooling: true, retryAfter: time.Minute, nextUnit: time.Minute, resetIn: time.Hour}, // one is left, after the cool-down
+		{at: sec, op: limiter.Cancel, id: 4, cost: 1, cooling: true, retryAfter: time.Minute, nextUnit: time.Minute, resetIn: time.Hour}, // one is left, after the cooldown
 	} {
 		want := limiter.Result{
 			Allowed: step.allowed, Contended: step.contended, Cooling: step.cooling, Limit: 10, Remaining: step.remaining,
@@ -291,15 +290,15 @@ func TestCooldownAndHolds(t *testing.T) {
 	}
 }
 
-// A cool-down takes room while it lasts, and none afterwards.
-func TestCooldownsLeaveNothing(t *testing.T) {
+// A cooldown uses a table entry only while it lasts.
+func TestCooldownsFreeTheirEntries(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 1, Period: sec}
 		deny := func(at time.Duration) {
 			for range 5 {
-				call := callOf(limiter.Take, somebody, l, 1)
+				call := callOf(limiter.Take, testSubject, l, 1)
 				call.Charges[0].Cooldown = time.Minute
 				do(t, table, epoch+int64(at), call)
 			}
@@ -310,17 +309,17 @@ func TestCooldownsLeaveNothing(t *testing.T) {
 		during := table.Len()
 		table.Sweep(limiter.At(epoch+int64(70*sec)), 1<<20)
 		if after := table.Len(); during != 1 || after != 0 || full < 2 {
-			t.Errorf("%v: %d slots, %d during the cool-down, %d after it", a, full, during, after)
+			t.Errorf("%v: %d slots, %d during the cooldown, %d after it", a, full, during, after)
 		}
 		deny(80 * sec)
-		do(t, table, epoch+int64(80*sec), callOf(limiter.Reset, somebody, l, 1))
+		do(t, table, epoch+int64(80*sec), callOf(limiter.Reset, testSubject, l, 1))
 		if n := table.Len(); n != 0 {
 			t.Errorf("%v: %d slots after a reset", a, n)
 		}
 	}
 }
 
-// Without room the denial stands, says what is so, and forgets nobody.
+// A full table starts no cooldown and evicts no counter. The denial reports the limit's own wait.
 func TestCooldownInAFullTable(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
@@ -342,7 +341,7 @@ func TestCooldownInAFullTable(t *testing.T) {
 	}
 	table.Sweep(limiter.At(epoch+int64(20*sec)), 1<<20)
 	if r := ask(20*sec, 0); !r.Allowed {
-		t.Errorf("after a cool-down that was not kept: %+v", r)
+		t.Errorf("after a cooldown that was not kept: %+v", r)
 	}
 	if r := ask(21*sec, 0); r.RetryAfter != time.Minute {
 		t.Errorf("with room for it: %+v", r)
@@ -352,10 +351,10 @@ func TestCooldownInAFullTable(t *testing.T) {
 func TestCooldownOutOfRange(t *testing.T) {
 	t.Parallel()
 	for _, d := range []time.Duration{-1, limiter.MaxCooldown + 1} {
-		call := callOf(limiter.Take, somebody, &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: sec}, 1)
+		call := callOf(limiter.Take, testSubject, &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: sec}, 1)
 		call.Charges[0].Cooldown = d
 		err := newTable().Do(limiter.At(epoch), call, make([]limiter.Result, 1))
-		if fault, ok := errors.AsType[*limiter.CallError](err); !ok || fault.Field != "charges[0].cooldown" || !strings.Contains(fault.Detail, "366 days") {
+		if callErr, ok := errors.AsType[*limiter.CallError](err); !ok || callErr.Field != "charges[0].cooldown" || !strings.Contains(callErr.Detail, "366 days") {
 			t.Errorf("%v: %v", d, err)
 		}
 	}

@@ -27,12 +27,12 @@ func TestSettleCapsBucketDebt(t *testing.T) {
 	} {
 		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 100, MaxDebt: c.maxDebt})
 		for i, cost := range c.costs {
-			callAt(t, table, 0, limiter.Call{Op: limiter.Settle, Receipt: limiter.ReceiptID{Lo: uint64(i + 1)}}, &c.limit, cost)
+			do(t, table, 0, settlementOf(withReceipt(&c.limit, i+1, 0), cost))
 		}
-		if r := callAt(t, table, 0, limiter.Call{}, &c.limit, 1); r.RetryAfter != c.want {
+		if r := do(t, table, 0, callOf(limiter.Take, testSubject, &c.limit, 1)); r.RetryAfter != c.want {
 			t.Errorf("%s: retry after %v, want %v", name, r.RetryAfter, c.want)
 		}
-		if r := callAt(t, table, c.want, limiter.Call{}, &c.limit, 1); !r.Allowed {
+		if r := do(t, table, int64(c.want), callOf(limiter.Take, testSubject, &c.limit, 1)); !r.Allowed {
 			t.Errorf("%s: denied after the wait", name)
 		}
 	}
@@ -41,18 +41,8 @@ func TestSettleCapsBucketDebt(t *testing.T) {
 func TestSettleChargesQuotasInFull(t *testing.T) {
 	quota := limiter.Limit{Algorithm: limiter.Quota, Count: 3, Period: time.Hour}
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 100})
-	callAt(t, table, 0, limiter.Call{Op: limiter.Settle, Receipt: limiter.ReceiptID{Lo: 1}}, &quota, 1_000_000_000)
-	if w := table.Window(limiter.CounterID{Tag: quota.Tag(), Algorithm: limiter.Quota}); w.Used != 1_000_000_000 {
+	do(t, table, 0, settlementOf(withReceipt(&quota, 1, 0), 1_000_000_000))
+	if w := table.Window(limiter.CounterID{Subject: testSubject, Tag: quota.Tag(), Algorithm: limiter.Quota}); w.Used != 1_000_000_000 {
 		t.Errorf("used %d, want the full cost", w.Used)
 	}
-}
-
-func callAt(t *testing.T, table *limiter.Table, at time.Duration, call limiter.Call, l *limiter.Limit, cost int64) limiter.Result {
-	t.Helper()
-	call.Charges = []limiter.Charge{{Limit: l, Tag: l.Tag(), Cost: cost}}
-	results := make([]limiter.Result, 1)
-	if err := table.Do(limiter.At(int64(at)), &call, results); err != nil {
-		t.Fatal(err)
-	}
-	return results[0]
 }

@@ -5,11 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// What is read of a counter, and put into a fresh table, decides on as before.
-func TestWindowsCanBeCarriedToAnotherTable(t *testing.T) {
+// A counter that is restored into a new table continues from its saved usage.
+func TestRestoreIntoAnotherTable(t *testing.T) {
 	t.Parallel()
 	for _, a := range []limiter.Algorithm{limiter.FixedWindow, limiter.Quota} {
 		limit := &limiter.Limit{Algorithm: a, Count: 5, Period: time.Hour, Durable: true}
@@ -21,9 +22,7 @@ func TestWindowsCanBeCarriedToAnotherTable(t *testing.T) {
 			t.Errorf("%v: an unused counter is %+v", a, w)
 		}
 		results := make([]limiter.Result, 1)
-		if err := first.Do(now, call, results); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, first.Do(now, call, results))
 		w := first.Window(id)
 		if want := (limiter.Window{Used: 3, End: int64(2 * time.Hour)}); w != want {
 			t.Errorf("%v: read %+v, want %+v", a, w, want)
@@ -31,7 +30,7 @@ func TestWindowsCanBeCarriedToAnotherTable(t *testing.T) {
 
 		second := limiter.NewTable(limiter.TableOptions{})
 		for _, known := range []limiter.Window{w, {Used: 1, End: w.End}, {Used: 5, End: w.End - 1}, {Used: 5, End: int64(time.Hour)}} {
-			if err := second.Restore(now, id, known); err != nil { // only the first is news
+			if err := second.Restore(now, id, known); err != nil { // only the first changes the counter
 				t.Fatal(err)
 			}
 		}
@@ -47,21 +46,19 @@ func TestWindowsCanBeCarriedToAnotherTable(t *testing.T) {
 			{int64(2 * time.Hour), 1, true, 4},
 		} {
 			call.Charges[0].Cost = step.cost
-			if err := second.Do(limiter.At(step.now), call, results); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, second.Do(limiter.At(step.now), call, results))
 			if r := results[0]; r.Allowed != step.allowed || r.Remaining != step.remaining {
 				t.Errorf("%v, step %d: %+v", a, i, r)
 			}
 		}
 		second.Sweep(limiter.At(int64(4*time.Hour)), 1<<20)
 		if n := second.Len(); n != 0 {
-			t.Errorf("%v: %d counters stay for ever", a, n)
+			t.Errorf("%v: %d counters stay forever", a, n)
 		}
 	}
 }
 
-func TestRestoreKeepsToTheTablesBound(t *testing.T) {
+func TestRestoreRespectsMaxKeys(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
 	for n := range uint64(3) {

@@ -8,8 +8,9 @@ func (t *Table) Reserve(n int) {
 	}
 }
 
-// WearOut leaves no room for another slot, as deletions do in time.
-func (t *Table) WearOut() {
+// ForceRebuild marks every shard as filled, as many deletions would, so that the next insertion
+// rebuilds it.
+func (t *Table) ForceRebuild() {
 	for i := range t.shards {
 		s := &t.shards[i].slots
 		s.filled = int32(len(s.control) * maxFilledPerGroup)

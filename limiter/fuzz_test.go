@@ -46,12 +46,12 @@ func fuzzAgainstOracle(f *testing.F, a limiter.Algorithm) {
 		c := &bytesChooser{left: data}
 		algorithms := []limiter.Algorithm{a}
 		if c.choose(4) == 0 {
-			algorithms = append(algorithms, pick(c, spending...))
+			algorithms = append(algorithms, pick(c, rateAlgorithms...))
 		}
 		w := newWalk(c, algorithms...)
 		for i := 0; i < maxFuzzSteps && len(c.left) > 0; i++ {
-			if wrong := w.step(); wrong != "" {
-				t.Fatalf("%s\n%s", w.log.String(), wrong)
+			if failure := w.step(); failure != "" {
+				t.Fatalf("%s\n%s", w.log.String(), failure)
 			}
 		}
 	})
@@ -64,37 +64,37 @@ func FuzzFixedWindow(f *testing.F)   { fuzzAgainstOracle(f, limiter.FixedWindow)
 func FuzzSlidingWindow(f *testing.F) { fuzzAgainstOracle(f, limiter.SlidingWindow) }
 func FuzzSlidingLog(f *testing.F)    { fuzzAgainstOracle(f, limiter.SlidingLog) }
 
-// FuzzAnyNumbers gives limits and clocks that nobody validated: whatever they
-// are, nothing panics, no answer is negative, and other counters stand.
+// FuzzAnyNumbers uses unvalidated limits and times. Nothing may panic, no result may be negative,
+// and other counters must not lose units.
 func FuzzAnyNumbers(f *testing.F) {
 	f.Add(uint8(1), int64(-1), int64(-1), int64(-1), int64(-1<<63), int64(1<<63-1), uint8(0))
 	f.Add(uint8(4), int64(1<<63-1), int64(0), int64(1<<63-1), int64(1<<63-1), int64(1), uint8(9))
 	f.Add(uint8(5), int64(1<<63-1), int64(1), int64(1<<63-1), int64(1<<63-1), int64(65536), uint8(77))
 	f.Add(uint8(3), int64(5), int64(1<<63-1), int64(0), int64(-1<<63), int64(5), uint8(129))
 	f.Fuzz(func(t *testing.T, algorithm uint8, count, period, burst, at, cost int64, align uint8) {
-		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2 + 8*int(align%2)}) // 2 are one log, and all is full
+		table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2 + 8*int(align%2)}) // with 2, one log fills the table
 		good := &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 5, Period: limiter.MaxPeriod}
-		start := do(t, table, min(at, 0), callOf(limiter.Take, somebody, good, 3))
+		start := do(t, table, min(at, 0), callOf(limiter.Take, testSubject, good, 3))
 
 		odd := &limiter.Limit{
 			Algorithm: limiter.Algorithm(algorithm), Count: count, Period: time.Duration(period), Burst: burst,
 			Align: limiter.Align(align % 5), Calendar: limiter.Calendar(align / 5), Anchor: int(burst),
 		}
-		call := callOf(limiter.Take, somebody, odd, cost)
+		call := callOf(limiter.Take, testSubject, odd, cost)
 		results := make([]limiter.Result, 1)
 		ops := []limiter.Op{
-			limiter.Take, limiter.Hold, limiter.Take, limiter.Confirm, // of the hold, if it was admitted
-			limiter.Confirm, limiter.Confirm, limiter.Take, limiter.Hold, limiter.Peek, limiter.Cancel, limiter.Take, // of others
+			limiter.Take, limiter.Hold, limiter.Take, limiter.Confirm, // confirms the hold, if it was admitted
+			limiter.Confirm, limiter.Confirm, limiter.Take, limiter.Hold, limiter.Peek, limiter.Cancel, limiter.Take, // these use other hold IDs
 			limiter.Acquire, limiter.Renew, limiter.Take, limiter.Hold, limiter.Occupy, limiter.Release, limiter.Reset,
 			limiter.Take, limiter.Settle, limiter.Take, limiter.Settle, limiter.Peek,
 		}
 		for i := range int64(len(ops)) {
 			call.Op, call.Lapse = ops[i], limiter.MaxLapse
 			call.Lease.Lo, call.TTL = 1, time.Duration(at)
-			call.Hold.Lo = max(uint64(i), 3) - 2                // what follows a hold is about it
-			call.Receipt.Lo, call.Charged = uint64(i/2), cost^i // and what follows a take
+			call.Hold.Lo = max(uint64(i), 3) - 2                // the first hold and its confirmation share an ID
+			call.Receipt.Lo, call.Charged = uint64(i/2), cost^i // each pair of calls shares a receipt
 			if err := table.Do(limiter.Instant{Mono: at + i*period, Wall: at ^ i}, call, results); err != nil {
-				continue // an algorithm that is none, a negative cost or TTL
+				continue // unknown algorithm, negative cost or negative TTL
 			}
 			if r := results[0]; r.Remaining < 0 || r.RetryAfter < limiter.Never || r.NextUnit < limiter.Never || r.ResetAfter < 0 || r.Delay < 0 {
 				t.Errorf("%+v asked for %d at %d: %+v", odd, cost, at, r)
@@ -102,7 +102,7 @@ func FuzzAnyNumbers(f *testing.F) {
 			odd.WindowEnd(limiter.At(at))
 			odd.Share(int(cost))
 		}
-		if got := do(t, table, min(at, 0), callOf(limiter.Peek, somebody, good, 3)); got.Remaining < start.Remaining {
+		if got := do(t, table, min(at, 0), callOf(limiter.Peek, testSubject, good, 3)); got.Remaining < start.Remaining {
 			t.Errorf("another counter lost units: %+v, then %+v", start, got)
 		}
 	})

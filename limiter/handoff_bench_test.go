@@ -12,7 +12,7 @@ func BenchmarkHandover(b *testing.B) {
 	const partitions = 4093
 	options := limiter.TableOptions{Partitions: partitions}
 	table := limiter.NewTable(options)
-	fill(b, table, limitOf(limiter.TokenBucket), subjects(manyKeys))
+	fill(b, table, benchLimit(limiter.TokenBucket), subjects(manyKeys))
 	now := limiter.At(1_700_000_000_000_000_000)
 	b.ReportAllocs()
 	for i, size := 0, 0; b.Loop(); i++ {
@@ -25,10 +25,9 @@ func BenchmarkHandover(b *testing.B) {
 	}
 }
 
-// BenchmarkChanged asks a table for its changes: none, and those of 1,000 takes,
-// which are part of the time.
+// BenchmarkChanged collects changes after no takes and after 1,000. The time includes the takes.
 func BenchmarkChanged(b *testing.B) {
-	keys, limit := subjects(100_000), limitOf(limiter.TokenBucket)
+	keys, limit := subjects(100_000), benchLimit(limiter.TokenBucket)
 	for _, takes := range []int{0, 1000} {
 		b.Run(strconv.Itoa(takes), func(b *testing.B) {
 			table := limiter.NewTable(limiter.TableOptions{Track: true})
@@ -48,7 +47,7 @@ func BenchmarkChanged(b *testing.B) {
 	}
 }
 
-// BenchmarkTakeTracked is a take of a hot key whose changes are noted.
+// BenchmarkTakeTracked measures a take of a hot key with change tracking on.
 func BenchmarkTakeTracked(b *testing.B) {
-	takes(b, limiter.NewTable(limiter.TableOptions{Track: true}), limitOf(limiter.TokenBucket), subjects(1))
+	benchTakes(b, limiter.NewTable(limiter.TableOptions{Track: true}), benchLimit(limiter.TokenBucket), subjects(1))
 }

@@ -10,33 +10,33 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// FuzzDeposit gives a table bytes that may be no state. They must not harm
-// counters of other partitions, nor anything if they are refused.
+// FuzzDeposit deposits arbitrary bytes. They must not affect other partitions, and a rejected state
+// must change nothing.
 func FuzzDeposit(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte{1})
-	f.Add([]byte("\x01B979x\x000B10000000000000000\x00")) // slots that nobody has
-	reconciled := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
-	do(f, reconciled, epoch, numbered(1, 1, 0))
-	f.Add(reconciled.State(limiter.At(epoch), partitionOf(somebody)))
+	f.Add([]byte("\x01B979x\x000B10000000000000000\x00")) // a concurrency limit without holders
+	reconciled := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
+	do(f, reconciled, epoch, reconcileCall(1, 1, 0))
+	f.Add(reconciled.State(limiter.At(epoch), partitionOf(testSubject)))
 	for seed := range uint64(30) {
-		state := someState(f, seed)
+		state := randomState(f, seed)
 		f.Add(state)
-		f.Add(slices.Insert(state, 1, 0x46)) // as if those were changes
+		f.Add(slices.Insert(state, 1, 0x46)) // mark the state as a list of changes
 	}
 	f.Fuzz(func(t *testing.T, state []byte) {
 		other := subject(1)
-		for partitionOf(other) == partitionOf(somebody) {
+		for partitionOf(other) == partitionOf(testSubject) {
 			other.Lo++
 		}
-		table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, MaxKeys: 10})
+		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, MaxKeys: 10})
 		do(t, table, epoch, callOf(limiter.Take, other, perHour(5), 3))
-		now, p := limiter.At(epoch), partitionOf(somebody)
+		now, p := limiter.At(epoch), partitionOf(testSubject)
 		if err := table.Deposit(now, p, state); err != nil && table.Len() != 1 {
 			t.Errorf("%v, and yet there are %d counters", err, table.Len())
 		}
 		for _, a := range limiter.Algorithms() {
-			call := callOf(limiter.Take, somebody, &limiter.Limit{Algorithm: a, Count: 5, Period: time.Second}, 1)
+			call := callOf(limiter.Take, testSubject, &limiter.Limit{Algorithm: a, Count: 5, Period: time.Second}, 1)
 			call.Charges[0].Tag, call.Charges[0].Cooldown = 0, time.Second
 			call.Lease.Lo, call.TTL, call.Hold.Lo, call.Lapse = 1, time.Second, 1, time.Second
 			results := make([]limiter.Result, 1)
@@ -55,7 +55,7 @@ func FuzzDeposit(f *testing.F) {
 		updateTwice(t, p, state)
 		again := table.Withdraw(now, p)
 		if err := table.Deposit(now, p, again); err != nil {
-			t.Errorf("what a table gives is no state: %v", err)
+			t.Errorf("a withdrawn state was rejected: %v", err)
 		}
 		if twice := table.Withdraw(now, p); len(twice) != len(again) || table.Len() != 1 {
 			t.Errorf("%d bytes became %d, and %d counters are left", len(again), len(twice), table.Len())
@@ -66,10 +66,10 @@ func FuzzDeposit(f *testing.F) {
 	})
 }
 
-// updateTwice gives the state to a copy, for which twice is as good as once.
+// updateTwice checks that applying the state to a replica is idempotent.
 func updateTwice(t *testing.T, p int, state []byte) {
 	t.Helper()
-	copied := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+	copied := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	err := copied.Update(limiter.At(epoch), p, state)
 	once := copied.Len()
 	if again := copied.Update(limiter.At(epoch), p, state); !errors.Is(again, err) || copied.Len() != once || err != nil && once != 0 {
@@ -80,17 +80,17 @@ func updateTwice(t *testing.T, p int, state []byte) {
 	}
 }
 
-// someState is that of the partition of somebody in some table.
-func someState(t testing.TB, seed uint64) []byte {
+// randomState returns the state of testSubject's partition after a random history.
+func randomState(t testing.TB, seed uint64) []byte {
 	t.Helper()
 	c := &bytesChooser{left: bytes.Repeat([]byte{byte(seed), byte(seed * 7), byte(seed * 31), 2, 1, byte(seed * 5), 0}, 100)}
-	m := newMoving(c)
-	m.subjects = []limiter.Subject{somebody}
+	m := newHandoffModel(c)
+	m.subjects = []limiter.Subject{testSubject}
 	for range 30 {
-		if wrong := m.step(); wrong != "" {
-			t.Fatal(wrong)
+		if failure := m.step(); failure != "" {
+			t.Fatal(failure)
 		}
 	}
-	p := partitionOf(somebody)
-	return m.tables[m.has[p]].Withdraw(m.at(m.has[p]), p)
+	p := partitionOf(testSubject)
+	return m.tables[m.owner[p]].Withdraw(m.at(m.owner[p]), p)
 }

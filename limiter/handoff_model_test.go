@@ -13,42 +13,40 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// pieces is the partitions of tables that hand them over in tests. Subjects of
-// one partition are to be found quickly.
-const pieces = 8
+// testPartitions is small, so that subjects often share a partition.
+const testPartitions = 8
 
 func partitionOf(s limiter.Subject) int { return int(s.Point() >> (64 - 3)) }
 
-// moving is a table whose partitions are now in one, now in the other of two
-// tables with different clocks, beside one that was never handed over. A third
-// table has copies of some.
-type moving struct {
+// handoffModel moves partitions between two tables with different clocks, and compares their
+// results with a reference table that never hands off. A third table holds replicas.
+type handoffModel struct {
 	chooser
-	tables   [3]*limiter.Table
-	ahead    [3]int64 // Instant.Mono of the tables
-	copied   [pieces]bool
-	still    *limiter.Table
-	has      [pieces]int // which table has a partition
-	now      limiter.Instant
-	subjects []limiter.Subject
-	limits   []*limiter.Limit
-	calls    []limiter.Call           // that have left holds, leases or receipts
-	ended    map[limiter.HoldID]int64 // when calls ended holds, of Instant.Mono
-	charged  map[limiter.ReceiptID]int64
-	ids      uint64
-	last     limiter.Result
-	log      strings.Builder
+	tables    [3]*limiter.Table
+	offsets   [3]int64 // of each table's Instant.Mono
+	copied    [testPartitions]bool
+	reference *limiter.Table
+	owner     [testPartitions]int // index in tables
+	now       limiter.Instant
+	subjects  []limiter.Subject
+	limits    []*limiter.Limit
+	calls     []limiter.Call           // earlier calls with a hold, lease or receipt
+	ended     map[limiter.HoldID]int64 // Instant.Mono at which each hold ended
+	charged   map[limiter.ReceiptID]int64
+	ids       uint64
+	last      limiter.Result
+	log       strings.Builder
 }
 
-func newMoving(c chooser) *moving {
-	options := limiter.TableOptions{MaxKeys: 1000, Partitions: pieces}
-	m := &moving{
-		chooser: c, still: limiter.NewTable(options), now: limiter.At(epoch), ended: map[limiter.HoldID]int64{}, charged: map[limiter.ReceiptID]int64{},
-		ahead: [3]int64{0, pick(c, 0, 1, -int64(time.Hour), epoch, 987_654_321_012_345), 12345},
+func newHandoffModel(c chooser) *handoffModel {
+	options := limiter.TableOptions{MaxKeys: 1000, Partitions: testPartitions}
+	m := &handoffModel{
+		chooser: c, reference: limiter.NewTable(options), now: limiter.At(epoch), ended: map[limiter.HoldID]int64{}, charged: map[limiter.ReceiptID]int64{},
+		offsets: [3]int64{0, pick(c, 0, 1, -int64(time.Hour), epoch, 987_654_321_012_345), 12345},
 	}
 	options.Closed, options.Track = true, true
 	m.tables = [3]*limiter.Table{limiter.NewTable(options), limiter.NewTable(options), limiter.NewTable(options)}
-	for p := range pieces {
+	for p := range testPartitions {
 		m.tables[0].Open(p)
 	}
 	for i := range uint64(4) {
@@ -60,7 +58,7 @@ func newMoving(c chooser) *moving {
 		if a == limiter.Concurrency {
 			l.Count, l.Period = pick(c, int64(1), 2, 5), pick(c, time.Second, time.Minute)
 		}
-		l.Count = max(l.Count, 1) // what is forced on a count of 0 is not kept
+		l.Count = max(l.Count, 1) // a forced charge is not kept under a count of 0
 		l.Name = fmt.Sprint("l", i)
 		m.limits = append(m.limits, &l)
 		fmt.Fprintf(&m.log, "limit %+v\n", l)
@@ -68,21 +66,22 @@ func newMoving(c chooser) *moving {
 	return m
 }
 
-func (m *moving) at(table int) limiter.Instant {
-	return limiter.Instant{Mono: m.now.Mono + m.ahead[table], Wall: m.now.Wall}
+func (m *handoffModel) at(table int) limiter.Instant {
+	return limiter.Instant{Mono: m.now.Mono + m.offsets[table], Wall: m.now.Wall}
 }
 
-// move hands a partition over. Its state may come twice.
-func (m *moving) move(p int) string {
-	from := m.has[p]
+// move hands off a partition, and sometimes deposits its state twice. It describes a failure, or
+// returns "".
+func (m *handoffModel) move(p int) string {
+	from := m.owner[p]
 	to := 1 - from
 	fmt.Fprintf(&m.log, "%d moves to %d\n", p, to)
 	state, err := m.withdraw(from, p)
 	if err != nil {
 		return err.Error()
 	}
-	m.has[p] = to
-	if m.choose(4) == 0 { // it comes late, when even a copy has begun
+	m.owner[p] = to
+	if m.choose(4) == 0 { // the state arrives late, after replication has begun
 		m.tables[to].Open(p)
 		if err := m.copy(p); err != nil {
 			return err.Error()
@@ -102,9 +101,9 @@ func (m *moving) move(p int) string {
 	return ""
 }
 
-// withdraw takes a partition out of a table. If there is a copy, its state may be
-// that of the copy.
-func (m *moving) withdraw(from, p int) ([]byte, error) {
+// withdraw removes a partition from a table. It sometimes returns the replica's state instead, as
+// in a failover.
+func (m *handoffModel) withdraw(from, p int) ([]byte, error) {
 	copied := m.copied[p] && m.choose(2) == 0
 	if copied {
 		if err := m.update(); err != nil {
@@ -115,37 +114,37 @@ func (m *moving) withdraw(from, p int) ([]byte, error) {
 	state := m.tables[from].Withdraw(m.at(from), p)
 	if copied {
 		fmt.Fprintf(&m.log, "%d was copied\n", p)
-		state = m.tables[copies].Withdraw(m.at(copies), p)
+		state = m.tables[replicaTable].Withdraw(m.at(replicaTable), p)
 	}
 	return state, nil
 }
 
-// copies is the table of copies.
-const copies = 2
+// replicaTable is the index of the table that holds the replicas.
+const replicaTable = 2
 
-// copy begins to copy a partition. What was there of an older copy goes.
-func (m *moving) copy(p int) error {
+// copy replaces the replica of a partition with a snapshot.
+func (m *handoffModel) copy(p int) error {
 	fmt.Fprintf(&m.log, "%d is copied\n", p)
 	m.copied[p] = true
-	state := m.tables[m.has[p]].Copy(m.at(m.has[p]), p)
-	return m.tables[copies].Update(m.at(copies), p, state)
+	state := m.tables[m.owner[p]].Copy(m.at(m.owner[p]), p)
+	return m.tables[replicaTable].Update(m.at(replicaTable), p, state)
 }
 
-// update brings the copies up to date. Changes may come twice.
-func (m *moving) update() (err error) {
+// update applies pending changes to the replicas, sometimes twice.
+func (m *handoffModel) update() (err error) {
 	m.log.WriteString("copies are updated\n")
-	for i := range copies {
+	for i := range replicaTable {
 		m.tables[i].Changed(m.at(i), func(p int, state []byte) {
 			for n := int64(0); m.copied[p] && n <= m.choose(2); n++ {
-				err = errors.Join(err, m.tables[copies].Update(m.at(copies), p, state))
+				err = errors.Join(err, m.tables[replicaTable].Update(m.at(replicaTable), p, state))
 			}
 		})
 	}
 	return err
 }
 
-// call is the next: a new one, or one that follows up on another.
-func (m *moving) call() limiter.Call {
+// call returns a new call, or a follow-up to an earlier one.
+func (m *handoffModel) call() limiter.Call {
 	if len(m.calls) > 0 && m.choose(3) == 0 {
 		return m.followUp(m.calls[m.choose(int64(len(m.calls)))])
 	}
@@ -182,7 +181,7 @@ func (m *moving) call() limiter.Call {
 }
 
 // followUp confirms, cancels, renews, releases or settles.
-func (m *moving) followUp(call limiter.Call) limiter.Call {
+func (m *handoffModel) followUp(call limiter.Call) limiter.Call {
 	call.Charges = slices.Clone(call.Charges)
 	slots := slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool {
 		return c.Limit.Algorithm != limiter.Concurrency || c.Cost == 0
@@ -199,7 +198,7 @@ func (m *moving) followUp(call limiter.Call) limiter.Call {
 	at, ended := m.ended[call.Hold]
 	switch {
 	case call.Op == limiter.Hold && ended && m.now.Mono-at > int64(2*time.Second):
-		call.Op = limiter.Peek // tables need not remember it
+		call.Op = limiter.Peek // the tables may have forgotten the hold
 	case call.Op == limiter.Hold:
 		if !ended {
 			m.ended[call.Hold] = m.now.Mono
@@ -215,29 +214,29 @@ func (m *moving) followUp(call limiter.Call) limiter.Call {
 	return call
 }
 
-func (m *moving) step() string {
+func (m *handoffModel) step() string {
 	ahead := pick(m, 0, 0, 1, time.Millisecond, time.Second, 3*time.Second, m.last.RetryAfter, m.last.NextUnit, m.last.ResetAfter-1)
 	ahead = min(max(ahead, 0), 10*time.Minute) // receipts last for an hour
 	m.now.Mono += int64(ahead)
 	m.now.Wall += int64(ahead)
 	if m.choose(3) == 0 {
-		if wrong := m.move(partitionOf(pick(m, m.subjects...))); wrong != "" {
-			return wrong
+		if failure := m.move(partitionOf(pick(m, m.subjects...))); failure != "" {
+			return failure
 		}
 	}
-	if err := m.follow(); err != nil {
+	if err := m.stepReplicas(); err != nil {
 		return err.Error()
 	}
 	call := m.call()
 	p := partitionOf(call.Subject)
 	got, want := make([]limiter.Result, len(call.Charges)), make([]limiter.Result, len(call.Charges))
 	fmt.Fprintf(&m.log, "+%v %+v\n", time.Duration(m.now.Mono-epoch), call)
-	if err := m.tables[1-m.has[p]].Do(m.at(1-m.has[p]), &call, got); !errors.Is(err, limiter.ErrElsewhere) {
+	if err := m.tables[1-m.owner[p]].Do(m.at(1-m.owner[p]), &call, got); !errors.Is(err, limiter.ErrElsewhere) {
 		return fmt.Sprintf("the other table: %v", err)
 	}
-	err, errStill := m.tables[m.has[p]].Do(m.at(m.has[p]), &call, got), m.still.Do(m.now, &call, want)
-	if (err == nil) != (errStill == nil) {
-		return fmt.Sprintf("got error %v, want %v", err, errStill)
+	err, wantErr := m.tables[m.owner[p]].Do(m.at(m.owner[p]), &call, got), m.reference.Do(m.now, &call, want)
+	if (err == nil) != (wantErr == nil) {
+		return fmt.Sprintf("got error %v, want %v", err, wantErr)
 	}
 	if err == nil && !slices.Equal(got, want) {
 		return fmt.Sprintf("got %+v\nwant %+v", got, want)
@@ -246,30 +245,30 @@ func (m *moving) step() string {
 	return ""
 }
 
-// follow does something for the copies, now and then.
-func (m *moving) follow() error {
+// stepReplicas randomly snapshots, updates or sweeps the replicas.
+func (m *handoffModel) stepReplicas() error {
 	switch m.choose(8) {
 	case 1, 2:
 		return m.copy(partitionOf(pick(m, m.subjects...)))
 	case 3, 4:
 		return m.update()
 	case 5:
-		m.tables[copies].Sweep(m.at(copies), 1000)
+		m.tables[replicaTable].Sweep(m.at(replicaTable), 1000)
 	}
 	return nil
 }
 
-// Whatever is handed over, and whenever, makes no difference to any answer.
-func TestMovingMakesNoDifference(t *testing.T) {
+// No sequence of handoffs changes any result.
+func TestHandoffsDoNotChangeResults(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		m := newMoving(rapidChooser{t})
+		m := newHandoffModel(rapidChooser{t})
 		for range 40 {
-			if wrong := m.step(); wrong != "" {
-				t.Fatalf("%s\n%s", m.log.String(), wrong)
+			if failure := m.step(); failure != "" {
+				t.Fatalf("%s\n%s", m.log.String(), failure)
 			}
 		}
-		for p := range pieces {
+		for p := range testPartitions {
 			for i, table := range m.tables {
 				table.Withdraw(m.at(i), p)
 			}

@@ -7,29 +7,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-func perHour(count int64) *limiter.Limit {
-	return &limiter.Limit{Name: "hour", Algorithm: limiter.TokenBucket, Count: count, Period: time.Hour}
-}
-
 func TestClosedPartitions(t *testing.T) {
 	t.Parallel()
-	table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
-	call, results := callOf(limiter.Take, somebody, perHour(5), 1), make([]limiter.Result, 1)
-	p := partitionOf(somebody)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+	call, results := callOf(limiter.Take, testSubject, perHour(5), 1), make([]limiter.Result, 1)
+	p := partitionOf(testSubject)
 	for range 2 {
 		if err := table.Do(limiter.At(epoch), call, results); !errors.Is(err, limiter.ErrElsewhere) || table.Has(p) {
 			t.Errorf("closed: %v", err)
 		}
 		table.Open(p)
-		if err := table.Do(limiter.At(epoch), call, results); err != nil || !table.Has(p) || table.Has((p+1)%pieces) {
+		if err := table.Do(limiter.At(epoch), call, results); err != nil || !table.Has(p) || table.Has((p+1)%testPartitions) {
 			t.Errorf("opened: %v", err)
 		}
 		table.Withdraw(limiter.At(epoch), p)
 	}
-	for _, none := range []int{-1, pieces, math.MaxInt} {
+	for _, none := range []int{-1, testPartitions, math.MaxInt} {
 		table.Open(none)
 		state := table.Withdraw(limiter.At(epoch), none)
 		if err := table.Deposit(limiter.At(epoch), none, []byte{1}); !errors.Is(err, limiter.ErrState) || state != nil || table.Has(none) {
@@ -38,23 +35,19 @@ func TestClosedPartitions(t *testing.T) {
 	}
 }
 
-// What a journal put into a closed partition, and what comes from another
-// table, are one counter: that in which more was spent.
-func TestDepositMeetsWhatWasRestored(t *testing.T) {
+// A counter that was restored from a journal merges with one from a handoff, and the higher count
+// wins.
+func TestDepositMergesWithRestoredCounter(t *testing.T) {
 	t.Parallel()
 	quota := &limiter.Limit{Algorithm: limiter.Quota, Count: 100, Period: time.Hour}
 	end := epoch - epoch%int64(time.Hour) + int64(time.Hour)
 	for _, spent := range []int64{5, 50} {
 		from, to := newTable(), limiter.NewTable(limiter.TableOptions{Closed: true})
-		call := callOf(limiter.Take, somebody, quota, 20)
+		call := callOf(limiter.Take, testSubject, quota, 20)
 		do(t, from, epoch, call)
-		if err := to.Restore(limiter.At(epoch), call.Charges[0].ID(somebody), limiter.Window{Used: spent, End: end}); err != nil {
-			t.Fatal(err)
-		}
-		p := int(somebody.Point() >> (64 - 12))
-		if err := to.Deposit(limiter.At(epoch), p, from.Withdraw(limiter.At(epoch), p)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, to.Restore(limiter.At(epoch), call.Charges[0].ID(testSubject), limiter.Window{Used: spent, End: end}))
+		p := int(testSubject.Point() >> (64 - 12))
+		testkit.Must(t, to.Deposit(limiter.At(epoch), p, from.Withdraw(limiter.At(epoch), p)))
 		call.Op = limiter.Peek
 		if got, want := do(t, to, epoch, call).Remaining, 100-max(spent, 20); got != want || to.Len() != 1 {
 			t.Errorf("%d remain in %d counters, want %d", got, to.Len(), want)
@@ -62,8 +55,8 @@ func TestDepositMeetsWhatWasRestored(t *testing.T) {
 	}
 }
 
-// A table takes what is handed over, however full it is, and has no counters for new
-// keys until there is room again.
+// A table accepts a handoff beyond MaxKeys. New keys then get no counters until there is room
+// again.
 func TestDepositIntoAFullTable(t *testing.T) {
 	t.Parallel()
 	from := limiter.NewTable(limiter.TableOptions{Partitions: 1})
@@ -90,13 +83,12 @@ func TestDepositIntoAFullTable(t *testing.T) {
 	}
 }
 
-// However partitions move while calls come, the limits admit what they would in
-// one table.
-func TestMovingUnderCalls(t *testing.T) {
+// Handoffs during concurrent calls do not change how many are admitted.
+func TestHandoffDuringCalls(t *testing.T) {
 	t.Parallel()
 	tables := [2]*limiter.Table{
-		limiter.NewTable(limiter.TableOptions{Partitions: pieces}),
-		limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true}),
+		limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}),
+		limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true}),
 	}
 	const keys, count, takers = 20, 50, 4
 	now := limiter.At(epoch)
@@ -104,7 +96,7 @@ func TestMovingUnderCalls(t *testing.T) {
 	var mover, calls sync.WaitGroup
 	mover.Go(func() {
 		for from := 0; ; from = 1 - from {
-			for p := range pieces {
+			for p := range testPartitions {
 				if err := tables[1-from].Deposit(now, p, tables[from].Withdraw(now, p)); err != nil {
 					t.Error(err)
 				}

@@ -9,17 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// limitOf10 is a limit of 10 that a hold of 4 leaves 6 of, whatever counts it.
-func limitOf10(a limiter.Algorithm) *limiter.Limit {
-	return &limiter.Limit{Name: "l", Algorithm: a, Count: 10, Period: time.Hour, Burst: burstOf(a, 9)}
-}
-
-// held is a call about hold id, open for a second, that costs 4.
-func held(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
-	call := callOf(op, somebody, l, 4)
+// holdCall returns a call of cost 4 for the given hold. A new hold expires after a second.
+func holdCall(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
+	call := callOf(op, testSubject, l, 4)
 	call.Hold.Lo = id
 	if op == limiter.Hold {
 		call.Lapse = sec
@@ -27,13 +23,12 @@ func held(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
 	return call
 }
 
-// Whatever happens to two holds in whatever order, a unit is spent if and
-// only if a confirmation asked for it.
+// In any order of events on two holds, units are spent only by a confirmation, and only once.
 func TestHoldsEndInEveryOrder(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		events string // h, H: hold; c, C: confirm; x, X: cancel; -: the lapse passes; r: reset
-		want   string // remaining after each
+		events string // h: hold; c: confirm; x: cancel (uppercase for the second hold); -: holds expire; r: reset
+		want   string // remaining after each event; - means 10
 	}{
 		{"hc", "66"},
 		{"hx", "6-"},
@@ -68,7 +63,7 @@ func TestHoldsEndInEveryOrder(t *testing.T) {
 		{"hHrcC", "62222"},
 		{"hcrC", "66-6"},
 	}
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		for _, test := range tests {
 			t.Run(fmt.Sprintf("%v/%s", a, test.events), func(t *testing.T) {
 				t.Parallel()
@@ -80,49 +75,46 @@ func TestHoldsEndInEveryOrder(t *testing.T) {
 					}
 					switch event {
 					case 'h', 'H':
-						if r := do(t, table, now, held(limiter.Hold, id, l)); !r.Allowed || r.RetryAfter != 0 {
+						if r := do(t, table, now, holdCall(limiter.Hold, id, l)); !r.Allowed || r.RetryAfter != 0 {
 							t.Errorf("event %d: %+v", i, r)
 						}
 					case 'c', 'C':
-						do(t, table, now, held(limiter.Confirm, id, l))
+						do(t, table, now, holdCall(limiter.Confirm, id, l))
 					case 'x', 'X':
-						do(t, table, now, held(limiter.Cancel, id, l))
+						do(t, table, now, holdCall(limiter.Cancel, id, l))
 					case 'r':
-						do(t, table, now, callOf(limiter.Reset, somebody, l, 1))
+						do(t, table, now, callOf(limiter.Reset, testSubject, l, 1))
 					case '-':
 						now += int64(sec)
 					}
 					want := map[byte]int64{'6': 6, '2': 2, '-': 10}[test.want[i]]
-					if r := do(t, table, now, callOf(limiter.Peek, somebody, l, 1)); r.Remaining != want {
+					if r := do(t, table, now, callOf(limiter.Peek, testSubject, l, 1)); r.Remaining != want {
 						t.Fatalf("event %d, %c: %d remain, want %d", i, event, r.Remaining, want)
 					}
 				}
-				leavesNothing(t, table, now, l)
+				wantNoLeak(t, table, now, l)
 			})
 		}
 	}
 }
 
-// leavesNothing checks that once every hold has lapsed and all counters are
-// reset the table is empty: nothing stays reserved, and nothing was given
-// back twice.
-func leavesNothing(t *testing.T, table *limiter.Table, now int64, l *limiter.Limit) {
+// wantNoLeak checks that the table is empty once all holds have expired and the counter is reset:
+// no entry stays reserved, and none was freed twice.
+func wantNoLeak(t *testing.T, table *limiter.Table, now int64, l *limiter.Limit) {
 	t.Helper()
 	now += int64(limiter.MaxLapse)
 	table.Sweep(limiter.At(now), 1<<20)
-	do(t, table, now, callOf(limiter.Reset, somebody, l, 1))
+	do(t, table, now, callOf(limiter.Reset, testSubject, l, 1))
 	if table.Len() != 0 {
 		t.Errorf("%d counters are left", table.Len())
 	}
 }
 
-// A held unit does not drain before it is charged, and windows charge it
-// where it is confirmed.
-func TestHoldAcrossTheTurnOfAWindow(t *testing.T) {
+// Held units do not drain, and count in the window in which they are confirmed.
+func TestHoldAcrossWindowBoundary(t *testing.T) {
 	t.Parallel()
-	// 10 per 10 s; the epoch is 2 s into a window. 6 are taken at 0 s, 4 held
-	// at 7.5 s, and 1 asked for at 7.9 s, before the turn, and at 8.1 s,
-	// behind it, where the hold is confirmed.
+	// The limit is 10 per 10 s, and a window ends 8 s after the epoch. The test takes 6 at 0 s, holds 4
+	// at 7.5 s, peeks at 7.9 s and 8.1 s, and then confirms.
 	tests := []struct {
 		algorithm              limiter.Algorithm
 		before, after, charged int64 // remaining
@@ -130,7 +122,7 @@ func TestHoldAcrossTheTurnOfAWindow(t *testing.T) {
 		{limiter.TokenBucket, 6, 6, 6}, // the 6 have drained; the 4 do not while they are held
 		{limiter.LeakyBucket, 6, 6, 6},
 		{limiter.FixedWindow, 0, 6, 6},
-		{limiter.SlidingWindow, 0, 0, 0}, // 99 % of 6 and 4
+		{limiter.SlidingWindow, 0, 0, 0}, // 99% of 6, plus 4
 		{limiter.SlidingLog, 0, 0, 0},
 	}
 	for _, test := range tests {
@@ -138,13 +130,13 @@ func TestHoldAcrossTheTurnOfAWindow(t *testing.T) {
 		l := &limiter.Limit{Algorithm: test.algorithm, Count: 10, Period: 10 * sec, Burst: burstOf(test.algorithm, 9)}
 		take(t, table, l, 0, 6)
 		peek := func(after time.Duration) int64 {
-			return do(t, table, epoch+int64(after), callOf(limiter.Peek, somebody, l, 1)).Remaining
+			return do(t, table, epoch+int64(after), callOf(limiter.Peek, testSubject, l, 1)).Remaining
 		}
-		if r := do(t, table, epoch+int64(7500*ms), held(limiter.Hold, 1, l)); !r.Allowed {
+		if r := do(t, table, epoch+int64(7500*ms), holdCall(limiter.Hold, 1, l)); !r.Allowed {
 			t.Errorf("%v: %+v", test.algorithm, r)
 		}
 		got := []int64{peek(7900 * ms), peek(8100 * ms)}
-		do(t, table, epoch+int64(8100*ms), held(limiter.Confirm, 1, l))
+		do(t, table, epoch+int64(8100*ms), holdCall(limiter.Confirm, 1, l))
 		got = append(got, peek(8100*ms))
 		if want := []int64{test.before, test.after, test.charged}; fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%v: %d remain, want %d", test.algorithm, got, want)
@@ -152,8 +144,8 @@ func TestHoldAcrossTheTurnOfAWindow(t *testing.T) {
 	}
 }
 
-// A confirmation that comes too late is charged although others have spent
-// the units meanwhile, and the debt is waited for.
+// A late confirmation is charged even if other calls have spent its units. Later calls wait for the
+// debt.
 func TestLateConfirmationBecomesDebt(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
@@ -166,11 +158,11 @@ func TestLateConfirmationBecomesDebt(t *testing.T) {
 		{limiter.SlidingLog, time.Hour},
 	} {
 		table, l := newTable(), limitOf10(row.algorithm)
-		do(t, table, epoch, held(limiter.Hold, 1, l))
+		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		if r := take(t, table, l, sec, 10); !r.Allowed {
 			t.Errorf("%v: %+v", row.algorithm, r)
 		}
-		late := do(t, table, epoch+int64(sec), held(limiter.Confirm, 1, l))
+		late := do(t, table, epoch+int64(sec), holdCall(limiter.Confirm, 1, l))
 		next := take(t, table, l, sec, 1)
 		if !late.Allowed || late.Remaining != 0 || next.Allowed || next.Contended || next.RetryAfter != row.wait {
 			t.Errorf("%v: confirmed %+v, then %+v, want a wait of %v", row.algorithm, late, next, row.wait)
@@ -178,19 +170,19 @@ func TestLateConfirmationBecomesDebt(t *testing.T) {
 	}
 }
 
-// A denial says whether it is the holds of others alone that stand in the way.
+// Contended is set if only open holds cause a denial.
 func TestContended(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table, l := newTable(), limitOf10(a)
 		take(t, table, l, 0, 4)
-		do(t, table, epoch, held(limiter.Hold, 1, l))
+		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		for _, row := range []struct {
 			cost               int64
 			allowed, contended bool
 		}{{2, true, false}, {3, false, true}, {6, false, true}, {7, false, false}, {11, false, false}} {
 			for _, op := range []limiter.Op{limiter.Peek, limiter.Hold} {
-				call := callOf(op, somebody, l, row.cost)
+				call := callOf(op, testSubject, l, row.cost)
 				call.Hold.Hi, call.Hold.Lo, call.Lapse = uint64(op), uint64(row.cost), 1
 				if r := do(t, table, epoch, call); r.Allowed != row.allowed || r.Contended != row.contended {
 					t.Errorf("%v, op %d for %d: %+v", a, op, row.cost, r)
@@ -205,8 +197,8 @@ func TestContended(t *testing.T) {
 // One hold reserves all its limits or none.
 func TestHoldIsAllOrNothing(t *testing.T) {
 	t.Parallel()
-	table, call := newTable(), &limiter.Call{Op: limiter.Hold, Subject: somebody, Hold: limiter.HoldID{Hi: 1}, Lapse: sec}
-	for _, a := range spending {
+	table, call := newTable(), &limiter.Call{Op: limiter.Hold, Subject: testSubject, Hold: limiter.HoldID{Hi: 1}, Lapse: sec}
+	for _, a := range rateAlgorithms {
 		broad := limitOf10(a)
 		narrow := *broad
 		narrow.Name, narrow.Count, narrow.Burst = "narrow", 3, burstOf(a, 2)
@@ -218,9 +210,7 @@ func TestHoldIsAllOrNothing(t *testing.T) {
 	results := make([]limiter.Result, len(call.Charges))
 	for i, allowed := range []bool{true, false} {
 		call.Hold.Lo++
-		if err := table.Do(limiter.At(epoch), call, results); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(limiter.At(epoch), call, results))
 		for at := range results {
 			want := int64(8)
 			switch {
@@ -236,25 +226,23 @@ func TestHoldIsAllOrNothing(t *testing.T) {
 	}
 }
 
-// A hold's id is used once.
 func TestHoldIDIsUsedOnce(t *testing.T) {
 	t.Parallel()
 	for _, ending := range []limiter.Op{limiter.Hold, limiter.Confirm, limiter.Cancel} {
 		table, l := newTable(), limitOf10(limiter.TokenBucket)
-		do(t, table, epoch, held(limiter.Hold, 1, l))
+		do(t, table, epoch, holdCall(limiter.Hold, 1, l))
 		if ending != limiter.Hold {
-			do(t, table, epoch, held(ending, 1, l))
+			do(t, table, epoch, holdCall(ending, 1, l))
 		}
-		var wrong *limiter.CallError
-		err := table.Do(limiter.At(epoch), held(limiter.Hold, 1, l), make([]limiter.Result, 1))
-		if !errors.As(err, &wrong) || wrong.Field != "hold" {
+		var callErr *limiter.CallError
+		err := table.Do(limiter.At(epoch), holdCall(limiter.Hold, 1, l), make([]limiter.Result, 1))
+		if !errors.As(err, &callErr) || callErr.Field != "hold" {
 			t.Errorf("after op %d: %v", ending, err)
 		}
 	}
 }
 
-// Holds are bounded: by what a full table has room for, by subject, and in
-// all. What is refused holds nothing.
+// Holds are bounded by MaxKeys, per subject, and per table. A refused hold reserves nothing.
 func TestHoldsAreBounded(t *testing.T) {
 	t.Parallel()
 	big := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: limiter.MaxCount, Period: time.Hour}
@@ -285,7 +273,7 @@ func TestHoldsAreBounded(t *testing.T) {
 			if err := hold(row.want); !errors.Is(err, limiter.ErrFull) || table.Len() != row.want {
 				t.Errorf("one more: %v, %d counters", err, table.Len())
 			}
-			// Room is kept for what was admitted.
+			// An admitted hold has reserved the entry that its confirmation needs.
 			call := callOf(limiter.Confirm, subject(0), big, 1)
 			call.Hold.Lo = 1
 			if r := do(t, table, epoch, call); !r.Allowed || table.Len() != row.want {
@@ -299,11 +287,10 @@ func TestHoldsAreBounded(t *testing.T) {
 	}
 }
 
-// Many hold, confirm, cancel and take at one time: exactly the limit is
-// spent, and never more than that is admitted.
+// Concurrent holds, confirmations, cancellations and takes admit exactly the limit.
 func TestConcurrentHolds(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 500, Period: time.Hour, Burst: burstOf(a, 499)}
 		var admitted, ids atomic.Int64
@@ -311,7 +298,7 @@ func TestConcurrentHolds(t *testing.T) {
 		for worker := range 8 {
 			workers.Go(func() {
 				results := make([]limiter.Result, 1)
-				call := callOf(limiter.Take, somebody, l, 1)
+				call := callOf(limiter.Take, testSubject, l, 1)
 				ask := func(op limiter.Op) bool {
 					call.Op, call.Lapse = op, sec
 					if err := table.Do(limiter.At(epoch), call, results); err != nil {
@@ -342,7 +329,7 @@ func TestConcurrentHolds(t *testing.T) {
 			}
 		})
 		workers.Wait()
-		if left := do(t, table, epoch, callOf(limiter.Peek, somebody, l, 1)).Remaining; admitted.Load()+left != 500 || left != 0 {
+		if left := do(t, table, epoch, callOf(limiter.Peek, testSubject, l, 1)).Remaining; admitted.Load()+left != 500 || left != 0 {
 			t.Errorf("%v: %d admitted, %d left of 500", a, admitted.Load(), left)
 		}
 	}

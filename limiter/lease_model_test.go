@@ -12,33 +12,32 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// leaseModel is the most literal account of two concurrency limits and a rate
-// that leases are charged together.
+// leaseModel is a naive model of two concurrency limits and a rate limit that are charged together.
 type leaseModel struct {
-	limits [3]*limiter.Limit // two of slots, and a log
-	seats  []seat
-	held   []heldSeat
+	limits [3]*limiter.Limit // two concurrency limits and a sliding log
+	slots  []modelSlot
+	held   []modelHold
 	ended  map[uint64]int64 // when holds ended
-	spent  []int64          // times
+	spent  []int64          // times of the log's entries
 }
 
-// seat is a slot of limit that a lease has.
-type seat struct {
-	limit  int
-	lease  uint64
-	lapses int64
+// modelSlot is a lease's slot in one limit.
+type modelSlot struct {
+	limit   int
+	lease   uint64
+	expires int64
 }
 
-// heldSeat is what one hold reserves: a slot of each, or a unit.
-type heldSeat struct {
-	id     uint64
-	limits []int
-	lapses int64
+// modelHold reserves one slot or unit in each of its limits.
+type modelHold struct {
+	id      uint64
+	limits  []int
+	expires int64
 }
 
-func (m *leaseModel) pass(now int64) {
-	m.seats = slices.DeleteFunc(m.seats, func(s seat) bool { return s.lapses <= now })
-	m.held = slices.DeleteFunc(m.held, func(h heldSeat) bool { return h.lapses <= now })
+func (m *leaseModel) dropExpired(now int64) {
+	m.slots = slices.DeleteFunc(m.slots, func(s modelSlot) bool { return s.expires <= now })
+	m.held = slices.DeleteFunc(m.held, func(h modelHold) bool { return h.expires <= now })
 	m.spent = slices.DeleteFunc(m.spent, func(at int64) bool { return at <= now-int64(m.limits[2].Period) })
 }
 
@@ -47,12 +46,12 @@ func (m *leaseModel) hasEnded(hold uint64) bool {
 	return ended
 }
 
-// used is what counts against limit i.
+// used returns the usage of limit i, including holds.
 func (m *leaseModel) used(i int) int64 {
 	n := len(m.spent)
 	if i < 2 {
 		n = 0
-		for _, s := range m.seats {
+		for _, s := range m.slots {
 			if s.limit == i {
 				n++
 			}
@@ -68,27 +67,27 @@ func (m *leaseModel) used(i int) int64 {
 
 func (m *leaseModel) free(i int) int64 { return max(m.limits[i].Count-m.used(i), 0) }
 
-// has is the place of the lease's seat in limit i, or -1.
-func (m *leaseModel) has(i int, lease uint64) int {
-	return slices.IndexFunc(m.seats, func(s seat) bool { return s.limit == i && s.lease == lease })
+// slotIndex returns the index in m.slots of the lease's slot in limit i, or -1.
+func (m *leaseModel) slotIndex(i int, lease uint64) int {
+	return slices.IndexFunc(m.slots, func(s modelSlot) bool { return s.limit == i && s.lease == lease })
 }
 
-func (m *leaseModel) sit(now int64, i int, call *limiter.Call) {
-	m.seats = append(m.seats, seat{i, call.Lease.Lo, now + int64(min(call.TTL, m.limits[i].Period))})
+func (m *leaseModel) occupy(now int64, i int, call *limiter.Call) {
+	m.slots = append(m.slots, modelSlot{i, call.Lease.Lo, now + int64(min(call.TTL, m.limits[i].Period))})
 }
 
-// do carries the call out on the given limits and returns which of them admit.
+// do applies the call to the given limits and reports which of them admit it.
 func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
-	m.pass(now)
+	m.dropExpired(now)
 	admits := make([]bool, len(on))
 	for j, i := range on {
 		admits[j] = m.free(i) > 0
 	}
 	all := !slices.Contains(admits, false)
 	yes := slices.Repeat([]bool{true}, len(on))
-	sitting := func() (n int) {
+	occupied := func() (n int) {
 		for _, i := range on {
-			if i < 2 && m.has(i, call.Lease.Lo) >= 0 {
+			if i < 2 && m.slotIndex(i, call.Lease.Lo) >= 0 {
 				n++
 			}
 		}
@@ -96,7 +95,7 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 	}
 	switch call.Op {
 	case limiter.Acquire:
-		if sitting() > 0 {
+		if occupied() > 0 {
 			return yes
 		}
 		fallthrough
@@ -107,34 +106,34 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 			case i == 2:
 				m.spent = append(m.spent, now)
 			case call.Op == limiter.Acquire:
-				m.sit(now, i, call)
+				m.occupy(now, i, call)
 			}
 		}
 	case limiter.Hold:
 		if all {
-			m.held = append(m.held, heldSeat{call.Hold.Lo, on, now + int64(call.Lapse)})
+			m.held = append(m.held, modelHold{call.Hold.Lo, on, now + int64(call.Lapse)})
 		}
 	case limiter.Cancel, limiter.Confirm, limiter.Occupy:
 		return m.end(now, call, on)
 	case limiter.Renew:
-		whole := sitting() == len(on)
+		whole := occupied() == len(on)
 		for j, i := range on {
-			if admits[j] = m.has(i, call.Lease.Lo) >= 0; whole {
-				m.seats = slices.Delete(m.seats, m.has(i, call.Lease.Lo), m.has(i, call.Lease.Lo)+1)
-				m.sit(now, i, call)
+			if admits[j] = m.slotIndex(i, call.Lease.Lo) >= 0; whole {
+				m.slots = slices.Delete(m.slots, m.slotIndex(i, call.Lease.Lo), m.slotIndex(i, call.Lease.Lo)+1)
+				m.occupy(now, i, call)
 			}
 		}
 	case limiter.Release:
 		for j, i := range on {
-			if at := m.has(i, call.Lease.Lo); at >= 0 {
-				m.seats = slices.Delete(m.seats, at, at+1)
+			if at := m.slotIndex(i, call.Lease.Lo); at >= 0 {
+				m.slots = slices.Delete(m.slots, at, at+1)
 			}
 			admits[j] = m.free(i) > 0
 		}
-	case limiter.Peek, limiter.Settle, limiter.Update: // which slots have no part in
-	case limiter.Refund: // which the model does not generate
+	case limiter.Peek, limiter.Settle, limiter.Update: // these do not change slots
+	case limiter.Refund: // the test generates none
 	case limiter.Reset:
-		m.seats = slices.DeleteFunc(m.seats, func(s seat) bool { return slices.Contains(on, s.limit) })
+		m.slots = slices.DeleteFunc(m.slots, func(s modelSlot) bool { return slices.Contains(on, s.limit) })
 		for j, i := range on {
 			if i == 2 {
 				m.spent = nil
@@ -145,14 +144,14 @@ func (m *leaseModel) do(now int64, call *limiter.Call, on []int) []bool {
 	return admits
 }
 
-// end is a confirmation or a cancellation.
+// end applies a Confirm, Occupy or Cancel.
 func (m *leaseModel) end(now int64, call *limiter.Call, on []int) []bool {
 	admits, again := make([]bool, len(on)), m.hasEnded(call.Hold.Lo)
 	if !again {
 		m.ended[call.Hold.Lo] = now
 	}
 	open := len(m.held)
-	m.held = slices.DeleteFunc(m.held, func(h heldSeat) bool { return h.id == call.Hold.Lo })
+	m.held = slices.DeleteFunc(m.held, func(h modelHold) bool { return h.id == call.Hold.Lo })
 	held := len(m.held) < open
 	for j, i := range on {
 		switch {
@@ -162,7 +161,7 @@ func (m *leaseModel) end(now int64, call *limiter.Call, on []int) []bool {
 		case i == 2:
 			m.spent = append(m.spent, now)
 		case call.Op == limiter.Occupy && (held || m.free(i) > 0):
-			m.sit(now, i, call)
+			m.occupy(now, i, call)
 		case call.Op == limiter.Occupy:
 			continue
 		}
@@ -171,8 +170,7 @@ func (m *leaseModel) end(now int64, call *limiter.Call, on []int) []bool {
 	return admits
 }
 
-// A table and the model live through the same random history, and agree on
-// who is admitted and on what is free.
+// In a random history, a table and the model agree on every admission and remaining count.
 func TestLeasesAgainstModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -186,7 +184,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 		now := epoch
 		var history strings.Builder
 		holds, unknown := uint64(0), uint64(1000)
-		owner := map[uint64][]int{} // of a hold: the limits that it is of
+		holdLimits := map[uint64][]int{} // by hold ID
 		for range 60 {
 			now += int64(pick(c, 0, 0, ms, 100*ms, 300*ms, 300*ms-1, sec, sec-1, 2*sec))
 			if c.choose(10) == 0 {
@@ -195,7 +193,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 			call := limiter.Call{
 				Op: pick(c, limiter.Acquire, limiter.Acquire, limiter.Acquire, limiter.Renew, limiter.Renew, limiter.Release, limiter.Release,
 					limiter.Hold, limiter.Hold, limiter.Occupy, limiter.Occupy, limiter.Confirm, limiter.Cancel, limiter.Take, limiter.Peek, limiter.Reset),
-				Subject: somebody, Lease: limiter.LeaseID{Lo: uint64(1 + c.choose(5))}, TTL: pick(c, sec, 300*ms, 50*ms, time.Hour),
+				Subject: testSubject, Lease: limiter.LeaseID{Lo: uint64(1 + c.choose(5))}, TTL: pick(c, sec, 300*ms, 50*ms, time.Hour),
 			}
 			on := pick(c, []int{0}, []int{1}, []int{0, 1}, []int{0, 2}, []int{1, 0, 2})
 			if call.Op == limiter.Renew || call.Op == limiter.Release {
@@ -204,18 +202,18 @@ func TestLeasesAgainstModel(t *testing.T) {
 			if call.Op == limiter.Hold {
 				holds++
 				call.Hold.Lo, call.Lapse = holds, pick(c, sec, 100*ms)
-				owner[holds] = on
+				holdLimits[holds] = on
 			} else if call.Op.OfHold() {
 				call.Hold.Lo = uint64(c.choose(int64(holds + 1)))
-				if call.Hold.Lo == 0 { // a hold that never was
+				if call.Hold.Lo == 0 { // use an unknown hold
 					unknown++
 					call.Hold.Lo = unknown
-					owner[unknown] = []int{0, 2}
+					holdLimits[unknown] = []int{0, 2}
 				}
-				if on = owner[call.Hold.Lo]; m.hasEnded(call.Hold.Lo) && now-m.ended[call.Hold.Lo] > int64(2*sec) {
-					continue // the table need not remember it
+				if on = holdLimits[call.Hold.Lo]; m.hasEnded(call.Hold.Lo) && now-m.ended[call.Hold.Lo] > int64(2*sec) {
+					continue // the table may have forgotten the hold
 				}
-				call.Lease.Lo = 100 + call.Hold.Lo // each hold is on the way to a lease of its own
+				call.Lease.Lo = 100 + call.Hold.Lo // each hold becomes a separate lease
 			}
 			for _, i := range on {
 				call.Charges = append(call.Charges, limiter.Charge{Limit: m.limits[i], Tag: m.limits[i].Tag(), Cost: 1})

@@ -7,17 +7,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// slots is a concurrency limit with a TTL of a second.
-func slots(count int64) *limiter.Limit {
+// concurrencyLimit returns a concurrency limit with a TTL of a second.
+func concurrencyLimit(count int64) *limiter.Limit {
 	return &limiter.Limit{Name: "slots", Algorithm: limiter.Concurrency, Count: count, Period: sec}
 }
 
-// leased is a call about the slot of lease id in l, for a second.
-func leased(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
-	call := callOf(op, somebody, l, 1)
+// leaseCall returns a call for the given lease, with a TTL of a second.
+func leaseCall(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
+	call := callOf(op, testSubject, l, 1)
 	call.Lease.Lo, call.TTL = id, sec
 	if op.OfHold() {
 		call.Hold.Lo, call.Lapse = id, sec
@@ -25,13 +26,12 @@ func leased(op limiter.Op, id uint64, l *limiter.Limit) *limiter.Call {
 	return call
 }
 
-// Whatever happens to two leases of a limit of two slots, in whatever order, a
-// slot is occupied from its acquisition until it is released or lapses.
+// In any order of events on two leases, a slot is occupied from its acquisition until it is
+// released or expires.
 func TestLeasesInEveryOrder(t *testing.T) {
 	t.Parallel()
-	// a, A: acquire; n, N: renew; r, R: release; h, H: hold; o, O: occupy; c:
-	// confirm; x: cancel, of the first lease and of the second; -: half a TTL
-	// passes; 0: reset. What is denied is followed by !.
+	// a: acquire; n: renew; r: release; h: hold; o: occupy; c: confirm; x: cancel (uppercase for the
+	// second lease); -: half a TTL passes; 0: reset. A ! follows each denied call.
 	tests := []struct {
 		events string
 		free   string // after each event
@@ -72,7 +72,7 @@ func TestLeasesInEveryOrder(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.events, func(t *testing.T) {
 			t.Parallel()
-			table, l, now := newTable(), slots(2), epoch
+			table, l, now := newTable(), concurrencyLimit(2), epoch
 			ops := map[rune]limiter.Op{
 				'a': limiter.Acquire, 'n': limiter.Renew, 'r': limiter.Release, 'h': limiter.Hold,
 				'o': limiter.Occupy, 'c': limiter.Confirm, 'x': limiter.Cancel, '0': limiter.Reset,
@@ -90,94 +90,92 @@ func TestLeasesInEveryOrder(t *testing.T) {
 						id = 2
 					}
 					op := ops[[]rune(strings.ToLower(string(event)))[0]]
-					r := do(t, table, now, leased(op, id, l))
+					r := do(t, table, now, leaseCall(op, id, l))
 					if denied := strings.HasPrefix(test.events[i+1:], "!"); r.Allowed == denied || op == limiter.Renew && denied && r.RetryAfter != limiter.Never {
 						t.Errorf("event %d, %c: %+v", i, event, r)
 					}
 				}
-				if r := do(t, table, now, callOf(limiter.Peek, somebody, l, 1)); r.Remaining != int64(free[0]-'0') {
+				if r := do(t, table, now, callOf(limiter.Peek, testSubject, l, 1)); r.Remaining != int64(free[0]-'0') {
 					t.Fatalf("event %d, %c: %d free, want %c", i, event, r.Remaining, free[0])
 				}
 				free = free[1:]
 			}
-			leavesNothing(t, table, now, l)
+			wantNoLeak(t, table, now, l)
 		})
 	}
 }
 
-// A slot comes back at its TTL and not a nanosecond before, and what a denial
-// says to wait is the time until then.
-func TestSlotComesBackAtItsTTL(t *testing.T) {
+// A slot is freed exactly at its TTL, and a denial reports the time until then.
+func TestSlotIsFreedAtItsTTL(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), slots(1)
-	if r := do(t, table, epoch, leased(limiter.Acquire, 1, l)); !r.Allowed || r.Remaining != 0 || r.ResetAfter != sec || r.NextUnit != sec {
+	table, l := newTable(), concurrencyLimit(1)
+	if r := do(t, table, epoch, leaseCall(limiter.Acquire, 1, l)); !r.Allowed || r.Remaining != 0 || r.ResetAfter != sec || r.NextUnit != sec {
 		t.Errorf("acquired: %+v", r)
 	}
-	r := do(t, table, epoch+int64(400*ms), leased(limiter.Acquire, 2, l))
+	r := do(t, table, epoch+int64(400*ms), leaseCall(limiter.Acquire, 2, l))
 	if r.Allowed || r.RetryAfter != 600*ms || r.NextUnit != 600*ms || r.ResetAfter != 600*ms {
 		t.Errorf("denied: %+v", r)
 	}
-	if r := do(t, table, epoch+int64(sec)-1, leased(limiter.Acquire, 2, l)); r.Allowed || r.RetryAfter != 1 {
+	if r := do(t, table, epoch+int64(sec)-1, leaseCall(limiter.Acquire, 2, l)); r.Allowed || r.RetryAfter != 1 {
 		t.Errorf("a nanosecond early: %+v", r)
 	}
-	if r := do(t, table, epoch+int64(sec), leased(limiter.Acquire, 2, l)); !r.Allowed {
+	if r := do(t, table, epoch+int64(sec), leaseCall(limiter.Acquire, 2, l)); !r.Allowed {
 		t.Errorf("at the TTL: %+v", r)
 	}
 }
 
-// Holders lapse in the order of their times, whatever the order in which they
-// came, and a limit bounds the TTL.
-func TestHoldersLapseInOrder(t *testing.T) {
+// Leases expire by their TTLs, regardless of acquisition order. The limit's period caps the TTL.
+func TestLeasesExpireInOrder(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), slots(4)
+	table, l := newTable(), concurrencyLimit(4)
 	for i, ttl := range []time.Duration{800 * ms, 200 * ms, time.Hour, 500 * ms} {
-		call := leased(limiter.Acquire, uint64(i+1), l)
+		call := leaseCall(limiter.Acquire, uint64(i+1), l)
 		call.TTL = ttl
 		do(t, table, epoch, call)
 	}
 	for _, passed := range []time.Duration{0, 100 * ms} {
 		want := limiter.Result{Limit: 4, RetryAfter: 200*ms - passed, NextUnit: 200*ms - passed, ResetAfter: sec - passed}
-		if got := do(t, table, epoch+int64(passed), callOf(limiter.Peek, somebody, l, 1)); got != want {
+		if got := do(t, table, epoch+int64(passed), callOf(limiter.Peek, testSubject, l, 1)); got != want {
 			t.Errorf("at %v: got %+v, want %+v", passed, got, want)
 		}
 	}
-	fewer := slots(2) // its two last to come lapse at 800 ms and at 1 s
-	if r := do(t, table, epoch+int64(100*ms), callOf(limiter.Take, somebody, fewer, 1)); r.Allowed || r.Remaining != 0 || r.RetryAfter != 700*ms {
+	fewer := concurrencyLimit(2) // the last two leases expire at 800 ms and 1 s
+	if r := do(t, table, epoch+int64(100*ms), callOf(limiter.Take, testSubject, fewer, 1)); r.Allowed || r.Remaining != 0 || r.RetryAfter != 700*ms {
 		t.Errorf("with fewer slots than holders: %+v", r)
 	}
-	more := slots(5)
+	more := concurrencyLimit(5)
 	more.Period = time.Minute
-	if r := do(t, table, epoch+int64(100*ms), callOf(limiter.Take, somebody, more, 1)); !r.Allowed || r.Remaining != 1 || r.NextUnit != 100*ms {
+	if r := do(t, table, epoch+int64(100*ms), callOf(limiter.Take, testSubject, more, 1)); !r.Allowed || r.Remaining != 1 || r.NextUnit != 100*ms {
 		t.Errorf("with more slots and a longer TTL, which is the same counter: %+v", r)
 	}
 	for at, free := range map[time.Duration]int64{199 * ms: 0, 200 * ms: 1, 500 * ms: 2, 800 * ms: 3, sec: 4} {
 		table := newTable()
 		for i, ttl := range []time.Duration{800 * ms, 200 * ms, time.Hour, 500 * ms} {
-			call := leased(limiter.Acquire, uint64(i+1), l)
+			call := leaseCall(limiter.Acquire, uint64(i+1), l)
 			call.TTL = ttl
 			do(t, table, epoch, call)
 		}
-		if got := do(t, table, epoch+int64(at), callOf(limiter.Peek, somebody, l, 1)); got.Remaining != free {
+		if got := do(t, table, epoch+int64(at), callOf(limiter.Peek, testSubject, l, 1)); got.Remaining != free {
 			t.Errorf("at %v: %d free, want %d", at, got.Remaining, free)
 		}
 	}
 }
 
-// A take asks, and occupies nothing, whatever it costs.
+// A take of any cost only checks for a free slot.
 func TestTakeOccupiesNothing(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), slots(1)
+	table, l := newTable(), concurrencyLimit(1)
 	for _, cost := range []int64{0, 1, 5} {
-		if r := do(t, table, epoch, callOf(limiter.Take, somebody, l, cost)); !r.Allowed || r.Remaining != 1 {
+		if r := do(t, table, epoch, callOf(limiter.Take, testSubject, l, cost)); !r.Allowed || r.Remaining != 1 {
 			t.Errorf("cost %d: %+v", cost, r)
 		}
 	}
-	call := leased(limiter.Acquire, 1, l)
+	call := leaseCall(limiter.Acquire, 1, l)
 	call.Charges[0].Cost = 7
 	if r := do(t, table, epoch, call); !r.Allowed || table.Len() != 1 {
 		t.Errorf("acquired for 7: %+v, %d counters", r, table.Len())
 	}
-	if r := do(t, table, epoch, callOf(limiter.Take, somebody, l, 1)); r.Allowed {
+	if r := do(t, table, epoch, callOf(limiter.Take, testSubject, l, 1)); r.Allowed {
 		t.Errorf("a take beside the holder: %+v", r)
 	}
 }
@@ -186,18 +184,16 @@ func TestTakeOccupiesNothing(t *testing.T) {
 // nothing.
 func TestAcquireIsAllOrNothing(t *testing.T) {
 	t.Parallel()
-	wide, narrow := slots(3), slots(1)
+	wide, narrow := concurrencyLimit(3), concurrencyLimit(1)
 	narrow.Name = "narrow"
 	rate := &limiter.Limit{Name: "rate", Algorithm: limiter.SlidingLog, Count: 2, Period: time.Hour}
 	table, results := newTable(), make([]limiter.Result, 3)
 	acquire := func(op limiter.Op, id uint64, limits ...*limiter.Limit) bool {
-		call := limiter.Call{Op: op, Subject: somebody, Lease: limiter.LeaseID{Lo: id}, TTL: sec}
+		call := limiter.Call{Op: op, Subject: testSubject, Lease: limiter.LeaseID{Lo: id}, TTL: sec}
 		for _, l := range limits {
 			call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: 1})
 		}
-		if err := table.Do(limiter.At(epoch), &call, results[:len(limits)]); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(limiter.At(epoch), &call, results[:len(limits)]))
 		for _, r := range results[:len(limits)] {
 			if !r.Allowed {
 				return false
@@ -234,24 +230,22 @@ func TestAcquireIsAllOrNothing(t *testing.T) {
 	}
 }
 
-// A hold that lapsed has left its slot to others: occupying it then must not
-// put one too many in.
-func TestOccupyAfterTheLapse(t *testing.T) {
+// Occupy must not exceed the limit if its hold has expired and another lease has the slot.
+func TestOccupyAfterHoldExpires(t *testing.T) {
 	t.Parallel()
-	table, l := newTable(), slots(1)
-	do(t, table, epoch, leased(limiter.Hold, 1, l))
-	do(t, table, epoch+int64(sec), leased(limiter.Acquire, 2, l))
-	if r := do(t, table, epoch+int64(sec), leased(limiter.Occupy, 1, l)); r.Allowed {
+	table, l := newTable(), concurrencyLimit(1)
+	do(t, table, epoch, leaseCall(limiter.Hold, 1, l))
+	do(t, table, epoch+int64(sec), leaseCall(limiter.Acquire, 2, l))
+	if r := do(t, table, epoch+int64(sec), leaseCall(limiter.Occupy, 1, l)); r.Allowed {
 		t.Errorf("both have the one slot: %+v", r)
 	}
-	do(t, table, epoch+int64(sec), leased(limiter.Release, 2, l))
-	leavesNothing(t, table, epoch+int64(sec), l)
+	do(t, table, epoch+int64(sec), leaseCall(limiter.Release, 2, l))
+	wantNoLeak(t, table, epoch+int64(sec), l)
 }
 
-// 100,000 cycles of many leases leave nothing behind.
-func TestCyclesLeaveNothing(t *testing.T) {
-	table, l := newTable(), slots(limiter.MaxHolders)
-	call, results := leased(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+func TestAcquireAndReleaseDoNotLeak(t *testing.T) {
+	table, l := newTable(), concurrencyLimit(limiter.MaxHolders)
+	call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
 	ask := func(op limiter.Op, id int) {
 		call.Op, call.Lease.Lo, call.Subject = op, uint64(id+1), subject(id%7)
 		if err := table.Do(limiter.At(epoch), call, results); err != nil || !results[0].Allowed {
@@ -259,7 +253,7 @@ func TestCyclesLeaveNothing(t *testing.T) {
 		}
 	}
 	const cycles, open = 100_000, 1000
-	before := heap()
+	before := liveHeap()
 	for i := range cycles {
 		ask(limiter.Acquire, i)
 		if i >= open {
@@ -272,27 +266,25 @@ func TestCyclesLeaveNothing(t *testing.T) {
 	for i := range open {
 		ask(limiter.Release, cycles-open+i)
 	}
-	after := heap()
+	after := liveHeap()
 	if table.Len() != 0 || int64(after-before) > 64<<10 {
 		t.Errorf("%d slots are occupied, %d bytes are left", table.Len(), int64(after-before))
 	}
 	runtime.KeepAlive(table)
 }
 
-// Slots that nobody looks at any more are swept, and make room in a full table.
-func TestLapsedSlotsAreSwept(t *testing.T) {
+// Expired leases are swept without a call on their key, which makes room in a full table.
+func TestExpiredLeasesAreSwept(t *testing.T) {
 	t.Parallel()
 	const most = 3000
-	table, l := limiter.NewTable(limiter.TableOptions{MaxKeys: most}), slots(10)
-	call, results := leased(limiter.Acquire, 1, l), make([]limiter.Result, 1)
+	table, l := limiter.NewTable(limiter.TableOptions{MaxKeys: most}), concurrencyLimit(10)
+	call, results := leaseCall(limiter.Acquire, 1, l), make([]limiter.Result, 1)
 	acquire := func(at time.Duration, i int) error {
 		call.Subject, call.Lease.Lo = subject(i), uint64(i+1)
 		return table.Do(limiter.At(epoch+int64(at)), call, results)
 	}
 	for i := range most {
-		if err := acquire(0, i); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, acquire(0, i))
 	}
 	if err := acquire(sec-1, most); !errors.Is(err, limiter.ErrFull) {
 		t.Errorf("one more than fit: %v", err)
@@ -306,7 +298,7 @@ func TestLapsedSlotsAreSwept(t *testing.T) {
 	}
 }
 
-func TestWrongLeases(t *testing.T) {
+func TestInvalidLeaseCalls(t *testing.T) {
 	t.Parallel()
 	rate := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: sec}
 	for field, change := range map[string]func(*limiter.Call){
@@ -316,16 +308,16 @@ func TestWrongLeases(t *testing.T) {
 		"op":               func(c *limiter.Call) { c.Op = limiter.Settle + 1 },
 		"hold":             func(c *limiter.Call) { c.Op = limiter.Occupy },
 	} {
-		call := leased(limiter.Acquire, 1, slots(1))
+		call := leaseCall(limiter.Acquire, 1, concurrencyLimit(1))
 		change(call)
-		var wrong *limiter.CallError
-		if err := newTable().Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.As(err, &wrong) || wrong.Field != field {
+		var callErr *limiter.CallError
+		if err := newTable().Do(limiter.At(epoch), call, make([]limiter.Result, 1)); !errors.As(err, &callErr) || callErr.Field != field {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
 }
 
-func TestConcurrencyLimitFaults(t *testing.T) {
+func TestInvalidConcurrencyLimits(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*limiter.Limit){
 		"count: must be at most": func(l *limiter.Limit) { l.Count = limiter.MaxHolders + 1 },
@@ -333,13 +325,13 @@ func TestConcurrencyLimitFaults(t *testing.T) {
 		"burst: only":            func(l *limiter.Limit) { l.Burst = 1 },
 		"align: only":            func(l *limiter.Limit) { l.Align = limiter.AlignFirst },
 	} {
-		l := slots(5)
+		l := concurrencyLimit(5)
 		change(l)
 		if err := l.Validate(); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}
-	if err := slots(5).Validate(); err != nil {
+	if err := concurrencyLimit(5).Validate(); err != nil {
 		t.Error(err)
 	}
 }

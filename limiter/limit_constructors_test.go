@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestLimitsMadeInCode(t *testing.T) {
+func TestLimitConstructors(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ got, want Limit }{
 		"second": {PerSecond(3), Limit{Algorithm: TokenBucket, Count: 3, Period: time.Second}},
@@ -29,8 +29,7 @@ func TestLimitsMadeInCode(t *testing.T) {
 	}
 }
 
-// A limit is a value: deriving one from it leaves it as it was.
-func TestDerivingChangesNothing(t *testing.T) {
+func TestWithMethodsDoNotModifyTheLimit(t *testing.T) {
 	t.Parallel()
 	base := PerMinute(100)
 	_ = base.WithBurst(20).WithName("other").WithAlgorithm(SlidingLog)

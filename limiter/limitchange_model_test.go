@@ -89,7 +89,7 @@ func newChangeModel(t *testing.T, seed uint64) *changeModel {
 	m.extras = m.settles && m.choose(2) == 0
 	a := pick(m, limiter.TokenBucket, limiter.LeakyBucket)
 	if seed%20 == 0 { // the oracle is slow
-		a = pick(m, spending...)
+		a = pick(m, rateAlgorithms...)
 	}
 	low := limiter.Limit{Algorithm: a, Count: pick(m, int64(1), 5, 7, 100), Period: pick(m, sec, time.Minute, 10*time.Minute)}
 	high := low
@@ -132,7 +132,7 @@ func (m *changeModel) isBucket() bool {
 
 // verify compares the counter with the oracles, and returns how much of it remains.
 func (m *changeModel) verify() int64 {
-	got := m.do(callOf(limiter.Peek, somebody, m.inForce, 1), false)
+	got := m.do(callOf(limiter.Peek, testSubject, m.inForce, 1), false)
 	fmt.Fprintf(&m.log, "  %d left\n", got.Remaining)
 	if !m.isBucket() {
 		return got.Remaining
@@ -150,7 +150,7 @@ func (m *changeModel) verify() int64 {
 }
 
 func (m *changeModel) check(id int) {
-	call := callOf(limiter.Take, somebody, m.inForce, pick(m, 1, 1, 2, m.inForce.Capacity()/2, m.inForce.Capacity()))
+	call := callOf(limiter.Take, testSubject, m.inForce, pick(m, 1, 1, 2, m.inForce.Capacity()/2, m.inForce.Capacity()))
 	if m.settles && m.choose(2) == 0 {
 		call = withReceipt(m.inForce, id, pick(m, call.Charges[0].Cost, call.Charges[0].Cost, 0))
 	}

@@ -25,28 +25,14 @@ func newChangingTable(moves bool) *changingTable {
 func (m *changingTable) do(t testing.TB, at time.Duration, call *limiter.Call) limiter.Result {
 	t.Helper()
 	if now := limiter.At(epoch + int64(at)); m.moves {
-		if err := m.table.Deposit(now, 0, m.table.Withdraw(now, 0)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, m.table.Deposit(now, 0, m.table.Withdraw(now, 0)))
 	}
 	return do(t, m.table, epoch+int64(at), call)
 }
 
 func (m *changingTable) take(t testing.TB, at time.Duration, l *limiter.Limit, cost int64) limiter.Result {
 	t.Helper()
-	return m.do(t, at, callOf(limiter.Take, somebody, l, cost))
-}
-
-func withReceipt(l *limiter.Limit, receipt int, estimate int64) *limiter.Call {
-	call := callOf(limiter.Take, somebody, l, estimate)
-	call.Receipt = limiter.ReceiptID{Hi: 1 << 40, Lo: uint64(receipt)}
-	return call
-}
-
-func settlementOf(take *limiter.Call, actual int64) *limiter.Call {
-	call := callOf(limiter.Settle, take.Subject, take.Charges[0].Limit, actual)
-	call.Receipt, call.Charged = take.Receipt, take.Charges[0].Cost
-	return call
+	return m.do(t, at, callOf(limiter.Take, testSubject, l, cost))
 }
 
 func withAndWithoutHandoffs(t *testing.T, name string, test func(t *testing.T, m *changingTable)) {
@@ -186,7 +172,7 @@ func TestSettlementsFollowARaisedLimit(t *testing.T) {
 		m.take(t, 0, low, 10)
 		for i := range 100 {
 			at := time.Duration(i+1) * sec
-			if r := m.do(t, at, callOf(limiter.Peek, somebody, high, 0)); r.Remaining != 600 {
+			if r := m.do(t, at, callOf(limiter.Peek, testSubject, high, 0)); r.Remaining != 600 {
 				t.Fatalf("after %v: %d left, want 600", at, r.Remaining)
 			}
 			m.do(t, at, settlementOf(withReceipt(high, i+1, 0), 10))
@@ -197,7 +183,7 @@ func TestSettlementsFollowARaisedLimit(t *testing.T) {
 func TestRefundedEstimatesLeaveNoCooldown(t *testing.T) {
 	t.Parallel()
 	const ban = 10 * time.Minute
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		l := &limiter.Limit{Algorithm: a, Count: 30, Period: time.Hour}
 		if a == limiter.LeakyBucket {
 			l.Burst = 29
@@ -249,7 +235,7 @@ func TestRefundOfAnEarlierWindowKeepsTheCooldown(t *testing.T) {
 	m, l := newChangingTable(false), &limiter.Limit{Algorithm: limiter.SlidingLog, Count: 1, Period: sec}
 	slow := withReceipt(l, 1, 1)
 	m.do(t, 0, slow)
-	flood := callOf(limiter.Take, somebody, l, 1)
+	flood := callOf(limiter.Take, testSubject, l, 1)
 	flood.Charges[0].Cooldown = time.Hour
 	m.do(t, time.Minute, flood)
 	m.do(t, time.Minute, flood)

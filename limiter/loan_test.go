@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,33 +15,33 @@ type loanStep struct {
 	op           limiter.Op
 	id, back     uint64
 	want, unused int64
-	count        int64 // a second, if the limit is another
-	// What it answers.
+	count        int64 // per second; 0 means 1000
+	// The expected result.
 	retryMS   int64
 	lent      int32
 	remaining int64
 }
 
-// I2: what is in the bucket and what is out never exceed the burst together, wherever the
-// partition goes meanwhile.
+// Invariant I2: a bucket's tokens and those on loan never exceed the burst together, even across
+// handoffs.
 func TestLoans(t *testing.T) {
 	t.Parallel()
 	first := loanStep{cost: 1, id: 1, want: 20, lent: 20, remaining: 79}
 	for name, steps := range map[string][]loanStep{
-		"refill stops at burst less what is out":    {first, {ms: 50, remaining: 80}},
+		"refill stops at burst minus the loan":      {first, {ms: 50, remaining: 80}},
 		"a quarter at most":                         {{cost: 1, id: 1, want: 90, lent: 25, remaining: 74}},
 		"only while more than a quarter is left":    {{cost: 75, id: 1, want: 5, remaining: 25}, {ms: 2, cost: 1, id: 2, want: 5, lent: 5, remaining: 21}},
-		"not beside a denial":                       {{cost: 50, remaining: 50}, {cost: 51, id: 1, want: 5, remaining: 50, retryMS: 1}},
-		"one id once":                               {first, {cost: 1, id: 1, want: 20, remaining: 78}},
-		"what is unused comes back, once":           {first, {ms: 50, back: 1, unused: 15, remaining: 95}, {ms: 50, back: 1, unused: 15, remaining: 95}},
-		"no more comes back than went":              {first, {back: 1, unused: 1000, remaining: 99}},
-		"what does not is spent at its end":         {first, {ms: 99, remaining: 80}, {ms: 105, remaining: 85}, {ms: 120, remaining: 100}},
-		"too late to bring it back":                 {first, {ms: 100, back: 1, unused: 20, remaining: 80}},
-		"back and anew in one call":                 {first, {ms: 20, cost: 1, back: 1, id: 2, want: 10, lent: 10, remaining: 69}},
-		"a reset leaves it out":                     {first, {op: limiter.Reset, remaining: 80}, {ms: 110, remaining: 90}},
-		"who needs its place waits for its end":     {first, {ms: 50, cost: 90, remaining: 80, retryMS: 60}, {ms: 110, cost: 90}},
-		"its end forgives nothing of a lower limit": {first, {count: 1, cost: 79}, {ms: 200, count: 1, cost: 1, retryMS: 800}},
-		"a look borrows nothing":                    {{op: limiter.Peek, cost: 1, id: 1, want: 20, remaining: 100}},
+		"a denied call borrows nothing":             {{cost: 50, remaining: 50}, {cost: 51, id: 1, want: 5, remaining: 50, retryMS: 1}},
+		"an ID borrows once":                        {first, {cost: 1, id: 1, want: 20, remaining: 78}},
+		"unused tokens are returned once":           {first, {ms: 50, back: 1, unused: 15, remaining: 95}, {ms: 50, back: 1, unused: 15, remaining: 95}},
+		"a return cannot exceed the loan":           {first, {back: 1, unused: 1000, remaining: 99}},
+		"an expired loan is spent":                  {first, {ms: 99, remaining: 80}, {ms: 105, remaining: 85}, {ms: 120, remaining: 100}},
+		"a late return is ignored":                  {first, {ms: 100, back: 1, unused: 20, remaining: 80}},
+		"return and borrow in one call":             {first, {ms: 20, cost: 1, back: 1, id: 2, want: 10, lent: 10, remaining: 69}},
+		"a reset keeps the loan":                    {first, {op: limiter.Reset, remaining: 80}, {ms: 110, remaining: 90}},
+		"a large cost waits for the loan to expire": {first, {ms: 50, cost: 90, remaining: 80, retryMS: 60}, {ms: 110, cost: 90}},
+		"expiry keeps the debt of a lower limit":    {first, {count: 1, cost: 79}, {ms: 200, count: 1, cost: 1, retryMS: 800}},
+		"a peek borrows nothing":                    {{op: limiter.Peek, cost: 1, id: 1, want: 20, remaining: 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -59,9 +60,7 @@ func playLoans(t *testing.T, steps []loanStep, moves bool) {
 		if moves {
 			state := table.Withdraw(now, 0)
 			table = limiter.NewTable(limiter.TableOptions{Partitions: 1})
-			if err := table.Deposit(now, 0, state); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, table.Deposit(now, 0, state))
 		}
 		l.Count = cmp.Or(s.count, 1000)
 		call := limiter.Call{
@@ -77,6 +76,6 @@ func playLoans(t *testing.T, steps []loanStep, moves bool) {
 		table.Sweep(limiter.At(int64(time.Hour)), 1<<20)
 	}
 	if table.Len() != 0 {
-		t.Errorf("%d places are taken an hour later", table.Len())
+		t.Errorf("%d entries are taken an hour later", table.Len())
 	}
 }

@@ -3,6 +3,8 @@ package limiter
 import (
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 // takeAt charges cost for the i-th subject.
@@ -10,9 +12,7 @@ func takeAt(t *testing.T, table *Table, at int64, i int, l *Limit, cost int64) R
 	t.Helper()
 	results := make([]Result, 1)
 	call := &Call{Subject: Subject{Hi: 1, Lo: uint64(i)}, Charges: []Charge{{Limit: l, Tag: l.Tag(), Cost: cost}}}
-	if err := table.Do(At(at), call, results); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, table.Do(At(at), call, results))
 	return results[0]
 }
 
@@ -26,7 +26,7 @@ func (t *Table) size() (slots, blocks int) {
 	return slots, blocks
 }
 
-// A flood's memory is given back, slots and log blocks alike.
+// A sweep after a flood frees the memory of slots and log blocks.
 func TestMemoryAfterAFlood(t *testing.T) {
 	t.Parallel()
 	table := NewTable(TableOptions{MaxKeys: 300_000})
@@ -57,9 +57,9 @@ func TestMemoryAfterAFlood(t *testing.T) {
 	}
 }
 
-// A lowered count makes a debt last longer, so a call that shows it puts the
-// counter's expiry off.
-func TestLoweredCountPutsExpiryOff(t *testing.T) {
+// A debt drains more slowly under a lower count, so even a denied call postpones the counter's
+// expiry.
+func TestLoweredCountPostponesExpiry(t *testing.T) {
 	t.Parallel()
 	table := NewTable(TableOptions{})
 	fast := &Limit{Algorithm: TokenBucket, Count: 1000, Period: time.Minute}
@@ -77,11 +77,11 @@ func TestLoweredCountPutsExpiryOff(t *testing.T) {
 	takeAt(t, table, later, 1, none, 1)
 	table.Sweep(At(later+int64(1000*time.Minute)), 1<<30)
 	if table.Len() != 0 {
-		t.Error("a count of 0 keeps a counter for ever")
+		t.Error("a count of 0 keeps a counter forever")
 	}
 }
 
-// A log's units have 16 bits, whatever count an unchecked limit has.
+// A log entry's 16-bit unit count must not overflow, even with an unvalidated limit.
 func TestUncheckedLogCount(t *testing.T) {
 	t.Parallel()
 	table := NewTable(TableOptions{})
@@ -94,9 +94,8 @@ func TestUncheckedLogCount(t *testing.T) {
 	}
 }
 
-// The rules themselves stand a clock that runs back, though a table's does
-// not.
-func TestRulesWithAnEarlierNow(t *testing.T) {
+// The algorithms tolerate a clock that runs backward, although a table's clock does not.
+func TestAlgorithmsTolerateEarlierTime(t *testing.T) {
 	t.Parallel()
 	for _, a := range []Algorithm{TokenBucket, LeakyBucket, FixedWindow, SlidingWindow} {
 		l := &Limit{Algorithm: a, Count: 1, Period: time.Second}
@@ -110,8 +109,7 @@ func TestRulesWithAnEarlierNow(t *testing.T) {
 	}
 }
 
-// Sketches are for four sliding windows at once, however many limits are flooded,
-// and go when they are over.
+// A table keeps sketches for at most four sliding windows, and frees them when the windows end.
 func TestMemoryOfSketches(t *testing.T) {
 	t.Parallel()
 	const keys = 1000

@@ -4,11 +4,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A state that has travelled much looks as if it lasted long. It does not take the place of
-// a newer one for that.
+// Each handoff rounds a counter's expiry up. That must not make an old state win a merge with a
+// newer one.
 func TestOldBucketDoesNotReplaceANewerOne(t *testing.T) {
 	t.Parallel()
 	l := &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 1, Period: time.Second}
@@ -18,9 +19,7 @@ func TestOldBucketDoesNotReplaceANewerOne(t *testing.T) {
 		return table.Do(at(ms), &limiter.Call{Charges: []limiter.Charge{{Limit: l, Cost: 1}}}, results) == nil && results[0].Allowed
 	}
 	move := func(from, to *limiter.Table, ms int64) {
-		if err := to.Deposit(at(ms+1), 0, from.Withdraw(at(ms), 0)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, to.Deposit(at(ms+1), 0, from.Withdraw(at(ms), 0)))
 	}
 	old, newer := limiter.NewTable(limiter.TableOptions{Partitions: 1}), limiter.NewTable(limiter.TableOptions{Partitions: 1})
 	if !admits(old, 0) || !admits(newer, 2000) {
@@ -55,10 +54,8 @@ func TestMergeOfTwoWindows(t *testing.T) {
 			tables, now := [...]*limiter.Table{limiter.NewTable(one), limiter.NewTable(one)}, epoch+int64(c.at)
 			take(t, tables[0], l, 0, c.early)
 			take(t, tables[1], l, 10*time.Minute, c.late)
-			if err := tables[into].Deposit(limiter.At(now), 0, tables[1-into].State(limiter.At(now), 0)); err != nil {
-				t.Fatal(err)
-			}
-			if got := do(t, tables[into], now, callOf(limiter.Peek, somebody, l, 0)); got.Remaining != c.remaining || got.ResetAfter != c.reset {
+			testkit.Must(t, tables[into].Deposit(limiter.At(now), 0, tables[1-into].State(limiter.At(now), 0)))
+			if got := do(t, tables[into], now, callOf(limiter.Peek, testSubject, l, 0)); got.Remaining != c.remaining || got.ResetAfter != c.reset {
 				t.Errorf("%s, into table %d: %+v, want %d remaining for %v", name, into, got, c.remaining, c.reset)
 			}
 		}

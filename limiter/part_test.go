@@ -46,8 +46,7 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// However members are divided into groups, what the groups may spend is at most
-// the limit: units at one time, and units per time.
+// However members are grouped, the groups' parts add up to at most the limit's capacity and rate.
 func TestPartsStayWithinTheLimit(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -59,7 +58,7 @@ func TestPartsStayWithinTheLimit(t *testing.T) {
 		if whole.Algorithm == limiter.TokenBucket || whole.Algorithm == limiter.LeakyBucket {
 			whole.Burst = rapid.OneOf(rapid.Int64Range(0, 30), rapid.Int64Range(0, limiter.MaxCount)).Draw(t, "burst")
 		}
-		groups := rapid.SliceOfN(rapid.IntRange(0, 12), 1, 12).Draw(t, "groups") // at most 144 years to a period
+		groups := rapid.SliceOfN(rapid.IntRange(0, 12), 1, 12).Draw(t, "groups") // so a stretched period is at most 144 years
 		n := 0
 		for _, k := range groups {
 			n += k
@@ -73,11 +72,11 @@ func TestPartsStayWithinTheLimit(t *testing.T) {
 			if part.Capacity() < 1 {
 				t.Fatalf("%d of %d: %+v admits nothing", k, n, part)
 			}
-			atOnce += holds(&part)
+			atOnce += storedUnits(&part)
 			rate.Add(rate, big.NewRat(part.Count, int64(part.Period)))
 		}
-		if atOnce > holds(&whole) {
-			t.Errorf("%d units at one time, of %d", atOnce, holds(&whole))
+		if atOnce > storedUnits(&whole) {
+			t.Errorf("%d units at one time, of %d", atOnce, storedUnits(&whole))
 		}
 		if most := big.NewRat(whole.Count, int64(whole.Period)); rate.Cmp(most) > 0 {
 			t.Errorf("%v units per ns, of %v", rate, most)
@@ -85,8 +84,8 @@ func TestPartsStayWithinTheLimit(t *testing.T) {
 	})
 }
 
-// holds is how many units l holds, without the one that a leaky bucket serves.
-func holds(l *limiter.Limit) int64 {
+// storedUnits returns the capacity of l, without the unit that a leaky bucket is serving.
+func storedUnits(l *limiter.Limit) int64 {
 	if l.Algorithm == limiter.LeakyBucket {
 		return l.Burst
 	}

@@ -3,10 +3,12 @@ package limiter
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// No answer shows whether the right memory is fetched.
-func TestMostSlotsAreWhereTheyAreFetched(t *testing.T) {
+// Prefetching the wrong address changes no result, so this test compares addresses.
+func TestPrefetchCoversMostSlots(t *testing.T) {
 	t.Parallel()
 	random, limit := rand.New(rand.NewPCG(1, 2)), PerMinute(1)
 	table, subjects := NewTable(TableOptions{Partitions: 4}), make([]Subject, 20_000)
@@ -14,20 +16,18 @@ func TestMostSlotsAreWhereTheyAreFetched(t *testing.T) {
 	for i := range subjects {
 		subjects[i] = Subject{random.Uint64(), random.Uint64()}
 		call.Subject = subjects[i]
-		table.Prefetch(call.Subject, 7) // at first of a shard without memory
-		if err := table.Do(At(0), &call, make([]Result, 1)); err != nil {
-			t.Fatal(err)
-		}
+		table.Prefetch(call.Subject, 7) // the first calls find shards without slots
+		testkit.Must(t, table.Do(At(0), &call, make([]Result, 1)))
 	}
-	there := 0
+	hits := 0
 	for _, subject := range subjects {
 		s := table.shardOf(subject)
 		_, half := s.addresses.of(slotKeyOf(subject, 7).hash())
 		if addressOf(s.slots.at(s.find(subject, &call.Charges[0])))-half < halfBytes {
-			there++
+			hits++
 		}
 	}
-	if there < len(subjects)*3/4 {
-		t.Errorf("%d of %d", there, len(subjects))
+	if hits < len(subjects)*3/4 {
+		t.Errorf("%d of %d", hits, len(subjects))
 	}
 }

@@ -4,18 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A plan that begins on the 31st in Sao Paulo, for seven years: each month has
-// its units once, from its first to its last moment, whatever the clock does
-// at the edge.
-func TestQuotaOfTheThirtyFirst(t *testing.T) {
+// A monthly quota anchored on the 31st grants its units exactly once in each window for seven
+// years, even if the clock steps back near the boundary.
+func TestQuotaAnchoredOnThe31st(t *testing.T) {
 	t.Parallel()
-	zone, err := time.LoadLocation("America/Sao_Paulo")
-	if err != nil {
-		t.Fatal(err)
-	}
+	zone := mustZone("America/Sao_Paulo")
 	limit := &limiter.Limit{
 		Algorithm: limiter.Quota, Count: 3, Period: 30 * 24 * time.Hour,
 		Align: limiter.AlignCalendar, Calendar: limiter.Month, Zone: zone, Anchor: 31,
@@ -24,14 +21,12 @@ func TestQuotaOfTheThirtyFirst(t *testing.T) {
 	mono := int64(0)
 	ask := func(wall time.Time, cost int64) limiter.Result {
 		mono++
-		call := callOf(limiter.Take, somebody, limit, cost)
+		call := callOf(limiter.Take, testSubject, limit, cost)
 		results := make([]limiter.Result, 1)
-		if err := table.Do(limiter.Instant{Mono: mono, Wall: wall.UnixNano()}, call, results); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(limiter.Instant{Mono: mono, Wall: wall.UnixNano()}, call, results))
 		return results[0]
 	}
-	// The last day of each month, and of the months that have it the 31st.
+	// Every window begins on the last day of a month.
 	begin := func(year int, month time.Month) time.Time {
 		return time.Date(year, month+1, 0, 0, 0, 0, 0, zone)
 	}
@@ -48,7 +43,7 @@ func TestQuotaOfTheThirtyFirst(t *testing.T) {
 			if r := ask(last, 1); !r.Allowed || r.Remaining != 0 {
 				t.Fatalf("%v: the last unit: %+v", last, r)
 			}
-			// A clock that is put back by an hour, and forth again, opens nothing.
+			// Setting the clock back an hour and forward again opens no new window.
 			if r := ask(last.Add(-time.Hour), 1); r.Allowed {
 				t.Fatalf("%v: an hour back: %+v", last, r)
 			}

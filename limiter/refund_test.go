@@ -3,6 +3,8 @@ package limiter
 import (
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
 )
 
 func TestRefund(t *testing.T) {
@@ -19,9 +21,7 @@ func TestRefund(t *testing.T) {
 				now += int64(time.Millisecond)
 				call.Charges = []Charge{{Limit: &limit, Tag: limit.Tag(), Cost: cost}}
 				results := make([]Result, 1)
-				if err := table.Do(At(now), &call, results); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, table.Do(At(now), &call, results))
 				return results[0].Remaining
 			}
 			for range 8 {
@@ -34,7 +34,7 @@ func TestRefund(t *testing.T) {
 				}
 			}
 			if left := do(Call{Op: Refund}, 100); left != 20 || table.Len() != 0 {
-				t.Errorf("%d left and %d places used after a refund of more than all; want 20 and 0", left, table.Len())
+				t.Errorf("%d left and %d entries used after a refund of more than all; want 20 and 0", left, table.Len())
 			}
 		})
 	}
@@ -53,9 +53,7 @@ func TestRefundFreesTheSlotsOfItsLease(t *testing.T) {
 			Op: step.op, Lease: LeaseID{Lo: step.lease}, TTL: time.Minute,
 			Charges: []Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 1}},
 		}
-		if err := table.Do(At(0), &call, results); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(At(0), &call, results))
 		if results[0].Remaining != step.left {
 			t.Errorf("%+v: %d slots left", step, results[0].Remaining)
 		}

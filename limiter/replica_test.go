@@ -6,35 +6,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// An update is for copies: it must not touch the counters of whoever has taken
-// over.
+// Update is for replicas. It must not change a partition that the table has taken over.
 func TestUpdateOfAnOpenPartition(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: pieces}), partitionOf(somebody)
-	empty := limiter.NewTable(limiter.TableOptions{Partitions: pieces}).Copy(limiter.At(epoch), p)
-	do(t, table, epoch, callOf(limiter.Take, somebody, perHour(5), 1))
+	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}), partitionOf(testSubject)
+	empty := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}).Copy(limiter.At(epoch), p)
+	do(t, table, epoch, callOf(limiter.Take, testSubject, perHour(5), 1))
 	if err := table.Update(limiter.At(epoch), p, empty); !errors.Is(err, limiter.ErrOpen) || table.Len() != 1 {
 		t.Errorf("%v, %d counters", err, table.Len())
 	}
-	if err := table.Update(limiter.At(epoch), pieces, empty); !errors.Is(err, limiter.ErrState) || table.Copy(limiter.At(epoch), pieces) != nil {
-		t.Errorf("a partition that is none: %v", err)
+	if err := table.Update(limiter.At(epoch), testPartitions, empty); !errors.Is(err, limiter.ErrState) || table.Copy(limiter.At(epoch), testPartitions) != nil {
+		t.Errorf("partition out of range: %v", err)
 	}
 }
 
-// Only what calls have changed is told, and once.
-func TestChangedTellsWhatCallsChanged(t *testing.T) {
+func TestChangedReportsEachChangeOnce(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true}), partitionOf(somebody)
-	changed := func(at time.Duration) (told int) {
+	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true}), partitionOf(testSubject)
+	changed := func(at time.Duration) (reported int) {
 		table.Changed(limiter.At(epoch+int64(at)), func(partition int, state []byte) {
-			if told++; partition != p || table.Deposit(limiter.At(epoch), p, state) == nil {
+			if reported++; partition != p || table.Deposit(limiter.At(epoch), p, state) == nil {
 				t.Errorf("partition %d, want %d, and no whole state", partition, p)
 			}
 		})
-		return told
+		return reported
 	}
 	l := perHour(5)
 	for i, step := range []struct {
@@ -46,7 +45,7 @@ func TestChangedTellsWhatCallsChanged(t *testing.T) {
 		{func() { take(t, table, l, 0, 5) }, 1},
 		{func() { take(t, table, l, 0, 1) }, 0}, // denied
 		{func() { take(t, table, l, time.Hour/5, 1); take(t, table, l, time.Hour/5, 1) }, 1},
-		{func() { do(t, table, epoch, callOf(limiter.Reset, somebody, l, 1)) }, 1},
+		{func() { do(t, table, epoch, callOf(limiter.Reset, testSubject, l, 1)) }, 1},
 		{func() { take(t, table, l, 0, 5); table.Copy(limiter.At(epoch), p) }, 0},
 		{func() { take(t, table, l, time.Hour, 5); table.Changed(limiter.At(epoch), nil) }, 0},
 		{func() { table.Sweep(limiter.At(epoch+int64(9*time.Hour)), 1000) }, 0},
@@ -59,13 +58,13 @@ func TestChangedTellsWhatCallsChanged(t *testing.T) {
 	}
 }
 
-// A copy that is made and kept up to date while calls come has missed none.
-func TestCopyUnderCalls(t *testing.T) {
+// A replica that is created and updated during concurrent calls misses none of them.
+func TestCopyDuringCalls(t *testing.T) {
 	t.Parallel()
 	const keys, count, takers = 200, 30, 3
 	now := limiter.At(epoch)
-	table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
-	copied := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+	copied := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 	update := func(p int, state []byte) {
 		if err := copied.Update(now, p, state); err != nil {
 			t.Error(err)
@@ -83,14 +82,14 @@ func TestCopyUnderCalls(t *testing.T) {
 		})
 	}
 	for range 20 {
-		for p := range pieces {
+		for p := range testPartitions {
 			update(p, table.Copy(now, p))
 			table.Changed(now, update)
 		}
 	}
 	calls.Wait()
 	table.Changed(now, update)
-	for p := range pieces {
+	for p := range testPartitions {
 		copied.Open(p)
 	}
 	for i := range keys {
@@ -100,39 +99,37 @@ func TestCopyUnderCalls(t *testing.T) {
 	}
 }
 
-// State has the counters, but leaves their changes to be told to the other replicas.
+// State returns the counters, and leaves their changes pending for the other replicas.
 func TestStateKeepsChanges(t *testing.T) {
 	t.Parallel()
-	now, p, l := limiter.At(epoch), partitionOf(somebody), perHour(5)
-	table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
+	now, p, l := limiter.At(epoch), partitionOf(testSubject), perHour(5)
+	table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
 	take(t, table, l, 0, 3)
-	other := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
-	if err := other.Deposit(now, p, table.State(now, p)); err != nil {
-		t.Fatal(err)
-	}
+	other := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
+	testkit.Must(t, other.Deposit(now, p, table.State(now, p)))
 	if got := take(t, other, l, 0, 1); got.Remaining != 1 {
 		t.Errorf("%d remain in the other table, want 1", got.Remaining)
 	}
-	told := 0
-	table.Changed(now, func(int, []byte) { told++ })
-	if told != 1 || !table.Has(p) || table.State(now, pieces) != nil {
-		t.Errorf("%d changes told, want 1; open: %t", told, table.Has(p))
+	reported := 0
+	table.Changed(now, func(int, []byte) { reported++ })
+	if reported != 1 || !table.Has(p) || table.State(now, testPartitions) != nil {
+		t.Errorf("%d changes reported, want 1; open: %t", reported, table.Has(p))
 	}
 }
 
 // Every call is either in the last changes or refused.
-func TestCloseChangedUnderCalls(t *testing.T) {
+func TestCloseChangedDuringCalls(t *testing.T) {
 	t.Parallel()
 	const count = 1_000_000
-	now, p, l := limiter.At(epoch), partitionOf(somebody), perHour(count)
+	now, p, l := limiter.At(epoch), partitionOf(testSubject), perHour(count)
 	for range 50 {
-		table := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Track: true})
-		replica := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true})
+		table := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Track: true})
+		replica := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true})
 		take(t, table, l, 0, 1)
 		admitted, started := int64(1), make(chan struct{})
 		var taking sync.WaitGroup
 		taking.Go(func() {
-			call, results := callOf(limiter.Take, somebody, l, 1), make([]limiter.Result, 1)
+			call, results := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1)
 			for close(started); table.Do(now, call, results) == nil && results[0].Allowed; {
 				admitted++
 			}
@@ -145,7 +142,7 @@ func TestCloseChangedUnderCalls(t *testing.T) {
 		})
 		taking.Wait()
 		replica.Open(p)
-		if got := do(t, replica, epoch, callOf(limiter.Peek, somebody, l, 0)); got.Remaining != count-admitted || table.Has(p) {
+		if got := do(t, replica, epoch, callOf(limiter.Peek, testSubject, l, 0)); got.Remaining != count-admitted || table.Has(p) {
 			t.Fatalf("the replica counts %d of %d; open: %t", count-got.Remaining, admitted, table.Has(p))
 		}
 	}
@@ -153,33 +150,33 @@ func TestCloseChangedUnderCalls(t *testing.T) {
 
 func TestCloseChangedWithoutTracking(t *testing.T) {
 	t.Parallel()
-	table, p := limiter.NewTable(limiter.TableOptions{Partitions: pieces}), partitionOf(somebody)
+	table, p := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions}), partitionOf(testSubject)
 	take(t, table, perHour(5), 0, 1)
-	for _, partition := range []int{-1, pieces, p} {
-		table.CloseChanged(limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was told") })
+	for _, partition := range []int{-1, testPartitions, p} {
+		table.CloseChanged(limiter.At(epoch), partition, func(int, []byte) { t.Error("a change was reported") })
 	}
-	if table.Has(p) || !table.Has((p+1)%pieces) || table.Len() != 1 {
-		t.Errorf("open: %t, the next partition: %t, %d counters", table.Has(p), table.Has((p+1)%pieces), table.Len())
+	if table.Has(p) || !table.Has((p+1)%testPartitions) || table.Len() != 1 {
+		t.Errorf("open: %t, the next partition: %t, %d counters", table.Has(p), table.Has((p+1)%testPartitions), table.Len())
 	}
 }
 
-// A copy that is given the omitted counters answers as one of the whole state, even if it is full.
+// A replica that is given the omitted counters matches the whole state, even if its table is full.
 func TestUpdateWithOmittedCounters(t *testing.T) {
 	t.Parallel()
-	now, p := limiter.At(epoch), partitionOf(somebody)
+	now, p := limiter.At(epoch), partitionOf(testSubject)
 	l := &limiter.Limit{Algorithm: limiter.FixedWindow, Count: 10, Period: time.Hour}
-	owner := limiter.NewTable(limiter.TableOptions{Partitions: pieces})
+	owner := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions})
 	var ids []limiter.CounterID
 	var known []limiter.WindowCount
 	for i := range 6 {
-		call := callOf(limiter.Take, limiter.Subject{Hi: uint64(i), Lo: somebody.Lo}, l, int64(i+1))
+		call := callOf(limiter.Take, limiter.Subject{Hi: uint64(i), Lo: testSubject.Lo}, l, int64(i+1))
 		do(t, owner, epoch, call)
 		id := call.Charges[0].ID(call.Subject)
 		ids, known = append(ids, id), append(known, limiter.WindowCount{ID: id, Window: owner.Window(id)})
 	}
 	state := owner.StateWithout(now, p, ids[:4])
 	for given, want := range map[int]int{0: 2, 4: 6} {
-		replica := limiter.NewTable(limiter.TableOptions{Partitions: pieces, Closed: true, MaxKeys: 1})
+		replica := limiter.NewTable(limiter.TableOptions{Partitions: testPartitions, Closed: true, MaxKeys: 1})
 		if err := replica.UpdateWith(now, p, state, known[:given]); err != nil || replica.Len() != want {
 			t.Fatalf("with %d counters: %v, %d counters, want %d", given, err, replica.Len(), want)
 		}

@@ -9,10 +9,10 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// BenchmarkTakeAmong takes among so many keys, all equally likely. pause-ms is the longest
-// that one call took while the table grew to that size.
+// BenchmarkTakeAmong takes from n equally likely keys. pause-ms is the slowest call while the table
+// grew to that size.
 func BenchmarkTakeAmong(b *testing.B) {
-	l := limitOf(limiter.TokenBucket)
+	l := benchLimit(limiter.TokenBucket)
 	for _, n := range []int{100_000, 10_000_000} {
 		var table *limiter.Table
 		var order []limiter.Subject
@@ -20,10 +20,10 @@ func BenchmarkTakeAmong(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			if table == nil {
 				keys := subjects(n)
-				table, order = limiter.NewTable(limiter.TableOptions{}), sequence(func(r *rand.Rand) uint64 { return r.Uint64N(uint64(n)) }, keys)
+				table, order = limiter.NewTable(limiter.TableOptions{}), accessOrder(func(r *rand.Rand) uint64 { return r.Uint64N(uint64(n)) }, keys)
 				pause = longestInsert(b, table, l, keys)
 			}
-			takes(b, table, l, order)
+			benchTakes(b, table, l, order)
 			b.ReportMetric(pause.Seconds()*1000, "pause-ms")
 		})
 	}
@@ -43,8 +43,8 @@ func longestInsert(b *testing.B, table *limiter.Table, l *limiter.Limit, keys []
 	return longest
 }
 
-// BenchmarkMemoryRead is the floor of a take among a million keys: one read, which has to
-// wait for the one before, in as much memory as they fill.
+// BenchmarkMemoryRead gives a lower bound for a take among a million keys: one dependent read in
+// the same amount of memory.
 func BenchmarkMemoryRead(b *testing.B) {
 	lines, order := make([][8]int, manyKeys), rand.Perm(manyKeys)
 	for i, at := range order {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -14,9 +15,7 @@ func TestSetBack(t *testing.T) {
 	limit := limiter.Limit{Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}
 	windowEnd := func(key uint64, now limiter.Instant) int64 {
 		call := limiter.Call{Op: limiter.Take, Subject: limiter.Subject{Hi: key, Lo: key}, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}
-		if err := table.Do(now, &call, make([]limiter.Result, 1)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(now, &call, make([]limiter.Result, 1)))
 		return table.Window(call.Charges[0].ID(call.Subject)).End / hour
 	}
 	wrong := limiter.Instant{Mono: 1, Wall: 5 * hour}
@@ -40,9 +39,7 @@ func TestRestoreAfterSetBackLastsUntilTheWindowEnds(t *testing.T) {
 	id, w := limiter.CounterID{Algorithm: limiter.Quota}, limiter.Window{Used: 1, End: 5 * hour}
 	for _, now := range []limiter.Instant{{Wall: 4 * hour}, {Mono: 1}} {
 		table.SetBack(now)
-		if err := table.Restore(now, id, w); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Restore(now, id, w))
 	}
 	if dropped := table.Sweep(limiter.At(4*hour), 1<<30); dropped != 0 {
 		t.Error("the counter was dropped an hour before its window ends")

@@ -8,13 +8,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A lease is acquired at an estimate, at once or by a hold, and settled while it
-// lasts or afterwards: units are settled, and slots are released.
-func TestSettlingWhatWasAcquired(t *testing.T) {
+// A lease's estimate can be settled before or after its release, whether it was acquired directly
+// or through a hold.
+func TestSettleLeaseEstimate(t *testing.T) {
 	t.Parallel()
 	units := &limiter.Limit{Name: "units", Algorithm: limiter.FixedWindow, Count: 100, Period: time.Hour, Align: limiter.AlignFirst}
-	of := func(op limiter.Op, cost int64) *limiter.Call {
-		call := leased(op, 1, slots(2))
+	newCall := func(op limiter.Op, cost int64) *limiter.Call {
+		call := leaseCall(op, 1, concurrencyLimit(2))
 		call.Charges = append(call.Charges, limiter.Charge{Limit: units, Tag: units.Tag(), Cost: cost})
 		call.Receipt.Lo = 7
 		if op.OfHold() {
@@ -22,43 +22,42 @@ func TestSettlingWhatWasAcquired(t *testing.T) {
 		}
 		return call
 	}
-	settle := callOf(limiter.Settle, somebody, units, 81)
+	settle := callOf(limiter.Settle, testSubject, units, 81)
 	settle.Receipt.Lo, settle.Charged = 7, 10
-	release := leased(limiter.Release, 1, slots(2))
+	release := leaseCall(limiter.Release, 1, concurrencyLimit(2))
 	for how, ops := range map[string][]limiter.Op{"at once": {limiter.Acquire}, "by a hold": {limiter.Hold, limiter.Occupy}} {
 		for when, then := range map[string][]*limiter.Call{"during the lease": {settle, release}, "after it": {release, settle}} {
 			table := newTable()
 			for _, op := range ops {
-				if r := do(t, table, epoch, of(op, 10)); !r.Allowed || r.Remaining != 1 {
+				if r := do(t, table, epoch, newCall(op, 10)); !r.Allowed || r.Remaining != 1 {
 					t.Errorf("%s, op %d: %+v", how, op, r)
 				}
 			}
 			if n := table.Len(); n != 3 {
-				t.Errorf("%s: %d places, want those of a slot, a counter and an open charge", how, n)
+				t.Errorf("%s: %d entries, want those of a slot, a counter and an open charge", how, n)
 			}
 			for _, call := range then {
 				do(t, table, epoch, call)
 			}
-			do(t, table, epoch, settle) // once more, for nothing
+			do(t, table, epoch, settle) // a repeat changes nothing
 			results := make([]limiter.Result, 2)
-			look := of(limiter.Peek, 1)
-			if err := table.Do(limiter.At(epoch), look, results); err != nil || results[0].Remaining != 2 || results[1].Remaining != 19 {
+			peek := newCall(limiter.Peek, 1)
+			if err := table.Do(limiter.At(epoch), peek, results); err != nil || results[0].Remaining != 2 || results[1].Remaining != 19 {
 				t.Errorf("%s, settled %s: %+v, %v", how, when, results, err)
 			}
 			if n := table.Len(); n != 2 {
-				t.Errorf("%s, settled %s: %d places, want those of a counter and a settled id", how, when, n)
+				t.Errorf("%s, settled %s: %d entries, want those of a counter and a settled id", how, when, n)
 			}
 		}
 	}
 }
 
-// A slot is nobody's to settle.
 func TestSlotsAreNotSettled(t *testing.T) {
 	t.Parallel()
-	call := leased(limiter.Settle, 1, slots(1))
+	call := leaseCall(limiter.Settle, 1, concurrencyLimit(1))
 	call.Receipt.Lo = 1
 	err := newTable().Do(limiter.At(epoch), call, make([]limiter.Result, 1))
-	if wrong, ok := errors.AsType[*limiter.CallError](err); !ok || wrong.Field != "charges[0].limit" {
+	if callErr, ok := errors.AsType[*limiter.CallError](err); !ok || callErr.Field != "charges[0].limit" {
 		t.Error(err)
 	}
 }

@@ -46,11 +46,10 @@ func TestShare(t *testing.T) {
 	}
 }
 
-// All shares together never admit more than the limit: here each takes as
-// much as it can for a while.
+// All shares together stay within the limit when each takes as much as it can.
 func TestSharesStayWithinTheLimit(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		if a == limiter.LeakyBucket {
 			continue // its shares serve one unit each
 		}

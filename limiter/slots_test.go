@@ -20,8 +20,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// Against a map, through growth, deletions and rebuilding, with identities
-// that meet in few groups.
+// The hash table agrees with a map through growth, deletions and rebuilds, with many collisions.
 func TestSlotsAgainstMap(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(5, 6))
@@ -30,15 +29,15 @@ func TestSlotsAgainstMap(t *testing.T) {
 	for i := range 200_000 {
 		id := slotKey{hi: random.Uint64N(700), lo: random.Uint64N(2)}
 		at := s.find(id, TokenBucket)
-		value, there := want[id]
-		if (at >= 0) != there || there && s.at(at).state.a != value {
-			t.Fatalf("step %d: %v: index %d, in the map %v", i, id, at, there)
+		value, found := want[id]
+		if (at >= 0) != found || found && s.at(at).state.a != value {
+			t.Fatalf("step %d: %v: index %d, in the map %v", i, id, at, found)
 		}
 		switch {
-		case there && random.Uint64N(2) == 0:
+		case found && random.Uint64N(2) == 0:
 			s.remove(at)
 			delete(want, id)
-		case !there:
+		case !found:
 			if !s.hasRoom(1) {
 				s = s.rebuilt(1)
 			}
@@ -60,7 +59,7 @@ func TestSlotsAgainstMap(t *testing.T) {
 	}
 }
 
-// A rebuilt table has room, and no more than it promises.
+// A rebuilt table has the requested room, and is not oversized.
 func TestRebuiltLoad(t *testing.T) {
 	t.Parallel()
 	for n := 1; n < 3000; n++ {
@@ -78,7 +77,7 @@ func TestRebuiltLoad(t *testing.T) {
 	}
 }
 
-// Logs that come and go leave no block behind, also when they are moved.
+// Trimming, dropping and moving logs leaks no block.
 func TestLogSlab(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(7, 8))

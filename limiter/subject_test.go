@@ -2,7 +2,7 @@ package limiter
 
 import "testing"
 
-func TestSubjectsAreReadAsWritten(t *testing.T) {
+func TestParseSubject(t *testing.T) {
 	t.Parallel()
 	for _, s := range []Subject{{}, {Hi: 1}, {Lo: 1}, {Hi: 1<<64 - 1, Lo: 1<<64 - 1}, {Hi: 0x0123456789abcdef, Lo: 0xfedcba9876543210}} {
 		if got, ok := ParseSubject(s.String()); !ok || got != s {

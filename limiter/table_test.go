@@ -8,15 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
-
-func subject(i int) limiter.Subject { return limiter.Subject{Hi: uint64(i), Lo: uint64(i) * 3} }
 
 // Concurrent takes of one counter admit exactly the limit.
 func TestConcurrentTakes(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 500, Period: time.Hour}
 		if a == limiter.LeakyBucket {
@@ -27,7 +26,7 @@ func TestConcurrentTakes(t *testing.T) {
 		for range 8 {
 			workers.Go(func() {
 				results := make([]limiter.Result, 1)
-				call := callOf(limiter.Take, somebody, l, 1)
+				call := callOf(limiter.Take, testSubject, l, 1)
 				for range 200 {
 					if err := table.Do(limiter.At(epoch), call, results); err != nil {
 						t.Error(err)
@@ -53,26 +52,24 @@ func TestConcurrentTakes(t *testing.T) {
 func TestAllOrNothing(t *testing.T) {
 	t.Parallel()
 	limits := make([]limiter.Limit, 0, 10)
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		limits = append(limits,
 			limiter.Limit{Name: "broad", Algorithm: a, Count: 10, Period: time.Hour, Burst: burstOf(a, 9)},
 			limiter.Limit{Name: "narrow", Algorithm: a, Count: 5, Period: time.Minute, Burst: burstOf(a, 4)})
 	}
 	table := newTable()
-	call := &limiter.Call{Subject: somebody}
+	call := &limiter.Call{Subject: testSubject}
 	for i := range limits {
 		call.Charges = append(call.Charges, limiter.Charge{Limit: &limits[i], Tag: limits[i].Tag(), Cost: 1})
 	}
 	results := make([]limiter.Result, len(call.Charges))
 	for i := range 20 {
-		if err := table.Do(limiter.At(epoch), call, results); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(limiter.At(epoch), call, results))
 		for at := range results {
 			broad := limits[at].Name == "broad"
 			want := max(int64(4-i), 0)
 			if broad {
-				want += 5 // what the narrow ones denied was not charged
+				want += 5 // calls that the narrow limits denied were not charged
 			}
 			if r := results[at]; r.Remaining != want || r.Allowed != (broad || i < 5) {
 				t.Fatalf("call %d, %s %v: %+v", i, limits[at].Name, limits[at].Algorithm, r)
@@ -81,24 +78,13 @@ func TestAllOrNothing(t *testing.T) {
 	}
 }
 
-func burstOf(a limiter.Algorithm, waiting int64) int64 {
-	switch a {
-	case limiter.LeakyBucket:
-		return waiting
-	case limiter.TokenBucket:
-		return waiting + 1
-	default:
-		return 0
-	}
-}
-
 func TestPeekAndReset(t *testing.T) {
 	t.Parallel()
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 30, Period: time.Hour, Burst: burstOf(a, 29)}
 		for range 3 {
-			if r := do(t, table, epoch, callOf(limiter.Peek, somebody, l, 30)); !r.Allowed || r.Remaining != 30 {
+			if r := do(t, table, epoch, callOf(limiter.Peek, testSubject, l, 30)); !r.Allowed || r.Remaining != 30 {
 				t.Errorf("%v: peek at an unused counter: %+v", a, r)
 			}
 		}
@@ -108,10 +94,10 @@ func TestPeekAndReset(t *testing.T) {
 		for i := range 20 { // at several times, so that a log has several blocks
 			take(t, table, l, time.Duration(i)*ms, 1)
 		}
-		if r := do(t, table, epoch, callOf(limiter.Peek, somebody, l, 11)); r.Allowed || r.Remaining > 11 || r.RetryAfter == 0 {
+		if r := do(t, table, epoch, callOf(limiter.Peek, testSubject, l, 11)); r.Allowed || r.Remaining > 11 || r.RetryAfter == 0 {
 			t.Errorf("%v: peek for too much: %+v", a, r)
 		}
-		if r := do(t, table, epoch, callOf(limiter.Reset, somebody, l, 1)); !r.Allowed || r.Remaining != 30 || r.ResetAfter != 0 {
+		if r := do(t, table, epoch, callOf(limiter.Reset, testSubject, l, 1)); !r.Allowed || r.Remaining != 30 || r.ResetAfter != 0 {
 			t.Errorf("%v: reset: %+v", a, r)
 		}
 		if table.Len() != 0 {
@@ -120,7 +106,7 @@ func TestPeekAndReset(t *testing.T) {
 	}
 }
 
-func TestWrongCalls(t *testing.T) {
+func TestInvalidCalls(t *testing.T) {
 	t.Parallel()
 	l := &limiter.Limit{Name: "a", Algorithm: limiter.TokenBucket, Count: 5, Period: sec}
 	good := limiter.Charge{Limit: l, Tag: l.Tag(), Cost: 1}
@@ -164,8 +150,8 @@ func TestWrongCalls(t *testing.T) {
 	}
 }
 
-// A full table refuses newcomers, keeps counting for those it has, and takes
-// newcomers again once counters expire.
+// A full table refuses new keys that a sketch cannot count, keeps counting existing keys, and
+// accepts new ones once counters expire.
 func TestFullTable(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 7, 100, 5000} {
@@ -177,10 +163,10 @@ func TestFullTable(t *testing.T) {
 		}
 		for i := size; i < size+50; i++ {
 			if err := table.Do(limiter.At(epoch), callOf(limiter.Take, subject(i), l, 1), results); !errors.Is(err, limiter.ErrFull) {
-				t.Fatalf("size %d: newcomer %d: %v", size, i, err)
+				t.Fatalf("size %d: new key %d: %v", size, i, err)
 			}
 			if r := do(t, table, epoch, callOf(limiter.Peek, subject(i), l, 1)); !r.Allowed {
-				t.Errorf("size %d: peek for a newcomer: %+v", size, r)
+				t.Errorf("size %d: peek for a new key: %+v", size, r)
 			}
 		}
 		for i := range size {
@@ -193,7 +179,7 @@ func TestFullTable(t *testing.T) {
 		}
 		later := epoch + int64(2*time.Minute)
 		if r := do(t, table, later, callOf(limiter.Take, subject(size), l, 1)); r.Remaining != 1 {
-			t.Errorf("size %d: newcomer after all expired: %+v", size, r)
+			t.Errorf("size %d: new key after all expired: %+v", size, r)
 		}
 	}
 }
@@ -206,7 +192,7 @@ func TestFullTableChargesNothing(t *testing.T) {
 	bucket := &limiter.Limit{Name: "bucket", Algorithm: limiter.TokenBucket, Count: 100, Period: time.Hour}
 	take(t, table, log, 0, 1) // a counter and a block
 	take(t, table, bucket, 0, 1)
-	both := callOf(limiter.Take, somebody, log, 1)
+	both := callOf(limiter.Take, testSubject, log, 1)
 	both.Charges = append(both.Charges, limiter.Charge{Limit: bucket, Tag: bucket.Tag(), Cost: 1})
 	results := make([]limiter.Result, 2)
 	for at := epoch; ; at++ {
@@ -260,7 +246,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
-// scenario 53: clearing up stopped the world.
+// scenario 53: removing expired counters must not block all calls.
 func TestSweepIsBounded(t *testing.T) {
 	t.Parallel()
 	const n = 20_000
@@ -284,7 +270,7 @@ func TestSweepIsBounded(t *testing.T) {
 	}
 }
 
-// No call on another subject counts more than 1 ms before one that has ended.
+// A call's time is at most 1 ms behind that of any completed call, even in another shard.
 func TestClockIsShared(t *testing.T) {
 	t.Parallel()
 	table := newTable()
@@ -301,10 +287,10 @@ func TestClockIsShared(t *testing.T) {
 }
 
 func TestTakeDoesNotAllocate(t *testing.T) {
-	for _, a := range spending {
+	for _, a := range rateAlgorithms {
 		table := newTable()
 		l := &limiter.Limit{Algorithm: a, Count: 10, Period: sec}
-		call, results, at := callOf(limiter.Take, somebody, l, 1), make([]limiter.Result, 1), epoch
+		call, results, at := callOf(limiter.Take, testSubject, l, 1), make([]limiter.Result, 1), epoch
 		if n := testing.AllocsPerRun(1000, func() {
 			at += int64(50 * ms)
 			if err := table.Do(limiter.At(at), call, results); err != nil {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// With numbers of every size, those that no valid limit has included.
-func TestNarrowIsWide(t *testing.T) {
+// The 64-bit token bucket agrees with the 128-bit one for numbers of every size, including invalid
+// ones.
+func TestTokenBucket64Matches128(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(9, 10))
 	below := func(bits int) int64 { return random.Int64N(1 << random.IntN(bits+1)) }

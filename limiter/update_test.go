@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,13 +29,11 @@ func counterTable(ops ...counter.Op) *limiter.Table {
 func readCounter(t *testing.T, table *limiter.Table, now limiter.Instant) counter.Result {
 	t.Helper()
 	results := make([]limiter.Result, 1)
-	if err := table.Do(now, countercall.Get(counterKey, limiter.ForCheck), results); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, table.Do(now, countercall.Get(counterKey, limiter.ForCheck), results))
 	return countercall.Result(&results[0])
 }
 
-// setCounter has no expiry if ttl is counter.NoExpiry.
+// setCounter returns a Set operation. ttl is in milliseconds, or counter.NoExpiry.
 func setCounter(value, ttl int64) counter.Op {
 	op := counter.Op{Kind: counter.Set, Value: value}
 	if ttl != counter.NoExpiry {
@@ -48,9 +47,7 @@ func TestPlainCountersAreHandedOverWhole(t *testing.T) {
 	for _, value := range []int64{0, 1, -1, 1 << 32, -1 << 32, math.MaxInt64, math.MinInt64} {
 		for _, ttl := range []int64{counter.NoExpiry, 1, 1e13, counter.MaxExpiry - counterNow.Wall/1e6} {
 			next := counterTable()
-			if err := next.Deposit(counterNow, 0, counterTable(setCounter(value, ttl)).Withdraw(counterNow, 0)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, next.Deposit(counterNow, 0, counterTable(setCounter(value, ttl)).Withdraw(counterNow, 0)))
 			if r := readCounter(t, next, counterNow); !r.Existed || r.Value != value || r.TTL != ttl {
 				t.Errorf("%d for %d ms became %+v", value, ttl, r)
 			}
@@ -69,9 +66,7 @@ func TestMergingPlainCounters(t *testing.T) {
 	} {
 		for i := range c {
 			table := counterTable(c[i])
-			if err := table.Deposit(later, 0, counterTable(c[1-i]).Withdraw(counterNow, 0)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, table.Deposit(later, 0, counterTable(c[1-i]).Withdraw(counterNow, 0)))
 			if got := readCounter(t, table, later).Value; got != c[0].Value {
 				t.Errorf("%s: got %d", name, got)
 			}
@@ -79,7 +74,7 @@ func TestMergingPlainCounters(t *testing.T) {
 	}
 }
 
-func TestPlainCountersUseTheTablesRoom(t *testing.T) {
+func TestPlainCountersCountTowardMaxKeys(t *testing.T) {
 	t.Parallel()
 	table, results := counterTable(setCounter(1, 1000)), make([]limiter.Result, 1)
 	other := countercall.New(limiter.OriginRedis, limiter.Subject{Hi: 3, Lo: 4}, []counter.Op{setCounter(1, 1000)})
@@ -98,9 +93,7 @@ func TestANumberedUpdateIsAppliedOnce(t *testing.T) {
 	call.Purpose = limiter.ForReconcile
 	for _, number := range []uint64{64, 64, 65, 128, 64} {
 		call.Hold = limiter.HoldID{Hi: 7, Lo: number}
-		if err := table.Do(counterNow, &call, make([]limiter.Result, 1)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, table.Do(counterNow, &call, make([]limiter.Result, 1)))
 	}
 	if got := readCounter(t, table, counterNow).Value; got != 15 {
 		t.Errorf("three different calls added %d", got)

@@ -14,23 +14,23 @@ const maxWalkHolds = 3
 type walkHold struct {
 	call  limiter.Call
 	ended bool
-	at    int64 // when it ended, of Instant.Mono
+	at    int64 // Instant.Mono at which it ended
 }
 
-// hold makes a hold of a take.
+// hold turns a take into a hold and runs it. It describes a mismatch, or returns "".
 func (w *walk) hold(call *limiter.Call) string {
 	call.Op, call.Hold = limiter.Hold, limiter.HoldID{Lo: uint64(w.tried + 1)}
 	w.tried++
 	call.Lapse = pick(w, time.Millisecond, time.Second, limiter.MaxLapse, 1, min(max(w.last.RetryAfter, 1), limiter.MaxLapse))
-	wrong := w.compare(call)
+	failure := w.compare(call)
 	if w.admitted {
 		w.holds = append(w.holds, walkHold{call: *call})
 	}
-	return wrong
+	return failure
 }
 
-// endHold is a call that confirms or cancels one of the walk's holds, whatever
-// has become of it by now, but for what the table need not remember.
+// endHold returns a call that confirms or cancels a random hold, which may have expired or ended.
+// It reports false if there is none, or the table may have forgotten it.
 func (w *walk) endHold() (limiter.Call, bool) {
 	if len(w.holds) == 0 {
 		return limiter.Call{}, false
@@ -46,7 +46,7 @@ func (w *walk) endHold() (limiter.Call, bool) {
 	call := h.call
 	call.Op, call.Lapse = pick(w, limiter.Confirm, limiter.Cancel), 0
 	if !ended && call.Op == limiter.Confirm {
-		w.keep(&call)
+		w.recordReceipt(&call)
 	}
 	return call, true
 }

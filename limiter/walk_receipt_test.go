@@ -8,12 +8,12 @@ const maxWalkReceipts = 5
 // walkReceipt is a charge of a walk that can be settled.
 type walkReceipt struct {
 	call limiter.Call
-	at   int64 // when it was charged, of Instant.Mono
+	at   int64 // Instant.Mono of the charge
 }
 
-// open gives a take a receipt, now and then. There are none where limits change:
-// TestLimitChangesAgainstModel has those.
-func (w *walk) open(call *limiter.Call) {
+// maybeAddReceipt randomly gives a take a receipt, unless the walk changes limits.
+// TestLimitChangesAgainstModel covers that case.
+func (w *walk) maybeAddReceipt(call *limiter.Call) {
 	if !w.steady || len(w.receipts) == maxWalkReceipts || w.choose(2) == 0 {
 		return
 	}
@@ -24,15 +24,14 @@ func (w *walk) open(call *limiter.Call) {
 	}
 }
 
-// keep is told of a call that was charged.
-func (w *walk) keep(call *limiter.Call) {
+// recordReceipt remembers the receipt of a charged call, if it has one.
+func (w *walk) recordReceipt(call *limiter.Call) {
 	if call.Receipt != (limiter.ReceiptID{}) {
 		w.receipts = append(w.receipts, walkReceipt{*call, w.clock})
 	}
 }
 
-// settlement is a call that settles one of the walk's receipts, be it for the
-// second time.
+// settlement returns a call that settles a random receipt, which may be settled already.
 func (w *walk) settlement() (limiter.Call, bool) {
 	if len(w.receipts) == 0 {
 		return limiter.Call{}, false

@@ -23,28 +23,27 @@ type chooser interface {
 
 func pick[T any](c chooser, from ...T) T { return from[c.choose(int64(len(from)))] }
 
-// maxWalkSlots is more than the counters and cool-downs of a walk.
+// maxWalkSlots is more than the counters and cooldowns of a walk.
 const maxWalkSlots = 48
 
-// walk is a random history that a table and the oracle live through
-// together.
+// walk applies the same random history to a table and the oracle.
 type walk struct {
 	chooser
-	table    *limiter.Table
-	oracle   *limitertest.Oracle
-	now      limiter.Instant
-	limits   []*limiter.Limit
-	cools    []limiter.Charge         // the cool-downs of the limits
-	buckets  map[string]limiter.Limit // the latest limits with a count, by name
-	last     limiter.Result
-	admitted bool // the last call
-	holds    []walkHold
-	receipts []walkReceipt
-	tried    int   // holds and receipts, admitted or not
-	clock    int64 // the latest Instant.Mono
-	steady   bool  // limits do not change, so sweeping must not show
-	drifts   bool  // Wall runs at another rate than Mono
-	log      strings.Builder
+	table     *limiter.Table
+	oracle    *limitertest.Oracle
+	now       limiter.Instant
+	limits    []*limiter.Limit
+	cooldowns []limiter.Charge         // the cooldown settings of each limit
+	buckets   map[string]limiter.Limit // the latest limits with a count, by name
+	last      limiter.Result
+	admitted  bool // whether the last call was admitted
+	holds     []walkHold
+	receipts  []walkReceipt
+	tried     int   // holds and receipts, admitted or not
+	clock     int64 // the latest Instant.Mono
+	steady    bool  // limits do not change, so sweeping must not affect results
+	drifts    bool  // Wall runs at another rate than Mono
+	log       strings.Builder
 }
 
 func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
@@ -59,14 +58,13 @@ func newWalk(c chooser, algorithms ...limiter.Algorithm) *walk {
 	w.clock = math.MinInt64
 	start := pick(c, int64(0), -1, -5_000_000_000, 1_588_159_072_000_000_000, 1_709_164_799_999_999_999)
 	w.now = limiter.Instant{Mono: start + pick(c, int64(0), 12345), Wall: start}
-	// A table that grows drops what has expired, which must not show only if
-	// limits do not change.
+	// Prevent rebuilds. They drop expired counters, which can affect results when limits change.
 	w.table.Reserve(maxWalkSlots)
 	for i, a := range algorithms {
 		l := randomLimit(c, a)
 		l.Name = fmt.Sprintf("l%d", i)
 		w.limits, w.buckets[l.Name] = append(w.limits, &l), l
-		w.cools = append(w.cools, limiter.Charge{})
+		w.cooldowns = append(w.cooldowns, limiter.Charge{})
 		fmt.Fprintf(&w.log, "limit %+v\n", l)
 	}
 	return w
@@ -119,7 +117,7 @@ func changeCount(c chooser, l *limiter.Limit) {
 	}
 }
 
-// step makes one step and returns what went wrong in it, or "".
+// step makes one random call. It describes a mismatch, or returns "".
 func (w *walk) step() string {
 	w.moveClock()
 	if i := w.choose(8); i == 0 && !w.steady {
@@ -131,8 +129,8 @@ func (w *walk) step() string {
 			}
 		}
 		fmt.Fprintf(&w.log, "%s is now %d, burst %d\n", l.Name, l.Count, l.Burst)
-		if wrong := w.resetIfLowered(&l); wrong != "" {
-			return wrong
+		if failure := w.resetIfLowered(&l); failure != "" {
+			return failure
 		}
 	} else if i == 1 && w.steady {
 		w.table.Sweep(w.now, 1000)
@@ -165,21 +163,21 @@ func (w *walk) step() string {
 		if int64(i) == skip && len(w.limits) > 1 {
 			continue
 		}
-		cool := &w.cools[i]
+		cool := &w.cooldowns[i]
 		call.Charges = append(call.Charges, limiter.Charge{Limit: l, Tag: l.Tag(), Cost: w.cost(l), Cooldown: cool.Cooldown, Extend: cool.Extend})
 	}
 	call.Patient = w.choose(8) == 0
 	if call.Op == limiter.Take {
-		w.open(&call)
+		w.maybeAddReceipt(&call)
 	}
 	if call.Op == limiter.Take && len(w.holds) < maxWalkHolds && w.choose(3) == 0 {
 		return w.hold(&call)
 	}
-	wrong := w.compare(&call)
+	failure := w.compare(&call)
 	if w.admitted {
-		w.keep(&call)
+		w.recordReceipt(&call)
 	}
-	return wrong
+	return failure
 }
 
 // resetIfLowered resets the buckets of l if it is lower than before. The oracle does not model
@@ -191,18 +189,18 @@ func (w *walk) resetIfLowered(l *limiter.Limit) string {
 	before := w.buckets[l.Name]
 	w.buckets[l.Name], w.holds = *l, nil // a hold would be confirmed under its former limit
 	for hi := uint64(0); hi < 2 && (l.Count < before.Count || l.Capacity() < before.Capacity()); hi++ {
-		if wrong := w.compare(callOf(limiter.Reset, limiter.Subject{Hi: hi, Lo: 7}, l, 1)); wrong != "" {
-			return wrong
+		if failure := w.compare(callOf(limiter.Reset, limiter.Subject{Hi: hi, Lo: 7}, l, 1)); failure != "" {
+			return failure
 		}
 	}
 	return ""
 }
 
-// changeCooldown gives a limit another cool-down.
+// changeCooldown gives a limit another cooldown.
 func (w *walk) changeCooldown() {
 	i := w.choose(int64(len(w.limits)))
 	period := w.limits[i].Period
-	cool := &w.cools[i]
+	cool := &w.cooldowns[i]
 	cool.Cooldown = min(pick(w, 0, 1, time.Second, 3*time.Second, period/2, period, 2*period, limiter.MaxCooldown), limiter.MaxCooldown)
 	cool.Extend = w.choose(2) == 0
 	fmt.Fprintf(&w.log, "%s cools down for %v, extend %v\n", w.limits[i].Name, cool.Cooldown, cool.Extend)
@@ -212,19 +210,19 @@ func (w *walk) cost(l *limiter.Limit) int64 {
 	return pick(w, int64(1), 1, 1, 1, 0, 2, 3, l.Capacity(), l.Capacity()+1, l.Capacity()/2, w.last.Remaining, 1<<63-1)
 }
 
-// moveClock goes to where limits turn over, and now and then back.
+// moveClock moves the time, mostly to a boundary of a limit and sometimes backward.
 func (w *walk) moveClock() {
 	l := w.limits[w.choose(int64(len(w.limits)))]
 	year := 365 * 24 * time.Hour
 	ahead := pick(w, time.Duration(0), 0, 0, 1, w.last.RetryAfter, w.last.RetryAfter, w.last.RetryAfter-1, w.last.NextUnit,
 		w.last.ResetAfter, w.last.ResetAfter-1, l.Period, l.Period/3, l.Period*2, l.Period-1,
 		l.Period/time.Duration(l.Count+1), l.WindowEnd(w.now), l.WindowEnd(w.now)-1,
-		time.Millisecond, time.Second-time.Millisecond, limiter.MaxLapse, // lapses of holds, and sums of them
+		time.Millisecond, time.Second-time.Millisecond, limiter.MaxLapse, // lifetimes of holds, and their sums
 		year, -time.Hour, -1, -l.Period)
 	if w.steady && w.drifts {
 		ahead = max(ahead, 0)
 	}
-	if ahead > 10*year { // a century later nothing new is to be seen
+	if ahead > 10*year { // longer steps test nothing new
 		ahead = 10 * year
 	}
 	if w.now.Wall > int64(50*year) && ahead > year {
@@ -235,14 +233,14 @@ func (w *walk) moveClock() {
 	}
 	w.now.Mono += int64(ahead)
 	w.now.Wall += int64(ahead)
-	// Going to and fro would add up to more drift than 1/1000 of the time
-	// that passes, which is all that expiry allows for.
+	// Expiry tolerates a drift of 1/1000 of the elapsed time. Backward steps could add up to more, so a
+	// walk that sweeps and drifts makes none.
 	if w.drifts {
 		w.now.Wall += pick(w, int64(ahead)/1000, -int64(ahead)/1000)
 	}
 }
 
-// compare asks both and says how the answers differ, or "".
+// compare sends call to the table and the oracle. It describes a mismatch, or returns "".
 func (w *walk) compare(call *limiter.Call) string {
 	got, want := make([]limiter.Result, len(call.Charges)), make([]limiter.Result, len(call.Charges))
 	fmt.Fprintf(&w.log, "%+v op %d %v %d patient %v", w.now, call.Op, call.Subject, call.Hold.Lo, call.Patient)
@@ -278,12 +276,12 @@ func TestTableAgainstOracle(t *testing.T) {
 		c := rapidChooser{t}
 		algorithms := make([]limiter.Algorithm, 1+c.choose(3))
 		for i := range algorithms {
-			algorithms[i] = pick(c, spending...)
+			algorithms[i] = pick(c, rateAlgorithms...)
 		}
 		w := newWalk(c, algorithms...)
 		for range 30 {
-			if wrong := w.step(); wrong != "" {
-				t.Fatalf("%s\n%s", w.log.String(), wrong)
+			if failure := w.step(); failure != "" {
+				t.Fatalf("%s\n%s", w.log.String(), failure)
 			}
 		}
 	})

@@ -75,7 +75,7 @@ func TestBuildIgnoresHistory(t *testing.T) {
 	})
 }
 
-func TestBuildLeavesItsArgumentAlone(t *testing.T) {
+func TestBuildDoesNotModifyItsArgument(t *testing.T) {
 	t.Parallel()
 	given := []string{"c", "a", "b", "a"}
 	build(t, given)

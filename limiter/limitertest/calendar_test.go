@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/limiter/limitertest"
 )
 
 // The limiter's calendar windows agree with CalendarEnd's search, around offset changes and on the
 // edge days of leap years.
-func TestCalendarAgainstWalk(t *testing.T) {
+func TestCalendarAgainstSearch(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
 		"UTC", "Europe/Berlin", "America/Sao_Paulo", "America/St_Johns", "Australia/Lord_Howe",
@@ -19,9 +20,7 @@ func TestCalendarAgainstWalk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			zone, err := time.LoadLocation(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			for _, at := range sampleTimes(zone) {
 				for c := limiter.Minute; c <= limiter.Year; c++ {
 					l := &limiter.Limit{

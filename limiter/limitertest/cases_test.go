@@ -14,14 +14,10 @@ import (
 func TestRecordedCases(t *testing.T) {
 	t.Parallel()
 	in, err := os.Open("../testdata/algorithms.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer in.Close()
 	file, err := limitertest.ReadCases(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if len(file.Cases) != 174 {
 		t.Errorf("%d cases", len(file.Cases))
 	}
@@ -92,7 +88,7 @@ func TestUnreadableCases(t *testing.T) {
 	}
 }
 
-func TestPlantedFaultsAreFound(t *testing.T) {
+func TestRunReportsEachMismatchedField(t *testing.T) {
 	t.Parallel()
 	limit := limiter.Limit{Name: "l", Algorithm: limiter.LeakyBucket, Count: 5, Period: time.Second, Burst: 4}
 	right := limitertest.Step{
