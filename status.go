@@ -137,6 +137,9 @@ func (n *Node) Fingerprint(policyName, key string) (string, error) {
 func (n *Node) Keys() int { return n.impl().Keys() }
 
 // Evict removes a member that is gone for good, so that its keys get a new owner. It takes effect
-// on every node that this one reaches. The errors are cluster.ErrNoMember, cluster.ErrMemberAlive
-// and cluster.ErrMinority. force overrides the last; see [cluster.Membership.Evict].
+// on every node that this one reaches.
+//
+// The errors are cluster.ErrNoMember, cluster.ErrMemberAlive and cluster.ErrMinority. force
+// overrides the last, for the survivors of a cluster that has lost its majority. If the others are
+// still running elsewhere, both sides then admit every limit in full.
 func (n *Node) Evict(id string, force bool) error { return n.impl().Evict(id, force) }

@@ -12,6 +12,8 @@ import (
 )
 
 // CustodyOptions configures a Custody.
+//
+// Deprecated: Use murmurate.Options.
 type CustodyOptions struct {
 	// Table holds the counters. It has ring.Partitions partitions, all closed at
 	// first. Required.
@@ -31,6 +33,8 @@ type CustodyOptions struct {
 }
 
 // StandbyOptions configure replication. All members must have them, or none.
+//
+// Deprecated: Use murmurate.Start, which replicates unless Options.NoStandby is set.
 type StandbyOptions struct {
 	// Copies holds the replicas. It is set up like CustodyOptions.Table. Required.
 	Copies *limiter.Table
@@ -52,11 +56,15 @@ type StandbyOptions struct {
 // the other members on who owns each partition, replicates counters, and hands them off.
 //
 // It is safe for concurrent use.
+//
+// Deprecated: Use murmurate.Start. Every node runs the ownership protocol.
 type Custody driver.Driver
 
 func (c *Custody) impl() *driver.Driver { return (*driver.Driver)(c) }
 
 // NewCustody returns a Custody that follows no view yet, and owns nothing.
+//
+// Deprecated: Use murmurate.Start. Every node runs the ownership protocol.
 func NewCustody(o CustodyOptions) *Custody {
 	options := driver.Options{
 		Table: o.Table, Clock: o.Clock.impl(), Journal: o.Journal, Zone: o.Zone, Logger: o.Logger,

@@ -1,6 +1,11 @@
 // Package cluster has the low-level parts that decide which node counts a key, and ask that node.
-// Applications use murmurate.Start, which assembles them, and need only the errors, [Role] and
-// the status types of this package.
+// Applications use murmurate.Start, and need only the errors, the constants, [MemberStatus] and
+// [Readiness] from this package.
+//
+// # Deprecated parts
+//
+// The types from which a program can assemble its own node are deprecated in favor of
+// murmurate.Start. They keep working, and fit together as follows.
 //
 // A call enters at [Router.Do]. If this node owns the call's subject, the [Owner]
 // decides it from its table. Otherwise a [Peer] carries it to the owner, which decides
@@ -16,6 +21,6 @@
 // through joins and leaves. A crash can lose what the owner admitted in its last 20 ms,
 // and a network split can admit more than the limit; docs/guarantees.md has the bounds.
 //
-// The types are thin wrappers around the packages in internal/cluster, which a node uses
+// These types are thin wrappers around the packages in internal/cluster, which a node uses
 // directly.
 package cluster

@@ -20,9 +20,11 @@ const DefaultEvictAfter = 5 * time.Minute
 var ErrDuplicate = membership.ErrDuplicate
 
 // ErrPlacement means that a placement could not be merged. Nothing was changed.
+//
+// Deprecated: Use murmurate.Start. A node merges placements itself.
 var ErrPlacement = membership.ErrPlacement
 
-// The errors of [Membership.Evict].
+// The errors of murmurate.Node.Evict.
 var (
 	// ErrNoMember means that the ring has no member of that name.
 	ErrNoMember = membership.ErrNoMember
@@ -33,11 +35,13 @@ var (
 	ErrMinority = membership.ErrMinority
 )
 
-// GossipTransport carries the packets and streams of gossip. It serves one Membership, which
-// shuts it down.
+// GossipTransport carries the packets and streams of gossip; see murmurate.Network. It serves one
+// node, which shuts it down.
 type GossipTransport = memberlist.Transport
 
 // MembershipOptions configures a Membership.
+//
+// Deprecated: Use murmurate.Options.
 type MembershipOptions struct {
 	// ID is the stable name of this node, unique in the cluster: 1 to 128
 	// letters, digits, '.', '_' or '-'. Required.
@@ -110,6 +114,8 @@ type MembershipOptions struct {
 
 // Membership tracks the members of the cluster by gossip, and keeps this node among them. It is
 // safe for concurrent use.
+//
+// Deprecated: Use murmurate.Start, and the node's Members, Readiness, Evict and Drain.
 type Membership struct {
 	impl *membership.Membership
 	view atomic.Pointer[View]
@@ -122,6 +128,8 @@ type Membership struct {
 // The error names the invalid option, or wraps the *net.OpError of a port that cannot be bound.
 // [Membership.Failed] reports later failures. ctx bounds only the start: end the membership with
 // Leave or Close.
+//
+// Deprecated: Use murmurate.Start, and the node's Members, Readiness, Evict and Drain.
 func StartMembership(ctx context.Context, o MembershipOptions) (*Membership, error) {
 	m := new(Membership)
 	options := membership.Options{

@@ -16,15 +16,18 @@ const MaxOverrides = 10_000
 // MaxOverrideBytes bounds the value of an override.
 const MaxOverrideBytes = 8 << 10
 
-// The errors of [Overrides.Set].
+// The errors of setting an override.
 var (
 	// ErrOverridesFull means that MaxOverrides are in force.
 	ErrOverridesFull = overrides.ErrOverridesFull
-	// ErrOverridesClosed means that Close has been called.
+	// ErrOverridesClosed means that the overrides are closed. A node returns murmurate.ErrClosed
+	// instead.
 	ErrOverridesClosed = overrides.ErrOverridesClosed
 )
 
 // Override is one record of [Overrides].
+//
+// Deprecated: Use policy.RuntimeOverride.
 type Override struct {
 	// Subject is the key that it applies to.
 	Subject limiter.Subject
@@ -47,12 +50,16 @@ func (o *Override) Over(other *Override) bool {
 func (o *Override) Left() time.Duration { return (*overrides.Override)(o).Left() }
 
 // OverrideStore keeps overrides on disk.
+//
+// Deprecated: Set murmurate.Options.DataDir.
 type OverrideStore interface {
 	// Put stores all of records durably, or none. A nil value deletes a record.
 	Put(records map[string][]byte) error
 }
 
 // OverridesOptions configure [Overrides].
+//
+// Deprecated: Use murmurate.Options.
 type OverridesOptions struct {
 	// Node is this node's id. Required.
 	Node string
@@ -71,11 +78,15 @@ type OverridesOptions struct {
 // all of it and sends its changes to the others. The last write wins. See RUNTIME.md.
 //
 // It is safe for concurrent use.
+//
+// Deprecated: Use murmurate.Node.SetOverride and the related methods.
 type Overrides overrides.Overrides
 
 func (m *Overrides) impl() *overrides.Overrides { return (*overrides.Overrides)(m) }
 
 // NewOverrides returns the map, loaded from o.Saved.
+//
+// Deprecated: Use murmurate.Node.SetOverride and the related methods.
 func NewOverrides(o OverridesOptions) *Overrides {
 	return (*Overrides)(overrides.New(overrides.Options{
 		Node: o.Node, Store: o.Store, Saved: o.Saved, Changed: o.Changed, Logger: o.Logger,

@@ -10,6 +10,8 @@ import (
 )
 
 // Journal stores the durable counters of an [Owner] on disk. It must be safe for concurrent use.
+//
+// Deprecated: Set murmurate.Options.DataDir.
 type Journal interface {
 	// Keep ensures that the count on disk is at least w.Used. It returns nil if that is so
 	// already, and otherwise a function that waits for the write. count is the limit's, which
@@ -27,10 +29,14 @@ type Journal interface {
 }
 
 // Kept waits at most the given time for a write to reach the disk, and returns why it did not.
+//
+// Deprecated: Set murmurate.Options.DataDir.
 type Kept = func(within time.Duration) error
 
 // HotKeys turns on the caches that answer frequent checks without asking the key's owner. The
 // zero value has both off.
+//
+// Deprecated: Use NoTokenLeases and NoDeniedCache in murmurate.Options.
 type HotKeys struct {
 	// Leases borrows tokens from token buckets ([limiter.SourceLease]).
 	Leases bool
@@ -46,6 +52,8 @@ func (h HotKeys) cache() *hotkey.Cache {
 }
 
 // OwnerOptions configures an Owner.
+//
+// Deprecated: Use murmurate.Options.
 type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
@@ -62,6 +70,8 @@ type OwnerOptions struct {
 }
 
 // Owner decides the calls whose counters this node has. It has no router, so it never forwards a call.
+//
+// Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 type Owner struct {
 	impl *driver.Owner
 	// clock, hot and share are shared with this Owner's Routers.
@@ -71,6 +81,8 @@ type Owner struct {
 }
 
 // NewOwner returns an Owner.
+//
+// Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 func NewOwner(o OwnerOptions) *Owner {
 	clock, hot := o.Clock.impl(), o.HotKeys.cache()
 	impl := driver.NewOwner(driver.OwnerOptions{

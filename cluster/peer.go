@@ -12,6 +12,8 @@ import (
 // A Peer may also have a method Refused() bool, like transport.Client's. With it, nodes
 // that have lost their majority tell dead members from silent ones, and recover sooner.
 // With Alive() bool, a call that the peer has not taken is sent again while that is true.
+//
+// Deprecated: Use murmurate.Start, with Options.Network to replace the connections.
 type Peer interface {
 	// Do asks the peer to decide call and fills results, which has one
 	// element for each charge. It returns by the deadline or when ctx ends.
@@ -41,4 +43,6 @@ type Peer interface {
 
 // Connect opens the session to a member. It returns at once; the session
 // comes up and stays up by itself until it is closed.
+//
+// Deprecated: Use murmurate.Start, with Options.Network to replace the connections.
 type Connect func(Member) Peer

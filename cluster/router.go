@@ -29,6 +29,8 @@ func Forwards() []Forwarded {
 }
 
 // RouterOptions configures a Router.
+//
+// Deprecated: Use murmurate.Options.
 type RouterOptions struct {
 	// View returns the current View. Required.
 	View func() *View
@@ -42,11 +44,15 @@ type RouterOptions struct {
 }
 
 // Router sends each call to the owner of its subject, which may be this node.
+//
+// Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 type Router struct {
 	impl *route.Router
 }
 
 // NewRouter returns a Router.
+//
+// Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 func NewRouter(o RouterOptions) *Router {
 	options := route.Options{
 		View: internalViews(o.View), Local: o.Owner.impl, Locator: o.Owner.impl,
@@ -108,6 +114,8 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 func (r *Router) Immediate(asks []Ask) bool { return r.impl.Immediate(internalAsks(asks)) }
 
 // Ask is one of several calls that are decided together.
+//
+// Deprecated: Use murmurate.Node.Check, which decides all matching policies together.
 type Ask struct {
 	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll runs, its
 	// Op, Hold and Lapse describe the current step.

@@ -21,11 +21,15 @@ var ErrConserved = fallback.ErrConserved
 // A share that is too small for a call still admits it if the key has used none of the
 // share and the whole limit could admit it. That adds at most one call per process, key
 // and period. Durable and conserved limits have no such first call.
+//
+// Deprecated: Use murmurate.Start with the failure mode policy.Local, which is the default.
 type Share fallback.Share
 
 func (s *Share) impl() *fallback.Share { return (*fallback.Share)(s) }
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
+//
+// Deprecated: Use murmurate.Start with the failure mode policy.Local, which is the default.
 func NewShare(table *limiter.Table, clock *Clock, view func() *View) *Share {
 	clock.impl().Attach(table)
 	return (*Share)(fallback.NewShare(table, clock.impl(), internalViews(view)))

@@ -3,6 +3,8 @@ package cluster
 import "time"
 
 // MembershipStatus is a snapshot of a Membership.
+//
+// Deprecated: Use murmurate.Node.Status.
 type MembershipStatus struct {
 	// Ready is the Ready field of [Membership.Readiness].
 	Ready bool
@@ -26,6 +28,8 @@ func (m *Membership) Status() MembershipStatus { return MembershipStatus(m.impl.
 func (m *Membership) SetConfigDigest(digest uint64) { m.impl.SetConfigDigest(digest) }
 
 // CustodyStatus is a snapshot of a Custody.
+//
+// Deprecated: Use murmurate.Node.Status.
 type CustodyStatus struct {
 	// Leasing is set if the node needs a lease from a majority to admit whole limits.
 	// CutOff is set if it needs one and has none, because members are unreachable.
@@ -47,6 +51,8 @@ type CustodyStatus struct {
 func (c *Custody) Status() CustodyStatus { return CustodyStatus(c.impl().Stats()) }
 
 // ShareStatus is a snapshot of a Share.
+//
+// Deprecated: Use murmurate.Node.Status.
 type ShareStatus struct {
 	// InUse is set if the share has decided a check in the last ten seconds.
 	InUse bool

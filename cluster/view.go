@@ -8,6 +8,8 @@ import (
 )
 
 // View is an immutable snapshot of the cluster. A check uses one View from start to finish.
+//
+// Deprecated: Use the Members, OwnerOf and Digest methods of murmurate.Node.
 type View struct {
 	// Self is this node's id.
 	Self string
@@ -29,6 +31,8 @@ type View struct {
 }
 
 // AloneView returns the View of a node without a network, which owns every key.
+//
+// Deprecated: Set murmurate.Options.Alone.
 func AloneView(self string) (*View, error) {
 	v, err := base.AloneView(self)
 	if err != nil {

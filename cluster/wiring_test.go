@@ -187,7 +187,7 @@ func (c *wiredCluster) start(name, dir string) {
 		Standby: &cluster.StandbyOptions{
 			Copies: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true}),
 			Heard: func(id string, latest uint64) bool {
-				ago, ok := server.Heard(id, latest)
+				ago, ok := server.Heard(id, latest) //nolint:staticcheck // the released API must keep working
 				return ok && ago < 300*time.Millisecond
 			},
 			Debts: share.Debts,

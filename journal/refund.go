@@ -11,6 +11,8 @@ type refund struct {
 // LowerSoon is like [Counters.Lower], but writes the change within about a second, or at the
 // latest in Close. If the process crashes before that, the refunded units stay spent. read is
 // called under the lock that Keep takes, now and again before the write.
+//
+// Deprecated: Use [Counters.Lower]. Its caller need not wait for the write.
 func (c *Counters) LowerSoon(id limiter.CounterID, read func() limiter.Window, count int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

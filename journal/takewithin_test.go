@@ -60,3 +60,14 @@ func TestTakeWithinStaysOnDisk(t *testing.T) {
 		t.Error("no take was covered")
 	}
 }
+
+func TestIsRejectsAWrapper(t *testing.T) {
+	t.Parallel()
+	c := new(Counters)
+	if !c.Is(c) {
+		t.Error("Is does not recognize the Counters itself")
+	}
+	if c.Is(struct{ *Counters }{c}) {
+		t.Error("Is accepts a type that embeds the Counters")
+	}
+}

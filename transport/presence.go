@@ -71,6 +71,9 @@ func (p *presence) removeConn(h *lastHeard, now time.Duration) {
 //
 // Heard reads the clock. It counts from when the bytes arrived, not from when this process read
 // them. A stall of the process under 50 ms goes unnoticed, and makes since that much too short.
+//
+// Deprecated: Use [Client.Reachable] or [Client.Answered], which also prove that the peer hears
+// this node.
 func (s *Server) Heard(id string, latest uint64) (since time.Duration, ok bool) {
 	s.presence.mu.Lock()
 	defer s.presence.mu.Unlock()
