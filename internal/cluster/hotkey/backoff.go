@@ -6,56 +6,58 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A bucket that is asked for more than it earns stays empty, so it lends nothing, and each
-// token costs every node a message. Nodes that have been denied therefore pause between
-// their questions, and deny meanwhile, until it is a quarter full and one of them gets a
-// lease. They do so only while the bucket cannot be more than half full: the tokens that
-// they leave are spent a moment later, and none runs over.
+// An overloaded bucket stays empty, so it cannot lend, and every token costs a message from each
+// node. After a denial, a node therefore pauses between requests and denies locally, until the
+// bucket is a quarter full and can lend again. It pauses only while the bucket cannot be more than
+// half full, so no tokens are lost to overflow.
 
-// ration is how a node holds back. The zero value does not.
-type ration struct {
-	// scarce is until when the bucket is at most half full, if it was emptied.
-	scarce int64
+// backoff schedules a node's requests to an empty bucket. The zero value never pauses.
+type backoff struct {
+	// lowUntil is the time until which the emptied bucket is at most half full.
+	lowUntil int64
 	// next is when the owner is asked again.
 	next int64
 }
 
-// rest is how long the pause lasts from now; 0 or less if there is none.
-func (r ration) rest(now int64) time.Duration { return time.Duration(min(r.next, r.scarce) - now) }
-
-// pause sets the time for the question after the one that is asked now: 10 to 20 ms, by
-// chance so that no node is always first, and before an emptied bucket is half full.
-func (b *bucket) pause(now int64) {
-	most := min(slice, int64(b.limit.RefillTime(b.limit.Capacity()/5)))
-	b.ration.next = now + most - int64(b.asking.Hi%uint64(most/2+1))
+// remaining returns the rest of the pause, or 0 or less if there is none.
+func (r backoff) remaining(now int64) time.Duration {
+	return time.Duration(min(r.next, r.lowUntil) - now)
 }
 
-// reckon goes by what the owner has said to the question that was asked at that time.
-func (b *bucket) reckon(asked int64) {
+// scheduleNext schedules the next request in 10 to 20 ms, or sooner if a fifth of the bucket
+// refills before that. The jitter keeps any one node from always being first.
+func (b *bucket) scheduleNext(now int64) {
+	most := min(loanSpan, int64(b.limit.RefillTime(b.limit.Capacity()/5)))
+	b.backoff.next = now + most - int64(b.pending.Hi%uint64(most/2+1))
+}
+
+// updateBackoff starts, extends or ends the backoff according to lastResult. asked is when its
+// request started.
+func (b *bucket) updateBackoff(asked int64) {
 	burst := b.limit.Capacity()
-	emptied := !b.said.Allowed || asked < b.ration.scarce
-	// Where a quarter takes long to refill, all would be denied for as long.
+	emptied := !b.lastResult.Allowed || asked < b.backoff.lowUntil
+	// If a quarter of the bucket takes long to refill, backing off would deny for too long.
 	if !emptied || b.limit.RefillTime(burst/4) > limiter.LoanLife {
-		b.ration = ration{}
+		b.backoff = backoff{}
 		return
 	}
-	b.ration.scarce = asked + int64(b.limit.RefillTime(burst/2-b.said.Remaining))
-	if b.said.Lent > 0 {
-		b.ration.next = 0
+	b.backoff.lowUntil = asked + int64(b.limit.RefillTime(burst/2-b.lastResult.Remaining))
+	if b.lastResult.Lent > 0 {
+		b.backoff.next = 0
 	}
 }
 
-// pauses denies q if the owner is not to be asked yet, and reports whether it does.
-func (b *bucket) pauses(q *Question) bool {
-	wait := b.ration.rest(q.At)
+// denyIfPaused denies q during a pause, and reports whether it did.
+func (b *bucket) denyIfPaused(q *Question) bool {
+	wait := b.backoff.remaining(q.At)
 	if wait <= 0 {
 		return false
 	}
 	r := &q.Results[0]
-	*r = aged(b.said, q.At-b.heard, limiter.SourceDeniedCache)
-	lacks := q.Call.Charges[0].Cost - b.said.Remaining
+	*r = aged(b.lastResult, q.At-b.received, limiter.SourceDeniedCache)
+	shortfall := q.Call.Charges[0].Cost - b.lastResult.Remaining
 	r.Allowed, r.Contended, r.Remaining, r.NextUnit = false, false, 0, wait
-	r.RetryAfter = max(wait, b.limit.RefillTime(lacks)-time.Duration(q.At-b.heard))
+	r.RetryAfter = max(wait, b.limit.RefillTime(shortfall)-time.Duration(q.At-b.received))
 	r.ResetAfter = max(r.ResetAfter, r.RetryAfter)
 	return true
 }

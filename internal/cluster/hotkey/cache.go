@@ -7,37 +7,37 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// places is how many keys a Cache can know. Each has one place, by its fingerprint, which
-// nobody can choose; while another key has that, it is asked for as if there were no cache.
-const places = 1 << 14
+// numSlots is the capacity of a Cache. A key's fingerprint, which clients cannot predict, selects
+// its slot. A key whose slot is occupied is not cached.
+const numSlots = 1 << 14
 
-// Options configure a [Cache]. The zero value has it do all that it can.
+// Options configure a [Cache]. The zero value enables loans and cached denials.
 type Options struct {
-	// NoLeases has it borrow nothing.
+	// NoLeases turns off token loans.
 	NoLeases bool
-	// NoDenials has it deny nothing.
+	// NoDenials turns off cached denials.
 	NoDenials bool
 }
 
-// Cache is the hot keys of one node. It is safe for concurrent use, and allocates nothing
-// for keys that are neither denied nor asked for often.
+// Cache holds one node's cached denials and token loans. It is safe for concurrent use, and
+// allocates nothing for keys that are neither denied nor checked often.
 type Cache struct {
-	options Options
-	keys    [places]atomic.Pointer[key]
-	heat    heat
-	// reset is when the last one through this node ended. A denial that was on its way then
-	// may be older.
-	reset atomic.Int64
+	options  Options
+	keys     [numSlots]atomic.Pointer[key]
+	detector detector
+	// lastReset is when the latest reset through this node finished. Denials of calls sent before
+	// then may be stale, and are not cached.
+	lastReset atomic.Int64
 }
 
-// key is what is known of one subject.
+// key is the cached state of one subject.
 type key struct {
 	subject limiter.Subject
-	// needed is until when it keeps its place.
-	needed atomic.Int64
-	// contested and wary are its owner's: until when other nodes are short of it, and until
-	// when it lends only if it must.
-	contested, wary atomic.Int64
+	// keepUntil is the time before which no other key may take the slot.
+	keepUntil atomic.Int64
+	// contestedUntil and restrictedUntil are set only on the key's owner; see contestedFor and
+	// restrictFor.
+	contestedUntil, restrictedUntil atomic.Int64
 
 	mu     sync.Mutex
 	denial denial
@@ -47,32 +47,32 @@ type key struct {
 // New returns an empty Cache.
 func New(o Options) *Cache { return &Cache{options: o} }
 
-// Question is one call on its way to whoever has its counters.
+// Question is a call that the cache either answers or passes on to the key's owner.
 type Question struct {
 	Call *limiter.Call
 	// Results has one element for each charge.
 	Results []limiter.Result
-	// At is when it is asked. Denials and leases count from then, since the owner cannot
-	// have decided any earlier.
+	// At is when the call started. Denials and loans expire relative to it, because the owner
+	// cannot have decided earlier.
 	At int64
 	// Members is how many nodes may ask for the key.
 	Members int
-	// Own says that this node has the counters itself: see [Cache.Contested].
+	// Own is set if this node owns the key; see [Cache.Contested].
 	Own bool
 
-	borrower *key // whose bucket waits for the answer; nil: none
+	borrower *key // the key for which the call requests a loan, or nil
 }
 
-// Answer fills the results and reports true, or leaves q to the owner. It may give the
-// call a Loan then, and Learn must follow.
+// Answer reports whether the cache can decide q, and fills q.Results if so. Otherwise it may add a
+// loan request to the call, and the caller must ask the owner and then call Learn.
 func (c *Cache) Answer(q *Question) bool {
-	if !concerns(q.Call) {
+	if !cacheable(q.Call) {
 		return false
 	}
 	leases := !c.options.NoLeases && leasable(q.Call, q.Members)
 	k := c.find(q.Call.Subject)
-	if k == nil && leases && c.heat.rises(q.Call.Subject, q.At) {
-		k = c.enter(q.Call.Subject, q.At)
+	if k == nil && leases && c.detector.observe(q.Call.Subject, q.At) {
+		k = c.findOrAdd(q.Call.Subject, q.At)
 	}
 	if k == nil {
 		return false
@@ -80,27 +80,27 @@ func (c *Cache) Answer(q *Question) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	b := &k.bucket
-	leases = leases && b.serves(q)
-	if leases && (b.spend(q) || !c.options.NoDenials && b.pauses(q)) || !q.Own && k.denial.repeat(q) {
+	leases = leases && b.track(q)
+	if leases && (b.spend(q) || !c.options.NoDenials && b.denyIfPaused(q)) || !q.Own && k.denial.repeat(q) {
 		return true
 	}
 	if leases && b.borrow(q) {
-		k.need(q.At + int64(limiter.LoanLife))
+		k.keep(q.At + int64(limiter.LoanLife))
 		q.borrower = k
 	}
 	return false
 }
 
-// Learn takes in, at now, what became of a question that Answer has left to the owner:
-// answered says whether its results are filled. It takes the loan out of call and results.
-// If one was granted, [Lease.End] is due at its time.
+// Learn records the outcome of a call that Answer did not decide. answered is set if q.Results are
+// filled. Learn clears the loan fields of the call and its results. If a loan was granted, the
+// caller must call [Lease.End] at l.Ends.
 func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted bool) {
-	exact := answered && q.Results[0].Source == limiter.SourceOwner
+	fromOwner := answered && q.Results[0].Source == limiter.SourceOwner
 	if k := q.borrower; k != nil {
 		k.mu.Lock()
-		granted = k.bucket.learn(q, now, exact)
-		if r := &q.Results[0]; exact && !r.Allowed && !c.options.NoDenials {
-			r.RetryAfter = max(r.RetryAfter, k.bucket.ration.rest(now))
+		granted = k.bucket.recordReply(q, now, fromOwner)
+		if r := &q.Results[0]; fromOwner && !r.Allowed && !c.options.NoDenials {
+			r.RetryAfter = max(r.RetryAfter, k.bucket.backoff.remaining(now))
 		}
 		k.mu.Unlock()
 		l = Lease{Ends: q.At + leaseLife, key: k, id: q.Call.Loan.ID}
@@ -108,52 +108,53 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 	}
 	switch {
 	case q.Call.Op == limiter.Reset:
-		c.reset.Store(now)
+		c.lastReset.Store(now)
 		c.forget(q.Call.Subject)
 	case q.Call.Op == limiter.Settle, q.Call.Op == limiter.Refund:
 		c.forget(q.Call.Subject)
-	case exact && !q.Own && !c.options.NoDenials && concerns(q.Call):
-		c.remember(q, now)
+	case fromOwner && !q.Own && !c.options.NoDenials && cacheable(q.Call):
+		c.cacheDenial(q, now)
 	}
 	return l, granted
 }
 
-// concerns reports whether call may be answered without its owner. A look is not, so that
-// there is a way to see a counter as it is; nor is who waits for its turn, and asks when
-// that has come; nor an estimate, as those before it may be given back at any moment.
-// Only the owner knows whether a call with an ID is a repeat.
-func concerns(call *limiter.Call) bool {
+// cacheable reports whether call may be answered without its owner. Peeks must show the actual
+// counter, and waiting callers retry only when their wait is over. A call with a receipt may pass
+// as soon as an earlier estimate is refunded. Only the owner knows whether a call with an ID is a
+// repeat.
+func cacheable(call *limiter.Call) bool {
 	return (call.Op == limiter.Take || call.Op == limiter.Hold) && !call.Patient && call.Receipt == limiter.ReceiptID{} &&
 		call.ID == limiter.CallID{}
 }
 
-// forget has the next call of subject go to its owner rather than be denied here.
+// forget clears the cached denial and the backoff of subject.
 func (c *Cache) forget(subject limiter.Subject) {
 	if k := c.find(subject); k != nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.denial.until, k.bucket.ration = 0, ration{}
+		k.denial.until, k.bucket.backoff = 0, backoff{}
 	}
 }
 
 func (c *Cache) find(subject limiter.Subject) *key {
-	if k := c.keys[subject.Hi%places].Load(); k != nil && k.subject == subject {
+	if k := c.keys[subject.Hi%numSlots].Load(); k != nil && k.subject == subject {
 		return k
 	}
 	return nil
 }
 
-// enter finds subject, or gives it its place. Nil: another one needs that.
-func (c *Cache) enter(subject limiter.Subject, now int64) *key {
-	place := &c.keys[subject.Hi%places]
-	there := place.Load()
-	if there == nil || there.subject != subject && there.needed.Load() <= now {
+// findOrAdd returns the state of subject, adding it if necessary. It returns nil if another key
+// still needs the slot.
+func (c *Cache) findOrAdd(subject limiter.Subject, now int64) *key {
+	slot := &c.keys[subject.Hi%numSlots]
+	occupant := slot.Load()
+	if occupant == nil || occupant.subject != subject && occupant.keepUntil.Load() <= now {
 		k := &key{subject: subject}
-		k.need(now + int64(limiter.LoanLife))
-		place.CompareAndSwap(there, k)
+		k.keep(now + int64(limiter.LoanLife))
+		slot.CompareAndSwap(occupant, k)
 	}
 	return c.find(subject)
 }
 
-// need keeps the key's place until then at least.
-func (k *key) need(until int64) { k.needed.Store(max(until, k.needed.Load())) }
+// keep reserves the key's slot until at least the given time.
+func (k *key) keep(until int64) { k.keepUntil.Store(max(until, k.keepUntil.Load())) }

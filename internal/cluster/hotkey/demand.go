@@ -8,47 +8,46 @@ import (
 )
 
 const (
-	// slice is for how long a lease is meant to last.
-	slice = int64(20 * time.Millisecond)
-	// measure is over how long demand is measured. A burst on a key that was quiet is over
-	// before that: all its tokens stay with the owner, for whichever node asks.
-	measure = int64(50 * time.Millisecond)
-	// often is how many calls in that time make a lease worth its while: two a slice.
-	often = 2 * measure / slice
+	// loanSpan is how long a loan should last at the measured demand.
+	loanSpan = int64(20 * time.Millisecond)
+	// demandWindow is the interval over which demand is measured. A shorter burst on an idle key
+	// borrows nothing, so all tokens stay available to every node.
+	demandWindow = int64(50 * time.Millisecond)
+	// hotCalls is the number of calls per demandWindow that justifies a loan: two per loanSpan.
+	hotCalls = 2 * demandWindow / loanSpan
 )
 
-// heat finds the subjects that are asked for often, in fixed memory. A cell has the count
-// of the last subject that fell into it in its lowest byte, and above that a mark of the
-// subject and the time. Calls that meet may lose a count.
-type heat [1 << 12]atomic.Uint32
+// detector finds frequently checked subjects in fixed memory. A cell's low byte counts the calls
+// of the last subject that mapped to it, and the other bytes identify that subject and the window.
+// Concurrent calls may be undercounted.
+type detector [1 << 12]atomic.Uint32
 
-// rises counts a call, and reports whether there have been many.
-func (h *heat) rises(subject limiter.Subject, now int64) bool {
+// observe counts a call, and reports whether subject has reached hotCalls in this window.
+func (h *detector) observe(subject limiter.Subject, now int64) bool {
 	cell := &h[subject.Hi%uint64(len(h))]
-	mark := (uint32(subject.Lo) + uint32(now/measure)) << 8
+	mark := (uint32(subject.Lo) + uint32(now/demandWindow)) << 8
 	count := cell.Load() ^ mark
-	if count > uint32(often) {
+	if count > uint32(hotCalls) {
 		count = 0
 	}
-	count = min(count+1, uint32(often))
+	count = min(count+1, uint32(hotCalls))
 	cell.Store(mark | count)
-	return count == uint32(often)
+	return count == uint32(hotCalls)
 }
 
-// demand measures what one node asks of one bucket.
+// demand measures the rate at which this node requests tokens from one bucket.
 type demand struct {
 	since, calls, units int64
-	// perSlice is the units that the last measure had in the time of a slice; 0 if they
-	// were not asked for often.
-	perSlice int64
+	// perSpan is the units requested per loanSpan in the last window, or 0 if the key was not hot.
+	perSpan int64
 }
 
 // add counts a call.
 func (d *demand) add(now, cost int64) {
-	if took := now - d.since; took >= measure {
+	if took := now - d.since; took >= demandWindow {
 		next := demand{since: now}
-		if took < 2*measure && d.calls*measure >= often*took {
-			next.perSlice = int64(float64(d.units) * float64(slice) / float64(took))
+		if took < 2*demandWindow && d.calls*demandWindow >= hotCalls*took {
+			next.perSpan = int64(float64(d.units) * float64(loanSpan) / float64(took))
 		}
 		*d = next
 	}

@@ -8,39 +8,38 @@ import (
 )
 
 const (
-	// denialLife bounds how long a denial is remembered, and so how late a reset or a refund
-	// is seen that went through another node.
-	denialLife = time.Second
-	// drift is by which part, 1/drift, the owner's clock may run faster than this one:
-	// that of windows is slewed by half as much.
-	drift = 500
+	// maxDenialTTL bounds how long a denial is cached, and so how late this node sees a reset or a
+	// refund made through another node.
+	maxDenialTTL = time.Second
+	// driftDivisor shortens a denial's TTL by 1/driftDivisor, in case the owner's clock runs
+	// faster. Each node slews its wall time by at most half of that.
+	driftDivisor = 500
 )
 
-// denial is a call that its owner has denied.
+// denial is a cached denial from a key's owner.
 type denial struct {
-	// heard is when the answer came. Its waits count from then, so that none is too short.
-	heard int64
-	// until is when one of the limits may admit the call, at the earliest.
+	// received is when the reply arrived. Waits count from then, so that none is too short.
+	received int64
+	// until is when the denial expires, no later than a limit could admit the call.
 	until    int64
 	conserve bool
-	limits   []verdict
+	limits   []limitResult
 }
 
-// verdict is what one limit has said.
-type verdict struct {
+// limitResult is one charge of a denied call, with its result.
+type limitResult struct {
 	limit  limiter.Limit
 	charge limiter.Charge // without its Limit
 	result limiter.Result
 }
 
-// remember keeps the answer to q, if it is a denial that only time can change. Any other
-// answer makes the last one out of date.
-func (c *Cache) remember(q *Question, now int64) {
-	life := lasts(q)
-	until := q.At + int64(life-life/drift)
+// cacheDenial clears the key's cached denial, and caches the reply to q if denialTTL allows.
+func (c *Cache) cacheDenial(q *Question, now int64) {
+	life := denialTTL(q)
+	until := q.At + int64(life-life/driftDivisor)
 	k := c.find(q.Call.Subject)
 	if until > now {
-		k = c.enter(q.Call.Subject, now)
+		k = c.findOrAdd(q.Call.Subject, now)
 	}
 	if k == nil {
 		return
@@ -48,22 +47,22 @@ func (c *Cache) remember(q *Question, now int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	d := &k.denial
-	if d.until = 0; until <= now || q.At <= c.reset.Load() {
+	if d.until = 0; until <= now || q.At <= c.lastReset.Load() {
 		return
 	}
-	k.need(until)
-	*d = denial{heard: now, until: until, conserve: q.Call.Conserve, limits: d.limits[:0]}
+	k.keep(until)
+	*d = denial{received: now, until: until, conserve: q.Call.Conserve, limits: d.limits[:0]}
 	for i, charge := range q.Call.Charges {
-		v := verdict{*charge.Limit, charge, q.Results[i]}
+		v := limitResult{*charge.Limit, charge, q.Results[i]}
 		v.charge.Limit = nil
 		d.limits = append(d.limits, v)
 	}
 }
 
-// lasts is how long the answer to q may be repeated; 0 if not at all. Slots and what others
-// hold come back at any moment, and a cool-down that attempts extend must hear of them.
-func lasts(q *Question) time.Duration {
-	life, denied := denialLife, false
+// denialTTL returns how long the reply to q may be cached, or 0 if it may not. Concurrency slots
+// and held units can be freed at any time, and an extending cooldown must see every attempt.
+func denialTTL(q *Question) time.Duration {
+	life, denied := maxDenialTTL, false
 	for i := range q.Results {
 		r, c := &q.Results[i], &q.Call.Charges[i]
 		switch {
@@ -82,24 +81,24 @@ func lasts(q *Question) time.Duration {
 	return life
 }
 
-// repeat answers q as the owner would, if that follows from d.
+// repeat fills q.Results and returns true if d implies that the owner would deny q.
 func (d *denial) repeat(q *Question) bool {
 	if q.At >= d.until || len(d.limits) != len(q.Call.Charges) || d.conserve != q.Call.Conserve {
 		return false
 	}
 	for i := range d.limits {
-		r, follows := d.limits[i].about(&q.Call.Charges[i])
-		if !follows {
+		r, ok := d.limits[i].resultFor(&q.Call.Charges[i])
+		if !ok {
 			return false
 		}
-		q.Results[i] = aged(r, q.At-d.heard, limiter.SourceDeniedCache)
+		q.Results[i] = aged(r, q.At-d.received, limiter.SourceDeniedCache)
 	}
 	return true
 }
 
-// about is what the limit would have said to c. Of a greater cost that is known where the
-// wait can be worked out: whoever is told one must be admitted after it.
-func (v *verdict) about(c *limiter.Charge) (r limiter.Result, follows bool) {
+// resultFor derives the result for charge c from the cached one. For a higher cost, ok is true
+// only if the wait can be computed, because a caller that waits that long must be admitted.
+func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 	r = v.result
 	more := c.Cost - v.charge.Cost
 	switch {
@@ -122,7 +121,8 @@ func (v *verdict) about(c *limiter.Charge) (r limiter.Result, follows bool) {
 	return r, v.limit.Algorithm == limiter.FixedWindow || v.limit.Algorithm == limiter.Quota
 }
 
-// aged is r so many nanoseconds later, told by another source. No wait becomes none.
+// aged returns r with the given source, and its waits reduced by the given nanoseconds. A positive
+// wait stays positive.
 func aged(r limiter.Result, by int64, source limiter.Source) limiter.Result {
 	for _, wait := range [...]*time.Duration{&r.RetryAfter, &r.NextUnit, &r.ResetAfter} {
 		if *wait > 0 {

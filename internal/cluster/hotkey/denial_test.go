@@ -20,7 +20,7 @@ func question(at int64, l limiter.Limit, cost int64) *hotkey.Question {
 	return &hotkey.Question{Call: call, Results: make([]limiter.Result, 1), At: at, Members: 3}
 }
 
-func TestWhatIsRemembered(t *testing.T) {
+func TestWhichDenialsAreCached(t *testing.T) {
 	t.Parallel()
 	type change func(*hotkey.Question)
 	nothing := func(*hotkey.Question) {}
@@ -58,8 +58,8 @@ func TestWhatIsRemembered(t *testing.T) {
 	}
 }
 
-// Whatever is answered from memory the owner would have said, too, and with the same wait.
-func TestMemoryAgreesWithTheOwner(t *testing.T) {
+// A cached denial equals the owner's answer, including its wait.
+func TestCachedDenialsMatchTheOwner(t *testing.T) {
 	t.Parallel()
 	algorithms := []limiter.Algorithm{limiter.TokenBucket, limiter.LeakyBucket, limiter.FixedWindow, limiter.SlidingWindow, limiter.SlidingLog}
 	remembered := 0
@@ -91,7 +91,7 @@ func TestMemoryAgreesWithTheOwner(t *testing.T) {
 	}
 }
 
-func TestADenialThatAResetHasOvertakenIsNotRemembered(t *testing.T) {
+func TestDenialFromBeforeAResetIsNotCached(t *testing.T) {
 	t.Parallel()
 	c := hotkey.New(hotkey.Options{})
 	denied, reset := question(start, limiter.PerHour(10), 1), question(start+ms, limiter.PerHour(10), 1)

@@ -1,14 +1,14 @@
-// Package hotkey is what a node remembers of keys that it asks their owners for again and
-// again, so that it can answer without a hop, and never once too often.
+// Package hotkey lets a node decide frequent checks of a key without asking its owner, and
+// without exceeding the limit. It has three mechanisms:
 //
-//   - A denial says for how long no call of that cost or more can pass. It is repeated for
-//     that long, a second at most (denial.go).
-//   - A node that asks often for one token bucket borrows what it needs in 20 ms, and brings
-//     back what is left. The owner counts it as spent meanwhile (lease.go, [limiter.Loan]).
-//   - Such a bucket has a token again a millisecond after a denial, which is no use to
-//     remember. Nodes that have emptied it leave it alone until it can lend again (ration.go).
+//   - A denial is cached until its wait ends, for at most a second. It answers calls of the
+//     same or a higher cost (denial.go).
+//   - A node that uses a token bucket often borrows enough tokens for 20 ms, and returns the
+//     unused ones. The owner counts them as spent meanwhile (lease.go, [limiter.Loan]).
+//   - The denials of a fast bucket are too short to cache. Nodes that have emptied one back
+//     off until it can lend again (backoff.go).
 //
-// The package reads no clock and sends nothing: its user puts [Cache.Answer] before each
-// call to an owner, and [Cache.Learn] behind it; an owner has [Cache.Decide]. Times are nanoseconds of a monotonic
-// clock, and more than 0.
+// The package reads no clock and sends nothing. The router calls [Cache.Answer] before each call
+// to an owner and [Cache.Learn] after it, and the owner calls [Cache.Decide]. Times are positive
+// nanoseconds of a monotonic clock.
 package hotkey

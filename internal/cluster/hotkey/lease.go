@@ -8,55 +8,55 @@ import (
 )
 
 const (
-	// leaseLife is how long after asking for them tokens are spent. The rest of the
-	// owner's limiter.LoanLife is for the way back, and for clocks that run apart.
+	// leaseLife is how long borrowed tokens may be spent, from the time of the request. The rest of
+	// limiter.LoanLife allows for returning them, and for clock drift.
 	leaseLife = int64(limiter.LoanLife) * 4 / 5
-	// leastRate is the tokens a second of a bucket that lends, and burstPerMember its
-	// least burst.
-	leastRate      = 200
+	// A bucket lends only if it refills at least minRate tokens per second, and holds at least
+	// burstPerMember tokens for each member.
+	minRate        = 200
 	burstPerMember = 4
 )
 
-// lends reports whether call is of a bucket that may have leases. One that all sides of a cut
-// must keep to has none: its calls wait for the owner's standby.
-func lends(call *limiter.Call) bool {
+// canLend reports whether call's first limit is a token bucket that is fast enough to lend. A
+// conserved limit never lends, because its calls must wait for the standby.
+func canLend(call *limiter.Call) bool {
 	l := call.Charges[0].Limit
-	return l.Algorithm == limiter.TokenBucket && !call.Conserve && l.RefillTime(leastRate) <= time.Second
+	return l.Algorithm == limiter.TokenBucket && !call.Conserve && l.RefillTime(minRate) <= time.Second
 }
 
-// great reports whether c costs more than any lease has.
-func great(c *limiter.Charge) bool { return c.Cost > c.Limit.Capacity()/4 }
+// tooLargeToLend reports whether c costs more than the largest possible loan.
+func tooLargeToLend(c *limiter.Charge) bool { return c.Cost > c.Limit.Capacity()/4 }
 
 // leasable reports whether call may be admitted from a lease.
 func leasable(call *limiter.Call, members int) bool {
-	if !call.Lendable() || !lends(call) {
+	if !call.Lendable() || !canLend(call) {
 		return false
 	}
 	c := &call.Charges[0]
-	return c.Cost > 0 && !great(c) && c.Limit.Capacity() >= burstPerMember*int64(members)
+	return c.Cost > 0 && !tooLargeToLend(c) && c.Limit.Capacity() >= burstPerMember*int64(members)
 }
 
-// bucket is what a node knows of a token bucket that it borrows from.
+// bucket is the borrower's state for one token bucket.
 type bucket struct {
 	limit  limiter.Limit
 	tag    uint64
 	demand demand
-	// asking is the loan whose answer is awaited, and loan the one that is here, with left
-	// tokens until ends. Zero: none.
-	asking, loan limiter.HoldID
-	left, ends   int64
-	// said is the owner's last word, and heard when it came.
-	said   limiter.Result
-	heard  int64
-	ration ration
+	// pending identifies the loan that is being requested, and loan the current one. Either may be
+	// zero. The current loan has left tokens, and expires at ends.
+	pending, loan limiter.HoldID
+	left, ends    int64
+	// lastResult is the owner's reply to the latest loan request, and received is when it arrived.
+	lastResult limiter.Result
+	received   int64
+	backoff    backoff
 }
 
-// serves counts q if it is about this bucket, and reports whether it is. Another limit
-// takes the place of this one when nothing is borrowed.
-func (b *bucket) serves(q *Question) bool {
+// track adds q to the bucket's demand. If q has a different limit, the bucket switches to it,
+// unless a loan is open or pending; track then returns false.
+func (b *bucket) track(q *Question) bool {
 	c := &q.Call.Charges[0]
 	if c.Tag != b.tag || *c.Limit != b.limit {
-		if b.asking != (limiter.HoldID{}) || b.loan != (limiter.HoldID{}) {
+		if b.pending != (limiter.HoldID{}) || b.loan != (limiter.HoldID{}) {
 			return false
 		}
 		*b = bucket{limit: *c.Limit, tag: c.Tag}
@@ -65,67 +65,68 @@ func (b *bucket) serves(q *Question) bool {
 	return true
 }
 
-// spend admits q from the lease, if there is enough of it.
+// spend admits q from the current loan, and reports whether that was possible.
 func (b *bucket) spend(q *Question) bool {
 	cost := q.Call.Charges[0].Cost
 	if cost > b.left || q.At >= b.ends {
 		return false
 	}
 	b.left -= cost
-	q.Results[0] = aged(b.said, q.At-b.heard, limiter.SourceLease)
+	q.Results[0] = aged(b.lastResult, q.At-b.received, limiter.SourceLease)
 	q.Results[0].Remaining += b.left
 	return true
 }
 
-// borrow has q ask for a lease and bring back the last one, if there is demand and nobody
-// else is asking, and reports whether it does.
+// borrow makes q request a new loan and return the current one. It returns false if the key is not
+// hot or another request is pending.
 func (b *bucket) borrow(q *Question) bool {
-	if b.demand.perSlice == 0 || b.asking != (limiter.HoldID{}) {
+	if b.demand.perSpan == 0 || b.pending != (limiter.HoldID{}) {
 		return false
 	}
-	b.asking = limiter.HoldID{Hi: rand.Uint64(), Lo: rand.Uint64() | 1} //nolint:gosec // to be unique, not to be secret
-	q.Call.Loan = b.surrender()
-	q.Call.Loan.ID, q.Call.Loan.Want = b.asking, b.demand.perSlice
-	b.pause(q.At)
+	b.pending = limiter.HoldID{Hi: rand.Uint64(), Lo: rand.Uint64() | 1} //nolint:gosec // to be unique, not to be secret
+	q.Call.Loan = b.endLoan()
+	q.Call.Loan.ID, q.Call.Loan.Want = b.pending, b.demand.perSpan
+	b.scheduleNext(q.At)
 	return true
 }
 
-// surrender ends the lease here, and returns what tells its owner so.
-func (b *bucket) surrender() limiter.Loan {
+// endLoan stops spending the current loan, and returns the Loan that gives back its unused tokens.
+func (b *bucket) endLoan() limiter.Loan {
 	back := limiter.Loan{Back: b.loan, Unused: b.left}
 	b.loan, b.left = limiter.HoldID{}, 0
 	return back
 }
 
-// learn takes in the answer to a question that borrows, and reports whether it has a lease.
-func (b *bucket) learn(q *Question, now int64, exact bool) bool {
-	defer func() { b.asking = limiter.HoldID{} }()
-	if !exact {
-		b.ration = ration{}
+// recordReply records the outcome of a loan request, and reports whether the loan was granted.
+func (b *bucket) recordReply(q *Question, now int64, fromOwner bool) bool {
+	defer func() { b.pending = limiter.HoldID{} }()
+	if !fromOwner {
+		b.backoff = backoff{}
 		return false
 	}
 	r := &q.Results[0]
-	b.said, b.heard = *r, now
-	b.reckon(q.At)
+	b.lastResult, b.received = *r, now
+	b.updateBackoff(q.At)
 	if r.Lent <= 0 {
 		return false
 	}
-	b.loan, b.left, b.ends = b.asking, int64(r.Lent), q.At+leaseLife
+	b.loan, b.left, b.ends = b.pending, int64(r.Lent), q.At+leaseLife
 	r.Remaining += b.left
 	return true
 }
 
-// Lease is tokens that a node has borrowed.
+// Lease is a loan of tokens from a key's owner.
 type Lease struct {
-	// Ends is when they are not spent any more.
+	// Ends is when the loan expires.
 	Ends int64
 
 	key *key
 	id  limiter.HoldID
 }
 
-// End ends the lease, and returns the call that brings back what is left of it: nil if
-// nothing is, or if a later question has done so. What does not arrive counts as spent.
+// End ends the loan, and returns the call that gives its unused tokens back to the owner. It
+// returns nil if none are left, or a later request has returned them. If the call is lost, the
+// tokens count as spent.
 func (l Lease) End() *limiter.Call {
 	l.key.mu.Lock()
 	defer l.key.mu.Unlock()
@@ -133,7 +134,7 @@ func (l Lease) End() *limiter.Call {
 	if b.loan != l.id {
 		return nil
 	}
-	back, limit := b.surrender(), b.limit
+	back, limit := b.endLoan(), b.limit
 	if back.Unused == 0 {
 		return nil
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// step is the grain of a world's time.
+// step is the resolution of simulated time.
 const step = ms / 10
 
-// world is nodes that ask one owner for one bucket, over a network that loses, delays and
-// reorders, beside an ideal bucket that is charged at the instant of each admission.
+// world simulates nodes that share one bucket over a network that loses, delays and reorders
+// messages. Each admission is also charged to an ideal bucket, which must allow it.
 type world struct {
 	t      *testing.T
 	random *rand.Rand
@@ -57,7 +57,7 @@ func (w *world) after(d int64, do func()) {
 	w.due[at] = append(w.due[at], do)
 }
 
-// send has a message arrive, or not.
+// send delivers a message or loses it, at random.
 func (w *world) send(arrives, lost func()) {
 	if w.random.Float64() < w.loss {
 		w.after(50*ms, lost)
@@ -74,7 +74,7 @@ func (w *world) do(table *limiter.Table, call *limiter.Call) limiter.Result {
 	return results[0]
 }
 
-// admitted holds an answer against the ideal bucket.
+// admitted checks an admission against the ideal bucket.
 func (w *world) admitted(q *hotkey.Question) {
 	if r := q.Results[0]; r.Allowed && !w.do(w.ideal, question(0, w.limit, q.Call.Charges[0].Cost).Call).Allowed {
 		w.t.Fatalf("one too many after %v, by %v, of %+v", time.Duration(w.now-start), r.Source, w.limit)
@@ -97,8 +97,8 @@ func (w *world) ask(n *node, cost int64) {
 	}, lost)
 }
 
-// answered ends a lease in its time, or as much later as timers can be. What brings it back
-// comes twice.
+// answered records a reply, and schedules the end of its loan, possibly late. The call that
+// returns the tokens is sent twice.
 func (w *world) answered(n *node, q *hotkey.Question) {
 	lease, granted := n.cache.Learn(q, w.clock(n), true)
 	if !granted {
@@ -113,7 +113,7 @@ func (w *world) answered(n *node, q *hotkey.Question) {
 	})
 }
 
-// run has the nodes asked at their rates, per second, for so long.
+// run sends checks to the nodes for d, at the given rates per second.
 func (w *world) run(d int64, rates ...float64) {
 	for end := w.now + d; w.now < end; w.now += step {
 		for _, do := range w.due[w.now/step] {
@@ -128,8 +128,8 @@ func (w *world) run(d int64, rates ...float64) {
 	}
 }
 
-// upset does something that leases must outlive, or nothing.
-func (w *world) upset() {
+// injectFault sometimes injects a fault that loans must tolerate.
+func (w *world) injectFault() {
 	switch i := w.random.IntN(20); i {
 	case 0, 1, 2: // a holder crashes
 		w.nodes[i].dead = true
@@ -150,7 +150,8 @@ func (w *world) upset() {
 	}
 }
 
-// I1, I2: with loss, reordering, drift, crashes, resets and raises.
+// I1, I2: loans never exceed the limit, despite loss, reordering, drift, crashes, resets and
+// raises.
 func TestNeverOneTooMany(t *testing.T) {
 	t.Parallel()
 	leased := 0
@@ -160,7 +161,7 @@ func TestNeverOneTooMany(t *testing.T) {
 		rate := func() float64 { return []float64{0, 0, 300, 1000, 10_000}[w.random.IntN(5)] }
 		for range 40 {
 			w.run(w.random.Int64N(300*ms), rate(), rate(), rate())
-			w.upset()
+			w.injectFault()
 		}
 		leased += w.leased
 	}
@@ -169,7 +170,7 @@ func TestNeverOneTooMany(t *testing.T) {
 	}
 }
 
-func TestWhoBorrows(t *testing.T) {
+func TestWhenNodesBorrow(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		limit limiter.Limit
