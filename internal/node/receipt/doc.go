@@ -1,11 +1,10 @@
-// Package receipt is what a client is given with a check whose cost is an
-// estimate, and brings back when it knows the real one.
+// Package receipt encodes and signs receipts. A client gets one from a check with an estimated
+// cost, and returns it to settle the actual cost.
 //
-// A node makes a [Receipt] of what it has charged and signs it; any node of
-// the cluster opens it again and finds there all that settling needs: whose
-// counters, by which limits, and how much was charged. So no node remembers
-// what it has handed out, and a receipt stays good when policies change.
+// A [Receipt] holds everything that a settlement needs: the subjects, their limits and the units
+// charged. So any node can settle it, no node has to store it, and it stays valid when policies
+// change.
 //
-// A receipt does not hold the key, only its fingerprint. Whoever has it can
-// settle it, once; that is for the owner of the counters to see to.
+// A receipt holds the key's fingerprint, never the key. Anyone who has it can settle it. The owner
+// of the counters, not this package, ensures that it is settled only once.
 package receipt

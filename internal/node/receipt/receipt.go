@@ -12,20 +12,20 @@ import (
 
 // Errors of a receipt, matched with errors.Is.
 var (
-	// ErrInvalid means: no node of this cluster has made it.
+	// ErrInvalid means that the receipt is malformed or was not signed by this cluster.
 	ErrInvalid = errors.New("is not a receipt that this cluster has made, or not all of it")
-	// ErrExpired means: it was good for an hour, and that is over.
+	// ErrExpired means that the receipt is older than limiter.ReceiptLife.
 	ErrExpired = fmt.Errorf("has expired: a charge can be settled for %v, and now stays what was estimated", limiter.ReceiptLife)
-	// ErrTooLong means: what was charged does not fit into a token.
+	// ErrTooLong means that the receipt does not fit into a token.
 	ErrTooLong = errors.New("would be too long: so many limits apply that they need receipts of their own, policy by policy")
 )
 
-// Place says who has made a charge. The numbers are in receipts that clients
-// keep: the list is only appended to.
+// Place says where a charge was counted. The values are encoded in receipts, so new ones must be
+// appended.
 type Place uint8
 
 const (
-	// Nobody has counted: the charge cannot be settled.
+	// Nobody means that the charge was not counted, so there is nothing to settle.
 	Nobody Place = iota
 	// Owner is the owner of the counter.
 	Owner
@@ -33,33 +33,34 @@ const (
 	Share
 )
 
-// Receipt is what one check has charged.
+// Receipt records the charges of one check.
 type Receipt struct {
 	ID limiter.ReceiptID
-	// Expires is by the window time of the node that made the receipt, in whole
-	// milliseconds.
+	// Expires is when the receipt expires, by the wall time of the node that issued it. It is
+	// encoded in whole milliseconds.
 	Expires time.Time
-	// Node is the id of that node.
+	// Node is the ID of the node that issued the receipt.
 	Node string
 	// Parts are the policies that applied.
 	Parts []Part
 }
 
-// Part is what one policy has charged.
+// Part records the charge under one policy.
 type Part struct {
-	// Policy and Shadow are the policy's.
+	// Policy is the policy's name. Shadow is set if it was in shadow mode.
 	Policy string
 	Shadow bool
-	// Conserve is what the charge said; see [limiter.Call].
+	// Conserve is copied from the [limiter.Call].
 	Conserve bool
 	// Inline is set if the check brought its own limit.
 	Inline bool
-	// Subject is whom it counts.
+	// Subject identifies the counters that were charged.
 	Subject limiter.Subject
 	Place   Place
-	// Charged is the units, 0 if it was only asked whether there is room.
+	// Charged is the estimated cost, or 0 if the check was a peek.
 	Charged int64
-	// Limits are those that were in force. An opened receipt has the names of their counters.
+	// Limits are the limits that were in force. After Open, a renamed limit has its Counter as its
+	// Name.
 	Limits []limiter.Limit
 	// Costs has one element for each limit if the check used named costs, and
 	// takes the place of Charged. Otherwise it is nil.
@@ -82,20 +83,20 @@ type Cost struct {
 	Charged    int64
 }
 
-// Signer makes and opens receipts. It is safe for concurrent use.
+// Signer signs and opens receipts. It is safe for concurrent use.
 type Signer struct {
 	tokens token.Signer
 	limits transport.LimitReader
 }
 
-// NewSigner makes receipts that are tokens of t.
+// NewSigner returns a Signer that signs with t.
 func NewSigner(t token.Signer) *Signer { return &Signer{tokens: t} }
 
-// maxBytes is what fits into a token beside its kind and its code.
+// maxBytes is the largest encoded receipt that fits into a token with its kind and signature.
 const maxBytes = token.MaxBytes/4*3 - 32
 
-// Sign returns r as text. The error is ErrTooLong, or that a limit is of a
-// time zone that other nodes cannot know.
+// Sign returns r as signed text. It fails with ErrTooLong, or if other nodes cannot load a limit's
+// time zone by name.
 func (s *Signer) Sign(r *Receipt) (string, error) {
 	b, err := r.encode()
 	if err != nil {
@@ -104,15 +105,14 @@ func (s *Signer) Sign(r *Receipt) (string, error) {
 	return s.tokens.Sign(token.Receipt, b), nil
 }
 
-// Fits is nil if r can be signed, with other places and no larger charges too,
-// or the error of Sign.
+// Fits returns the error that Sign would. A receipt that fits still does after its places change
+// or its charges decrease.
 func (r *Receipt) Fits() error {
 	_, err := r.encode()
 	return err
 }
 
-// Open reads a receipt at the wall time now. The error is ErrInvalid or
-// ErrExpired.
+// Open verifies and decodes a receipt at the wall time now. The error is ErrInvalid or ErrExpired.
 func (s *Signer) Open(text string, now time.Time) (*Receipt, error) {
 	b, err := s.tokens.Open(token.Receipt, text)
 	if err != nil {

@@ -134,7 +134,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := r.encode()
 		if errors.Is(err, ErrTooLong) {
-			return // Open takes none that is
+			return // Open rejects a token of this length
 		}
 		if err != nil {
 			t.Fatalf("%+v was read, and cannot be written: %v", r, err)

@@ -16,7 +16,7 @@ import (
 //	version, id (2 x uint64), expiry in Unix ms (uvarint), node, parts (uint8)
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
-//	for each limit: name, unit (uint8), and the rest as it travels between nodes
+//	for each limit: name, unit (uint8), and the output of transport.AppendLimit
 //	after the limits of a part with flagCosts, for each limit: two cost names,
 //	charged (uvarint)
 //
@@ -24,7 +24,7 @@ import (
 // other receipt.
 const version = 1
 
-// What is set beside the place of a part.
+// Flags that share a byte with a part's Place.
 const (
 	flagShadow   = 0x80
 	flagConserve = 0x40
@@ -101,7 +101,7 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 	return r, !d.Bad && len(d.Rest) == 0
 }
 
-// readPart reads one part.
+// readPart decodes one part into p. It sets d.Bad if the part is invalid.
 func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 	p.Subject.Hi, p.Subject.Lo = d.Uint64(), d.Uint64()
 	place := d.Uint8()
