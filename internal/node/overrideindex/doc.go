@@ -1,6 +1,6 @@
 // Package overrideindex lets checks find run-time overrides without taking a lock.
 //
-// cluster.Overrides replicates opaque values, which [Placement.Encode] makes. For each change,
+// Package overrides replicates opaque values, which [Placement.Encode] makes. For each change,
 // [Index.Follow] decodes the value, compiles it against the policies in force, and
 // publishes a new immutable snapshot, which checks read through [Index.MatchOptions].
 //

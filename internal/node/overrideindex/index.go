@@ -13,28 +13,27 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Index has the overrides that were set at run time ready for the
-// policies in force. It follows overrides.Overrides change by change.
+// Index holds the run-time overrides, compiled for the policies in force. It mirrors an
+// overrides.Overrides, and is safe for concurrent use.
 type Index struct {
 	identity cluster.Identity
 	log      *slog.Logger
-	inForce  atomic.Pointer[overruled] // nil while there are none
+	current  atomic.Pointer[snapshot] // nil while there are none
 	// salts has an element for each policy that was reset. It is nil until the first reset.
 	salts atomic.Pointer[map[string]uint64]
 
 	mu  sync.Mutex
 	set *policy.Set
-	// all are those that the node holds, whether their policy is there or not,
-	// by the subject that they are kept by.
+	// all holds every override by its record's subject, including those of missing policies.
 	all map[limiter.Subject]*Entry
-	// names are those that are for one name of a key, in order of precedence.
+	// names holds the overrides for each name, in order of precedence.
 	names map[overrideName][]*Entry
 	// resets are the reset records, by subject.
 	resets map[limiter.Subject]*Entry
 }
 
-// overrideName is one of the names of a key: it is kept by one subject, and
-// where it can be spelled otherwise has others.
+// overrideName identifies one spelling of a key in a policy, such as "k1" or
+// "header:x-api-key=k1". An override is stored under one subject, but can have several names.
 type overrideName struct {
 	policy  string
 	subject limiter.Subject
@@ -45,61 +44,61 @@ func New(identity cluster.Identity, log *slog.Logger) *Index {
 	return &Index{identity: identity, log: log, resets: make(map[limiter.Subject]*Entry)}
 }
 
-// Follow takes over what said has for the subjects now.
-func (b *Index) Follow(said *overrides.Overrides, subjects []limiter.Subject) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	table := b.inForce.Load()
+// Follow updates the index with the current records of the given subjects.
+func (ix *Index) Follow(records *overrides.Overrides, subjects []limiter.Subject) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	snap := ix.current.Load()
 	for _, s := range subjects {
-		if old := b.all[s]; old != nil {
-			table = b.drop(table, old)
+		if old := ix.all[s]; old != nil {
+			snap = ix.drop(snap, old)
 		}
-		o, ok := said.Get(s)
+		o, ok := records.Get(s)
 		if !ok {
-			b.dropReset(s)
+			ix.dropReset(s)
 			continue
 		}
-		if r := b.read(&o); r.value.Reset != "" {
-			b.addReset(r)
+		if r := ix.newEntry(&o); r.value.Reset != "" {
+			ix.addReset(r)
 		} else {
-			table = b.add(table, r)
+			snap = ix.add(snap, r)
 		}
 	}
-	b.inForce.Store(table)
+	ix.current.Store(snap)
 }
 
-// Compile makes every override ready for other policies, which are asked for while
-// nobody else compiles.
-func (b *Index) Compile(policies func() *policy.Set) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.set = policies()
-	old, table := b.all, (*overruled)(nil)
-	b.all = make(map[limiter.Subject]*Entry, len(old))
-	b.names = make(map[overrideName][]*Entry, len(old))
+// Compile recompiles every override. It calls policies under the lock, so that concurrent calls
+// end with the latest set.
+func (ix *Index) Compile(policies func() *policy.Set) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	ix.set = policies()
+	old, snap := ix.all, (*snapshot)(nil)
+	ix.all = make(map[limiter.Subject]*Entry, len(old))
+	ix.names = make(map[overrideName][]*Entry, len(old))
 	for _, r := range old {
 		other := *r
-		other.compile(b.set)
-		table = b.add(table, &other)
+		other.compile(ix.set)
+		snap = ix.add(snap, &other)
 	}
-	b.inForce.Store(table)
+	ix.current.Store(snap)
 }
 
-// read makes an override ready.
-func (b *Index) read(said *overrides.Override) *Entry {
-	r, err := Decode(said)
+// newEntry decodes and compiles a record. It logs a warning if decoding fails.
+func (ix *Index) newEntry(record *overrides.Override) *Entry {
+	r, err := Decode(record)
 	if err != nil {
-		b.log.Warn("an override cannot be read, and has no effect on this node: is it of a later version?",
-			"subject", said.Subject, "policy", r.value.Policy, "set_on", said.Node, "error", err)
+		ix.log.Warn("an override cannot be read, and has no effect on this node: is it of a later version?",
+			"subject", record.Subject, "policy", r.value.Policy, "set_on", record.Node, "error", err)
 	}
-	r.compile(b.set)
+	r.compile(ix.set)
 	return r
 }
 
 func (r *Entry) compile(set *policy.Set) {
 	r.compiled = nil
 	if r.Override.Unlimited || r.Override.Blocked || len(r.Override.Limits) > 0 {
-		r.compiled, _ = set.CompileOverride(r.value.Policy, &r.Override) // nil until the policy is there
+		r.compiled, _ = set.CompileOverride(r.value.Policy, &r.Override) // nil if the policy is missing
 	}
 }
 
@@ -111,38 +110,38 @@ func (r *Entry) names() []overrideName {
 	return names
 }
 
-// add returns table with r in it.
-func (b *Index) add(table *overruled, r *Entry) *overruled {
-	b.all[r.Record.Subject] = r
+// add indexes r, and returns a copy of snap that includes it. The caller holds ix.mu.
+func (ix *Index) add(snap *snapshot, r *Entry) *snapshot {
+	ix.all[r.Record.Subject] = r
 	for _, name := range r.names() {
-		b.names[name] = append(b.names[name], r)
-		slices.SortFunc(b.names[name], byPrecedence)
-		table = table.with(b.identity, name, b.slotOf(name))
+		ix.names[name] = append(ix.names[name], r)
+		slices.SortFunc(ix.names[name], byPrecedence)
+		snap = snap.with(ix.identity, name, ix.slotOf(name))
 	}
-	return table
+	return snap
 }
 
-// drop returns table without r.
-func (b *Index) drop(table *overruled, r *Entry) *overruled {
-	delete(b.all, r.Record.Subject)
+// drop removes r from the index, and returns a copy of snap without it. The caller holds ix.mu.
+func (ix *Index) drop(snap *snapshot, r *Entry) *snapshot {
+	delete(ix.all, r.Record.Subject)
 	for _, name := range r.names() {
-		list := slices.DeleteFunc(b.names[name], func(other *Entry) bool { return other == r })
-		b.names[name] = list
+		list := slices.DeleteFunc(ix.names[name], func(other *Entry) bool { return other == r })
+		ix.names[name] = list
 		if len(list) == 0 {
-			delete(b.names, name)
+			delete(ix.names, name)
 		}
-		table = table.with(b.identity, name, b.slotOf(name))
+		snap = snap.with(ix.identity, name, ix.slotOf(name))
 	}
-	return table
+	return snap
 }
 
 // slotOf returns what checks see of the overrides of one name. It is zero if there are none.
-func (b *Index) slotOf(name overrideName) slot {
-	entries := b.names[name]
+func (ix *Index) slotOf(name overrideName) slot {
+	entries := ix.names[name]
 	if len(entries) == 0 {
 		return slot{}
 	}
-	return slot{entries[0], b.stack(entries)}
+	return slot{entries[0], ix.stack(entries)}
 }
 
 // byPrecedence puts layers first, and then the later change.
@@ -160,13 +159,12 @@ func byPrecedence(a, b *Entry) int {
 	return 0
 }
 
-// find are the overrides of a policy that are for any of the subjects, in order
-// of precedence.
-func (b *Index) find(policyName string, subjects []limiter.Subject) (found []*Entry) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// find returns a policy's overrides for any of the subjects, in order of precedence.
+func (ix *Index) find(policyName string, subjects []limiter.Subject) (found []*Entry) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
 	for _, s := range subjects {
-		for _, r := range b.names[overrideName{policyName, s}] {
+		for _, r := range ix.names[overrideName{policyName, s}] {
 			if !slices.Contains(found, r) {
 				found = append(found, r)
 			}
@@ -176,19 +174,19 @@ func (b *Index) find(policyName string, subjects []limiter.Subject) (found []*En
 	return found
 }
 
-// keptBy returns the override or reset record with subject s, or nil.
-func (b *Index) keptBy(s limiter.Subject) *Entry {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return cmp.Or(b.all[s], b.resets[s])
+// byRecordSubject returns the override or reset record with subject s, or nil.
+func (ix *Index) byRecordSubject(s limiter.Subject) *Entry {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	return cmp.Or(ix.all[s], ix.resets[s])
 }
 
 // All returns every override.
-func (b *Index) All() []*Entry {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	list := make([]*Entry, 0, len(b.all))
-	for _, r := range b.all {
+func (ix *Index) All() []*Entry {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	list := make([]*Entry, 0, len(ix.all))
+	for _, r := range ix.all {
 		list = append(list, r)
 	}
 	return list

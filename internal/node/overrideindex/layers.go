@@ -49,7 +49,7 @@ func Base(entries []*Entry) *Entry {
 
 // stack returns the first of the overrides of one name that has an effect, linked to
 // those beneath it, or nil.
-func (b *Index) stack(entries []*Entry) *policy.CompiledOverride {
+func (ix *Index) stack(entries []*Entry) *policy.CompiledOverride {
 	i := slices.IndexFunc(entries, func(r *Entry) bool { return r.compiled != nil })
 	if i < 0 {
 		return nil
@@ -58,13 +58,13 @@ func (b *Index) stack(entries []*Entry) *policy.CompiledOverride {
 	if r.Record.Expires.IsZero() && !r.Override.Layer {
 		return r.compiled
 	}
-	next := b.stack(entries[i+1:])
+	next := ix.stack(entries[i+1:])
 	return r.compiled.Until(r.Record.Expires, func(client netip.Addr) *policy.CompiledOverride {
 		if next != nil || r.value.Network == (networkSize{}) {
 			return next
 		}
-		if t := b.inForce.Load(); t != nil {
-			return t.ofNetwork(r.value.Policy, client, r.value.Network.prefixBits-1)
+		if t := ix.current.Load(); t != nil {
+			return t.findByNetwork(r.value.Policy, client, r.value.Network.prefixBits-1)
 		}
 		return nil
 	})

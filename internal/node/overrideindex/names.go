@@ -14,9 +14,9 @@ import (
 // address of a network adds names when an override is set for it; the oldest are dropped.
 const maxNames = 64
 
-// selection is what a target means for overrides.
+// selection is a policy.Target resolved to subjects.
 type selection struct {
-	// subjects identify the override. The first is that of the key that requests have.
+	// subjects identify the override. The first is the fingerprint of the key as checks spell it.
 	subjects []limiter.Subject
 	// covers are further subjects that it applies to. Other overrides may share them.
 	covers  []limiter.Subject
@@ -24,29 +24,29 @@ type selection struct {
 }
 
 // Lookup returns the overrides for t, in order of precedence.
-func (b *Index) Lookup(set *policy.Set, t *policy.Target) ([]*Entry, error) {
-	selected, err := b.selectTarget(set, t)
+func (ix *Index) Lookup(set *policy.Set, t *policy.Target) ([]*Entry, error) {
+	selected, err := ix.selectTarget(set, t)
 	if err == nil {
-		return b.find(t.Policy, selected.subjects), nil
+		return ix.find(t.Policy, selected.subjects), nil
 	}
 	// The overrides of a policy that is gone can still be read and removed.
-	s, named := limiter.ParseSubject(t.Key)
+	s, isFingerprint := limiter.ParseSubject(t.Key)
 	switch {
 	case t.Attributes != nil || t.Network.IsValid() && t.Key != "":
 		return nil, err
 	case t.Network.IsValid():
-		s = networkSubject(b.identity, t.Policy, t.Network)
-	case !named:
-		s = b.identity.Subject(t.Policy, t.Key)
+		s = networkSubject(ix.identity, t.Policy, t.Network)
+	case !isFingerprint:
+		s = ix.identity.Subject(t.Policy, t.Key)
 	}
-	if found := b.find(t.Policy, []limiter.Subject{s}); len(found) > 0 {
+	if found := ix.find(t.Policy, []limiter.Subject{s}); len(found) > 0 {
 		return found, nil
 	}
 	return nil, err
 }
 
 // selectTarget resolves t. The error is a policy.ErrInput.
-func (b *Index) selectTarget(set *policy.Set, t *policy.Target) (selection, error) {
+func (ix *Index) selectTarget(set *policy.Set, t *policy.Target) (selection, error) {
 	keys, err := set.TargetKeys(t)
 	switch {
 	case err != nil:
@@ -58,44 +58,44 @@ func (b *Index) selectTarget(set *policy.Set, t *policy.Target) (selection, erro
 		if err != nil {
 			return selection{}, &policy.InputError{Field: "cidr", Detail: err.Error()}
 		}
-		return selection{subjects: []limiter.Subject{networkSubject(b.identity, t.Policy, network)}, network: sizeOf(network)}, nil
+		return selection{subjects: []limiter.Subject{networkSubject(ix.identity, t.Policy, network)}, network: sizeOf(network)}, nil
 	case len(keys) == 0:
 		return selection{}, &policy.InputError{Field: "attributes", Detail: fmt.Sprintf(
 			"policy %q exempts this request, so no override applies to it", t.Policy)}
 	case t.Attributes != nil:
-		return selection{subjects: b.subjects(t.Policy, keys)}, nil
+		return selection{subjects: ix.subjects(t.Policy, keys)}, nil
 	}
-	return b.selectKey(set, t, keys)
+	return ix.selectKey(set, t, keys)
 }
 
 // selectKey is selectTarget for a target with a Key, whose TargetKeys are keys.
-func (b *Index) selectKey(set *policy.Set, t *policy.Target, keys []string) (selection, error) {
+func (ix *Index) selectKey(set *policy.Set, t *policy.Target, keys []string) (selection, error) {
 	applied, err := set.Apply(nil, &policy.Request{Policy: t.Policy, Key: t.Key}, policy.MatchOptions{})
 	if err != nil {
 		return selection{}, err
 	}
-	selected := selection{subjects: b.subjects(t.Policy, keys)}
-	_, notAddress := netip.ParseAddr(t.Key)
-	switch s, named := limiter.ParseSubject(t.Key); {
-	case named:
+	selected := selection{subjects: ix.subjects(t.Policy, keys)}
+	_, addrErr := netip.ParseAddr(t.Key)
+	switch s, isFingerprint := limiter.ParseSubject(t.Key); {
+	case isFingerprint:
 		selected.subjects = []limiter.Subject{s}
-	case notAddress == nil && len(applied[0].Plan.Policy().Key) == 0:
+	case addrErr == nil && len(applied[0].Plan.Policy().Key) == 0:
 		// Checks may pass addresses as keys, so each address keeps its own override.
 		selected.subjects, selected.covers = selected.subjects[:1], selected.subjects[1:]
 	default:
 		slices.Reverse(selected.subjects)
 	}
-	// A policy by global has one key, whatever it is given.
-	if only := applied[0].Key; only != t.Key && !slices.Contains(selected.subjects, b.identity.Subject(t.Policy, only)) {
+	// A policy keyed by global has one key, and ignores the key of a check.
+	if only := applied[0].Key; only != t.Key && !slices.Contains(selected.subjects, ix.identity.Subject(t.Policy, only)) {
 		return selection{}, &policy.InputError{Field: "key", Detail: fmt.Sprintf("policy %q counts everybody together: its only key is %q", t.Policy, only)}
 	}
 	return selected, nil
 }
 
-func (b *Index) subjects(policyName string, keys []string) []limiter.Subject {
+func (ix *Index) subjects(policyName string, keys []string) []limiter.Subject {
 	subjects := make([]limiter.Subject, len(keys))
 	for i, key := range keys {
-		subjects[i] = b.identity.Subject(policyName, key)
+		subjects[i] = ix.identity.Subject(policyName, key)
 	}
 	return subjects
 }
@@ -126,16 +126,16 @@ func (p *Placement) Ends() (subjects []limiter.Subject) {
 
 // Place returns where to store an override or a layer for t. A layer replaces only layers,
 // and any other override replaces both. The error is a policy.ErrInput.
-func (b *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placement, error) {
-	selected, err := b.selectTarget(set, t)
+func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placement, error) {
+	selected, err := ix.selectTarget(set, t)
 	if err != nil {
 		return nil, err
 	}
 	p := &Placement{Subject: selected.subjects[0], network: selected.network}
 	p.policy, _ = set.Policy(t.Policy) // selectTarget has found it
-	found := b.find(t.Policy, selected.subjects)
-	if s, named := limiter.ParseSubject(t.Key); named {
-		switch other := b.keptBy(s); {
+	found := ix.find(t.Policy, selected.subjects)
+	if s, isFingerprint := limiter.ParseSubject(t.Key); isFingerprint {
+		switch other := ix.byRecordSubject(s); {
 		case len(found) > 0:
 			r := cmp.Or(Base(found), found[0])
 			p.Subject, p.network = r.Subject(), r.value.Network
@@ -159,7 +159,7 @@ func (b *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placement
 		if p.Beneath = Base(found); p.Beneath != nil {
 			p.Subject = p.Beneath.Subject()
 		}
-		p.Subject, p.also = layerSubject(b.identity, t.Policy, p.Subject), []limiter.Subject{p.Subject}
+		p.Subject, p.also = layerSubject(ix.identity, t.Policy, p.Subject), []limiter.Subject{p.Subject}
 	}
 	for _, s := range names {
 		if s != p.Subject && len(p.also) < maxNames-1 && !slices.Contains(p.also, s) {
@@ -171,16 +171,16 @@ func (b *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placement
 
 // Limits returns the limits of the overrides that can apply to the key with subject s:
 // its own, and those of all networks.
-func (b *Index) Limits(policyName string, s limiter.Subject) (limits []limiter.Limit) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, r := range b.names[overrideName{policyName, s}] {
+func (ix *Index) Limits(policyName string, s limiter.Subject) (limits []limiter.Limit) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	for _, r := range ix.names[overrideName{policyName, s}] {
 		limits = append(limits, r.Override.Limits...)
 	}
-	if t := b.inForce.Load(); t == nil || t.networks == nil {
+	if t := ix.current.Load(); t == nil || t.networks == nil {
 		return limits
 	}
-	for _, r := range b.all {
+	for _, r := range ix.all {
 		if r.value.Policy == policyName && r.value.Network != (networkSize{}) {
 			limits = append(limits, r.Override.Limits...)
 		}

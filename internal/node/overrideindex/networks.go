@@ -84,14 +84,14 @@ func networkSubject(identity cluster.Identity, policyName string, network netip.
 	return identity.Subject(policyName, string(b[:]))
 }
 
-// ofAddress returns the override of the smallest network that contains client, or nil.
+// findByAddress returns the override of the smallest network that contains client, or nil.
 // It computes one hash for each size that is in use.
-func (t *overruled) ofAddress(policyName string, client netip.Addr) *policy.CompiledOverride {
-	return t.ofNetwork(policyName, client, client.BitLen())
+func (t *snapshot) findByAddress(policyName string, client netip.Addr) *policy.CompiledOverride {
+	return t.findByNetwork(policyName, client, client.BitLen())
 }
 
-// ofNetwork is ofAddress for the networks whose prefix has at most maxBits.
-func (t *overruled) ofNetwork(policyName string, client netip.Addr, maxBits int) *policy.CompiledOverride {
+// findByNetwork is findByAddress for the networks whose prefix has at most maxBits.
+func (t *snapshot) findByNetwork(policyName string, client netip.Addr, maxBits int) *policy.CompiledOverride {
 	keys := t.byPolicy[policyName]
 	if keys == nil {
 		return nil
@@ -102,7 +102,7 @@ func (t *overruled) ofNetwork(policyName string, client netip.Addr, maxBits int)
 			continue
 		}
 		s := networkSubject(t.identity, policyName, netip.PrefixFrom(client, c.size.prefixBits).Masked())
-		if r := keys.parts[part(s)][s]; r.compiled != nil {
+		if r := keys.shards[shardIndex(s)][s]; r.compiled != nil {
 			return r.compiled
 		}
 	}

@@ -26,33 +26,33 @@ func IsReset(o overrides.Override) bool {
 
 // Salt returns the number to mix into the subjects of a policy's counters. It is 0
 // until the policy is reset, and different after each reset.
-func (b *Index) Salt(policyName string) uint64 {
-	if salts := b.salts.Load(); salts != nil {
+func (ix *Index) Salt(policyName string) uint64 {
+	if salts := ix.salts.Load(); salts != nil {
 		return (*salts)[policyName]
 	}
 	return 0
 }
 
-// addReset puts a reset record in force. The caller holds b.mu.
-func (b *Index) addReset(r *Entry) {
-	b.resets[r.Record.Subject] = r
-	b.publishSalts()
+// addReset puts a reset record in force. The caller holds ix.mu.
+func (ix *Index) addReset(r *Entry) {
+	ix.resets[r.Record.Subject] = r
+	ix.publishSalts()
 }
 
 // dropReset forgets the reset record with subject s, if there is one. Nobody removes such
 // a record, but it can be lost like any other after a network split of more than a day.
-// All nodes must then agree that it is gone. The caller holds b.mu.
-func (b *Index) dropReset(s limiter.Subject) {
-	if b.resets[s] != nil {
-		delete(b.resets, s)
-		b.publishSalts()
+// All nodes must then agree that it is gone. The caller holds ix.mu.
+func (ix *Index) dropReset(s limiter.Subject) {
+	if ix.resets[s] != nil {
+		delete(ix.resets, s)
+		ix.publishSalts()
 	}
 }
 
-func (b *Index) publishSalts() {
-	salts := make(map[string]uint64, len(b.resets))
-	for _, r := range b.resets {
-		salts[r.value.Reset] = b.SaltOf(r.reset())
+func (ix *Index) publishSalts() {
+	salts := make(map[string]uint64, len(ix.resets))
+	for _, r := range ix.resets {
+		salts[r.value.Reset] = ix.SaltOf(r.reset())
 	}
-	b.salts.Store(&salts)
+	ix.salts.Store(&salts)
 }

@@ -24,22 +24,22 @@ func (r Reset) Compare(other Reset) int {
 func (r *Entry) reset() Reset { return cmp.Or(r.value.Origin, Reset{r.Record.Counter, r.Record.Node}) }
 
 // Resets returns the latest reset of each policy that has one.
-func (b *Index) Resets() map[string]Reset {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	resets := make(map[string]Reset, len(b.resets))
-	for _, r := range b.resets {
+func (ix *Index) Resets() map[string]Reset {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	resets := make(map[string]Reset, len(ix.resets))
+	for _, r := range ix.resets {
 		resets[r.value.Reset] = r.reset()
 	}
 	return resets
 }
 
 // SaltOf returns the Salt that a policy has after r.
-func (b *Index) SaltOf(r Reset) uint64 {
+func (ix *Index) SaltOf(r Reset) uint64 {
 	if r == (Reset{}) {
 		return 0
 	}
-	return b.identity.Subject(r.Node, strconv.FormatUint(r.Counter, 10)).Hi
+	return ix.identity.Subject(r.Node, strconv.FormatUint(r.Counter, 10)).Hi
 }
 
 // RestoredResetRecord is ResetRecord for a reset that was made elsewhere. The original
@@ -50,21 +50,21 @@ func RestoredResetRecord(policyName string, origin Reset) (s limiter.Subject, va
 	return s, value
 }
 
-// Occupant returns the policy that a stored override is for, and the record that keeps it
-// from being restored, or nil: one that its key already has. A layer and the override beneath
-// it are restored separately, but an override that was set after a layer has replaced that.
-func (b *Index) Occupant(s limiter.Subject, value []byte) (policyName string, occupant *Entry) {
-	v, o, _ := decodeOverride(value) // the value of a later release keeps its subject at least
-	if r := b.keptBy(s); r != nil {
+// Occupant returns the policy of a backed-up override, and the existing record that prevents
+// restoring it, or nil. A layer and the override beneath it do not conflict, except that an
+// override set after the layer has replaced it.
+func (ix *Index) Occupant(s limiter.Subject, value []byte) (policyName string, occupant *Entry) {
+	v, o, _ := decodeOverride(value) // an unreadable value is still matched by its subject
+	if r := ix.byRecordSubject(s); r != nil {
 		return v.Policy, r
 	}
 	var candidates []*Entry
 	for _, other := range v.Also {
-		if r := b.keptBy(other); r != nil {
+		if r := ix.byRecordSubject(other); r != nil {
 			candidates = append(candidates, r)
 		}
 	}
-	for _, r := range append(candidates, b.find(v.Policy, []limiter.Subject{s})...) {
+	for _, r := range append(candidates, ix.find(v.Policy, []limiter.Subject{s})...) {
 		if r.Override.Layer == o.Layer || o.Layer && r.value.Created > v.Created {
 			return v.Policy, r
 		}
@@ -72,7 +72,7 @@ func (b *Index) Occupant(s limiter.Subject, value []byte) (policyName string, oc
 	return v.Policy, nil
 }
 
-// Equals reports whether a stored value says the same as r, apart from its note and when it was set.
+// Equals reports whether an encoded value equals r's, ignoring the note and the creation time.
 func (r *Entry) Equals(value []byte) bool {
 	v, _, _ := decodeOverride(value)
 	v.Note, v.Created = r.value.Note, r.value.Created

@@ -11,24 +11,24 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// overruled is what checks see of the overrides that were set at run time. It
-// is immutable and replaced whole, so that a check takes no lock.
-type overruled struct {
+// snapshot is the view of the run-time overrides that checks read. It is immutable and replaced as
+// a whole, so that a check takes no lock.
+type snapshot struct {
 	identity cluster.Identity
-	byPolicy map[string]*overruledKeys
-	// takes and looks are what checks ask, in the form of
-	// policy.MatchOptions.Override. A fingerprint is only for those who look.
-	takes, looks func(policyName, key string) *policy.CompiledOverride
+	byPolicy map[string]*policyOverrides
+	// byKey and byKeyOrFingerprint are values for policy.MatchOptions.Override. Checks that charge
+	// use byKey, because a client could send a fingerprint as its key.
+	byKey, byKeyOrFingerprint func(policyName, key string) *policy.CompiledOverride
 	// networks is policy.MatchOptions.NetworkOverride. It is nil if no override is for a network.
 	networks func(policyName string, client netip.Addr) *policy.CompiledOverride
 }
 
-// overruledKeys are the overrides of one policy by each name of their keys, in
-// parts of which a change copies one.
-type overruledKeys struct {
-	count int
-	sizes networkSizes
-	parts [256]map[limiter.Subject]slot
+// policyOverrides holds the overrides of one policy by subject. It is sharded so that a change
+// copies only one small map.
+type policyOverrides struct {
+	count  int
+	sizes  networkSizes
+	shards [256]map[limiter.Subject]slot
 }
 
 // slot holds the overrides of one name.
@@ -41,11 +41,11 @@ type slot struct {
 type Entry struct {
 	// Record is the replicated record.
 	Record overrides.Override
-	// Override is what its value says.
+	// Override is the record's decoded value.
 	Override policy.Override
 
 	value overrideValue
-	// compiled is nil if the policy is not there, or value cannot be read.
+	// compiled is nil if the policy is missing or the value cannot be decoded.
 	compiled *policy.CompiledOverride
 }
 
@@ -71,30 +71,30 @@ func (r *Entry) Policy() string { return r.value.Policy }
 // the override of a key.
 func (r *Entry) Network() string { return r.value.Network.String() }
 
-// part is where s is: subjects are evenly spread.
-func part(s limiter.Subject) uint8 { return uint8(s.Lo) }
+// shardIndex returns the shard that holds s. Subjects are uniformly distributed.
+func shardIndex(s limiter.Subject) uint8 { return uint8(s.Lo) }
 
-func newOverruled(identity cluster.Identity, byPolicy map[string]*overruledKeys) *overruled {
-	t := &overruled{identity: identity, byPolicy: byPolicy}
-	t.takes = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, false).compiled }
-	t.looks = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, true).compiled }
+func newSnapshot(identity cluster.Identity, byPolicy map[string]*policyOverrides) *snapshot {
+	t := &snapshot{identity: identity, byPolicy: byPolicy}
+	t.byKey = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, false).compiled }
+	t.byKeyOrFingerprint = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, true).compiled }
 	for _, keys := range byPolicy {
 		if len(keys.sizes) > 0 {
-			t.networks = t.ofAddress
+			t.networks = t.findByAddress
 			break
 		}
 	}
 	return t
 }
 
-// with is t with r in force for one name of a key, or nothing if r is zero. t
-// may be nil, and so is a table that would hold nothing.
-func (t *overruled) with(identity cluster.Identity, name overrideName, r slot) *overruled {
-	byPolicy := make(map[string]*overruledKeys)
+// with returns a copy of t in which name maps to r, or is removed if r is zero. An empty snapshot
+// is nil, both as receiver and as result.
+func (t *snapshot) with(identity cluster.Identity, name overrideName, r slot) *snapshot {
+	byPolicy := make(map[string]*policyOverrides)
 	if t != nil {
 		byPolicy = maps.Clone(t.byPolicy)
 	}
-	keys := new(overruledKeys)
+	keys := new(policyOverrides)
 	if old := byPolicy[name.policy]; old != nil {
 		*keys = *old
 	}
@@ -106,11 +106,11 @@ func (t *overruled) with(identity cluster.Identity, name overrideName, r slot) *
 	if len(byPolicy) == 0 {
 		return nil
 	}
-	return newOverruled(identity, byPolicy)
+	return newSnapshot(identity, byPolicy)
 }
 
-func (k *overruledKeys) put(s limiter.Subject, r slot) {
-	entries := maps.Clone(k.parts[part(s)])
+func (k *policyOverrides) put(s limiter.Subject, r slot) {
+	entries := maps.Clone(k.shards[shardIndex(s)])
 	k.count -= len(entries)
 	if entries == nil {
 		entries = make(map[limiter.Subject]slot)
@@ -125,47 +125,46 @@ func (k *overruledKeys) put(s limiter.Subject, r slot) {
 		k.sizes = k.sizes.add(r.top.value.Network, 1)
 	}
 	k.count += len(entries)
-	k.parts[part(s)] = entries
+	k.shards[shardIndex(s)] = entries
 }
 
-// find returns the overrides of a key of a policy. named: the key
-// may be a fingerprint.
-func (t *overruled) find(policyName, key string, named bool) slot {
+// find returns the overrides of a policy's key. With allowFingerprint, key may be a fingerprint.
+func (t *snapshot) find(policyName, key string, allowFingerprint bool) slot {
 	keys := t.byPolicy[policyName]
 	if keys == nil {
 		return slot{}
 	}
 	var s limiter.Subject
 	fingerprint := false
-	if named {
+	if allowFingerprint {
 		s, fingerprint = limiter.ParseSubject(key)
 	}
 	if !fingerprint {
 		s = t.identity.Subject(policyName, key)
 	}
-	return keys.parts[part(s)][s]
+	return keys.shards[shardIndex(s)][s]
 }
 
-// MatchOptions is what a check says of the overrides that were set at run time.
-// named: its key may be a fingerprint.
-func (b *Index) MatchOptions(named bool) policy.MatchOptions {
-	t := b.inForce.Load()
+// MatchOptions returns the options with which a check finds the run-time overrides. With
+// allowFingerprint, the check's key may be a fingerprint.
+func (ix *Index) MatchOptions(allowFingerprint bool) policy.MatchOptions {
+	t := ix.current.Load()
 	switch {
 	case t == nil:
 		return policy.MatchOptions{}
-	case named:
-		return policy.MatchOptions{Override: t.looks, NetworkOverride: t.networks}
+	case allowFingerprint:
+		return policy.MatchOptions{Override: t.byKeyOrFingerprint, NetworkOverride: t.networks}
 	}
-	return policy.MatchOptions{Override: t.takes, NetworkOverride: t.networks}
+	return policy.MatchOptions{Override: t.byKey, NetworkOverride: t.networks}
 }
 
-// runtimeRule is how policy.Explanation.Rule says that an override was set at
-// run time.
+// runtimeRule is the policy.Explanation.Rule of a run-time override.
 const runtimeRule = "override"
 
-// AddOrigin has e say where an override was set, while it has the key.
-func (b *Index) AddOrigin(e *policy.Explanation) {
-	t := b.inForce.Load()
+// AddOrigin appends to e.Rule the node on which a run-time override was set. Call it before e's
+// key is replaced by its fingerprint.
+func (ix *Index) AddOrigin(e *policy.Explanation) {
+	t := ix.current.Load()
 	if e.Rule != runtimeRule || t == nil {
 		return
 	}

@@ -11,14 +11,12 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// overrideValue is what is kept of an override beside whom it is for, on every
-// node and on disk. Later versions may add fields; a node takes no notice of
-// those that it does not know. No key is among them.
+// overrideValue is the JSON value of an override's record, as replicated and stored. It never
+// contains a key. Later versions may add fields, which older nodes ignore.
 type overrideValue struct {
 	// Policy is the policy's name.
 	Policy string `json:"policy"`
-	// Also are the subjects that the same key has where it is spelled
-	// otherwise.
+	// Also holds the subjects of the key's other spellings.
 	Also []limiter.Subject `json:"also,omitempty"`
 	// Network is set if the override is for a network instead of a key.
 	Network networkSize `json:"network,omitzero"`
@@ -30,9 +28,9 @@ type overrideValue struct {
 	Origin Reset `json:"origin,omitzero"`
 	// effect is what the override does. For a layer, it is only for older nodes; see flatten.
 	effect
-	// Layer is set if the override is a layer, and is what that does.
+	// Layer is the effect of a layer. It is nil for other overrides.
 	Layer *effect `json:"layer,omitempty"`
-	// Note is that of a policy.Override.
+	// Note is policy.Override.Note.
 	Note string `json:"note,omitempty"`
 	// Created is when the override was set, in Unix milliseconds. Older nodes leave it out.
 	Created int64 `json:"created,omitempty"`
@@ -61,8 +59,8 @@ func effectOf(o *policy.Override) effect {
 	return e
 }
 
-// limitValue is a limiter.Limit, with the numbers that travel between nodes
-// anyway.
+// limitValue is the JSON form of a limiter.Limit. Enums have the same numbers as in the peer
+// protocol.
 type limitValue struct {
 	Name      string            `json:"name,omitempty"`
 	Algorithm limiter.Algorithm `json:"algorithm"`
@@ -90,7 +88,7 @@ func (p *Placement) Encode(o, base *policy.Override, created time.Time) ([]byte,
 	return json.Marshal(&v)
 }
 
-// Decode returns the override that a record holds. It is not ready for checks.
+// Decode returns the override that a record holds. It does not compile it.
 func Decode(record *overrides.Override) (*Entry, error) {
 	v, o, err := decodeOverride(record.Value)
 	return &Entry{Record: *record, Override: o, value: v}, err
