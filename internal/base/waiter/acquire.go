@@ -9,7 +9,7 @@ import (
 
 // WaitAcquire implements murmurate.Node.WaitAcquire.
 func (s *Scheduler) WaitAcquire(ctx context.Context, r policy.Request) (policy.Lease, policy.Decision, error) {
-	if err := s.over(ctx); err != nil {
+	if err := s.stopErr(ctx); err != nil {
 		return nil, policy.Decision{}, err
 	}
 	r.Peek = r.Peek && r.Receipt // see Acquire
@@ -18,20 +18,20 @@ func (s *Scheduler) WaitAcquire(ctx context.Context, r policy.Request) (policy.L
 		return nil, policy.Decision{}, err
 	}
 	w := waiter{scheduler: s, request: r}
-	place := s.queues.enter(key)
-	defer place.leave()
-	if !place.first() {
+	ticket := s.queues.enter(key)
+	defer ticket.leave()
+	if !ticket.tryHead() {
 		w.waited = true
-		if err := place.wait(ctx, s); err != nil {
-			d := w.look(context.WithoutCancel(ctx))
+		if err := ticket.awaitHead(ctx, s); err != nil {
+			d := w.peek(context.WithoutCancel(ctx))
 			d.Allowed = false
 			return nil, d, err
 		}
 	}
-	return w.acquired(ctx)
+	return w.retryAcquire(ctx)
 }
 
-// slotQueue is the queue for the slots that r needs.
+// slotQueue returns the key of the queue for r's policies that have concurrency limits.
 func (s *Scheduler) slotQueue(r *policy.Request) (queueKey, error) {
 	applied, err := s.Checker.Apply(r, false)
 	if err != nil {
@@ -40,32 +40,32 @@ func (s *Scheduler) slotQueue(r *policy.Request) (queueKey, error) {
 	return queueOf(slices.DeleteFunc(applied, func(a policy.Applied) bool { return !a.Plan.Concurrency() })), nil
 }
 
-// acquired asks until r is admitted. In between it only looks, so that one who
-// waits is not counted as many who are denied.
-func (w *waiter) acquired(ctx context.Context) (policy.Lease, policy.Decision, error) {
+// retryAcquire tries to acquire until the request is admitted. Between attempts it polls with
+// peeks, so that one waiting caller is not reported as many denials.
+func (w *waiter) retryAcquire(ctx context.Context) (policy.Lease, policy.Decision, error) {
 	for {
-		call, done := w.forCall(ctx)
+		call, done := w.callContext(ctx)
 		held, d, err := w.scheduler.Leases.Acquire(call, &w.request, true)
 		done()
 		switch {
 		case held != nil:
 			return held, d, nil
-		case w.scheduler.final(err):
+		case w.scheduler.isFinal(err):
 			return nil, d, err
 		}
 		for !d.Allowed {
 			err = ctx.Err()
 			if err == nil {
-				err = hopeless(ctx, &d)
+				err = giveUpErr(ctx, &d)
 			}
 			if err == nil {
-				err = w.hold(ctx, retryAfter(&d))
+				err = w.awaitRetry(ctx, retryAfter(&d))
 			}
 			if err != nil {
 				d.Allowed = false
 				return nil, d, err
 			}
-			d = w.look(ctx)
+			d = w.peek(ctx)
 		}
 	}
 }

@@ -5,33 +5,31 @@ import (
 	"sync"
 )
 
-// waitQueues line up those who wait for the same key: only the first of them
-// asks, so a hundred who wait cost no more checks than one, and each unit
-// goes to whoever came first. The zero value is empty.
+// waitQueues holds a FIFO queue of waiting callers for each key. Only the head of a queue retries,
+// so the rate of checks does not grow with its length. The zero value is empty.
 type waitQueues struct {
 	mu    sync.Mutex
-	byKey map[queueKey]*waitQueue // those that somebody is in
+	byKey map[queueKey]*waitQueue // empty queues are removed
 }
 
 type queueKey struct{ policy, key string }
 
 type waitQueue struct {
-	// head is held by the first: a send takes its place. Go serves blocked
-	// senders in the order in which they came.
+	// head is a semaphore that the first caller holds. Go wakes blocked senders in FIFO order.
 	head    chan struct{}
 	members int // guarded by waitQueues.mu
 }
 
-// place is that of one who waits. It must be left.
-type place struct {
+// ticket is one caller's position in a queue. The caller must call leave.
+type ticket struct {
 	queues *waitQueues
 	key    queueKey
 	queue  *waitQueue
-	held   bool // it is the first
+	atHead bool
 }
 
-// enter puts the caller at the end of the queue of key.
-func (q *waitQueues) enter(key queueKey) *place {
+// enter returns a ticket for the queue of key, which it creates if necessary.
+func (q *waitQueues) enter(key queueKey) *ticket {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	queue := q.byKey[key]
@@ -43,25 +41,24 @@ func (q *waitQueues) enter(key queueKey) *place {
 		q.byKey[key] = queue
 	}
 	queue.members++
-	return &place{queues: q, key: key, queue: queue}
+	return &ticket{queues: q, key: key, queue: queue}
 }
 
-// first takes the first place if nobody has it.
-func (p *place) first() bool {
+// tryHead takes the head of the queue if it is free, and reports whether t has it.
+func (t *ticket) tryHead() bool {
 	select {
-	case p.queue.head <- struct{}{}:
-		p.held = true
+	case t.queue.head <- struct{}{}:
+		t.atHead = true
 	default:
 	}
-	return p.held
+	return t.atHead
 }
 
-// wait returns when the caller is the first, or with an error when ctx ends
-// or s is closing.
-func (p *place) wait(ctx context.Context, s *Scheduler) error {
+// awaitHead blocks until t is at the head of the queue. It fails if ctx ends or s closes first.
+func (t *ticket) awaitHead(ctx context.Context, s *Scheduler) error {
 	select {
-	case p.queue.head <- struct{}{}:
-		p.held = true
+	case t.queue.head <- struct{}{}:
+		t.atHead = true
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -70,14 +67,14 @@ func (p *place) wait(ctx context.Context, s *Scheduler) error {
 	}
 }
 
-// leave lets the next one be the first, if the caller was.
-func (p *place) leave() {
-	if p.held {
-		<-p.queue.head
+// leave removes t from the queue. If t was at the head, the next caller takes over.
+func (t *ticket) leave() {
+	if t.atHead {
+		<-t.queue.head
 	}
-	p.queues.mu.Lock()
-	defer p.queues.mu.Unlock()
-	if p.queue.members--; p.queue.members == 0 {
-		delete(p.queues.byKey, p.key)
+	t.queues.mu.Lock()
+	defer t.queues.mu.Unlock()
+	if t.queue.members--; t.queue.members == 0 {
+		delete(t.queues.byKey, t.key)
 	}
 }

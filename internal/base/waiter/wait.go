@@ -17,23 +17,24 @@ import (
 var ErrNever = errors.New("murmurate: the request can never pass: it costs more than the limit holds")
 
 const (
-	// waitLook is how often a long wait looks whether it has become shorter,
-	// by a reset or a raised limit.
-	waitLook = 5 * time.Second
-	// slotLook is how often somebody looks for a free slot, at most; half as
-	// often at least.
-	slotLook = 10 * time.Millisecond
-	// neverLook is when to ask again after a share said that a request can never pass.
-	neverLook = time.Second
-	// waitLeast keeps a wait from spinning.
-	waitLeast = time.Millisecond
+	// recheckInterval is how often a long wait peeks, in case a reset or a raised limit has
+	// shortened it.
+	recheckInterval = 5 * time.Second
+	// slotPollInterval is the shortest time between polls for a free slot. Jitter up to doubles it.
+	slotPollInterval = 10 * time.Millisecond
+	// neverRetryInterval is the wait after a local share answers limiter.Never. The whole limit may
+	// still admit the request.
+	neverRetryInterval = time.Second
+	// minSleep keeps a wait from spinning.
+	minSleep = time.Millisecond
 )
 
 // Checker decides the requests of waiting callers.
 type Checker interface {
-	// Apply returns the policies that apply to r. If named, r's key may be a fingerprint.
-	Apply(r *policy.Request, named bool) ([]policy.Applied, error)
-	// CheckWaiting decides r. A denial neither starts nor extends a cool-down.
+	// Apply returns the policies that apply to r. With allowFingerprint, r's key may be a
+	// fingerprint.
+	Apply(r *policy.Request, allowFingerprint bool) ([]policy.Applied, error)
+	// CheckWaiting decides r. A denial neither starts nor extends a cooldown.
 	CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error)
 	// Preview answers as CheckWaiting would, and charges nothing.
 	Preview(ctx context.Context, r policy.Request) policy.Decision
@@ -41,8 +42,9 @@ type Checker interface {
 
 // Leases takes the slots of concurrency limits.
 type Leases interface {
-	// Acquire returns a lease if r is admitted. If patient, it is like CheckWaiting.
-	Acquire(ctx context.Context, r *policy.Request, patient bool) (policy.Lease, policy.Decision, error)
+	// Acquire returns a lease if r is admitted. waiting is set if the caller will retry, so a
+	// denial starts no cooldown.
+	Acquire(ctx context.Context, r *policy.Request, waiting bool) (policy.Lease, policy.Decision, error)
 }
 
 // Scheduler runs the waiting calls of one node or client. It is safe for concurrent use.
@@ -59,8 +61,8 @@ type Scheduler struct {
 	queues waitQueues
 }
 
-// final reports whether a check that failed with err must not be repeated.
-func (s *Scheduler) final(err error) bool {
+// isFinal reports whether a check that failed with err must not be repeated.
+func (s *Scheduler) isFinal(err error) bool {
 	return errors.Is(err, policy.ErrInput) || s.Final != nil && errors.Is(err, s.Final)
 }
 
@@ -69,37 +71,37 @@ func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision
 	w := waiter{scheduler: s, request: r}
 	applied, err := w.applied()
 	if err == nil {
-		err = s.over(ctx)
+		err = s.stopErr(ctx)
 	}
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	d, err := w.inTurn(ctx, queueOf(applied))
+	d, err := w.queueAndCheck(ctx, queueOf(applied))
 	switch {
 	case err != nil:
 	case r.Peek:
 		d.Cost, d.Delay = 0, 0
 	default:
-		err = s.pause(ctx, d.Delay)
+		err = s.sleep(ctx, d.Delay)
 	}
 	d.Allowed = err == nil
 	return d, err
 }
 
-// waiter is one call of Wait at the head of its queue.
+// waiter is the state of one call of Wait or WaitAcquire.
 type waiter struct {
 	scheduler *Scheduler
 	request   policy.Request
-	waited    bool // whether it has spent time in the queue or in a pause
+	waited    bool // whether it has spent time in the queue or asleep
 }
 
-// forCall returns the context of one call to the owner. The caller must call done.
+// callContext returns the context of one call to the owner. The caller must call done.
 //
-// Once the request has waited, its deadline no longer cuts a call short; the cluster's
-// deadline or the client's timeout still does. Otherwise a wait that times out would look like an unreachable owner,
-// and the failure mode could admit it.
-func (w *waiter) forCall(ctx context.Context) (call context.Context, done func()) {
-	if _, limited := ctx.Deadline(); !limited || !w.waited || errors.Is(ctx.Err(), context.Canceled) {
+// Once the request has waited, its deadline no longer cuts a call short; the cluster's deadline or
+// the client's timeout still does. Otherwise a wait that times out would look like an unreachable
+// owner, and the failure mode could admit it.
+func (w *waiter) callContext(ctx context.Context) (call context.Context, done func()) {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline || !w.waited || errors.Is(ctx.Err(), context.Canceled) {
 		return ctx, func() {}
 	}
 	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -114,84 +116,82 @@ func (w *waiter) forCall(ctx context.Context) (call context.Context, done func()
 	}
 }
 
-// inTurn waits for those who came before, and then until the request is
-// admitted.
-func (w *waiter) inTurn(ctx context.Context, key queueKey) (policy.Decision, error) {
-	place := w.scheduler.queues.enter(key)
-	defer place.leave() // whoever is admitted waits out a delay beside the others
-	if !place.first() {
-		if d := w.look(ctx); ctx.Err() == nil {
-			if err := hopeless(ctx, &d); err != nil {
+// queueAndCheck waits to reach the head of the queue, and then until the request is admitted.
+func (w *waiter) queueAndCheck(ctx context.Context, key queueKey) (policy.Decision, error) {
+	ticket := w.scheduler.queues.enter(key)
+	defer ticket.leave() // before a leaky bucket's delay, which must not block the queue
+	if !ticket.tryHead() {
+		if d := w.peek(ctx); ctx.Err() == nil {
+			if err := giveUpErr(ctx, &d); err != nil {
 				return d, err
 			}
 		}
 		w.waited = true
-		if err := place.wait(ctx, w.scheduler); err != nil {
-			return w.look(ctx), err
+		if err := ticket.awaitHead(ctx, w.scheduler); err != nil {
+			return w.peek(ctx), err
 		}
 	}
-	return w.admitted(ctx)
+	return w.retryCheck(ctx)
 }
 
-// admitted asks until the request is admitted.
-func (w *waiter) admitted(ctx context.Context) (policy.Decision, error) {
+// retryCheck repeats the check until the request is admitted or retrying cannot help.
+func (w *waiter) retryCheck(ctx context.Context) (policy.Decision, error) {
 	for {
 		d, err := w.attempt(ctx)
 		if err != nil || d.Allowed {
 			return d, err
 		}
-		if err := w.hold(ctx, retryAfter(&d)); err != nil {
+		if err := w.awaitRetry(ctx, retryAfter(&d)); err != nil {
 			return d, err
 		}
 	}
 }
 
-// attempt asks once. The error says that asking again does not help.
+// attempt checks the request once. It returns an error only if retrying cannot help.
 func (w *waiter) attempt(ctx context.Context) (policy.Decision, error) {
-	if end, limited := ctx.Deadline(); limited {
-		delays, err := w.delays()
+	if end, hasDeadline := ctx.Deadline(); hasDeadline {
+		mayDelay, err := w.mayDelay()
 		if err != nil {
 			return policy.Decision{}, err
 		}
-		if delays {
-			if d := w.look(ctx); d.Allowed && time.Now().Add(d.Delay).After(end) {
-				return d, tooLate(d.Delay)
+		if mayDelay {
+			if d := w.peek(ctx); d.Allowed && time.Now().Add(d.Delay).After(end) {
+				return d, deadlineErr(d.Delay)
 			}
 		}
 	}
-	call, done := w.forCall(ctx)
+	call, done := w.callContext(ctx)
 	d, err := w.scheduler.Checker.CheckWaiting(call, &w.request)
 	done()
 	switch {
 	case d.Allowed:
 		return d, nil
-	case w.scheduler.final(err):
+	case w.scheduler.isFinal(err):
 		return d, err
 	case ctx.Err() != nil:
 		return d, ctx.Err()
 	}
-	return d, hopeless(ctx, &d)
+	return d, giveUpErr(ctx, &d)
 }
 
-// hold waits until it is worth asking again, after wait or sooner.
-func (w *waiter) hold(ctx context.Context, wait time.Duration) error {
+// awaitRetry sleeps for wait. During a long wait it peeks periodically to update the time left.
+func (w *waiter) awaitRetry(ctx context.Context, wait time.Duration) error {
 	w.waited = true
-	for wait > waitLook {
-		if err := w.scheduler.pause(ctx, waitLook); err != nil {
+	for wait > recheckInterval {
+		if err := w.scheduler.sleep(ctx, recheckInterval); err != nil {
 			return err
 		}
-		d := w.look(ctx)
-		if err := hopeless(ctx, &d); err != nil {
+		d := w.peek(ctx)
+		if err := giveUpErr(ctx, &d); err != nil {
 			return err
 		}
 		wait = retryAfter(&d)
 	}
-	return w.scheduler.pause(ctx, max(wait, waitLeast))
+	return w.scheduler.sleep(ctx, max(wait, minSleep))
 }
 
-// delays reports whether an admission may come with a delay, by the policies
-// in force.
-func (w *waiter) delays() (bool, error) {
+// mayDelay reports whether the policies in force can admit the request with a delay.
+func (w *waiter) mayDelay() (bool, error) {
 	applied, err := w.applied()
 	return slices.ContainsFunc(applied, func(a policy.Applied) bool { return a.Plan.Delays() }), err
 }
@@ -210,57 +210,56 @@ func queueOf(applied []policy.Applied) queueKey {
 	return queueKey{strings.Join(policies, "\x00"), strings.Join(keys, "\x00")}
 }
 
-// hopeless says why waiting after d does not help, if it does not. What only
-// a share or the failure mode said may be other in a moment.
-func hopeless(ctx context.Context, d *policy.Decision) error {
+// giveUpErr returns an error if d shows that the request cannot pass, ever or before ctx's
+// deadline. It ignores denials by a share or the failure mode, because the owner may return.
+func giveUpErr(ctx context.Context, d *policy.Decision) error {
 	if d.Allowed || !d.Source.Whole() {
 		return nil
 	}
 	if d.RetryAfter == limiter.Never {
 		return ErrNever
 	}
-	wait, _ := atLeast(d)
-	if end, limited := ctx.Deadline(); limited && time.Now().Add(wait).After(end) {
-		return tooLate(wait)
+	wait, _ := minWait(d)
+	if end, hasDeadline := ctx.Deadline(); hasDeadline && time.Now().Add(wait).After(end) {
+		return deadlineErr(wait)
 	}
 	return nil
 }
 
-// atLeast is how long a request that d denies has to wait in any case. That is
-// not said of a slot: its holder lets go of it when it likes, and slots reports
-// that the request needs one.
-func atLeast(d *policy.Decision) (wait time.Duration, slots bool) {
+// minWait returns the longest wait among the limits that deny in d. Concurrency limits set
+// needsSlot instead, because a slot can be released at any time.
+func minWait(d *policy.Decision) (wait time.Duration, needsSlot bool) {
 	for i := range d.Limits {
 		l := &d.Limits[i]
 		switch {
 		case l.Allowed || l.Shadow:
-		case l.Algorithm == limiter.Concurrency && (l.ResetAfter > 0 || !l.Source.Whole()): // an override denies if nobody holds a slot
-			slots = true
+		case l.Algorithm == limiter.Concurrency && (l.ResetAfter > 0 || !l.Source.Whole()): // with no slot held, the denial is an override's
+			needsSlot = true
 		default:
 			wait = max(wait, l.RetryAfter)
 		}
 	}
-	return wait, slots
+	return wait, needsSlot
 }
 
-func tooLate(wait time.Duration) error {
+func deadlineErr(wait time.Duration) error {
 	return fmt.Errorf("murmurate: the request can pass in %v at the earliest: %w", wait, context.DeadlineExceeded)
 }
 
-// retryAfter is when to ask again after d.
+// retryAfter returns how long to wait after d before the next attempt.
 func retryAfter(d *policy.Decision) time.Duration {
 	if d.RetryAfter == limiter.Never {
-		return neverLook
+		return neverRetryInterval
 	}
-	if wait, slots := atLeast(d); slots {
-		look := slotLook + rand.N(slotLook) //nolint:gosec // so that of several nodes none is always the first
-		return max(wait, look)
+	if wait, needsSlot := minWait(d); needsSlot {
+		poll := slotPollInterval + rand.N(slotPollInterval) //nolint:gosec // jitter, so that no node always polls first
+		return max(wait, poll)
 	}
 	return d.RetryAfter
 }
 
-// over returns why nobody waits any more, or nil.
-func (s *Scheduler) over(ctx context.Context) error {
+// stopErr returns s.Closed if s is closing, and otherwise ctx's error.
+func (s *Scheduler) stopErr(ctx context.Context) error {
 	select {
 	case <-s.Closing:
 		return s.Closed
@@ -269,8 +268,8 @@ func (s *Scheduler) over(ctx context.Context) error {
 	}
 }
 
-// pause waits for d, or returns why it did not.
-func (s *Scheduler) pause(ctx context.Context, d time.Duration) error {
+// sleep waits for d. It fails if ctx ends or s closes first.
+func (s *Scheduler) sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return nil
 	}
@@ -286,9 +285,9 @@ func (s *Scheduler) pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// look asks without charging. Its error is in the decision's source.
-func (w *waiter) look(ctx context.Context) policy.Decision {
-	call, done := w.forCall(ctx)
+// peek evaluates the request without charging. A failure shows only in the decision's Source.
+func (w *waiter) peek(ctx context.Context) policy.Decision {
+	call, done := w.callContext(ctx)
 	defer done()
 	return w.scheduler.Checker.Preview(call, w.request)
 }
