@@ -9,8 +9,8 @@ import (
 
 // The reasons for which [Node.Restore] refuses a file. Nothing has changed after either.
 var (
-	// ErrInvalidBackup means that the file is truncated, damaged, of a later format or no backup,
-	// or that it has a record that no node can have written.
+	// ErrInvalidBackup means that the file is not a backup, is truncated or damaged, has a newer
+	// format, or contains an invalid record.
 	ErrInvalidBackup = backupfile.ErrInvalid
 	// ErrBackupIdentity means that the file is from a cluster with another Options.IdentityKey,
 	// or with another Options.Secret if that is unset.

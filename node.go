@@ -36,7 +36,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 // next Start restores them. It reserves the last sixth of the time for that, and has more
 // unless its peers are slow. If time runs out or the disk fails, Close returns an
 // error, and counters that are not durable may be lost. So do not pass a context that a
-// signal has already cancelled.
+// signal has already canceled.
 func (n *Node) Close(ctx context.Context) error { return n.impl().Close(ctx) }
 
 // Drain takes the node out of the ring and hands its counters to the other members. The node is

@@ -144,21 +144,21 @@ func (o *Options) internal() node.Options {
 // Observer receives a node's events; package observe turns them into metrics. Its methods
 // are called during checks, so they must be quick and safe for concurrent use.
 type Observer interface {
-	// Decision is one policy's outcome for a check: "allowed", "denied", "shadow_denied"
-	// or "error". Peeks, resets and checks that their caller cancelled have none.
-	// policyName is "inline" for every limit that the caller made.
+	// Decision reports one policy's outcome for a check: "allowed", "denied", "shadow_denied" or
+	// "error". It is not called for peeks, resets or canceled checks. policyName is "inline" for
+	// every inline limit.
 	Decision(policyName, outcome string, source limiter.Source)
 	// Denied is called for each limit that denied a request, including those in shadow.
 	Denied(policyName, limitName string)
-	// UnknownTier is a request of a tier that the policy does not have.
+	// UnknownTier reports a request that names a tier that the policy does not have.
 	UnknownTier(policyName string)
-	// QuotaUsed is how much of a policy's quota, 0 to 1, the key of one check or
-	// settlement has used, and the time until the quota's period ends.
+	// QuotaUsed reports the fraction of a quota, 0 to 1, that a key has used after a check or
+	// settlement. rest is the time until the quota's period ends.
 	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
-	// Settlement is the outcome of one attempt to settle a receipt: "settled", "refused"
-	// (a retry will not help) or "failed". An attempt that its caller cancelled has none.
+	// Settlement reports the outcome of one attempt to settle a receipt: "settled", "refused" (a
+	// retry will not help) or "failed". It is not called for canceled attempts.
 	Settlement(outcome string)
-	// Forward is one call to another node; see cluster.Forwarded.
+	// Forward reports the outcome of one call to another node; see cluster.Forwarded.
 	Forward(outcome string)
 }
 
@@ -166,15 +166,15 @@ type Observer interface {
 // CheckDuration only if its Observer implements this interface.
 type DetailObserver interface {
 	Observer
-	// CheckDuration is how long it took to decide a check, or that many checks of one
-	// batch. Each attempt of Wait is a check; the pauses between them are not included.
+	// CheckDuration reports how long it took to decide the given number of checks: one, or a batch.
+	// Each attempt of Wait is a check; the pauses between them are not included.
 	CheckDuration(took time.Duration, checks int)
 	// NearLimit is called with a Decision whose key has used at least 90% of a limit.
 	// keyHash is a part of the key's fingerprint, and is uniformly distributed.
 	NearLimit(policyName string, keyHash uint64)
-	// CheckCancelled is a check that its caller cancelled before it was decided.
+	// CheckCancelled reports a check that its caller canceled before it was decided.
 	CheckCancelled()
-	// SettlementCancelled is a settlement that its caller cancelled before it was done.
+	// SettlementCancelled reports a settlement that its caller canceled before it was done.
 	SettlementCancelled()
 }
 

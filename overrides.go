@@ -43,9 +43,9 @@ func (n *Node) SetTargetOverride(t policy.Target, o policy.Override, expiresIn t
 	return n.impl().SetTargetOverride(t, o, expiresIn)
 }
 
-// BaseOverride returns the override that a layer for t lies on, and whether there is one:
-// the one that was set for t at run time, or else the one in the configuration that applies
-// to t. Only the latter has a Key, KeyPrefix or CIDR. The error is a policy.ErrInput.
+// BaseOverride returns the override that applies beneath a layer for t, and whether there is one.
+// That is t's run-time override, or else the configured one. Only a configured override has a Key,
+// KeyPrefix or CIDR. The error is a policy.ErrInput.
 func (n *Node) BaseOverride(t policy.Target) (policy.Override, bool, error) {
 	return n.impl().BaseOverride(t)
 }

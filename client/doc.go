@@ -11,9 +11,10 @@
 //	d, err := c.Allow(ctx, "api", "user:42")
 //
 // A check is sent at once, or joins the next batch if two are in flight. The batch goes to the
-// least busy healthy address. It moves on to another address only if the first has provably not
-// executed it, so a check is never charged twice. If no node answers within the timeout, the
-// [FailureMode] decides, and the decision comes with an error.
+// least busy healthy address. A check is never charged twice: it moves on to another address only
+// if the first has provably not executed it, or if it has an ID (see Options.RetryChecks). If no
+// node answers within the timeout, the [FailureMode] decides, and the decision comes with an
+// error.
 //
 // The client counts nothing itself: while no node answers, no limit is enforced. It needs nodes
 // of its own release or a later one.

@@ -108,8 +108,8 @@ type JWT struct {
 	Unverified bool `yaml:"unverified"`
 	// Issuer, if not empty, must equal the token's iss.
 	Issuer string `yaml:"issuer"`
-	// Audience, if not empty, must contain one of the token's aud or, if it has
-	// none, its client_id.
+	// Audience, if not empty, lists the accepted values of the aud claim. For a token without aud,
+	// client_id is checked instead.
 	Audience []string `yaml:"audience"`
 	// Issuers are further issuers, each with its own keys.
 	Issuers []JWTIssuer `yaml:"issuers,omitempty"`

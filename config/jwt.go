@@ -14,7 +14,7 @@ const issuersPath = "http.jwt.issuers"
 
 // JWTIssuer is one of several issuers of tokens. Its keys verify only the tokens that name it.
 type JWTIssuer struct {
-	// Issuer is the iss of its tokens.
+	// Issuer must equal the iss claim of the issuer's tokens.
 	Issuer string `yaml:"issuer"`
 	// Secret, PublicKey, JWKSFile and JWKSURL are as in [JWT].
 	Secret    string `yaml:"secret,omitempty" secret:"true"`

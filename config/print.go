@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Hidden stands for a secret that is set and not shown.
+// Hidden replaces the value of a secret in output.
 const Hidden = "(hidden)"
 
 const maskedSecret = Hidden + " is how config print masks a secret: put the secret here"

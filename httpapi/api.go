@@ -11,13 +11,15 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Node decides checks. It is safe for concurrent use.
+// Node decides the checks of an [API]. It must be safe for concurrent use. *murmurate.Node
+// implements it.
 type Node interface {
 	// Check decides one request. If the error is policy.ErrInput, nothing was decided or
 	// charged. With any other error, the policy's failure mode made the decision.
 	Check(ctx context.Context, r policy.Request) (policy.Decision, error)
-	// CheckAll decides the requests in order, each as Check would. It must not retain rs. If
-	// the Node also has the CheckAllInto method of murmurate.Node, batches use that.
+	// CheckAll decides each request as Check would, and returns the outcomes in the same order. It
+	// must not retain rs. If the Node also has the CheckAllInto method of murmurate.Node, batches
+	// use that.
 	CheckAll(ctx context.Context, rs []policy.Request) []policy.Outcome
 	// Settle replaces a receipt's estimated cost with the actual cost, once. If the error is
 	// policy.ErrInput (such as policy.ErrReceiptExpired), the receipt or the cost is invalid

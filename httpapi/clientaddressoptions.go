@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/internal/web/httpsyntax"
 )
 
-// NoProxies, as the only element of TrustedProxies, means that clients connect directly and
-// forwarding headers are ignored.
+// NoProxies means that clients connect directly, so forwarding headers are ignored. It must be the
+// only element of TrustedProxies.
 const NoProxies = "none"
 
 // ClientAddressOptions configures which proxies a [ClientAddress] trusts, and how it turns

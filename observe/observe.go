@@ -17,7 +17,7 @@ const (
 	// ResultDenied means that a limit was used up.
 	ResultDenied = metrics.ResultDenied // "denied"
 	// ResultShadowDenied means that a limit was used up, and that the request
-	// may proceed because its policy only observes.
+	// may proceed because its policy is in shadow mode.
 	ResultShadowDenied = metrics.ResultShadowDenied // "shadow_denied"
 	// ResultError means that the request was denied because no node could count it.
 	ResultError = metrics.ResultError // "error"
@@ -25,24 +25,20 @@ const (
 
 // Values of the policy label that name no configured policy.
 const (
-	// InlinePolicy is the policy label of decisions on limits that callers made.
+	// InlinePolicy is the policy label of inline limits, which a request defines itself.
 	InlinePolicy = metrics.InlinePolicy // "inline"
-	// UnknownPolicy is the policy label of decisions under a name that was never
-	// announced. It bounds the number of series whatever is passed in.
+	// UnknownPolicy is the policy label of names that were not registered with Options.Policies,
+	// AddPolicies or SetPolicies. It keeps the number of series bounded.
 	UnknownPolicy = metrics.UnknownPolicy // "unknown"
-	// overflow labels the policies and limits that get no series of their own. It is not a
-	// valid name for either.
-	overflow = "(other)"
 )
 
 // Results of a settlement.
 const (
-	// ResultSettled means that the real cost is charged.
+	// ResultSettled means that the actual cost was charged.
 	ResultSettled = metrics.ResultSettled // "settled"
 	// ResultRefused means that the receipt or the cost was invalid.
 	ResultRefused = metrics.ResultRefused // "refused"
-	// ResultFailed means that it was not charged to every policy. The same
-	// receipt can be settled again.
+	// ResultFailed means that some policies were not settled. The receipt can be settled again.
 	ResultFailed = metrics.ResultFailed // "failed"
 )
 
@@ -81,7 +77,7 @@ type Options struct {
 	// HTTPCertificates returns when the HTTPS certificate and the authority of client
 	// certificates expire. Nil or a zero time: there is no such series.
 	HTTPCertificates func() (cert, clientCA time.Time)
-	// GRPCClientCA returns the same for the authority of gRPC clients' certificates.
+	// GRPCClientCA returns when the authority of gRPC client certificates expires. It may be nil.
 	GRPCClientCA func() time.Time
 	// JWKS is the JWKSStatus method of a [jwtclaims.Verifier]. Nil: there are no such metrics.
 	JWKS func() jwtclaims.JWKSStatus
@@ -122,23 +118,21 @@ func (o Options) internal() metrics.Options {
 // Handler answers scrapes in the text format of Prometheus.
 func (m *Metrics) Handler() http.Handler { return m.impl().Handler() }
 
-// SetPolicies replaces the announced policies, as after a reload. Those that stay keep their
+// SetPolicies replaces the registered policies, as after a reload. Those that stay keep their
 // counts. So do the last 100 that were removed, which lets Prometheus read their final values.
 func (m *Metrics) SetPolicies(names ...string) { m.impl().SetPolicies(names...) }
 
-// AddPolicies announces further policies, before their first decision. Known ones keep
-// their counts.
+// AddPolicies registers more policy names. Call it before their first decision. Policies that are
+// already registered keep their counts.
 func (m *Metrics) AddPolicies(names ...string) { m.impl().AddPolicies(names...) }
 
-// Decision counts one decision. policyName is the policy's name, or
-// [InlinePolicy] for every limit that a caller made; result is one of
-// the Result constants.
+// Decision counts one decision. policyName is the policy's name or InlinePolicy. result is
+// ResultAllowed, ResultDenied, ResultShadowDenied or ResultError.
 func (m *Metrics) Decision(policyName, result string, source limiter.Source) {
 	m.impl().Decision(policyName, result, source)
 }
 
-// Denied counts one limit that denied a request. For limits that callers made, both
-// labels are [InlinePolicy].
+// Denied counts one limit that denied a request. For inline limits, both labels are InlinePolicy.
 func (m *Metrics) Denied(policyName, limitName string) { m.impl().Denied(policyName, limitName) }
 
 // UnknownTier counts one request of a tier that its policy does not have.
@@ -147,7 +141,7 @@ func (m *Metrics) UnknownTier(policyName string) { m.impl().UnknownTier(policyNa
 // MissingKey counts one request that lacks a part of its policy's key.
 func (m *Metrics) MissingKey(policyName string) { m.impl().MissingKey(policyName) }
 
-// NearLimit notes a key that has used most of a limit. keyHash must be uniformly distributed.
+// NearLimit records a key that has used most of a limit. keyHash must be uniformly distributed.
 func (m *Metrics) NearLimit(policyName string, keyHash uint64) {
 	m.impl().NearLimit(policyName, keyHash)
 }
@@ -161,14 +155,14 @@ func (m *Metrics) QuotaUsed(policyName, limitName string, ratio float64, rest ti
 // CheckDuration records checks that each took the given time to decide.
 func (m *Metrics) CheckDuration(took time.Duration, checks int) { m.impl().CheckDuration(took, checks) }
 
-// CheckCancelled counts one check that its caller cancelled before it was decided.
+// CheckCancelled counts one check that its caller canceled before it was decided.
 func (m *Metrics) CheckCancelled() { m.impl().CheckCancelled() }
 
 // Settlement counts one attempt to settle a receipt. result is one of
 // [ResultSettled], [ResultRefused] and [ResultFailed]; any other is a failure.
 func (m *Metrics) Settlement(result string) { m.impl().Settlement(result) }
 
-// SettlementCancelled counts one attempt that its caller cancelled.
+// SettlementCancelled counts one settlement that its caller canceled.
 func (m *Metrics) SettlementCancelled() { m.impl().SettlementCancelled() }
 
 // Forward counts one call to another node. result is one of Options.Forwards.

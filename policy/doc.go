@@ -16,6 +16,8 @@
 // values (see [NormalPath]), and builds each key with [JoinKey]. [Set.Explain] also
 // reports why the other policies do not apply.
 //
-// A Set is immutable: a changed configuration is a new Set. This package reads no clock,
-// keeps no counters, and knows nothing of other nodes.
+// Applications need [Policy], [NewSet], [Request] and [Decision]; a node runs the steps above.
+//
+// A Set is immutable: a changed configuration is a new Set. This package reads no clock, keeps no
+// counters, and knows nothing of other nodes.
 package policy

@@ -26,9 +26,8 @@ type CompiledOverride struct {
 	combinations combinations
 }
 
-// Until returns c as an override that expires at the given time. beneath returns the
-// run-time override that the same function of [MatchOptions] would return without c,
-// or nil. It must not be nil itself.
+// Until returns a copy of c that expires at the given time. beneath, which is required, returns
+// the run-time override that would apply to a client without c, or nil.
 //
 // The expiry only corrects waits; see [Applied.AdjustWaits]. The caller removes the override.
 func (c *CompiledOverride) Until(expires time.Time, beneath func(client netip.Addr) *CompiledOverride) *CompiledOverride {

@@ -11,13 +11,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// MaxKeyBytes bounds a key.
+// MaxKeyBytes is the maximum length of a key.
 const MaxKeyBytes = 1024
 
-// MaxIDBytes bounds the ID of a request.
+// MaxIDBytes is the maximum length of Request.ID.
 const MaxIDBytes = 128
 
-// InlineName is the namespace of an inline limit that brings no name.
+// InlineName is the namespace of an inline limit without a name.
 const InlineName = "inline"
 
 // Request is one check.

@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/httpapi"
 )
 
-// ByValue tells requests apart by what earlier middleware stored with c.Set(name, ...),
-// such as the authenticated user. It is [httpapi.ByFunc] of [Value].
+// ByValue keys requests by a value that earlier middleware stored with c.Set(name, ...), such as
+// the authenticated user. It is shorthand for [httpapi.ByFunc] with [Value].
 func ByValue(name string) httpapi.Key {
 	return httpapi.ByFunc(func(r *http.Request) string { return Value(r, name) })
 }

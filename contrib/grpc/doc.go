@@ -1,10 +1,9 @@
 // Package murmurategrpc limits calls to a gRPC server.
 //
-// The interceptors present each call to [httpapi.Middleware] as the HTTP/2 request that
-// it is, so they take the same keys and options, and the same policies apply. The path
-// and pattern are the full method name, such as /shop.Orders/Create. The metadata are
-// the headers, :authority is the host, and the peer is the remote address. There is no
-// body; [Message] returns the request message.
+// The interceptors pass each call to [httpapi.Middleware] as an HTTP/2 request, so they take the
+// same keys and options, and the same policies apply. The path and pattern are the full method
+// name, such as /shop.Orders/Create. The metadata are the headers, :authority is the host, and the
+// peer is the remote address. There is no body; [Message] returns the request message.
 //
 // A denied call fails with RESOURCE_EXHAUSTED, or with UNAVAILABLE if the limiter could
 // not decide and the failure mode is to deny. If waiting helps, the status has a

@@ -12,7 +12,7 @@ import (
 
 // Issuer is one of several issuers of tokens. Its keys verify only the tokens that name it.
 type Issuer struct {
-	// Name is the iss of its tokens. It must not contain '#'.
+	// Name must equal the iss claim of the issuer's tokens. It must not contain '#'.
 	Name string
 	// Secret, PublicKey, JWKS and JWKSURL are as in [Options]. Set one or more of
 	// them, or none if Options.Unverified is set.
@@ -20,8 +20,8 @@ type Issuer struct {
 	JWKSURL                 string
 	// Audience, if not empty, replaces Options.Audience.
 	Audience []string
-	// SharedSubjects makes jwt:sub the token's sub alone, as for Options.Issuer, so that equal
-	// subjects of these issuers are one client. Otherwise it is Name, '#' and the sub.
+	// SharedSubjects makes jwt:sub the bare sub claim, as it is for Options.Issuer, so the same
+	// subject from two such issuers counts as one client. By default jwt:sub is NAME#SUB.
 	SharedSubjects bool
 }
 

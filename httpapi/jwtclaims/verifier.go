@@ -19,7 +19,7 @@ const defaultLeeway = 30 * time.Second
 // Options configures where a request's token is and how it is verified. Set one or more of
 // Secret, PublicKey, JWKS and JWKSURL, or else Unverified. With Issuers, they are optional.
 type Options struct {
-	// Secret verifies HS256, HS384 and HS512. It has at least 16 bytes.
+	// Secret verifies HS256, HS384 and HS512. It must have at least 16 bytes.
 	Secret []byte
 	// PublicKey holds PEM public keys or certificates: RSA, ECDSA or Ed25519.
 	PublicKey []byte
@@ -35,8 +35,8 @@ type Options struct {
 
 	// Issuer, if not empty, must equal the token's iss.
 	Issuer string
-	// Audience, if not empty, must contain one of the token's aud or, if it has none,
-	// its client_id, as Amazon Cognito's access tokens need.
+	// Audience, if not empty, lists the accepted values of the aud claim. For a token without aud,
+	// such as an Amazon Cognito access token, client_id is checked instead.
 	Audience []string
 	// Issuers lists additional issuers. If it is not empty, the keys above need an Issuer, and
 	// tokens of unlisted issuers are rejected.
@@ -44,8 +44,8 @@ type Options struct {
 	// Leeway is the clock difference allowed for exp and nbf. 0: 30 seconds.
 	Leeway time.Duration
 
-	// Header is the header that holds the token, with or without "Bearer ".
-	// Empty: Authorization, which needs the scheme.
+	// Header names the header that holds the token, with or without "Bearer ". The default is
+	// Authorization, where "Bearer " is required.
 	Header string
 	// Cookie is the cookie that holds the token, instead of a header.
 	Cookie string

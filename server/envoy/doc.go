@@ -1,4 +1,4 @@
-// Package envoy adds Envoy's rate limit service to package server. Import it for that effect:
+// Package envoy adds Envoy's rate limit service to package server. Import it for its side effect:
 //
 //	import _ "github.com/murmurate/murmurate/server/envoy"
 //

@@ -1,8 +1,9 @@
-// Package redis adds the Redis listener to package server. Import it for that effect:
+// Package redis adds a listener for the Redis protocol to package server, so that Redis clients
+// can count in the cluster. Import it for its side effect:
 //
 //	import _ "github.com/murmurate/murmurate/server/redis"
 //
 // A server then answers Redis clients on redis.listen, with the tokens and certificates of its
-// HTTP API. The package exports nothing. It is separate so that other programs do not link the
-// protocol.
+// HTTP API; docs/redis.md lists the commands. The package exports nothing. It is separate so that
+// other programs do not link the protocol.
 package redis
