@@ -8,11 +8,11 @@ import (
 
 // A table recognizes repeated [ForReconcile] calls by one record per sequence and
 // partition. The records are replicated and handed over with the partition's counters,
-// and do not count towards MaxKeys.
+// and do not count toward MaxKeys.
 const (
 	// batchCalls is the number of calls that a batch can have.
 	batchCalls = 64
-	// batchMemory is how long a record is kept after its last charge, in ns. It is an hour
+	// batchRetention is how long a record is kept after its last charge, in ns. It is an hour
 	// longer than ForReconcile promises, because the sender uses another clock.
 	batchRetention = int64(25 * time.Hour)
 	// maxSequences bounds the records of one partition. The oldest is dropped first.
@@ -23,11 +23,11 @@ const (
 // batches, and some of the latest one.
 type batchRecord struct {
 	sequence uint64
-	number   uint64 // of the latest batch
+	number   uint64 // number of the latest batch
 	charged  uint64 // one bit for each call of that batch
 	lo       uint64 // Subject.Lo of any key in the partition
 	expires  int64  // Instant.Mono
-	conserve bool   // of the calls
+	conserve bool   // the calls have Call.Conserve set
 }
 
 // batchKey identifies a record in a shard.
@@ -52,7 +52,7 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 	return nil
 }
 
-// recordOf returns the record of a numbered call, and whether the shard has charged it before.
+// batchRecordOf returns the record of a numbered call, and whether the shard has charged it before.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
 	record = batchRecord{
 		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
@@ -134,7 +134,7 @@ func (s *shard) intersectConserved(partition uint, p *snapshot) {
 	p.batches = slices.DeleteFunc(p.batches, func(b batchRecord) bool { return b.conserve })
 }
 
-// packBatches adds to p the unexpired records of the partition that mine selects.
+// packBatches adds the unexpired batch records that match selects to p.
 func (s *shard) packBatches(now Instant, match func(lo uint64) bool, p *snapshot) {
 	for _, records := range s.batches {
 		for _, b := range records {

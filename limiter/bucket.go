@@ -2,21 +2,18 @@ package limiter
 
 import "time"
 
-// bucket is the state that both buckets share: a debt that charges raise and
-// that drains at count units per period. Written as whole units and a
-// fraction it does not depend on the count or the burst, so those can change
-// under it; the period is part of a counter's identity and cannot.
+// bucket is the state of a token or leaky bucket: a debt that grows with each charge and
+// drains at count units per period. The debt is stored as whole units and a fraction, so it
+// stays valid when the count or burst changes. The period cannot change, because it is part
+// of the counter's identity.
 type bucket struct {
 	spent    int64 // whole units owed at last
-	fraction int64 // of a unit, in 1/period
+	fraction int64 // partial unit owed, in units of 1/period
 	last     int64 // Instant.Mono of the last charge
 }
 
-// debtAt is what is owed at now, in units of 1/period.
-//
-// The debt is a whole number of those at every nanosecond, because count
-// drains count of them per nanosecond: the arithmetic is exact, and polling
-// cannot wear a fraction away.
+// debtAt returns the debt at now, in units of 1/period. Exactly count such units drain per
+// nanosecond, so there is no rounding error for frequent calls to accumulate.
 func (b bucket) debtAt(now int64, t params) uint128 {
 	if now <= b.last {
 		return b.owed(t)
@@ -29,24 +26,24 @@ func (b bucket) owed(t params) uint128 {
 	return mul128(uint64(b.spent), t.period).add(uint128{lo: uint64(b.fraction)})
 }
 
-// bucketOwing returns the bucket that has the given debt at last.
+// bucketWithDebt returns the bucket that has the given debt at last.
 func bucketWithDebt(debt uint128, last int64, t params) bucket {
 	spent, fraction := debt.quoRem(t.period)
 	return bucket{int64(min(spent, maxSpent)), int64(fraction), last}
 }
 
+// bucketOf interprets s as the state of a bucket.
 func bucketOf(s state) bucket { return bucket{s.a, s.b, s.c} }
 
 func (b bucket) state() state { return state{b.spent, b.fraction, b.last} }
 
-// less returns b with less debt, in units of 1/period.
+// reduce subtracts debt, in units of 1/period, from b.
 func (b bucket) reduce(debt uint128, t params) bucket {
 	return bucketWithDebt(b.owed(t).sub(debt), b.last, t)
 }
 
-// judge is the rule of both buckets: a call passes if the debt and its cost
-// together stay within the capacity. It also returns the debt before the
-// call, in units of 1/period.
+// evaluate admits q if the debt plus its cost fits the capacity, and writes the result to
+// r. It returns the updated bucket and the debt before the call, in units of 1/period.
 func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before uint128) {
 	debt := b.debtAt(q.now.Mono, t)
 	before = debt
@@ -80,7 +77,7 @@ func (b bucket) evaluate(q *request, t params, r *Result) (next bucket, before u
 	return b, before
 }
 
-// nextUnit is the time until one more than remaining fits.
+// nextUnit returns the time until remaining+1 units are available.
 func nextUnit(debt uint128, remaining uint64, t params) time.Duration {
 	if t.count == 0 {
 		return Never
@@ -88,11 +85,11 @@ func nextUnit(debt uint128, remaining uint64, t params) time.Duration {
 	if debt.isZero() {
 		return 0
 	}
-	// A debt leaves less than the capacity, so the subtraction is safe.
+	// With any debt, remaining < capacity, so the subtraction cannot underflow.
 	return debt.sub(mul128(t.capacity-remaining-1, t.period)).durationUp(t.count)
 }
 
-// RefillTime is how long l takes to earn so many units at its steady rate, rounded up.
+// RefillTime returns how long l takes to refill the given units at its steady rate, rounded up.
 func (l *Limit) RefillTime(units int64) time.Duration {
 	t := l.params()
 	return mul128(uint64(max(units, 0)), t.period).durationUp(t.count)

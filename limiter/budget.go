@@ -5,34 +5,34 @@ import (
 	"time"
 )
 
-// budget is the hard bound on a table's live counters and log blocks.
+// budget counts the use of a bounded resource, such as the entries of MaxKeys.
 type budget struct {
 	used  atomic.Int64
 	limit int64
-	// entries counts slots, log blocks and holders by their origin, in the budget of keys.
+	// entries counts slots, log blocks and holders by origin. Only the MaxKeys budget uses it.
 	entries [len(originNames)]atomic.Int64
-	_       [80]byte // written at each insertion: keep the readers of others off its cache lines
+	_       [80]byte // every insertion writes the counts, so keep other fields off their cache lines
 }
 
-// budgets are those of one table: of its keys, its open holds and its IDs.
+// budgets holds the bounds that a table's shards share. The embedded budget is MaxKeys.
 type budgets struct {
 	budget
 	holds budget
 	ids   budget
-	// shardIDs is one shard's equal part of ids.
+	// shardIDs is one shard's equal part of IDs.
 	shardIDs int
-	cells    int // of a sketch in one shard
+	cells    int // cells per sketch in one shard
 	// shardCells bounds the cells of all sketches in one shard. 0 is no bound.
 	shardCells    int64
 	maxDebt       time.Duration // see TableOptions
 	policyReserve atomic.Bool   // see Table.ReserveForPolicies
 }
 
-// limitOf returns how many keys the table may hold after a call of the given origin.
+// limitOf returns how many entries the table may hold after a call of the given origin.
 //
-// Policies have half of the table, and the other origins together the rest. What those have
-// beyond that, as after a handoff, does not count against policies. Among the others, each that
-// is in use has a sixteenth.
+// Half of the table is reserved for policies, and the other origins share the rest. If they
+// exceed it, as after a handoff, the excess does not count against policies. A sixteenth is
+// reserved for each other origin that is in use.
 func (b *budgets) limitOf(o Origin) int64 {
 	half, limit := b.limit/2, b.limit
 	var others int64
@@ -51,12 +51,12 @@ func (b *budgets) limitOf(o Origin) int64 {
 	return limit
 }
 
-// reserving reports whether the table keeps room for policies.
+// hasPolicyReserve reports whether the table keeps room for policies.
 func (b *budgets) hasPolicyReserve() bool {
 	return b.policyReserve.Load() || b.entries[OriginPolicy].Load() > 0
 }
 
-// free gives back n log blocks or slots of an origin.
+// free releases n log blocks or slots of an origin.
 func (b *budgets) free(o Origin, n int) {
 	if n > 0 {
 		b.entries[o].Add(-int64(n))
@@ -64,12 +64,14 @@ func (b *budgets) free(o Origin, n int) {
 	}
 }
 
-// takeFor is take for a call of the given origin.
+// reserveFor reserves n entries within the limit of origin o, and reports whether they fit.
 func (b *budgets) reserveFor(o Origin, n int) bool { return b.reserveUpTo(n, b.limitOf(o)) }
 
-// take reserves n, or nothing. A negative n is given back.
+// reserve reserves all n entries or none, and reports whether they fit. A negative n
+// releases entries.
 func (b *budget) reserve(n int) bool { return b.reserveUpTo(n, b.limit) }
 
+// reserveUpTo is like reserve with the given limit.
 func (b *budget) reserveUpTo(n int, limit int64) bool {
 	for {
 		used := b.used.Load()
@@ -82,10 +84,10 @@ func (b *budget) reserveUpTo(n int, limit int64) bool {
 	}
 }
 
-// add takes n, also beyond the bound.
+// add reserves n entries, even if that exceeds the limit.
 func (b *budget) add(n int) { b.used.Add(int64(n)) }
 
-// give returns n.
+// release returns n entries to the budget.
 func (b *budget) release(n int) {
 	if n > 0 {
 		b.used.Add(-int64(n))

@@ -3,18 +3,17 @@ package limiter
 import (
 	"math"
 	"time"
-	_ "time/tzdata" // zones exist on machines without a zone database
+	_ "time/tzdata" // for machines without a time zone database
 )
 
 // maxOffset bounds how far a zone's clock is from UTC: RFC 8536 section 3.2
 // keeps offsets above -25 h and below 26 h.
 const maxOffset = int64(26 * time.Hour)
 
-// calendarWindow is the calendar window [start, end) of l that contains
-// wall, all in Unix ns.
+// calendarWindow returns l's calendar window [start, end) that contains wall, in Unix ns.
 //
-// Windows tile the line: each instant is in exactly one, on days without a
-// midnight, with two of them, and where a whole day is left out.
+// Every instant is in exactly one window, even if the zone skips or repeats a midnight, or
+// skips a whole day.
 func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 	zone := l.Zone
 	if zone == nil {
@@ -31,10 +30,9 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 	}
 }
 
-// clockWindow is the minute or hour that contains wall, as local clocks show
-// it. A window ends early where the zone's offset changes other than at a
-// full minute or hour: an hour that is shown twice is two windows, and a
-// shift by half an hour leaves a window of half an hour.
+// clockWindow returns the local minute or hour that contains wall. A change of the zone's
+// offset ends a window: a repeated hour is two windows, and a half-hour shift leaves a
+// half-hour window.
 func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
 	s := zoneSpanAt(wall, zone)
 	start = epochStart(wall+s.offset, length) - s.offset
@@ -58,12 +56,11 @@ func clockWindow(wall, length int64, zone *time.Location) (start, end int64) {
 	return start, end
 }
 
-// span is a stretch of time [start, end) in Unix ns during which a zone's
-// clock runs at a constant offset, in ns east of UTC.
+// zoneSpan is an interval [start, end), in Unix ns, in which a zone has a constant offset,
+// in ns east of UTC.
 type zoneSpan struct{ offset, start, end int64 }
 
-// spanAt is a span that contains wall. It can begin and end where nothing
-// changes.
+// zoneSpanAt returns a span that contains wall. Adjacent spans may have the same offset.
 func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 	t := time.Unix(0, wall).In(zone)
 	_, seconds := t.Zone()
@@ -76,20 +73,18 @@ func zoneSpanAt(wall int64, zone *time.Location) zoneSpan {
 		s.end = end.UnixNano()
 	}
 	if s.end <= wall {
-		// Where a zone goes by a rule, ZoneBounds ends its last span of a
-		// year after 365 days, also on the last day of a leap year.
+		// For a zone defined by a rule, ZoneBounds ends the year's last span after 365
+		// days, even on the last day of a leap year.
 		s.end = epochStart(wall, int64(24*time.Hour)) + int64(24*time.Hour)
 	}
 	s.start = min(s.start, wall)
 	return s
 }
 
-// A local time is written below as the Unix ns at which a clock in UTC shows
-// the same.
+// The functions below represent a local time as the Unix ns of the same date and time in UTC.
 
-// latestDate is the latest local time that the zone's clock has shown up to
-// wall. After a clock was put back it stays where it was until the clock
-// has caught up, so a date once reached is not left again.
+// latestLocalTime returns the latest local time that the zone has reached by wall. When
+// clocks go back, the result stands still until they catch up, so the date never decreases.
 func latestLocalTime(wall int64, zone *time.Location) int64 {
 	s := zoneSpanAt(wall, zone)
 	latest := wall + s.offset
@@ -101,8 +96,7 @@ func latestLocalTime(wall int64, zone *time.Location) int64 {
 	return latest
 }
 
-// firstReach is the first instant at which the zone's clock shows local or
-// a later time.
+// firstInstantAt returns the first instant at which the zone's time is local or later.
 func firstInstantAt(local int64, zone *time.Location) int64 {
 	at := local - maxOffset // no clock is this far ahead
 	for {
@@ -115,8 +109,8 @@ func firstInstantAt(local int64, zone *time.Location) int64 {
 	}
 }
 
-// dateBounds are the midnights, as local times, between which the calendar
-// period of the given local time lies.
+// dateBounds returns the start and end, as local times, of the day, week, month or year
+// that contains local.
 func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 	year, month, day := time.Unix(0, local).UTC().Date()
 	switch c {
@@ -136,13 +130,13 @@ func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 	}
 }
 
-// midnight is the beginning of a date, which need not be in normal form.
+// midnight returns the start of a date, which it normalizes as time.Date does.
 func midnight(year int, month time.Month, day int) int64 {
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC).UnixNano()
 }
 
-// anchorDay is the day on which the given month, which may be 0 or 13,
-// begins its period: the anchor, or the last day of a shorter month.
+// anchorDay returns the day on which a monthly window starts: anchor, or the last day of a
+// shorter month. month may be 0 or 13.
 func anchorDay(year int, month time.Month, anchor int) int {
 	lastDay := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
 	return min(max(anchor, 1), lastDay)

@@ -6,108 +6,97 @@ import (
 	"github.com/murmurate/murmurate/internal/counter"
 )
 
-// Instant is one reading of the deciding node's clock, in nanoseconds. Only
-// the node that holds a counter reads a clock for it.
+// Instant is a clock reading in nanoseconds. A counter always uses the clock of the node
+// that holds it.
 type Instant struct {
-	// Mono never steps: rates and logs use it.
+	// Mono is monotonic time. Buckets, logs and expiry use it.
 	Mono int64
-	// Wall is Unix time that follows the wall clock without stepping:
-	// windows use it.
+	// Wall is Unix time that follows the wall clock without jumping. Windows use it.
 	Wall int64
 }
 
-// At is the instant at which both clocks show Unix time ns. Tests and
-// simulations use it.
+// At returns the Instant whose Mono and Wall are both ns, for tests and simulations.
 func At(ns int64) Instant { return Instant{Mono: ns, Wall: ns} }
 
-// Op says what a [Call] does. The numbers travel between nodes: the list is
-// closed and only appended to.
+// Op is the operation of a [Call]. Its values are part of the peer protocol and never change.
 type Op uint8
 
 const (
 	// Take charges every limit if all of them admit the call.
 	Take Op = iota
-	// Peek answers as Take would, and charges nothing.
+	// Peek reports whether Take would admit the call, without charging it.
 	Peek
-	// Reset makes the counters as if unused and answers as Peek then would.
-	// Holds stay open.
+	// Reset clears the counters and then acts like Peek. Holds stay open.
 	Reset
-	// Hold reserves the cost of every limit if all admit the call, until it is
-	// confirmed or cancelled or has lapsed. It answers as Take would, and
-	// until then everybody sees its units as spent.
+	// Hold reserves the cost of every limit if all of them admit the call, and returns the
+	// same results as Take. Other calls see the units as spent until the hold is confirmed,
+	// is canceled or expires.
 	Hold
-	// Confirm charges what was held, whatever the limits say by now, and
-	// answers as the admission that it is. Its Delay is 0: the hold told it. If
-	// the hold is unknown or has lapsed, it charges all the same, and the limit
-	// may owe more than it holds.
+	// Confirm charges the units of a hold without checking the limits again. Its results
+	// are allowed and have no Delay, which the Hold has already reported. It charges even
+	// if the hold is unknown or has expired, so a counter may exceed its limit.
 	Confirm
-	// Cancel gives back what was held and answers as Peek then would.
+	// Cancel releases the units of a hold and then acts like Peek.
 	Cancel
-	// Acquire is a Take that also occupies, in each [Concurrency] limit, a slot
-	// for the call's Lease: until it is released, or TTL after the last Acquire
-	// or Renew. A lease that has its slots already is admitted again, and
-	// nothing changes.
+	// Acquire is like Take, but also gives the call's Lease a slot in each [Concurrency]
+	// limit. The lease keeps its slots until Release, or for TTL after the last Acquire or
+	// Renew. A lease that already has its slots is admitted again with no effect.
 	Acquire
-	// Renew begins the TTL of all slots of the Lease anew, if it has them all.
-	// What it has not got is denied, with [Never] for a RetryAfter, and nothing
-	// changes: what has lapsed does not come back.
+	// Renew restarts the TTL of the Lease's slots. If any slot is missing or has expired,
+	// nothing is renewed, and that limit denies with a RetryAfter of [Never].
 	Renew
-	// Release frees the slots that the Lease has and answers as Peek then would.
+	// Release frees the slots of the Lease and then acts like Peek.
 	Release
-	// Occupy is the Confirm of a Hold on the way to a lease: it also occupies
-	// the slots. If the hold is unknown or has lapsed, a limit without a free
-	// slot denies, and the Lease does not get that one.
+	// Occupy is like Confirm, but also gives the Lease its slots. If the hold is unknown or
+	// has expired, a limit without a free slot denies, and the Lease gets no slot in it.
 	Occupy
-	// Settle charges Cost in place of what a receipt's charge was, once. Slots
-	// have none.
+	// Settle replaces the estimated cost of a receipt with the actual Cost. Settling a
+	// receipt again has no effect. [Concurrency] limits cannot be settled.
 	//
-	// The difference is charged whatever the limits say, and the limit may owe
-	// more than it holds (a bucket up to [TableOptions.MaxDebt]), or it is given
-	// back, as far as it has not drained,
-	// left its window or been reset since. Settling again changes nothing. It
-	// answers as an admission, with the counters as they are then.
+	// A higher cost is charged even if it exceeds the limit, in a bucket up to
+	// [TableOptions.MaxDebt]. For a lower cost the difference is refunded, except for units
+	// that have since drained, left their window or been reset. The results are allowed,
+	// and describe the counters after the change.
 	Settle
 	// Update runs the call's Counter operations. It is for the daemon's Redis and Envoy
 	// listeners, and cannot be used outside this module.
 	Update
-	// Refund undoes a charge that no caller was told of. It takes each Cost out of the
-	// newest units of its counter, and frees the slots of the Lease, if there is one.
-	// The caller must leave out what has drained or left its window since. It answers
-	// as an admission, with the counters as they are then.
+	// Refund undoes a charge whose result never reached the client. It subtracts each Cost
+	// from the newest units of its counter, and frees the slots of the Lease, if any. The
+	// caller must exclude units that have since drained or left their window. The results
+	// are allowed, and describe the counters after the change.
 	Refund
 )
 
-// OfHold reports whether calls of op name a hold.
+// OfHold reports whether op requires [Call.Hold].
 func (op Op) OfHold() bool { return op >= Hold && op <= Cancel || op == Occupy }
 
-// OfLease reports whether calls of op name a lease.
+// OfLease reports whether op requires [Call.Lease].
 func (op Op) OfLease() bool { return op >= Acquire && op <= Occupy }
 
-// occupies reports whether calls of op give their lease slots.
+// occupies reports whether op gives concurrency slots to a lease.
 func (op Op) occupies() bool { return op == Acquire || op == Occupy }
 
-// Charge is one limit that a [Call] asks of.
+// Charge is one limit of a [Call] and the cost to charge to it.
 type Charge struct {
 	// Limit is read-only and never nil.
 	Limit *Limit
-	// Tag is Limit.Tag(), computed once per limit and not per call.
+	// Tag caches Limit.Tag(), so that it need not be computed for each call.
 	Tag uint64
-	// Cost is the units asked for, at least 0. Cost 0 asks whether a cost-1
-	// call would pass and charges nothing. A [Concurrency] limit has one slot
-	// for a call, whatever its cost, and only for one that acquires: a Take asks
-	// whether a slot is free, and occupies none.
+	// Cost is the number of units to charge, at least 0. A cost of 0 charges nothing and
+	// tests whether a cost of 1 would be admitted. In a [Concurrency] limit any positive
+	// cost means one slot; a Take tests whether one is free but does not occupy it.
 	Cost int64
-	// Cooldown is how long the limit goes on denying once it has denied, 0 to
-	// [MaxCooldown]. 0: it denies for as long as it must. See [Table.Do].
+	// Cooldown is how long the limit keeps denying after a denial, up to [MaxCooldown].
+	// Zero means no cooldown. See [Table.Do].
 	Cooldown time.Duration
-	// Extend begins the cool-down anew with every attempt during it. It means
-	// nothing without Cooldown.
+	// Extend makes each attempt during a cooldown restart it.
 	Extend bool
-	// Origin is the same in all charges of a call.
+	// Origin says where the limit came from. It must be the same in all charges of a call.
 	Origin Origin
 }
 
-// units is what a hold reserves in c.
+// unitsToHold returns the number of units that a hold reserves for c.
 func (c *Charge) unitsToHold() int64 {
 	if c.Limit.Algorithm == Concurrency {
 		return min(c.Cost, 1)
@@ -115,77 +104,73 @@ func (c *Charge) unitsToHold() int64 {
 	return c.Cost
 }
 
-// counts reports whether charging c changes a counter.
+// changesCounter reports whether charging c changes a counter.
 func (c *Charge) changesCounter() bool { return c.Cost > 0 && c.Limit.Algorithm != Concurrency }
 
-// occupies reports whether c has a slot for a lease.
+// occupies reports whether c asks for a concurrency slot.
 func (c *Charge) occupies() bool { return c.Cost > 0 && c.Limit.Algorithm == Concurrency }
 
-// Call is one check as it reaches the node that decides it: a subject and
-// the limits to charge, all or none. Neither the key nor the policy travels.
+// Call is one operation on a [Table]: a subject and the limits to charge, all or none. It
+// contains neither the key nor the policy. Call is low-level; a node builds calls from an
+// application's checks.
 type Call struct {
 	Op      Op
 	Subject Subject
 	Charges []Charge
-	// Hold names the hold that is made, confirmed (occupied) or cancelled.
-	// Other calls have none.
+	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. See also [ForReconcile].
 	Hold HoldID
-	// Lapse is how long a Hold stays open, at most [MaxLapse]. Other calls have
-	// none.
+	// Lapse is how long a Hold stays open, at most [MaxLapse]. Only Hold uses it.
 	Lapse time.Duration
-	// Patient is set by who waits for its turn and then asks again: its denial
-	// begins no cool-down. Those that others began deny it too.
+	// Patient is set if the caller will wait and retry, so a denial starts no cooldown. A
+	// cooldown that is already active still denies the call.
 	Patient bool
-	// Conserve: all sides of a network cut together must not exceed the limits.
-	// Otherwise one side may spend them whole. Calls that only renew or release a
-	// lease do not say.
+	// Conserve is set if all sides of a network split together must stay within the limits.
+	// Otherwise one side may spend the whole limit. Renew and Release do not set it.
 	Conserve bool
 	// Purpose marks the calls that a cluster makes for itself. A Table treats them
 	// like any other, except as [ForReconcile] describes.
 	Purpose Purpose
-	// Lease names the lease that is acquired (occupied), renewed or released.
-	// Other calls have none.
+	// Lease identifies the concurrency lease of an Acquire, Occupy, Renew or Release.
 	Lease LeaseID
-	// TTL is how long the lease's slots stay occupied without a Renew, in each
-	// limit at most its Period. Release has none.
+	// TTL is how long the lease keeps its slots without a Renew. Each limit caps it at its
+	// Period. Release ignores it.
 	TTL time.Duration
-	// Receipt names the charge that a Take, Acquire, Confirm or Occupy makes, so
-	// that it can be settled within [ReceiptLife], or that a Settle is about. The
-	// Hold of what is confirmed has it too. Zero: the charge is final.
+	// Receipt identifies the charge of a Take, Acquire, Confirm or Occupy, so that a Settle
+	// with the same Receipt can correct it within [ReceiptLife]. A Hold carries the Receipt
+	// of its Confirm. If it is zero, the charge is final.
 	Receipt ReceiptID
-	// ID makes the call safe to repeat: see [CallID]. Zero: every call is charged.
+	// ID makes the call safe to repeat; see [CallID]. If it is zero, every attempt is charged.
 	ID CallID
-	// Charged is the cost that the charge to Settle had. Other calls have none.
+	// Charged is the cost that was originally charged. Only Settle uses it.
 	Charged int64
-	// Loan is what a call that is [Call.Lendable] borrows or brings back. In others it
-	// means nothing.
+	// Loan borrows or returns tokens. It is ignored unless [Call.Lendable] reports true.
 	Loan Loan
 	// Counter holds the operations of an Update, which run in order and as one step on the
 	// subject's plain counter. Charges has a placeholder for each. Other calls have none.
 	Counter []counter.Op
 }
 
-// late reports whether c completes an earlier call, and so has the limits of that time.
+// isLate reports whether c completes an earlier call, so that its limits may be out of date.
 func (c *Call) isLate() bool { return c.Op == Settle || c.Op == Refund || c.Purpose == ForReconcile }
 
-// Job is one of many calls that are decided each by itself, with the place for its answer.
+// Job is one call in a batch of independent calls, together with its outcome.
 type Job struct {
 	Call *Call
-	// Results has one element for each charge. It is void if there is an Err.
+	// Results has one element for each charge. It is valid only if Err is nil.
 	Results []Result
 	// Err is why the call was not decided.
 	Err error
 }
 
-// MaxCharges bounds the limits of one call.
+// MaxCharges is the maximum number of charges in a call.
 const MaxCharges = 32
 
-// Purpose says why a node sends a call to another. The numbers travel between
-// nodes: the list is only appended to.
+// Purpose says why a node sends a call to another. Its values are part of the peer protocol
+// and never change.
 type Purpose uint8
 
 const (
-	// ForCheck is a call of a client.
+	// ForCheck is a call made on behalf of a client.
 	ForCheck Purpose = iota
 	// ForEstimate is a Peek that a replica may answer, although it can lag.
 	ForEstimate

@@ -20,7 +20,7 @@ import (
 // A Refund with an ID also makes the table forget it. If the ID has been repeated, the charge
 // belongs to the repeat, and the Refund changes nothing.
 //
-// IDs do not count towards MaxKeys. A table has room for an eighth as many, but at least 16,384
+// IDs do not count toward MaxKeys. A table has room for an eighth as many, but at least 16,384
 // and at most 1,048,576. Beyond that it forgets the oldest, and denies no call.
 type CallID struct{ Hi, Lo uint64 }
 
@@ -33,7 +33,7 @@ func (id ReceiptID) First(r *Result) ReceiptID {
 	return id
 }
 
-// doOnce is run for a call with an ID.
+// runWithID decides a call that has an ID, charging only its first admitted attempt.
 func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	known := s.findID(now, call)
 	switch call.Op {
@@ -55,7 +55,7 @@ func (s *shard) runWithID(now Instant, partition uint, until int64, call *Call, 
 	return s.run(now, partition, until, call, results, useSketch)
 }
 
-// doFirst decides a call whose ID is not known, and records the ID if the call is charged.
+// runFirstAttempt decides a call whose ID is not known, and records the ID if the call is charged.
 func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	record := newIDRecord(now, call)
 	if call.Op == Acquire && s.leaseSlotCount(now, call) > 0 { // the lease has outlived the record
@@ -66,7 +66,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 	if confirms && s.isConfirmed(now, partition, call) {
 		return s.run(now, partition, until, call, results, useSketch)
 	}
-	if confirms { // its answer has no Delay
+	if confirms { // a confirmation reports no Delay, so read it first
 		s.peek(now, call, results)
 		record.recordDelay(results)
 	}
@@ -80,7 +80,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 	return nil
 }
 
-// isConfirmed reports whether a Confirm or Occupy has arrived before, or its hold was cancelled.
+// isConfirmed reports whether a Confirm or Occupy has arrived before, or its hold was canceled.
 func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 	if call.Purpose == ForReconcile {
 		_, again := s.batchRecordOf(now, partition, call)
@@ -89,7 +89,7 @@ func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 	return s.holds != nil && s.holds.hasEnded(call.Hold)
 }
 
-// repeat decides a call whose ID is known.
+// runRepeat decides a call whose ID is known.
 func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
 	switch confirms := call.Op == Confirm || call.Op == Occupy; {
 	case !confirms && !known.matches(call):
@@ -100,7 +100,7 @@ func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Ca
 			r.Allowed, r.Repeated, r.RetryAfter = false, true, Never
 		}
 		return
-	case confirms && s.isConfirmed(now, partition, call): // the same message again is no new caller
+	case confirms && s.isConfirmed(now, partition, call): // a duplicate message does not count as a retry
 		s.answerRepeat(now, known, call, results)
 		return
 	case confirms && call.Purpose == ForReconcile:
@@ -132,7 +132,8 @@ func (s *shard) renewHeld(now Instant, call *Call) {
 	}
 }
 
-// answerRepeat admits call with the counters as they are, and the rest of the first call's delay.
+// answerRepeat admits a repeated call without charging it. The results describe the current
+// counters and what remains of the first call's delay.
 func (s *shard) answerRepeat(now Instant, known *idRecord, call *Call, results []Result) {
 	s.peek(now, call, results)
 	age := time.Duration(idRetention - (known.expires - now.Mono))
@@ -173,6 +174,7 @@ func (s *shard) holdsAgainst(call *Call, now Instant) []hold {
 	return slices.DeleteFunc(slices.Clone(open), func(h hold) bool { return h.call == call.ID && h.id != call.Hold })
 }
 
+// newIDRecord returns the record to keep for a call admitted at now.
 func newIDRecord(now Instant, call *Call) idRecord {
 	r := idRecord{key: call.idKey(), expires: now.Mono + idRetention, costs: call.costDigest(), receipt: uint32(call.Receipt.Lo)}
 	if call.Receipt != (ReceiptID{}) {
@@ -184,6 +186,7 @@ func newIDRecord(now Instant, call *Call) idRecord {
 	return r
 }
 
+// recordDelay raises r.delay to the longest Delay in results, rounded up to milliseconds.
 func (r *idRecord) recordDelay(results []Result) {
 	for i := range results {
 		ms := (min(results[i].Delay, math.MaxUint32*time.Millisecond) + time.Millisecond - 1) / time.Millisecond
@@ -191,18 +194,20 @@ func (r *idRecord) recordDelay(results []Result) {
 	}
 }
 
-// matches reports whether call asks for what the first call was given.
+// matches reports whether call is a valid repeat of r: it has the same costs, and asks for
+// no lease or receipt that the first call lacked.
 func (r *idRecord) matches(call *Call) bool {
 	asked := newIDRecord(Instant{}, call)
 	return asked.costs == r.costs && asked.flags&^r.flags == 0
 }
 
+// idKey returns the key of c's ID in an idStore.
 func (c *Call) idKey() slotKey {
 	return slotKey{lo: c.Subject.Lo, hi: mix64(mix64(c.ID.Hi^c.Subject.Hi) ^ c.ID.Lo)}
 }
 
-// costDigest is a hash of the call's costs. If all limits have one cost it depends on that
-// alone, so that a limit which is added between two attempts makes no difference.
+// costDigest returns a hash of the call's costs. If all limits have one cost it depends on
+// that alone, so that a limit which is added between two attempts makes no difference.
 func (c *Call) costDigest() uint32 {
 	var first, all uint64
 	seen, uniform := false, true
@@ -221,7 +226,7 @@ func (c *Call) costDigest() uint32 {
 	return uint32(all >> 32)
 }
 
-// scramble is a bijection that spreads every bit over the whole word.
+// mix64 is a bijection that spreads every bit over the whole word.
 func mix64(x uint64) uint64 {
 	x = pointOf(x + 1)
 	return pointOf(x ^ x>>32)

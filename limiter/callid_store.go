@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// idMemory is how long an ID is remembered, in ns.
+	// idRetention is how long an ID is remembered, in ns.
 	idRetention = int64(10 * time.Minute)
 	// A table's budget is one ID for every keysPerID of MaxKeys, within these bounds. An ID
 	// takes about 100 bytes.
@@ -30,18 +30,18 @@ type idRecord struct {
 	expires int64   // Instant.Mono
 	costs   uint32  // see costDigest
 	receipt uint32  // the low bits of the receipt's Lo
-	delay   uint32  // of the admission, in ms
+	delay   uint32  // Result.Delay of the first call, in ms
 	flags   uint8
 }
 
-// idBook holds the IDs of one shard.
+// idStore holds the IDs of one shard.
 type idStore struct {
 	// records are in order of arrival. A key can occur again after it has expired.
 	records []idRecord
-	// index has the position of each key's latest record. That of records[0] is first.
+	// index maps each key to the position of its latest record. records[0] has position first.
 	index map[slotKey]uint32
 	first uint32
-	peak  int // of len(records), since index was made
+	peak  int // largest len(records) since index was allocated
 }
 
 // find returns the latest record of key, which may have expired, or nil.
@@ -96,7 +96,7 @@ func (s *shard) dropOldestID() {
 	s.budget.ids.release(1)
 }
 
-// sweepIDs drops the expired IDs, and frees the memory of a book that is mostly empty.
+// sweepIDs drops the expired IDs, and frees the memory of a store that is mostly empty.
 func (s *shard) sweepIDs(now Instant) {
 	b := s.ids
 	if b == nil {
@@ -110,7 +110,7 @@ func (s *shard) sweepIDs(now Instant) {
 	}
 }
 
-// liveIDs copies the unexpired records that mine selects by their subject's Lo.
+// liveIDs copies the unexpired records that match selects by their subject's Lo.
 func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecord) {
 	for i := 0; s.ids != nil && i < len(s.ids.records); i++ {
 		if r := &s.ids.records[i]; r.expires > now.Mono && match(r.key.lo) {
@@ -120,7 +120,7 @@ func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecor
 	return live
 }
 
-// keepIDs replaces the shard's book with one of records, whose keys must differ.
+// setIDs replaces the shard's IDs with records, whose keys must be distinct.
 func (s *shard) setIDs(records []idRecord) {
 	s.budget.ids.add(len(records) - len(s.ids.records))
 	if s.ids = nil; len(records) == 0 {
@@ -133,15 +133,15 @@ func (s *shard) setIDs(records []idRecord) {
 	}
 }
 
-// discardIDs removes the records that mine selects.
+// discardIDs removes the records that match selects.
 func (s *shard) discardIDs(match func(lo uint64) bool) {
 	if s.ids != nil && slices.ContainsFunc(s.ids.records, func(r idRecord) bool { return match(r.key.lo) }) {
 		s.setIDs(s.liveIDs(s.clock, func(lo uint64) bool { return !match(lo) }))
 	}
 }
 
-// mergeIDs adds the records of p. Changes replace what is there. Otherwise the record that is
-// there stays, and counts as repeated if either does.
+// mergeIDs adds the ID records of p. An incremental snapshot overwrites existing records.
+// Otherwise an existing record is kept, and is marked as repeated if either copy is.
 func (s *shard) mergeIDs(now Instant, p *snapshot) {
 	for _, r := range p.ids {
 		switch known := s.ids.find(r.key); {
@@ -162,10 +162,9 @@ func (s *shard) mergeIDs(now Instant, p *snapshot) {
 	}
 }
 
-// A state of version 1 cannot have new kinds of records, because released nodes would reject
-// all of it. So an ID is written as three recordGone of a Concurrency counter, each with one
-// word. No such counter ever has a slot, so those nodes remove nothing.
-
+// id writes an ID record as three recordGone records of a Concurrency counter, each
+// carrying one word. A new record kind would make released nodes reject the whole state.
+// They ignore these records, because a Concurrency counter never has a slot.
 func (w *writer) id(r *idRecord) {
 	rest := uint64(max(r.expires-w.now, 0)+int64(time.Millisecond)-1) / uint64(time.Millisecond)
 	for _, word := range [...]uint64{r.key.hi, uint64(r.costs)<<32 | uint64(r.receipt), uint64(r.delay)<<32 | rest<<8 | uint64(r.flags)} {

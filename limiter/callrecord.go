@@ -1,34 +1,37 @@
 package limiter
 
-// A call record is what a table remembers of a call's ID or receipt, in the form of a counter and
-// its window. So whatever stores and replicates durable counters can keep it too. It has the
-// Subject.Lo of its call, and so the same partition. No table has a slot for one.
+// A call record encodes a call's ID or receipt as a CounterID and a Window, so that the
+// code that stores and replicates durable counters can handle it too. It has the Subject.Lo
+// of its call, and thus the same partition. It never has a slot in a table.
 //
-// These values take the place of the algorithm. They are stored, and must not change.
+// These values take the place of the algorithm. They are stored and must not change.
 const (
 	// recordOfID is an idRecord.
 	recordOfID Algorithm = 0x40 + iota
 	// recordOfCharge is an open charge. It has its counter's Tag, and the cost in Used.
 	recordOfCharge
-	// recordOfSettlement has 1 in Used.
+	// recordOfSettlement marks a receipt as settled. Its Used is 1.
 	recordOfSettlement
 )
 
-// IsCallRecord reports whether id comes from [Table.CallRecords], and names no counter.
+// IsCallRecord reports whether id identifies a record from [Table.CallRecords] rather than
+// a counter.
 func (id CounterID) IsCallRecord() bool {
 	return id.Algorithm >= recordOfID && id.Algorithm <= recordOfSettlement
 }
 
-// IsChargeOf reports whether id is the call record of an open charge of a counter. A reset
-// of the counter makes it void.
+// IsChargeOf reports whether id is the call record of an unsettled charge to counter.
+// Resetting the counter invalidates such a record.
 func (id CounterID) IsChargeOf(counter CounterID) bool {
 	return id.Algorithm == recordOfCharge && id.Subject.Lo == counter.Subject.Lo && id.Tag == counter.Tag
 }
 
+// idRecordID returns the key of the call record for c's ID.
 func (c *Call) idRecordID() CounterID {
 	return CounterID{Subject: Subject{Hi: c.idKey().hi, Lo: c.Subject.Lo}, Algorithm: recordOfID}
 }
 
+// receiptRecordID returns the key of a call record for c's receipt.
 func (c *Call) receiptRecordID(kind Algorithm, tag uint64) CounterID {
 	hi := mix64(mix64(c.Receipt.Hi^c.Subject.Hi) ^ c.Receipt.Lo)
 	return CounterID{Subject: Subject{Hi: hi, Lo: c.Subject.Lo}, Tag: tag, Algorithm: kind}
@@ -38,6 +41,7 @@ func (c *Call) receiptRecordID(kind Algorithm, tag uint64) CounterID {
 // the top bits of its costs. Used has a leading 1, the other bits of the costs, and the receipt.
 const costBitsInUsed = 28
 
+// window encodes r as the value of a call record.
 func (r *idRecord) window(now Instant) Window {
 	lowCosts, highCosts := int64(r.costs%(1<<costBitsInUsed)), int64(r.costs>>costBitsInUsed)
 	return Window{
@@ -46,6 +50,7 @@ func (r *idRecord) window(now Instant) Window {
 	}
 }
 
+// idRecordOf decodes the result of idRecord.window.
 func idRecordOf(now Instant, key slotKey, w Window) idRecord {
 	return idRecord{
 		key: key, expires: now.Mono + min(w.End-now.Wall, idRetention), receipt: uint32(w.Used), flags: uint8(w.End) & 0xf,
@@ -53,9 +58,10 @@ func idRecordOf(now Instant, key slotKey, w Window) idRecord {
 	}
 }
 
-// CallRecords returns what a crash must not forget of a decided call with a durable limit: its ID,
-// and what is open or settled of its receipt. The caller stores each record until its End, and
-// deletes one whose Used is 0. While the table's room for IDs is full, new IDs get no record.
+// CallRecords returns the records that must survive a crash after a call with a durable
+// limit has been decided: its ID, and the open charges or settlement of its receipt. The
+// caller stores each record until its End, and deletes one whose Used is 0. New IDs get no
+// record while the table's ID store is full.
 func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
@@ -124,7 +130,7 @@ func (t *Table) Recall(now Instant, call *Call, stored func(CounterID) Window) {
 		}
 		return w.End - now.Wall
 	}
-	if rest(id) > 0 && s.ids.find(call.idKey()) == nil { // one that has expired there was refunded
+	if rest(id) > 0 && s.ids.find(call.idKey()) == nil { // an ID that is present but expired was refunded
 		s.putID(idRecordOf(now, call.idKey(), id))
 	}
 	if rest(settlement) > 0 {

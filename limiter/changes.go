@@ -6,45 +6,45 @@ import (
 	"sync/atomic"
 )
 
-// changes is what the copies of a shard's counters do not know yet. It names
-// what calls have changed, be it gone since, and its state is told as it then
-// is. Nothing is noted of what expires, as it does so in the copies too.
+// changes lists the keys that have been modified or deleted in a shard since its replicas
+// were last updated. Their values are read when the changes are flushed. Expiry is not
+// recorded, because replicas expire entries themselves.
 //
-// Nil notes nothing.
+// A nil *changes means that tracking is off.
 type changes struct {
-	dirtyShards *atomic.Uint64 // of the table: one bit for each shard that has changes
+	dirtyShards *atomic.Uint64 // word of Table.changed that holds this shard's bit
 	bit         uint64
-	news        chan<- struct{} // of the table, with room for one
+	news        chan<- struct{} // Table.news
 
-	counters []counterKey            // those that exist are marked as noted
-	initial  [5]counterKey           // the memory of counters while they fit
-	lists    map[counterKey]struct{} // of the holders, or of the open charges, of these
-	holds    map[Subject]struct{}    // those open on these
+	counters []counterKey            // their slots, if any, are flagged dirty
+	initial  [5]counterKey           // initial backing array of counters
+	lists    map[counterKey]struct{} // counters whose holders or open charges changed
+	holds    map[Subject]struct{}    // subjects whose open holds changed
 	ended    []endedHold
 	settled  []settledCharge
 	batches  map[batchKey]struct{}
 	ids      []slotKey
 }
 
-// keptChanges are those for which a shard keeps room.
+// maxReusedChanges is the largest capacity of changes.counters that is reused after a flush.
 const maxReusedChanges = 64
 
-// newChanges is for the i-th shard of a table.
+// newChanges resets and returns the change list of t's i-th shard.
 func newChanges(t *Table, i int) *changes {
 	c := &t.changes[i]
 	*c = changes{dirtyShards: &t.changed[i/64], bit: 1 << (i % 64), news: t.news, counters: c.initial[:0]}
 	return c
 }
 
-// note notes that a call has changed the counter at e, or is about to remove it.
+// markDirty records for replication that the counter at e has changed or is about to be removed.
 func (s *shard) markDirty(e *slot) {
-	if s.changes != nil && e.flags&dirty == 0 { // inlined, for nearly every call
+	if s.changes != nil && e.flags&dirty == 0 { // inlined fast path
 		s.changes.addCounter(e)
 	}
 }
 
-// counter notes the counter at e for the first time. Inlined into the callers of
-// note it would cost each take 12 ns.
+// addCounter flags e as dirty and adds it to the list. Inlining it into the callers of
+// markDirty would cost each take 12 ns.
 //
 //go:noinline
 func (c *changes) addCounter(e *slot) {
@@ -53,6 +53,7 @@ func (c *changes) addCounter(e *slot) {
 	c.notify()
 }
 
+// addList records a change to a counter's holders or open charges.
 func (c *changes) addList(of counterKey) {
 	if c != nil {
 		addToSet(&c.lists, of)
@@ -60,6 +61,7 @@ func (c *changes) addList(of counterKey) {
 	}
 }
 
+// addHolds records a change to a subject's open holds.
 func (c *changes) addHolds(on Subject) {
 	if c != nil {
 		addToSet(&c.holds, on)
@@ -67,6 +69,7 @@ func (c *changes) addHolds(on Subject) {
 	}
 }
 
+// addEnded records that a hold has ended.
 func (c *changes) addEnded(h endedHold) {
 	if c != nil {
 		c.ended = append(c.ended, h)
@@ -74,6 +77,7 @@ func (c *changes) addEnded(h endedHold) {
 	}
 }
 
+// addSettled records that a receipt was settled.
 func (c *changes) addSettled(s settledCharge) {
 	if c != nil {
 		c.settled = append(c.settled, s)
@@ -81,6 +85,7 @@ func (c *changes) addSettled(s settledCharge) {
 	}
 }
 
+// addBatch records a change to a batch record.
 func (c *changes) addBatch(key batchKey) {
 	if c != nil {
 		addToSet(&c.batches, key)
@@ -88,6 +93,7 @@ func (c *changes) addBatch(key batchKey) {
 	}
 }
 
+// addID records a change to an ID record.
 func (c *changes) addID(key slotKey) {
 	if c != nil {
 		c.ids = append(c.ids, key)
@@ -95,6 +101,7 @@ func (c *changes) addID(key slotKey) {
 	}
 }
 
+// addToSet adds key to *set, allocating the map if necessary.
 func addToSet[K comparable](set *map[K]struct{}, key K) {
 	if *set == nil {
 		*set = make(map[K]struct{})
@@ -102,8 +109,8 @@ func addToSet[K comparable](set *map[K]struct{}, key K) {
 	(*set)[key] = struct{}{}
 }
 
-// tell lets the table know that there are changes. The shared line of memory is
-// written once between two looks, and only read otherwise.
+// notify marks the shard as changed and signals Table.News. It writes the shared cache line
+// only once between flushes.
 func (c *changes) notify() {
 	if c.dirtyShards.Load()&c.bit != 0 {
 		return
@@ -115,7 +122,7 @@ func (c *changes) notify() {
 	}
 }
 
-// forgetChanges drops those of subjects that are mine, by their Lo.
+// forgetChanges drops the pending changes of the subjects that match selects.
 func (s *shard) forgetChanges(match func(lo uint64) bool) {
 	c := s.changes
 	if c == nil {
@@ -141,7 +148,7 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 	})
 }
 
-// prefetchChanged asks for the first of the counters that packChanges will read.
+// prefetchChanged prefetches the first counters that packChanges will read.
 func (s *shard) prefetchChanged() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,8 +157,8 @@ func (s *shard) prefetchChanged() {
 	}
 }
 
-// packChanges packs what has changed, each into the parcel of its subject's Lo,
-// and forgets it.
+// packChanges adds each pending change to the snapshot that snapshotOf returns for its
+// subject, and clears the list.
 func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	c := s.changes
 	for _, id := range c.counters {
@@ -185,7 +192,7 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	}
 	for _, key := range c.ids {
 		r := s.ids.find(key)
-		if r == nil { // the copy must forget it too
+		if r == nil { // the replica must forget it too
 			r = &idRecord{key: key, expires: now.Mono}
 		}
 		p := snapshotOf(key.lo)
@@ -198,8 +205,8 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	c.counters, c.lists, c.holds, c.ended, c.settled, c.batches = c.counters[:0], nil, nil, nil, nil, nil
 }
 
-// packChanged packs a counter as it is, which may be gone. Of one that went and
-// came again between there are two changes, of which the first tells it.
+// packChanged adds a counter's current state, or its deletion, to p. A counter that was
+// deleted and recreated is listed twice but packed once.
 func (s *shard) packChanged(now Instant, id counterKey, p *snapshot) {
 	at := s.slots.find(id.slotKey, id.algorithm)
 	if at < 0 {

@@ -2,14 +2,13 @@ package limiter
 
 import "sync/atomic"
 
-// markLag is how far, in ns, a table's mark may be behind its latest call.
+// maxClockLag is how far, in ns, a tableClock may lag behind the latest call.
 const maxClockLag = 1_000_000
 
-// mark is the latest time that calls have brought to a table. A shard knows
-// exactly what its own calls brought; through the mark it learns of the
-// others'. Written at most once in markLag, its cache line is shared by all
-// processors nearly always, where an exact maximum would be fought over by
-// every call.
+// tableClock is the approximate latest time of any call on a table. Each shard tracks its
+// own time exactly, and uses tableClock to keep up with the others. It is written at most
+// once per maxClockLag, because an exact maximum would make all calls contend for one cache
+// line.
 type tableClock struct {
 	mono, wall atomic.Int64
 	// setBack is the Instant.Mono of the last [Table.SetBack].
@@ -22,8 +21,8 @@ func (m *tableClock) init() {
 	m.setBack.Store(minClock - 1)
 }
 
-// after returns the latest of now, clock and the mark, and advances the mark
-// if that is too far ahead of it.
+// advance returns the latest of now, a shard's clock and m. It updates m if m lags by more
+// than maxClockLag.
 func (m *tableClock) advance(now, clock Instant) Instant {
 	if now.Mono <= m.setBack.Load() {
 		now.Wall = minClock // it may have been read before the clock was corrected
@@ -34,6 +33,7 @@ func (m *tableClock) advance(now, clock Instant) Instant {
 	}
 }
 
+// advanceClock implements tableClock.advance for either Mono or Wall.
 func advanceClock(now, clock int64, mark *atomic.Int64) int64 {
 	seen := mark.Load()
 	now = max(now, clock, seen)
@@ -43,9 +43,9 @@ func advanceClock(now, clock int64, mark *atomic.Int64) int64 {
 	return now
 }
 
-// SetBack makes now.Wall the table's time for windows, even if calls have brought a later
-// one. It is for a caller that has corrected its clock. From then on the table ignores the
-// Wall of any instant that is not after now.Mono. Counters stay in the windows they are in.
+// SetBack sets the table's wall time to now.Wall, even if earlier calls passed a later
+// time. Call it after correcting the clock. The table then ignores the Wall of any instant
+// that is not after now.Mono. Counters stay in their current windows.
 func (t *Table) SetBack(now Instant) {
 	now = now.clamp()
 	for i := range t.shards {

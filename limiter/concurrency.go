@@ -2,13 +2,10 @@ package limiter
 
 import "time"
 
-// concurrency: at most count holders at once. The answer describes the holders
-// as they are, in the order in which they lapse, and as if the held units were
-// the slots of holders that have just come. A call has one slot, whatever its
-// cost.
+// concurrency evaluates q against a concurrency limit, which admits a call if a slot is
+// free. holders must be sorted by expiry. Held units count as slots acquired just now.
 //
-// Times are those that holders need at most: they lapse if nobody renews or
-// releases them. Whoever lets go earlier makes room earlier.
+// The durations in r assume that no holder renews or releases its slot.
 func concurrency(holders []holder, q *request, r *Result) {
 	count := int(q.limit.params().count)
 	used := len(holders) + int(min(q.held, maxHolds))
@@ -31,8 +28,8 @@ func concurrency(holders []holder, q *request, r *Result) {
 	}
 }
 
-// lapseOf is the time until the i-th holder to lapse does. Those beyond are
-// held and not there yet: they would stay for a TTL, and lapse last.
+// timeUntilFree returns the time until the i-th slot expires. Indexes beyond holders stand
+// for held slots, which are assumed to last a full TTL and expire last.
 func timeUntilFree(holders []holder, i int, q *request) time.Duration {
 	switch {
 	case i < len(holders):

@@ -6,39 +6,38 @@ import (
 	"slices"
 )
 
-// LeaseID names one holder of slots. Whoever acquires makes it of 128 random
-// bits. The zero value names none.
+// LeaseID identifies a concurrency lease. The caller generates it from 128 random bits. The
+// zero value means no lease.
 type LeaseID struct{ Hi, Lo uint64 }
 
-// holder is a lease that has a slot.
+// holder is a lease that occupies a slot of a concurrency limit.
 type holder struct {
 	lease   LeaseID
-	expires int64 // Instant.Mono from which it counts no more
-	inline  bool  // its limit's origin; otherwise that is a policy
+	expires int64 // Instant.Mono
+	inline  bool  // the limit has OriginInline rather than OriginPolicy
 }
 
-// holderBook is who has the slots of one shard. Most shards have nobody, and no
-// book.
+// holderStore lists the holders of a shard's concurrency limits.
 type holderStore struct {
-	byCounter map[counterKey][]holder // no list is empty
+	byCounter map[counterKey][]holder // sorted by expiry; no list is empty
 	inline    map[counterKey]struct{} // the lists of inline limits
-	peak      int                     // lists that there were at once in this map
+	peak      int                     // largest len(byCounter) since it was allocated
 }
 
-// withHolder puts h among holders, which are in the order in which they lapse.
+// insertHolder inserts h into holders, which is sorted by expiry.
 func insertHolder(holders []holder, h holder) []holder {
 	at, _ := slices.BinarySearchFunc(holders, h.expires, func(other holder, expires int64) int {
-		return cmp.Or(cmp.Compare(other.expires, expires), -1) // behind its equals
+		return cmp.Or(cmp.Compare(other.expires, expires), -1) // insert after equal elements
 	})
 	return slices.Insert(holders, at, h)
 }
 
-// holderOf is the place of a lease among holders, or -1.
+// holderIndex returns the index of a lease in holders, or -1.
 func holderIndex(holders []holder, id LeaseID) int {
 	return slices.IndexFunc(holders, func(h holder) bool { return h.lease == id })
 }
 
-// holdersOf is who has the slots of c. Those that have lapsed go first.
+// holdersOf returns the holders of c's limit, after removing expired ones.
 func (s *shard) holdersOf(now Instant, subject Subject, c *Charge) []holder {
 	if s.holders == nil {
 		return nil
@@ -46,6 +45,7 @@ func (s *shard) holdersOf(now Instant, subject Subject, c *Charge) []holder {
 	return s.dropExpiredHolders(now, c.counterOf(subject))
 }
 
+// dropExpiredHolders removes a counter's expired holders and returns the rest.
 func (s *shard) dropExpiredHolders(now Instant, id counterKey) []holder {
 	holders, expired := s.holders.byCounter[id], 0
 	for expired < len(holders) && holders[expired].expires <= now.Mono {
@@ -69,8 +69,8 @@ func (s *shard) dropHolders(id counterKey) {
 	}
 }
 
-// keepHolders leaves a limit with the given holders, in no more than some four
-// times the memory that they need.
+// setHolders stores and returns a counter's holders. It reallocates a list that uses less
+// than a quarter of its capacity.
 func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 	const little = 16
 	s.countHolders(id, holders)
@@ -93,8 +93,8 @@ func (s *shard) setHolders(id counterKey, holders []holder) []holder {
 	return holders
 }
 
-// countHolders updates the entries of each origin for a limit that gets other holders. The former
-// list may have been overwritten, so only its length is read.
+// countHolders updates the entry counts by origin before a counter's holders are replaced.
+// The old list may have been overwritten, so only its length is read.
 func (s *shard) countHolders(id counterKey, holders []holder) {
 	if b := s.holders; b != nil {
 		_, inline := b.inline[id]
@@ -106,6 +106,7 @@ func (s *shard) countHolders(id counterKey, holders []holder) {
 	}
 }
 
+// holderOrigin converts holder.inline to an Origin.
 func holderOrigin(inline bool) Origin {
 	if inline {
 		return OriginInline
@@ -113,9 +114,8 @@ func holderOrigin(inline bool) Origin {
 	return OriginPolicy
 }
 
-// sweepHolders drops slots that have lapsed and returns how many. Of many
-// lists it looks at some: a map is ranged over from anywhere, so that all get
-// their turn.
+// sweepHolders removes expired holders and returns their number. It visits at most maxVisit
+// counters, and relies on random map order to reach them all eventually.
 func (s *shard) sweepHolders(now Instant) (dropped int) {
 	if s.holders == nil {
 		return 0
@@ -128,7 +128,7 @@ func (s *shard) sweepHolders(now Instant) (dropped int) {
 		}
 	}
 	if b := s.holders; b != nil && b.peak > maxVisit && len(b.byCounter) < b.peak/4 {
-		fresh := make(map[counterKey][]holder, len(b.byCounter)) // a map keeps its room
+		fresh := make(map[counterKey][]holder, len(b.byCounter)) // maps never shrink
 		maps.Copy(fresh, b.byCounter)
 		s.holders = &holderStore{byCounter: fresh, inline: maps.Collect(maps.All(b.inline)), peak: len(fresh)}
 	}

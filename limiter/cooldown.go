@@ -2,25 +2,27 @@ package limiter
 
 import "time"
 
-// MaxCooldown bounds a cool-down, which slows down and never bans.
+// MaxCooldown is the longest allowed [Charge.Cooldown].
 const MaxCooldown = MaxPeriod
 
-// coolingDown marks the slot of a cool-down among the algorithms. Otherwise it
-// goes by its counter's identity, so the search for either looks at the same
-// group of slots.
+// cooldownBit is set in slot.algorithm if the slot holds a cooldown. A cooldown has the
+// same slotKey as its counter, so both lookups probe the same group.
 const cooldownBit Algorithm = 1 << 7
 
-// A cool-down's state holds when it began, of Instant.Mono, and the longest
-// duration that calls gave it while it lasted. That of the call at hand
-// counts; but what was over by the longest stays over whatever later calls
-// say, so that nobody can tell whether its slot has been swept.
+// The state of a cooldown is:
 //
-// The third word is the shortfall: the units that the first denied call lacked, at most
-// maxShortfall. The cooldown ends early once that many are refunded.
+//	a  its start, as Instant.Mono
+//	b  the longest duration that any call gave it while it was active
+//	c  the shortfall: the units that the first denied call lacked, at most maxShortfall
+//
+// Each call applies its own duration, but no call revives a cooldown after b, so results do
+// not depend on when the slot is swept. A cooldown ends early once its shortfall has been
+// refunded.
 
 const maxShortfall = 1<<16 - 1
 
-// cooldownLeft is how much longer c cools down, 0 if it does not.
+// cooldownLeft returns the time left in c's cooldown, or 0 if none is active. It extends
+// the stored duration if c's is longer.
 func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Duration {
 	i := s.findCooldown(subject, c)
 	if i < 0 {
@@ -40,26 +42,26 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 	return c.Cooldown - age
 }
 
+// findCooldown returns the slot index of c's cooldown, or -1.
 func (s *shard) findCooldown(subject Subject, c *Charge) int {
 	return s.slots.find(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit)
 }
 
-// coolDown makes r, the answer of c's counter, that of c.
+// applyCooldown turns r into a denial if c has an active cooldown.
 func (s *shard) applyCooldown(now Instant, subject Subject, c *Charge, r *Result) {
 	if left := s.cooldownLeft(now, subject, c); left > 0 {
 		r.denyForCooldown(left)
 	}
 }
 
-// coolFor makes r that of a limit which denies everything for a while, and
-// then goes by its counter, of which r was the answer.
+// denyForCooldown turns r into a denial whose waits are at least left.
 func (r *Result) denyForCooldown(left time.Duration) {
 	r.Allowed, r.Contended, r.Cooling, r.Delay = false, false, true, 0
 	if r.RetryAfter != Never {
 		r.RetryAfter = max(r.RetryAfter, left)
 	}
 	switch {
-	case r.Remaining > 0: // the unit is there
+	case r.Remaining > 0: // only the cooldown delays the next unit
 		r.NextUnit = left
 	case r.NextUnit != Never:
 		r.NextUnit = max(r.NextUnit, left)
@@ -68,9 +70,9 @@ func (r *Result) denyForCooldown(left time.Duration) {
 	r.ResetAfter = max(r.ResetAfter, left)
 }
 
-// beginCooldowns begins those that the denial of a take or a hold brings on,
-// and answers with them. While one lasts, an attempt begins another only with
-// Extend: a call of another cost could else put off the end, limit by limit.
+// startCooldowns starts the cooldowns that a denied call triggers, and updates results.
+// While any cooldown of the call is active, only limits with Extend start one. Otherwise
+// calls with different costs could prolong the wait one limit at a time.
 func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
 	if call.Patient || !call.HasCooldowns() {
 		return
@@ -84,8 +86,7 @@ func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
 	}
 }
 
-// HasCooldowns reports whether any limit of the call has a cool-down, begun or
-// not.
+// HasCooldowns reports whether any charge of c sets a Cooldown.
 func (c *Call) HasCooldowns() bool {
 	for i := range c.Charges {
 		if c.Charges[i].Cooldown > 0 {
@@ -95,7 +96,7 @@ func (c *Call) HasCooldowns() bool {
 	return false
 }
 
-// coolsDown reports whether any limit of call cools down.
+// inCooldown reports whether any limit of call has an active cooldown.
 func (s *shard) inCooldown(now Instant, call *Call) bool {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; c.Cooldown > 0 && s.cooldownLeft(now, call.Subject, c) > 0 {
@@ -105,13 +106,13 @@ func (s *shard) inCooldown(now Instant, call *Call) bool {
 	return false
 }
 
-// provokes reports whether r is a denial of c that brings on a cool-down.
+// triggersCooldown reports whether r is a denial that starts a cooldown for c.
 func (c *Charge) triggersCooldown(r *Result) bool {
 	return c.Cooldown > 0 && c.Cost > 0 && !r.Allowed && !r.Contended && r.RetryAfter != Never
 }
 
-// begin begins c's cool-down, or begins it anew, and reports whether there was
-// room for it. r is the denial.
+// startCooldown starts or restarts c's cooldown after the denial r. It returns false if the
+// table is full.
 func (s *shard) startCooldown(now Instant, subject Subject, c *Charge, r *Result) bool {
 	i := s.findCooldown(subject, c)
 	if i < 0 {

@@ -8,6 +8,7 @@ func (l *Limit) DefaultMaxDebt() time.Duration {
 	return max(30*24*time.Hour, mul128(10, l.params().period).durationUp(1))
 }
 
+// maxDebt returns TableOptions.MaxDebt, or l's default if that is unset.
 func (s *shard) maxDebt(l *Limit) time.Duration {
 	if s.budget.maxDebt > 0 {
 		return s.budget.maxDebt

@@ -7,8 +7,8 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// reader decodes what a writer wrote. Its numbers are within the bounds of the
-// arithmetic, whoever made the bytes. After a fault it reads zeros.
+// reader decodes the output of a writer. It bounds every number, so that corrupt input
+// cannot cause an overflow later. After an error it returns zeros.
 type reader struct {
 	now   int64 // Instant.Mono
 	match func(lo uint64) bool
@@ -16,7 +16,7 @@ type reader struct {
 	bad   bool
 }
 
-// fail notes that the bytes are no state.
+// fail marks the input as invalid.
 func (r *reader) fail() { r.bad, r.buf = true, nil }
 
 func (r *reader) byte() byte {
@@ -49,7 +49,7 @@ func (r *reader) uvarint() uint64 {
 	return n
 }
 
-// number is from 0 to most.
+// number reads a varint from 0 to limit.
 func (r *reader) number(limit int64) int64 {
 	n := r.uvarint()
 	if n > uint64(limit) {
@@ -65,7 +65,7 @@ func (r *reader) flagged() bool {
 	return flag
 }
 
-// withExtras reads a duration from 0 to most, and its extras.
+// withExtras reads a duration from 0 to limit, and its extras.
 func (r *reader) withExtras(limit int64) (ns int64, extras uint32) {
 	in := codec.Reader{Rest: r.buf}
 	n, extras := in.WithExtras()
@@ -76,7 +76,7 @@ func (r *reader) withExtras(limit int64) (ns int64, extras uint32) {
 	return int64(n), extras
 }
 
-// lo is that of a subject of the partition.
+// lo reads a Subject.Lo, which must belong to the partition.
 func (r *reader) lo() uint64 {
 	lo := r.fixed64()
 	if !r.match(lo) {
@@ -85,11 +85,16 @@ func (r *reader) lo() uint64 {
 	return lo
 }
 
-func (r *reader) age(limit int64) int64      { return r.now - min(r.number(limit), r.now-minClock) }
-func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
-func (r *reader) wall() int64                { return min(max(int64(r.fixed64()), minClock), maxClock) }
+// age reads an elapsed duration and returns the Instant.Mono at which it began.
+func (r *reader) age(limit int64) int64 { return r.now - min(r.number(limit), r.now-minClock) }
 
-// list reads as many elements as a number says that goes before them.
+// deadline reads a remaining duration and returns the Instant.Mono at which it ends.
+func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
+
+// wall reads an Instant.Wall.
+func (r *reader) wall() int64 { return min(max(int64(r.fixed64()), minClock), maxClock) }
+
+// readList reads a count followed by that many elements.
 func readList[T any](r *reader, element func() T) (all []T) {
 	for n := r.uvarint(); n > 0 && !r.bad; n-- {
 		all = append(all, element())
@@ -97,7 +102,8 @@ func readList[T any](r *reader, element func() T) (all []T) {
 	return all
 }
 
-// decode is the parcel that a state is at now, or ErrState.
+// decode parses an encoded state, resolving its relative times against now. It returns
+// ErrState if the state is malformed or has a subject that match rejects.
 func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot, error) {
 	r := reader{now: now.Mono, match: match, buf: encoded}
 	if r.byte() != stateVersion {
@@ -138,6 +144,7 @@ func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot,
 	return p, nil
 }
 
+// counter reads the key of a counter whose algorithm has already been read.
 func (r *reader) counter(a Algorithm) counterKey {
 	if !(a &^ cooldownBit).known() {
 		r.fail()
@@ -145,8 +152,9 @@ func (r *reader) counter(a Algorithm) counterKey {
 	return counterKey{slotKey{lo: r.lo(), hi: r.fixed64()}, a}
 }
 
+// slot reads a counter or cooldown. It stores the entries of a sliding log in logs.
 func (r *reader) slot(a Algorithm, logs *logSlab) slot {
-	if a == Concurrency { // which has holders
+	if a == Concurrency { // stored as holders, never as a slot
 		r.fail()
 	}
 	e := slot{id: r.counter(a).slotKey, algorithm: a}
@@ -168,6 +176,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	return e
 }
 
+// state reads the output of writer.state.
 func (r *reader) state(a Algorithm) state {
 	switch a {
 	case TokenBucket, LeakyBucket:
@@ -183,7 +192,7 @@ func (r *reader) state(a Algorithm) state {
 	}
 }
 
-// log reads entries whose times do not run back.
+// log reads a sliding log into logs. Its entries must be in time order.
 func (r *reader) log(logs *logSlab) (g callLog) {
 	latest := int64(minClock)
 	for units := r.number(math.MaxUint16); units > 0; units = r.number(math.MaxUint16) {
@@ -197,6 +206,7 @@ func (r *reader) log(logs *logSlab) (g callLog) {
 	return g
 }
 
+// holds reads the open holds of one subject.
 func (r *reader) holds() subjectHolds {
 	return subjectHolds{
 		subject: Subject{Lo: r.lo(), Hi: r.fixed64()},
@@ -218,6 +228,7 @@ func (r *reader) holds() subjectHolds {
 	}
 }
 
+// holders reads the holders of one concurrency limit.
 func (r *reader) holders() limitHolders {
 	h := limitHolders{counterKey: r.counter(Algorithm(r.byte()))}
 	if h.algorithm != Concurrency {
@@ -229,9 +240,10 @@ func (r *reader) holders() limitHolders {
 	return h
 }
 
+// charges reads the open charges of one counter.
 func (r *reader) charges() counterCharges {
 	c := counterCharges{counterKey: r.counter(Algorithm(r.byte()))}
-	if !c.algorithm.known() || c.algorithm == Concurrency { // a cool-down has none either
+	if !c.algorithm.known() || c.algorithm == Concurrency { // also rejects cooldowns
 		r.fail()
 	}
 	c.open = readList(r, func() openCharge {

@@ -2,8 +2,7 @@ package limiter
 
 import "slices"
 
-// discard removes everything of the subjects that are mine, by their Lo, and
-// gives its places back.
+// discard removes all state of the subjects that match selects, and releases its entries.
 func (s *shard) discard(match func(lo uint64) bool) {
 	for i := range s.slots.len() {
 		if s.slots.full(i) && match(s.slots.at(i).id.lo) {
@@ -41,8 +40,8 @@ func (s *shard) discard(match func(lo uint64) bool) {
 	s.dropBatches(func(b batchRecord) bool { return match(b.lo) })
 }
 
-// discardTold removes everything of which p tells how it is now, but for the counters
-// that merge overwrites.
+// discardReplaced removes the state that the incremental snapshot p deletes or replaces,
+// except for counters that merge overwrites in place.
 func (s *shard) discardReplaced(p *snapshot) {
 	for _, id := range p.deleted {
 		s.dropCounter(id)
@@ -76,6 +75,7 @@ func (s *shard) dropHolds(subject Subject) {
 	delete(s.holds.open, subject)
 }
 
+// discardEnded forgets the ended holds of the subjects that match selects.
 func (b *holdStore) discardEnded(match func(lo uint64) bool) {
 	b.order = slices.DeleteFunc(b.order, func(e endedHold) bool {
 		if !match(e.lo) {
@@ -86,7 +86,8 @@ func (b *holdStore) discardEnded(match func(lo uint64) bool) {
 	})
 }
 
-// discardSettled returns how many places that frees.
+// discardSettled forgets the settled receipts of the subjects that match selects, and
+// returns their number.
 func (b *receiptStore) discardSettled(match func(lo uint64) bool) (freed int) {
 	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
 		for id, lo := range g.ids {

@@ -1,39 +1,45 @@
-// Package limiter knows what a limit means: the algorithms as pure functions
-// of (state, now, limit, cost), and the sharded table that holds the state.
+// Package limiter defines rate limits and implements the algorithms that enforce them.
 //
-// A [Call] names a subject and the limits to charge. [Table.Do] finds the
-// subject's shard, locks it, lets every limit's algorithm judge the call
-// against the stored state, and only if all admit it writes the new states
-// back. Each limit answers with a [Result].
+// Most applications need only a few names from this package. A [Limit] says how much a key
+// may spend. [PerSecond], [PerMinute], [PerHour], [PerDay] and [Per] build one, and an
+// [Algorithm] selects how it counts:
 //
-// Decisions are exact: integer arithmetic, 128 bits wide where needed, no
-// floating point. State stores what was spent, never what is left, so a
-// changed count or burst takes effect at once and keeps what was spent. A
-// lowered bucket is at worst empty. Time is an argument; a table's clock never runs back,
-// except by [Table.SetBack].
+//	limit := limiter.PerMinute(100).WithBurst(20)
 //
-// A request that several tables decide together reserves its units first
-// ([Hold]) and charges them once all have agreed ([Confirm]), or gives them
-// back ([Cancel]).
+// A [Result] is one limit's answer to a check, and its [Source] says who decided. To run
+// checks, use [github.com/murmurate/murmurate] or [github.com/murmurate/murmurate/client].
 //
-// A limit that has denied can go on denying for a while ([Charge.Cooldown]),
-// so that whoever floods or guesses is slowed down.
+// The rest of the package, including [Table] and [Call], is low-level: it is the in-memory
+// counter store inside each node.
 //
-// A [Concurrency] limit has slots instead of units. A lease occupies one of each
-// ([Acquire]), renews them ([Renew]) and frees them ([Release]); those of a
-// holder that is gone come back by themselves.
+// # How a call is decided
 //
-// A charge can be an estimate, which is settled when the real cost is known
-// ([Settle]): what is missing becomes debt, and what is too much is given back
-// as far as it still counts.
+// A Call has a [Subject], which is the fingerprint of a key, and a [Charge] for each limit.
+// [Table.Do] locks the subject's shard, looks up one counter per limit, and runs each
+// limit's algorithm on it. If every limit admits the call, Do charges them all; otherwise
+// it charges none. Either way it fills in one Result per limit.
 //
-// A table can be handed over to another, piece by piece ([Table.Withdraw],
-// [Table.Deposit]), and no answer shows it. Another can keep copies of its pieces
-// ([Table.Copy], [Table.Changed], [Table.Update]).
+// The algorithms use exact integer arithmetic and take the time as an argument. A counter
+// stores the units spent rather than the units left, so a new count or burst takes effect
+// at once and keeps past usage. Lowering a bucket's limit leaves it empty at worst.
 //
-// A full table forgets no live counter for a new one. It counts newcomers
-// together with others, so that they may be denied too early ([SourceSketch]), or
-// refuses them ([ErrFull]).
+// # Other operations
 //
-// What is not promised: the table does not survive the process.
+//   - A hold ([Hold], [Confirm], [Cancel]) reserves units while several tables decide one
+//     request.
+//   - A concurrency lease ([Acquire], [Renew], [Release]) occupies a slot of a
+//     [Concurrency] limit until it is released or expires.
+//   - A receipt ([Settle]) lets the caller correct an estimated cost. Until then the charge
+//     is called open.
+//   - A cooldown ([Charge.Cooldown]) keeps a limit denying for a while after a denial.
+//   - A token loan ([Loan]) lets another node spend part of a bucket locally.
+//   - A partition is a subset of the subjects. It can move to another table
+//     ([Table.Withdraw], [Table.Deposit]) or be replicated there ([Table.Copy],
+//     [Table.Changed], [Table.Update]).
+//
+// # Limitations
+//
+// A Table does no I/O, so its counters end with the process unless the caller saves them. A
+// full table never evicts a live counter. It counts new keys approximately, which may deny
+// them too early ([SourceSketch]), or returns [ErrFull].
 package limiter

@@ -2,28 +2,28 @@ package limiter
 
 import "time"
 
-// CounterID names one counter of a table to those who keep it elsewhere.
+// CounterID identifies a counter outside its table, for example in a journal.
 type CounterID struct {
 	Subject   Subject
-	Tag       uint64 // of the limit
+	Tag       uint64 // see Limit.Tag
 	Algorithm Algorithm
 }
 
-// Window is what a windowed counter (see [Algorithm.Windowed]) has counted.
+// Window is the state of a windowed counter; see [Algorithm.Windowed].
 type Window struct {
-	// Used is the units charged in the window. 0: it is unused.
+	// Used is the number of units charged in the window.
 	Used int64
 	// End is when the window ends, in Unix ns of Instant.Wall.
 	End int64
 }
 
-// ID names the counter that c charges for subject.
+// ID returns the ID of the counter that c charges for subject.
 func (c *Charge) ID(subject Subject) CounterID {
 	return CounterID{Subject: subject, Tag: c.Tag, Algorithm: c.Limit.Algorithm}
 }
 
-// Window reads a counter. What a call has charged that has returned is in it,
-// unless it was reset or given back since.
+// Window returns the state of a windowed counter, or the zero Window if there is none. It
+// reflects every call that has returned.
 func (t *Table) Window(id CounterID) Window {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
@@ -36,8 +36,8 @@ func (t *Table) Window(id CounterID) Window {
 	return Window{Used: e.state.a, End: e.state.b}
 }
 
-// Rewind makes w the state of a windowed counter that is in a later window, which
-// a wrong clock has opened. It leaves any other counter alone.
+// Rewind sets a windowed counter to w if the counter is in a later window, as happens when
+// the clock was ahead. Otherwise it does nothing.
 func (t *Table) Rewind(id CounterID, w Window) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()
@@ -52,9 +52,9 @@ func (t *Table) Rewind(id CounterID, w Window) {
 	}
 }
 
-// Restore makes w what a windowed counter has counted, if it has not counted
-// more in that window already. It is for a table that is not in use yet: a
-// window that has ended by now is left out. [ErrFull]: there is no room.
+// Restore loads a stored window into a table that is not yet in use. It ignores w if w has
+// ended, or if the counter has a later window or a higher count in the same one. It returns
+// [ErrFull] if there is no room.
 func (t *Table) Restore(now Instant, id CounterID, w Window) error {
 	now = now.clamp()
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {

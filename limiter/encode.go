@@ -6,18 +6,18 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
-// The bytes of a state are a version and then records, each beginning with its
-// kind, in any order. Numbers are varints, hashes and ids are 8 or 16 bytes. Of
-// Instant.Mono there are only ages and rests; times of Instant.Wall are whole.
+// An encoded state is a version byte followed by records, each beginning with its kind, in
+// any order. Numbers are varints; hashes and IDs are 8 or 16 bytes. Instant.Mono times are
+// relative to the time of encoding, and Instant.Wall times are absolute.
 //
-// The life of a counter may carry extras, which earlier releases read as a part of the
-// duration: see [codec.AppendWithExtras].
+// The remaining lifetime of a counter may carry extras, which earlier releases read as a
+// part of the duration: see [codec.AppendWithExtras].
 //
 // States are also stored: internal/node/datadir saves them, and edits the counters, which
 // it expects first. Every later release must read version 1.
 const stateVersion = 1
 
-// Kinds of records. That of a counter or cool-down is its algorithm.
+// Record kinds. A counter or cooldown uses its algorithm as its kind.
 const (
 	recordHolds = 0x40 + iota
 	recordEnded
@@ -25,14 +25,14 @@ const (
 	recordCharges
 	recordSettled
 	recordGone
-	recordChanges // has nothing: the other records are no whole partition
+	recordChanges // marks the state as incremental; has no body
 	recordBatch
 )
 
-// slotBytes is what the record of a token bucket takes, more or less.
+// slotBytes is the approximate encoded size of a token bucket.
 const slotBytes = 40
 
-// writer encodes what is relative to now.
+// writer encodes a snapshot, with monotonic times relative to now.
 type writer struct {
 	now int64 // Instant.Mono
 	buf []byte
@@ -47,15 +47,21 @@ func (w *writer) fixed64(words ...uint64) {
 	}
 }
 
-func (w *writer) age(mono int64)      { w.number(max(w.now-mono, 0)) }
-func (w *writer) deadline(mono int64) { w.number(max(mono-w.now, 0)) }
-func (w *writer) wall(t int64)        { w.fixed64(uint64(t)) }
+// age writes the time elapsed since mono.
+func (w *writer) age(mono int64) { w.number(max(w.now-mono, 0)) }
 
-// encode is the state that p is at now.
+// deadline writes the time remaining until mono.
+func (w *writer) deadline(mono int64) { w.number(max(mono-w.now, 0)) }
+
+// wall writes an Instant.Wall.
+func (w *writer) wall(t int64) { w.fixed64(uint64(t)) }
+
+// encode returns the encoding of p, with times relative to now.
 func (p *snapshot) encode(now Instant) []byte {
 	return p.append(make([]byte, 0, 1+slotBytes*len(p.slots)), now)
 }
 
+// append appends the encoding of p to b.
 func (p *snapshot) append(b []byte, now Instant) []byte {
 	w := writer{now: now.Mono, buf: b}
 	w.byte(stateVersion)
@@ -104,11 +110,13 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	return w.buf
 }
 
+// counter writes a counter's algorithm and key.
 func (w *writer) counter(id counterKey) {
 	w.byte(byte(id.algorithm))
 	w.fixed64(id.lo, id.hi)
 }
 
+// slot writes the record of a counter or cooldown.
 func (w *writer) slot(e *slot, logs *logSlab) {
 	w.counter(e.counter())
 	w.buf = codec.AppendWithExtras(w.buf, uint64(e.expires.remaining(w.now)), e.extras())
@@ -119,8 +127,8 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 	}
 }
 
-// extras returns what travels with the life of e: its flags, and below them 16 bits for a
-// bucket's pace or a cooldown's shortfall.
+// extras returns the bits that are encoded with e's lifetime: its flags, above 16 bits for
+// a bucket's pace or a cooldown's shortfall.
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
 	if e.algorithm&cooldownBit != 0 {
@@ -129,7 +137,7 @@ func (e *slot) extras() uint32 {
 	return uint32(e.flags&^dirty)<<16 | low
 }
 
-// state encodes that of a counter or cool-down, or where an open charge is.
+// state writes the state of a counter or cooldown, or the position of an open charge.
 func (w *writer) state(a Algorithm, s state) {
 	switch a {
 	case TokenBucket, LeakyBucket:
@@ -145,13 +153,13 @@ func (w *writer) state(a Algorithm, s state) {
 	case FixedWindow, Quota:
 		w.number(s.a)
 		w.wall(s.b)
-	default: // a cool-down
+	default: // a cooldown
 		w.age(s.a)
 		w.number(s.b)
 	}
 }
 
-// log encodes the entries of g from the oldest on, and a 0 behind them.
+// log writes the entries of g, oldest first, followed by a 0.
 func (w *writer) log(g callLog, logs *logSlab) {
 	for h, i := g.oldest, g.first; h != 0; h, i = logs.block(h).next, 0 {
 		b := logs.block(h)
@@ -163,6 +171,7 @@ func (w *writer) log(g callLog, logs *logSlab) {
 	w.number(0)
 }
 
+// holds writes the record of one subject's open holds.
 func (w *writer) holds(h *subjectHolds) {
 	w.byte(recordHolds)
 	w.fixed64(h.subject.Lo, h.subject.Hi)
@@ -183,6 +192,7 @@ func (w *writer) holds(h *subjectHolds) {
 	}
 }
 
+// holders writes the record of one concurrency limit's holders.
 func (w *writer) holders(h *limitHolders) {
 	w.byte(recordHolders)
 	w.counter(h.counterKey)
@@ -193,6 +203,7 @@ func (w *writer) holders(h *limitHolders) {
 	}
 }
 
+// charges writes the record of one counter's open charges.
 func (w *writer) charges(c *counterCharges) {
 	w.byte(recordCharges)
 	w.counter(c.counterKey)

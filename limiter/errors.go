@@ -6,38 +6,36 @@ import (
 	"time"
 )
 
-// ErrFull means that the call needs a new counter, which no sketch can be, and
-// the table holds as many live ones as it may, a lease's slot counting as one;
-// that it is a hold and too many are open; or that there is no place to remember
-// that a receipt is open or settled. Nothing was charged, held or settled, and
-// counters that exist go on as before.
+// ErrFull is returned when a table has no room for a counter, concurrency slot, hold or
+// receipt that a call needs, and cannot count the call in a sketch. Nothing was charged,
+// held or settled. Existing counters keep working.
 var ErrFull = errors.New("limiter: the table is full of live counters; raise limiter.max_keys (MaxKeys in Go), or wait until some expire")
 
-// ErrElsewhere means that the counters of the call's subject are with another
-// table: their partition is closed here. Nothing was charged.
+// ErrElsewhere is returned when the subject's partition is closed in this table. Nothing
+// was charged.
 var ErrElsewhere = errors.New("limiter: the subject's partition is closed; ask the table that has its counters")
 
-// ErrOpen means that a partition is open, so what is there is no copy. Nothing was
-// changed.
+// ErrOpen is returned by [Table.Update] when the partition is open and so cannot be a
+// replica. Nothing was changed.
 var ErrOpen = errors.New("limiter: the partition is open, and is not a copy of another table's")
 
-// ErrState means that bytes are no state of the partition that they are said
-// to be of. Nothing was changed.
+// ErrState is returned when an encoded state is malformed, has an unknown version or
+// belongs to another partition. Nothing was changed.
 var ErrState = errors.New("limiter: not a state of this partition, or of a newer version")
 
-// CallError is a [Call] that cannot be decided. Nothing was charged.
+// CallError describes an invalid [Call]. Nothing was charged.
 type CallError struct {
-	// Field is the path of the field at fault, such as "charges[1].cost".
+	// Field is the path of the invalid field, such as "charges[1].cost".
 	Field string
 	// Detail says what is wrong and what would be right.
 	Detail string
 }
 
-// Error joins field and detail.
+// Error returns the field and the detail as one message.
 func (e *CallError) Error() string { return "limiter: " + e.Field + ": " + e.Detail }
 
-// check returns a CallError if the call cannot be decided or its results do
-// not fit. It does not validate the limits: see [Limit.Validate].
+// validate returns a CallError if c is malformed or results is not its number of charges.
+// It does not validate the limits; see [Limit.Validate].
 func (c *Call) validate(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:
@@ -82,7 +80,7 @@ func (c *Call) validate(results int) error {
 			return chargeError(i, "limit", "only the slot of a concurrency limit can be renewed or released, at a cost of 1")
 		}
 		for j := range i {
-			// Both would be charged for what one has room for.
+			// Two charges to one counter could each fit and together exceed the limit.
 			if other := &c.Charges[j]; other.Tag == charge.Tag && other.Limit.Algorithm == charge.Limit.Algorithm {
 				return chargeError(i, "tag", fmt.Sprintf("is the same counter as charges[%d]; give each limit of a subject its own name", j))
 			}
@@ -91,6 +89,7 @@ func (c *Call) validate(results int) error {
 	return nil
 }
 
+// chargeError returns a CallError for a field of the i-th charge.
 func chargeError(i int, field, detail string) error {
 	return &CallError{fmt.Sprintf("charges[%d].%s", i, field), detail}
 }

@@ -1,40 +1,41 @@
 package limiter
 
-// state is what a counter remembers: what was spent and when. Each algorithm
-// gives the three words its own meaning. The zero state is an unused counter
-// in all of them.
+// state is a counter's usage. The zero value is an unused counter. The meaning of a, b and
+// c depends on the algorithm:
+//
+//	TokenBucket, LeakyBucket  the fields of bucket
+//	SlidingWindow             the fields of slidingState
+//	FixedWindow, Quota        a is the units used, b the end of the window
+//	SlidingLog                a packed callLog
 type state struct{ a, b, c int64 }
 
-// request is what a counter is asked.
+// request is the input to an algorithm for one counter.
 type request struct {
 	now   Instant // clamped
 	limit *Limit
 	cost  int64 // not negative
 	held  int64 // units that open holds reserve
-	// take charges the cost if the limit admits it; otherwise nothing is
-	// charged.
+	// take is set to charge the cost if the limit admits it.
 	take bool
-	// late is set for a call whose limit may no longer be in force; see [Call.late].
+	// late is set for a call whose limit may no longer be in force; see [Call.isLate].
 	late bool
 }
 
-// charges reports whether the request changes a counter whose limit admits it.
+// charges reports whether admitting q changes the counter.
 func (q *request) charges() bool { return q.take && q.cost > 0 }
 
-// units is what must fit for the request to be admitted: one of cost 0 asks
-// whether one of cost 1 would be.
+// units returns how many units must be available to admit q. A cost of 0 is tested as 1.
 func (q *request) units() uint64 { return uint64(max(q.cost, 1)) }
 
-// Bounds of the arithmetic. Whatever a caller hands in is first forced into
-// them, so that no sum or product below can overflow: a clock within 2^62 ns
-// of 1970 (the years 1823 to 2116), and periods that fit in between.
+// Inputs are clamped to these bounds so that the arithmetic cannot overflow. The clock
+// stays within 2^62 ns of 1970, the years 1823 to 2116.
 const (
 	maxClock  = 1<<62 - 1
 	minClock  = -maxClock
-	maxPeriod = maxClock // a bucket's; shares of a limit are stretched beyond MaxPeriod
+	maxPeriod = maxClock // for buckets, whose period Limit.Part can stretch beyond MaxPeriod
 )
 
-// clamp forces now into the bounds of the arithmetic.
+// clamp limits now to the range from minClock to maxClock.
 func (now Instant) clamp() Instant {
 	return Instant{
 		Mono: min(max(now.Mono, minClock), maxClock),
@@ -42,18 +43,18 @@ func (now Instant) clamp() Instant {
 	}
 }
 
-// terms are the numbers of a limit, forced into the bounds of the
-// arithmetic: a limit that was never validated gives odd answers, not
-// overflows.
+// params holds the numbers of a limit, clamped so that even an invalid limit cannot cause
+// an overflow.
 type params struct {
 	count    uint64 // units per period, at most MaxCount
 	capacity uint64 // at most MaxCount + 1; 0 if count is 0
 	period   uint64 // ns, at least 1
 }
 
+// params returns l's clamped count, capacity and period.
 func (l *Limit) params() params {
 	count := min(max(l.Count, 0), MaxCount)
-	longest, capacity := int64(MaxPeriod), count // of the windows
+	longest, capacity := int64(MaxPeriod), count // defaults, for windows
 	switch l.Algorithm {
 	case TokenBucket:
 		longest = maxPeriod
@@ -81,15 +82,12 @@ func (l *Limit) params() params {
 	}
 }
 
-// judge is the rule of every algorithm but the sliding log and concurrency,
-// whose state is longer: it answers q in r for the counter s, and returns the counter's next
-// state. That is s, unless q charges and is admitted. The answer describes
-// the next state.
+// evaluate runs q's algorithm on the counter s and returns the next state, which differs
+// from s only if q is charged. It describes that state in r, which is a pointer because a
+// Result is too large to return in registers.
 //
-// The answer is filled in place because it is larger than the registers that
-// return values travel in.
-//
-// It knows nothing of q.held: see [judgeBeside].
+// It does not handle SlidingLog or Concurrency, whose data does not fit in a state. It
+// ignores q.held; see [evaluateWithHolds].
 func evaluate(s state, q *request, r *Result) state {
 	switch q.limit.Algorithm {
 	case TokenBucket:
@@ -103,7 +101,7 @@ func evaluate(s state, q *request, r *Result) state {
 	}
 }
 
-// remaining is what capacity leaves beside used, never negative.
+// remaining returns capacity - used, or 0 if that would be negative.
 func remaining(capacity, used uint64) int64 {
 	if used >= capacity {
 		return 0

@@ -2,14 +2,12 @@ package limiter
 
 import "time"
 
-// maxSpent bounds what a counter can owe. A confirmed hold is charged
-// whatever its limit says, so debts can exceed the capacity, and this keeps
-// their sums within the arithmetic.
+// maxSpent caps a counter's usage to prevent overflow. Usage can exceed the capacity,
+// because confirmations and settlements are charged regardless of the limit.
 const maxSpent = 1 << 59
 
-// judgeBeside is [judge] while others hold q.held units of the counter s. It
-// answers as if they had been charged this instant, so whatever it admits
-// leaves room for them; the state that it returns does not contain them.
+// evaluateWithHolds is like [evaluate], but treats q.held units as just charged, so that an
+// admitted call leaves room for them. The returned state excludes them.
 func evaluateWithHolds(s state, q *request, r *Result) state {
 	if q.held == 0 {
 		return evaluate(s, q, r)
@@ -33,14 +31,13 @@ func evaluateWithHolds(s state, q *request, r *Result) state {
 	return forceCharge(s, q, q.cost)
 }
 
-// admit makes r, which describes a counter after a charge, the answer to the
-// call that was charged.
+// admit marks r as allowed with the given delay, and clears the fields of a denial.
 func (r *Result) admit(delay time.Duration) {
 	r.Allowed, r.Contended, r.Cooling, r.RetryAfter, r.Delay = true, false, false, 0, delay
 }
 
-// charged is the counter s, not a sliding log's, after units more, whatever
-// the limit of q says.
+// forceCharge returns s with units added, even if that exceeds q's limit. It does not
+// handle sliding logs.
 func forceCharge(s state, q *request, units int64) state {
 	t := q.limit.params()
 	units = min(units, maxSpent)

@@ -1,7 +1,7 @@
 package limiter
 
-// usual reports whether c is what nearly every call is: a well-formed Take of one plain
-// limit, without a receipt, a loan or an ID.
+// isSimpleTake reports whether c can use the fast path: it is a valid Take of one simple
+// charge, without a receipt, loan or ID.
 func (c *Call) isSimpleTake() bool {
 	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
 		return false
@@ -10,13 +10,13 @@ func (c *Call) isSimpleTake() bool {
 	return only.Limit != nil && only.Limit.Algorithm.known() && only.isSimple() && only.Cost >= 0 && only.Origin <= OriginEnvoy
 }
 
-// takeUsual is the short way of [Table.Do] for a usual call. If it reports false it has
-// charged nothing: the partition is closed, the table full, there are holds to consider, or
-// until, which is that of DoReserved, has come.
+// takeFast is the fast path of [Table.Do] for a simple take. It charges nothing and returns
+// false if the partition is closed, the table is full, the shard has holds, or the deadline
+// until has passed (see [Table.DoReserved]).
 func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decided bool) {
 	c, partition := &call.Charges[0], t.partitions.of(call.Subject.Lo)
 	id, i := slotKeyOf(call.Subject, c.Tag), t.shardIndex(partition)
-	if l := &t.addresses[i]; l.groups.Load() > 1 { // or the table is so small that it is at hand
+	if l := &t.addresses[i]; l.groups.Load() > 1 { // a smaller shard is likely to be cached
 		l.prefetch(id.hash())
 	}
 	s := &t.shards[i]
@@ -29,8 +29,8 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 	return decided
 }
 
-// windowWithRoom is the short way of [Table.Preview] for a usual call. It returns the call's
-// counter if that is durable, in an open window, and would be charged.
+// windowWithRoom is the fast path of [Table.Preview] for a simple take. It returns the
+// call's counter if that is durable, in an open window, and would be charged.
 func (s *shard) windowWithRoom(now Instant, call *Call) (w Window, ok bool) {
 	c := &call.Charges[0]
 	at := s.find(call.Subject, c)

@@ -2,11 +2,11 @@ package limiter
 
 import "time"
 
-// fixedWindow: count units per window. The state is the units used and the
-// end of the window they were used in; once that has come the counter is
-// unused. Keeping the end, and not a window number, serves all alignments
-// alike, spares all but a window's first charge the calendar, and lets a
-// window that is open end as it began when its limit's alignment changes.
+// fixedWindow evaluates q against a limit of count units per window, and returns the next
+// state: the units used and the end of their window.
+//
+// Storing the end works for every alignment, needs the calendar only for a window's first
+// charge, and keeps an open window intact when the alignment changes.
 func fixedWindow(s state, q *request, r *Result) state {
 	t, now := q.limit.params(), q.now.Wall
 	used, end := uint64(s.a), s.b
@@ -17,7 +17,7 @@ func fixedWindow(s state, q *request, r *Result) state {
 	switch {
 	case q.units() > t.count:
 		r.RetryAfter = Never
-	case used+q.units() > t.count: // neither exceeds MaxCount by now
+	case used+q.units() > t.count: // both terms are bounded, so the sum cannot overflow
 		r.RetryAfter = time.Duration(end - now)
 	default:
 		r.Allowed = true
@@ -40,8 +40,8 @@ func fixedWindow(s state, q *request, r *Result) state {
 	return s
 }
 
-// windowEnd is the end of the window that contains wall, or that a first
-// charge at wall opens.
+// windowEnd returns the end of the window that contains wall, or that a first charge at
+// wall opens.
 func (l *Limit) windowEnd(wall int64) int64 {
 	period := int64(l.params().period)
 	switch l.Align {
@@ -55,8 +55,7 @@ func (l *Limit) windowEnd(wall int64) int64 {
 	}
 }
 
-// epochStart is the last multiple of period, counted from the Unix epoch,
-// that is not after wall.
+// epochStart rounds wall down to a multiple of period.
 func epochStart(wall, period int64) int64 {
 	elapsed := wall % period
 	if elapsed < 0 {

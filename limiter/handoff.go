@@ -1,15 +1,13 @@
 package limiter
 
-// Withdraw closes a partition and takes everything out of the table that
-// belongs to it, in one step: counters, cool-downs, leases, holds and receipts,
-// those included that have ended and must be remembered. The state is for the
-// [Table.Deposit] of another table, which then answers as this one would have
-// done. A call is in the state or gets [ErrElsewhere]. A closed partition gives
-// what was left or put there; one that does not exist gives nil.
+// Withdraw atomically closes a partition, removes its contents and returns them encoded:
+// counters, cooldowns, leases, holds, receipts and the records that detect repeats. A table
+// that receives the state through [Table.Deposit] gives the same results as this one would
+// have. A concurrent call is either included in the state or fails with [ErrElsewhere].
+// Withdraw also works on a closed partition, and returns nil for one that does not exist.
 //
-// Times in a state are relative to now, so the clocks of two tables need not
-// agree; only windows go by Instant.Wall, which names them. The state takes some
-// 40 bytes for a counter.
+// Times in the state are relative to now, so the tables' clocks need not agree, except that
+// windows use Instant.Wall. A counter takes about 40 bytes.
 func (t *Table) Withdraw(now Instant, partition int) (state []byte) {
 	return t.encodePartition(now, partition, nil, func(s *shard, match func(lo uint64) bool) {
 		t.partitions.set(uint(partition), false)
@@ -17,7 +15,8 @@ func (t *Table) Withdraw(now Instant, partition int) (state []byte) {
 	})
 }
 
-// state packs a partition without the given counters, and calls then under the same lock.
+// encodePartition encodes a partition without the given counters. It calls after while it
+// still holds the lock under which it read the partition.
 func (t *Table) encodePartition(now Instant, partition int, without []CounterID, after func(s *shard, match func(lo uint64) bool)) []byte {
 	if !t.partitions.exists(partition) {
 		return nil
@@ -26,7 +25,7 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 	s := t.shard(uint(partition))
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
-	s.sweepHolds(now) // a loan that is over goes as the charge that it is
+	s.sweepHolds(now) // turns expired loans into charges
 	p := s.pack(now, match)
 	after(s, match)
 	s.mu.Unlock()
@@ -34,15 +33,14 @@ func (t *Table) encodePartition(now Instant, partition int, without []CounterID,
 	return p.encode(now)
 }
 
-// Deposit adds a state to what there is of its partition, and opens that. If
-// both have the same counter, the one counts that takes longer until it is as if
-// unused, of two sliding logs the longer one, and of two open windows the fuller
-// one. Doing it twice changes nothing.
+// Deposit merges an encoded state into a partition and opens it. If a counter exists on
+// both sides, Deposit keeps the one that takes longer to reset or, for sliding logs and
+// open windows, the one with more units. It is idempotent.
 //
-// It never refuses for want of room: a table can exceed its MaxKeys by what
-// others hand over, and takes no new keys until it is below them again.
+// Deposit may take the table beyond MaxKeys. The table then adds no new keys until it is
+// below that bound again.
 //
-// [ErrState]: the bytes are no state of this partition, and nothing changed.
+// It returns [ErrState], and changes nothing, if state is not a full state of this partition.
 func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	p, now, err := t.decode(now, partition, state)
 	if err != nil {
@@ -50,7 +48,7 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	}
 	defer p.recycle()
 	if p.incremental {
-		return ErrState // without what has not changed
+		return ErrState // Deposit needs a full state
 	}
 	s := t.shard(uint(partition))
 	s.mu.Lock()
@@ -63,8 +61,8 @@ func (t *Table) Deposit(now Instant, partition int, state []byte) error {
 	return nil
 }
 
-// decode reads a partition's state by the clock of its shard, of which it
-// returns the time.
+// decode advances the clock of the partition's shard, parses state relative to that time,
+// and returns the snapshot and the time.
 func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Instant, error) {
 	if !t.partitions.exists(partition) {
 		return nil, now, ErrState
@@ -77,8 +75,7 @@ func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Ins
 	return p, now, err
 }
 
-// advance brings now to a shard's clock, which is locked, and returns what that
-// then shows.
+// advance moves the shard's clock forward to at least now and returns it. s.mu must be held.
 func (t *Table) advance(s *shard, now Instant) Instant {
 	s.clock = t.clock.advance(now, s.clock)
 	return s.clock

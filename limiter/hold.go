@@ -2,58 +2,56 @@ package limiter
 
 import "time"
 
-// HoldID names one hold. The asker makes it of 128 random bits. The zero
-// value names none.
+// HoldID identifies a hold. The caller generates it from 128 random bits. The zero value
+// means no hold.
 type HoldID struct{ Hi, Lo uint64 }
 
 // MaxLapse bounds how long a hold may stay open.
 const MaxLapse = 10 * time.Second
 
-// Bounds of what is kept of holds, beside the table's MaxKeys.
+// Bounds on holds, in addition to the table's MaxKeys.
 const (
-	// maxHolds is how many may be open in one table, each taking some 150
-	// bytes.
+	// maxHolds bounds the open holds of a table. Each takes about 150 bytes.
 	maxHolds = 1 << 16
-	// maxSubjectHolds is how many may be open on one subject: every call on
-	// it looks at them all.
+	// maxSubjectHolds bounds the open holds of a subject, because each call on it scans them.
 	maxSubjectHolds = 1 << 10
-	// maxEndedHolds is how many that have ended one shard remembers.
+	// maxEndedHolds bounds the ended holds that a shard remembers.
 	maxEndedHolds = 1 << 12
-	// holdMemory is how long an ended hold is remembered at most, in ns: much
-	// longer than a call is on its way.
+	// endedHoldRetention is how long an ended hold is remembered, in ns. It is much longer
+	// than a call stays in flight.
 	endedHoldRetention = int64(2 * time.Second)
 )
 
-// hold is the units that one open hold reserves.
+// hold is an open reservation of units, made by a Hold or a token loan.
 type hold struct {
 	id       HoldID
-	call     CallID // of the call that holds; it is not part of a state
-	expires  int64  // Instant.Mono from which it counts no more
-	reserved int    // counters, log blocks and places of receipts that charging it may take
+	call     CallID // ID of the call that opened it; not encoded
+	expires  int64  // Instant.Mono
+	reserved int    // entries of MaxKeys set aside for charging it
 	units    []heldUnits
-	loanRate refillRate // of a loan, which has one element in units
-	origin   Origin     // of the call that holds; it is not part of a state
+	loanRate refillRate // set only for a loan, which has one element in units
+	origin   Origin     // not encoded
 }
 
-// heldUnits is a hold's part in one counter.
+// heldUnits is the amount that a hold reserves in one counter.
 type heldUnits struct {
 	tag       uint64
 	algorithm Algorithm
 	cost      int64
 }
 
-// holdBook is the holds of one shard. Most shards have none, and no book.
+// holdStore tracks a shard's open and recently ended holds.
 type holdStore struct {
 	open  map[Subject][]hold
 	ended map[HoldID]struct{}
-	order []endedHold // of ended, oldest first
+	order []endedHold // the ended holds, oldest first
 }
 
-// endedHold is a hold that was confirmed or cancelled. Until it is forgotten
-// neither can happen to it again.
+// endedHold records a confirmed or canceled hold, so that a second Confirm or Cancel has no
+// effect.
 type endedHold struct {
 	id HoldID
-	lo uint64 // of its subject
+	lo uint64 // Subject.Lo
 	at int64  // Instant.Mono
 }
 
@@ -61,14 +59,15 @@ func newHoldStore() *holdStore {
 	return &holdStore{open: make(map[Subject][]hold), ended: make(map[HoldID]struct{})}
 }
 
-// heldBy is the units that the holds reserve in the counter of c.
+// heldBy returns the units that the open holds reserve in c's counter.
 func heldBy(open []hold, c *Charge) int64 {
-	if len(open) == 0 { // inlined, for nearly every call
+	if len(open) == 0 { // inlined fast path
 		return 0
 	}
 	return sumHeld(open, c)
 }
 
+// sumHeld is the slow path of heldBy.
 func sumHeld(open []hold, c *Charge) int64 {
 	sum := int64(0)
 	for i := range open {
@@ -82,7 +81,7 @@ func sumHeld(open []hold, c *Charge) int64 {
 	return sum
 }
 
-// indexOf is the place of a hold among a subject's, or -1.
+// holdIndex returns the index of a hold in open, or -1.
 func holdIndex(open []hold, id HoldID) int {
 	for i := range open {
 		if open[i].id == id {
@@ -92,7 +91,7 @@ func holdIndex(open []hold, id HoldID) int {
 	return -1
 }
 
-// hasEnded reports whether the hold was confirmed or cancelled.
+// hasEnded reports whether the hold was confirmed or canceled.
 func (b *holdStore) hasEnded(id HoldID) bool {
 	_, ended := b.ended[id]
 	return ended
@@ -115,7 +114,7 @@ func (b *holdStore) forget(n int) {
 	b.order = b.order[n:]
 }
 
-// forgetOld drops the ended holds that are older than the memory for them.
+// forgetOld drops the holds that ended more than endedHoldRetention ago.
 func (b *holdStore) forgetOld(now int64) {
 	n := 0
 	for n < len(b.order) && now-b.order[n].at > endedHoldRetention {
@@ -124,5 +123,5 @@ func (b *holdStore) forgetOld(now int64) {
 	b.forget(n)
 }
 
-// empty reports whether the book can go.
+// empty reports whether b has no open or ended holds.
 func (b *holdStore) empty() bool { return len(b.open) == 0 && len(b.order) == 0 }

@@ -1,9 +1,8 @@
 package limiter
 
-// leakyBucket: a queue that is served at count/period. One unit may be in
-// service and up to burst may wait, so a call for c units is admitted if
-// level + c - 1 <= burst, and its last unit's turn comes after
-// (level + c - 1) / rate. The state is the level.
+// leakyBucket evaluates q against a queue that drains at count/period, and returns the next
+// state, which is the queue's level. One unit may be in service and up to burst may wait. A
+// call for c units is admitted if level+c-1 <= burst, with a delay of (level+c-1)/rate.
 func leakyBucket(s state, q *request, r *Result) state {
 	t := q.limit.params()
 	next, level := bucket{s.a, s.b, s.c}.evaluate(q, t, r)

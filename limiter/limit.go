@@ -10,32 +10,31 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Algorithm says how a [Limit] counts. The zero value is not an algorithm.
-// The numbers travel between nodes: the list is closed and only appended to.
+// Algorithm selects how a [Limit] counts. The zero value is invalid. The values are part of
+// the peer protocol and never change.
 type Algorithm uint8
 
 const (
-	// TokenBucket holds up to the burst and refills at count/period.
+	// TokenBucket holds up to Burst tokens and refills at Count per Period.
 	TokenBucket Algorithm = 1 + iota
-	// LeakyBucket is a queue that drains at count/period; up to burst units
-	// may wait in it, and an admitted call is told its delay.
+	// LeakyBucket is a queue that drains at Count per Period. Up to Burst units may wait in
+	// it, and [Result.Delay] tells an admitted call how long to wait.
 	LeakyBucket
-	// FixedWindow counts per window: of the Unix epoch, of the calendar, or
-	// opened by the first call. Twice the count can pass across an edge.
+	// FixedWindow admits Count units per window; [Align] says where windows begin. Up to
+	// twice the count can pass around a window boundary.
 	FixedWindow
-	// SlidingWindow weighs the previous window by the part of it that the
-	// sliding one still covers.
+	// SlidingWindow estimates the usage in the last Period from the current fixed window
+	// and a weighted part of the previous one.
 	SlidingWindow
-	// SlidingLog keeps every admitted call's time: exact over any interval
-	// of one period, at a price in memory that grows with the count.
+	// SlidingLog records the time of every admitted call. It is exact over any interval of
+	// one Period, but its memory grows with Count.
 	SlidingLog
-	// Concurrency counts who is at it now: each holder has a slot until it
-	// lets go of it, or has not renewed it for as long as it said that it
-	// would need. See [Acquire].
+	// Concurrency limits the number of operations in progress. Each occupies a slot until
+	// its lease is released or expires. See [Acquire].
 	Concurrency
-	// Quota counts as FixedWindow does. It is the long counter of a plan, a
-	// month's calls, bytes or tokens: denials are told apart from those of
-	// rates, and the configuration's quotas are Durable.
+	// Quota counts like FixedWindow, and is meant for long-term allowances such as a plan's
+	// monthly calls, bytes or tokens. Its denials are reported separately from those of
+	// rate limits. Quotas from a configuration file are Durable.
 	Quota
 )
 
@@ -49,7 +48,7 @@ var algorithmNames = [...]string{
 	Quota:         "quota",
 }
 
-// Algorithms lists every algorithm in the order of its number.
+// Algorithms returns all algorithms in numeric order.
 func Algorithms() []Algorithm {
 	return []Algorithm{TokenBucket, LeakyBucket, FixedWindow, SlidingWindow, SlidingLog, Concurrency, Quota}
 }
@@ -76,11 +75,11 @@ func (a Algorithm) known() bool { return a >= TokenBucket && a <= Quota }
 
 func (a Algorithm) isBucket() bool { return a == TokenBucket || a == LeakyBucket }
 
-// Windowed reports whether a counts in windows that an [Align] places.
+// Windowed reports whether a is [FixedWindow] or [Quota].
 func (a Algorithm) Windowed() bool { return a == FixedWindow || a == Quota }
 
-// Align says where the windows of a [FixedWindow] or [Quota] begin. The numbers travel
-// between nodes. The zero value is AlignEpoch.
+// Align says where the windows of a [FixedWindow] or [Quota] begin. Its values are part of
+// the peer protocol. The zero value is AlignEpoch.
 type Align uint8
 
 const (
@@ -93,8 +92,8 @@ const (
 	AlignFirst
 )
 
-// Calendar is the length of a calendar-aligned window. The numbers travel
-// between nodes. The zero value belongs to every other alignment.
+// Calendar is the length of a calendar-aligned window, or zero for other alignments. Its
+// values are part of the peer protocol.
 type Calendar uint8
 
 // Calendar periods.
@@ -102,71 +101,68 @@ const (
 	Minute Calendar = 1 + iota
 	Hour
 	Day
-	Week  // from Monday
-	Month // from the limit's Anchor
+	Week  // starts on Monday
+	Month // starts on the day Limit.Anchor
 	Year
 )
 
-// Bounds of a [Limit]. Their product stays far inside the 128 bits of the
-// arithmetic.
+// Bounds on the fields of a [Limit].
 const (
 	MinPeriod   = time.Millisecond
 	MaxPeriod   = 366 * 24 * time.Hour
 	MaxCount    = 1_000_000_000_000_000
 	MaxLogCount = 10_000
-	MaxHolders  = 10_000         // count of a Concurrency limit
-	MaxTTL      = 24 * time.Hour // its period
+	MaxHolders  = 10_000         // largest Count of a Concurrency limit
+	MaxTTL      = 24 * time.Hour // longest Period of a Concurrency limit
 )
 
-// DefaultTTL is the Period of a [Concurrency] limit where its configuration
-// gives none.
+// DefaultTTL is the Period of a configured [Concurrency] limit that sets no TTL.
 const DefaultTTL = 30 * time.Second
 
-// Limit is what a key may spend: Count units per Period. It travels with
-// every check, so the owner of a key needs no policies.
+// Limit allows a key to spend Count units per Period. It is sent with every check, so the
+// node that owns the key needs no policies.
 //
-// Limits are values: treat one that others hold as read-only.
+// A Limit must not be modified once it is shared.
 type Limit struct {
-	// Name tells the limits of one policy apart. It is part of the
-	// counter's identity, unless Counter is set.
+	// Name distinguishes the limits of one policy. It is part of the counter's identity,
+	// unless Counter is set.
 	Name string
 	// Algorithm says how units are counted. Required.
 	Algorithm Algorithm
-	// Count is the number of units per Period, 0 to MaxCount; of Concurrency the
-	// number of slots. 0 denies all.
+	// Count is the number of units per Period, from 0 to MaxCount. For Concurrency it is
+	// the number of slots. A Count of 0 denies every call.
 	Count int64
-	// Period is MinPeriod to MaxPeriod. For a calendar window it is the
-	// nominal length (a month is 30 days, a year 365). For Concurrency it is
-	// the longest TTL that a holder may ask for, up to MaxTTL.
+	// Period is the interval that Count applies to, from MinPeriod to MaxPeriod. For a
+	// calendar window it is the nominal length (a month is 30 days, a year 365). For
+	// Concurrency it is the longest TTL that a holder may ask for, up to MaxTTL.
 	Period time.Duration
-	// Burst is the capacity of a token bucket (0: Count) and the number of
-	// units that may wait in a leaky bucket (0: none). Others have none.
+	// Burst is the capacity of a token bucket, where 0 means Count, or the number of units
+	// that may wait in a leaky bucket. It must be 0 for other algorithms.
 	Burst int64
-	// Align, Calendar, Zone and Anchor place the windows of a FixedWindow or
-	// Quota.
+	// Align says where the windows of a FixedWindow or Quota begin.
 	Align Align
-	// Calendar is set if and only if Align is AlignCalendar.
+	// Calendar is the length of a calendar window. It is set if and only if Align is
+	// AlignCalendar.
 	Calendar Calendar
-	// Zone is where a calendar window begins. Nil is UTC.
+	// Zone is the time zone of a calendar window. Nil means UTC.
 	Zone *time.Location
-	// Anchor is the day, 1 to 31, on which a calendar month begins; shorter
-	// months begin on their last day. 0 is 1. Other windows have none.
+	// Anchor is the day, 1 to 31, on which a monthly calendar window begins, or the last
+	// day in a shorter month. Zero means 1. It must be 0 for other windows.
 	Anchor int
-	// Unit is what Count counts. It is for those who read the answers, and
-	// makes no difference to what is admitted. Concurrency counts requests.
+	// Unit labels what Count counts, and does not affect decisions. It must be Requests for
+	// Concurrency.
 	Unit Unit
-	// Durable counters outlive their node: they are on disk before a call
-	// that they admit is answered. Only FixedWindow and Quota can be, and only
-	// on nodes that have a place for them. Nobody spends a share of one. Others,
-	// including a Quota without this flag, reach the disk only when their node
-	// stops in good order.
+	// Durable makes the counter survive a crash: a charge is on disk before the call is
+	// answered. It requires FixedWindow or Quota, and a node with a data directory. A
+	// durable limit is never divided into shares. Other counters, including a Quota without
+	// this flag, are saved only at a graceful shutdown.
 	Durable bool
 	// Counter takes the place of Name in the counter's identity. Set it to the former
 	// name of a limit that is renamed, to keep its counts.
 	Counter string
 }
 
-// Unit is what the units of a [Limit] are. The zero value is Requests.
+// Unit says what a [Limit] counts. The zero value is Requests.
 type Unit uint8
 
 // Units of limits.
@@ -174,8 +170,8 @@ const (
 	Requests Unit = iota
 	Bytes
 	Tokens
-	// ConcurrentRequests is what every [Concurrency] limit counts, and no
-	// other: no limit's Unit says so. See [Limit.Counts].
+	// ConcurrentRequests is what [Limit.Counts] returns for a [Concurrency] limit. It is
+	// not a valid value of [Limit.Unit].
 	ConcurrentRequests
 )
 
@@ -202,7 +198,7 @@ func (u Unit) String() string {
 	return fmt.Sprintf("unit(%d)", uint8(u))
 }
 
-// Errors of a [Limit] that cannot be used, each with the field's name first.
+// Errors from [Limit.Validate]. Each begins with the name of the field.
 var (
 	errAlgorithm = errors.New("algorithm: must be one of token_bucket, leaky_bucket, fixed_window, sliding_window, sliding_log, concurrency, quota")
 	errCount     = fmt.Errorf("count: must be 0 to %d", int64(MaxCount))
@@ -221,7 +217,8 @@ var (
 	errAnchor    = errors.New("anchor: must be a day from 1 to 31, and only calendar months have one")
 )
 
-// Validate reports every fault of l, each beginning with the field's name, or nil.
+// Validate returns nil if l is valid. Otherwise it returns all errors joined, each
+// beginning with the name of the field.
 func (l *Limit) Validate() error {
 	var errs []error
 	check := func(ok bool, err error) {
@@ -250,7 +247,7 @@ func (l *Limit) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Counts is what the units of l are: its Unit, or ConcurrentRequests.
+// Counts returns ConcurrentRequests for a [Concurrency] limit, and l.Unit for any other.
 func (l *Limit) Counts() Unit {
 	if l.Algorithm == Concurrency {
 		return ConcurrentRequests
@@ -258,8 +255,8 @@ func (l *Limit) Counts() Unit {
 	return l.Unit
 }
 
-// Capacity is the most units that can ever be admitted at one instant; a
-// call that costs more never passes. It is 0 if the count is.
+// Capacity returns the most units that l can admit at once. A call that costs more is
+// always denied. The capacity is 0 if Count is 0.
 func (l *Limit) Capacity() int64 {
 	switch {
 	case l.Count == 0:
@@ -272,10 +269,9 @@ func (l *Limit) Capacity() int64 {
 	return l.Count
 }
 
-// Tag identifies the limit among those of one subject: a hash of its Counter or
-// Name, algorithm and period. Count and burst are left out, so that changing them
-// keeps what was spent, and so is the TTL of a [Concurrency] limit, whose
-// holders stay.
+// Tag returns a hash that identifies l among the limits of a subject. It covers Counter or
+// Name, the algorithm and the period. It excludes Count, Burst and the TTL of a
+// [Concurrency] limit, so changing those keeps the counter.
 func (l *Limit) Tag() uint64 {
 	period := l.Period
 	if l.Algorithm == Concurrency {

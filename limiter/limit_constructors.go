@@ -2,40 +2,39 @@ package limiter
 
 import "time"
 
-// Per is a token bucket that refills count units evenly over each period and
-// holds as many. A limit out of range is refused where it is used.
+// Per returns a token bucket that holds count units and refills them evenly over each
+// period. The limit is validated when it is used.
 func Per(count int64, period time.Duration) Limit {
 	return Limit{Algorithm: TokenBucket, Count: count, Period: period}
 }
 
-// PerSecond is Per(count, time.Second).
+// PerSecond returns a token bucket of count units per second. See [Per].
 func PerSecond(count int64) Limit { return Per(count, time.Second) }
 
-// PerMinute is Per(count, time.Minute).
+// PerMinute returns a token bucket of count units per minute. See [Per].
 func PerMinute(count int64) Limit { return Per(count, time.Minute) }
 
-// PerHour is Per(count, time.Hour).
+// PerHour returns a token bucket of count units per hour. See [Per].
 func PerHour(count int64) Limit { return Per(count, time.Hour) }
 
-// PerDay is Per(count, 24*time.Hour).
+// PerDay returns a token bucket of count units per 24 hours. See [Per].
 func PerDay(count int64) Limit { return Per(count, 24*time.Hour) }
 
-// WithBurst returns l with another Burst.
+// WithBurst returns a copy of l with Burst set to units.
 func (l Limit) WithBurst(units int64) Limit {
 	l.Burst = units
 	return l
 }
 
-// WithAlgorithm returns l counted by a. A Burst that a does not have is
-// refused where the limit is used.
+// WithAlgorithm returns a copy of l with Algorithm set to a. The result is invalid if l has
+// a Burst and a does not support one.
 func (l Limit) WithAlgorithm(a Algorithm) Limit {
 	l.Algorithm = a
 	return l
 }
 
-// WithName returns l with another Name. Limits made in code that should not
-// share a counter for the same key need names of their own, unless their
-// algorithms or periods differ.
+// WithName returns a copy of l with Name set to name. Limits built in code share a key's
+// counter if they have the same name, algorithm and period.
 func (l Limit) WithName(name string) Limit {
 	l.Name = name
 	return l

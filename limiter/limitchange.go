@@ -5,14 +5,14 @@ import "time"
 // This file lets one bucket be checked under different limits, and settled under earlier ones.
 // "A bucket whose limit changes" in DESIGN.md explains the rules.
 
-// steady reports whether the bucket at e was last charged and last checked with l's count.
+// rateUnchanged reports whether the bucket at e was last charged and last checked with l's count.
 func (e *slot) rateUnchanged(l *Limit) bool {
 	return e.pace == paceOf(uint64(l.Count)) && e.flags&(lowered|raised) == 0
 }
 
-// visible returns the bucket at e as a limit with the terms t sees it. A debt that a higher
-// limit admitted leaves a lower one empty at the time of the last charge, and no worse. An
-// overdrawn bucket takes as long to drain as it would at its own pace.
+// visibleBucket returns the bucket at e as a limit with the parameters t sees it. After a
+// limit is lowered, the debt is capped at the new capacity as of the last charge. An
+// overdrawn bucket instead takes as long to drain as it would at its own pace.
 func (e *slot) visibleBucket(t params) bucket {
 	b := bucketOf(e.state)
 	owed, ceiling := b.owed(t), mul128(t.capacity, t.period)
@@ -30,7 +30,7 @@ func (e *slot) visibleBucket(t params) bucket {
 	return bucketWithDebt(ceiling, b.last, t)
 }
 
-// load returns the state by which q's limit judges the counter at e.
+// load returns the state of the counter at e to evaluate q against.
 func (s *shard) load(e *slot, q *request) state {
 	if !e.algorithm.isBucket() {
 		return e.state
@@ -38,7 +38,8 @@ func (s *shard) load(e *slot, q *request) state {
 	return s.loadBucket(e, q)
 }
 
-// loadBucket is load for a bucket. Unless q is late, it records how q's limit compares with the pace.
+// loadBucket returns the part of a bucket's debt that is visible to q's limit. Unless q is
+// late, it also records whether the limit was lowered or raised.
 func (s *shard) loadBucket(e *slot, q *request) state {
 	t := q.limit.params()
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
@@ -68,8 +69,9 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	return seen
 }
 
-// estimatePace gives a pace to a bucket from an earlier release if t cannot be the limit that
-// charged it: under t it would outlast its own expiry, or owe more than a settlement can cause.
+// estimatePace estimates the pace of a bucket from a release that stored none. It does so
+// only if t cannot be the limit that charged the bucket: under t the debt would outlast the
+// slot's expiry, or exceed what a settlement can cause.
 func (s *shard) estimatePace(e *slot, q *request, t params) {
 	b := bucketOf(e.state)
 	owed, capacity := b.owed(t), mul128(t.capacity, t.period)
@@ -87,7 +89,7 @@ func (s *shard) estimatePace(e *slot, q *request, t params) {
 	s.markDirty(e)
 }
 
-// store replaces seen, which load has returned for q, with next.
+// store updates the counter at e from seen, the state that load returned, to next.
 func (s *shard) store(e *slot, q *request, seen, next state) {
 	if !e.algorithm.isBucket() {
 		e.state = next
@@ -96,8 +98,8 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 	}
 }
 
-// storeBucket is store for a bucket. If the limit sees only a part of the debt, the change is
-// made to both that part and the whole.
+// storeBucket updates the bucket at e from seen to next. If the limit sees only a part of
+// the debt, the change is made to both that part and the whole.
 func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 	part, capacity := next.debtAt(now, t), mul128(t.capacity, t.period)
 	whole, fast := part, t.withPaceIfFaster(e.pace)
@@ -127,7 +129,7 @@ func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 	e.keepUntilDrained(now, t)
 }
 
-// owe gives the bucket at e a debt that drains within d from since, or later if t's count is too
+// setDebt gives the bucket at e a debt that drains within d from since, or later if t's count is too
 // low for that. The pace is rounded up, and the debt with it.
 func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	count := min(uint64(debt.durationUp(uint64(d))), t.count)
@@ -147,7 +149,7 @@ func (e *slot) keepUntilDrained(now int64, t params) {
 	e.expires = max(e.expires, expiry(now, bucketOf(e.state).debtAt(now, t).durationUp(t.count)))
 }
 
-// chargeLate adds q's cost to the bucket at e. q's limit, whose terms are t, may be outdated.
+// chargeLate adds q's cost to the bucket at e. q's limit, whose parameters are t, may be outdated.
 func (s *shard) chargeLate(e *slot, q *request, t params) {
 	now := q.now.Mono
 	if e.outdated(t) {

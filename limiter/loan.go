@@ -6,51 +6,51 @@ import (
 	"time"
 )
 
-// LoanLife is how long tokens stay out on a loan. What has not come back by then counts
-// as spent.
+// LoanLife is how long a [Loan] lasts. Tokens not returned by then count as spent.
 const LoanLife = 100 * time.Millisecond
 
-// Loan is a lease of tokens, asked for or ended beside a Take of one [TokenBucket]: the
-// asker spends them by itself. The zero value does neither.
+// Loan borrows tokens from a [TokenBucket] as part of a Take, or returns them. The borrower
+// spends the tokens locally. The zero value does neither.
 //
-// Tokens that are out count as spent and do not refill, so what is in the bucket and what
-// is out never exceed the burst together. Whenever they are spent, the bucket admits no
-// more than without loans.
+// Lent tokens count as spent and do not refill, so the tokens in the bucket and on loan
+// never exceed the burst together. Loans therefore never let a bucket admit more than its
+// limit.
 type Loan struct {
-	// ID names the new loan.
+	// ID identifies the new loan.
 	ID HoldID
-	// Want is the tokens asked for beside the call's cost. The table lends at most a quarter
-	// of the burst, and nothing unless the call is admitted and leaves the bucket more than
-	// a quarter full: see [Result.Lent].
+	// Want is the number of tokens to borrow in addition to the call's cost. The table
+	// lends at most a quarter of the burst, and nothing unless the call is admitted and
+	// leaves the bucket more than a quarter full: see [Result.Lent].
 	Want int64
-	// Back names a loan that ends first. One that has ended already is ignored.
+	// Back identifies a loan to end before the Take. It is ignored if that loan has already ended.
 	Back HoldID
-	// Unused is the tokens of Back that were not spent, and will not be.
+	// Unused is the number of tokens of Back that the borrower returns unspent.
 	Unused int64
 }
 
 // Lendable reports whether c can have a Loan: it is a Take of one token bucket, without a
-// cool-down, a receipt or an ID.
+// cooldown, a receipt or an ID.
 func (c *Call) Lendable() bool {
 	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} && c.ID == CallID{} &&
 		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0
 }
 
-// any reports whether l asks for a loan or ends one.
+// isSet reports whether l asks for a loan or ends one.
 func (l *Loan) isSet() bool { return uint64(l.Want)|l.Back.Hi|l.Back.Lo != 0 }
 
-// refill is the latest rate of the bucket that has lent the units of a hold, by which they
-// are charged in the end. The zero value: the hold is no loan.
+// refillRate is the latest rate of the bucket that made a loan, used to charge the loan
+// when it ends. It is zero for other holds.
 type refillRate struct{ count, period int64 }
 
 func (h *hold) isLoan() bool { return h.loanRate.period > 0 }
 
-// lends reports whether h is a loan of the counter of c.
+// isLoanOf reports whether h is a loan of the counter of c.
 func (h *hold) isLoanOf(c *Charge) bool {
 	return h.isLoan() && h.units[0].tag == c.Tag && c.Limit.Algorithm == TokenBucket
 }
 
-// borrow is take for a call with a Loan.
+// takeWithLoan ends the loan that call returns, runs the take, and opens a new loan if the
+// take is admitted.
 func (s *shard) takeWithLoan(now Instant, call *Call, results []Result) error {
 	open := s.holdsOn(call.Subject, now)
 	if at := holdIndex(open, call.Loan.Back); at >= 0 && open[at].isLoan() {
@@ -63,17 +63,17 @@ func (s *shard) takeWithLoan(now Instant, call *Call, results []Result) error {
 	return err
 }
 
-// lend opens the loan that an admitted call asks for, as far as there are tokens and room.
+// lend opens the loan that an admitted call asks for, if there are enough tokens and room.
 func (s *shard) lend(now Instant, call *Call, results []Result) {
 	c, left := &call.Charges[0], results[0].Remaining
 	t := c.Limit.params()
 	quarter := int64(t.capacity / 4)
 	units := min(call.Loan.Want, quarter, math.MaxInt32)
 	if at := s.find(call.Subject, c); at >= 0 && s.slots.at(at).flags&lowered != 0 {
-		return // the end of a loan cannot tell the lower limit's part of the debt from the rest
+		return // endLoan could not separate the lower limit's part of the debt from the rest
 	}
 	open := s.holdsOn(call.Subject, now)
-	// Half of the holds are left for the calls that cannot do without.
+	// Loans are optional, so they may use only half of the room for holds.
 	if units <= 0 || left <= quarter || len(open) >= maxSubjectHolds/2 || s.budget.holds.used.Load() >= maxHolds/2 ||
 		call.Loan.ID == (HoldID{}) || holdIndex(open, call.Loan.ID) >= 0 {
 		return
@@ -88,7 +88,8 @@ func (s *shard) lend(now Instant, call *Call, results []Result) {
 	}
 }
 
-// lapseLoans charges the loans of subject that are over. It may move the shard's slots.
+// expireLoans ends the subject's expired loans and charges them in full. It may move the
+// shard's slots.
 func (s *shard) expireLoans(subject Subject, now Instant) {
 	over := func(h hold) bool { return h.isLoan() && h.expires <= now.Mono }
 	for s.holds != nil {
@@ -100,8 +101,8 @@ func (s *shard) expireLoans(subject Subject, now Instant) {
 	}
 }
 
-// rerateLoans has the loans of a call's buckets go by their counts as it gives them. By one
-// that was higher, the end of a loan would forgive what has been charged since.
+// updateLoanRates sets the rate of open loans to the count of the call's limits. Ending a
+// loan at an outdated, higher rate would forgive later charges.
 func (s *shard) updateLoanRates(call *Call) {
 	open := s.holds.open[call.Subject]
 	for i := range open {
@@ -115,8 +116,8 @@ func (s *shard) updateLoanRates(call *Call) {
 	}
 }
 
-// awaitLoans puts off the retry of a denial that only the end of loans can lift: their place
-// in the bucket does not refill before.
+// delayRetryForLoans extends r.RetryAfter if the call cannot fit until open loans end,
+// because lent tokens do not refill before then.
 func delayRetryForLoans(now Instant, open []hold, c *Charge, r *Result) {
 	out, last := int64(0), now.Mono
 	for i := range open {
@@ -129,8 +130,8 @@ func delayRetryForLoans(now Instant, open []hold, c *Charge, r *Result) {
 	}
 }
 
-// endLoan removes one of the subject's holds, a loan, and charges what was used of it at
-// the last instant at which that can have been.
+// endLoan removes the loan at index at of the subject's holds. It charges the used tokens
+// at the latest time at which they could have been spent.
 func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	open := s.holds.open[subject]
 	h := open[at]
@@ -141,7 +142,7 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 	limit := Limit{Algorithm: TokenBucket, Count: h.loanRate.count, Period: time.Duration(h.loanRate.period), Burst: MaxCount}
 	id := slotKeyOf(subject, h.units[0].tag)
 	i := s.slots.find(id, TokenBucket)
-	if i < 0 { // it was reset, or has expired: the loan has reserved room
+	if i < 0 { // the counter was reset or has expired; the loan reserved room for it
 		if !s.slots.hasRoom(1) {
 			s.rebuild(now, 1)
 		}
@@ -154,7 +155,7 @@ func (s *shard) endLoan(now Instant, subject Subject, at int, unused int64) {
 		q.now.Mono = max(q.now.Mono, bucketOf(e.state).last)
 	}
 	s.forceChargeSlot(e, &q)
-	e.pace |= overdrawn // it may be: the loan does not know the burst
+	e.pace |= overdrawn // assume so, because the loan does not record the burst
 	var r Result
 	evaluate(e.state, &q, &r)
 	e.expires = max(e.expires, expiry(q.now.Mono, r.ResetAfter))

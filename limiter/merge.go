@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// merge adds p to what is there, also beyond the table's bounds.
+// merge merges p into the shard, even if that exceeds the table's bounds.
 func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	if !s.slots.hasRoom(len(p.slots)) {
 		s.rebuild(now, len(p.slots))
@@ -36,8 +36,8 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	s.mergeIDs(now, p)
 }
 
-// mergeSlot makes the counter that of e, a slot of p, unless the one that is there
-// outlasts it. A change counts in any case.
+// mergeSlot copies e, a slot of p, into the shard. It replaces a live counter only if e
+// outlasts it or p is incremental.
 func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	at := s.slots.find(e.id, e.algorithm)
 	switch {
@@ -65,17 +65,16 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 	}
 }
 
-// outlasts reports whether e takes longer than other, a state of the same
-// counter, until it is as if unused. Of two that take equally long it is the one
-// in which more was spent. So it is of two windows that are both open, as when each
-// side of a network split has opened its own.
+// outlasts reports whether a merge should prefer e to other, a copy of the same counter.
+// The copy that takes longer to reset wins. Higher usage decides a tie, and decides between
+// two open windows, as when each side of a network split has opened its own.
 func (e *slot) outlasts(other *slot, now Instant) bool {
 	a, b := &e.state, &other.state
 	switch e.algorithm {
 	case TokenBucket, LeakyBucket:
 		debt, last := cmp.Or(cmp.Compare(a.a, b.a), cmp.Compare(a.b, b.b)), cmp.Compare(a.c, b.c)
-		expires := cmp.Compare(e.expires, other.expires) // which is coarse, and rounded up on each way
-		if debt*last >= 0 {                              // one owes no less since no earlier, so the rate makes no difference
+		expires := cmp.Compare(e.expires, other.expires) // coarse, and rounded up by each transfer
+		if debt*last >= 0 {                              // debt and time agree on the order, whatever the rate
 			return cmp.Or(debt, last, expires) > 0
 		}
 		return cmp.Or(expires, debt) > 0
@@ -91,12 +90,12 @@ func (e *slot) outlasts(other *slot, now Instant) bool {
 			return a.a > b.a
 		}
 		return cmp.Or(cmp.Compare(a.b, b.b), cmp.Compare(a.a, b.a)) > 0
-	default: // a cool-down
+	default: // a cooldown
 		return a.a+a.b > b.a+b.b
 	}
 }
 
-// withHolders is the holders of both lists, each with the later of its lapses.
+// unionHolders merges two lists into one sorted by expiry. A lease in both keeps its later expiry.
 func unionHolders(existing, more []holder) []holder {
 	all := slices.Concat(existing, more)
 	slices.SortStableFunc(all, func(a, b holder) int { return cmp.Compare(b.expires, a.expires) })
@@ -110,6 +109,7 @@ func unionHolders(existing, more []holder) []holder {
 	return all
 }
 
+// mergeHolds adds the open and ended holds of p that the shard does not have.
 func (s *shard) mergeHolds(p *snapshot) {
 	if s.holds == nil {
 		s.holds = newHoldStore()
@@ -137,6 +137,7 @@ func (s *shard) mergeHolds(p *snapshot) {
 	}
 }
 
+// mergeReceipts adds the settled receipts and open charges of p that the shard does not have.
 func (s *shard) mergeReceipts(p *snapshot) {
 	if s.receipts == nil {
 		s.receipts = newReceiptStore()
@@ -158,7 +159,7 @@ func (s *shard) mergeReceipts(p *snapshot) {
 	}
 }
 
-// withCharges is the open charges of both lists, and of too many the last.
+// unionCharges merges two lists without duplicates, and keeps the last maxOpenCharges.
 func unionCharges(existing, more []openCharge) []openCharge {
 	known := make(map[ReceiptID]struct{}, len(existing)+len(more))
 	for i := range existing {

@@ -2,11 +2,12 @@ package limiter
 
 import "fmt"
 
-// Origin says who chose a counter's limit. The numbers are stored and travel between nodes.
+// Origin says where a counter's limit came from. Its values are stored and sent to peers,
+// and never change.
 //
-// Callers choose the keys and the lifetimes of all counters but those of policies. So a table
-// keeps half of its MaxKeys for policies (see [Table.ReserveForPolicies]), and a sixteenth for each
-// other origin that has a counter.
+// Clients control the keys and lifetimes of all counters except those of policies. A table
+// therefore reserves half of MaxKeys for policies (see [Table.ReserveForPolicies]), and a
+// sixteenth for each other origin that has a counter.
 type Origin uint8
 
 const (
@@ -22,7 +23,7 @@ const (
 
 var originNames = [...]string{OriginPolicy: "policy", OriginInline: "inline", OriginRedis: "redis", OriginEnvoy: "envoy"}
 
-// ParseOrigin returns the origin that String calls name.
+// ParseOrigin is the inverse of [Origin.String]. It reports whether name is known.
 func ParseOrigin(name string) (Origin, bool) {
 	for o, n := range originNames {
 		if n == name {
@@ -42,12 +43,12 @@ func (o Origin) String() string {
 
 func (e *slot) origin() Origin { return Origin(e.flags & originFlags) }
 
-// origin is that of all charges of c, which has at least one.
+// origin returns the origin that all of c's charges share. c must have a charge.
 func (c *Call) origin() Origin { return c.Charges[0].Origin }
 
-// ReserveForPolicies sets whether the table keeps half of its MaxKeys for [OriginPolicy] even
-// while it has no such counter. Whenever it has one, it does so in any case. To the other
-// origins, the table is full once only that reserve is free.
+// ReserveForPolicies sets whether the table reserves half of MaxKeys for [OriginPolicy]
+// while it has no policy counters. With any such counter, it always does. Other origins
+// find the table full when only the reserve is free.
 func (t *Table) ReserveForPolicies(on bool) { t.budget.policyReserve.Store(on) }
 
 // Room returns how many more entries of MaxKeys the calls of an origin may take.
@@ -67,6 +68,7 @@ func (t *Table) Purge(o Origin) (counters int) {
 	return counters
 }
 
+// purge implements [Table.Purge] for one shard. It acquires s.mu.
 func (s *shard) purge(o Origin) (counters int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

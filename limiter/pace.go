@@ -2,9 +2,9 @@ package limiter
 
 import "math/bits"
 
-// pace is what a bucket remembers of the limit that last charged it: the count, rounded down
-// to ten significant bits, and the overdrawn flag. Higher counts have higher values. 0 means
-// that the count is unknown, as in the state of an earlier release.
+// pace is a 16-bit summary of the limit that last charged a bucket: its count, rounded down
+// to ten significant bits, and the overdrawn flag. Higher counts have higher values. Zero
+// means that the count is unknown, as in a state from an earlier release.
 type pace uint16
 
 const (
@@ -15,6 +15,7 @@ const (
 	paceFraction = 9 // bits below the leading one
 )
 
+// paceOf converts count to a pace, rounding down.
 func paceOf(count uint64) pace {
 	shift := max(bits.Len64(count)-1-paceFraction, 0)
 	return pace(shift<<paceFraction) + pace(count>>shift)
@@ -29,7 +30,7 @@ func (p pace) count() uint64 {
 	return uint64(p.rate()-pace(shift<<paceFraction)) << shift
 }
 
-// at returns t with the count of p. It keeps t's exact count if that has the same pace, or p is unknown.
+// withPace returns t with the count of p. It keeps t's exact count if that has the same pace, or p is unknown.
 func (t params) withPace(p pace) params {
 	if p.rate() != 0 && p.rate() != paceOf(t.count) {
 		t.count = p.count()
@@ -37,5 +38,5 @@ func (t params) withPace(p pace) params {
 	return t
 }
 
-// atLeast is at if that does not lower the count.
+// withPaceIfFaster is like withPace, but never lowers the count.
 func (t params) withPaceIfFaster(p pace) params { return t.withPace(max(p.rate(), paceOf(t.count))) }

@@ -5,14 +5,14 @@ import (
 	"sync/atomic"
 )
 
-// DefaultPartitions is the Partitions of a table that does not say.
+// DefaultPartitions is the default for [TableOptions.Partitions].
 const DefaultPartitions = 1 << 12
 
-// partitions are the pieces in which a table can be handed over. All counters
-// of one are in one shard, whose lock is held by whoever opens or closes it.
+// partitions maps subjects to partitions and tracks which partitions are open. A partition
+// lies within one shard, whose lock must be held to open or close it.
 type partitions struct {
 	count uint
-	open  []atomic.Uint64 // one bit for each
+	open  []atomic.Uint64 // one bit per partition
 }
 
 func newPartitions(o TableOptions) partitions {
@@ -31,13 +31,13 @@ func newPartitions(o TableOptions) partitions {
 
 func (p *partitions) len() int { return int(p.count) }
 
-// of is the partition of a subject with the given Lo.
+// of returns the partition of a subject with the given Lo.
 func (p *partitions) of(lo uint64) uint {
 	partition, _ := bits.Mul64(pointOf(lo), uint64(p.count))
 	return uint(partition)
 }
 
-// holding tells the subjects of a partition, by their Lo, from others.
+// matcher returns a function that reports whether a Subject.Lo belongs to the partition.
 func (p *partitions) matcher(partition int) func(lo uint64) bool {
 	return func(lo uint64) bool { return p.of(lo) == uint(partition) }
 }
@@ -49,6 +49,7 @@ func (p *partitions) isOpen(partition uint) bool {
 	return p.open[partition/64].Load()>>(partition%64)&1 != 0
 }
 
+// set marks a partition as open or closed.
 func (p *partitions) set(partition uint, open bool) {
 	if bit := uint64(1) << (partition % 64); open {
 		p.open[partition/64].Or(bit)
@@ -57,19 +58,19 @@ func (p *partitions) set(partition uint, open bool) {
 	}
 }
 
-// Has reports whether a partition is open, so that calls on its subjects are
-// decided here. It takes no lock: the answer can be out of date at once, and
-// only that of [Table.Do] counts.
+// Has reports whether a partition is open, so that this table decides its calls. It takes
+// no lock, so a later [Table.Do] may still return [ErrElsewhere].
 func (t *Table) Has(partition int) bool {
 	return t.partitions.exists(partition) && t.partitions.isOpen(uint(partition))
 }
 
-// Open opens a partition with what is there, usually nothing.
+// Open makes the table accept calls for a partition, using any counters that it already has.
 func (t *Table) Open(partition int) { t.setOpen(partition, true) }
 
-// Close closes a partition and leaves there what it has.
+// Close makes calls for a partition fail with [ErrElsewhere]. It keeps the counters.
 func (t *Table) Close(partition int) { t.setOpen(partition, false) }
 
+// setOpen opens or closes a partition under its shard's lock.
 func (t *Table) setOpen(partition int, open bool) {
 	if !t.partitions.exists(partition) {
 		return

@@ -5,31 +5,32 @@ import (
 	"unsafe"
 )
 
-// Among many keys a call spends most of its time waiting for memory: for the shard, then
-// for a control word, then for the slot. Asked for ahead they come at one time, and so do
-// those of the next calls of a batch.
+// In a large table a call spends most of its time on three cache misses: the shard, a
+// control word and the slot. Prefetching overlaps them with each other, and with those of
+// the next calls in a batch.
 
-// PrefetchDistance is how many calls of a batch [Table.Prefetch] should be ahead.
+// PrefetchDistance is how many calls ahead [Table.Prefetch] should run in a batch.
 const PrefetchDistance = 6
 
-// Prefetch has the processor fetch the counter of a subject with the given [Charge.Tag],
-// without waiting for it. It takes no lock, and makes no difference to any answer.
+// Prefetch starts loading the subject's counter with the given [Charge.Tag] into the CPU
+// cache. It takes no lock and affects no result.
 func (t *Table) Prefetch(subject Subject, tag uint64) {
 	i := t.shardIndex(t.partitions.of(subject.Lo))
 	t.prefetchShard(i)
 	t.addresses[i].prefetch(slotKeyOf(subject, tag).hash())
 }
 
-// PrefetchChanges is Prefetch for the [Table.Update] with a state of [Table.Changed],
-// which seldom tells of more than one counter. Any bytes will do.
+// PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
+// [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
 	r := reader{buf: state}
 	version, first, second := r.byte(), r.byte(), r.byte()
 	if version == stateVersion && first == recordChanges && Algorithm(second).known() {
-		t.Prefetch(Subject{Lo: r.fixed64(), Hi: r.fixed64()}, 0) // which has the tag folded in
+		t.Prefetch(Subject{Lo: r.fixed64(), Hi: r.fixed64()}, 0) // the encoded key already includes the tag
 	}
 }
 
+// prefetchShard prefetches the i-th shard and its change list.
 func (t *Table) prefetchShard(i int) {
 	prefetch(addressOf(&t.shards[i]), unsafe.Sizeof(shardFields{}))
 	if t.changes != nil {
@@ -37,10 +38,11 @@ func (t *Table) prefetchShard(i int) {
 	}
 }
 
-// location says where the slots of a shard are, to those who have not got its lock. They may
-// see half of a move: the addresses are only ever given to prefetch.
+// slotAddresses publishes the addresses of a shard's slots for use without its lock.
+// Readers may see a partial update, which is safe because they only prefetch.
 type slotAddresses struct{ control, entries, groups atomic.Uintptr }
 
+// set publishes the addresses of s.
 func (l *slotAddresses) set(s *slots) {
 	l.control.Store(addressOf(unsafe.SliceData(s.control))) //nolint:gosec // see addressOf
 	l.entries.Store(addressOf(unsafe.SliceData(s.entries))) //nolint:gosec // see addressOf
@@ -53,12 +55,13 @@ const (
 	halfBytes    = groupSize / 2 * unsafe.Sizeof(slot{})
 )
 
-// of is where the control word of a hash is, and the slots that it prefers.
+// of returns the addresses of a hash's control word and its preferred half of the group.
 func (l *slotAddresses) of(hash uint64) (control, half uintptr) {
 	g := uintptr(homeGroup(hash, int(l.groups.Load())))
 	return l.control.Load() + g*controlBytes, l.entries.Load() + (2*g+uintptr(preferredHalf(hash)))*halfBytes
 }
 
+// prefetch prefetches the memory that a lookup of hash reads first.
 func (l *slotAddresses) prefetch(hash uint64) {
 	control, half := l.of(hash)
 	prefetch(half, halfBytes)

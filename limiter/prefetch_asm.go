@@ -2,5 +2,5 @@
 
 package limiter
 
-// prefetch asks for the cache lines of size bytes, 64 at a time. No address makes it fault.
+// prefetch starts loading size bytes at address into the CPU cache. It is safe for any address.
 func prefetch(address, size uintptr)

@@ -2,4 +2,5 @@
 
 package limiter
 
+// prefetch does nothing in builds without the assembly version.
 func prefetch(_, _ uintptr) {}

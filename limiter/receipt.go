@@ -6,28 +6,27 @@ import (
 	"time"
 )
 
-// ReceiptID names the charge of one request, so that it can be settled. The
-// asker makes it of 128 random bits. The zero value names none.
+// ReceiptID identifies the charge of one request, so that it can be settled. The caller
+// generates it from 128 random bits. The zero value means no receipt.
 type ReceiptID struct{ Hi, Lo uint64 }
 
 // ReceiptLife is how long a charge can be settled.
 const ReceiptLife = time.Hour
 
-// Bounds of what is kept of charges that can be settled. Each open charge and
-// each settled id takes a place of the table's MaxKeys.
+// Bounds on receipts. Each open charge and each settled ID also takes one entry of MaxKeys.
 const (
-	// settledMemory is how long a settled id is remembered, in ns: for as long
-	// as its receipt is good, by the clocks of other nodes too.
+	// settledRetention is how long a settled ID is remembered, in ns: the life of a receipt
+	// plus a margin for other nodes' clocks.
 	settledRetention = int64(ReceiptLife + time.Minute)
-	// settledSpan is how long ids go to one generation, in ns, so that a shard
-	// has at most eight of each origin to look into.
+	// generationSpan is the interval that one generation covers, in ns. It leaves a shard
+	// at most eight generations per origin to search.
 	generationSpan = int64(10 * time.Minute)
-	// maxOpenCharges is how many may be open on one counter: giving one back
-	// looks at those that came after it.
+	// maxOpenCharges bounds the open charges of a counter, because refunding one updates
+	// all later ones.
 	maxOpenCharges = 1 << 12
 )
 
-// counterID names a counter of a shard.
+// counterKey identifies a counter within a shard.
 type counterKey struct {
 	slotKey
 	algorithm Algorithm
@@ -36,43 +35,40 @@ type counterKey struct {
 // openCharge is a charge of one counter that is not settled yet.
 type openCharge struct {
 	id    ReceiptID
-	until int64 // Instant.Mono from which nothing of it can be given back
+	until int64 // Instant.Mono at which it stops being refundable
 	cost  int64
-	// then says where the charge is. In a bucket it is the debt as it would be
-	// without whatever was charged later: this charge and those ahead of it, in
-	// the form of the bucket's own state. In a fixed window it is the state
-	// after the charge, in a sliding one too, and a log has the time of its
-	// entry in a.
+	// position locates the charge in its counter. For a bucket it is a bucket state with
+	// the debt of this charge and earlier ones. For a fixed or sliding window it is the
+	// state after the charge. For a log, a is the time of the entry.
 	position state
-	// partial is set if then is only the part of a bucket's debt that a lowered limit sees.
-	// It is not replicated.
+	// partial is set if position is only the part of a bucket's debt that a lowered limit
+	// sees. It is not replicated.
 	partial bool
 }
 
-// generation is the ids that were settled within one span.
+// generation is a set of settled receipt IDs that expire together.
 type generation struct {
-	ends   int64                // Instant.Mono from which none of them need be remembered, a multiple of settledSpan
-	ids    map[ReceiptID]uint64 // with the Lo of their subjects
-	inline bool                 // they are of inline limits, and the others are of policies
+	ends   int64                // expiry as Instant.Mono, a multiple of generationSpan
+	ids    map[ReceiptID]uint64 // the values are Subject.Lo
+	inline bool                 // the limits have OriginInline rather than OriginPolicy
 }
 
-// receiptBook is what one shard knows of charges that can be settled. Most
-// shards have none, and no book.
+// receiptStore tracks a shard's open charges and settled receipts.
 type receiptStore struct {
 	open    map[counterKey][]openCharge // in the order in which they were charged
 	settled []generation                // oldest first
 }
 
-// about makes the id one for the part of the receipt that concerns subject: a
-// receipt over several can have two of them in one shard.
+// forSubject derives an ID that is specific to s, because one receipt can cover several
+// subjects in the same shard.
 func (id ReceiptID) forSubject(s Subject) ReceiptID { return ReceiptID{id.Hi ^ s.Hi, id.Lo ^ s.Lo} }
 
 func newReceiptStore() *receiptStore {
 	return &receiptStore{open: make(map[counterKey][]openCharge)}
 }
 
-// add remembers an open charge. It returns how many others went for it: the
-// oldest, of which nothing can be given back or that are too many.
+// add appends an open charge. It drops the oldest charges that have expired or exceed
+// maxOpenCharges, and returns their number.
 func (b *receiptStore) add(counter counterKey, o openCharge, now int64) (gone int) {
 	list := b.open[counter]
 	for gone < len(list) && (list[gone].until <= now || len(list)-gone >= maxOpenCharges) {
@@ -82,7 +78,7 @@ func (b *receiptStore) add(counter counterKey, o openCharge, now int64) (gone in
 	return gone
 }
 
-// indexOf is the place of a charge in its counter's list, or -1.
+// indexOf returns the index of a receipt among a counter's open charges, or -1.
 func (b *receiptStore) indexOf(counter counterKey, id ReceiptID) int {
 	list := b.open[counter]
 	for i := range list {
@@ -98,7 +94,7 @@ func (b *receiptStore) drop(counter counterKey, i int) {
 	b.set(counter, slices.Delete(b.open[counter], i, i+1))
 }
 
-// keep leaves a counter with the given open charges.
+// set replaces a counter's open charges.
 func (b *receiptStore) set(counter counterKey, list []openCharge) {
 	if len(list) == 0 {
 		delete(b.open, counter)
@@ -107,7 +103,7 @@ func (b *receiptStore) set(counter counterKey, list []openCharge) {
 	}
 }
 
-// isSettled reports whether the id is remembered as settled.
+// isSettled reports whether the ID is remembered as settled.
 func (b *receiptStore) isSettled(id ReceiptID) bool {
 	for i := range b.settled {
 		if _, known := b.settled[i].ids[id]; known {
@@ -117,7 +113,7 @@ func (b *receiptStore) isSettled(id ReceiptID) bool {
 	return false
 }
 
-// settle remembers a settled id until c.ends, and less than a settledSpan longer.
+// settle records a settled ID until c.ends, rounded up to a multiple of generationSpan.
 func (b *receiptStore) settle(c settledCharge) {
 	ends := -epochStart(-c.ends, generationSpan) // rounded up
 	at := slices.IndexFunc(b.settled, func(g generation) bool { return g.ends == ends && g.inline == c.inline })
@@ -128,7 +124,7 @@ func (b *receiptStore) settle(c settledCharge) {
 	b.settled[at].ids[c.id] = c.lo
 }
 
-// purgeInline forgets the settled ids of inline limits, and returns their number.
+// purgeInline forgets the settled IDs of inline limits, and returns their number.
 func (b *receiptStore) purgeInline() (freed int) {
 	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
 		if g.inline {
@@ -139,8 +135,7 @@ func (b *receiptStore) purgeInline() (freed int) {
 	return freed
 }
 
-// sweep forgets what nobody can settle any more, and returns how many places
-// that frees.
+// sweep removes expired open charges and settled IDs, and returns their number.
 func (b *receiptStore) sweep(now int64) (freed int) {
 	for counter, list := range b.open {
 		kept := slices.DeleteFunc(list, func(o openCharge) bool { return o.until <= now })
@@ -154,5 +149,5 @@ func (b *receiptStore) sweep(now int64) (freed int) {
 	return freed
 }
 
-// empty reports whether the book can go.
+// empty reports whether b has no open charges or settled IDs.
 func (b *receiptStore) empty() bool { return len(b.open) == 0 && len(b.settled) == 0 }

@@ -18,7 +18,7 @@ func (s *shard) refund(now Instant, call *Call, results []Result) {
 	admitAll(results)
 }
 
-// takeBack removes the newest c.Cost units from a counter, or all if it has fewer.
+// refundNewest removes the newest c.Cost units from a counter, or all if it has fewer.
 func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 	i := s.find(subject, c)
 	if i < 0 {

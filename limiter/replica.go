@@ -5,31 +5,30 @@ import (
 	"slices"
 )
 
-// Copy is what Withdraw would give, and leaves the partition as it is. Changes
-// of it that [Table.Changed] has not told yet are forgotten, as they are in the
-// copy.
+// Copy returns a partition's encoded state like [Table.Withdraw], but leaves the partition
+// in place. The copy includes the pending changes, so [Table.Changed] no longer reports
+// them.
 func (t *Table) Copy(now Instant, partition int) (state []byte) {
 	return t.encodePartition(now, partition, nil, (*shard).forgetChanges)
 }
 
-// State is Copy, except that [Table.Changed] still tells the changes that it includes.
+// State is like [Table.Copy], but keeps the pending changes for [Table.Changed].
 func (t *Table) State(now Instant, partition int) (state []byte) {
 	return t.StateWithout(now, partition, nil)
 }
 
-// StateWithout is State without some windowed counters, for a receiver that knows them
-// and calls [Table.UpdateWith].
+// StateWithout is like [Table.State], but omits the given windowed counters. The receiver
+// must already know them and pass them to [Table.UpdateWith].
 func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (state []byte) {
 	return t.encodePartition(now, partition, counters, func(*shard, func(uint64) bool) {})
 }
 
-// Changed tells the changes of a table with Track since it was last asked: for
-// each open partition that has any, the state of the counters that calls have
-// changed, and of what is beside them. Counters that only expired are not told,
-// as copies expire too. Nil forgets the changes.
+// Changed calls visit with an incremental state for each open partition that has changed
+// since the last call. It requires [TableOptions.Track]. Expiry is not reported, because
+// replicas expire counters themselves. A nil visit discards the changes.
 //
-// It costs next to nothing if there are none. It must not run twice at once, and
-// holds no lock while it calls visit, which may keep the state.
+// Changed is cheap when nothing has changed. It must not be called concurrently with
+// itself. It holds no lock while it calls visit, which may retain the state.
 func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 	var buffers changeBuffers
 	for i := range t.changed {
@@ -51,9 +50,9 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 	}
 }
 
-// CloseChanged is [Table.Close] for a table that notes changes. It tells the partition's last
-// ones as [Table.Changed] would, and perhaps some of other partitions. It must not run
-// beside Changed or Track.
+// CloseChanged atomically closes a partition and reports its final changes like
+// [Table.Changed]. It may also report changes of other partitions. It must not be called
+// concurrently with Changed or Track.
 func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
 	if !t.partitions.exists(partition) {
 		return
@@ -65,8 +64,9 @@ func (t *Table) CloseChanged(now Instant, partition int, visit func(partition in
 	}
 }
 
-// Track has a table that was made with Track stop noting changes, while there is nobody to
-// tell them, or begin again. It must not run beside Changed.
+// Track pauses or resumes change tracking in a table created with [TableOptions.Track].
+// Pausing discards the pending changes. Track must not be called concurrently with
+// [Table.Changed].
 func (t *Table) Track(on bool) {
 	if t.changed == nil {
 		return
@@ -87,26 +87,26 @@ func (t *Table) Track(on bool) {
 	}
 }
 
-// News has a signal when there are changes that Changed has not told. Nil: they are
-// not tracked.
+// News returns a channel that receives a value when [Table.Changed] has changes to report.
+// It returns nil without [TableOptions.Track].
 func (t *Table) News() <-chan struct{} { return t.news }
 
-// partitionChanges are those of one partition.
+// partitionChanges is the incremental snapshot of one partition.
 type partitionChanges struct {
 	partition uint
 	open      bool
 	snapshot
 }
 
-// changesRoom is the memory that one call of Changed uses from shard to shard: most
-// partitions have a change or two.
+// changeBuffers is the memory that one call of Changed reuses across shards.
 type changeBuffers struct {
 	partitions []*partitionChanges
 	used       int
-	// states has room for the next ones. What was given away is never written again.
+	// states is spare capacity for encoding. Bytes already returned are never overwritten.
 	states []byte
 }
 
+// next returns an empty incremental snapshot for a partition, reusing one if possible.
 func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 	if r.used == len(r.partitions) {
 		r.partitions = append(r.partitions, new(partitionChanges))
@@ -117,6 +117,7 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 	return &p.snapshot
 }
 
+// encode encodes p into the spare capacity. The caller may retain the result.
 func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 	if cap(r.states) < 2*slotBytes*(1+len(p.slots)) {
 		r.states = make([]byte, 0, slotBytes*(32+len(p.slots)))
@@ -126,7 +127,8 @@ func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 	return slices.Clip(state)
 }
 
-// tellChanges tells those of a shard. In the same step it closes a partition, unless that is -1.
+// flushChanges passes a shard's pending changes to visit. Unless closing is -1, it closes
+// that partition under the same lock that collects the changes.
 func (t *Table) flushChanges(now Instant, s *shard, closing int, buffers *changeBuffers, visit func(partition int, state []byte)) {
 	s.mu.Lock()
 	now = t.advance(s, now)
@@ -151,20 +153,20 @@ func (t *Table) flushChanges(now Instant, s *shard, closing int, buffers *change
 	}
 }
 
-// Update brings the copy of a closed partition up to date, which stays closed.
-// A state of [Table.Copy] replaces all that is there. One of [Table.Changed]
-// replaces what it tells, whatever is there, so it may come twice, and the last
-// of several suffices.
+// Update applies a state to the replica of a partition, which must be closed and stays
+// closed. A state from [Table.Copy] replaces the whole partition. A state from
+// [Table.Changed] overwrites only the entries that it contains, so applying it twice is
+// harmless.
 //
-// It never refuses for want of room, as Deposit does not. [ErrOpen]: the
-// partition is open. [ErrState]: the bytes are no state of this partition. With
-// either, nothing changed.
+// Update may take the table beyond MaxKeys. It returns [ErrOpen] if the partition is open
+// and [ErrState] if the state is invalid, and then changes nothing.
 func (t *Table) Update(now Instant, partition int, state []byte) error {
 	return t.UpdateWith(now, partition, state, nil)
 }
 
-// UpdateWith is Update for a state of [Table.StateWithout] and the counters that it lacks.
-// It ignores those that are not windowed, have ended or belong to another partition.
+// UpdateWith is like [Table.Update] for a state from [Table.StateWithout] and the counters
+// that it omits. It ignores counters that are not windowed, have ended or belong to another
+// partition.
 func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []WindowCount) error {
 	p, now, err := t.decode(now, partition, state)
 	if err != nil {
@@ -191,9 +193,8 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 	return nil
 }
 
-// Look answers a Peek by what there is of the subject, be its partition closed: by a
-// copy. Every other call is answered in the same way, and changes nothing. The error is
-// a [*CallError].
+// Look evaluates call as a [Peek], whatever its Op. Unlike [Table.Do] it also works on a
+// closed partition, so it can read a replica. Any error is a [*CallError].
 func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	if err := call.validate(len(results)); err != nil {
 		return err

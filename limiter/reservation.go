@@ -24,6 +24,7 @@ func (t *Table) Preview(now Instant, call *Call, results []Result) []Reservation
 	return t.preview(make([]Reservation, 0, 2), now, call, results) // once inlined, this allocates nothing
 }
 
+// preview implements Preview, appending to the empty slice needs.
 func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []Result) []Reservation {
 	simple := len(results) == 1 && call.isSimpleTake()
 	if !simple && call.validate(len(results)) != nil {
@@ -46,9 +47,9 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 	return s.preview(needs, now, call, results)
 }
 
-// DoReserved is [Table.Do] for a call whose reservations are valid before until,
-// a time of Instant.Wall. From then on, a call that would add to a durable
-// counter fails with [ErrNotReserved]. No sketch counts the call.
+// DoReserved is like [Table.Do] for a call whose reservations expire at until, an
+// Instant.Wall. From then on, a call that would add to a durable counter fails with
+// [ErrNotReserved]. DoReserved never falls back to a sketch.
 func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Result) error {
 	now = now.clamp()
 	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, until, call, &results[0]) {
@@ -64,10 +65,10 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 	return err
 }
 
-// TakeWithin is [Table.Do] for a take whose durable counters are stored ahead of
-// need. marks has what is stored for each charge. If the call would take a durable
-// counter past its mark or into another window, has an ID or cannot be decided, TakeWithin
-// charges nothing and reports false. Otherwise it leaves the new counts in marks.
+// TakeWithin is like [Table.Do] for a take whose durable counters are stored in advance.
+// marks holds the stored window for each charge. If the call would take a durable counter
+// past its mark or into another window, has an ID or cannot be decided, TakeWithin charges
+// nothing and reports false. Otherwise it leaves the new counts in marks.
 //
 // Deprecated: Call [Table.Preview] and [Table.DoReserved].
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {

@@ -5,36 +5,35 @@ import (
 	"unsafe"
 )
 
-// shard is one independent part of a table. All counters of a subject are in
-// one shard, so that one lock covers a call.
+// shard is an independently locked part of a table. All counters of a subject are in one
+// shard, so one lock covers a call. Its methods require mu to be held, except for sweep,
+// purge and prefetchChanged, which acquire it.
 type shard struct {
 	shardFields
-	// Neighbours in memory must not share cache lines, which processors
-	// fetch in pairs.
+	// Padding keeps adjacent shards from sharing cache lines, which processors fetch in pairs.
 	_ [128 - unsafe.Sizeof(shardFields{})%128]byte
 }
 
 // shardFields are guarded by mu.
 type shardFields struct {
 	mu     sync.Mutex
-	clock  Instant // latest that any call on this shard has brought
+	clock  Instant // latest time of any call on this shard
 	slots  slots
 	logs   *logSlab // nil until the first log
-	budget *budgets // of the table
+	budget *budgets // shared by all shards
 
 	holds     *holdStore     // nil while there are no holds
 	receipts  *receiptStore  // nil while there are none
-	holders   *holderStore   // nil while nobody has a slot
+	holders   *holderStore   // nil while there are no concurrency leases
 	changes   *changes       // nil if the table does not track them
-	sketches  *sketchStore   // nil while nobody was counted without a slot
-	addresses *slotAddresses // of slots
+	sketches  *sketchStore   // nil while there are none
+	addresses *slotAddresses // for prefetching slots
 
 	batches map[uint][]batchRecord // by partition
 	ids     *idStore               // nil while there are none
 }
 
-// peek answers every charge as the counters are, and reports whether all
-// admit.
+// peek evaluates every limit of call without charging it, and reports whether all admit it.
 func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	admitted := true
 	open := s.holdsAgainst(call, now)
@@ -73,7 +72,7 @@ func (s *shard) take(now Instant, call *Call, results []Result) error {
 	return s.charge(now, call, results)
 }
 
-// charge charges every limit of a call that all admit.
+// charge charges every limit of a call that peek has admitted, or returns ErrFull.
 func (s *shard) charge(now Instant, call *Call, results []Result) error {
 	if err := s.makeRoom(now, call, -call.openChargeCount()); err != nil {
 		return err
@@ -89,21 +88,21 @@ func (s *shard) charge(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// plain reports whether all that is kept of c is the state of its counter.
+// isSimple reports whether c needs only a single slot: no log, holders or cooldown.
 func (c *Charge) isSimple() bool {
 	a := c.Limit.Algorithm
 	return a != SlidingLog && a != Concurrency && c.Cooldown == 0
 }
 
-// takeOne is take for the usual call of one plain limit, without a receipt and
-// beside no holds: it judges once.
+// takeOne evaluates and charges a call in one pass. The call must have one simple charge
+// and no receipt, and its subject no holds.
 func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
 	if i < 0 {
 		return s.takeUntracked(now, call, r)
 	}
-	var q request // a literal would be made aside and copied, which stalls for a tenth of a take
+	var q request // a composite literal would be copied, which costs a tenth of a take
 	q.now, q.limit, q.cost, q.take = now, c.Limit, c.Cost, true
 	e := s.slots.at(i)
 	if !e.algorithm.isBucket() {
@@ -116,7 +115,8 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	return nil
 }
 
-// takeFirst is takeOne for a counter that has no slot.
+// takeUntracked continues takeOne for a counter that has no slot, and inserts one if the
+// call is charged.
 func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	q := request{now: now, limit: c.Limit, cost: c.Cost, take: true}
@@ -139,10 +139,10 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 	return nil
 }
 
-// insert adds an unused slot, for which there is room, and returns its index.
+// insert adds an unused slot and returns its index. The caller must have made room.
 func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
 	if s.receipts != nil && a.isBucket() {
-		// The bucket has drained, also of charges that its new pace would leave in it.
+		// The previous bucket has drained, so its open charges have nothing left to refund.
 		open := s.receipts.open[counterKey{id, a}]
 		for i := range open {
 			open[i].position.a, open[i].position.b = 0, 0
@@ -163,7 +163,7 @@ func (s *shard) setOrigin(e *slot, o Origin) {
 	}
 }
 
-// makeRoomForOne takes the room for one more slot, if there is any.
+// makeRoomForOne reserves room for one more slot. It returns false if the table is full.
 func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
 	if !s.slots.hasRoom(1) {
 		s.rebuild(now, 1)
@@ -171,8 +171,8 @@ func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
 	return s.budget.reserveFor(o, 1)
 }
 
-// reset makes the counters as if unused and answers as peek then would.
-// ErrFull: one of them needs a slot for that.
+// reset clears the call's counters, cooldowns, holders and open charges, and then peeks. It
+// returns ErrFull if a key counted in a sketch cannot get a slot.
 func (s *shard) reset(now Instant, call *Call, results []Result) error {
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -194,10 +194,10 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// keep notes how long the counter at e must be kept, now that its limit has
-// given answer r. A charge settles that. Any other call can only put it off, as
-// when its limit's count was lowered, so that debts take longer to drain; but
-// not for a count of 0, with which they never would.
+// updateExpiry sets the expiry of the counter at e from r.ResetAfter, and marks the counter
+// dirty. A call that charges nothing can only extend the expiry, as when a lower count
+// drains the debt more slowly. A count of 0 does not extend it, because the debt would
+// never drain.
 func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	switch expires := expiry(q.now.Mono, r.ResetAfter); {
 	case q.charges() && r.Allowed:
@@ -212,12 +212,13 @@ func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	s.markDirty(e)
 }
 
+// find returns the slot index of c's counter, or -1.
 func (s *shard) find(subject Subject, c *Charge) int {
 	return s.slots.find(slotKeyOf(subject, c.Tag), c.Limit.Algorithm)
 }
 
-// ask answers q, which does not take, as the counter at i is beside what is
-// held. -1 is an unused counter.
+// peekSlot evaluates q, which must not charge, against the counter in slot i. An index of
+// -1 stands for an unused counter.
 func (s *shard) peekSlot(i int, q *request, r *Result) {
 	isLog := q.limit.Algorithm == SlidingLog
 	switch {
@@ -236,9 +237,9 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 	}
 }
 
-// makeRoom takes what charging the call needs beyond what is reserved for it,
-// or returns ErrFull. Of a reservation it gives back what is not needed. A
-// negative reservation is what the call needs besides.
+// makeRoom reserves the entries needed to charge call, or returns ErrFull. reserved is the
+// number that the caller already has; any surplus is released. A negative value asks for
+// that many extra entries.
 func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	counters, others := s.entriesNeeded(call)
 	if counters > 0 && !s.slots.hasRoom(counters) {
@@ -252,8 +253,8 @@ func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	return nil
 }
 
-// needs is the counters, and the log blocks and slots of leases, that charging
-// the call adds. Its logs must be trimmed.
+// entriesNeeded returns how many counters, and how many log blocks and holders, charging
+// call would add. The call's logs must already be trimmed.
 func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -276,8 +277,8 @@ func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 	return counters, others
 }
 
-// chargeOne charges c by q, which its limit admits and for which makeRoom has
-// made room.
+// chargeOne charges an admitted request to c's counter, creating it if necessary. The
+// caller must have made room.
 func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 	i := s.find(subject, c)
 	if i < 0 {
@@ -295,7 +296,7 @@ func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 	s.updateExpiry(e, q, r)
 }
 
-// push appends q's units to the log at e.
+// appendToLog appends q's units to the log at e.
 func (s *shard) appendToLog(e *slot, q *request) callLog {
 	if s.logs == nil {
 		s.logs = new(logSlab)
@@ -309,7 +310,8 @@ func (s *shard) appendToLog(e *slot, q *request) callLog {
 	return log
 }
 
-// trimmed is the log at e without what has left it, which it frees.
+// trimLog removes the entries that are at least one period old from the log at e, and
+// returns the log.
 func (s *shard) trimLog(e *slot, q *request) callLog {
 	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.params().period))
 	e.state = log.state()
@@ -338,8 +340,8 @@ func (s *shard) dropExpired(now Instant, from, to int) (dropped int) {
 	return dropped
 }
 
-// rebuild moves the live counters to memory that has room for n more, and
-// drops the expired ones.
+// rebuild drops expired counters and resizes the hash table to fit n more. It returns the
+// number dropped, and invalidates slot indexes and pointers.
 func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	dropped = s.dropExpired(now, 0, s.slots.len())
 	s.slots = s.slots.rebuilt(n)
@@ -347,7 +349,7 @@ func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	return dropped
 }
 
-// moveLogs copies the logs to a slab of just their size.
+// compactLogs copies the logs to a slab of just their size.
 func (s *shard) compactLogs() {
 	fresh := new(logSlab)
 	for i := range s.slots.len() {

@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// holdsOn is the holds open on subject. Those that have lapsed go first.
+// holdsOn returns the subject's open holds, after removing expired ones.
 func (s *shard) holdsOn(subject Subject, now Instant) []hold {
-	if s.holds == nil { // inlined, for nearly every call
+	if s.holds == nil { // inlined fast path
 		return nil
 	}
 	return s.dropExpiredHolds(subject, now)
 }
 
+// dropExpiredHolds removes the subject's expired holds, except loans, and returns the rest.
 func (s *shard) dropExpiredHolds(subject Subject, now Instant) []hold {
 	open := s.holds.open[subject]
 	live := slices.DeleteFunc(open, func(h hold) bool {
-		expired := h.expires <= now.Mono && !h.isLoan() // see lapseLoans
+		expired := h.expires <= now.Mono && !h.isLoan() // see expireLoans
 		if expired {
 			s.freeHold(&h)
 		}
@@ -28,13 +29,13 @@ func (s *shard) dropExpiredHolds(subject Subject, now Instant) []hold {
 	return live
 }
 
-// release gives back the room that a hold takes.
+// freeHold returns h and its reserved entries to the budgets.
 func (s *shard) freeHold(h *hold) {
 	s.budget.release(h.reserved)
 	s.budget.holds.release(1)
 }
 
-// keepHolds leaves subject with the given holds.
+// setHolds replaces the subject's open holds.
 func (s *shard) setHolds(subject Subject, live []hold) {
 	if len(live) == 0 {
 		delete(s.holds.open, subject)
@@ -81,8 +82,8 @@ func (s *shard) openHold(subject Subject, open []hold, h hold) error {
 	return nil
 }
 
-// describe answers call, which has just been admitted, as its counters now
-// are. What it was told to wait stays.
+// reportAdmitted refreshes results from the current counters and marks them as allowed,
+// keeping their delays.
 func (s *shard) reportAdmitted(now Instant, call *Call, results []Result) {
 	delays := [MaxCharges]time.Duration{}
 	for i := range results {
@@ -94,7 +95,7 @@ func (s *shard) reportAdmitted(now Instant, call *Call, results []Result) {
 	}
 }
 
-// holdOf is the hold that call asks for.
+// newHold returns the hold that call asks for.
 func newHold(now Instant, call *Call) hold {
 	h := hold{id: call.Hold, call: call.ID, expires: now.Mono + int64(call.Lapse), units: make([]heldUnits, 0, len(call.Charges)), reserved: call.openChargeCount(), origin: call.origin()}
 	for i := range call.Charges {
@@ -111,7 +112,8 @@ func newHold(now Instant, call *Call) hold {
 	return h
 }
 
-// confirm charges what call held, whatever the limits say by now.
+// confirm ends the call's hold and charges its costs, even if they exceed the limits. If
+// the hold has already ended, it only peeks.
 func (s *shard) confirm(now Instant, call *Call, results []Result) error {
 	if s.holds != nil && s.holds.hasEnded(call.Hold) {
 		s.peek(now, call, results)
@@ -122,11 +124,11 @@ func (s *shard) confirm(now Instant, call *Call, results []Result) error {
 	if at := holdIndex(open, call.Hold); at >= 0 {
 		reserved = open[at].reserved
 	}
-	s.peek(now, call, results) // trims the logs, which makeRoom asks for
+	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if err := s.makeRoom(now, call, reserved-call.openChargeCount()); err != nil {
 		return err
 	}
-	if call.Purpose != ForReconcile { // which has no hold
+	if call.Purpose != ForReconcile { // such a call has no hold
 		s.endHold(now, call, 0)
 	}
 	for i := range call.Charges {
@@ -140,7 +142,7 @@ func (s *shard) confirm(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// cancel ends the call's hold and answers as peek then would.
+// cancel ends the call's hold without charging it, and then peeks.
 func (s *shard) cancel(now Instant, call *Call, results []Result) {
 	open := s.holdsOn(call.Subject, now)
 	if s.holds == nil || !s.holds.hasEnded(call.Hold) {
@@ -153,8 +155,8 @@ func (s *shard) cancel(now Instant, call *Call, results []Result) {
 	s.peek(now, call, results)
 }
 
-// endHold removes the call's hold, if it is open, with what is still
-// reserved for it, and remembers that it has ended.
+// endHold records that the call's hold has ended. If the hold is open, endHold removes it
+// and releases the given number of reserved entries.
 func (s *shard) endHold(now Instant, call *Call, reserved int) {
 	if s.holds == nil {
 		s.holds = newHoldStore()
@@ -171,7 +173,7 @@ func (s *shard) endHold(now Instant, call *Call, reserved int) {
 	s.changes.addHolds(call.Subject)
 }
 
-// force charges c, for which there is room, whatever its limit says.
+// forceCharge charges c even if that exceeds its limit. The caller must have made room.
 func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
@@ -180,7 +182,7 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 	s.forceChargeSlot(s.slots.at(i), &request{now: now, limit: c.Limit, cost: c.Cost, take: true, late: call.isLate()})
 }
 
-// forceSlot charges q's cost to the counter at e, whatever its limit says.
+// forceChargeSlot charges q's cost to the counter at e, even if that exceeds its limit.
 func (s *shard) forceChargeSlot(e *slot, q *request) {
 	switch t := q.limit.params(); {
 	case e.algorithm == SlidingLog:
@@ -194,8 +196,7 @@ func (s *shard) forceChargeSlot(e *slot, q *request) {
 	s.markDirty(e)
 }
 
-// sweepHolds drops what has lapsed and what need not be remembered, and the
-// book once it is empty.
+// sweepHolds removes expired holds, loans and records of ended holds, and frees an empty store.
 func (s *shard) sweepHolds(now Instant) {
 	if s.holds == nil {
 		return

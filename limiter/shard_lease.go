@@ -2,8 +2,8 @@ package limiter
 
 import "slices"
 
-// acquire charges every limit if all admit the call, and gives its lease a
-// slot of each that has slots.
+// acquire charges every limit if all admit the call, and gives its lease a slot in each
+// concurrency limit.
 func (s *shard) acquire(now Instant, call *Call, results []Result) error {
 	if s.leaseSlotCount(now, call) > 0 {
 		s.reportAdmitted(now, call, results)
@@ -25,8 +25,8 @@ func (s *shard) acquire(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// occupy is confirm for a lease, with a slot of each limit that has slots. What
-// was held has room for it, whatever the limit says by now.
+// occupy confirms a hold and gives the call's lease a slot in each concurrency limit. An
+// open hold guarantees the slots. Without one, the lease gets only those that are free.
 func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 	held := holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0
 	repeated := s.holds != nil && s.holds.hasEnded(call.Hold)
@@ -50,15 +50,15 @@ func (s *shard) occupy(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// occupyOne gives the call's lease a slot of c, for which there is room, and
-// answers as the admission that it is.
+// occupyOne gives the call's lease a slot in c's limit and marks r as allowed. The caller
+// must have made room.
 func (s *shard) occupyOne(now Instant, call *Call, c *Charge, r *Result) {
 	s.addHolder(now, call, c, s.holdersOf(now, call.Subject, c), c.Origin == OriginInline)
 	s.peekConcurrency(now, call, c, r)
 	r.admit(0)
 }
 
-// seat adds the call's lease to the holders of c.
+// addHolder adds the call's lease to the holders of c.
 func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, inline bool) {
 	ttl := min(int64(call.TTL), int64(c.Limit.params().period))
 	id := c.counterOf(call.Subject)
@@ -66,13 +66,13 @@ func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, 
 	s.changes.addList(id)
 }
 
-// askSlots answers c, which has slots.
+// peekConcurrency evaluates c's concurrency limit without occupying a slot.
 func (s *shard) peekConcurrency(now Instant, call *Call, c *Charge, r *Result) {
 	q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(s.holdsOn(call.Subject, now), c)}
 	concurrency(s.holdersOf(now, call.Subject, c), &q, r)
 }
 
-// hasSlots is in how many limits of the call its lease has a slot.
+// leaseSlotCount returns the number of the call's limits in which its lease has a slot.
 func (s *shard) leaseSlotCount(now Instant, call *Call) (n int) {
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -83,8 +83,7 @@ func (s *shard) leaseSlotCount(now Instant, call *Call) (n int) {
 	return n
 }
 
-// renew begins the TTL of the lease's slots anew if it has them all. It adds
-// none, so it needs no room.
+// renew restarts the TTL of the lease's slots if it still has all of them.
 func (s *shard) renew(now Instant, call *Call, results []Result) {
 	whole := s.leaseSlotCount(now, call) == len(call.Charges)
 	for i := range call.Charges {
@@ -92,7 +91,7 @@ func (s *shard) renew(now Instant, call *Call, results []Result) {
 		holders := s.holdersOf(now, call.Subject, c)
 		at := holderIndex(holders, call.Lease)
 		if whole {
-			inline := holders[at].inline // a renewal does not say
+			inline := holders[at].inline // a renewal does not carry the origin
 			s.addHolder(now, call, c, slices.Delete(holders, at, at+1), inline)
 		}
 		s.peekConcurrency(now, call, c, r)
@@ -102,7 +101,7 @@ func (s *shard) renew(now Instant, call *Call, results []Result) {
 	}
 }
 
-// leave frees the slots of the lease and answers as peek then would.
+// releaseLease frees the slots of the call's lease, and then peeks.
 func (s *shard) releaseLease(now Instant, call *Call, results []Result) {
 	for i := range call.Charges {
 		c := &call.Charges[i]

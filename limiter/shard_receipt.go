@@ -2,12 +2,13 @@ package limiter
 
 import "time"
 
+// counterOf returns the key of the counter that c charges for subject.
 func (c *Charge) counterOf(subject Subject) counterKey {
 	return counterKey{slotKeyOf(subject, c.Tag), c.Limit.Algorithm}
 }
 
-// opens is how many open charges the call leaves once it has been charged. A
-// slot is none: it is released, and not settled.
+// openChargeCount returns how many open charges c creates when it is charged. Concurrency
+// limits create none.
 func (c *Call) openChargeCount() (n int) {
 	if c.Receipt == (ReceiptID{}) {
 		return 0
@@ -20,8 +21,8 @@ func (c *Call) openChargeCount() (n int) {
 	return n
 }
 
-// remember keeps what the call, which has just been charged, may be given
-// back. Its places are taken already.
+// recordOpenCharges records the charges just made under the call's receipt, so that a
+// settlement can refund them. The caller must have made room.
 func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 	if call.openChargeCount() == 0 {
 		return
@@ -47,18 +48,18 @@ func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 	}
 }
 
-// openFor is how long, in ns, something of a charge may be given back whose
-// counter is as if unused in rest: until then, and with the margin that
-// [expiry] has. After the receipt's life nobody asks.
+// refundableFor returns how long, in ns, a charge stays refundable if its counter resets in
+// rest. That is at most ReceiptLife, plus the same margin as in [expiry].
 func refundableFor(rest time.Duration) int64 {
 	rest = min(rest, ReceiptLife)
 	return int64(rest + rest>>9 + time.Second)
 }
 
-// settle charges the call's costs in place of what was charged before, once.
+// settle charges or refunds the difference between the call's costs and call.Charged,
+// unless the receipt is already settled.
 func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	id := call.Receipt.forSubject(call.Subject)
-	s.peek(now, call, results) // trims the logs, which makeRoom asks for
+	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if s.receipts != nil && s.receipts.isSettled(id) {
 		admitAll(results)
 		return nil
@@ -94,8 +95,8 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	return nil
 }
 
-// openBy is the places of the receipt's open charges, each in the list of its
-// counter, -1 where there is none.
+// openChargeIndexes returns, for each charge of call, the index of the receipt among that
+// counter's open charges, or -1.
 func (s *shard) openChargeIndexes(call *Call) (at [MaxCharges]int) {
 	for i := range call.Charges {
 		at[i] = s.receipts.indexOf(call.Charges[i].counterOf(call.Subject), call.Receipt)
@@ -103,8 +104,8 @@ func (s *shard) openChargeIndexes(call *Call) (at [MaxCharges]int) {
 	return at
 }
 
-// makeRoomToSettle takes a place for the settled id, and what charging more
-// needs. The places of the open charges serve for that.
+// makeRoomToSettle reserves entries for the settled ID and any additional charge, reusing
+// those of the receipt's open charges.
 func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int) error {
 	places, more := 1, false
 	for i := range call.Charges {
@@ -122,20 +123,19 @@ func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int)
 	return nil
 }
 
-// admitAll makes results, which describe counters, the answer to a call that
-// nobody can deny.
+// admitAll marks every result as allowed without delay.
 func admitAll(results []Result) {
 	for i := range results {
 		results[i].admit(0)
 	}
 }
 
-// giveBack takes -c.Cost units out of their counter, as far as they are still
-// there. at is the place of the open charge.
+// refundOpenCharge refunds up to -c.Cost units of the open charge at index at. Units that
+// have drained or left their window are not refunded.
 func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
 	i := s.find(call.Subject, c)
 	if i < 0 {
-		return // it is as if unused
+		return // nothing is left to refund
 	}
 	e, list := s.slots.at(i), s.receipts.open[c.counterOf(call.Subject)]
 	o, t := &list[at], c.Limit.params()
@@ -169,8 +169,7 @@ func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
 	}
 }
 
-// forget drops the open charges of a counter that is reset: there is nothing
-// left to give back.
+// dropOpenCharges removes all open charges of a counter.
 func (s *shard) dropOpenCharges(counter counterKey) {
 	if s.receipts == nil {
 		return
@@ -179,8 +178,8 @@ func (s *shard) dropOpenCharges(counter counterKey) {
 	delete(s.receipts.open, counter)
 }
 
-// sweepReceipts drops what cannot be settled any more, and the book once it
-// is empty. It returns how many places that freed.
+// sweepReceipts removes expired receipts and frees an empty store. It returns the number of
+// entries released.
 func (s *shard) sweepReceipts(now Instant) (freed int) {
 	if s.receipts == nil {
 		return 0

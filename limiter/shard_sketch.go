@@ -1,7 +1,7 @@
 package limiter
 
-// takeRoughly charges a call that all limits admit, and for whose new counters
-// there is no room: sketches count for them. ErrFull: they cannot.
+// takeWithSketches charges an admitted call in a full table, using sketches for the
+// counters that have no slot. It returns ErrFull if sketches cannot count the call.
 func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) error {
 	if _, others := s.entriesNeeded(call); others+call.openChargeCount() > 0 || !s.canSketch(call) || !s.openSketches(now, call) {
 		return ErrFull
@@ -24,12 +24,12 @@ func (s *shard) takeWithSketches(now Instant, call *Call, results []Result) erro
 	return nil
 }
 
-// needsSlot reports whether charging c takes a slot that is not there.
+// needsSlot reports whether charging c requires a new slot.
 func (s *shard) needsSlot(subject Subject, c *Charge) bool {
 	return c.changesCounter() && s.find(subject, c) < 0
 }
 
-// sketchesAll reports whether sketches can count for all slots that are missing.
+// canSketch reports whether every charge of call that needs a new slot can use a sketch instead.
 func (s *shard) canSketch(call *Call) bool {
 	for i := range call.Charges {
 		if c := &call.Charges[i]; s.needsSlot(call.Subject, c) && !c.sketchable() {
@@ -39,7 +39,7 @@ func (s *shard) canSketch(call *Call) bool {
 	return true
 }
 
-// openSketches makes those that are needed, and reports whether there was room.
+// openSketches creates the sketches that call needs, and reports whether there was room.
 func (s *shard) openSketches(now Instant, call *Call) bool {
 	if s.sketches == nil {
 		s.sketches = new(sketchStore)
@@ -52,8 +52,8 @@ func (s *shard) openSketches(now Instant, call *Call) bool {
 	return true
 }
 
-// openSketch makes that of c. A sliding window always has that of the window
-// before as well, in whose place comes that of the next.
+// openSketch creates c's sketch if necessary, and reports whether there was room. A sliding
+// window also gets a sketch for the previous window, which the next window reuses.
 func (s *shard) openSketch(now Instant, c *Charge) bool {
 	id, ends := c.sketchAt(now)
 	if !s.sketches.open(now, id, ends, s.budget) {
@@ -82,7 +82,7 @@ func (c *Charge) sketchable() bool {
 	}
 }
 
-// sweepSketches drops those that do not matter, and the book once it is empty.
+// sweepSketches drops expired sketches and frees an empty store.
 func (s *shard) sweepSketches(now Instant) {
 	if s.sketches == nil {
 		return

@@ -2,32 +2,30 @@ package limiter
 
 import "time"
 
-// Share is the part of one of n members: [Limit.Part] of 1 in n. n below 2 gives
-// l itself.
+// Share returns one member's part of a limit divided among n members. For n below 2 it
+// returns l itself.
+//
+// Deprecated: Use [Limit.Part] with k = 1.
 func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
 
-// Part is k n-ths of l: what k of n members may spend together that pledge
-// their shares to one of them. However the n are divided into such groups, all
-// parts together stay within the limit. ok is false if the part admits nothing,
-// ever; so it is for k below 1. k of n or more gives l itself.
+// Part returns k/n of l: the limit that k of n members may spend together. However the
+// members are grouped, the parts add up to at most l. For k >= n it returns l itself. ok is
+// false if the part can never admit a call, as for k < 1.
 //
-// Count and burst are divided and rounded down; the part of a token bucket
-// without a burst of its own holds its part of the count. A bucket with less
-// than one unit per period for the part, but at least one of burst, keeps its
-// exact rate by a longer period: k x count units per n periods. Such a period
-// can exceed [MaxPeriod], so do not validate a part. None is longer than 146
-// years.
+// Count and burst are scaled and rounded down; a token bucket without a Burst uses its
+// Count as the burst. If a bucket's count rounds to 0 but its burst does not, the part
+// keeps the exact rate as k*Count units per n periods, capped at 146 years. That can exceed
+// [MaxPeriod], so do not validate a part.
 //
-// A durable limit has no parts: it must never be exceeded, not even while its
-// owner is out of reach.
+// For a durable limit ok is always false, because it must not be exceeded even while its
+// owner is unreachable.
 //
-// A leaky bucket's parts serve one unit each where the whole serves one: at
-// one instant p of them can admit up to burst + p units, in the long run no more
-// than its count.
+// Each part of a leaky bucket has one unit in service, so p parts can admit Burst+p units
+// at once. Their long-term rate stays within Count.
 func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	part = *l
 	switch {
-	case l.Durable: // what its counter holds is on the owner's disk, and nowhere else
+	case l.Durable: // its usage is unknown without the owner
 		return part, false
 	case k < 1:
 		part.Count = 0
@@ -54,22 +52,20 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	return part, true
 }
 
-// divide is k n-ths of units, rounded down, for k from 1 to n. Of less than
-// nothing it is nothing.
+// scaleDown returns units*k/n, rounded down, for k from 1 to n. Negative units count as 0.
 func scaleDown(units int64, k, n int) int64 {
 	part, _ := mul128(uint64(max(units, 0)), uint64(k)).quoRem(uint64(n))
 	return int64(part)
 }
 
-// stretch is n times the period, or the longest there is.
+// stretchPeriod returns n*period, capped at maxPeriod.
 func stretchPeriod(period time.Duration, n int) time.Duration {
 	p := mul128(uint64(max(period, 0)), uint64(n))
 	return time.Duration(p.atMost(uint128{lo: maxPeriod}).lo)
 }
 
-// WindowEnd is the rest of l's window at now. A limit that counts
-// continuously, or whose window the first call opens, has the rest of one
-// period.
+// WindowEnd returns the time from now until l's current window ends. It returns one period
+// for a limit that has no windows or uses [AlignFirst].
 func (l *Limit) WindowEnd(now Instant) time.Duration {
 	wall := now.clamp().Wall
 	period := int64(l.params().period)

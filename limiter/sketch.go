@@ -6,21 +6,21 @@ import (
 	"slices"
 )
 
-// sketch is what the keys of one limit have spent that found the table full, in
-// memory of a fixed size: a count-min sketch with conservative update (Estan and
-// Varghese, New Directions in Traffic Measurement and Accounting, 2002). A key
-// has sketchRows cells, which it shares with others. None is ever below what the
-// key has spent itself, so the least of them is the nearest to it.
+// sketch estimates, in fixed memory, the usage of one limit by keys that did not fit in the
+// table. It is a count-min sketch with conservative update (Estan and Varghese, New
+// Directions in Traffic Measurement and Accounting, 2002). Each key maps to sketchRows
+// shared cells. No cell is below the key's true usage, so the smallest is the best
+// estimate.
 //
-// The cells of a window hold the units used in it. Those of a bucket hold the
-// time, in ns from minClock on, at which its debt will have drained.
+// For a window, a cell holds the units used. For a bucket, it holds the time at which the
+// debt will have drained, in ns since minClock.
 type sketch struct {
 	id    sketchID
-	ends  int64 // Instant.Wall, or Mono for a bucket, from which on no cell matters
+	ends  int64 // expiry as Instant.Wall, or Instant.Mono for a bucket
 	cells []int64
 }
 
-// sketchID names a limit and, if it has windows, one of them.
+// sketchID identifies a sketch by its limit and window.
 type sketchID struct {
 	tag       uint64
 	algorithm Algorithm
@@ -28,29 +28,28 @@ type sketchID struct {
 	start     int64 // Instant.Wall; 0 for a bucket
 }
 
-// sketchBook is the sketches of one shard. Most shards have none, and no book.
+// sketchStore holds the sketches of one shard.
 type sketchStore struct{ all []sketch }
 
-// Sizes of sketches. All of a table together take at most 2 KB for each of
-// MaxKeys, and 128 KB for each shard.
+// Sketch sizes. Together, a table's sketches take at most 2 KB per entry of MaxKeys, and at
+// most 128 KB per shard.
 const (
 	sketchRows       = 3
 	cellBytes        = 8
 	cellsPerKey      = 32
 	maxCellsPerShard = 2048
-	maxSketches      = 8 // of a shard
+	maxSketches      = 8 // per shard
 )
 
-// cellsFor is the cells of a sketch in each of the shards that the keys are
-// spread over.
+// cellsFor returns the number of cells per sketch in a table with the given keys and shards.
 func cellsFor(keys, shards int) int {
 	return min(max(keys/shards, 1), maxCellsPerShard/cellsPerKey) * cellsPerKey
 }
 
-// ofBucket reports whether the limit has no windows.
+// isBucket reports whether the limit is a token or leaky bucket.
 func (id sketchID) isBucket() bool { return id.algorithm.isBucket() }
 
-// places are the key's cells.
+// cellIndexes returns the indexes of the key's cells.
 func (k *sketch) cellIndexes(key slotKey) (at [sketchRows]uint64) {
 	hash := key.hash()
 	for i := range at {
@@ -60,7 +59,7 @@ func (k *sketch) cellIndexes(key slotKey) (at [sketchRows]uint64) {
 	return at
 }
 
-// spent is the most that the key can have spent. A nil sketch has seen nobody.
+// estimate returns an upper bound on the key's usage, or 0 if k is nil.
 func (k *sketch) estimate(key slotKey) int64 {
 	if k == nil {
 		return 0
@@ -72,15 +71,14 @@ func (k *sketch) estimate(key slotKey) int64 {
 	return least
 }
 
-// raise notes that the key has spent up to the given amount by now. What is
-// above it is others', and stays.
+// raise raises each of the key's cells to at least spent.
 func (k *sketch) raise(key slotKey, spent int64) {
 	for _, at := range k.cellIndexes(key) {
 		k.cells[at] = max(k.cells[at], spent)
 	}
 }
 
-// over reports whether the sketch does not matter any more.
+// expired reports whether k can no longer affect a result.
 func (k *sketch) expired(now Instant) bool {
 	if k.id.isBucket() {
 		return now.Mono >= k.ends
@@ -88,7 +86,7 @@ func (k *sketch) expired(now Instant) bool {
 	return now.Wall >= k.ends
 }
 
-// of returns the sketch with that id, or nil.
+// find returns the sketch with that ID, or nil.
 func (b *sketchStore) find(id sketchID) *sketch {
 	for i := range b.all {
 		if b.all[i].id == id {
@@ -98,13 +96,13 @@ func (b *sketchStore) find(id sketchID) *sketch {
 	return nil
 }
 
-// knows reports whether there is a sketch of the limit.
+// hasLimit reports whether there is a sketch of the limit.
 func (b *sketchStore) hasLimit(tag uint64) bool {
 	return slices.ContainsFunc(b.all, func(k sketch) bool { return k.id.tag == tag })
 }
 
-// open makes a sketch unless it is there, in the place of one that is over if
-// there is any. It reports whether there was room.
+// open ensures that a sketch exists until ends, reusing an expired one if possible. It
+// reports whether there was room.
 func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets) bool {
 	if k := b.find(id); k != nil {
 		k.ends = max(k.ends, ends)
@@ -126,7 +124,7 @@ func (b *sketchStore) open(now Instant, id sketchID, ends int64, budget *budgets
 	return true
 }
 
-// others counts the sketches that are not of policies, except the one at the given index.
+// countNonPolicy counts the sketches that are not of policies, except the one at the given index.
 func (b *sketchStore) countNonPolicy(except int) (n int) {
 	for i := range b.all {
 		if i != except && b.all[i].id.origin != OriginPolicy {
@@ -154,7 +152,7 @@ func (b *sketchStore) nextSize(budget *budgets) int {
 	return int(min(max(free/3, 1), int64(budget.cells)))
 }
 
-// sweep drops the sketches of limits that need none any more.
+// sweep drops the sketches of limits that have only expired ones.
 func (b *sketchStore) sweep(now Instant) {
 	var kept []sketch
 	for _, k := range b.all {
@@ -165,8 +163,8 @@ func (b *sketchStore) sweep(now Instant) {
 	b.all = kept
 }
 
-// needs reports whether some sketch of the limit is not over. Those that are keep
-// the place of its next window then.
+// hasLive reports whether the limit has an unexpired sketch. If so, its expired sketches
+// are kept for its next window.
 func (b *sketchStore) hasLive(now Instant, tag uint64) bool {
 	return slices.ContainsFunc(b.all, func(k sketch) bool { return k.id.tag == tag && !k.expired(now) })
 }

@@ -2,10 +2,9 @@ package limiter
 
 import "time"
 
-// slidingLog: the units admitted in (now - period, now] stay within the
-// count. The log must have been trimmed to that interval, so an entry leaves
-// it at exactly one period of age. The answer describes g as it is, and as if
-// the held units had been charged this instant.
+// slidingLog evaluates q against a limit of count units in (now-period, now], without
+// charging it. g must already be trimmed to that interval. Held units count as just
+// charged.
 func (s *logSlab) slidingLog(g callLog, q *request, r *Result) {
 	t, now := q.limit.params(), q.now.Mono
 	*r = Result{Limit: q.limit.Count}

@@ -5,23 +5,22 @@ import (
 	"time"
 )
 
-// A sliding log is longer than a slot, so its entries live in blocks of a
-// slab beside the slots. A block fills one cache line.
+// blockEntries is the number of entries that makes a logBlock fill one cache line.
 const blockEntries = 6
 
-// logBlock holds entries of one log, and the next newer block of that log or
-// the next free block.
+// logBlock holds consecutive entries of one log. It links to the log's next newer block, or
+// to the next free block.
 type logBlock struct {
 	at    [blockEntries]int64  // Instant.Mono of the charge
 	units [blockEntries]uint16 // MaxLogCount fits
 	next  blockRef
 }
 
-// handle names a block of a slab. 0 names none.
+// blockRef is the 1-based index of a block in a slab. Zero means no block.
 type blockRef uint32
 
-// logSlab is the blocks of all logs of one shard. It holds no pointers, so
-// the garbage collector never walks it.
+// logSlab stores a shard's sliding logs, which do not fit in slots. The blocks contain no
+// pointers, so the garbage collector does not scan them.
 type logSlab struct {
 	blocks []logBlock
 	free   blockRef // head of the list of free blocks
@@ -34,9 +33,10 @@ type callLog struct {
 	units      int64    // sum over the entries
 	oldest     blockRef // block of the oldest entry
 	newest     blockRef // block of the newest entry
-	first, end uint8    // place of the oldest entry, and of the one to come
+	first, end uint8    // index of the oldest entry, and one past the newest, in their blocks
 }
 
+// loadLog unpacks a callLog from a slot's state.
 func loadLog(s state) callLog {
 	return callLog{
 		units:  s.a,
@@ -47,6 +47,7 @@ func loadLog(s state) callLog {
 	}
 }
 
+// state packs g for storage in a slot.
 func (g callLog) state() state {
 	return state{
 		a: g.units,
@@ -55,17 +56,17 @@ func (g callLog) state() state {
 	}
 }
 
-// needsBlock reports whether pushing an entry onto g takes a block.
+// needsBlock reports whether pushing an entry onto g requires a new block.
 func (s *logSlab) needsBlock(g callLog, at int64) bool {
 	return g.newest == 0 || g.end == blockEntries && s.newestAt(g) != at
 }
 
-// newestAt is the time of the newest entry of g, which is not empty.
+// newestAt returns the time of g's newest entry. g must not be empty.
 func (s *logSlab) newestAt(g callLog) int64 { return s.block(g.newest).at[g.end-1] }
 
 func (s *logSlab) block(h blockRef) *logBlock { return &s.blocks[h-1] }
 
-// take returns a block that belongs to no log.
+// allocBlock returns a free block, growing the slab if necessary.
 func (s *logSlab) allocBlock() blockRef {
 	if h := s.free; h != 0 {
 		s.free = s.block(h).next
@@ -76,15 +77,15 @@ func (s *logSlab) allocBlock() blockRef {
 	return blockRef(len(s.blocks))
 }
 
-// give frees a block.
+// freeBlock adds a block to the free list.
 func (s *logSlab) freeBlock(h blockRef) {
 	s.block(h).next = s.free
 	s.free = h
 	s.unused++
 }
 
-// push appends an entry. Charges at one instant share it; what does not fit
-// it is more than any log's count, and makes no difference.
+// push appends units to g and returns the updated log. Charges at the same instant share an
+// entry, which saturates well above MaxLogCount.
 func (s *logSlab) push(g callLog, at, units int64) callLog {
 	if g.newest != 0 && s.newestAt(g) == at {
 		entry := &s.block(g.newest).units[g.end-1]
@@ -135,9 +136,8 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 	return g, freed
 }
 
-// less takes units out of the entry of the given time, if it is still there,
-// and returns how many blocks that freed. No entry is left empty, so that a
-// log is as long as what it counts.
+// reduce subtracts units from the entry with time at, if there is one, and removes the
+// entry if it becomes empty. It returns the updated log and the number of blocks freed.
 func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
 		b := s.block(h)
@@ -160,7 +160,7 @@ func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
 	return g, 0
 }
 
-// lastIn is the place behind the last entry of one of g's blocks.
+// endIn returns the index after g's last entry in block h.
 func (g callLog) endIn(h blockRef) uint8 {
 	if h == g.newest {
 		return g.end
@@ -168,7 +168,7 @@ func (g callLog) endIn(h blockRef) uint8 {
 	return blockEntries
 }
 
-// drop frees the whole log and returns how many blocks that were.
+// drop frees all blocks of g and returns their number.
 func (s *logSlab) drop(g callLog) (freed int) {
 	for h := g.oldest; h != 0; freed++ {
 		next := s.block(h).next
@@ -178,8 +178,8 @@ func (s *logSlab) drop(g callLog) (freed int) {
 	return freed
 }
 
-// leaveAt is the time of the entry with which at least the given number of
-// units, of those in the log, have been reached, counted from the oldest.
+// timeOfUnit returns the time of the entry at which the running total, oldest first,
+// reaches units.
 func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
 	for h, i := g.oldest, g.first; ; h, i = s.block(h).next, 0 {
 		b := s.block(h)
@@ -191,15 +191,13 @@ func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
 	}
 }
 
-// used is how many blocks belong to logs.
+// used returns the number of blocks in use.
 func (s *logSlab) used() int { return len(s.blocks) - s.unused }
 
-// sparse reports whether moving the logs to a fresh slab would give back
-// most of this one.
+// sparse reports whether enough of the slab is free to make compacting it worthwhile.
 func (s *logSlab) sparse() bool { return len(s.blocks) > 64 && s.unused > len(s.blocks)/4*3 }
 
-// move copies the entries of a log that are not empty, in another slab or in
-// this one.
+// copyTo copies g's nonempty entries to a slab, which may be s, and returns the copy.
 func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
 	moved := callLog{}
 	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
@@ -213,8 +211,8 @@ func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
 	return moved
 }
 
-// waitFor is the time from now until the given number of units have left.
-// Those that are not in the log are held: they would leave it last.
+// waitFor returns the time until the given number of units have left the log. Units beyond
+// those in g are held units, which take a full period.
 func (s *logSlab) waitFor(g callLog, units, now int64, t params) time.Duration {
 	if units > g.units {
 		return time.Duration(t.period)

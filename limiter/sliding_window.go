@@ -2,12 +2,12 @@ package limiter
 
 import "time"
 
-// sliding is the state of a sliding window: the units used in the window
+// slidingState is the state of a sliding window: the units used in the window
 // that begins at start (a multiple of the period since the Unix epoch), and
 // in the one before it.
 type slidingState struct{ start, current, previous int64 }
 
-// at is the state as seen from the window that begins at start.
+// at returns w advanced to the window that begins at start.
 func (w slidingState) at(start, period int64) slidingState {
 	switch {
 	case w.current|w.previous == 0:
@@ -21,8 +21,8 @@ func (w slidingState) at(start, period int64) slidingState {
 	}
 }
 
-// less is the state with units less in the window that begins at start, or
-// as it is if that is past.
+// reduce subtracts units from the window that begins at start, if that is w's current or
+// previous window.
 func (w slidingState) reduce(units, start, period int64) slidingState {
 	switch start {
 	case w.start:
@@ -33,10 +33,9 @@ func (w slidingState) reduce(units, start, period int64) slidingState {
 	return w
 }
 
-// slidingWindow: the last period is estimated as the units of the current
-// window, and of the previous one the part that the last period still
-// covers, as if they had been spread evenly. A call passes if the estimate
-// and its cost stay within the count.
+// slidingWindow evaluates q against a sliding window and returns the next state. It
+// estimates the last period's usage as the current window plus the overlapping fraction of
+// the previous one, and admits q if the estimate plus its cost is within the count.
 func slidingWindow(s state, q *request, r *Result) state {
 	t, now := q.limit.params(), q.now.Wall
 	period := int64(t.period)
@@ -71,8 +70,7 @@ func slidingWindow(s state, q *request, r *Result) state {
 	return s
 }
 
-// remaining is how many units fit beside the estimate, into ns after the
-// window's start.
+// remaining returns the units available at elapsed ns into the window.
 func (w slidingState) remaining(elapsed uint64, t params) int64 {
 	covered, rest := mul128(uint64(w.previous), t.period-elapsed).quoRem(t.period)
 	if rest > 0 {
@@ -81,12 +79,10 @@ func (w slidingState) remaining(elapsed uint64, t params) int64 {
 	return remaining(t.count, covered+uint64(w.current))
 }
 
-// wait is the time until ask units, at most the count, fit beside the
-// estimate. The estimate only falls while nothing is charged, and is
-// continuous where windows meet, so the first such instant is found in this
-// window or in the next.
+// wait returns the time until the given units, at most the count, are available. Without
+// new charges the estimate falls continuously, so that happens in this window or the next.
 func (w slidingState) wait(elapsed, units uint64, t params) time.Duration {
-	room := t.count - units // what the estimate may be at most
+	room := t.count - units // largest estimate that admits the call
 	current, previous := uint64(w.current), uint64(w.previous)
 	if current <= room {
 		return time.Duration(max(decayTime(previous, room-current, t.period), elapsed) - elapsed)
@@ -94,8 +90,8 @@ func (w slidingState) wait(elapsed, units uint64, t params) time.Duration {
 	return time.Duration(t.period - elapsed + decayTime(current, room, t.period))
 }
 
-// fadesAt is the first time in a window, in ns after its start, at which the
-// units of the window before it count as at most room.
+// decayTime returns how many ns into a window the previous window's units have decayed to
+// at most room.
 func decayTime(units, room, period uint64) uint64 {
 	if units <= room {
 		return 0

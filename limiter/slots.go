@@ -2,33 +2,32 @@ package limiter
 
 import "math/bits"
 
-// identity names a counter: 128 bits of a subject's keyed fingerprint, with
-// the limit's tag folded in. Whoever does not know the key cannot make one
-// that meets another's.
+// slotKey is a subject's fingerprint combined with a limit's tag. The fingerprint is keyed,
+// so a client cannot construct a collision.
 type slotKey struct{ hi, lo uint64 }
 
+// slotKeyOf returns the key of the subject's counter for the limit with the given tag.
 func slotKeyOf(s Subject, tag uint64) slotKey { return slotKey{s.Hi ^ tag, s.Lo} }
 
-// hash spreads any identity, also that of a test which counts upwards. It
-// multiplies the halves to 128 bits and folds them.
+// hash returns a hash that is well distributed even for sequential keys, as in tests.
 func (id slotKey) hash() uint64 {
 	hi, lo := bits.Mul64(id.hi^0x9e3779b97f4a7c15, id.lo^0xd1b54a32d192ed03)
 	return hi ^ lo
 }
 
-// slot is one counter, or the cool-down of one: 48 bytes without a pointer.
+// slot stores one counter or cooldown in 48 bytes, without pointers.
 type slot struct {
 	id        slotKey
 	state     state
 	expires   tick
-	algorithm Algorithm // with coolingDown for a cool-down
+	algorithm Algorithm // includes cooldownBit for a cooldown
 	flags     slotFlags
-	pace      pace // of a bucket
+	pace      pace // buckets only
 }
 
 type slotFlags uint8
 
-// The flags below noted are stored and replicated, and must not change.
+// All flags except dirty are stored and replicated, and must not change.
 const (
 	// originFlags hold the slot's Origin.
 	originFlags slotFlags = 3
@@ -36,13 +35,14 @@ const (
 	lowered slotFlags = 1 << 2
 	// raised is set if the latest check of a bucket had a count above its pace.
 	raised slotFlags = 1 << 3
-	// noted is set while the slot is among the shard's changes.
+	// dirty is set while the slot is among the shard's changes.
 	dirty slotFlags = 1 << 4
 )
 
+// counter returns the key of the counter in e.
 func (e *slot) counter() counterKey { return counterKey{e.id, e.algorithm} }
 
-// unused reports whether the counter's state is that of an unused one.
+// unused reports whether the counter records no usage.
 func (e *slot) unused() bool {
 	switch e.algorithm {
 	case SlidingWindow:
@@ -80,9 +80,8 @@ const (
 	everyHigh = 0x8080808080808080
 )
 
-// Load of a table in eighths and sevenths: it is rebuilt when 7/8 of the
-// slots are filled, to a size at which 7/10 are. So it grows by a quarter,
-// and 49 bytes for each slot are 56 to 70 for each key, before the allocator
+// A table is rebuilt when 7/8 of its slots are filled, to a size at which 7/10 are, so it
+// grows by a quarter. At 49 bytes per slot, a key takes 56 to 70 bytes before the allocator
 // rounds up.
 const (
 	maxFilledPerGroup = groupSize * 7 / 8
@@ -90,26 +89,27 @@ const (
 	roomDenominator   = 7
 )
 
-// tagOf is the control byte of a full slot. Its bits are not those that
-// choose the group (the highest).
+// controlByte returns the control byte of a full slot. It avoids the high bits of hash,
+// which select the group.
 func controlByte(hash uint64) uint64 { return controlFull | hash>>20&0x7f }
 
-// home is the group where the search for a hash begins.
+// home returns the group where the search for a hash begins.
 func (s *slots) home(hash uint64) int { return homeGroup(hash, len(s.control)) }
 
+// homeGroup maps a hash to a group index below groups.
 func homeGroup(hash uint64, groups int) int {
 	hi, _ := bits.Mul64(hash, uint64(groups))
 	return int(hi)
 }
 
-// halfOf is the half of a group, 0 or 1, in which a hash gets its slot if there is room. So
-// most slots can be fetched before their control word has come.
+// preferredHalf returns the half of a group, 0 or 1, that insert tries first. This lets
+// most slots be prefetched before their control word is loaded.
 func preferredHalf(hash uint64) int { return int(hash >> 19 & 1) }
 
-// len is the number of slots, full or not.
+// len returns the number of slots, full or not.
 func (s *slots) len() int { return len(s.entries) }
 
-// at is the slot with the given index. It moves when the table is rebuilt.
+// at returns the slot at index i. The pointer is valid until the table is rebuilt.
 func (s *slots) at(i int) *slot { return &s.entries[i] }
 
 // find returns the index of a counter, or -1.
@@ -121,8 +121,8 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 	pattern := controlByte(hash) * everyByte
 	for g := s.home(hash); ; {
 		word := s.control[g]
-		// A byte is 0 where the tag matches; borrowing can make its upper
-		// neighbour look alike, which the comparison sorts out.
+		// Matching control bytes become 0. A borrow can cause a false match in the next
+		// byte, which the key comparison rejects.
 		differ := word ^ pattern
 		for match := (differ - everyByte) &^ differ & everyHigh; match != 0; match &= match - 1 {
 			i := g*groupSize + bits.TrailingZeros64(match)/8
@@ -139,13 +139,13 @@ func (s *slots) find(id slotKey, a Algorithm) int {
 	}
 }
 
+// hasEmpty reports whether a control word has an empty slot.
 func hasEmpty(word uint64) bool { return (word-everyByte)&^word&everyHigh != 0 }
 
-// room reports whether n more counters fit as the table is.
+// hasRoom reports whether n more counters fit without a rebuild.
 func (s *slots) hasRoom(n int) bool { return int(s.filled)+n <= len(s.control)*maxFilledPerGroup }
 
-// insert adds a counter that is not there, and for which there is room, and
-// returns its index.
+// insert adds a counter and returns its index. The counter must be absent, and there must be room.
 func (s *slots) insert(id slotKey, a Algorithm) int {
 	hash := id.hash()
 	g := s.home(hash)
@@ -167,8 +167,8 @@ func (s *slots) insert(id slotKey, a Algorithm) int {
 	return i
 }
 
-// remove deletes the counter at i. Its slot becomes empty only where no
-// search has ever passed by: in a group that never was full.
+// remove deletes the counter at i. It leaves a tombstone if the group has ever been full,
+// because lookups may need to probe past it.
 func (s *slots) remove(i int) {
 	s.live--
 	if hasEmpty(s.control[i/groupSize]) {
@@ -182,18 +182,19 @@ func (s *slots) remove(i int) {
 // full reports whether there is a counter at i.
 func (s *slots) full(i int) bool { return s.controlAt(i) >= controlFull }
 
+// controlAt returns the control byte of slot i.
 func (s *slots) controlAt(i int) uint64 {
 	return s.control[i/groupSize] >> (i % groupSize * 8) & 0xff
 }
 
+// setControl sets the control byte of slot i.
 func (s *slots) setControl(i int, b uint64) {
 	shift := i % groupSize * 8
 	word := &s.control[i/groupSize]
 	*word = *word&^(0xff<<shift) | b<<shift
 }
 
-// rebuilt is a table with the same counters, in no more memory than they and
-// n more need.
+// rebuilt returns a copy of s that is sized for its counters and n more.
 func (s *slots) rebuilt(n int) slots {
 	live := int(s.live)
 	if live+n == 0 {

@@ -6,32 +6,33 @@ import (
 	"time"
 )
 
-// parcel is counters and all that is beside them, on the way from a shard or to
-// one. Its times are those of that shard's clock.
+// snapshot is the decoded form of a partition's state, used for handoff and replication.
+// Its times refer to the local shard's clock.
 type snapshot struct {
-	incremental bool // not all of a partition, but what has changed in it
+	incremental bool // has only changes, not the whole partition
 	slots       []slot
-	logs        logSlab          // of the slots
-	deleted     []counterKey     // counters that are as if unused
-	holds       []subjectHolds   // each with all on its subject
-	holders     []limitHolders   // each with all of its limit
-	charges     []counterCharges // each with all of its counter
+	logs        logSlab      // entries of the sliding logs in slots
+	deleted     []counterKey // counters to remove
+	holds       []subjectHolds
+	holders     []limitHolders
+	charges     []counterCharges
 	ended       []endedHold
 	settled     []settledCharge
 	batches     []batchRecord
 	ids         []idRecord
 }
 
-// parcels are empty ones: a standby reads one for nearly every call that it hears of.
+// snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
 var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
-// recycle ends the use of p. Only the memory of its slots is used again.
+// recycle returns p to the pool, keeping only the capacity of p.slots.
 func (p *snapshot) recycle() {
 	*p = snapshot{slots: p.slots[:0]}
 	snapshotPool.Put(p)
 }
 
-// drop takes windowed counters out of p. What is beside them stays.
+// dropWindows removes the given windowed counters from p, but not their holds, cooldowns or
+// receipts.
 func (p *snapshot) dropWindows(counters []CounterID) {
 	if len(counters) == 0 {
 		return
@@ -43,7 +44,7 @@ func (p *snapshot) dropWindows(counters []CounterID) {
 	p.slots = slices.DeleteFunc(p.slots, func(e slot) bool { return dropped[e.counter()] })
 }
 
-// add puts a windowed counter into p.
+// addWindow puts a windowed counter into p.
 func (p *snapshot) addWindow(now Instant, c WindowCount) {
 	p.slots = append(p.slots, slot{
 		id: slotKeyOf(c.ID.Subject, c.ID.Tag), algorithm: c.ID.Algorithm,
@@ -51,30 +52,33 @@ func (p *snapshot) addWindow(now Instant, c WindowCount) {
 	})
 }
 
+// subjectHolds lists all open holds of a subject.
 type subjectHolds struct {
 	subject Subject
 	open    []hold
 }
 
+// limitHolders lists all holders of a concurrency limit.
 type limitHolders struct {
 	counterKey
 	holders []holder
 }
 
+// counterCharges lists all open charges of a counter.
 type counterCharges struct {
 	counterKey
 	open []openCharge
 }
 
-// settledCharge is the id of a receipt that was settled.
+// settledCharge records that a receipt was settled.
 type settledCharge struct {
 	id     ReceiptID
-	lo     uint64 // of its subject
+	lo     uint64 // Subject.Lo
 	ends   int64  // Instant.Mono until which it is remembered
 	inline bool
 }
 
-// pack copies what is live of the subjects that are mine, by their Lo.
+// pack returns a snapshot of the live state of the subjects that match selects.
 func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	p := new(snapshot)
 	for i := range s.slots.len() {
@@ -100,7 +104,7 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	return p
 }
 
-// packSlot packs the counter at e, unless it is as if unused.
+// packSlot adds the counter at e to p, unless it is unused or expired. It reports whether it did.
 func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 	if e.unused() || e.expires.passed(now.Mono) {
 		return false
@@ -112,6 +116,7 @@ func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 	return true
 }
 
+// packHoldStore adds the open and ended holds of the subjects that match selects to p.
 func (s *shard) packHoldStore(now Instant, match func(lo uint64) bool, p *snapshot) {
 	for subject := range s.holds.open {
 		if match(subject.Lo) {
@@ -126,10 +131,12 @@ func (s *shard) packHoldStore(now Instant, match func(lo uint64) bool, p *snapsh
 	}
 }
 
+// packHolds adds the subject's open holds to p.
 func (s *shard) packHolds(now Instant, subject Subject, p *snapshot) {
 	p.holds = append(p.holds, subjectHolds{subject, slices.Clone(s.holdsOn(subject, now))})
 }
 
+// packHolders adds the unexpired holders of a concurrency limit to p.
 func (s *shard) packHolders(now Instant, id counterKey, p *snapshot) {
 	var holders []holder
 	if s.holders != nil {
@@ -138,6 +145,7 @@ func (s *shard) packHolders(now Instant, id counterKey, p *snapshot) {
 	p.holders = append(p.holders, limitHolders{id, holders})
 }
 
+// packReceipts adds the open charges and settled receipts of the subjects that match selects to p.
 func (s *shard) packReceipts(now Instant, match func(lo uint64) bool, p *snapshot) {
 	for id := range s.receipts.open {
 		if match(id.lo) {
@@ -153,6 +161,7 @@ func (s *shard) packReceipts(now Instant, match func(lo uint64) bool, p *snapsho
 	}
 }
 
+// packCharges adds a counter's open charges to p.
 func (s *shard) packCharges(id counterKey, p *snapshot) {
 	var open []openCharge
 	if s.receipts != nil {

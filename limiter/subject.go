@@ -6,30 +6,27 @@ import (
 	"strings"
 )
 
-// Subject is the keyed fingerprint of (namespace, key): who is limited,
-// without the key itself. All limits of one policy on one key share it, so
-// they live together and are decided in one step.
+// Subject is the keyed fingerprint of a namespace and a key. It identifies who is limited
+// without revealing the key. All limits of one policy on one key share a subject, so they
+// are stored together and decided atomically.
 type Subject struct{ Hi, Lo uint64 }
 
 const (
 	subjectPrefix = "fp:"
-	halfDigits    = 16 // of each of the two numbers
+	halfDigits    = 16 // hexadecimal digits in each of Hi and Lo
 )
 
-// Point is where the subject is on the circle of all 64-bit numbers, on which
-// partitions are arcs. It depends on Lo alone, which is what a counter's
-// identity keeps as it is.
+// Point returns the subject's position on the 64-bit hash ring, which determines its
+// partition. It depends only on Lo, which all of the subject's counters share.
 func (s Subject) Point() uint64 { return pointOf(s.Lo) }
 
-// pointOf spreads any numbers, also those of a test which counts upwards:
-// 2^64 over the golden ratio is Fibonacci hashing (Knuth, TAOCP 3, 6.4).
+// pointOf spreads even sequential values over the ring by Fibonacci hashing (Knuth, TAOCP 3, 6.4).
 func pointOf(lo uint64) uint64 { return lo * 0x9e3779b97f4a7c15 }
 
-// String returns the form that people see instead of the key: "fp:" and 32
-// hexadecimal digits.
+// String returns "fp:" followed by 32 hexadecimal digits.
 func (s Subject) String() string { return fmt.Sprintf("%s%016x%016x", subjectPrefix, s.Hi, s.Lo) }
 
-// ParseSubject reads what String writes. ok is false for anything else.
+// ParseSubject parses the format of [Subject.String]. ok is false for any other text.
 func ParseSubject(text string) (s Subject, ok bool) {
 	digits, marked := strings.CutPrefix(text, subjectPrefix)
 	if !marked || len(digits) != 2*halfDigits {

@@ -2,41 +2,38 @@ package limiter
 
 import "sync/atomic"
 
-// A visit locks one shard. It counts as minVisit slots at least, so that
-// empty shards cost something too, and looks at maxVisit slots at most, so
-// that the lock is held for microseconds.
+// A sweep locks one shard per visit. A visit costs at least minVisit slots of the budget,
+// so that empty shards count too. It scans at most maxVisit slots, so that it holds the
+// lock for only microseconds.
 const (
 	minVisit = 16
 	maxVisit = 1024
 )
 
-// reclaimBudget is what a call that finds the table full spends on looking
-// for expired counters.
+// reclaimBudget is the number of slots that a call sweeps when it finds the table full.
 const reclaimBudget = 512
 
-// Sweep drops counters that have expired at now, looking at about budget
-// slots from where the last sweep stopped, and returns how many places of
-// MaxKeys that freed, those of receipts and of leases that have lapsed included.
-// It gives back the memory of shards that have become mostly empty, which
-// holds such a shard's lock while its counters move.
+// Sweep removes expired state, scanning about budget slots from where the last sweep
+// stopped. It returns the number of counters, receipts and concurrency slots removed. It
+// also shrinks mostly empty shards, each of which is locked while its counters move.
 //
-// The owner of a table calls it regularly. It looks at no slot twice, so a
-// large budget is a full sweep.
+// The table's owner must call Sweep regularly. It stops after one pass over the table, so a
+// large budget means a full sweep.
 func (t *Table) Sweep(now Instant, budget int) (dropped int) {
 	t.sweep.Lock()
 	defer t.sweep.Unlock()
 	return t.sweepLocked(now.clamp(), budget)
 }
 
-// search remembers that a table has been looked through in vain. Counters expire
-// by the tick, so until the next there is nothing to find.
+// sweepProgress detects when a full pass has found nothing to remove. Counters expire only
+// at tick boundaries, so reclaim can skip the rest of that tick.
 type sweepProgress struct {
-	tick      tick          // of the last visit
-	fruitless int           // shards since the tick began, or since something was found
-	exhausted atomic.Uint32 // the tick in which all were seen
+	tick      tick          // time of the last visit
+	fruitless int           // shards finished since the tick began or something was removed
+	exhausted atomic.Uint32 // last tick in which a full pass found nothing
 }
 
-// note takes down a visit that may have ended a shard, of all that there are.
+// recordVisit records the outcome of one visit. done is set if it reached the end of a shard.
 func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards int) {
 	if at := tickAt(now.Mono); at != s.tick || dropped > 0 {
 		s.tick, s.fruitless = at, 0
@@ -44,13 +41,13 @@ func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards 
 	if done {
 		s.fruitless++
 	}
-	if s.fruitless > shards { // one more, as the first visit may have begun amid a shard
+	if s.fruitless > shards { // one extra, because the first visit may have started mid-shard
 		s.exhausted.Store(uint32(s.tick))
 	}
 }
 
-// reclaim looks for room in a full table, unless another call does, or nothing
-// can be found.
+// reclaim runs a short sweep of a full table and reports whether it freed anything. It does
+// nothing if another sweep is running, or if a full pass found nothing in this tick.
 func (t *Table) reclaim(now Instant) bool {
 	if t.sweep.exhausted.Load() == uint32(tickAt(now.Mono)) || !t.sweep.TryLock() {
 		return false
@@ -59,8 +56,9 @@ func (t *Table) reclaim(now Instant) bool {
 	return t.sweepLocked(now, reclaimBudget) > 0
 }
 
+// sweepLocked implements Sweep. t.sweep must be locked.
 func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
-	// One more than all, as the first visit may begin amid a shard.
+	// Allow one extra shard, because the first visit may start mid-shard.
 	for finished := 0; budget > 0 && finished <= len(t.shards); {
 		from := t.sweep.slot
 		n, next, done := t.shards[t.sweep.shard].sweep(&t.clock, now, from, min(budget, maxVisit))
@@ -77,8 +75,9 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	return dropped
 }
 
-// sweep looks at n slots from the given one on. It returns how many counters
-// or receipts it dropped, where to go on, and whether that is the end of the shard.
+// sweep locks the shard and removes expired counters from n slots, starting at from. After
+// the last slot it also sweeps the shard's other state. It returns the number of items
+// removed, the next slot, and whether the shard is finished.
 func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next int, done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

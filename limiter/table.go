@@ -8,36 +8,36 @@ import (
 	"time"
 )
 
-// DefaultMaxKeys is the MaxKeys of a table that does not say.
+// DefaultMaxKeys is the default for [TableOptions.MaxKeys].
 const DefaultMaxKeys = 10_000_000
 
 // TableOptions configure a [Table]. The zero value is usable.
 type TableOptions struct {
-	// MaxKeys is a hard bound on live counters. A counter is one limit of
-	// one subject; its cool-down, while there is one, and each six calls that
-	// a sliding log keeps count as one more, and so does a receipt while it is
-	// open, for each limit, and for an hour after it was settled. A concurrency
-	// limit counts as one for each of its holders. 0 is DefaultMaxKeys, less
-	// than 1 is 1.
+	// MaxKeys bounds the number of entries in the table. Zero means [DefaultMaxKeys], and a
+	// negative value means 1. Each of these takes one entry:
 	//
-	// From some hundred thousand on, a counter takes 60 to 75 bytes, and a log
-	// 64 to 128 more for each six calls. A full table also has sketches of its
-	// newcomers, one for each limit and two for a SlidingWindow, but no more than
-	// eight. One takes 256 bytes for each of MaxKeys, and at most 16 MB up to
-	// 10,000,000.
+	//   - a counter, which is one limit of one subject
+	//   - an active cooldown
+	//   - every six calls in a sliding log
+	//   - each holder of a concurrency limit
+	//   - each limit of an open receipt
+	//   - a settled receipt, for about an hour
 	//
-	// Half of it may be reserved for policies: see [Origin].
+	// From a few hundred thousand entries on, a counter takes 60 to 75 bytes, and a log
+	// another 64 to 128 per six calls. A full table also keeps up to eight sketches: one
+	// per limit, or two for a SlidingWindow. A sketch takes 256 bytes per entry of MaxKeys,
+	// but at most 16 MB for a MaxKeys of up to 10,000,000.
+	//
+	// Half of the entries may be reserved for policies; see [Origin].
 	MaxKeys int
-	// Partitions is in how many pieces the table can be handed over: the arcs
-	// of equal length into which they divide the circle of [Subject.Point].
-	// 0 or less is [DefaultPartitions]. Each piece has one lock, so with few of
-	// them calls wait for each other.
+	// Partitions is the number of equal ranges of [Subject.Point] that can be handed off or
+	// replicated separately. Zero or less means [DefaultPartitions]. Calls in one partition
+	// share a lock, so a small number causes contention.
 	Partitions int
-	// Closed tables begin with every partition closed: see [Table.Open] and
-	// [Table.Deposit].
+	// Closed makes every partition start closed; see [Table.Open] and [Table.Deposit].
 	Closed bool
-	// Track makes the table note what calls change, for [Table.Changed], which
-	// its owner then must call now and then, as what is noted takes memory.
+	// Track makes the table record changes for replication. They use memory until
+	// [Table.Changed] collects them, so call it regularly.
 	Track bool
 	// MaxSketchBytes bounds the memory of all sketches together. Smaller sketches
 	// deny new keys sooner in a flood. 0 leaves the sizes given for MaxKeys.
@@ -47,22 +47,25 @@ type TableOptions struct {
 	MaxDebt time.Duration
 }
 
-// Table holds the counters of one node. It is safe for concurrent use and
-// starts no goroutine: its owner calls [Table.Sweep] now and then.
+// Table holds the counters of one node. It is low-level; applications run checks through a
+// node or a client.
+//
+// A Table is safe for concurrent use. It starts no goroutines, so its owner must call
+// [Table.Sweep] regularly.
 type Table struct {
 	shards     []shard
-	addresses  []slotAddresses // of each shard's slots
-	changes    []changes       // of each shard; nil if they are not tracked
+	addresses  []slotAddresses // one per shard
+	changes    []changes       // one per shard; nil without TableOptions.Track
 	partitions partitions
-	changed    []atomic.Uint64 // a bit for each shard with changes; nil if they are not tracked
-	news       chan struct{}   // has room for one signal: there are some
+	changed    []atomic.Uint64 // one bit per shard with pending changes; nil without Track
+	news       chan struct{}   // signals pending changes; has capacity 1
 	clock      tableClock
-	_          [112]byte // the mark is read by every call, so nothing hot may share its cache lines
+	_          [112]byte // every call reads clock, so keep written fields off its cache lines
 	budget     budgets
 	options    TableOptions
 	sweep      struct {
 		sync.Mutex
-		shard, slot int // where the next sweep goes on
+		shard, slot int // where the next sweep resumes
 		sweepProgress
 	}
 }
@@ -101,13 +104,13 @@ func NewTable(o TableOptions) *Table {
 	return t
 }
 
-// Options returns what the table was made with.
+// Options returns the options that were passed to [NewTable].
 func (t *Table) Options() TableOptions { return t.options }
 
-// shardsFor is a power of two: 1,024, where two processors rarely meet, but
-// fewer for a small table, and more for a huge one, so that growing a shard
-// stays a matter of some hundred microseconds. More shards than partitions
-// would stay empty.
+// shardsFor returns the number of shards, a power of two. The usual 1,024 make lock
+// contention rare. A small table gets fewer, and a huge one more, so that growing a shard
+// takes a few hundred microseconds. The number stops doubling once each partition has its
+// own shard.
 func shardsFor(keys, partitions int) int {
 	n := 1
 	for n < partitions && (n < 1<<10 && n*64 < keys || n*10_000 < keys) {
@@ -116,53 +119,52 @@ func shardsFor(keys, partitions int) int {
 	return n
 }
 
-// Do decides call at now and fills results, one for each charge in order.
-// All charges are decided in one step: if any limit denies, none is charged,
-// and every result describes its counter as it is.
+// Do decides call at now and fills results, one for each charge in order. The call is
+// atomic: if any limit denies it, nothing is charged, and the results describe the
+// unchanged counters. See [Op] for the operations.
 //
-// Only [Table.SetBack] makes a table's clock run back. Otherwise
-// a call counts at the latest time that any
-// call on its subject gave, and at most 1 ms before the latest that any
-// earlier call on another subject gave. Readings beyond 2^62 ns from 1970
-// (the years 1823 to 2116) count as that bound.
+// Do does not validate limits. It clamps the numbers of a limit that [Limit.Validate] would
+// reject, which may give useless results but corrupts no counter.
 //
-// Do does not validate limits. One that [Limit.Validate] would refuse is
-// forced into range, number by number: the answer is then of little use, but
-// no counter is harmed.
+// # Time
 //
-// A Hold reserves instead, until its Confirm or Cancel comes, or its Lapse has
-// passed since now. Neither can happen to a hold twice, nor one after the
-// other: repeating them answers as a peek would, for at least two seconds or
-// the next 4,096 holds of a shard.
+// A table's clock never runs backward, except through [Table.SetBack]. A call is decided no
+// earlier than previous calls on its subject, and at most 1 ms earlier than previous calls
+// on other subjects. Times are clamped to within 2^62 ns of 1970, the years 1823 to 2116.
 //
-// A limit with a Cooldown that denies a Take, an Acquire or a Hold denies
-// everything on the subject for that long: its Remaining is 0, and its waits
-// are at least what is left. Attempts meanwhile make no difference without
-// Extend: they also begin no cool-down of the call's other limits. None begins
-// by a denial that is Contended, of a cost that the limit can never hold, of
-// cost 0, or of who is Patient; nor by a peek, which sees it. A Reset ends it,
-// and so do refunds without which its first denial would not have happened.
-// The duration counts that a call gives, so one that was changed takes effect
-// at once, but a cool-down that was over stays over. In a full table the
-// denial stands and begins none.
+// # Holds
 //
-// A lease has its slots until its Release comes, or its TTL has passed since
-// its Acquire or its last Renew. Cool-downs keep others out; its slots stay
-// its own.
+// A hold stays open until its Confirm or Cancel, or until its Lapse has passed. A second
+// Confirm or Cancel acts like Peek for at least two seconds, or until 4,096 more holds have
+// ended in the shard.
 //
-// A Take that needs a new counter while MaxKeys are live is counted in a sketch,
-// together with others ([SourceSketch]). It may be denied too early, and is never
-// admitted where a counter of its own would deny; one that it gets later goes on
-// from there. Sketches are for buckets, and for windows that begin and end for all
-// keys at once. They count no call with a Receipt, and no limit that is Durable or
-// has a Cooldown.
+// # Cooldowns
 //
-// Errors: a [*CallError] says what is wrong with the call; [ErrElsewhere] means that
-// the subject's partition is closed; [ErrFull] is for a call that needs a new
-// counter which no sketch can be, or a place for its receipt, while MaxKeys are
-// live, or a hold while 65,536 are open in the table or 1,024 on its subject. With
-// any of them, nothing was charged and results are void. A Reset of what is in a
-// sketch needs a counter too.
+// When a limit with a Cooldown denies a Take, Acquire or Hold, it keeps denying the subject
+// for that long. Its Remaining is 0, and its waits are at least the time left. Unless
+// Extend is set, further attempts neither restart the cooldown nor start one for the call's
+// other limits. Existing leases keep their slots.
+//
+// No cooldown starts for a Peek, a Patient call, a Contended denial, a cost of 0 or a cost
+// above the capacity, or when the table is full. A Reset ends a cooldown, as do refunds
+// that would have let the first denied call pass. A changed Cooldown takes effect at once,
+// but does not revive a cooldown that has ended.
+//
+// # Full tables
+//
+// A Take that needs a new counter in a full table is counted in a sketch shared with other
+// keys ([SourceSketch]). It may be denied too early, but is never admitted when an exact
+// counter would deny it. If the key gets a counter later, that starts from the sketch's
+// estimate. Sketches support buckets, and fixed and sliding windows that are aligned for
+// all keys. They do not support receipts, cooldowns or durable limits.
+//
+// # Errors
+//
+// Do returns a [*CallError] for an invalid call, and [ErrElsewhere] if the subject's
+// partition is closed. It returns [ErrFull] if the call needs a new entry in a full table
+// and cannot use a sketch, which includes the Reset of a key counted in a sketch. It also
+// returns ErrFull for a Hold when 65,536 are open in the table or 1,024 on the subject.
+// After an error, nothing has been charged and results are invalid.
 func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	now = now.clamp()
 	if len(results) == 1 && call.isSimpleTake() && t.takeFast(now, math.MaxInt64, call, &results[0]) {
@@ -178,8 +180,8 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 	return err
 }
 
-// do decides call. last says that no room will be looked for, so that sketches
-// count for what there is none for. until is that of DoReserved.
+// do locks the subject's shard and decides a validated call. If useSketch is set, a Take
+// that finds the table full falls back to sketches. For until, see [Table.DoReserved].
 func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSketch bool) error {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
@@ -190,7 +192,7 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	}
 	now = t.advance(s, now)
 	if call.ID != (CallID{}) {
-		clear(results) // of an earlier attempt, which may have been a repeat
+		clear(results) // they may be left from an earlier attempt that was a repeat
 	}
 	if call.Op == Update {
 		return s.update(now, partition, call, results)
@@ -205,7 +207,7 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	return s.run(now, partition, until, call, results, useSketch)
 }
 
-// run decides call by its operation. The other arguments are those of do.
+// run dispatches call by its Op. For until and useSketch, see Table.do.
 func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
 		return ErrNotReserved
@@ -257,17 +259,15 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 	return nil
 }
 
-// shardOf holds all counters of a subject.
+// shardOf returns the shard that holds the subject.
 func (t *Table) shardOf(s Subject) *shard { return t.shard(t.partitions.of(s.Lo)) }
 
-// shard holds all counters of a partition.
+// shard returns the shard that holds the partition.
 func (t *Table) shard(partition uint) *shard { return &t.shards[t.shardIndex(partition)] }
 
-// index is that of a partition's shard.
+// shardIndex returns the index of the shard that holds the partition.
 func (t *Table) shardIndex(partition uint) int { return int(partition) & (len(t.shards) - 1) }
 
-// Len is the number of live counters and cool-downs, those included that have
-// expired and are not swept yet, the blocks of sliding logs and the slots of
-// leases (see MaxKeys), what open holds may come to need, and the places of
-// receipts.
+// Len returns the number of entries that count toward [TableOptions.MaxKeys]. It includes
+// expired entries that have not been swept, and those reserved by open holds.
 func (t *Table) Len() int { return int(t.budget.used.Load()) }

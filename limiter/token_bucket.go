@@ -1,8 +1,7 @@
 package limiter
 
-// tokenBucket: the bucket holds up to the burst, and a call takes its cost
-// out of what is there. The state is what was taken, which drains at
-// count/period until the bucket is full again.
+// tokenBucket evaluates q against a token bucket and returns the next state. The state
+// records the tokens taken, as a debt that drains at count/period.
 func tokenBucket(s state, q *request, r *Result) state {
 	next, _ := bucket{s.a, s.b, s.c}.evaluate(q, q.limit.params(), r)
 	return state{next.spent, next.fraction, next.last}

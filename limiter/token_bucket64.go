@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// takeNarrow is tokenBucket for a take whose numbers fit 64 bits, as those of 500,000 an hour
-// do: the same answer and state in half the time. If it reports false it has changed neither.
+// takeTokens64 is a version of tokenBucket that takes half the time, for a take whose
+// arithmetic fits in 64 bits, as with 500,000 per hour. If it cannot handle the call, it
+// returns false and leaves s and r unchanged.
 func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	l := c.Limit
 	count, capacity, period, cost := uint64(l.Count), uint64(l.Burst), uint64(l.Period), uint64(c.Cost)
@@ -19,7 +20,7 @@ func takeTokens64(s *state, mono int64, c *Charge, r *Result) bool {
 	}
 	debt := uint64(s.a)*period + uint64(s.b) // as bucket.debtAt
 	if debt > capacity*period {
-		return false // the burst was lowered: see slot.visible
+		return false // the burst was lowered; see slot.visibleBucket
 	}
 	if overflow, drained := bits.Mul64(uint64(max(mono-s.c, 0)), count); overflow != 0 {
 		debt = 0

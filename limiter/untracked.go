@@ -1,10 +1,10 @@
 package limiter
 
-// A newcomer is a key without a slot for some limit. It is as if unused, unless
-// a sketch has counted it while the table was full.
+// An untracked key has no slot for a limit. Its usage is zero, unless a sketch counted it
+// while the table was full.
 
-// sketchAt names the sketch that counts for c at now, and says from when on it
-// does not matter if nothing more is charged.
+// sketchAt returns the ID of the sketch that counts c at now, and when that sketch expires
+// if nothing more is charged.
 func (c *Charge) sketchAt(now Instant) (id sketchID, ends int64) {
 	id = sketchID{tag: c.Tag, algorithm: c.Limit.Algorithm, origin: c.Origin}
 	period := int64(c.Limit.params().period)
@@ -18,20 +18,21 @@ func (c *Charge) sketchAt(now Instant) (id sketchID, ends int64) {
 		ends = id.start + period
 	}
 	if id.algorithm == SlidingWindow {
-		ends += period // as the window before the next
+		ends += period // the next window still reads it
 	}
 	return id, ends
 }
 
-// guess is the counter of a newcomer: unused, or with the most that it can have
-// spent by what the sketches say.
+// estimate returns the state to assume for an untracked key: the upper bound from its
+// sketches, or the zero state if there are none.
 func (s *shard) estimate(now Instant, subject Subject, c *Charge) state {
-	if s.sketches == nil { // inlined, for nearly every call
+	if s.sketches == nil { // inlined fast path
 		return state{}
 	}
 	return s.estimateFromSketch(now, subject, c)
 }
 
+// estimateFromSketch converts a key's sketch cells to a counter state. s.sketches must not be nil.
 func (s *shard) estimateFromSketch(now Instant, subject Subject, c *Charge) state {
 	if !s.sketches.hasLimit(c.Tag) {
 		return state{}
@@ -57,7 +58,7 @@ func (s *shard) estimateFromSketch(now Instant, subject Subject, c *Charge) stat
 	return state{}
 }
 
-// spend charges c, which its limit admits, to its sketch.
+// chargeSketch adds the cost of an admitted charge to its sketch, which must exist.
 func (s *shard) chargeSketch(now Instant, subject Subject, c *Charge) {
 	key := slotKeyOf(subject, c.Tag)
 	id, _ := c.sketchAt(now)
@@ -72,15 +73,16 @@ func (s *shard) chargeSketch(now Instant, subject Subject, c *Charge) {
 	k.ends = max(k.ends, until)
 }
 
-// expireFirst drops what has expired before call is judged, if making room for it
-// would drop that afterwards: sketches may say more of the call's own counters.
+// rebuildIfNeeded grows a shard that has sketches before call is evaluated, if charging
+// might grow it afterward. Growing drops expired counters, and the sketch estimates that
+// replace them could change the result.
 func (s *shard) rebuildIfNeeded(now Instant, call *Call) {
 	if s.sketches != nil && !s.slots.hasRoom(len(call.Charges)) {
 		s.rebuild(now, len(call.Charges))
 	}
 }
 
-// askNewcomer is ask for one.
+// peekUntracked evaluates a key that has no slot, without charging it.
 func (s *shard) peekUntracked(subject Subject, c *Charge, q *request, r *Result) {
 	estimated := s.estimateFromSketch(q.now, subject, c)
 	if estimated == (state{}) {
@@ -91,8 +93,8 @@ func (s *shard) peekUntracked(subject Subject, c *Charge, q *request, r *Result)
 	r.Source = SourceSketch
 }
 
-// enter gives a newcomer a slot, for which there is room. Its counter goes on
-// from what is known of it.
+// insertEstimated gives an untracked key a slot that starts from its estimated usage, and
+// returns the index. The caller must have made room.
 func (s *shard) insertEstimated(now Instant, subject Subject, c *Charge) int {
 	estimated := s.estimate(now, subject, c)
 	i := s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm, c.Origin)
@@ -100,9 +102,9 @@ func (s *shard) insertEstimated(now Instant, subject Subject, c *Charge) int {
 	return i
 }
 
-// acquit makes a newcomer, whose counter was reset, as if unused. A sketch can
-// forget nobody, as its cells are those of others too: who is in one needs an
-// unused slot, and acquit reports whether there was room for it.
+// resetUntracked clears the estimated usage of an untracked key. Sketch cells are shared
+// and cannot be cleared, so it inserts an unused slot that hides them. It returns false if
+// the table is full.
 func (s *shard) resetUntracked(now Instant, subject Subject, c *Charge) bool {
 	estimated := s.estimate(now, subject, c)
 	if estimated == (state{}) {

@@ -35,7 +35,7 @@ func unpackCounter(s state) counter.State {
 
 func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 
-// checkUpdate is [Call.check] for an Update.
+// validateUpdate is [Call.validate] for an Update.
 func (c *Call) validateUpdate(results int) error {
 	if n := len(c.Counter); n > MaxCharges || n != len(c.Charges) || n != results {
 		return &CallError{"counter", fmt.Sprintf("needs one charge and one result for each of at most %d operations", MaxCharges)}

@@ -1,7 +1,8 @@
 package limiter
 
-// UsedUp is what a counter of l answers to a peek of cost units at now if nothing is
-// known of it but that it was used up at since, which is not after now.
+// UsedUp returns the result of a Peek of cost units at now, assuming that l's whole
+// capacity was spent at since. It stands in for a counter whose state is unknown. since
+// must not be after now.
 func (l *Limit) UsedUp(since, now Instant, cost int64) (r Result) {
 	equivalent := *l
 	if l.Algorithm == SlidingLog || l.Algorithm == Concurrency { // nothing counts for more than a period

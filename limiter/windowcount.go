@@ -11,8 +11,8 @@ type WindowCount struct {
 	Window
 }
 
-// Untagged returns another ID of the same counter, whose Tag is 0. A table folds the tag
-// into the subject, so this is the only ID that it can report.
+// Untagged returns an equivalent ID with the tag folded into the subject and a Tag of 0. A
+// table stores counters in this form, and cannot recover the original tag.
 func (id CounterID) Untagged() CounterID {
 	key := slotKeyOf(id.Subject, id.Tag)
 	return CounterID{Subject: Subject{Hi: key.hi, Lo: key.lo}, Algorithm: id.Algorithm}
@@ -43,9 +43,9 @@ func (t *Table) Quotas(now Instant, partition int) ([]WindowCount, error) {
 	return counts, nil
 }
 
-// Raise makes w the state of a windowed counter, unless w has ended or the counter has
-// used at least as much in an open window. It reports whether the counter changed. Unlike
-// [Table.Restore] it is for a table in use: its errors are [ErrElsewhere] and [ErrFull].
+// Raise sets a windowed counter to w, unless w has ended or the counter has used at least
+// as much in an open window. It reports whether the counter changed. Unlike [Table.Restore]
+// it is for a table in use: its errors are [ErrElsewhere] and [ErrFull].
 func (t *Table) Raise(now Instant, id CounterID, w Window) (raised bool, err error) {
 	now = now.clamp()
 	if w.Used <= 0 || w.End <= now.Wall || !id.Algorithm.Windowed() {
@@ -58,6 +58,7 @@ func (t *Table) Raise(now Instant, id CounterID, w Window) (raised bool, err err
 	return raised, err
 }
 
+// raise makes one attempt at Raise, without sweeping a full table.
 func (t *Table) raise(now Instant, id CounterID, w Window) (bool, error) {
 	s := t.shardOf(id.Subject)
 	s.mu.Lock()

@@ -39,7 +39,7 @@ func newBoundedExcess(r *run) *boundedExcess {
 		return m
 	}
 	i.meters.isFirstCall = func(c *call, l *limiter.Limit) bool {
-		share, ok := l.Share(len(r.names))
+		share, ok := l.Part(1, len(r.names))
 		return c.err != nil && c.decision.Source == limiter.SourceShare && (!ok || share.Capacity() < c.cost())
 	}
 	return i
