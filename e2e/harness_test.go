@@ -49,7 +49,7 @@ func build(m *testing.M) int {
 		return m.Run()
 	}
 	program = filepath.Join(dir, "murmurate")
-	out, err := exec.Command("go", "build", "-o", program, "../cmd/murmurate").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../cmd/murmurate").CombinedOutput()
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "building the program: %v\n%s", err, out)
 		return 1
@@ -345,6 +345,16 @@ func send(addr, path, body string) (answer, error) {
 		return a, fmt.Errorf("%w: %d %s", errNoDecision, resp.StatusCode, raw)
 	}
 	return a, nil
+}
+
+// address returns where a ready node has opened an optional listener: "redis" or "grpc".
+func (n *node) address(listener string) string {
+	n.t.Helper()
+	found := regexp.MustCompile(`(?m)^` + listener + `\s.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(n.said())
+	if found == nil {
+		n.t.Fatalf("%s printed no %s address", n.name, listener)
+	}
+	return found[1]
 }
 
 func (n *node) check(body string) answer {

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -6,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -69,16 +70,6 @@ func TestRedisClients(t *testing.T) {
 			}
 		})
 	}
-}
-
-// address returns where a ready node has opened an optional listener: "redis" or "grpc".
-func (n *node) address(listener string) string {
-	n.t.Helper()
-	found := regexp.MustCompile(`(?m)^` + listener + `\s.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(n.said())
-	if found == nil {
-		n.t.Fatalf("%s printed no %s address", n.name, listener)
-	}
-	return found[1]
 }
 
 func newRedisClient(t *testing.T, options *redis.Options) *redis.Client {

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -14,13 +16,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 )
-
-// lastRelease is the release from which a rolling upgrade must lose no count.
-const lastRelease = "069f779"
-
-// oldDeadline is for the nodes of earlier releases only. They give up on a slow peer or disk
-// after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
-const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
 
 // TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
 // goes back to that release on empty directories, since it refuses the migrated ones. No call may

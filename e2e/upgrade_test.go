@@ -23,6 +23,13 @@ import (
 // firstRelease has another peer protocol, so an upgrade from it needs a full stop.
 const firstRelease = "475bc80"
 
+// lastRelease is the release from which a rolling upgrade must lose no count.
+const lastRelease = "069f779"
+
+// oldDeadline is for the nodes of earlier releases only. They give up on a slow peer or disk
+// after 50 ms and never correct that call, so on a busy machine they miscount by themselves.
+const oldDeadline = "MURMURATE_CLUSTER_DEADLINE=1s"
+
 // buildCommit builds the program at a commit from the repository's history.
 func buildCommit(t *testing.T, commit string) string {
 	t.Helper()
