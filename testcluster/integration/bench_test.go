@@ -64,7 +64,7 @@ func BenchmarkReceipt(b *testing.B) {
 // BenchmarkCheckForwarded is a check by a node that does not own the key, on
 // a quiet cluster of two (one caller) and with many callers.
 func BenchmarkCheckForwarded(b *testing.B) {
-	nodes := nodes(b, 2, nil)
+	nodes := loopbackNodes(b, 2, nil)
 	var foreign []string
 	for _, key := range keys(10_000) {
 		if owner, err := nodes[0].OwnerOf("default", key); err == nil && owner != nodes[0].Name() {

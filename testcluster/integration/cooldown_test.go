@@ -117,26 +117,30 @@ func TestWhoWaitsBeginsNoCooldown(t *testing.T) {
 func TestCooldownIsTheOwners(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	nodes := nodes(t, 2, policies(t, policy.Policy{
-		Name: "login", Cooldown: policy.Cooldown{For: day}, Limits: []limiter.Limit{limiter.PerHour(1)}}))
-	key := ownedBy(t, nodes[1], "login")
-	if d, err := nodes[0].Allow(t.Context(), "login", key); err != nil || !d.Allowed {
-		t.Fatalf("%v, %+v", err, d)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if d, err := nodes[0].Wait(ctx, "login", key); !errors.Is(err, context.DeadlineExceeded) || d.RetryAfter > time.Hour {
-		t.Errorf("who waits: %v, %+v", err, d)
-	}
-	if d, err := nodes[0].Allow(t.Context(), "login", key); err != nil || d.RetryAfter != day {
-		t.Errorf("the denial that begins it: %v, %+v", err, d)
-	}
-	for i, node := range nodes {
-		d, err := node.Allow(t.Context(), "login", key)
-		if err != nil || d.Allowed || d.RetryAfter <= day-time.Hour || d.RetryAfter >= day || !d.Source.ByOwner() {
-			t.Errorf("node %d: %v, %+v", i, err, d)
+	p := policy.Policy{
+		Name: "login", Cooldown: policy.Cooldown{For: day}, Limits: []limiter.Limit{limiter.PerHour(1)}}
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		key := ownedBy(t, nodes[1], "login")
+		if d, err := nodes[0].Allow(t.Context(), "login", key); err != nil || !d.Allowed {
+			t.Fatalf("%v, %+v", err, d)
 		}
-	}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if d, err := nodes[0].Wait(ctx, "login", key); !errors.Is(err, context.DeadlineExceeded) || d.RetryAfter > time.Hour {
+			t.Errorf("who waits: %v, %+v", err, d)
+		}
+		if d, err := nodes[0].Allow(t.Context(), "login", key); err != nil || d.RetryAfter != day {
+			t.Errorf("the denial that begins it: %v, %+v", err, d)
+		}
+		time.Sleep(time.Second)
+		for i, node := range nodes {
+			d, err := node.Allow(t.Context(), "login", key)
+			if err != nil || d.Allowed || d.RetryAfter <= day-time.Hour || d.RetryAfter >= day || !d.Source.ByOwner() {
+				t.Errorf("node %d: %v, %+v", i, err, d)
+			}
+		}
+	}, p)
 }
 
 // Of the policies that apply to a request the one that denies begins its

@@ -70,10 +70,7 @@ func TestCrowdOverThreeNodes(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, time.Millisecond)
-		var nodes []*murmurate.Node
-		for _, n := range c.Nodes() {
-			nodes = append(nodes, n.Node)
-		}
+		nodes := nodesOf(c)
 		if most := crowd(t, nodes, 1000, 100, func() time.Duration { return rand.N(2 * time.Second) }); most != 100 {
 			t.Errorf("%d had a slot at one time, of 100 that there are", most)
 		}
@@ -83,7 +80,7 @@ func TestCrowdOverThreeNodes(t *testing.T) {
 func TestCrowdOverRealNodes(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := threeNodes(t, policies(t, atOnce("api", 10)))
+	nodes := loopbackNodes(t, 3, policies(t, atOnce("api", 10)))
 	crowd(t, nodes, 60, 10, func() time.Duration { return 100*time.Millisecond + rand.N(100*time.Millisecond) })
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 func TestAllowAndPeek(t *testing.T) {
@@ -128,25 +129,29 @@ func TestNodesOfOneProcessShareNothing(t *testing.T) {
 // A request's own failure mode goes before the policy's.
 func TestRequestBringsItsFailureMode(t *testing.T) {
 	t.Parallel()
-	nodes := nodes(t, 2, policies(t, policy.Policy{Name: "p", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}), withoutStandby)
-	key := ownedBy(t, nodes[1], "p")
-	kill(nodes[1])
-	modes := func(m policy.Unreachable) *policy.Unreachable { return &m }
-	for _, row := range []struct {
-		mode    *policy.Unreachable
-		want    limiter.Source
-		inForce policy.Unreachable
-	}{
-		{nil, limiter.SourceFailClosed, policy.Deny},
-		{modes(policy.Allow), limiter.SourceFailOpen, policy.Allow},
-		{modes(policy.Local), limiter.SourceShare, policy.Local},
-		{modes(policy.Deny), limiter.SourceFailClosed, policy.Deny},
-	} {
-		d, err := nodes[0].Check(t.Context(), policy.Request{Policy: "p", Key: key, OnUnreachable: row.mode})
-		if !errors.Is(err, cluster.ErrUnreachable) || d.Source != row.want || d.OnUnreachable != row.inForce {
-			t.Errorf("%v: %v, %+v", row.mode, err, d)
+	p := policy.Policy{Name: "p", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}
+	o := testcluster.Options{NoStandby: true, Policies: []policy.Policy{p}}
+	testcluster.RunWith(t, 2, o, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		key := ownedBy(t, nodes[1], "p")
+		c.Kill("n2")
+		modes := func(m policy.Unreachable) *policy.Unreachable { return &m }
+		for _, row := range []struct {
+			mode    *policy.Unreachable
+			want    limiter.Source
+			inForce policy.Unreachable
+		}{
+			{nil, limiter.SourceFailClosed, policy.Deny},
+			{modes(policy.Allow), limiter.SourceFailOpen, policy.Allow},
+			{modes(policy.Local), limiter.SourceShare, policy.Local},
+			{modes(policy.Deny), limiter.SourceFailClosed, policy.Deny},
+		} {
+			d, err := nodes[0].Check(t.Context(), policy.Request{Policy: "p", Key: key, OnUnreachable: row.mode})
+			if !errors.Is(err, cluster.ErrUnreachable) || d.Source != row.want || d.OnUnreachable != row.inForce {
+				t.Errorf("%v: %v, %+v", row.mode, err, d)
+			}
 		}
-	}
+	})
 }
 
 // ownedBy is a key that node owns.
@@ -191,21 +196,24 @@ func TestAfterCloseTheFailureModeDecides(t *testing.T) {
 func TestWhoLeavesIsNotAdmitted(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := nodes(t, 2, policies(t,
-		policy.Policy{Name: "local", Limits: []limiter.Limit{limiter.PerHour(100)}},
-		policy.Policy{Name: "allow", Limits: []limiter.Limit{limiter.PerHour(100)}, OnUnreachable: policy.Allow},
-	))
-	for _, name := range []string{"local", "allow"} {
-		key := ownedBy(t, nodes[1], name)
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		for range 20 {
-			if d, err := nodes[0].Allow(ctx, name, key); !errors.Is(err, context.Canceled) || d.Allowed || d.Source != limiter.SourceFailClosed {
-				t.Fatalf("%s: %v, %+v", name, err, d)
+	list := []policy.Policy{
+		{Name: "local", Limits: []limiter.Limit{limiter.PerHour(100)}},
+		{Name: "allow", Limits: []limiter.Limit{limiter.PerHour(100)}, OnUnreachable: policy.Allow},
+	}
+	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		for _, name := range []string{"local", "allow"} {
+			key := ownedBy(t, nodes[1], name)
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel()
+			for range 20 {
+				if d, err := nodes[0].Allow(ctx, name, key); !errors.Is(err, context.Canceled) || d.Allowed || d.Source != limiter.SourceFailClosed {
+					t.Fatalf("%s: %v, %+v", name, err, d)
+				}
+			}
+			if d, err := nodes[0].Allow(t.Context(), name, key); err != nil || d.Remaining != 99 {
+				t.Errorf("%s: %v, %+v", name, err, d)
 			}
 		}
-		if d, err := nodes[0].Allow(t.Context(), name, key); err != nil || d.Remaining != 99 {
-			t.Errorf("%s: %v, %+v", name, err, d)
-		}
-	}
+	}, list...)
 }

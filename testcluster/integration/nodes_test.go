@@ -15,16 +15,28 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
-// nodes starts a cluster on free loopback ports. Without a set the
-// policy "default" is 100 from the first call on, whatever the time of day.
-func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Options)) []*murmurate.Node {
+// hundredADay is a default policy whose window starts at the first call, whatever the time of day.
+var hundredADay = policy.Policy{Name: policy.DefaultName, Limits: []limiter.Limit{
+	{Algorithm: limiter.FixedWindow, Count: 100, Period: 24 * time.Hour, Align: limiter.AlignFirst},
+}}
+
+// nodesOf returns the running nodes of c, in start order.
+func nodesOf(c *testcluster.Cluster) []*murmurate.Node {
+	var nodes []*murmurate.Node
+	for _, n := range c.Nodes() {
+		nodes = append(nodes, n.Node)
+	}
+	return nodes
+}
+
+// loopbackNodes starts a cluster on real sockets and real time. A nil set means hundredADay.
+func loopbackNodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Options)) []*murmurate.Node {
 	t.Helper()
 	if set == nil {
-		set = policies(t, policy.Policy{Name: policy.DefaultName, Limits: []limiter.Limit{
-			{Algorithm: limiter.FixedWindow, Count: 100, Period: 24 * time.Hour, Align: limiter.AlignFirst},
-		}})
+		set = policies(t, hundredADay)
 	}
 	var nodes []*murmurate.Node
 	var seed []string
@@ -53,14 +65,9 @@ func nodes(t testing.TB, size int, set *policy.Set, change ...func(*murmurate.Op
 // withoutStandby leaves what is asked of a dead owner to the failure mode.
 func withoutStandby(o *murmurate.Options) { o.NoStandby = true }
 
-func threeNodes(t testing.TB, set *policy.Set) []*murmurate.Node {
-	t.Helper()
-	return nodes(t, 3, set)
-}
-
 func TestParallelChecksOverThreeNodesAreExact(t *testing.T) {
 	t.Parallel()
-	nodes := threeNodes(t, nil)
+	nodes := loopbackNodes(t, 3, nil)
 	for round := range 10 {
 		var admitted atomic.Int64
 		var calls sync.WaitGroup
@@ -88,46 +95,51 @@ func TestParallelChecksOverThreeNodesAreExact(t *testing.T) {
 func TestEveryNodeGivesTheSameAnswer(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := threeNodes(t, nil)
-	for key := range 20 {
-		r := policy.Request{Policy: "default", Key: fmt.Sprint("same-", key)}
-		for i, n := range nodes {
-			d, err := n.Check(t.Context(), r)
-			if err != nil || d.Remaining != int64(99-i) || d.Source != limiter.SourceOwner {
-				t.Errorf("key %d by %s: %v, %+v", key, n.Name(), err, d)
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		for key := range 20 {
+			r := policy.Request{Policy: "default", Key: fmt.Sprint("same-", key)}
+			for i, n := range nodes {
+				d, err := n.Check(t.Context(), r)
+				if err != nil || d.Remaining != int64(99-i) || d.Source != limiter.SourceOwner {
+					t.Errorf("key %d by %s: %v, %+v", key, n.Name(), err, d)
+				}
+				mine, err := n.OwnerOf("default", r.Key)
+				theirs, _ := nodes[0].OwnerOf("default", r.Key)
+				if err != nil || mine != theirs {
+					t.Errorf("%s says that %s owns key %d, n1 says %s", n.Name(), mine, key, theirs)
+				}
 			}
-			mine, err := n.OwnerOf("default", r.Key)
-			theirs, _ := nodes[0].OwnerOf("default", r.Key)
-			if err != nil || mine != theirs {
-				t.Errorf("%s says that %s owns key %d, n1 says %s", n.Name(), mine, key, theirs)
+			if d, err := nodes[key%3].Reset(t.Context(), "default", r.Key); err != nil || d.Remaining != 100 {
+				t.Errorf("reset: %v, %+v", err, d)
 			}
 		}
-		if d, err := nodes[key%3].Reset(t.Context(), "default", r.Key); err != nil || d.Remaining != 100 {
-			t.Errorf("reset: %v, %+v", err, d)
-		}
-	}
+	}, hundredADay)
 }
 
 func TestSeveralLimitsAreAllOrNone(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := threeNodes(t, policies(t, policy.Policy{Name: "api", Limits: []limiter.Limit{
+	p := policy.Policy{Name: "api", Limits: []limiter.Limit{
 		{Name: "narrow", Algorithm: limiter.FixedWindow, Count: 3, Period: 24 * time.Hour, Align: limiter.AlignFirst},
 		{Name: "wide", Algorithm: limiter.TokenBucket, Count: 100, Period: 24 * time.Hour},
-	}}))
-	for i := range 9 {
-		d, err := nodes[i%3].Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
-		if err != nil || d.Allowed != (i < 3) {
-			t.Fatalf("call %d: %v, %+v", i+1, err, d)
+	}}
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		for i := range 9 {
+			d, err := nodes[i%3].Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
+			if err != nil || d.Allowed != (i < 3) {
+				t.Fatalf("call %d: %v, %+v", i+1, err, d)
+			}
+			wide := d.Limits[1]
+			if want := int64(100 - min(i+1, 3)); wide.Name != "api/wide" || wide.Remaining != want {
+				t.Errorf("call %d: the wide limit has %d left, want %d", i+1, wide.Remaining, want)
+			}
+			if i >= 3 && fmt.Sprint(d.DeniedBy()) != "[api/narrow]" {
+				t.Errorf("denied by %v", d.DeniedBy())
+			}
 		}
-		wide := d.Limits[1]
-		if want := int64(100 - min(i+1, 3)); wide.Name != "api/wide" || wide.Remaining != want {
-			t.Errorf("call %d: the wide limit has %d left, want %d", i+1, wide.Remaining, want)
-		}
-		if i >= 3 && fmt.Sprint(d.DeniedBy()) != "[api/narrow]" {
-			t.Errorf("denied by %v", d.DeniedBy())
-		}
-	}
+	}, p)
 }
 
 // A dead owner's keys are decided by the policy's failure mode, and every
@@ -140,7 +152,7 @@ func TestFailureModes(t *testing.T) {
 		policy.Policy{Name: "allow", Limits: limits, OnUnreachable: policy.Allow},
 		policy.Policy{Name: "deny", Limits: limits, OnUnreachable: policy.Deny},
 	)
-	nodes := nodes(t, 3, set, withoutStandby)
+	nodes := loopbackNodes(t, 3, set, withoutStandby)
 	asked, dead := nodes[0], nodes[2]
 	keys := map[string]string{"local": ownedBy(t, dead, "local"), "allow": ownedBy(t, dead, "allow"), "deny": ownedBy(t, dead, "deny")}
 	kill(dead)
@@ -177,7 +189,7 @@ func TestFailureModes(t *testing.T) {
 func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	running := nodes(t, 2, nil)
+	running := loopbackNodes(t, 2, nil)
 	used := keys(20)
 	check := func(n *murmurate.Node, key string, cost int64) bool {
 		d, err := n.Check(t.Context(), policy.Request{Policy: "default", Key: key, Cost: cost})
@@ -214,7 +226,7 @@ func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 func TestNodesOnOneHostAreTwo(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	pair := nodes(t, 2, nil)
+	pair := loopbackNodes(t, 2, nil)
 	owners := make(map[string]int)
 	for _, key := range keys(50) {
 		owner, err := pair[0].OwnerOf("default", key)
@@ -251,23 +263,25 @@ func TestTakenNameIsRefused(t *testing.T) {
 func TestBatchAnswersInOrder(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := threeNodes(t, nil)
-	rs := make([]policy.Request, 1000)
-	for i := range rs {
-		rs[i] = policy.Request{Policy: "default", Key: fmt.Sprint("k", i), Cost: int64(i%50 + 1)}
-	}
-	rs[500].Key = ""
-	for i, o := range nodes[0].CheckAll(t.Context(), rs) {
-		switch {
-		case i == 500:
-			if !errors.Is(o.Err, policy.ErrInput) {
-				t.Errorf("the bad item: %v", o.Err)
-			}
-		case o.Err != nil || o.Decision.Remaining != 100-rs[i].Cost:
-			t.Errorf("item %d: %v, %+v", i, o.Err, o.Decision)
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		rs := make([]policy.Request, 1000)
+		for i := range rs {
+			rs[i] = policy.Request{Policy: "default", Key: fmt.Sprint("k", i), Cost: int64(i%50 + 1)}
 		}
-	}
-	if got := nodes[0].CheckAll(t.Context(), nil); len(got) != 0 {
-		t.Errorf("an empty batch gave %v", got)
-	}
+		rs[500].Key = ""
+		for i, o := range nodes[0].CheckAll(t.Context(), rs) {
+			switch {
+			case i == 500:
+				if !errors.Is(o.Err, policy.ErrInput) {
+					t.Errorf("the bad item: %v", o.Err)
+				}
+			case o.Err != nil || o.Decision.Remaining != 100-rs[i].Cost:
+				t.Errorf("item %d: %v, %+v", i, o.Err, o.Decision)
+			}
+		}
+		if got := nodes[0].CheckAll(t.Context(), nil); len(got) != 0 {
+			t.Errorf("an empty batch gave %v", got)
+		}
+	}, hundredADay)
 }

@@ -105,68 +105,70 @@ func TestResetPolicyKeepsEverythingElse(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	p := policy.Policy{Name: "p", Key: []string{"attr:user"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour}}
-	members := threeNodes(t, policies(t, p, atOnce("slots", 1)))
-	n, ctx := members[0], t.Context()
-	ana, inline := described{"user": "ana"}, policy.Request{Key: "k", Isolated: true, Limit: &logOf(1, time.Hour)[0]}
-	inline.Limit.Name = "p"
-	describe := func() (text string) {
-		for i := range 20 {
-			owner, _ := n.OwnerOf("p", fmt.Sprint(i))
-			fingerprint, _ := n.Fingerprint("p", fmt.Sprint(i))
-			text += owner + fingerprint
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		members := nodesOf(c)
+		n, ctx := members[0], t.Context()
+		ana, inline := described{"user": "ana"}, policy.Request{Key: "k", Isolated: true, Limit: &logOf(1, time.Hour)[0]}
+		inline.Limit.Name = "p"
+		describe := func() (text string) {
+			for i := range 20 {
+				owner, _ := n.OwnerOf("p", fmt.Sprint(i))
+				fingerprint, _ := n.Fingerprint("p", fmt.Sprint(i))
+				text += owner + fingerprint
+			}
+			return text
 		}
-		return text
-	}
-	before := describe()
-	estimate, _ := n.Check(ctx, policy.Request{Policy: "p", Attributes: ana, Receipt: true})
-	exhaust(t, n, ana)
-	_, _ = n.Check(ctx, inline)
-	lease, _ := n.Grant(ctx, of("slots", "k"))
-	if _, err := n.SetOverride("p", "bob", blocked, 0); err != nil {
-		t.Fatal(err)
-	}
-	resetPolicy(t, n, "p")
-	resetPolicy(t, n, "slots")
+		before := describe()
+		estimate, _ := n.Check(ctx, policy.Request{Policy: "p", Attributes: ana, Receipt: true})
+		exhaust(t, n, ana)
+		_, _ = n.Check(ctx, inline)
+		lease, _ := n.Grant(ctx, of("slots", "k"))
+		if _, err := n.SetOverride("p", "bob", blocked, 0); err != nil {
+			t.Fatal(err)
+		}
+		resetPolicy(t, n, "p")
+		resetPolicy(t, n, "slots")
 
-	if _, err := n.Settle(ctx, estimate.Receipt, 50); err != nil {
-		t.Errorf("an earlier receipt: %v", err)
-	}
-	if got := exhaust(t, n, ana); got != 2 {
-		t.Errorf("%d admitted, want 2", got)
-	}
-	fingerprint, _ := n.Fingerprint("p", "attr:user=ana")
-	resetTarget(t, n, policy.Target{Key: fingerprint}, false)
-	estimate, _ = n.Check(ctx, policy.Request{Policy: "p", Attributes: ana, Receipt: true})
-	if d, err := members[1].Settle(ctx, estimate.Receipt, 2); err != nil || d.Remaining != 0 {
-		t.Errorf("a later receipt: %+v, %v", d, err)
-	}
-	wantRemaining(t, n, "p", fingerprint, 0)
+		if _, err := n.Settle(ctx, estimate.Receipt, 50); err != nil {
+			t.Errorf("an earlier receipt: %v", err)
+		}
+		if got := exhaust(t, n, ana); got != 2 {
+			t.Errorf("%d admitted, want 2", got)
+		}
+		fingerprint, _ := n.Fingerprint("p", "attr:user=ana")
+		resetTarget(t, n, policy.Target{Key: fingerprint}, false)
+		estimate, _ = n.Check(ctx, policy.Request{Policy: "p", Attributes: ana, Receipt: true})
+		if d, err := members[1].Settle(ctx, estimate.Receipt, 2); err != nil || d.Remaining != 0 {
+			t.Errorf("a later receipt: %+v, %v", d, err)
+		}
+		wantRemaining(t, n, "p", fingerprint, 0)
 
-	later := acquire(t, n, of("slots", "k"))
-	if released, err := n.Release(ctx, lease.Token); err != nil || !released || free(t, n, "slots", "k") != 0 {
-		t.Errorf("an earlier lease: released %v, %v, and it must not free the later one's slot", released, err)
-	}
-	release(t, later)
+		later := acquire(t, n, of("slots", "k"))
+		if released, err := n.Release(ctx, lease.Token); err != nil || !released || free(t, n, "slots", "k") != 0 {
+			t.Errorf("an earlier lease: released %v, %v, and it must not free the later one's slot", released, err)
+		}
+		release(t, later)
 
-	if d, _ := n.Check(ctx, inline); d.Allowed {
-		t.Error("an isolated limit with the policy's name was reset")
-	}
-	if decideIn(t, n, described{"user": "bob"}).Allowed || len(n.Overrides()) != 1 {
-		t.Errorf("the overrides are %+v", n.Overrides())
-	}
-	if describe() != before {
-		t.Error("owners or fingerprints have changed")
-	}
-	record, _ := overrideindex.ResetRecord("p")
-	if _, err := n.SetOverride("p", record.String(), blocked, 0); !errors.Is(err, policy.ErrInput) {
-		t.Errorf("an override in place of the reset: %v", err)
-	}
-	if removed, _ := n.RemoveOverride("p", record.String()); removed {
-		t.Error("the reset was removed")
-	}
-	if err := n.ResetPolicy("none"); !errors.Is(err, policy.ErrUnknownPolicy) {
-		t.Errorf("an unknown policy: %v", err)
-	}
+		if d, _ := n.Check(ctx, inline); d.Allowed {
+			t.Error("an isolated limit with the policy's name was reset")
+		}
+		if decideIn(t, n, described{"user": "bob"}).Allowed || len(n.Overrides()) != 1 {
+			t.Errorf("the overrides are %+v", n.Overrides())
+		}
+		if describe() != before {
+			t.Error("owners or fingerprints have changed")
+		}
+		record, _ := overrideindex.ResetRecord("p")
+		if _, err := n.SetOverride("p", record.String(), blocked, 0); !errors.Is(err, policy.ErrInput) {
+			t.Errorf("an override in place of the reset: %v", err)
+		}
+		if removed, _ := n.RemoveOverride("p", record.String()); removed {
+			t.Error("the reset was removed")
+		}
+		if err := n.ResetPolicy("none"); !errors.Is(err, policy.ErrUnknownPolicy) {
+			t.Errorf("an unknown policy: %v", err)
+		}
+	}, p, atOnce("slots", 1))
 }
 
 // The record of a reset never expires, so it must not count as data of the old key.

@@ -19,6 +19,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 // described is a request with an address ("ip"), and headers and attributes by name.
@@ -84,37 +85,40 @@ func resetTarget(t *testing.T, n *murmurate.Node, target policy.Target, notFound
 func TestResetByAttributesEndsALockout(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	cluster := threeNodes(t, policies(t, policy.Policy{
+	p := policy.Policy{
 		Name: "p", Key: []string{"attr:user", "ip"}, Limits: logOf(2, time.Hour), Cooldown: policy.Cooldown{For: time.Hour},
 		Exempt: []policy.Exemption{{CIDR: "10.0.0.0/8"}},
-	}))
-	ana, bob := described{"user": "ana", "ip": "2001:db8::1"}, described{"user": "bob", "ip": "2001:db8::1"}
-	exhaust(t, cluster[0], bob)
-	for _, n := range cluster {
-		if got := exhaust(t, n, ana); got != 2 {
-			t.Errorf("%s admitted %d, want 2", n.Name(), got)
-		}
-		if c := resetTarget(t, n, policy.Target{Key: "ana"}, true); !slices.Equal(c.Needs, []string{"attr:user", "ip"}) {
-			t.Errorf("a bare value needs %q", c.Needs)
-		}
-		if c := resetTarget(t, n, policy.Target{Attributes: described{"user": "ana"}}, true); !slices.Equal(c.Needs, []string{"ip"}) {
-			t.Errorf("a request without an address needs %q", c.Needs)
-		}
-		if c := resetTarget(t, n, policy.Target{Attributes: described{"user": "ana", "ip": "2001:db8::2"}}, false); c.Hint != "" || c.Decision.Remaining != 2 {
-			t.Errorf("got %+v", c)
-		}
-		resetTarget(t, n, policy.Target{Attributes: ana}, true)
 	}
-	if decideIn(t, cluster[0], bob).Allowed {
-		t.Error("another user was reset too")
-	}
-	exempt := policy.Target{Policy: "p", Attributes: described{"user": "ana", "ip": "10.0.0.1"}}
-	if c := resetTarget(t, cluster[0], exempt, true); !strings.Contains(c.Hint, "exempts") {
-		t.Errorf("the hint for an exempt request is %q", c.Hint)
-	}
-	if _, err := cluster[0].SetTargetOverride(exempt, blocked, 0); !errors.Is(err, policy.ErrInput) {
-		t.Errorf("override of an exempt request: %v", err)
-	}
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		cluster := nodesOf(c)
+		ana, bob := described{"user": "ana", "ip": "2001:db8::1"}, described{"user": "bob", "ip": "2001:db8::1"}
+		exhaust(t, cluster[0], bob)
+		for _, n := range cluster {
+			if got := exhaust(t, n, ana); got != 2 {
+				t.Errorf("%s admitted %d, want 2", n.Name(), got)
+			}
+			if c := resetTarget(t, n, policy.Target{Key: "ana"}, true); !slices.Equal(c.Needs, []string{"attr:user", "ip"}) {
+				t.Errorf("a bare value needs %q", c.Needs)
+			}
+			if c := resetTarget(t, n, policy.Target{Attributes: described{"user": "ana"}}, true); !slices.Equal(c.Needs, []string{"ip"}) {
+				t.Errorf("a request without an address needs %q", c.Needs)
+			}
+			if c := resetTarget(t, n, policy.Target{Attributes: described{"user": "ana", "ip": "2001:db8::2"}}, false); c.Hint != "" || c.Decision.Remaining != 2 {
+				t.Errorf("got %+v", c)
+			}
+			resetTarget(t, n, policy.Target{Attributes: ana}, true)
+		}
+		if decideIn(t, cluster[0], bob).Allowed {
+			t.Error("another user was reset too")
+		}
+		exempt := policy.Target{Policy: "p", Attributes: described{"user": "ana", "ip": "10.0.0.1"}}
+		if c := resetTarget(t, cluster[0], exempt, true); !strings.Contains(c.Hint, "exempts") {
+			t.Errorf("the hint for an exempt request is %q", c.Hint)
+		}
+		if _, err := cluster[0].SetTargetOverride(exempt, blocked, 0); !errors.Is(err, policy.ErrInput) {
+			t.Errorf("override of an exempt request: %v", err)
+		}
+	}, p)
 }
 
 func TestResetFindsACooldownWithoutUsage(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 // waitPolicies has a bucket of one unit a second, a queue that serves one a
@@ -255,13 +256,17 @@ func TestWaitEndsWithTheNode(t *testing.T) {
 func TestWaitOutlastsTheOwnersAbsence(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
-	nodes := nodes(t, 2, policies(t, policy.Policy{Name: "deny", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}), withoutStandby)
-	key := ownedBy(t, nodes[1], "deny")
-	kill(nodes[1])
-	ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
-	defer cancel()
-	d, err := nodes[0].Wait(ctx, "deny", key)
-	if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil || d.Source != limiter.SourceFailClosed {
-		t.Errorf("%v, %+v", err, d)
-	}
+	p := policy.Policy{Name: "deny", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}
+	o := testcluster.Options{NoStandby: true, Policies: []policy.Policy{p}}
+	testcluster.RunWith(t, 2, o, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := nodesOf(c)
+		key := ownedBy(t, nodes[1], "deny")
+		c.Kill("n2")
+		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
+		defer cancel()
+		d, err := nodes[0].Wait(ctx, "deny", key)
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil || d.Source != limiter.SourceFailClosed {
+			t.Errorf("%v, %+v", err, d)
+		}
+	})
 }
