@@ -59,7 +59,7 @@ func TestBatchesWhileANodeJoins(t *testing.T) {
 
 // Bursts that the bucket holds are admitted, though the first check of each asks for a lease
 // that the others cannot wait for.
-func TestLeasesSpareBursts(t *testing.T) {
+func TestTokenLoansDoNotDenyBursts(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
@@ -80,7 +80,7 @@ func TestLeasesSpareBursts(t *testing.T) {
 }
 
 // Nothing of an earlier batch shows in one that has its memory, whatever stood in a place before.
-func TestCheckAllIntoIsCheck(t *testing.T) {
+func TestCheckAllIntoMatchesCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		narrow, twin := hourly(2), named("twin", hourly(3))

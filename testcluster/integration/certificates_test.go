@@ -16,7 +16,7 @@ import (
 
 // A cluster changes the authority of its certificates while it runs, by the
 // order that SetCertificates names, and who comes later has the new ones only.
-func TestAuthorityOfPeersIsReplaced(t *testing.T) {
+func TestPeerCARotation(t *testing.T) {
 	t.Parallel()
 	oldCert, oldKey := testkit.SelfSigned(t)
 	cert, key := testkit.SelfSigned(t)
@@ -65,7 +65,7 @@ func TestAuthorityOfPeersIsReplaced(t *testing.T) {
 	testkit.Eventually(t, "the third to reach all, and to be reached", allReached)
 }
 
-func TestSetCertificatesFaults(t *testing.T) {
+func TestSetCertificatesFailsWithoutTLS(t *testing.T) {
 	t.Parallel()
 	cert, key := testkit.SelfSigned(t)
 	n := start(t, murmurate.Options{Alone: true})
@@ -75,7 +75,7 @@ func TestSetCertificatesFaults(t *testing.T) {
 }
 
 // scenario 57: broken TLS between peers silently admitted everything.
-func TestPeersThatDistrustEachOtherSaySo(t *testing.T) {
+func TestUntrustedPeerCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
 	options := func(name string) murmurate.Options {

@@ -80,7 +80,7 @@ func TestCooldownOfAPolicy(t *testing.T) {
 // Those who wait do not keep themselves out, though all ask at the same time:
 // each goes a second after the other. A cool-down that somebody else began is
 // waited out.
-func TestWhoWaitsBeginsNoCooldown(t *testing.T) {
+func TestWaitStartsNoCooldown(t *testing.T) {
 	coolingNode(t, func(t *testing.T, n *murmurate.Node) {
 		for _, policyName := range []string{"login", "strict"} {
 			begin := time.Now()
@@ -114,7 +114,7 @@ func TestWhoWaitsBeginsNoCooldown(t *testing.T) {
 
 // The node that owns the key keeps the cool-down, whoever asks, and learns of
 // it who is patient.
-func TestCooldownIsTheOwners(t *testing.T) {
+func TestOwnerKeepsTheCooldown(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	p := policy.Policy{

@@ -198,7 +198,7 @@ func TestNamedCostsOfAHotKey(t *testing.T) {
 	}, llm())
 }
 
-func TestNamedCostsOutliveTheNode(t *testing.T) {
+func TestNamedCostsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	plan := policy.Policy{Name: "plan", Limits: []limiter.Limit{
 		yearly("calls", limiter.Quota, 10, limiter.Requests), yearly("input", limiter.Quota, 1000, limiter.Tokens), yearly("output", limiter.Quota, 500, limiter.Tokens),
@@ -253,7 +253,7 @@ func TestWaitCheckWithoutAPolicy(t *testing.T) {
 }
 
 // A remembered denial at a cost of 0 gives the right wait for a higher cost.
-func TestRememberedDenialOfNoCost(t *testing.T) {
+func TestCachedDenialAtZeroCost(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {

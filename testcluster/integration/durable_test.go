@@ -52,7 +52,7 @@ func taker(t *testing.T) func(n *murmurate.Node, cost int64, allowed bool, remai
 }
 
 // A quota goes on where it was, whatever became of the node.
-func TestQuotaOutlivesTheNode(t *testing.T) {
+func TestQuotaSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	run, take := runs(t, monthly), taker(t)
 	run(func(n *murmurate.Node) { take(n, 6, true, 4) })
@@ -84,7 +84,7 @@ func TestRestartsTakeNothingFromAQuota(t *testing.T) {
 }
 
 // What a settlement gives back is not spent after a restart.
-func TestRefundOfAQuotaOutlivesTheNode(t *testing.T) {
+func TestQuotaRefundSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	run, take := runs(t, monthly), taker(t)
 	run(func(n *murmurate.Node) {
@@ -98,7 +98,7 @@ func TestRefundOfAQuotaOutlivesTheNode(t *testing.T) {
 
 // What an override admits is on disk as well, and of the same quota: also of an
 // override that does not say so, as those of Go and of earlier versions.
-func TestOverrideOfAQuotaOutlivesTheNode(t *testing.T) {
+func TestQuotaOverrideSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	run, take := runs(t, monthly), taker(t)
 	more := monthly.Limits[0]
@@ -123,7 +123,7 @@ func TestOverrideOfAQuotaOutlivesTheNode(t *testing.T) {
 
 // A data directory that is taken away is a condition of readiness, and no reason
 // to take the node away as well.
-func TestDataDirThatIsTakenAway(t *testing.T) {
+func TestRemovedDataDirIsReported(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	node := start(t, murmurate.Options{Alone: true, DataDir: dir})
@@ -172,7 +172,7 @@ func TestDurableLimitNeedsADataDir(t *testing.T) {
 // An asker has the policies, and the owner no place for the counter, or is gone:
 // nobody has a share of a durable limit, so local denies as deny does, and a quota
 // that nobody looked at is not called used up.
-func TestDurableLimitThatNobodyCounts(t *testing.T) {
+func TestDurableLimitDeniesWithoutADurableOwner(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	rated, kept, forgetful := monthly, monthly, monthly

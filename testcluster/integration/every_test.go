@@ -124,7 +124,7 @@ func TestPoliciesOfARequestChargeAllOrNone(t *testing.T) {
 	}, siteRules()...)
 }
 
-func TestWhatPoliciesSayOfARequest(t *testing.T) {
+func TestDecisionsOfMatchingPolicies(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		why     string
@@ -173,7 +173,7 @@ func TestWhatPoliciesSayOfARequest(t *testing.T) {
 
 // A check that only gives a key has no request to match, but has the
 // overrides of its key.
-func TestOverridesOfAGivenKey(t *testing.T) {
+func TestOverridesApplyToAnExplicitKey(t *testing.T) {
 	t.Parallel()
 	p := policy.Policy{Name: "api", Limits: []limiter.Limit{hourly(3)}, Cost: policy.Cost{Default: 2}, Overrides: []policy.Override{
 		{Key: "leaked", Blocked: true},
@@ -226,7 +226,7 @@ func TestPoliciesOfARequestAreObserved(t *testing.T) {
 
 // Of two policies of one request whose owners are away, each fails in its own
 // way.
-func TestEachPolicyFailsInItsOwnWay(t *testing.T) {
+func TestEachPolicyUsesItsOwnFailureMode(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	limits := []limiter.Limit{hourly(100)}
@@ -284,7 +284,7 @@ func TestExplain(t *testing.T) {
 
 // A policy keyed by global needs no key of whoever names it, and a default key
 // is for policies that have none.
-func TestKeysThatNeedNotBeGiven(t *testing.T) {
+func TestGlobalAndDefaultKeys(t *testing.T) {
 	t.Parallel()
 	rules := append(siteRules(), policy.Policy{Name: "keyless", Limits: []limiter.Limit{hourly(3)}})
 	node := start(t, murmurate.Options{Alone: true, Policies: policies(t, rules...)})
@@ -307,7 +307,7 @@ func TestKeysThatNeedNotBeGiven(t *testing.T) {
 
 // A trial beside an admission is among those who denied, and beside a denial
 // that is not its own it is not.
-func TestShadowAmongThoseWhoDenied(t *testing.T) {
+func TestDeniedByListsShadowPoliciesOnlyIfAllowed(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true, Policies: policies(t,
 		policy.Policy{Name: "tried", Shadow: true, Key: []string{"global"}, Limits: []limiter.Limit{hourly(1)}},

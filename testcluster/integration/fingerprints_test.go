@@ -49,7 +49,7 @@ func TestFingerprintsStandForKeys(t *testing.T) {
 
 // What only begins like a fingerprint is refused to those who look, who have
 // mistyped it, and is a key like others to those who take.
-func TestSlipsInFingerprints(t *testing.T) {
+func TestMalformedFingerprints(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true})
 	ctx := t.Context()
@@ -75,7 +75,7 @@ func TestSlipsInFingerprints(t *testing.T) {
 
 // Who waits is looked for under the key that will be charged, whatever it
 // looks like.
-func TestWaitersAreNoFingerprints(t *testing.T) {
+func TestWaitTreatsAFingerprintAsAKey(t *testing.T) {
 	t.Parallel()
 	limits := []limiter.Limit{{Algorithm: limiter.LeakyBucket, Count: 1, Period: time.Hour, Burst: 5}}
 	node := start(t, murmurate.Options{Alone: true, Policies: policies(t, policy.Policy{Name: "p", Limits: limits})})

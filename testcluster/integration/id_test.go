@@ -220,7 +220,7 @@ func TestRepeatOnADurableLimit(t *testing.T) {
 }
 
 // A share admits two calls. "early" is repeated at the owner during the split, and "late" after it.
-func TestRepeatOfWhatAShareAdmitted(t *testing.T) {
+func TestRepeatOfACallAdmittedByAShare(t *testing.T) {
 	runShared(t, 3, func(c shareTrial) {
 		t, n1, n2 := c.t, c.Node("n1").Node, c.Node("n2").Node
 		rate := policy.Request{Policy: "api", Key: keyOf(t, n1, "api", "n2")}

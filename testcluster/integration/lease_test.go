@@ -76,7 +76,7 @@ func TestReleaseTwiceFreesOne(t *testing.T) {
 }
 
 // A lease is renewed for as long as its holder takes.
-func TestLeaseIsRenewedForEver(t *testing.T) {
+func TestLeaseIsRenewedIndefinitely(t *testing.T) {
 	t.Parallel()
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 		r := of("api", "k")
@@ -97,7 +97,7 @@ func TestLeaseIsRenewedForEver(t *testing.T) {
 
 // A slot that nobody renews is back at its TTL, and not before; its lease does
 // not come back.
-func TestUnrenewedSlotIsBackAtItsTTL(t *testing.T) {
+func TestUnrenewedSlotExpiresAtItsTTL(t *testing.T) {
 	t.Parallel()
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 		grant, err := n.Grant(t.Context(), of("api", "k"))
@@ -150,7 +150,7 @@ func TestResetEndsLeases(t *testing.T) {
 }
 
 // Ten waiters that want equally much get equally much, in turn.
-func TestWaitersAreServedInTurn(t *testing.T) {
+func TestSlotWaitersAreServedInOrder(t *testing.T) {
 	t.Parallel()
 	testcluster.Lone(t, func(t *testing.T, n *murmurate.Node) {
 		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
@@ -233,7 +233,7 @@ func TestWaitAcquireGivesUp(t *testing.T) {
 	}, atOnce("api", 1), atOnce("none", 0))
 }
 
-func TestAcquireRefuses(t *testing.T) {
+func TestAcquireRejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t, atOnce("api", 1), policy.Policy{
 		Name: "rate", Limits: []limiter.Limit{limiter.PerMinute(5)}})})
@@ -260,7 +260,7 @@ func TestAcquireRefuses(t *testing.T) {
 
 // A policy that counts nothing for a key occupies nothing, and one that blocks
 // it denies.
-func TestLeasesOfExceptions(t *testing.T) {
+func TestLeasesUnderOverridesAndShadowPolicies(t *testing.T) {
 	t.Parallel()
 	p := atOnce("api", 1)
 	p.Overrides = []policy.Override{{Key: "vip", Unlimited: true}, {Key: "thief", Blocked: true}}
@@ -286,7 +286,7 @@ func TestLeasesOfExceptions(t *testing.T) {
 }
 
 // Many leases one after the other leave nothing behind, in memory or running.
-func TestLeasesLeaveNothing(t *testing.T) {
+func TestLeasesDoNotLeak(t *testing.T) {
 	testkit.FullOnly(t)
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t, atOnce("api", 100))})
 	cycle := func(i int) { release(t, acquire(t, n, of("api", fmt.Sprint(i%50)))) }

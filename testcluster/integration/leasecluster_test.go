@@ -66,7 +66,7 @@ func crowd(t *testing.T, nodes []*murmurate.Node, holders int, limit int64, hold
 }
 
 // 1,000 holders of random length share 100 slots over three nodes.
-func TestCrowdOverThreeNodes(t *testing.T) {
+func TestSlotContentionOverThreeNodes(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(time.Millisecond, time.Millisecond)
@@ -77,7 +77,7 @@ func TestCrowdOverThreeNodes(t *testing.T) {
 	}, atOnce("api", 100))
 }
 
-func TestCrowdOverRealNodes(t *testing.T) {
+func TestSlotContentionOverLoopback(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	nodes := loopbackNodes(t, 3, policies(t, atOnce("api", 10)))
@@ -85,7 +85,7 @@ func TestCrowdOverRealNodes(t *testing.T) {
 }
 
 // The waiters of every node get their part of what is free, whichever owns it.
-func TestNodesShareWhatIsFree(t *testing.T) {
+func TestWaitersOnEveryNodeGetSlots(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
@@ -143,7 +143,7 @@ func TestKilledHolder(t *testing.T) {
 
 // A lease outlives an outage of its owner that is shorter than what is left of
 // its TTL, and says so when it does not.
-func TestLeaseWhileItsOwnerIsOutOfReach(t *testing.T) {
+func TestLeaseWhileItsOwnerIsUnreachable(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
@@ -177,7 +177,7 @@ func TestLeaseWhileItsOwnerIsOutOfReach(t *testing.T) {
 
 // What cannot be released because the owner is out of reach is released when
 // it is back, before the TTL would do it.
-func TestReleaseWhileTheOwnerIsOutOfReach(t *testing.T) {
+func TestReleaseWhileTheOwnerIsUnreachable(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.RunWith(t, 3, testcluster.Options{Policies: []policy.Policy{atOnce("api", 2)}, NoStandby: true}, func(t *testing.T, c *testcluster.Cluster) {
@@ -210,7 +210,7 @@ func TestReleaseWhileTheOwnerIsOutOfReach(t *testing.T) {
 }
 
 // While the owner is out of reach the failure mode says what a lease is worth.
-func TestLeasesOfTheFailureModes(t *testing.T) {
+func TestLeasesInEachFailureMode(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	all := []policy.Policy{atOnce("local", 6), atOnce("allow", 6), atOnce("deny", 6)}

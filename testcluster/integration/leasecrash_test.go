@@ -13,7 +13,7 @@ import (
 
 // I12: a slot is granted when the owner's standby has it, so a crash in the very
 // next moment frees none: nor does the crash of that standby after it.
-func TestSlotsOutliveCrashes(t *testing.T) {
+func TestSlotsSurviveCrashes(t *testing.T) {
 	t.Parallel()
 	const slots = 5
 	testcluster.Run(t, 5, func(t *testing.T, c *testcluster.Cluster) {
@@ -40,7 +40,7 @@ func TestSlotsOutliveCrashes(t *testing.T) {
 
 // I12: slots that the smaller side of a cut has granted count when it has healed, and are renewed
 // and released as any others.
-func TestSlotsOutliveCuts(t *testing.T) {
+func TestSlotsSurviveSplits(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	slots := atOnce("api", 9)

@@ -16,7 +16,7 @@ import (
 
 // What is acquired at an estimate is settled by its receipt, over several
 // policies and owners, and its slots are released by the lease.
-func TestWhatWasAcquiredIsSettled(t *testing.T) {
+func TestAcquiredCostIsSettled(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	slots, jobs := atOnce("slots", 2), named("jobs", hourly(100))
@@ -94,7 +94,7 @@ func TestSlotsAloneAreNotSettled(t *testing.T) {
 
 // What a durable quota is settled at outlives the node, if it is more than was
 // estimated. What was given back may count as spent, and never the other way.
-func TestSettledQuotaOutlivesTheNode(t *testing.T) {
+func TestSettledQuotaSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	o := murmurate.Options{Alone: true, DataDir: t.TempDir(), Policies: policies(t, monthly)}
 	run := func(steps func(n *murmurate.Node)) {

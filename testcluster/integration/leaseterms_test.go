@@ -75,7 +75,7 @@ func TestCooldownOfSlots(t *testing.T) {
 
 // Who waits for a slot is looked for under the key that will be charged, by
 // whatever it is given.
-func TestWaitersForSlotsAreLookedFor(t *testing.T) {
+func TestWaitAcquirePeeksAtTheKeyItCharges(t *testing.T) {
 	t.Parallel()
 	p := atOnce("api", 1)
 	p.Key = []string{"attr:user"}

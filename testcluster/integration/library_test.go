@@ -50,7 +50,7 @@ func TestAllowAndPeek(t *testing.T) {
 	}
 }
 
-func TestTakeByALimitMadeInCode(t *testing.T) {
+func TestTakeWithAnInlineLimit(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true})
 	admitted := func(l limiter.Limit) (n int) {
@@ -127,7 +127,7 @@ func TestNodesOfOneProcessShareNothing(t *testing.T) {
 }
 
 // A request's own failure mode goes before the policy's.
-func TestRequestBringsItsFailureMode(t *testing.T) {
+func TestRequestOverridesTheFailureMode(t *testing.T) {
 	t.Parallel()
 	p := policy.Policy{Name: "p", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}
 	o := testcluster.Options{NoStandby: true, Policies: []policy.Policy{p}}
@@ -193,7 +193,7 @@ func TestAfterCloseTheFailureModeDecides(t *testing.T) {
 }
 
 // To cancel a check is no way around a limit, whatever the failure mode.
-func TestWhoLeavesIsNotAdmitted(t *testing.T) {
+func TestCanceledCheckIsNotAdmitted(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	list := []policy.Policy{

@@ -37,7 +37,7 @@ func startLogged(t *testing.T, dir string, log *testkit.Log, p policy.Policy) *m
 	return start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: policies(t, p), Logger: slog.New(slog.NewTextHandler(log, nil))})
 }
 
-func TestQuotaKeepsItsCountsOrSaysHowTo(t *testing.T) {
+func TestChangedQuotaKeepsItsCountsOrWarns(t *testing.T) {
 	t.Parallel()
 	weekly, otherKey, otherName := monthlyQuota, apiWith(monthlyQuota), apiWith(monthlyQuota)
 	weekly.Period, otherKey.Key, otherName.Name = 7*24*time.Hour, []string{"attr:team"}, "v2"

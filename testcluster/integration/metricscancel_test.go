@@ -33,7 +33,7 @@ func (m *monitored) wantNoOutage(name string, offset int) {
 	}
 }
 
-func TestCancelledCallersAreNoOutage(t *testing.T) {
+func TestCanceledCallsAreNotAnOutage(t *testing.T) {
 	matching := func(name, path string, mode policy.Unreachable) policy.Policy {
 		p := apiOf(1000)
 		p.Name, p.Match, p.Key, p.OnUnreachable = name, policy.Match{Path: path}, []string{"global"}, mode
@@ -113,7 +113,7 @@ func TestCancelledCallersAreNoOutage(t *testing.T) {
 }
 
 // A wait's deadline can end during a call to the owner, or in the queue.
-func TestWaitThatTimesOutIsNoOutage(t *testing.T) {
+func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 	slot := oneSlot("slot")
 	slot.Limits[0].Count = 2 // so that a share has a slot
 	runMonitored(t, 2, withPolicies(slot), func(t *testing.T, c *monitored) {

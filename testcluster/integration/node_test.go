@@ -46,7 +46,7 @@ func start(t testing.TB, o murmurate.Options) *murmurate.Node {
 	return node
 }
 
-func TestAloneNodeLimits(t *testing.T) {
+func TestLoneNodeEnforcesLimits(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true})
 	for i := range 101 {
@@ -85,7 +85,7 @@ func TestResetAndPeek(t *testing.T) {
 	}
 }
 
-func TestWrongRequestsChargeNothing(t *testing.T) {
+func TestInvalidRequestsChargeNothing(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true})
 	limit := func(l limiter.Limit) *limiter.Limit { return &l }
@@ -168,7 +168,7 @@ func TestNewKeysOfAFullNode(t *testing.T) {
 	}
 }
 
-func TestOptionsNameEveryFault(t *testing.T) {
+func TestStartReportsEveryInvalidOption(t *testing.T) {
 	t.Parallel()
 	_, err := murmurate.Start(t.Context(), murmurate.Options{
 		Gossip: "0.0.0.0:0", Peer: "localhost:1", Deadline: -1, MaxKeys: -1, Role: "client",
@@ -200,7 +200,7 @@ func TestPortInUseSaysWhatToChange(t *testing.T) {
 
 // Many lives leave nothing behind. Goroutines are goleak's to find; this
 // looks at the heap.
-func TestStartAndCloseLeaveNothing(t *testing.T) {
+func TestStartAndCloseDoNotLeak(t *testing.T) {
 	testkit.FullOnly(t)
 	heap := func() uint64 {
 		var m runtime.MemStats
@@ -249,7 +249,7 @@ func TestLogNamesTheOutageOnceAndNoKey(t *testing.T) {
 
 // Who is denied is in the log: one of many, by the fingerprint that an
 // operator can look up, and never by the key.
-func TestLogNamesWhoIsDenied(t *testing.T) {
+func TestDenialsAreLoggedByFingerprint(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
 	limit := []limiter.Limit{{Name: "few", Algorithm: limiter.FixedWindow, Count: 1, Period: time.Hour}}

@@ -223,7 +223,7 @@ func TestStartingNodeAdmitsNothingExtra(t *testing.T) {
 
 // scenario 29 of the faults that other limiters shipped: two nodes on one
 // host became one, because peers were told apart by their address.
-func TestNodesOnOneHostAreTwo(t *testing.T) {
+func TestNodesOnOneHostAreDistinct(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	pair := loopbackNodes(t, 2, nil)
@@ -246,7 +246,7 @@ func TestNodesOnOneHostAreTwo(t *testing.T) {
 	}
 }
 
-func TestTakenNameIsRefused(t *testing.T) {
+func TestDuplicateNameIsRefused(t *testing.T) {
 	t.Parallel()
 	first := start(t, murmurate.Options{Name: "same", Gossip: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 	_, err := murmurate.Start(t.Context(), murmurate.Options{

@@ -191,7 +191,7 @@ func TestOverrideExpiresEverywhereAtOnce(t *testing.T) {
 
 // Two sides of a cut set one key, and a third one removes another: afterwards
 // all have what was said last.
-func TestTheLastOverrideHoldsAfterACut(t *testing.T) {
+func TestLatestOverrideWinsAfterASplit(t *testing.T) {
 	testkit.FullOnly(t)
 	withClients(t, false, func(t *testing.T, c *testcluster.Cluster) {
 		override(t, c.Node("n1").Node, "removed", blocked, 0)

@@ -81,7 +81,7 @@ func alone(t *testing.T, list ...policy.Policy) *murmurate.Node {
 	return start(t, murmurate.Options{Alone: true, Policies: policies(t, list...)})
 }
 
-func TestOverrideHoldsUnderEveryName(t *testing.T) {
+func TestOverrideAppliesToEverySpellingOfAKey(t *testing.T) {
 	t.Parallel()
 	n := alone(t, keyed())
 	const plain, made, other = "secret", "header:x-user=secret", "ip=192.0.2.1"
@@ -117,7 +117,7 @@ func TestOverrideHoldsUnderEveryName(t *testing.T) {
 
 // What is set by the fingerprint of one spelling gives way to what is set for
 // the key.
-func TestOverrideByFingerprintGivesWay(t *testing.T) {
+func TestOverrideByKeyReplacesOverrideByFingerprint(t *testing.T) {
 	t.Parallel()
 	n := alone(t, keyed())
 	fp, err := n.Fingerprint("api", "secret")
@@ -138,7 +138,7 @@ func TestOverrideByFingerprintGivesWay(t *testing.T) {
 
 // A fingerprint is for those who look. A client that sends another's as its
 // key gets nothing of what was set for that one.
-func TestFingerprintsAreNotTaken(t *testing.T) {
+func TestFingerprintSentAsAKeyGetsNoOverride(t *testing.T) {
 	t.Parallel()
 	n := alone(t, keyed())
 	set := override(t, n, "secret", unlimited, 0)
@@ -207,7 +207,7 @@ func TestWaitFollowsOverrides(t *testing.T) {
 	})
 }
 
-func TestOverridesThatMakeNoSense(t *testing.T) {
+func TestInvalidOverridesAreRefused(t *testing.T) {
 	t.Parallel()
 	everybody := policy.Policy{Name: "everybody", Key: []string{"global"}, Limits: []limiter.Limit{hourly(5)}}
 	n := alone(t, keyed(), everybody)

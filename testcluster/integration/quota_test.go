@@ -21,7 +21,7 @@ var plan = policy.Policy{Name: "plan", Limits: []limiter.Limit{
 }}
 
 // A policy's status on a denial is that of the limit with the longest wait.
-func TestQuotaDeniesOtherwiseThanARate(t *testing.T) {
+func TestDenyStatusFollowsTheLongestWait(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestQuotaUseIsExact(t *testing.T) {
 
 // What is charged afterwards is told as well, but not under names that callers
 // made up.
-func TestQuotaUseOfWhatIsSettled(t *testing.T) {
+func TestQuotaUseAfterSettlement(t *testing.T) {
 	t.Parallel()
 	own := policy.Policy{Name: "own", Limits: []limiter.Limit{{Name: "hour", Algorithm: limiter.Quota, Count: 1000, Period: time.Hour}}}
 	observed := &observer{seen: make(map[string]int)}
@@ -118,7 +118,7 @@ func TestQuotaUseOfWhatIsSettled(t *testing.T) {
 }
 
 // A key that nobody serves for a while, or at all, has not used up its quota.
-func TestQuotaUseOfKeysThatAreDeniedOtherwise(t *testing.T) {
+func TestQuotaUseOfBlockedKeysAndCooldowns(t *testing.T) {
 	t.Parallel()
 	own := policy.Policy{Name: "own", Limits: plan.Limits[1:], Cooldown: policy.Cooldown{For: time.Hour}, Overrides: []policy.Override{{Key: "nobody", Blocked: true}}}
 	observed := &observer{seen: make(map[string]int)}

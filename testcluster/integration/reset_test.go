@@ -11,7 +11,7 @@ import (
 
 // Somebody who resets "k" means the requests that have k where the policy looks
 // for its key, and those who checked with the key k.
-func TestResetMeansTheKeyThatThePolicyMakes(t *testing.T) {
+func TestResetUsesThePolicysDerivedKey(t *testing.T) {
 	t.Parallel()
 	node := start(t, murmurate.Options{Alone: true, Policies: policies(t,
 		policy.Policy{Name: "p", Key: []string{"attr:user | ip"}, Limits: []limiter.Limit{hourly(5)}},

@@ -233,7 +233,7 @@ func lone(t *testing.T, test func(t *testing.T, n *murmurate.Node)) {
 	testcluster.Lone(t, test, append(siteRules(), tokens(10), shadow, named("window", window))...)
 }
 
-func TestWhoIsGivenAReceipt(t *testing.T) {
+func TestWhichChecksGetAReceipt(t *testing.T) {
 	lone(t, func(t *testing.T, n *murmurate.Node) {
 		limit := hourly(10)
 		for _, row := range []struct {
@@ -360,7 +360,7 @@ func TestTheNextCallWaitsForTheDebt(t *testing.T) {
 }
 
 // When receipts have expired, nothing is left of them.
-func TestReceiptsLeaveNothing(t *testing.T) {
+func TestReceiptsDoNotLeak(t *testing.T) {
 	lone(t, func(t *testing.T, n *murmurate.Node) {
 		for i := range 100 {
 			receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: fmt.Sprint(i), Cost: 6})
@@ -381,7 +381,7 @@ func TestReceiptsLeaveNothing(t *testing.T) {
 
 // Whoever only looks now and is charged later has a key of its own, and is
 // heard of.
-func TestLooksThatAreChargedLater(t *testing.T) {
+func TestPeekWithAReceiptIsChargedAtSettlement(t *testing.T) {
 	t.Parallel()
 	seen := &observer{}
 	n := start(t, murmurate.Options{Alone: true, Policies: policies(t, tokens(10)), Observer: seen})

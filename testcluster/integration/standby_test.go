@@ -16,7 +16,7 @@ import (
 
 // The word of who acts for an owner is as good as the owner's: its receipts are settled,
 // and nobody waits for what it says can never pass.
-func TestStandbyIsTakenAtItsWord(t *testing.T) {
+func TestStandbyDecisionsAreAuthoritative(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {

@@ -84,7 +84,7 @@ func TestAllOrNothingOverTheWire(t *testing.T) {
 
 // Links that are cut amid holds, confirmations and their answers leave
 // nothing held, charge nobody twice, and admit nobody uncounted.
-func TestAllOrNothingAcrossCuts(t *testing.T) {
+func TestAllOrNothingAcrossSplits(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {

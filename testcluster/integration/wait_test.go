@@ -96,7 +96,7 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 	})
 }
 
-func TestWaitGivesUpWhenItIsPlain(t *testing.T) {
+func TestWaitFailsEarlyIfItCannotSucceed(t *testing.T) {
 	onVirtualTime(t, func(t *testing.T, n *murmurate.Node) {
 		within := func(d time.Duration) context.Context {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -188,7 +188,7 @@ func TestWaitersInTheQueueGiveUp(t *testing.T) {
 }
 
 // Cost 0 asks, and is never told to wait for a turn.
-func TestWaitForNothingDoesNotWait(t *testing.T) {
+func TestWaitAtZeroCostReturnsAtOnce(t *testing.T) {
 	onVirtualTime(t, func(t *testing.T, n *murmurate.Node) {
 		for range 3 {
 			if _, err := n.Allow(t.Context(), "queue", "k"); err != nil {
@@ -253,7 +253,7 @@ func TestWaitEndsWithTheNode(t *testing.T) {
 
 // A denial of the failure mode says nothing about when the owner is back, so
 // whoever waits goes on asking.
-func TestWaitOutlastsTheOwnersAbsence(t *testing.T) {
+func TestWaitContinuesWhileTheOwnerIsDown(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
 	p := policy.Policy{Name: "deny", OnUnreachable: policy.Deny, Limits: []limiter.Limit{limiter.PerHour(100)}}
