@@ -25,9 +25,8 @@ var (
 )
 
 func parseYAML(data []byte) (Node, *Error) {
-	if i := bytes.IndexFunc(data, forbiddenInYAML); i >= 0 { // the library would not give the line
-		r, _ := utf8.DecodeRune(data[i:])
-		return Node{}, errorf(lineAt(data, i), "invalid YAML: the character %U is not allowed: remove it", r)
+	if err := checkCharacters(data); err != nil {
+		return Node{}, err
 	}
 	if version12.Match(data) {
 		data = version12.ReplaceAll(data, []byte("${1}1"))
@@ -45,6 +44,15 @@ func parseYAML(data []byte) (Node, *Error) {
 		return Node{}, err
 	}
 	return c.convert(document, 0)
+}
+
+// checkCharacters reports the first character that YAML forbids. The library would not give its line.
+func checkCharacters(data []byte) *Error {
+	if i := bytes.IndexFunc(data, forbiddenInYAML); i >= 0 {
+		r, _ := utf8.DecodeRune(data[i:])
+		return errorf(lineAt(data, i), "invalid YAML: the character %U is not allowed: remove it", r)
+	}
+	return nil
 }
 
 // forbiddenInYAML follows YAML 1.2.2, section 5.1.
@@ -88,6 +96,17 @@ var (
 	unknownAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
 	aliasForm     = regexp.MustCompile(`\*[\w-]+`)
 )
+
+// ExplainYAML adds the right line and a hint to a syntax error that the YAML
+// library found in data. It is for formats that cannot use [Parse].
+func ExplainYAML(data []byte, err error) *Error {
+	if forbidden := checkCharacters(data); forbidden != nil {
+		return forbidden
+	}
+	explained := yamlError(data, err)
+	explained.Detail += pasteHint(data)
+	return explained
+}
 
 func yamlError(data []byte, err error) *Error {
 	line, detail := 0, err.Error()
