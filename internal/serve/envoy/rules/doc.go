@@ -3,7 +3,7 @@
 //
 // [Parse] turns a file into a [Config]; package xds makes the same from a
 // resource. [New] checks configs and compiles them into an immutable [Set].
-// [LoadDir] does both for a directory, and a [Watch] tells when to do it again.
+// A [Watch] does both for a directory, and tells when to do it again.
 // For each descriptor of a request, [Match] walks the request's [Domain] to a
 // [Rule] and names the counter.
 //

@@ -12,7 +12,7 @@ import (
 func loadHiding(t *testing.T, hide bool, descriptors string) (*Set, error) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "f.yaml"), "domain: d\ndescriptors:\n"+descriptors)
-	set, err := LoadDir(dir, Options{HideValues: hide})
+	set, err := NewWatch(dir).Load(Options{HideValues: hide})
 	if err != nil { // the name of the directory has digits
 		err = fmt.Errorf("%s", strings.ReplaceAll(err.Error(), dir, ""))
 	}

@@ -19,7 +19,7 @@ func loadUpstream(t *testing.T, o Options, names ...string) error {
 		}
 		write(t, filepath.Join(dir, string(rune('a'+i))+".yaml"), string(data))
 	}
-	_, err := LoadDir(dir, o)
+	_, err := NewWatch(dir).Load(o)
 	return err
 }
 

@@ -1,8 +1,5 @@
 package rules
 
-// LoadDir loads the rule files in dir and its subdirectories. Any error refuses them all.
-func LoadDir(dir string, o Options) (*Set, error) { return NewWatch(dir).Load(o) }
-
 // Watch loads a directory and tells when its content has changed. Like config.Watch it
 // compares content, so it sees writes, renames and swapped links alike, and it starts no
 // goroutine: its owner calls Changed from time to time. Not for concurrent use.
@@ -22,7 +19,8 @@ func NewWatch(dir string) *Watch {
 // readings is how often Load reads a directory that keeps changing.
 const readings = 3
 
-// Load loads the directory as it is now. After an error the caller keeps its old Set.
+// Load loads the rule files in the directory and its subdirectories. Any error refuses them
+// all, and the caller keeps its old Set.
 //
 // It refuses a directory that has lost all its files, which is more often a deployment in
 // progress than a wish to remove every limit.

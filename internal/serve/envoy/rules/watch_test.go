@@ -75,7 +75,7 @@ func TestErrorsOfAllFilesAreReported(t *testing.T) {
 	write(t, filepath.Join(dir, "a.yaml"), "domain: a")
 	write(t, filepath.Join(dir, "b.yaml"), "\ndomain: a")
 	write(t, filepath.Join(dir, "c.yaml"), withLimit("unit: eon"))
-	_, err := LoadDir(dir, Options{})
+	_, err := NewWatch(dir).Load(Options{})
 	wantError(t, err, "README.md:1:", "if this is not a rule file", "b.yaml:2: duplicate domain 'a'", "a.yaml has it too", "c.yaml:3: invalid rate limit unit")
 }
 
@@ -85,9 +85,9 @@ func TestUnreadableEntries(t *testing.T) {
 	testkit.Must(t, os.Truncate(filepath.Join(dir, "big.yaml"), maxFile+1))
 	link(t, "missing", filepath.Join(dir, "dangling.yaml"))
 	link(t, os.DevNull, filepath.Join(dir, "device.yaml"))
-	_, err := LoadDir(dir, Options{})
+	_, err := NewWatch(dir).Load(Options{})
 	wantError(t, err, "big.yaml: cannot be read: larger than 64 MiB", "dangling.yaml: cannot be read", "device.yaml: cannot be read: not a regular file")
-	_, err = LoadDir(filepath.Join(dir, "big.yaml"), Options{})
+	_, err = NewWatch(filepath.Join(dir, "big.yaml")).Load(Options{})
 	wantError(t, err, "big.yaml: cannot be read")
 }
 
@@ -95,13 +95,13 @@ func TestMergedDomainsKeepTheOrderOfFiles(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "2.yaml"), withDescriptor("key: k, value: 'ab*', rate_limit: {unit: day}"))
 	write(t, filepath.Join(dir, "1.yaml"), withDescriptor("key: k, value: 'a*', rate_limit: {unit: day}"))
-	set, err := LoadDir(dir, Options{MergeDomains: true})
+	set, err := NewWatch(dir).Load(Options{MergeDomains: true})
 	testkit.Must(t, err)
 	if rule, _ := Match(set.Domain("d"), entries("k=abc"), nil); set.Len() != 2 || rule.Label != "k_a*" {
 		t.Errorf("%d rules, and the match is %s", set.Len(), rule.Label)
 	}
 	write(t, filepath.Join(dir, "3.yaml"), withDescriptor("key: k, value: 'a*'"))
-	_, err = LoadDir(dir, Options{MergeDomains: true})
+	_, err = NewWatch(dir).Load(Options{MergeDomains: true})
 	wantError(t, err, "3.yaml:3: duplicate descriptor composite key 'd.k_a*'")
 }
 

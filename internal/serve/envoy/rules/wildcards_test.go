@@ -118,7 +118,7 @@ func TestLargeDirectories(t *testing.T) {
 		write(t, filepath.Join(dir, fmt.Sprint(i, ".yaml")), "domain: d\ndescriptors:\n"+gatewayRoute(i))
 	}
 	write(t, filepath.Join(dir, "large.yaml"), "domain: large\n"+strings.Repeat(" ", 17<<20))
-	set, err := LoadDir(dir, Options{MergeDomains: true})
+	set, err := NewWatch(dir).Load(Options{MergeDomains: true})
 	testkit.Must(t, err)
 	if set.Len() != files || set.Domain("large") == nil {
 		t.Errorf("got %d rules in %d domains", set.Len(), len(set.Domains()))
