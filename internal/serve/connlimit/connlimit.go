@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/logsample"
 )
 
 const (
@@ -16,8 +18,7 @@ const (
 	// needs. It ends stalled uploads and responses that nobody reads.
 	activeGrace = 2 * time.Second
 	// candidates bounds the connections examined for one eviction.
-	candidates  = 1024
-	logInterval = 10 * time.Second
+	candidates = 1024
 )
 
 // Limiter caps the total number of connections of one or more servers.
@@ -28,9 +29,9 @@ type Limiter struct {
 	closed  chan struct{} // signals that a connection has closed
 	waiting atomic.Int32  // accept loops that are waiting for room
 
-	mu     sync.Mutex
-	slots  map[*Slot]struct{}
-	logged time.Time
+	mu       sync.Mutex
+	slots    map[*Slot]struct{}
+	warnings logsample.Sampler[struct{}]
 }
 
 // New returns a Limiter that allows limit connections, which must be at least 1.
@@ -92,8 +93,7 @@ func (s *Slot) Release() {
 // makeRoom returns when another connection fits. It releases mu while it waits.
 func (l *Limiter) makeRoom() {
 	for len(l.slots) >= l.limit {
-		if time.Since(l.logged) >= logInterval {
-			l.logged = time.Now()
+		if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
 			l.log.Warn("HTTP connection limit reached: closing idle connections; raise the open file limit (ulimit -n) to allow more", "limit", l.limit)
 		}
 		slot, graceEnd := l.oldest()

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/socket"
 )
 
@@ -20,9 +21,9 @@ type Listener struct {
 	started time.Time
 	dropped atomic.Uint64
 
-	mu     sync.Mutex
-	conns  map[*conn]struct{}
-	logged time.Time
+	mu       sync.Mutex
+	conns    map[*conn]struct{}
+	warnings logsample.Sampler[struct{}]
 }
 
 // Listen allows limit connections on l, which must return them as *net.TCPConn.
@@ -58,8 +59,7 @@ func (l *Listener) add(c *conn) (surplus *conn) {
 	if len(l.conns) <= l.limit {
 		return nil
 	}
-	if time.Since(l.logged) >= logInterval {
-		l.logged = time.Now()
+	if _, due := l.warnings.Due(struct{}{}, time.Now()); due {
 		l.log.Warn("connection limit reached: closing idle or new connections; raise the open file limit (ulimit -n) to allow more",
 			"address", l.Addr().String(), "limit", l.limit)
 	}

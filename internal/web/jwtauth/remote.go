@@ -246,7 +246,8 @@ func (r *Remote) download(ctx context.Context) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(response.Body, maxKeySetBytes+1))
 }
 
-// throttledFailures logs failed fetches once every refreshEvery, and the recovery.
+// throttledFailures logs failed fetches once every refreshEvery, and the recovery. Unlike a
+// logsample.Sampler it starts over after a recovery, so that every outage is logged.
 type throttledFailures struct{ logged time.Time }
 
 func (t *throttledFailures) note(log *slog.Logger, err error, haveKeys bool) {
