@@ -99,7 +99,8 @@ func (f *Fields) decode(r *accesslog.Record, at instant, b []byte) {
 	}
 }
 
-// decoder is the unread part of an encoded record.
+// decoder is the unread part of an encoded record. Unlike a codec.Reader it reads a string, so
+// that all the fields of a record share one allocation.
 type decoder string
 
 func (d *decoder) number() (n uint64) {

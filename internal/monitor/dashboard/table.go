@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 )
 
@@ -124,12 +125,13 @@ func (t *table) since(first tick) block {
 // merge adds the ticks of b from first on, each moved by offset.
 func (t *table) merge(b *block, first, offset tick) {
 	for _, c := range b.Columns {
-		for at, rest := b.First, c.Counts; at < b.End; at++ {
-			n, size := binary.Uvarint(rest)
-			if size <= 0 {
+		counts := codec.Reader{Rest: c.Counts}
+		for at := b.First; at < b.End; at++ {
+			n := counts.Uvarint()
+			if counts.Bad {
 				break
 			}
-			if rest = rest[size:]; at >= first {
+			if at >= first {
 				t.add(c.Key, at+offset, n)
 			}
 		}
