@@ -111,16 +111,16 @@ func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err erro
 			return partitions, err
 		}
 		durable := d.durableIn(p)
-		state, err = editCounters(state[:0], saved, func(c *counter) bool {
+		state, err = limiter.EditCounters(state[:0], saved, func(id limiter.CounterID, life *time.Duration, wall *int64) bool {
 			if back > 0 {
-				c.setBack(back, now.Wall)
+				setBack(id.Algorithm, life, wall, back, now.Wall)
 			}
-			return c.life >= down && !durable[c.counterKey]
+			return *life >= down && !durable[id]
 		})
 		if err != nil {
 			return partitions, err
 		}
-		if isEmpty(state) {
+		if len(state) == 0 {
 			continue
 		}
 		if excess := sizeIfOver(maxKeys-d.table.Len(), stop, p, state); excess > 0 {
@@ -141,6 +141,29 @@ func (d *Dir) readSnapshot(path string, maxKeys int) (partitions []int, err erro
 		d.log.Warn("some saved counters do not fit limiter.max_keys and start from zero", "counters", dropped, "max_keys", maxKeys)
 	}
 	return partitions, nil
+}
+
+// minWindowDelay is how far the clock may go back without moving any window.
+const minWindowDelay = time.Minute
+
+// setBack adapts a window to a clock that is behind the previous run's by back, and now
+// shows now. The window keeps its place on the clock if that delays its end by no more
+// than the time it had left, or than minWindowDelay. Otherwise it is delayed by just
+// that much: a clock that was years off must not lock a key out for years.
+// life and wall are as in [limiter.EditCounters].
+func setBack(a limiter.Algorithm, life *time.Duration, wall *int64, back time.Duration, now int64) {
+	delay := min(back, max(*life, minWindowDelay))
+	switch {
+	case a.Windowed():
+		*wall -= int64(back - delay)
+	case a != limiter.SlidingWindow:
+		return
+	case delay < back && time.Duration(*wall-now) > delay:
+		// The period is unknown here, so the start cannot be aligned to it. A start
+		// in the future holds the count in full until then.
+		*wall = now + int64(delay)
+	}
+	*life += min(delay, math.MaxInt64-*life)
 }
 
 // sizeIfOver returns how much of a table's MaxKeys a state takes if that is more than
@@ -164,12 +187,12 @@ func deposit(table *limiter.Table, at limiter.Instant, partition int, state []by
 	return table.Deposit(at, partition, state)
 }
 
-// durableIn returns the counters of a partition that the journal keeps.
-func (d *Dir) durableIn(partition int) map[counterKey]bool {
+// durableIn returns the untagged IDs of the counters of a partition that the journal keeps.
+func (d *Dir) durableIn(partition int) map[limiter.CounterID]bool {
 	ids := d.counters.In(partition)
-	set := make(map[counterKey]bool, len(ids))
+	set := make(map[limiter.CounterID]bool, len(ids))
 	for _, id := range ids {
-		set[keyOf(id)] = true
+		set[id.Untagged()] = true
 	}
 	return set
 }
@@ -196,15 +219,15 @@ func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
 	var state []byte
 	for p := range ring.Partitions {
 		durable := d.durableIn(p)
-		state, err = editCounters(state[:0], d.table.Copy(now, p), func(c *counter) bool {
+		state, err = limiter.EditCounters(state[:0], d.table.Copy(now, p), func(id limiter.CounterID, _ *time.Duration, wall *int64) bool {
 			// The journal forgets a window when it ends, which is before the table does.
-			ended := c.algorithm.Windowed() && c.wall <= now.Wall
-			return !ended && !durable[c.counterKey]
+			ended := id.Algorithm.Windowed() && *wall <= now.Wall
+			return !ended && !durable[id]
 		})
 		if err != nil {
 			return err
 		}
-		if isEmpty(state) {
+		if len(state) == 0 {
 			continue
 		}
 		if err := ctx.Err(); err != nil {

@@ -1,0 +1,97 @@
+package limiter
+
+import (
+	"math"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+)
+
+// EditCounters appends to dst an edited copy of a state that [Table.Copy] returned. It appends
+// nothing if the result is empty. The error is [ErrState] if a counter cannot be read.
+//
+// It calls edit for each counter and cooldown, and omits those that edit does not keep. Holds,
+// concurrency leases, receipts and other records are copied unchanged. The arguments of edit are:
+//
+//   - id, the [CounterID.Untagged] ID. A cooldown's Algorithm is none of the named ones.
+//   - life, the time from the copy until the counter can be dropped. It must not become negative.
+//   - wall, the end of a fixed window or quota or the start of a sliding window, in Unix ns.
+//     It is unused for other algorithms.
+//
+// edit may change life and wall, but must not keep the pointers. Encoding a life again can
+// shorten it by up to 2.1 ms.
+func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Duration, wall *int64) (keep bool)) ([]byte, error) {
+	// At the end of the clock's range, the reader shortens no age.
+	r := reader{now: maxClock, match: func(uint64) bool { return true }, buf: encoded}
+	if r.byte() != stateVersion {
+		return nil, ErrState
+	}
+	w := writer{now: r.now, buf: append(dst, stateVersion)}
+	var c editedCounter
+	for len(r.buf) > 0 && isCounterRecord(r.buf[0]) {
+		if c.read(&r); r.bad {
+			return nil, ErrState
+		}
+		id := CounterID{Subject: Subject{Hi: c.key.hi, Lo: c.key.lo}, Algorithm: c.key.algorithm}
+		if edit(id, &c.life, c.wall()) {
+			c.write(&w)
+		}
+	}
+	if w.buf = append(w.buf, r.buf...); len(w.buf) == len(dst)+1 {
+		return w.buf[:len(dst)], nil
+	}
+	return w.buf, nil
+}
+
+// isCounterRecord reports whether a record of this kind holds a counter or a cooldown.
+func isCounterRecord(kind byte) bool { return kind < recordHolds || Algorithm(kind)&cooldownBit != 0 }
+
+// editedCounter is the record of a counter or cooldown. Unlike a slot, it has the life in ns.
+type editedCounter struct {
+	key    counterKey
+	life   time.Duration
+	extras uint32
+	state  state
+	log    []byte // the encoded entries of a sliding log, in place of state
+	noWall int64  // what wall points to if the algorithm has no wall time
+}
+
+func (c *editedCounter) read(r *reader) {
+	key := r.counter(Algorithm(r.byte()))
+	life, extras := r.withExtras(math.MaxInt64)
+	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
+	switch key.algorithm {
+	case Concurrency: // has a record of holders instead
+		r.fail()
+	case SlidingLog:
+		start := r.buf
+		for r.uvarint() > 0 { // an entry's units
+			r.uvarint() // its age
+		}
+		c.log = start[:len(start)-len(r.buf)]
+	default:
+		c.state = r.state(key.algorithm)
+	}
+}
+
+func (c *editedCounter) write(w *writer) {
+	w.counter(c.key)
+	w.buf = codec.AppendWithExtras(w.buf, uint64(c.life), c.extras)
+	if c.key.algorithm == SlidingLog {
+		w.buf = append(w.buf, c.log...)
+	} else {
+		w.state(c.key.algorithm, c.state)
+	}
+}
+
+// wall returns the field of the state that is a time of Instant.Wall.
+func (c *editedCounter) wall() *int64 {
+	switch c.key.algorithm {
+	case SlidingWindow:
+		return &c.state.a
+	case FixedWindow, Quota:
+		return &c.state.b
+	default:
+		return &c.noWall
+	}
+}
