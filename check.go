@@ -17,9 +17,6 @@ import (
 // ctx is canceled, the request is denied whatever the failure mode, so that disconnecting is no way
 // around a limit.
 func (n *Node) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
-	if r.Peek {
-		n.impl().Engine().NotePeek(&r)
-	}
 	return n.impl().Engine().Check(ctx, &r)
 }
 
@@ -89,11 +86,6 @@ func (n *Node) CheckAll(ctx context.Context, rs []policy.Request) []policy.Outco
 // CheckAllInto is CheckAll that reuses the memory of old, including the Limits of its decisions.
 // Given its own previous result, it seldom allocates.
 func (n *Node) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
-	for i := range rs {
-		if rs[i].Peek {
-			n.impl().Engine().NotePeek(&rs[i])
-		}
-	}
 	return n.impl().Engine().CheckAllInto(ctx, old, rs)
 }
 

@@ -253,7 +253,7 @@ func TestCountersWaitForAStalledOwner(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.Pause("n3")
 		began := time.Now()
-		if got := runOp(t, n, key, opIncr); got.Source == limiter.SourceOwner || time.Since(began) > decide.Patience {
+		if got := runOp(t, n, key, opIncr); got.Source == limiter.SourceOwner || time.Since(began) > decide.MinCountWait {
 			t.Errorf("during a long stall, after %v: %+v", time.Since(began), got)
 		}
 		c.Resume("n3")

@@ -40,12 +40,12 @@ func Get(subject limiter.Subject, purpose limiter.Purpose) *limiter.Call {
 	return &call
 }
 
-// Result reads the answer to an operation.
+// Result unpacks the result of an operation.
 func Result(r *limiter.Result) counter.Result {
 	return counter.Result{Applied: r.Allowed, Existed: r.NextUnit != 0, Before: r.Limit, Value: r.Remaining, TTL: int64(r.ResetAfter)}
 }
 
-// Answer is the inverse of [Result].
+// Answer packs the result of an operation, as a limiter.Table does.
 func Answer(c counter.Result, source limiter.Source) limiter.Result {
 	r := limiter.Result{Allowed: c.Applied, Source: source, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
 	if c.Existed {

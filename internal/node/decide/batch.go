@@ -12,124 +12,167 @@ import (
 )
 
 const (
-	// batchPart is how many checks of one batch are on their way at one time, within one
-	// deadline: many long batches must not fill the queue to a peer.
-	batchPart = 128
-	// batchWorkers bounds the checks by several policies of one batch, and the renewals of
-	// leases, that wait for other nodes at the same time.
-	batchWorkers = batchPart
-	// inPassing is for how long such checks are decided one after the other: also one that needs
-	// no other node pauses if it meets the holds of others.
-	inPassing = time.Millisecond
+	// chunkSize is how many checks of a batch are in flight at once, under one deadline. It keeps
+	// long batches from filling the queue to a peer.
+	chunkSize = 128
+	// maxWorkers is the most goroutines that one InParallel uses.
+	maxWorkers = chunkSize
+	// maxSequential is for how long local checks with several calls are decided one after another.
+	// The rest run in parallel, because even a local check pauses at the holds of other requests.
+	maxSequential = time.Millisecond
 )
 
 // CheckAllInto implements murmurate.Node.CheckAllInto.
 func (e *Engine) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []policy.Request) []policy.Outcome {
 	outcomes := slices.Grow(old[:0], len(rs))[:len(rs)]
-	b := batches.Get().(*batch)
-	defer batches.Put(b)
-	for from := 0; from < len(rs); from += batchPart {
-		to := min(from+batchPart, len(rs))
+	b := batchPool.Get().(*batch)
+	defer batchPool.Put(b)
+	for from := 0; from < len(rs); from += chunkSize {
+		to := min(from+chunkSize, len(rs))
 		began := e.Stopwatch()
-		b.decide(ctx, e, rs[from:to], outcomes[from:to])
+		b.run(ctx, e, rs[from:to], outcomes[from:to])
 		e.observeBatch(ctx, began, rs[from:to], outcomes[from:to])
 	}
 	return outcomes
 }
 
-// batch is the memory of the checks in flight of one CheckAll.
+// batch is the state of one chunk of checks.
 type batch struct {
-	requests  [batchPart]policy.Request // copies, which looking for their policies may change
-	scratches [batchPart]scratch
-	// single are the requests that one policy applies to, each with its job, and joint the others.
-	single, joint []int
-	jobs          []limiter.Job
+	requests [chunkSize]policy.Request // copies, because resolve may change them
+	checks   [chunkSize]check
+	// single holds the indexes of the checks that make one call, and jobs holds those calls.
+	single []int
+	jobs   []limiter.Job
+	// multiple holds the indexes of the checks that make several calls.
+	multiple []int
 }
 
-var batches = sync.Pool{New: func() any { return new(batch) }}
+var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-// decide decides at most batchPart requests.
-func (b *batch) decide(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
+// run decides at most chunkSize requests. The single calls go to the router together.
+func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
 	rs = b.requests[:copy(b.requests[:], rs)]
-	deadline := b.resolve(ctx, e, rs, outcomes)
-	limits := make([]policy.LimitResult, b.sort(e, deadline, rs, outcomes))
-	var joint sync.WaitGroup
-	if len(b.joint) > 0 {
-		joint.Go(func() { b.decideJoint(ctx, e, outcomes) })
+	deadline := b.resolve(ctx, e, outcomes)
+	b.prepare(e, deadline, outcomes)
+	var multiple sync.WaitGroup
+	if len(b.multiple) > 0 {
+		multiple.Go(func() { b.decideMultiple(ctx, e, outcomes) })
 	}
-	if !e.hasEnded() {
+	if !e.closed() {
 		e.options.Router.DoEachBy(ctx, deadline, b.jobs)
 	}
 	b.fallBack(ctx, e)
-	for k, i := range b.single {
-		s, o := &b.scratches[i], &outcomes[i]
-		o.Err = b.jobs[k].Err
-		if need := len(s.results); cap(o.Decision.Limits) < need {
-			o.Decision.Limits, limits = limits[:0:need], limits[need:]
-		}
-		if e.conclude(&rs[i], s, &o.Decision); rs[i].ID != "" {
-			o.Err = checkReuse(&o.Decision, o.Err)
-		}
+	b.allocateLimits(outcomes)
+	for _, i := range b.single {
+		outcomes[i].Err = e.finish(&b.checks[i], &rs[i], &outcomes[i].Decision)
 	}
-	joint.Wait()
-	for i := range rs { // no key stays behind
-		clear(b.scratches[i].applied)
+	multiple.Wait()
+	for i := range rs { // the pool must not keep keys
+		clear(b.checks[i].applied)
 	}
 	clear(rs)
 }
 
 // resolve finds the policies and keys of the requests. It returns the deadline as
 // [formerKeys.use] does.
-func (b *batch) resolve(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) time.Time {
+func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
 	var former formerKeys
-	for i := range rs {
-		r, s, o := &rs[i], &b.scratches[i], &outcomes[i]
-		op := opOf(r)
-		if o.Err = e.resolve(asking{op: op, named: byFingerprint(op, r)}, r, s); o.Err == nil && r.Attributes != nil {
-			former.add(e, s.applied)
+	for i := range outcomes {
+		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
+		if r.Peek {
+			e.notePeek(r)
+		}
+		c.action = actionOf(r)
+		if o.Err = e.resolve(c, r); o.Err == nil && r.Attributes != nil {
+			former.add(e, c.applied)
 		}
 	}
 	return former.use(ctx, e)
 }
 
-// sort answers what needs no counter and lists the rest. It returns for how many limits
-// of the jobs the outcomes have no room.
-func (b *batch) sort(e *Engine, deadline time.Time, rs []policy.Request, outcomes []policy.Outcome) (limits int) {
-	b.single, b.joint, b.jobs = b.single[:0], b.joint[:0], b.jobs[:0]
-	for i := range rs {
-		r, s, o := &rs[i], &b.scratches[i], &outcomes[i]
-		if s.what.deadline = deadline; o.Err == nil {
-			s.what.draft, o.Err = e.draft(r, s.applied)
-		}
-		if o.Err == nil && r.ID != "" {
-			e.identify(&s.what, r, s.applied)
+// prepare builds the calls of the valid requests, and finishes the checks that need none.
+func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome) {
+	b.single, b.multiple, b.jobs = b.single[:0], b.multiple[:0], b.jobs[:0]
+	for i := range outcomes {
+		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
+		if c.deadline = deadline; o.Err == nil {
+			o.Err = e.prepare(c, r)
 		}
 		switch {
 		case o.Err != nil:
 			o.Decision = policy.Decision{}
-		case len(s.applied) != 1:
-			b.joint = append(b.joint, i)
-		case e.begin(r, s, &o.Decision):
+		case len(c.counted) == 0:
+			o.Err = e.finish(c, r, &o.Decision)
+		case len(c.counted) == 1:
+			p := c.counted[0]
 			b.single = append(b.single, i)
-			b.jobs = append(b.jobs, limiter.Job{Call: &s.call, Results: s.results, Err: ErrClosed}) // unless it is asked
-			if cap(o.Decision.Limits) < len(s.results) {
-				limits += len(s.results)
-			}
+			b.jobs = append(b.jobs, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed}) // the router overwrites Err
+		default:
+			b.multiple = append(b.multiple, i)
 		}
 	}
-	return limits
 }
 
-// decideJoint decides the requests of several policies, which take several steps each. Only
-// those that have something to wait for go to workers.
-func (b *batch) decideJoint(ctx context.Context, e *Engine, outcomes []policy.Outcome) {
+// allocateLimits makes room for the jobs' results in their decisions, with at most one allocation.
+func (b *batch) allocateLimits(outcomes []policy.Outcome) {
+	total := 0
+	for k, i := range b.single {
+		if n := len(b.jobs[k].Results); cap(outcomes[i].Decision.Limits) < n {
+			total += n
+		}
+	}
+	if total == 0 {
+		return
+	}
+	limits := make([]policy.LimitResult, total)
+	for k, i := range b.single {
+		if d, n := &outcomes[i].Decision, len(b.jobs[k].Results); cap(d.Limits) < n {
+			d.Limits, limits = limits[:0:n], limits[n:]
+		}
+	}
+}
+
+// fallBack applies the failure modes to the jobs that have failed. Different keys run in
+// parallel if they wait for the disk, so that they share its writes.
+func (b *batch) fallBack(ctx context.Context, e *Engine) {
+	var byKey [][]*part
+	for k, i := range b.single {
+		if b.jobs[k].Err == nil {
+			continue
+		}
+		p := b.checks[i].counted[0]
+		if p.err = b.jobs[k].Err; !p.usesDurableShare() {
+			e.fallBack(ctx, p)
+			continue
+		}
+		at := slices.IndexFunc(byKey, func(same []*part) bool { return same[0].call.Subject == p.call.Subject })
+		if at < 0 {
+			at, byKey = len(byKey), append(byKey, nil)
+		}
+		byKey[at] = append(byKey[at], p)
+	}
+	if groups := byKey; groups != nil { // the copy keeps byKey off the heap
+		InParallel(len(groups), func(k int) {
+			for _, p := range groups[k] {
+				e.fallBack(ctx, p)
+			}
+		})
+	}
+}
+
+// decideMultiple routes and finishes the checks that make several calls. Only those that have
+// to wait get a goroutine.
+func (b *batch) decideMultiple(ctx context.Context, e *Engine, outcomes []policy.Outcome) {
 	var waiting []func()
 	began := time.Now()
-	for _, i := range b.joint {
-		r, s, o := &b.requests[i], &b.scratches[i], &outcomes[i]
-		j := e.prepareJoint(s.what, r, s.applied)
-		decide := func() { o.Decision, o.Err = e.DecideJoint(ctx, r, s.applied, j) }
-		if e.options.Router.Immediate(j.Asks) && time.Since(began) < inPassing {
+	for _, i := range b.multiple {
+		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
+		asks := c.asks()
+		decide := func() {
+			e.routeTogether(ctx, c, asks)
+			o.Err = e.finish(c, r, &o.Decision)
+		}
+		if e.options.Router.Immediate(asks) && time.Since(began) < maxSequential {
 			decide()
 		} else {
 			waiting = append(waiting, decide)
@@ -138,7 +181,7 @@ func (b *batch) decideJoint(ctx context.Context, e *Engine, outcomes []policy.Ou
 	InParallel(len(waiting), func(k int) { waiting[k]() })
 }
 
-// InParallel does what is to be done for 0 to n-1, and returns when all is done.
+// InParallel calls do for 0 to n-1 concurrently, and waits for all calls to return.
 func InParallel(n int, do func(i int)) {
 	var next atomic.Int64
 	work := func() {
@@ -147,7 +190,7 @@ func InParallel(n int, do func(i int)) {
 		}
 	}
 	var workers sync.WaitGroup
-	for range min(batchWorkers, n) - 1 {
+	for range min(maxWorkers, n) - 1 {
 		workers.Go(work)
 	}
 	work()

@@ -2,236 +2,280 @@ package decide
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// scratch is the memory of one check in flight.
-type scratch struct {
-	what    asking
-	applied []policy.Applied
-	call    limiter.Call
-	results []limiter.Result
-	// fingerprint is the subject that operators see. That of call may be derived from it.
-	fingerprint limiter.Subject
-	// cancelled is set if the call was denied because its caller had gone away.
-	cancelled bool
-	sampler   sampler
-	unsampled bool // the sampler has passed over this check
-}
-
-var scratches = sync.Pool{New: func() any { return new(scratch) }}
-
 // Check implements murmurate.Node.Check. It may replace a fingerprint in r with its key.
 func (e *Engine) Check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
-	op := opOf(r)
-	return e.do(ctx, asking{op: op, named: byFingerprint(op, r), timed: e.times(r)}, r)
+	if r.Peek {
+		e.notePeek(r)
+	}
+	return e.run(ctx, actionOf(r), r)
 }
 
 // CheckWaiting is Check for a caller that waits and retries: a denial neither starts nor
-// extends a cool-down.
+// extends a cooldown.
 func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
-	op := opOf(r)
-	return e.do(ctx, asking{op: op, named: byFingerprint(op, r), patient: true, timed: e.times(r)}, r)
+	a := actionOf(r)
+	a.waiting = true
+	return e.run(ctx, a, r)
 }
 
 // Preview answers as CheckWaiting would, and charges nothing. A failure shows in the
 // decision's source.
 func (e *Engine) Preview(ctx context.Context, r policy.Request) policy.Decision {
-	if r.Peek && r.Receipt { // nothing is charged yet, so there need be no more than one unit
+	if r.Peek && r.Receipt { // the cost is charged at settlement, so one free unit is enough
 		r.Cost, r.Costs = 1, nil
 	}
-	named := r.Peek && byFingerprint(limiter.Peek, &r) // that of somebody who takes is no fingerprint
+	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r)}
 	r.Peek, r.Receipt = true, false
-	d, _ := e.do(ctx, asking{op: limiter.Peek, named: named}, &r)
+	d, _ := e.run(ctx, a, &r)
 	return d
 }
 
-// asking is what somebody asks of the counters that a request is about.
-type asking struct {
+// action says what a check does to the counters of its request.
+type action struct {
 	op limiter.Op
-	// named: the request's key may be the fingerprint that somebody saw.
-	named bool
-	// patient: it is who waits for their turn, as limiter.Call says.
-	patient bool
-	// free: slots are occupied, and of other limits nothing is charged yet.
-	free bool
-	// timed: the observer is told how long it took.
-	timed bool
-	// draft is the receipt that the request asks for. Nil: none.
-	draft *draft
-	// deadline is set if the request has spent some of its time already. Zero: the router's.
-	deadline time.Time
-	// id is derived from the request's ID. Zero: it has none.
-	id limiter.CallID
+	// byFingerprint is set if the request's key may be a fingerprint.
+	byFingerprint bool
+	// waiting is set if the caller will retry, so a denial starts no cooldown.
+	waiting bool
+	// payLater is set if the check takes only concurrency slots. Its settlement charges the
+	// other limits.
+	payLater bool
 }
 
-// charges reports whether what is admitted is charged at once.
-func (a *asking) charges() bool { return a.op != limiter.Peek && !a.free }
-
-func opOf(r *policy.Request) limiter.Op {
+// actionOf returns the action of an ordinary check or peek.
+func actionOf(r *policy.Request) action {
 	if r.Peek {
-		return limiter.Peek
+		return action{op: limiter.Peek, byFingerprint: acceptsFingerprint(r)}
 	}
-	return limiter.Take
+	return action{op: limiter.Take}
 }
 
-// do decides r.
-func (e *Engine) do(ctx context.Context, what asking, r *policy.Request) (d policy.Decision, err error) {
-	s := scratches.Get().(*scratch)
-	defer s.release()
+// chargesNow reports whether an admitted request is charged at once.
+func (a action) chargesNow() bool { return a.op != limiter.Peek && !a.payLater }
+
+// check is the state of one request while it is decided. The request is passed beside it,
+// because a pointer in pooled memory would move every request to the heap.
+type check struct {
+	action
+	// deadline is set if the check has already used some of its time. If it is zero, the
+	// router's deadline applies.
+	deadline time.Time
+	// id is derived from the request's ID, and is zero if it has none.
+	id limiter.CallID
+	// receipt is the unsigned receipt, or nil if the request asks for none.
+	receipt *receipt.Receipt
+
+	// applied holds the policies that apply, and parts has one element for each.
+	applied []policy.Applied
+	parts   []part
+	// counted holds the parts that make a call, in order.
+	counted []*part
+
+	sampler   sampler
+	unsampled bool // the sampler has skipped this check
+}
+
+var checkPool = sync.Pool{New: func() any { return new(check) }}
+
+// release drops the keys that c holds, and returns it to the pool.
+func (c *check) release() {
+	clear(c.applied)
+	c.unsampled, c.deadline = false, time.Time{}
+	checkPool.Put(c)
+}
+
+// run takes one request through all steps, and times it if the sampler selects it.
+func (e *Engine) run(ctx context.Context, a action, r *policy.Request) (d policy.Decision, err error) {
+	c := checkPool.Get().(*check)
+	defer c.release()
+	c.action = a
 	var began time.Duration
 	var weight int
-	if what.timed {
-		if weight = s.sampler.next(e); weight > 0 {
+	timed := e.details != nil && c.asksAdmission(r)
+	if timed {
+		if weight = c.sampler.next(e); weight > 0 {
 			began = e.Stopwatch()
 		}
-		s.unsampled = weight == 0
+		c.unsampled = weight == 0
 	}
-	if err := e.resolve(what, r, s); err != nil {
+
+	if err := e.resolve(c, r); err != nil {
 		return d, err
 	}
 	if r.Attributes != nil {
-		s.what.deadline = e.useFormerKeys(ctx, s.applied)
+		c.deadline = e.useFormerKeys(ctx, c.applied)
 	}
-	if s.what.draft, err = e.draft(r, s.applied); err != nil {
+	if err := e.prepare(c, r); err != nil {
 		return d, err
 	}
-	if r.ID != "" {
-		e.identify(&s.what, r, s.applied)
-	}
-	if len(s.applied) != 1 {
-		d, err = e.every(ctx, s.what, r, s.applied)
-	} else if e.begin(r, s, &d) {
-		if err = e.ask(ctx, s); err != nil {
-			e.undecided(ctx, mode(&s.applied[0], r), err, s)
-		}
-		if e.conclude(r, s, &d); r.ID != "" {
-			err = checkReuse(&d, err)
-		}
-	}
-	if what.timed && (err == nil || e.decidedDespite(ctx, err)) && weight > 0 {
-		s.sampler.timed(began)
+	e.route(ctx, c)
+	err = e.finish(c, r, &d)
+
+	if timed && (err == nil || e.observeFailure(ctx, err)) && weight > 0 {
+		c.sampler.record(began)
 		e.details.CheckDuration(e.Stopwatch()-began, weight)
 	}
 	return d, err
 }
 
-// resolve finds the policies that apply to r. The error is a policy.ErrInput.
-func (e *Engine) resolve(what asking, r *policy.Request, s *scratch) (err error) {
-	if what.named {
-		if err := e.spell(r); err != nil {
+// resolve sets c.applied to the policies that apply to r. The error is a policy.ErrInput.
+func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
+	if c.byFingerprint {
+		if err := e.resolveFingerprint(r); err != nil {
 			return err
 		}
 	}
-	s.what = what
-	s.applied, err = e.policies().Apply(s.applied[:0], r, e.options.Overrides.MatchOptions(what.named))
+	c.applied, err = e.policies().Apply(c.applied[:0], r, e.options.Overrides.MatchOptions(c.byFingerprint))
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
 	return err
 }
 
-// begin prepares the call for a request that one policy applies to, and reports whether
-// there is one. Otherwise nothing is counted, and d is the decision.
-func (e *Engine) begin(r *policy.Request, s *scratch, d *policy.Decision) bool {
-	a := &s.applied[0]
-	if (a.Blocked || a.Exempt || a.Unlimited) && s.what.op != limiter.Reset {
-		*d, _ = a.Uncounted()
-		a.AdjustWaits(d, time.Now)
-		e.finish(s.what, d)
-		e.announce(r, s, d)
-		if e.recorders != nil {
-			e.record(r, s, d, false)
-		}
-		return false
-	}
-	s.fingerprint = e.subject(a, s.what.named)
-	s.prepare(s.what, r, e.storedSubject(r, a, s.fingerprint), a)
-	return true
-}
-
-// conclude makes d of the results of that call.
-func (e *Engine) conclude(r *policy.Request, s *scratch, d *policy.Decision) {
-	a := &s.applied[0]
-	a.Plan.DecideInto(d, a.Cost, s.results)
-	a.AdjustWaits(d, time.Now)
-	showCost(d, a.LimitCosts())
-	d.OnUnreachable = inForce(mode(a, r), s)
-	e.noteTimely(s)
-	e.finish(s.what, d, s)
-	e.announce(r, s, d)
-	if e.recorders != nil {
-		e.record(r, s, d, true)
-	}
-}
-
-// announce tells of d, unless it is a look or a reset, which decide about nobody.
-func (e *Engine) announce(r *policy.Request, s *scratch, d *policy.Decision) {
-	if s.what.op == limiter.Take || s.what.draft != nil {
-		e.observe(r, &s.applied[0], d, s)
-	}
-}
-
-// release gives s back, without the keys that it held.
-func (s *scratch) release() {
-	clear(s.applied)
-	s.unsampled, s.what.deadline = false, time.Time{}
-	scratches.Put(s)
-}
-
-// prepare makes s the call that a, which applies to r, stands for.
-func (s *scratch) prepare(what asking, r *policy.Request, subject limiter.Subject, a *policy.Applied) {
-	s.call.Op, s.call.Patient, s.call.Receipt = what.op, what.patient, limiter.ReceiptID{}
-	if what.draft != nil && (what.charges() || what.id != limiter.CallID{}) {
-		s.call.Receipt = what.draft.ID
-	}
-	s.call.Subject, s.call.Conserve, s.call.ID, s.cancelled = subject, conserves(a, r), what.id, false
-	s.call.Charges = a.Charges(s.call.Charges[:0])
-	for i := range s.call.Charges {
-		if c := &s.call.Charges[i]; what.free && c.Limit.Algorithm != limiter.Concurrency {
-			c.Cost = 0
+// prepare builds the parts of c, with a call for each policy that counts r. It fails, with a
+// policy.ErrInput, only if r asks for a receipt that would be too long.
+func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
+	n := len(c.applied)
+	c.parts, c.counted = slices.Grow(c.parts[:0], n)[:n], c.counted[:0]
+	c.receipt, c.id = nil, limiter.CallID{}
+	blocked := false
+	for i := range c.parts {
+		p, a := &c.parts[i], &c.applied[i]
+		p.applied, p.err, p.cancelled = a, nil, false
+		p.counts = !a.Blocked && !a.Exempt && !a.Unlimited || c.op == limiter.Reset
+		if p.counts {
+			p.fingerprint = e.fingerprint(a, c.byFingerprint)
+			c.counted = append(c.counted, p)
+		} else if a.Blocked && !a.Plan.Policy().Shadow {
+			blocked = true
 		}
 	}
-	s.results = append(s.results[:0], make([]limiter.Result, len(s.call.Charges))...)
+	if r.Receipt {
+		if c.receipt, err = e.newReceipt(c, r); err != nil {
+			return err
+		}
+	}
+	if r.ID != "" {
+		e.setCallID(c, r)
+	}
+	if blocked { // the request will be denied, so the other policies must not charge it
+		c.op = limiter.Peek
+	}
+	for _, p := range c.counted {
+		p.setCall(c, r, e.storedSubject(r, p.applied, p.fingerprint))
+	}
+	return nil
 }
 
-// mode returns the failure mode of r. Only Share spends a share of a durable limit, and
-// not of a conserved one.
-func mode(a *policy.Applied, r *policy.Request) policy.Unreachable {
-	m := a.Plan.OnUnreachable()
-	if r.OnUnreachable != nil {
-		m = *r.OnUnreachable
+// route fills the results of c's calls, from their owners or else from the failure modes.
+func (e *Engine) route(ctx context.Context, c *check) {
+	if len(c.counted) != 1 {
+		e.routeTogether(ctx, c, c.asks())
+		return
 	}
-	if m == policy.Share && conserves(a, r) {
-		m = policy.Local
+	p := c.counted[0] // one call needs no transaction, and so no allocation
+	if p.err = e.send(ctx, c.deadline, p); p.err != nil {
+		e.fallBack(ctx, p)
 	}
-	if m == policy.Local && a.Plan.Durable() {
-		return policy.Deny
-	}
-	return m
 }
 
-// conserves reports whether all sides of a cut together must keep the limits of a.
-func conserves(a *policy.Applied, r *policy.Request) bool {
-	if r.OnCut != nil {
-		return *r.OnCut == policy.Conserve
-	}
-	return a.Plan.Policy().OnCut == policy.Conserve
-}
-
-// ask has the call of s decided by its owner.
-func (e *Engine) ask(ctx context.Context, s *scratch) error {
-	if e.hasEnded() {
+// send has the owner decide p's call. A zero deadline means the router's.
+func (e *Engine) send(ctx context.Context, deadline time.Time, p *part) error {
+	if e.closed() {
 		return ErrClosed
 	}
-	if s.what.deadline.IsZero() {
-		return e.options.Router.Do(ctx, &s.call, s.results)
+	return e.options.Router.DoBy(ctx, deadline, &p.call, p.results)
+}
+
+// asks returns the calls of c in the form that the router's transactions take.
+func (c *check) asks() []route.Ask {
+	asks := make([]route.Ask, len(c.counted))
+	for i, p := range c.counted {
+		asks[i] = route.Ask{Call: &p.call, Results: p.results, Shadow: p.applied.Plan.Policy().Shadow}
 	}
-	jobs := []limiter.Job{{Call: &s.call, Results: s.results}}
-	e.options.Router.DoEachBy(ctx, s.what.deadline, jobs)
-	return jobs[0].Err
+	return asks
+}
+
+// routeTogether routes asks, which are from c.asks, so that all are charged or none.
+func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) {
+	if len(asks) == 0 {
+		return
+	}
+	e.DoAll(ctx, c.deadline, asks, func(i int) {
+		c.counted[i].err = asks[i].Err
+		e.fallBack(ctx, c.counted[i])
+	})
+}
+
+// DoAll is like [route.Router.DoAll], but also ends at deadline unless that is zero. Once the
+// node has closed, every ask fails with ErrClosed.
+func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask, fallBack func(i int)) {
+	if e.closed() {
+		for i := range asks {
+			asks[i].Err = ErrClosed
+			fallBack(i)
+		}
+		return
+	}
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	e.options.Router.DoAll(ctx, asks, fallBack)
+}
+
+// finish builds the decision in d, signs its receipt, and notifies the observer. It returns the
+// error of the first call that its owner did not decide.
+func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err error) {
+	var each []policy.Decision
+	if len(c.parts) == 1 {
+		c.parts[0].buildDecision(d)
+	} else {
+		each = make([]policy.Decision, len(c.parts))
+		for i := range c.parts {
+			c.parts[i].buildDecision(&each[i])
+		}
+		*d = combine(r, each)
+	}
+	for _, p := range c.counted {
+		if p.err == nil {
+			e.noteTimely(p)
+		} else if err == nil {
+			err = p.err
+		}
+	}
+	if c.receipt != nil && d.Allowed {
+		d.Receipt = e.signReceipt(c)
+	}
+	if c.asksAdmission(r) {
+		e.observe(c, r, d, each)
+	}
+	if r.ID != "" {
+		return checkIDReuse(d, err)
+	}
+	return err
+}
+
+// combine merges the decisions of all policies that apply to r. Those of exempt and unlimited
+// keys are left out, unless there are no others.
+func combine(r *policy.Request, each []policy.Decision) policy.Decision {
+	if len(each) == 0 {
+		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
+	}
+	limited := slices.DeleteFunc(slices.Clone(each), func(d policy.Decision) bool { return len(d.Limits) == 0 })
+	if len(limited) == 0 {
+		return each[0]
+	}
+	return policy.Combine(limited[0], limited[1:]...)
 }

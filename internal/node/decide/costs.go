@@ -69,14 +69,6 @@ func estimates(a *policy.Applied) (costs []receipt.Cost) {
 	return costs
 }
 
-// showCost sets d.Cost to the cost of the limit closest to denying, whose numbers the
-// top of d has. It does nothing if costs is nil.
-func showCost(d *policy.Decision, costs []policy.LimitCost) {
-	if costs != nil {
-		d.Cost = costs[closestLimit(d)].Units
-	}
-}
-
 // closestLimit returns the index of the limit of d that is closest to denying.
 func closestLimit(d *policy.Decision) (closest int) {
 	for i := range d.Limits {

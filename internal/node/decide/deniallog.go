@@ -8,30 +8,30 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// denials logs who was denied, in shadow or in earnest, sampled by limit: one
-// client for many, by fingerprint. Limits that callers make share their lines.
-type denials struct {
+// denialLog logs a sample of each limit's denials, including shadow denials, with the
+// fingerprint of the denied key.
+type denialLog struct {
 	log   *slog.Logger
 	lines logsample.Sampler[denial]
 }
 
+// denial identifies the denials that share a log line.
 type denial struct {
 	policy, limit string
 	shadow        bool
 }
 
-// report logs one denial, or counts it for the next line. whom is asked for
-// only if there is a line.
-func (d *denials) report(of denial, retryAfter time.Duration, whom func() limiter.Subject) {
-	skipped, due := d.lines.Due(of, time.Now())
+// add logs one denial, or counts it for the next line. It calls fingerprint only if it logs.
+func (d *denialLog) add(kind denial, retryAfter time.Duration, fingerprint func() limiter.Subject) {
+	skipped, due := d.lines.Due(kind, time.Now())
 	if !due {
 		return
 	}
 	message := "denied"
-	if of.shadow {
+	if kind.shadow {
 		message = "would be denied: the policy is in shadow"
 	}
-	attributes := []any{"policy", of.policy, "limit", of.limit, "key", whom().String(), "more_since_last_line", skipped}
+	attributes := []any{"policy", kind.policy, "limit", kind.limit, "key", fingerprint().String(), "more_since_last_line", skipped}
 	if retryAfter != limiter.Never {
 		attributes = append(attributes, "retry_after", retryAfter)
 	}

@@ -1,11 +1,19 @@
 // Package decide turns requests into decisions for one node.
 //
-// [Engine.Check] finds the policies that apply to a request, turns its key into a
-// subject, and has the cluster's router charge the limits. If the owner does not
-// answer, the policy's failure mode decides. The engine then signs the receipt, if one
-// was requested, and reports the outcome to the observer and the log. A request that
-// several policies apply to is charged by all of them or by none. [Engine.Settle]
-// later replaces a receipt's estimate with the real cost.
+// Every check takes the same four steps, which are in check.go:
+//
+//  1. resolve finds the policies that apply to the request.
+//  2. prepare makes one call for each policy that counts it.
+//  3. route sends the calls to their owners, which charge all of them or none. If an owner
+//     does not answer, the policy's failure mode decides.
+//  4. finish builds the decision, signs its receipt, and notifies the observer.
+//
+// A batch takes each step for many checks at once, and [Engine.Acquire] adds a concurrency
+// lease to the calls.
+//
+// Two kinds of work have no policies to resolve, and so go straight to the router. A
+// settlement takes its limits from its receipt, and has no failure mode because it can be
+// repeated. The Redis and Envoy listeners bring their own keys and limits (listener*.go).
 //
 // The engine does not know which node counts a key, and it never retries a denial.
 package decide

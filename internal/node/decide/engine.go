@@ -14,29 +14,11 @@ import (
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
 // ErrClosed means that the node is closed.
 var ErrClosed = errors.New("murmurate: the node is closed")
-
-// Observer receives the outcomes of checks and settlements; see murmurate.Observer.
-type Observer interface {
-	Decision(policyName, outcome string, source limiter.Source)
-	Denied(policyName, limitName string)
-	UnknownTier(policyName string)
-	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
-	Settlement(outcome string)
-}
-
-// DetailObserver is what an Observer can implement in addition; see murmurate.DetailObserver.
-type DetailObserver interface {
-	CheckDuration(took time.Duration, checks int)
-	NearLimit(policyName string, keyHash uint64)
-	CheckCancelled()
-	SettlementCancelled()
-}
 
 // Options configures an Engine. Every field but DurableShare, MaxDebt and Observer is required.
 type Options struct {
@@ -54,14 +36,14 @@ type Options struct {
 	View func() *base.View
 	// Clock dates receipts. Its Wall is the same on all nodes, even if their wall clocks differ.
 	Clock *base.Clock
-	// Router has calls decided by their owners, and Share decides when it cannot.
+	// Router sends calls to their owners, and Share decides those that get no answer.
 	Router *route.Router
 	Share  *fallback.Share
 	// DurableShare is the Share of durable limits. It is nil if the node has none.
 	DurableShare *durableshare.Share
-	// Deadline is the Router's.
+	// Deadline must equal the Router's deadline.
 	Deadline time.Duration
-	// MaxDebt is that of the counter tables.
+	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
 	// Closed is closed once the node has shut down.
 	Closed <-chan struct{}
@@ -72,44 +54,52 @@ type Options struct {
 
 // Engine decides requests for one node. It is safe for concurrent use.
 type Engine struct {
-	options   Options
-	details   DetailObserver // nil unless the Observer is one
-	recorders *recorders     // nil unless the Observer is a CheckObserver or a KeyObserver
-	started   time.Time      // the origin of Stopwatch
-	receipts  *receipt.Signer
-	spelled   atomic.Pointer[configuredKeys] // nil until somebody looks by fingerprint
-	outages   outages
-	late      lateOwners
-	denials   denials
-	mistakes  *mistakes
-	settling  chan struct{} // holds a token for each settlement in the background
+	options Options
+	// These are the optional interfaces of the Observer. Each is nil if the Observer lacks it.
+	details DetailObserver
+	checks  CheckObserver
+	keys    KeyObserver
+
+	started      time.Time // the origin of Stopwatch
+	receipts     *receipt.Signer
+	overrideKeys atomic.Pointer[overrideKeys] // nil until the first lookup by fingerprint
+	warnings     warnings
+	late         lateOwners
+	denials      denialLog
+	mistakes     *mistakes
+	settling     chan struct{} // holds a token for each settlement in the background
 }
 
 // New returns an Engine. Close it while the router still works.
 func New(o Options) *Engine {
-	details, _ := o.Observer.(DetailObserver)
-	return &Engine{
-		options: o, details: details, recorders: recordersOf(o.Observer),
-		started: time.Now(), receipts: receipt.NewSigner(o.Tokens),
-		outages: outages{log: o.Logger}, denials: denials{log: o.Logger}, mistakes: newMistakes(&o),
+	e := &Engine{
+		options: o, started: time.Now(), receipts: receipt.NewSigner(o.Tokens),
+		warnings: warnings{log: o.Logger}, denials: denialLog{log: o.Logger}, mistakes: newMistakes(&o),
 		settling: make(chan struct{}, maxSettling),
 	}
+	e.details, _ = o.Observer.(DetailObserver)
+	e.checks, _ = o.Observer.(CheckObserver)
+	e.keys, _ = o.Observer.(KeyObserver)
+	return e
 }
+
+// Now returns the cluster's time, by which windows end and receipts expire.
+func (e *Engine) Now() time.Time { return time.Unix(0, e.options.Clock.Now().Wall) }
 
 func (e *Engine) policies() *policy.Set { return e.options.Policies.Load() }
 
-// Apply returns the policies that apply to r, with the run-time overrides in force.
-// fingerprint says that the key may be one. The error is a policy.ErrInput.
-func (e *Engine) Apply(r *policy.Request, fingerprint bool) ([]policy.Applied, error) {
-	applied, err := e.policies().Apply(nil, r, e.options.Overrides.MatchOptions(fingerprint))
+// Apply returns the policies that apply to r, with the run-time overrides in force. If
+// byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
+func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
+	applied, err := e.policies().Apply(nil, r, e.options.Overrides.MatchOptions(byFingerprint))
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
 	return applied, err
 }
 
-// hasEnded reports whether the node has closed.
-func (e *Engine) hasEnded() bool {
+// closed reports whether the node has closed.
+func (e *Engine) closed() bool {
 	select {
 	case <-e.options.Closed:
 		return true

@@ -3,6 +3,7 @@ package decide
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -31,9 +32,9 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 		default:
 			limit.Count = limiter.MaxCount
 		}
-		s := e.calls(limiter.Peek, l, []limiter.Limit{limit})[0]
-		if e.ask(ctx, s) == nil && s.results[0].Source.Whole() && !s.results[0].Cooling {
-			r.Excess = max(limit.Count-s.results[0].Remaining-r.Capacity, 0)
+		p := e.partsFor(limiter.Peek, l, []limiter.Limit{limit})[0]
+		if e.send(ctx, time.Time{}, p) == nil && p.results[0].Source.Whole() && !p.results[0].Cooling {
+			r.Excess = max(limit.Count-p.results[0].Remaining-r.Capacity, 0)
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 // Explain implements murmurate.Node.Explain.
 func (e *Engine) Explain(r policy.Request) []policy.Explanation {
-	named := r.Peek && e.spell(&r) == nil // Check says what is wrong
-	o := e.options.Overrides.MatchOptions(named)
+	byFingerprint := r.Peek && e.resolveFingerprint(&r) == nil // Check reports the error
+	o := e.options.Overrides.MatchOptions(byFingerprint)
 	o.Key, o.DefaultKey, o.Cost = r.Key, r.DefaultKey, r.Cost
 	if r.Costs != nil {
 		o.Costs = *r.Costs
@@ -16,7 +16,7 @@ func (e *Engine) Explain(r policy.Request) []policy.Explanation {
 	for i := range all {
 		if a := &all[i].Applied; a.Key != "" {
 			e.options.Overrides.AddOrigin(&all[i])
-			a.Key = e.subject(a, named).String()
+			a.Key = e.fingerprint(a, byFingerprint).String()
 		}
 	}
 	return all

@@ -11,55 +11,82 @@ import (
 	"github.com/murmurate/murmurate/transport"
 )
 
-// FailClosedRetry is the RetryAfter of a denial that was not counted.
-const FailClosedRetry = time.Second
+// failClosedRetry is the RetryAfter of a denial that was not counted.
+const failClosedRetry = time.Second
 
-// undecided decides a call that its owner did not, for the reason err.
-func (e *Engine) undecided(ctx context.Context, mode policy.Unreachable, err error, s *scratch) {
-	durable := mode == policy.Share && hasDurable(&s.call)
-	if s.cancelled = cancelled(ctx); s.cancelled { // which says nothing of the owner
-		mode = policy.Deny
-	} else if !s.call.Op.OfHold() || s.call.Op == limiter.Hold {
-		e.outages.report(e.options.View().OwnerID(s.call.Subject), err)
-		e.noteLate(ctx, err)
+// failureMode returns what decides r if the owner does not. A durable limit has a share only
+// if the mode is Share and the limit is not conserved.
+func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
+	m := a.Plan.OnUnreachable()
+	if r.OnUnreachable != nil {
+		m = *r.OnUnreachable
 	}
-	if durable {
-		e.shareDurable(ctx, err, s)
-	} else {
-		e.failureMode(mode, err, s)
+	if m == policy.Share && conserves(a, r) {
+		m = policy.Local
+	}
+	if m == policy.Local && a.Plan.Durable() {
+		return policy.Deny
+	}
+	return m
+}
+
+// conserves reports whether the limits of a must hold across a network split.
+func conserves(a *policy.Applied, r *policy.Request) bool {
+	if r.OnCut != nil {
+		return *r.OnCut == policy.Conserve
+	}
+	return a.Plan.Policy().OnCut == policy.Conserve
+}
+
+// fallBack applies the failure mode to a policy's call that has failed with p.err, and counts
+// the failure against the owner if its answer was late.
+func (e *Engine) fallBack(ctx context.Context, p *part) {
+	if !endsHold(p.call.Op) {
+		e.noteLate(ctx, p.err)
+	}
+	e.applyFailureMode(ctx, p)
+}
+
+// applyFailureMode logs p.err, and fills p.results as p.mode says.
+func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
+	mode := p.mode
+	p.cancelled = cancelled(ctx)
+	switch {
+	case endsHold(p.call.Op):
+		// The failure mode made the hold, and must end it even if the caller has gone.
+	case p.cancelled:
+		mode = policy.Deny
+	default:
+		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.err)
+	}
+	switch {
+	case mode == policy.Allow:
+		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
+	case mode == policy.Deny || !e.decideFromShare(ctx, p):
+		p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
 	}
 }
+
+// decideFromShare decides p's call from this node's share, and reports whether it could.
+func (e *Engine) decideFromShare(ctx context.Context, p *part) bool {
+	// A full owner is still counting, so a share would exceed the limit. A closed node has no share.
+	if errors.Is(p.err, limiter.ErrFull) || errors.Is(p.err, ErrClosed) {
+		return false
+	}
+	if p.usesDurableShare() {
+		share := e.options.DurableShare
+		return share != nil && share.Do(ctx, &p.call, p.results) == nil
+	}
+	// If the owner made a hold too late, it expires without a charge.
+	maybeCharged := !NotCharged(p.err) && !p.call.Op.OfHold()
+	return e.options.Share.Do(&p.call, p.results, maybeCharged) == nil
+}
+
+// endsHold reports whether op confirms or cancels a hold.
+func endsHold(op limiter.Op) bool { return op.OfHold() && op != limiter.Hold }
 
 // cancelled reports whether the caller has gone away, as opposed to running out of time.
 func cancelled(ctx context.Context) bool { return errors.Is(ctx.Err(), context.Canceled) }
-
-// failureMode fills the results of a call that its owner did not decide.
-func (e *Engine) failureMode(mode policy.Unreachable, cause error, s *scratch) {
-	switch mode {
-	case policy.Allow:
-		s.fill(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
-		return
-	case policy.Local, policy.Share:
-		// An owner without room was reached: a share would be spent beside it.
-		// A node that has left has none.
-		none := errors.Is(cause, limiter.ErrFull) || errors.Is(cause, ErrClosed)
-		// A hold that the owner has made too late lapses uncharged.
-		unsure := !NotCharged(cause) && !s.call.Op.OfHold()
-		if !none && e.options.Share.Do(&s.call, s.results, unsure) == nil {
-			return
-		}
-	case policy.Deny:
-	}
-	s.fill(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: FailClosedRetry, NextUnit: FailClosedRetry})
-}
-
-// fill gives every limit the same answer.
-func (s *scratch) fill(r limiter.Result) {
-	for i := range s.results {
-		r.Limit = s.call.Charges[i].Limit.Count
-		s.results[i] = r
-	}
-}
 
 // NotCharged reports whether a call that failed with err has certainly not
 // been charged.

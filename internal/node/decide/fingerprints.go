@@ -7,29 +7,24 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// configuredKeys are the keys that the overrides of one set are for, by
-// fingerprint. Who looks by fingerprint would otherwise see a blocked key as
-// one that is free. Prefixes have no fingerprint: which keys begin with them
-// is not to be seen from theirs.
-type configuredKeys struct {
-	set *policy.Set
-	of  map[limiter.Subject]configuredKey
+// overrideKeys maps fingerprints to the keys of a policy set's overrides. Without it, a lookup
+// by fingerprint would miss the override and show a blocked key as free. Prefix overrides cannot
+// be found this way.
+type overrideKeys struct {
+	set  *policy.Set
+	keys map[limiter.Subject]overrideKey
 }
 
-type configuredKey struct{ policy, key string }
+type overrideKey struct{ policy, key string }
 
-// byFingerprint reports whether r may have the fingerprint that somebody saw in
-// place of a key: to look, or to reset. Those who take may not, as what a
-// client sends as its key would name another's counter; nor may those who only
-// look for now and are charged when they settle. Nor may a DefaultKey be one,
-// which is that of somebody who takes, whoever looks on their behalf.
-func byFingerprint(op limiter.Op, r *policy.Request) bool {
-	return op != limiter.Take && r.Key != "" && !r.Receipt
-}
+// acceptsFingerprint reports whether r's key may be a fingerprint, which is so only for a plain
+// peek with an explicit key. If a charge accepted one, a client could spend another client's
+// limit by sending its fingerprint as a key. A DefaultKey always comes from the client.
+func acceptsFingerprint(r *policy.Request) bool { return r.Peek && !r.Receipt && r.Key != "" }
 
-// spell puts the key in the place of its fingerprint in r, if the
-// configuration tells it. The error is for what only begins like a fingerprint.
-func (e *Engine) spell(r *policy.Request) error {
+// resolveFingerprint replaces a fingerprint in r.Key with the key, if a configured override has
+// that key. It returns a policy.ErrInput for a malformed fingerprint.
+func (e *Engine) resolveFingerprint(r *policy.Request) error {
 	if r.Key == "" {
 		return nil
 	}
@@ -40,37 +35,38 @@ func (e *Engine) spell(r *policy.Request) error {
 	if !ok {
 		return nil
 	}
-	if c, ok := e.configured()[s]; ok && (r.Policy == "" || r.Policy == c.policy) {
+	if c, ok := e.configuredOverrideKeys()[s]; ok && (r.Policy == "" || r.Policy == c.policy) {
 		r.Key = c.key
 	}
 	return nil
 }
 
-// configured are the keys of the policies in force, made anew after those were
-// replaced.
-func (e *Engine) configured() map[limiter.Subject]configuredKey {
+// configuredOverrideKeys returns the keys of the configured overrides, by fingerprint. It
+// rebuilds the map if the policies have changed.
+func (e *Engine) configuredOverrideKeys() map[limiter.Subject]overrideKey {
 	set := e.policies()
-	if made := e.spelled.Load(); made != nil && made.set == set {
-		return made.of
+	if index := e.overrideKeys.Load(); index != nil && index.set == set {
+		return index.keys
 	}
-	made := &configuredKeys{set: set, of: make(map[limiter.Subject]configuredKey)}
+	index := &overrideKeys{set: set, keys: make(map[limiter.Subject]overrideKey)}
 	for _, p := range set.Policies() {
 		for i := range p.Overrides {
-			keys, _ := set.OverrideKeys(p.Name, p.Overrides[i].Key) // the policy is the set's
+			keys, _ := set.OverrideKeys(p.Name, p.Overrides[i].Key) // cannot fail for a policy of the set
 			for _, key := range keys {
-				if key != "" { // that of a prefix
-					made.of[e.options.Identity.Subject(p.Name, key)] = configuredKey{p.Name, key}
+				if key != "" { // a prefix override has no key
+					index.keys[e.options.Identity.Subject(p.Name, key)] = overrideKey{p.Name, key}
 				}
 			}
 		}
 	}
-	e.spelled.Store(made)
-	return made.of
+	e.overrideKeys.Store(index)
+	return index.keys
 }
 
-// subject is whom a counts. named: its key may be a fingerprint.
-func (e *Engine) subject(a *policy.Applied, named bool) limiter.Subject {
-	if named {
+// fingerprint returns the fingerprint of a's key. If byFingerprint is set, the key may already
+// be one.
+func (e *Engine) fingerprint(a *policy.Applied, byFingerprint bool) limiter.Subject {
+	if byFingerprint {
 		if s, ok := limiter.ParseSubject(a.Key); ok {
 			return s
 		}
@@ -78,9 +74,9 @@ func (e *Engine) subject(a *policy.Applied, named bool) limiter.Subject {
 	return e.options.Identity.Subject(a.Plan.Namespace(), a.Key)
 }
 
-// counterSubject is the subject under which the counters of a are stored.
-func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, named bool) limiter.Subject {
-	return e.storedSubject(r, a, e.subject(a, named))
+// counterSubject returns the subject under which the counters of a are stored.
+func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerprint bool) limiter.Subject {
+	return e.storedSubject(r, a, e.fingerprint(a, byFingerprint))
 }
 
 // storedSubject is counterSubject for a key whose fingerprint is s.
@@ -104,16 +100,25 @@ func (e *Engine) storedSubject(r *policy.Request, a *policy.Applied, s limiter.S
 	return e.options.Identity.Subject("", string(b[:]))
 }
 
-// SubjectOf is whom key stands for in the named policy, which may be its
+// SubjectOf returns the fingerprint of key in the named policy. The key may already be a
 // fingerprint. The error is a policy.ErrInput.
 func (e *Engine) SubjectOf(policyName, key string) (limiter.Subject, error) {
 	r := policy.Request{Policy: policyName, Key: key}
-	if err := e.spell(&r); err != nil {
+	if err := e.resolveFingerprint(&r); err != nil {
 		return limiter.Subject{}, err
 	}
 	applied, err := e.policies().Apply(nil, &r, policy.MatchOptions{})
 	if err != nil {
 		return limiter.Subject{}, err
 	}
-	return e.subject(&applied[0], true), nil
+	return e.fingerprint(&applied[0], true), nil
+}
+
+// ConfiguredOverride is policy.Set.ConfiguredOverride for a target whose key may be a fingerprint.
+func (e *Engine) ConfiguredOverride(t policy.Target) (policy.Override, bool) {
+	r := policy.Request{Policy: t.Policy, Key: t.Key}
+	if e.resolveFingerprint(&r) == nil {
+		t.Key = r.Key
+	}
+	return e.policies().ConfiguredOverride(&t)
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// formerKeys keeps requests on the former spelling of their keys while a quota is stored
-// under that, so that an upgrade gives nobody a fresh quota. Once the quota's period has
-// ended, a request joins the counter of its equivalents. The zero value is empty.
+// formerKeys keeps a quota across an upgrade that changed how its key is normalized. A request
+// is counted under its former key (policy.Applied.FormerKey) for as long as a quota is in use
+// there, and under its current key from the next period on. The zero value is empty.
 type formerKeys struct {
 	applied []*policy.Applied
-	peeks   []limiter.Job // of applied
+	peeks   []limiter.Job // one for each of applied
 }
 
 // add lists the policies that may have a quota under a former key.
 func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 	for i := range applied {
 		if a := &applied[i]; a.FormerKey != "" && a.Plan.Durable() && !a.Blocked && !a.Unlimited {
-			former, r, s := *a, new(policy.Request), new(scratch)
+			former := *a
 			former.Key = a.FormerKey
-			s.prepare(asking{op: limiter.Peek}, r, e.counterSubject(r, &former, false), &former)
-			f.applied, f.peeks = append(f.applied, a), append(f.peeks, limiter.Job{Call: &s.call, Results: s.results})
+			p := newPart(limiter.Peek, a, e.counterSubject(new(policy.Request), &former, false))
+			f.applied, f.peeks = append(f.applied, a), append(f.peeks, limiter.Job{Call: &p.call, Results: p.results})
 		}
 	}
 }
@@ -37,7 +37,7 @@ func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 // A key stays if the owner of its former key does not answer. Charging the former key
 // then could open a second quota for the client.
 func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
-	if len(f.peeks) == 0 || e.hasEnded() {
+	if len(f.peeks) == 0 || e.closed() {
 		return time.Time{}
 	}
 	deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))

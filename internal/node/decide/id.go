@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"context"
 	"encoding/binary"
 	"slices"
 
@@ -17,9 +16,9 @@ var errIDReused = &policy.InputError{
 	Detail: "was used in the last ten minutes for a call with another cost, or without a lease or receipt: repeat that call unchanged, or use a new id",
 }
 
-// identify gives what the ID of r, scoped to the applied policies and their keys. Every node
-// derives the same value.
-func (e *Engine) identify(what *asking, r *policy.Request, applied []policy.Applied) {
+// setCallID derives c.id, and the ID of c's receipt, from r.ID and the keys of the applied
+// policies. Every node derives the same c.id.
+func (e *Engine) setCallID(c *check, r *policy.Request) {
 	var buf [256]byte
 	b := binary.AppendUvarint(buf[:0], uint64(len(r.ID)))
 	b = append(b, r.ID...)
@@ -27,45 +26,28 @@ func (e *Engine) identify(what *asking, r *policy.Request, applied []policy.Appl
 	b = binary.AppendUvarint(b, uint64(len(r.Key)))
 	b = append(append(b, r.Key...), r.DefaultKey...)
 	var scope limiter.Subject // a sum, so that the order of the policies does not matter
-	for i := range applied {
-		if a := &applied[i]; !a.Exempt && !a.Unlimited {
-			s := e.counterSubject(r, a, what.named)
+	for i := range c.applied {
+		if a := &c.applied[i]; !a.Exempt && !a.Unlimited {
+			s := e.counterSubject(r, a, c.byFingerprint)
 			scope.Hi, scope.Lo = scope.Hi+s.Hi, scope.Lo+s.Lo
 		}
 	}
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, scope.Hi), scope.Lo)
-	what.id = limiter.CallID(e.options.Identity.Subject(idNamespace, string(b)))
-	if what.draft == nil {
+	c.id = limiter.CallID(e.options.Identity.Subject(idNamespace, string(b)))
+	if c.receipt == nil {
 		return
 	}
-	what.draft.identify(what.id)
-	if what.op == limiter.Peek { // a peek would leave no record of the ID
-		what.op, what.free = limiter.Take, true
+	// The owner remembers the expiry, so a repeat gets the same receipt, and a later use of the
+	// ID a new one.
+	c.receipt.ID = limiter.ReceiptID{Hi: c.id.Hi, Lo: uint64(c.receipt.Expires.UnixMilli())}
+	if c.op == limiter.Peek { // a peek would leave no record of the ID
+		c.op, c.payLater = limiter.Take, true
 	}
 }
 
-// LeaseID returns the lease that the request's ID stands for. ok is false if it has no ID.
-func (j *Joint) LeaseID() (id limiter.LeaseID, ok bool) {
-	return limiter.LeaseID(j.what.id), j.what.id != limiter.CallID{}
-}
-
-// Abandon reports whether j has an ID and its caller has gone. If so, it undoes what the owners
-// have admitted. To release the lease instead could take the slots from a retry.
-func (e *Engine) Abandon(ctx context.Context, j *Joint) bool {
-	if j.what.id == (limiter.CallID{}) || !cancelled(ctx) {
-		return false
-	}
-	for i := range j.Asks {
-		if a := &j.Asks[i]; a.Err == nil && a.Results[0].Source != limiter.SourceShare {
-			e.options.Share.Undo(a.Call, a.Results, j.began)
-		}
-	}
-	return true
-}
-
-// checkReuse empties d and returns an input error if d denies because its ID belongs to a
+// checkIDReuse empties d and returns an input error if d denies because its ID belongs to a
 // different call. Otherwise it returns err, and leaves d.Repeated set only if nothing was charged.
-func checkReuse(d *policy.Decision, err error) error {
+func checkIDReuse(d *policy.Decision, err error) error {
 	if !d.Allowed && slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool { return l.Repeated && !l.Allowed && !l.Shadow }) {
 		*d = policy.Decision{}
 		return errIDReused

@@ -130,22 +130,21 @@ func (e *Engine) noteLate(ctx context.Context, err error) {
 	end, limited := ctx.Deadline()
 	callersOwn := ctx.Err() != nil || limited && !time.Now().Before(end)
 	if ok && late && !callersOwn && e.late.late(failure.Member, time.Now()) {
-		e.outages.slowOwner(failure.Member)
+		e.warnings.slowOwner(failure.Member)
 	}
 }
 
-// noteTimely counts the calls that their owners have answered. It is on the path of
-// every check, and costs one load while no answer is late.
-func (e *Engine) noteTimely(parts ...*scratch) {
+// noteTimely counts a call that was answered in time. It is on the path of every check, so it
+// is small enough to be inlined, and costs one load while no owner is late.
+func (e *Engine) noteTimely(p *part) {
 	if e.late.byID.Load() != nil {
-		e.countTimely(parts)
+		e.countTimely(p)
 	}
 }
 
-func (e *Engine) countTimely(parts []*scratch) {
-	for _, s := range parts {
-		if source := s.results[0].Source; source == limiter.SourceOwner || source == limiter.SourceSketch {
-			e.late.timely(e.options.View().OwnerID(s.call.Subject), time.Now())
-		}
+// countTimely credits the owner with a timely answer, if p's results came from it.
+func (e *Engine) countTimely(p *part) {
+	if source := p.results[0].Source; source == limiter.SourceOwner || source == limiter.SourceSketch {
+		e.late.timely(e.options.View().OwnerID(p.call.Subject), time.Now())
 	}
 }

@@ -17,10 +17,10 @@ import (
 // MaxAtomic is how many commands on one key [Engine.Count] runs as one step.
 const MaxAtomic = countercall.MaxOps
 
-// Patience is how long [Engine.Count] waits for an owner if a shorter deadline is set. It outlasts
+// MinCountWait is how long [Engine.Count] waits for an owner if a shorter deadline is set. It outlasts
 // a handoff on a busy machine: the callers of plain counters are used to exact values, and have
 // timeouts of their own.
-const Patience = 500 * time.Millisecond
+const MinCountWait = 500 * time.Millisecond
 
 // Command is an operation on a plain counter, with the place for its answer.
 type Command struct {
@@ -53,8 +53,8 @@ func (e *Engine) Key(listener, key string) limiter.Subject {
 // long as a check would, but at least half a second.
 // A round holds up to 128 keys, with one step for each.
 func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time, commands []Command) {
-	r := rounds.Get().(*round)
-	defer rounds.Put(r)
+	r := roundPool.Get().(*round)
+	defer roundPool.Put(r)
 	for len(commands) > 0 {
 		n := r.group(commands)
 		e.runRound(ctx, o, deadline, r, commands[:n])
@@ -66,17 +66,17 @@ func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time
 type round struct {
 	// keys are the different keys, each with the indexes of its commands.
 	keys    []limiter.Subject
-	indexes [batchPart][]int
+	indexes [chunkSize][]int
 	// slots is a hash table of positions in keys, plus 1.
-	slots [2 * batchPart]uint8
+	slots [2 * chunkSize]uint8
 
-	calls   [batchPart]limiter.Call
-	jobs    [batchPart]limiter.Job
+	calls   [chunkSize]limiter.Call
+	jobs    [chunkSize]limiter.Job
 	ops     []counter.Op
 	results []limiter.Result
 }
 
-var rounds = sync.Pool{New: func() any { return new(round) }}
+var roundPool = sync.Pool{New: func() any { return new(round) }}
 
 // group sorts the first commands by key, and returns how many fit in the round.
 func (r *round) group(commands []Command) int {
@@ -89,7 +89,7 @@ func (r *round) group(commands []Command) int {
 			slot++
 		}
 		if r.slots[slot] == 0 {
-			if len(r.keys) == batchPart {
+			if len(r.keys) == chunkSize {
 				return i
 			}
 			r.indexes[len(r.keys)] = r.indexes[len(r.keys)][:0]
@@ -105,6 +105,7 @@ func (r *round) group(commands []Command) int {
 	return len(commands)
 }
 
+// runRound sends one call for each key of r, and copies the results to commands.
 func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.Time, r *round, commands []Command) {
 	r.ops = slices.Grow(r.ops[:0], len(commands))
 	r.results = slices.Grow(r.results[:0], len(commands))[:len(commands)]
@@ -117,9 +118,9 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		r.calls[k] = countercall.New(o, key, r.ops[from:])
 		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
 	}
-	if !e.hasEnded() {
+	if !e.closed() {
 		// time.Now would read the wall clock too.
-		latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), Patience))
+		latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), MinCountWait))
 		if deadline.IsZero() || latest.Before(deadline) {
 			deadline = latest
 		}
@@ -145,7 +146,7 @@ func (e *Engine) countLocally(ctx context.Context, j *limiter.Job) error {
 	if errors.Is(j.Err, ErrClosed) {
 		return ErrClosed
 	}
-	e.outages.report(e.options.View().OwnerID(j.Call.Subject), j.Err)
+	e.warnings.ownerFailed(e.options.View().OwnerID(j.Call.Subject), j.Err)
 	if errors.Is(j.Err, limiter.ErrFull) {
 		return limiter.ErrFull
 	}

@@ -7,19 +7,6 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Outcome is the result label of a listener's check or decision.
-type Outcome string
-
-// The outcomes.
-const (
-	Allowed Outcome = outcomeAllowed
-	Denied  Outcome = outcomeDenied
-	// ShadowDenied means that a limit was exceeded and the request was allowed anyway.
-	ShadowDenied Outcome = outcomeShadowDenied
-	// Failed means that nothing could be counted.
-	Failed Outcome = outcomeError
-)
-
 // Decision is what a listener decided about one key.
 type Decision struct {
 	// Label takes the place of a policy's name. It is from package listenerlabel.
@@ -39,29 +26,30 @@ type Decision struct {
 	NearLimit bool
 }
 
-// Report adds one check of a listener to the metrics, the dashboard and the top keys. began is
-// from [Engine.Stopwatch], and outcome is the answer to the check as a whole. It does not
-// allocate.
-func (e *Engine) Report(began time.Duration, outcome Outcome, decisions ...Decision) {
-	e.ReportDuration(e.Stopwatch()-began, 1)
-	e.ReportOutcome(outcome, decisions...)
-}
-
-// ReportDuration is the part of Report that checks can share if they were decided together.
+// ReportDuration records the duration, by [Engine.Stopwatch], of a listener's checks that were
+// decided together.
 func (e *Engine) ReportDuration(took time.Duration, checks int) {
 	if e.details != nil && checks > 0 {
 		e.details.CheckDuration(took, checks)
 	}
 }
 
-// ReportOutcome is Report without the duration.
+// ReportCancelled counts a check whose caller went away before it was decided.
+func (e *Engine) ReportCancelled() {
+	if e.details != nil {
+		e.details.CheckCancelled()
+	}
+}
+
+// ReportOutcome adds one check of a listener to the metrics, the dashboard and the top keys.
+// outcome is the answer to the check as a whole. It does not allocate.
 func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 	o := e.options.Observer
 	if o == nil {
 		return
 	}
-	if e.recorders != nil && e.recorders.checks != nil {
-		e.recorders.checks.CheckOutcome(string(outcome))
+	if e.checks != nil {
+		e.checks.CheckOutcome(string(outcome))
 	}
 	for i := range decisions {
 		d := &decisions[i]
@@ -74,8 +62,8 @@ func (e *Engine) ReportOutcome(outcome Outcome, decisions ...Decision) {
 			o.Denied(d.Label, d.Limit)
 			c.Denied, c.Shadow, c.Limit = true, d.Outcome == ShadowDenied, d.Limit
 		}
-		if e.recorders != nil && e.recorders.keys != nil && d.Fingerprint != (limiter.Subject{}) {
-			e.recorders.keys.RecordKey(c)
+		if e.keys != nil && d.Fingerprint != (limiter.Subject{}) {
+			e.keys.RecordKey(c)
 		}
 	}
 }

@@ -13,12 +13,6 @@ import (
 // mistakeInterval is the shortest time between two warnings of one kind about one policy.
 const mistakeInterval = 5 * time.Minute
 
-// MissingKeyObserver is an optional interface of an Observer.
-type MissingKeyObserver interface {
-	// MissingKey is a check that has no value for a part of the policy's key.
-	MissingKey(policyName string)
-}
-
 // mistakes reports checks that are valid, but probably not counted as their caller meant.
 type mistakes struct {
 	log         *slog.Logger
@@ -37,7 +31,8 @@ func newMistakes(o *Options) *mistakes {
 	return m
 }
 
-// noteMistakes looks at a check that a policy has counted.
+// noteMistakes warns if a counted check lacks a part of its key or a cost, or if its key is also
+// in use in another spelling.
 func (e *Engine) noteMistakes(r *policy.Request, a *policy.Applied) {
 	if source := a.MissingKey(); source != "" {
 		e.mistakes.missingKey(a.Plan.Namespace(), source, "requests without a value for a part of the key share one counter: "+
@@ -51,13 +46,14 @@ func (e *Engine) noteMistakes(r *policy.Request, a *policy.Applied) {
 	}
 }
 
-// noteRefusal looks at the error with which the policies have refused r.
+// noteRefusal warns if err, with which the policies refused r, is due to require_key.
 func (e *Engine) noteRefusal(r *policy.Request, err error) {
 	if input, ok := errors.AsType[*policy.InputError](err); ok && input.MissingKey && isCheck(r) {
 		e.mistakes.missingKey(input.Policy, input.Source, "refused a request without a value for a part of the key, because of require_key")
 	}
 }
 
+// missingKey counts a check without a value for source, and logs message unless it is throttled.
 func (m *mistakes) missingKey(policyName, source, message string) {
 	if m.observer != nil {
 		m.observer.MissingKey(policyName)
@@ -67,7 +63,7 @@ func (m *mistakes) missingKey(policyName, source, message string) {
 	}
 }
 
-// missingCost warns once for each policy.
+// missingCost warns, once for each policy, that a check gave no cost for limit.
 func (m *mistakes) missingCost(policyName, limit string) {
 	m.mu.RLock()
 	reported := m.missingCosts[policyName]

@@ -1,71 +1,99 @@
 package decide
 
 import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Outcomes of a decision, as an [Observer] hears them.
-const (
-	outcomeAllowed      = "allowed"
-	outcomeDenied       = "denied"
-	outcomeShadowDenied = "shadow_denied"
-	outcomeError        = "error"
-)
+// isCheck reports whether r asks for admission. A peek with a receipt does, and pays later.
+func isCheck(r *policy.Request) bool { return !r.Peek || r.Receipt }
 
-// observe reports one policy's decision to the observer and the log. s holds its call, and
-// may be nil if the policy counts nothing.
-func (e *Engine) observe(r *policy.Request, a *policy.Applied, d *policy.Decision, s *scratch) {
-	if d.Source == limiter.SourceFailClosed && s != nil && s.cancelled {
+// asksAdmission reports whether c is neither a plain peek nor a reset, which are not observed.
+func (c *check) asksAdmission(r *policy.Request) bool { return isCheck(r) && c.op != limiter.Reset }
+
+// observe reports a check with the decision d to the observer and the log. each holds the
+// decisions of its policies, and is nil if there is only one.
+func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision, each []policy.Decision) {
+	// The caller acts on a final decision: it has not gone away, and will not retry.
+	final := (d.Allowed || !c.waiting) && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
+	if final && e.checks != nil {
+		e.checks.CheckOutcome(string(outcomeOf(d)))
+	}
+	for i := range c.parts {
+		p, own := &c.parts[i], d
+		if each != nil {
+			own = &each[i]
+		}
+		// A policy that admits what another denies has charged nothing, and is left out.
+		if d.Allowed || !own.Allowed || own.Denied() {
+			e.observePolicy(c, r, p, own)
+		}
+		if final && e.keys != nil && !p.applied.Exempt {
+			e.recordKey(r, p, own)
+		}
+	}
+}
+
+// observePolicy reports one policy's decision to the observer and the log.
+func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.Decision) {
+	if d.Source == limiter.SourceFailClosed && p.cancelled {
 		return
 	}
-	o, name := e.options.Observer, label(r, d)
-	if o != nil {
-		o.Decision(name, outcome(d), d.Source)
-		if a.UnknownTier {
-			o.UnknownTier(name)
+	if o := e.options.Observer; o != nil {
+		label := policyLabel(r, d)
+		o.Decision(label, string(outcomeOf(d)), d.Source)
+		if p.applied.UnknownTier {
+			o.UnknownTier(label)
 		}
-		// A denial uses nothing up, so the gauges of usage can do with a sample of them.
-		if s != nil && (d.Allowed || !s.unsampled) {
-			e.observeUsage(name, r, a, d, s)
+		// A denial changes no usage, so a sample of denials is enough for the gauges.
+		if p.counts && (d.Allowed || !c.unsampled) {
+			e.observeUsage(r, p, d)
 		}
 	}
 	if r.Limit == nil && len(d.Limits) > 0 {
-		e.noteMistakes(r, a)
+		e.noteMistakes(r, p.applied)
 	}
 	if d.Source == limiter.SourceSketch {
-		e.outages.crowded(func() string { return e.options.View().OwnerID(e.counterSubject(r, a, false)) })
+		e.warnings.sketchInUse(func() string { return e.options.View().OwnerID(p.call.Subject) })
 	}
-	if !d.Denied() {
-		return
+	if d.Denied() {
+		e.observeDenial(r, p.applied, d)
 	}
+}
+
+// observeDenial reports each limit of d that denied to the observer and the log.
+func (e *Engine) observeDenial(r *policy.Request, a *policy.Applied, d *policy.Decision) {
+	label := policyLabel(r, d)
 	for i := range d.Limits {
 		l := &d.Limits[i]
 		if l.Allowed || l.Source == limiter.SourceFailClosed {
 			continue
 		}
 		limit := a.Plan.Policy().Limits[i].Name
-		if o != nil {
-			o.Denied(name, limit)
+		if o := e.options.Observer; o != nil {
+			o.Denied(label, limit)
 		}
 		if r.Limit != nil {
-			limit = policy.InlineName // its callers may give it any number of names
+			limit = policy.InlineName // callers can make up any number of names
 		}
-		e.denials.report(denial{name, limit, d.Shadow}, l.RetryAfter, func() limiter.Subject { return e.subject(a, false) })
+		e.denials.add(denial{label, limit, d.Shadow}, l.RetryAfter, func() limiter.Subject { return e.fingerprint(a, false) })
 	}
 }
 
-func (e *Engine) observeUsage(name string, r *policy.Request, a *policy.Applied, d *policy.Decision, s *scratch) {
-	if r.Limit == nil { // the names of others are the callers'
-		e.observeQuotas(a.Plan, d)
+// observeUsage reports how much of its quotas the key has used, and whether it is near a limit.
+func (e *Engine) observeUsage(r *policy.Request, p *part, d *policy.Decision) {
+	if r.Limit == nil { // the name of an inline limit must not become a label
+		e.observeQuotas(p.applied.Plan, d)
 	}
 	if e.details != nil && nearLimit(d) {
-		e.details.NearLimit(name, s.call.Subject.Lo)
+		e.details.NearLimit(policyLabel(r, d), p.call.Subject.Lo)
 	}
 }
 
-// observeQuotas tells how much of the quotas of plan the key has used, if their
-// owner said so.
+// observeQuotas reports the used fraction of each quota in d whose usage is known.
 func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
 	for i := range d.Limits {
 		l := &d.Limits[i]
@@ -87,30 +115,59 @@ func nearLimit(d *policy.Decision) bool {
 	return false
 }
 
-func (e *Engine) observeSettlement(outcome string) {
-	if o := e.options.Observer; o != nil {
-		o.Settlement(outcome)
+// recordKey reports one policy's decision to the top keys.
+func (e *Engine) recordKey(r *policy.Request, p *part, d *policy.Decision) {
+	a := p.applied
+	c := topkeys.Check{Policy: a.Plan.Namespace(), Key: a.Key, Fingerprint: p.fingerprint}
+	if !p.counts {
+		c.Fingerprint = e.fingerprint(a, false)
 	}
+	if i := denyingLimit(d); i >= 0 {
+		c.Denied, c.Shadow = true, d.Shadow
+		if !a.Blocked {
+			c.Limit = a.Plan.Policy().Limits[i].Name
+		}
+	}
+	if r.Limit != nil {
+		c.Policy, c.InlineName = policy.InlineName, c.Policy
+		if c.Denied {
+			c.Limit = policy.InlineName // its own name may point into the caller's buffer
+		}
+	}
+	e.keys.RecordKey(c)
 }
 
-// label is the policy label of a metric. Names that callers make up are
-// unbounded, so all inline limits share one.
-func label(r *policy.Request, d *policy.Decision) string {
+// denyingLimit returns the index of the limit that denies for longest, or -1. A limit that
+// could not be decided has not denied.
+func denyingLimit(d *policy.Decision) int {
+	found := -1
+	for i := range d.Limits {
+		l := &d.Limits[i]
+		if !l.Allowed && l.Source != limiter.SourceFailClosed && (found < 0 || policy.Closer(&l.Result, &d.Limits[found].Result)) {
+			found = i
+		}
+	}
+	return found
+}
+
+// policyLabel returns the policy label of a metric. Callers can make up any number of names
+// for inline limits, so those share one label.
+func policyLabel(r *policy.Request, d *policy.Decision) string {
 	if r.Limit != nil {
 		return policy.InlineName
 	}
 	return d.Policy
 }
 
-// outcome is the result label of a metric.
-func outcome(d *policy.Decision) string {
+// outcomeOf returns the result label of d.
+func outcomeOf(d *policy.Decision) Outcome {
 	switch {
 	case d.Allowed && d.Denied():
-		return outcomeShadowDenied
+		return ShadowDenied
 	case d.Allowed:
-		return outcomeAllowed
+		return Allowed
 	case d.Source == limiter.SourceFailClosed:
-		return outcomeError
+		return Failed
 	}
-	return outcomeDenied
+	return Denied
 }

@@ -8,12 +8,11 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Whoever decides a call, or settles it later, is told what the policy says of
-// cuts, or the request.
-func TestCallsSayWhatHoldsInACut(t *testing.T) {
+// A call and its settlement are conserved if the request says so, or else the policy.
+func TestCallsCarryConserve(t *testing.T) {
 	t.Parallel()
 	available, conserve := policy.Available, policy.Conserve
-	var s scratch // what one call said is not said by the next
+	var p part // reused, as it is in the pool
 	for _, row := range []struct {
 		policy  policy.Cut
 		request *policy.Cut
@@ -25,11 +24,11 @@ func TestCallsSayWhatHoldsInACut(t *testing.T) {
 		{conserve, &available, false},
 	} {
 		plan := policy.NewPlan(&policy.Policy{Name: "p", OnCut: row.policy, Limits: []limiter.Limit{limiter.PerMinute(5)}})
-		a := &policy.Applied{Plan: plan}
+		p.applied = &policy.Applied{Plan: plan}
 		r := &policy.Request{OnCut: row.request}
-		s.prepare(asking{}, r, limiter.Subject{}, a)
-		if s.call.Conserve != row.want {
-			t.Errorf("%+v: conserve %v", row, s.call.Conserve)
+		p.setCall(new(check), r, limiter.Subject{})
+		if p.call.Conserve != row.want {
+			t.Errorf("%+v: conserve %v", row, p.call.Conserve)
 		}
 		var settles settlement
 		settles.prepare(&receipt.Receipt{Parts: []receipt.Part{{Conserve: row.want}}}, 0, 1)

@@ -13,9 +13,9 @@ const (
 // sampler chooses the checks to time. It lives in pooled memory, so there is about one for
 // each processor or concurrent check. The choice does not depend on a check's own duration.
 type sampler struct {
-	engine  *Engine       // that the other fields belong to
+	engine  *Engine       // the engine whose checks the other fields count
 	second  time.Duration // the start of the current second, by Stopwatch
-	count   int           // of the timed checks in it
+	count   int           // timed checks in that second
 	skipped int           // checks since the last timed one
 }
 
@@ -32,8 +32,8 @@ func (s *sampler) next(engine *Engine) (weight int) {
 	return weight
 }
 
-// timed notes a timed check that began at now.
-func (s *sampler) timed(now time.Duration) {
+// record counts a timed check that began at now.
+func (s *sampler) record(now time.Duration) {
 	if now-s.second >= time.Second {
 		s.second, s.count = now, 0
 	}

@@ -14,7 +14,7 @@ func TestSamplerTimesAllButBusyCallers(t *testing.T) {
 		var timed, counted int
 		for i := range rate * seconds {
 			if weight := s.next(engine); weight > 0 {
-				s.timed(time.Duration(i) * time.Second / time.Duration(rate))
+				s.record(time.Duration(i) * time.Second / time.Duration(rate))
 				timed, counted = timed+1, counted+weight
 			}
 		}

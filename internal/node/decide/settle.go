@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
@@ -16,34 +17,38 @@ import (
 
 // Settle implements murmurate.Node.Settle and SettleCosts.
 func (e *Engine) Settle(ctx context.Context, receiptText string, actual Actual) (policy.Decision, error) {
-	b, err := e.settleable(receiptText, actual)
+	b, err := e.openReceipt(receiptText, actual)
 	if err != nil {
 		return policy.Decision{}, err
 	}
 	return e.settle(ctx, b)
 }
 
-// Outcomes of a settlement, as an [Observer] hears them.
+// Outcomes of a settlement, as metric labels.
 const (
 	outcomeSettled = "settled"
 	outcomeRefused = "refused"
 	outcomeFailed  = "failed"
 )
 
-// settleable opens a receipt and validates its actual costs. The error is a policy.ErrInput.
-func (e *Engine) settleable(receiptText string, actual Actual) (*bill, error) {
-	b, err := e.openReceipt(receiptText, actual)
-	if err != nil {
-		e.observeSettlement(outcomeRefused)
+func (e *Engine) observeSettlement(outcome string) {
+	if o := e.options.Observer; o != nil {
+		o.Settlement(outcome)
 	}
-	return b, err
 }
 
-func (e *Engine) openReceipt(receiptText string, actual Actual) (*bill, error) {
+// openReceipt verifies a receipt and assigns the actual costs to its limits. An error is a
+// policy.ErrInput, and is counted as a refused settlement.
+func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err error) {
+	defer func() {
+		if err != nil {
+			e.observeSettlement(outcomeRefused)
+		}
+	}()
 	if actual.cost < 0 || actual.cost > limiter.MaxCount {
 		return nil, &policy.InputError{Field: "cost", Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), actual.cost)}
 	}
-	r, err := e.receipts.Open(receiptText, e.clusterTime())
+	r, err := e.receipts.Open(receiptText, e.Now())
 	if err != nil {
 		return nil, &policy.InputError{Field: "receipt", Detail: err.Error(), Expired: errors.Is(err, receipt.ErrExpired)}
 	}
@@ -68,6 +73,7 @@ func useCurrentNames(p *receipt.Part, set *policy.Set) {
 	}
 }
 
+// settle settles b and reports the outcome to the observer.
 func (e *Engine) settle(ctx context.Context, b *bill) (policy.Decision, error) {
 	d, err := e.settleAll(ctx, b)
 	switch {
@@ -87,26 +93,26 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	if len(r.Parts) == 0 {
 		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: b.cost}, nil
 	}
-	if e.hasEnded() {
+	if e.closed() {
 		return policy.Decision{}, ErrClosed
 	}
 	parts := make([]settlement, len(r.Parts))
 	var asks []route.Ask
-	var asked []int // of parts
+	var asked []int // the index in parts of each ask
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
 		if r.Parts[i].Place == receipt.Owner {
 			asks = append(asks, route.Ask{Call: &parts[i].call, Results: parts[i].results})
 			asked = append(asked, i)
 		} else {
-			parts[i].err = e.settleHere(ctx, r, &parts[i])
+			parts[i].err = e.settleWithoutOwner(ctx, r, &parts[i])
 		}
 	}
 	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
 	for j, i := range asked {
 		parts[i].err = asks[j].Err
 	}
-	if err := unsettled(parts); err != nil {
+	if err := settlementError(parts); err != nil {
 		return policy.Decision{}, err
 	}
 	decisions := make([]policy.Decision, len(parts))
@@ -114,7 +120,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		decisions[i] = parts[i].plan.Decide(0, parts[i].results)
 		decisions[i].Cost = b.actual[i][closestLimit(&decisions[i])]
 		e.logCappedDebt(&parts[i], b.actual[i])
-		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // otherwise the names are a caller's
+		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // an inline limit's name must not become a label
 			e.observeQuotas(parts[i].plan, &decisions[i])
 		}
 	}
@@ -132,15 +138,15 @@ func (e *Engine) logCappedDebt(s *settlement, actual []int64) {
 		if r.Remaining == 0 && r.NextUnit >= maxDebt-l.RefillTime(1) { // not one more unit fits
 			key := s.part.Subject
 			key.Hi ^= e.options.Overrides.Salt(s.part.Policy) // back to the key's fingerprint
-			e.outages.debtCapped(s.part.Policy, l.Name, key, actual[i], maxDebt)
+			e.warnings.debtCapped(s.part.Policy, l.Name, key, actual[i], maxDebt)
 		}
 	}
 }
 
-// settleHere settles what no owner has charged. Any node can settle a share's charge of a
-// durable limit, but only the node that made it that of another limit.
-func (e *Engine) settleHere(ctx context.Context, r *receipt.Receipt, s *settlement) error {
-	if s.part.Place == receipt.Share && hasDurable(&s.call) {
+// settleWithoutOwner settles a part that no owner has charged. A share's charge can be settled
+// by any node if the limit is durable, and otherwise only by the node that made it.
+func (e *Engine) settleWithoutOwner(ctx context.Context, r *receipt.Receipt, s *settlement) error {
+	if s.part.Place == receipt.Share && base.Durable(&s.call) {
 		return e.options.DurableShare.Settle(ctx, e.options.Router, &s.call, s.results, r.Node == e.options.Name)
 	}
 	if s.part.Place == receipt.Share && r.Node == e.options.Name {
@@ -188,8 +194,8 @@ func (s *settlement) prepare(r *receipt.Receipt, i int, actual ...int64) {
 	s.results = make([]limiter.Result, len(s.call.Charges))
 }
 
-// unsettled is the error of those parts that were not settled.
-func unsettled(parts []settlement) error {
+// settlementError returns an error that names the parts that failed, or nil if none did.
+func settlementError(parts []settlement) error {
 	var done, failed []string
 	var causes []error
 	for i := range parts {

@@ -6,23 +6,23 @@ import (
 	"github.com/murmurate/murmurate/internal/node/receipt"
 )
 
-// maxSettling bounds the settlements that wait for other nodes while nobody
-// waits for them.
+// maxSettling is the most settlements that run in the background. Further ones block their
+// callers.
 const maxSettling = 256
 
 // SettleSoon implements murmurate.Node.SettleSoon and SettleCostsSoon.
 func (e *Engine) SettleSoon(receiptText string, actual Actual) {
-	b, err := e.settleable(receiptText, actual)
+	b, err := e.openReceipt(receiptText, actual)
 	if err != nil {
-		e.outages.unsettled(err)
+		e.warnings.unsettled(err)
 		return
 	}
 	settle := func() {
 		if _, err := e.settle(context.Background(), b); err != nil {
-			e.outages.unsettled(err)
+			e.warnings.unsettled(err)
 		}
 	}
-	if e.countsAll(b.receipt) {
+	if e.settlesLocally(b.receipt) {
 		settle()
 		return
 	}
@@ -37,8 +37,8 @@ func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 	}
 }
 
-// countsAll reports whether this node needs no other to settle r.
-func (e *Engine) countsAll(r *receipt.Receipt) bool {
+// settlesLocally reports whether this node needs no other to settle r.
+func (e *Engine) settlesLocally(r *receipt.Receipt) bool {
 	v := e.options.View()
 	for i := range r.Parts {
 		if p := &r.Parts[i]; p.Place == receipt.Owner && v.OwnerID(p.Subject) != e.options.Name {
@@ -48,11 +48,10 @@ func (e *Engine) countsAll(r *receipt.Receipt) bool {
 	return true
 }
 
-// Close waits for the settlements under way, and lets none begin after
-// that that nobody waits for.
+// Close waits for the settlements in the background. Later ones block their callers.
 func (e *Engine) Close(ctx context.Context) error {
 	for range cap(e.settling) {
-		select { // first, so that nothing to wait for takes no time
+		select { // an expired ctx is no error if there is nothing to wait for
 		case e.settling <- struct{}{}:
 			continue
 		default:

@@ -73,9 +73,9 @@ func valueOf(key string) (value string, withSource bool) {
 	}
 }
 
-// NotePeek warns if r peeks at a key whose other spelling is the one in use. It is for the
+// notePeek warns if r peeks at a key whose other spelling is the one in use. It is for the
 // peeks of callers: the lookup of a policy.Target reads both spellings on purpose.
-func (e *Engine) NotePeek(r *policy.Request) {
+func (e *Engine) notePeek(r *policy.Request) {
 	if r.Peek && !r.Receipt && r.Policy != "" && r.Key != "" {
 		if _, withSource := valueOf(r.Key); !withSource {
 			e.noteSpelling(r.Policy, r.Key, false)
@@ -83,6 +83,8 @@ func (e *Engine) NotePeek(r *policy.Request) {
 	}
 }
 
+// noteSpelling warns if key's other spelling was charged last. If charged is set, it remembers
+// key.
 func (e *Engine) noteSpelling(policyName, key string, charged bool) {
 	s := &e.mistakes.spellings
 	if !s.conflicts(policyName, key, charged) {

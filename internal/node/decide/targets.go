@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -17,7 +18,7 @@ type lookup struct {
 	shown bool
 }
 
-// lookups resolves t. The error is a policy.ErrInput.
+// lookups returns each key that t stands for, with its policy. The error is a policy.ErrInput.
 func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 	keys, err := e.policies().TargetKeys(t)
 	if err != nil {
@@ -34,7 +35,7 @@ func (e *Engine) lookups(t *policy.Target) ([]lookup, error) {
 		if t.Attributes != nil && i == 0 {
 			l.request, l.shown = t.Request(), true
 		}
-		if err := e.spell(&l.request); err != nil {
+		if err := e.resolveFingerprint(&l.request); err != nil {
 			return nil, err
 		}
 		applied, err := e.Apply(&l.request, true)
@@ -67,24 +68,21 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 	if err != nil {
 		return policy.Counters{}, err
 	}
-	found := e.counters(t, failure == nil && e.unused(ctx, lookups))
+	found := e.emptyCounters(t, failure == nil && e.unused(ctx, lookups))
 	c.NotFound, c.Hint, c.Needs = found.NotFound, cmp.Or(found.Hint, c.Hint), found.Needs
 	return c, failure
 }
 
 // peekEach peeks at each of applied, all at once. The decisions are valid despite an error.
 func (e *Engine) peekEach(ctx context.Context, applied []policy.Applied) ([]policy.Decision, error) {
-	what := asking{op: limiter.Peek, named: true, deadline: e.useFormerKeys(ctx, applied)}
+	deadline := e.useFormerKeys(ctx, applied)
 	decisions, errs := make([]policy.Decision, len(applied)), make([]error, len(applied))
 	InParallel(len(applied), func(i int) {
-		r, s := &policy.Request{Peek: true}, &scratch{what: what, applied: applied[i : i+1]}
-		if !e.begin(r, s, &decisions[i]) {
-			return
-		}
-		if errs[i] = e.ask(ctx, s); errs[i] != nil {
-			e.undecided(ctx, mode(&applied[i], r), errs[i], s)
-		}
-		e.conclude(r, s, &decisions[i])
+		r := &policy.Request{Peek: true}
+		c := &check{action: action{op: limiter.Peek, byFingerprint: true}, deadline: deadline, applied: applied[i : i+1]}
+		_ = e.prepare(c, r) // r asks for no receipt
+		e.route(ctx, c)
+		errs[i] = e.finish(c, r, &decisions[i])
 		e.addExcess(ctx, &lookup{applied: applied[i]}, &decisions[i])
 	})
 	return decisions, cmp.Or(errs...)
@@ -99,7 +97,7 @@ func (e *Engine) ResetTarget(ctx context.Context, t *policy.Target) (policy.Coun
 	if err != nil {
 		return policy.Counters{}, err
 	}
-	c := e.counters(t, e.unused(ctx, lookups))
+	c := e.emptyCounters(t, e.unused(ctx, lookups))
 	if len(lookups) > 0 {
 		c.Decision, err = e.reset(ctx, lookups)
 	}
@@ -115,8 +113,8 @@ func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Deci
 	return e.reset(ctx, lookups)
 }
 
-// counters returns the result for t, with the decision of an exempt request.
-func (e *Engine) counters(t *policy.Target, notFound bool) policy.Counters {
+// emptyCounters returns a result for t that has the hints and an admission without limits.
+func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters {
 	c := policy.Counters{
 		Decision: policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy},
 		NotFound: notFound,
@@ -133,12 +131,12 @@ func (e *Engine) counters(t *policy.Target, notFound bool) policy.Counters {
 func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.Decision, err error) {
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
-		d, err := e.do(ctx, asking{op: limiter.Reset, named: true}, &l.request)
+		d, err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request)
 		if err != nil {
 			return d, err
 		}
-		for _, s := range e.calls(limiter.Reset, l, e.otherLimits(l)) {
-			if err := e.ask(ctx, s); err != nil {
+		for _, p := range e.partsFor(limiter.Reset, l, e.otherLimits(l)) {
+			if err := e.send(ctx, time.Time{}, p); err != nil {
 				return d, err
 			}
 		}
@@ -155,8 +153,8 @@ func (e *Engine) unused(ctx context.Context, lookups []lookup) bool {
 	mayBeUsed := func(r limiter.Result) bool { return !r.Source.Whole() || r.ResetAfter > 0 }
 	for i := range lookups {
 		l := &lookups[i]
-		for _, s := range e.calls(limiter.Peek, l, slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))) {
-			if e.ask(ctx, s) != nil || slices.ContainsFunc(s.results, mayBeUsed) {
+		for _, p := range e.partsFor(limiter.Peek, l, slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))) {
+			if e.send(ctx, time.Time{}, p) != nil || slices.ContainsFunc(p.results, mayBeUsed) {
 				return false
 			}
 		}
@@ -164,17 +162,16 @@ func (e *Engine) unused(ctx context.Context, lookups []lookup) bool {
 	return true
 }
 
-// calls prepares op on the counters that l has under the given limits.
-func (e *Engine) calls(op limiter.Op, l *lookup, limits []limiter.Limit) (calls []*scratch) {
+// partsFor returns the calls that run op on l's counters for the given limits. It needs several
+// if there are more than limiter.MaxCharges limits.
+func (e *Engine) partsFor(op limiter.Op, l *lookup, limits []limiter.Limit) (parts []*part) {
 	subject := e.counterSubject(&l.request, &l.applied, true)
 	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
 		p := *l.applied.Plan.Policy()
 		p.Limits = chunk
-		s := new(scratch)
-		s.prepare(asking{op: op}, &l.request, subject, &policy.Applied{Plan: policy.NewPlan(&p), Cost: 1})
-		calls = append(calls, s)
+		parts = append(parts, newPart(op, &policy.Applied{Plan: policy.NewPlan(&p), Cost: 1}, subject))
 	}
-	return calls
+	return parts
 }
 
 // otherLimits returns a limit for each counter that the key of l may have besides those
@@ -214,6 +211,6 @@ func (e *Engine) otherLimits(l *lookup) (others []limiter.Limit) {
 	for i := range p.Overrides {
 		add(p.Overrides[i].Limits, false)
 	}
-	add(e.options.Overrides.Limits(p.Name, e.subject(&l.applied, true)), true)
+	add(e.options.Overrides.Limits(p.Name, e.fingerprint(&l.applied, true)), true)
 	return others
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Stopwatch returns the start of a check, for ObserveCheck. It reads only the monotonic
-// clock, and no clock at all without a DetailObserver.
+// Stopwatch returns the time since the engine started, for timing checks. It reads only the
+// monotonic clock, and returns 0 without a DetailObserver.
 func (e *Engine) Stopwatch() time.Duration {
 	if e.details == nil {
 		return 0
@@ -17,43 +17,28 @@ func (e *Engine) Stopwatch() time.Duration {
 	return time.Since(e.started)
 }
 
-// ObserveCheck reports a check that has just ended with err.
-func (e *Engine) ObserveCheck(ctx context.Context, began time.Duration, err error) {
-	if e.details != nil && (err == nil || e.decidedDespite(ctx, err)) {
-		e.details.CheckDuration(e.Stopwatch()-began, 1)
-	}
-}
-
-// times reports whether the duration of r is observed.
-func (e *Engine) times(r *policy.Request) bool { return e.details != nil && isCheck(r) }
-
-// observeBatch reports checks that were decided together. Each has taken as long as all.
+// observeBatch reports the duration of a batch as that of each of its checks.
 func (e *Engine) observeBatch(ctx context.Context, began time.Duration, rs []policy.Request, outcomes []policy.Outcome) {
 	if e.details == nil {
 		return
 	}
 	took, checks := e.Stopwatch()-began, 0
 	for i := range rs {
-		if err := outcomes[i].Err; isCheck(&rs[i]) && (err == nil || e.decidedDespite(ctx, err)) {
+		if err := outcomes[i].Err; isCheck(&rs[i]) && (err == nil || e.observeFailure(ctx, err)) {
 			checks++
 		}
 	}
-	if checks > 0 {
-		e.details.CheckDuration(took, checks)
-	}
+	e.ReportDuration(took, checks)
 }
 
-// isCheck reports whether r asks for admission. A peek with a receipt does, and pays later.
-func isCheck(r *policy.Request) bool { return !r.Peek || r.Receipt }
-
-// decidedDespite reports whether a check that ended with err has a decision. It tells the
-// observer of one that was cancelled.
-func (e *Engine) decidedDespite(ctx context.Context, err error) bool {
+// observeFailure counts a check that failed with err if it was cancelled. It reports whether the
+// caller still got a decision, whose duration should be recorded.
+func (e *Engine) observeFailure(ctx context.Context, err error) (decided bool) {
 	switch {
 	case errors.Is(err, policy.ErrInput):
 		return false
 	case cancelled(ctx):
-		e.details.CheckCancelled()
+		e.ReportCancelled()
 		return false
 	}
 	return true

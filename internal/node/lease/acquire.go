@@ -1,10 +1,7 @@
 package lease
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -12,10 +9,10 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Acquire implements murmurate.Node.Acquire. patient is set for a caller that waits and
-// retries; see limiter.Call.
-func (k *Keeper) Acquire(ctx context.Context, r *policy.Request, patient bool) (policy.Lease, policy.Decision, error) {
-	h, d, err := k.acquire(ctx, r, patient)
+// Acquire implements murmurate.Node.Acquire. waiting is set for a caller that waits and
+// retries, so that a denial starts no cooldown.
+func (k *Keeper) Acquire(ctx context.Context, r *policy.Request, waiting bool) (policy.Lease, policy.Decision, error) {
+	h, d, err := k.acquire(ctx, r, waiting)
 	if h == nil {
 		return nil, d, err
 	}
@@ -30,65 +27,39 @@ func (k *Keeper) Grant(ctx context.Context, r policy.Request) (policy.Grant, err
 	}
 	g := policy.Grant{Decision: d, Token: k.tokenOf(h), TTL: h.ttl}
 	if len(g.Token) > token.MaxBytes {
-		k.giveBack(h)
+		k.releaseSoon(h)
 		return policy.Grant{}, &policy.InputError{Field: "policy", Detail: "has too many concurrency limits, together with others that apply, to be named by one token"}
 	}
 	return g, err
 }
 
-// acquire returns what the lease of r holds, nil if there is none.
-func (k *Keeper) acquire(ctx context.Context, r *policy.Request, patient bool) (*holding, policy.Decision, error) {
-	began, own := k.engine.Stopwatch(), *r
-	own.Peek = false
-	applied, err := k.engine.Apply(&own, false)
-	if err != nil {
-		return nil, policy.Decision{}, err
+// acquire decides r, and returns the slots of its lease, or nil if it was not admitted.
+func (k *Keeper) acquire(ctx context.Context, r *policy.Request, waiting bool) (*holding, policy.Decision, error) {
+	a, d, err := k.engine.Acquire(ctx, *r, waiting)
+	held, unwanted := k.sortSlots(&a, d.Allowed, r.ID != "")
+	if len(unwanted) > 0 {
+		k.releaseSoon(&holding{id: a.Lease, ttl: a.TTL, renewed: a.Sent, parts: unwanted})
 	}
-	ttl, err := leaseTTL(&own, applied)
-	if err != nil {
-		return nil, policy.Decision{}, err
-	}
-	j, err := k.engine.PrepareAcquire(ctx, &own, applied, patient, r.Peek && r.Receipt)
-	if err != nil {
-		return nil, policy.Decision{}, err
-	}
-	h := &holding{id: token.RandomID[limiter.LeaseID](), ttl: ttl, renewed: time.Now()}
-	if id, ok := j.LeaseID(); ok {
-		h.id = id
-	}
-	for _, ask := range j.Asks {
-		ask.Call.Lease, ask.Call.TTL = h.id, ttl
-	}
-	d, err := k.engine.DecideJoint(ctx, &own, applied, j)
-	if d.Allowed && k.engine.Abandon(ctx, j) {
-		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: decide.FailClosedRetry}
-		d, err = policy.Decision{Policy: d.Policy, Result: denial}, ctx.Err()
-	}
-	k.engine.ObserveCheck(ctx, began, err)
-	k.divide(h, applied, j, d.Allowed)
 	if !d.Allowed {
 		return nil, d, err
 	}
-	return h, d, err
+	return &holding{id: a.Lease, ttl: a.TTL, renewed: a.Sent, parts: held}, d, err
 }
 
-// divide gives h the slots that it has by j, and back what nobody asked for:
-// what was taken for a request that was denied after all, and what an owner may
-// have given that did not say so. A request with an ID gives nothing back, because
-// a retry may hold the same lease by now. Only a limiter.Refund can tell.
-func (k *Keeper) divide(h *holding, applied []policy.Applied, j *decide.Joint, allowed bool) {
-	_, shared := j.LeaseID()
-	back := &holding{id: h.id, ttl: h.ttl, renewed: h.renewed}
-	for i := range j.Asks {
-		ask := &j.Asks[i]
-		p, ok := partOf(&applied[j.Counted[i]], ask.Call)
+// sortSlots returns the slots that the lease holds, and those to release: the slots of a
+// request that was denied after all, and any that an owner may have granted without answering.
+// A request with an ID releases nothing, because a retry may hold the same lease by now.
+func (k *Keeper) sortSlots(a *decide.Acquisition, allowed, hasID bool) (held, unwanted []leasePart) {
+	for i := range a.Asks {
+		ask := &a.Asks[i]
+		p, ok := partOf(a.Plans[i], ask.Call)
 		if !ok || !ask.Taken {
 			continue
 		}
 		admitted := ask.Admitted()
 		if ask.Err != nil {
-			if !decide.NotCharged(ask.Err) && !shared {
-				back.parts = append(back.parts, p)
+			if !decide.NotCharged(ask.Err) && !hasID {
+				unwanted = append(unwanted, p)
 			}
 			if ask.Results[0].Source != limiter.SourceShare {
 				continue // admitted without counting, or not at all
@@ -97,41 +68,11 @@ func (k *Keeper) divide(h *holding, applied []policy.Applied, j *decide.Joint, a
 		}
 		switch {
 		case admitted && allowed:
-			h.parts = append(h.parts, p)
-		case shared:
+			held = append(held, p)
+		case hasID:
 		case admitted || ask.Err == nil:
-			back.parts = append(back.parts, p)
+			unwanted = append(unwanted, p)
 		}
 	}
-	if len(back.parts) > 0 {
-		k.giveBack(back)
-	}
-}
-
-// leaseTTL is the TTL of a lease for r, or why there can be none.
-func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error) {
-	if r.TTL != 0 && r.TTL < limiter.MinPeriod {
-		return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at least %v", limiter.MinPeriod)}
-	}
-	var shortest time.Duration
-	for i := range applied {
-		p := applied[i].Plan.Policy()
-		for j := range p.Limits {
-			l := &p.Limits[j]
-			if l.Algorithm != limiter.Concurrency {
-				continue
-			}
-			if r.TTL > l.Period {
-				return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at most %d, the ttl of limit %q of policy %q", l.Period.Milliseconds(), l.Name, p.Name)}
-			}
-			if shortest == 0 || l.Period < shortest {
-				shortest = l.Period
-			}
-		}
-	}
-	if shortest == 0 && len(applied) > 0 {
-		return 0, &policy.InputError{Field: "policy", Detail: fmt.Sprintf(
-			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", applied[0].Plan.Policy().Name)}
-	}
-	return cmp.Or(r.TTL, shortest, limiter.DefaultTTL), nil
+	return held, unwanted
 }

@@ -12,49 +12,46 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// holding is the slots of one lease, wherever they are.
+// holding describes the slots that one lease holds.
 type holding struct {
 	id  limiter.LeaseID
 	ttl time.Duration
-	// renewed is when the slots were last asked for: their owners count the TTL
-	// from a moment later. A holding that came with a token has none.
+	// renewed is when the last successful acquisition or renewal was sent. The owners start the TTL
+	// a moment later. It is zero in a holding from a token.
 	renewed time.Time
 	parts   []leasePart
 }
 
-// leasePart is the slots that belong to one policy and key, which are in one
-// place.
+// leasePart describes a lease's slots under one policy and key.
 type leasePart struct {
 	policy  string
 	subject limiter.Subject
-	share   string           // the node of whose share they are; empty: they are at the subject's owner
-	charges []limiter.Charge // of concurrency limits, one at least
-	names   []string         // of the limits, as decisions have them
+	share   string           // the node whose share granted the slots, or empty if the owner did
+	charges []limiter.Charge // the concurrency limits; never empty
+	names   []string         // the name of each limit in decisions
 }
 
 // errElsewhere is the error of a slot that only another node can renew.
 var errElsewhere = errors.New("murmurate: the lease has a slot of another node's share, given while the owner was out of reach")
 
-// partOf is what a lease would hold of call, by which a is charged. ok is false
-// if it has no slots.
-func partOf(a *policy.Applied, call *limiter.Call) (p leasePart, ok bool) {
-	p = leasePart{policy: a.Plan.Policy().Name, subject: call.Subject}
+// partOf returns the slots that call takes. ok is false if it has no concurrency limit.
+func partOf(plan *policy.Plan, call *limiter.Call) (p leasePart, ok bool) {
+	p = leasePart{policy: plan.Policy().Name, subject: call.Subject}
 	for i, c := range call.Charges {
 		if c.Limit.Algorithm == limiter.Concurrency {
 			p.charges = append(p.charges, c)
-			p.names = append(p.names, a.Plan.LimitName(i))
+			p.names = append(p.names, plan.LimitName(i))
 		}
 	}
 	return p, len(p.charges) > 0
 }
 
-// tell asks op, a Renew or a Release, of all who have slots of h: of the owners
-// as long as a check may take, and not beyond ctx's deadline. The answers are
-// in the order of the parts.
-func (k *Keeper) tell(ctx context.Context, op limiter.Op, h *holding) []route.Ask {
+// send sends op, a Renew or a Release, to the owner or share that has each part of h. It waits
+// as long as a check would, and returns one answer for each part.
+func (k *Keeper) send(ctx context.Context, op limiter.Op, h *holding) []route.Ask {
 	asks := make([]route.Ask, len(h.parts))
-	var away []route.Ask // those of owners
-	var places []int     // of away, among asks
+	var routed []route.Ask // the asks that go to owners
+	var indexes []int      // the index in asks of each
 	for i := range h.parts {
 		p := &h.parts[i]
 		asks[i] = route.Ask{
@@ -63,26 +60,25 @@ func (k *Keeper) tell(ctx context.Context, op limiter.Op, h *holding) []route.As
 		}
 		switch p.share {
 		case "":
-			away, places = append(away, asks[i]), append(places, i)
+			routed, indexes = append(routed, asks[i]), append(indexes, i)
 		case k.name:
 			asks[i].Err = k.share.Do(asks[i].Call, asks[i].Results, false)
 		default:
 			asks[i].Err = fmt.Errorf("%w: renew it at node %q", errElsewhere, p.share)
 		}
 	}
-	k.engine.DoAll(ctx, away, func(int) {}) // nothing is known then
-	for j, i := range places {
-		asks[i] = away[j]
+	k.engine.DoAll(ctx, time.Time{}, routed, func(int) {}) // no failure mode: the caller retries
+	for j, i := range indexes {
+		asks[i] = routed[j]
 	}
 	return asks
 }
 
-// renewSlots begins h's TTL anew. policy.ErrLapsed: it has lost slots, and the
-// others have been given back. Any other error: it is not known whether all were
-// renewed, and worth another try.
+// renewSlots restarts h's TTL. If a slot has expired, it releases the others and returns
+// policy.ErrLapsed. After any other error the outcome is unknown, and the caller should retry.
 func (k *Keeper) renewSlots(ctx context.Context, h *holding) ([]route.Ask, error) {
 	asked := time.Now()
-	asks := k.tell(ctx, limiter.Renew, h)
+	asks := k.send(ctx, limiter.Renew, h)
 	var unknown error
 	for i := range asks {
 		switch {
@@ -91,7 +87,7 @@ func (k *Keeper) renewSlots(ctx context.Context, h *holding) ([]route.Ask, error
 		case !asks[i].Admitted() && h.parts[i].missedOwner(&asks[i]):
 			unknown = fmt.Errorf("%w: it cannot decide at present", cluster.ErrUnreachable)
 		case !asks[i].Admitted():
-			k.giveBack(h)
+			k.releaseSoon(h)
 			return asks, policy.ErrLapsed
 		}
 	}
@@ -104,7 +100,7 @@ func (k *Keeper) renewSlots(ctx context.Context, h *holding) ([]route.Ask, error
 // releaseSlots frees the slots of h. After an error some may be occupied still; it
 // is errElsewhere only if another try would not free more. retry reports that one might.
 func (k *Keeper) releaseSlots(ctx context.Context, h *holding) (retry bool, err error) {
-	for i, ask := range k.tell(ctx, limiter.Release, h) {
+	for i, ask := range k.send(ctx, limiter.Release, h) {
 		if ask.Err != nil && (err == nil || errors.Is(err, errElsewhere)) {
 			err = ask.Err
 		}
@@ -119,7 +115,7 @@ func (p *leasePart) missedOwner(ask *route.Ask) bool {
 	return p.share == "" && ask.Err == nil && ask.Results[0].Source == limiter.SourceShare
 }
 
-// decision is what the answers to a renewal come to, policy by policy.
+// decision combines the answers to a renewal into one decision.
 func (h *holding) decision(asks []route.Ask) policy.Decision {
 	all := make([]policy.Decision, len(asks))
 	for i := range asks {

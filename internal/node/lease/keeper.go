@@ -15,24 +15,22 @@ import (
 )
 
 const (
-	// renewals is how often a lease is renewed in the time of its TTL, if all
-	// goes well: two may fail.
+	// renewals is how often a lease is renewed within one TTL, so that it survives two failures.
 	renewals = 3
-	// retries is into how many parts a TTL is divided by the attempts after one
-	// that failed, each at most maxLeaseRetry from the next.
+	// retries is how often a failed call is retried within one TTL. Retries are at most
+	// maxLeaseRetry apart.
 	retries       = 20
 	maxLeaseRetry = time.Second
-	// maxLeaving bounds the releases that are tried again. Beyond, the slots
-	// come back by their TTL.
-	maxLeaving = 4096
-	// maxDue bounds how many leases are seen to at once.
+	// maxReleasing is the most releases that wait for a retry. Further slots are freed by their TTL.
+	maxReleasing = 4096
+	// maxDue is the most leases that are processed in one round.
 	maxDue = 1024
 	// idleInterval is how long the keeper sleeps while it has no leases.
 	idleInterval = 30 * time.Second
 )
 
-// Keeper renews the leases of one node, and releases again what could not
-// be released. All leases share one goroutine, and for a moment those that ask.
+// Keeper renews the leases of one node, and retries failed releases. One goroutine schedules all
+// of them.
 type Keeper struct {
 	name   string // of this node
 	engine *decide.Engine
@@ -43,10 +41,10 @@ type Keeper struct {
 	stop chan struct{}
 	done chan struct{}
 
-	mu      sync.Mutex
-	due     leaseHeap
-	leaving int // leases of that state in due
-	closed  bool
+	mu        sync.Mutex
+	due       leaseHeap
+	releasing int // the leases in due that are being released
+	closed    bool
 }
 
 // Start returns a running Keeper for the named node. share is where it renews and
@@ -68,7 +66,7 @@ func (k *Keeper) run() {
 	for {
 		due, next := k.takeDue(time.Now())
 		if len(due) > 0 {
-			decide.InParallel(len(due), func(i int) { k.see(due[i]) })
+			decide.InParallel(len(due), func(i int) { k.process(due[i]) })
 			continue
 		}
 		timer.Reset(next)
@@ -81,8 +79,7 @@ func (k *Keeper) run() {
 	}
 }
 
-// takeDue takes the leases out that are due, and if there are none says when
-// the next is.
+// takeDue removes the due leases from the heap, and returns them with the time until the next.
 func (k *Keeper) takeDue(now time.Time) (due []*lease, next time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -91,21 +88,21 @@ func (k *Keeper) takeDue(now time.Time) (due []*lease, next time.Duration) {
 			return due, wait
 		}
 		l := heap.Pop(&k.due).(*lease)
-		if l.state == leaseLeaving {
-			k.leaving--
+		if l.state == leaseReleasing {
+			k.releasing--
 		}
 		due = append(due, l)
 	}
 	return due, idleInterval
 }
 
-// put puts l back, to be seen to at the given time. The caller holds mu.
-func (k *Keeper) put(l *lease, due time.Time) {
-	if l.due = due; l.state == leaseLeaving {
-		k.leaving++
+// schedule adds l to the heap, to be processed at the given time. The caller holds mu.
+func (k *Keeper) schedule(l *lease, due time.Time) {
+	if l.due = due; l.state == leaseReleasing {
+		k.releasing++
 	}
 	heap.Push(&k.due, l)
-	if l.place == 0 {
+	if l.index == 0 {
 		select {
 		case k.wake <- struct{}{}:
 		default:
@@ -113,40 +110,40 @@ func (k *Keeper) put(l *lease, due time.Time) {
 	}
 }
 
-// keep takes care of h from now on.
+// keep returns a lease for h, and renews it until it ends.
 func (k *Keeper) keep(h *holding) *lease {
-	l := &lease{keeper: k, holding: h, done: make(chan struct{}), lapses: h.lapses(), place: outside}
+	l := &lease{keeper: k, holding: h, done: make(chan struct{}), lapses: h.lapses(), index: notInHeap}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.closed {
-		l.over(decide.ErrClosed)
+		l.finish(decide.ErrClosed)
 		return l
 	}
-	k.put(l, h.renewed.Add(h.ttl/renewals))
+	k.schedule(l, h.renewed.Add(h.ttl/renewals))
 	return l
 }
 
-// giveBack releases h in the background.
-func (k *Keeper) giveBack(h *holding) {
-	l := &lease{keeper: k, holding: h, done: make(chan struct{}), state: leaseLeaving, lapses: h.lapses(), place: outside}
+// releaseSoon releases h in the background.
+func (k *Keeper) releaseSoon(h *holding) {
+	l := &lease{keeper: k, holding: h, done: make(chan struct{}), state: leaseReleasing, lapses: h.lapses(), index: notInHeap}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.closed && k.leaving < maxLeaving {
-		k.put(l, time.Now())
+	if !k.closed && k.releasing < maxReleasing {
+		k.schedule(l, time.Now())
 	}
 }
 
-// see renews or releases a lease that is due.
-func (k *Keeper) see(l *lease) {
+// process renews or releases a lease that is due.
+func (k *Keeper) process(l *lease) {
 	k.mu.Lock()
 	state, lapses := l.state, l.lapses
 	k.mu.Unlock()
 	switch state {
 	case leaseHeld:
 		k.renew(l, lapses)
-	case leaseLeaving:
-		_ = k.leave(context.Background(), l) // which says when to try again
-	case leaseOver:
+	case leaseReleasing:
+		_ = k.release(context.Background(), l) // it schedules its own retry
+	case leaseEnded:
 	}
 }
 
@@ -164,86 +161,85 @@ func (k *Keeper) renew(l *lease, lapses time.Time) {
 	switch {
 	case l.state != leaseHeld: // it was released meanwhile
 	case k.closed:
-		l.over(decide.ErrClosed)
+		l.finish(decide.ErrClosed)
 	case errors.Is(err, policy.ErrLapsed):
-		l.over(err)
+		l.finish(err)
 	case err == nil && l.holding.lapses().After(now):
 		l.lapses = l.holding.lapses()
-		k.put(l, l.holding.renewed.Add(l.holding.ttl/renewals))
+		k.schedule(l, l.holding.renewed.Add(l.holding.ttl/renewals))
 	case now.Before(lapses):
-		k.put(l, earlier(now.Add(l.holding.retry()), lapses))
+		k.schedule(l, earlier(now.Add(l.holding.retryPause()), lapses))
 	case err == nil: // too late: the answer took longer than the TTL
-		l.over(policy.ErrLapsed)
+		l.finish(policy.ErrLapsed)
 	default:
-		l.over(fmt.Errorf("%w (it could not be renewed: %w)", policy.ErrLapsed, err))
+		l.finish(fmt.Errorf("%w (it could not be renewed: %w)", policy.ErrLapsed, err))
 	}
 }
 
-// end ends a lease that is held, for its holder, and reports whether it was.
+// end stops renewing l and notifies its holder. It returns false if l had already ended.
 func (k *Keeper) end(l *lease, why error) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if l.state != leaseHeld {
 		return false
 	}
-	if l.place != outside {
-		heap.Remove(&k.due, l.place)
+	if l.index != notInHeap {
+		heap.Remove(&k.due, l.index)
 	}
-	l.over(why)
+	l.finish(why)
 	return true
 }
 
-// over ends l for its holder. The caller holds mu.
-func (l *lease) over(why error) {
-	l.state, l.err = leaseOver, why
+// finish marks l as ended and notifies its holder. The caller holds mu.
+func (l *lease) finish(why error) {
+	l.state, l.err = leaseEnded, why
 	close(l.done)
 }
 
-// leave releases the slots of l, and if that fails puts it back to be tried
-// again until they come back by themselves.
-func (k *Keeper) leave(ctx context.Context, l *lease) error {
+// release frees the slots of l. If that fails, it schedules retries until the TTL ends.
+func (k *Keeper) release(ctx context.Context, l *lease) error {
 	retry, err := k.releaseSlots(ctx, l.holding)
 	if !retry {
 		return err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	again := time.Now().Add(l.holding.retry())
-	if !k.closed && k.leaving < maxLeaving && again.Before(l.lapses) {
-		l.state = leaseLeaving
-		k.put(l, again)
+	again := time.Now().Add(l.holding.retryPause())
+	if !k.closed && k.releasing < maxReleasing && again.Before(l.lapses) {
+		l.state = leaseReleasing
+		k.schedule(l, again)
 	}
 	return err
 }
 
-// Close ends every lease. What is to be released is tried once more; what is
-// held is not, because its holder may still be at it: it comes back by its TTL.
+// Close ends every lease, and tries pending releases once more. Held slots are left to their
+// TTL, because their holders may still be working.
 func (k *Keeper) Close(ctx context.Context) error {
 	k.mu.Lock()
 	k.closed = true
 	all := k.due
 	k.due = nil
 	for _, l := range all {
-		if l.place = outside; l.state == leaseHeld {
-			l.over(decide.ErrClosed)
+		if l.index = notInHeap; l.state == leaseHeld {
+			l.finish(decide.ErrClosed)
 		}
 	}
 	k.mu.Unlock()
 	close(k.stop)
 	<-k.done
 	decide.InParallel(len(all), func(i int) {
-		if l := all[i]; l.state == leaseLeaving && ctx.Err() == nil {
+		if l := all[i]; l.state == leaseReleasing && ctx.Err() == nil {
 			_, _ = k.releaseSlots(ctx, l.holding) // or the TTL does it
 		}
 	})
 	return nil
 }
 
-// lapses is when the slots of h come back by themselves at the earliest.
+// lapses returns the earliest time at which h's slots expire.
 func (h *holding) lapses() time.Time { return h.renewed.Add(h.ttl) }
 
-// retry is the pause after an attempt that failed.
-func (h *holding) retry() time.Duration {
+// retryPause returns the time to wait after a failed renewal or release.
+func (h *holding) retryPause() time.Duration {
 	return min(max(h.ttl/retries, time.Millisecond), maxLeaseRetry)
 }
 

@@ -11,34 +11,34 @@ import (
 type leaseState uint8
 
 const (
-	leaseHeld    leaseState = iota // somebody has it, and it is renewed
-	leaseLeaving                   // it is being released, until its owners have heard
-	leaseOver
+	leaseHeld      leaseState = iota // in use, and renewed regularly
+	leaseReleasing                   // waiting for its release to succeed
+	leaseEnded
 )
 
-// lease is a holding that this node takes care of. It implements policy.Lease.
+// lease is a holding that this node renews. It implements policy.Lease.
 type lease struct {
 	keeper  *Keeper
-	holding *holding // of one goroutine: who acquires, then who renews, then who releases
+	holding *holding // used by one goroutine at a time
 	done    chan struct{}
 
 	// Guarded by the keeper's mu.
 	state  leaseState
 	err    error     // once done is closed
 	due    time.Time // when it is to be renewed, or released again
-	lapses time.Time // when its slots come back by themselves, or a moment later
-	place  int       // in the keeper's heap; outside: not in it
+	lapses time.Time // the earliest time at which its slots expire
+	index  int       // its position in the keeper's heap, or notInHeap
 }
 
-// outside is the place of a lease that is not in the heap.
-const outside = -1
+// notInHeap is the index of a lease that is not in the heap.
+const notInHeap = -1
 
 // Release implements policy.Lease.
 func (l *lease) Release(ctx context.Context) error {
 	if !l.keeper.end(l, policy.ErrReleased) {
 		return nil
 	}
-	return l.keeper.leave(context.WithoutCancel(ctx), l)
+	return l.keeper.release(context.WithoutCancel(ctx), l)
 }
 
 // Done implements policy.Lease.
@@ -63,12 +63,12 @@ func (h leaseHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
 
 func (h leaseHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].place, h[j].place = i, j
+	h[i].index, h[j].index = i, j
 }
 
 func (h *leaseHeap) Push(x any) {
 	l := x.(*lease)
-	l.place = len(*h)
+	l.index = len(*h)
 	*h = append(*h, l)
 }
 
@@ -76,6 +76,6 @@ func (h *leaseHeap) Pop() any {
 	old := *h
 	l := old[len(old)-1]
 	old[len(old)-1] = nil
-	*h, l.place = old[:len(old)-1], outside
+	*h, l.index = old[:len(old)-1], notInHeap
 	return l
 }

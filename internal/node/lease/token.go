@@ -12,11 +12,10 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// A lease's token holds, in this order: the version of this form, the lease's
-// id, its TTL in ns (uvarint), and for each part the policy's name, the subject,
-// the name of the node of whose share it is, and the number of limits with, for
-// each, its tag, count, period in ns (uvarints) and name. Names are as long as
-// the byte before them says. It tells nothing of the key but its fingerprint.
+// leaseTokenVersion is the first byte of a token. The lease's ID and its TTL in ns (uvarint)
+// follow. Each part then has the policy's name, the subject, the name of the node whose share
+// granted it, and the number of limits. Each limit has its tag, its count and period in ns
+// (uvarints), and its name. Names are prefixed with a length byte. A token holds no key.
 const leaseTokenVersion = 1
 
 // Renew implements murmurate.Node.Renew.
@@ -47,7 +46,7 @@ func (k *Keeper) Release(ctx context.Context, text string) (released bool, err e
 	h.renewed = time.Now() // at the latest
 	retry, err := k.releaseSlots(context.WithoutCancel(ctx), h)
 	if retry {
-		k.giveBack(h)
+		k.releaseSoon(h)
 	}
 	return err == nil, nil
 }
@@ -66,10 +65,10 @@ func (h *holding) checkTTL(ttl time.Duration) error {
 	return nil
 }
 
-// tokenOf names h to the other nodes.
+// tokenOf returns a signed token with which any node can renew or release h.
 func (k *Keeper) tokenOf(h *holding) string { return k.tokens.Sign(token.Lease, h.encode()) }
 
-// openToken is what tokenOf was given.
+// openToken verifies and decodes a token from tokenOf. The error is a policy.ErrInput.
 func (k *Keeper) openToken(text string) (*holding, error) {
 	payload, err := k.tokens.Open(token.Lease, text)
 	if err == nil {

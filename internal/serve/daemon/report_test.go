@@ -16,7 +16,10 @@ func TestReportDoesNotAllocate(t *testing.T) {
 	}
 	engine := (*node.Node)(startWith(t, testOptions(t, "top: {reveal_keys: true}")).Node()).Engine()
 	d := decide.Decision{Label: listenerlabel.Envoy("edge"), Limit: "user", Fingerprint: engine.Key("envoy", "k"), Key: "k", Outcome: decide.Denied, NearLimit: true}
-	if n := testing.AllocsPerRun(1000, func() { engine.Report(engine.Stopwatch(), decide.Denied, d, d) }); n != 0 {
+	if n := testing.AllocsPerRun(1000, func() {
+		engine.ReportDuration(engine.Stopwatch(), 1)
+		engine.ReportOutcome(decide.Denied, d, d)
+	}); n != 0 {
 		t.Errorf("Report allocates %v times", n)
 	}
 }

@@ -83,7 +83,7 @@ func (s *Server) shouldRateLimit(ctx context.Context, request *rls.RateLimitRequ
 	c.engine, c.settings, c.request, c.domain = s.engine, s.settings.Load(), request, set.domain(request.GetDomain())
 
 	if err := c.decide(ctx, set != nil); err != nil {
-		c.reportFailure(ctx, began, err)
+		c.reportFailure(ctx, began)
 		return nil, err
 	}
 	over := c.overLimit()

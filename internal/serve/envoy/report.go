@@ -43,9 +43,9 @@ func (c *call) report(ctx context.Context, began time.Duration, over bool) {
 }
 
 // reportFailure reports a request that gets an error.
-func (c *call) reportFailure(ctx context.Context, began time.Duration, err error) {
+func (c *call) reportFailure(ctx context.Context, began time.Duration) {
 	if errors.Is(ctx.Err(), context.Canceled) {
-		c.engine.ObserveCheck(ctx, began, err)
+		c.engine.ReportCancelled()
 		return
 	}
 	c.decisions = append(c.decisions, decide.Decision{Label: c.domain.label, Outcome: decide.Failed, Source: limiter.SourceFailClosed})
@@ -53,7 +53,8 @@ func (c *call) reportFailure(ctx context.Context, began time.Duration, err error
 }
 
 func (c *call) publish(ctx context.Context, began time.Duration, outcome decide.Outcome) {
-	c.engine.Report(began, outcome, c.decisions...)
+	c.engine.ReportDuration(c.engine.Stopwatch()-began, 1)
+	c.engine.ReportOutcome(outcome, c.decisions...)
 	tracing.RecordListener(ctx, c.decisions)
 }
 

@@ -1,0 +1,106 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Acquisition describes the calls that were made for a concurrency lease. Some may occupy slots
+// even if the request was denied.
+type Acquisition struct {
+	Lease limiter.LeaseID
+	TTL   time.Duration
+	// Sent is a time just before the owners started the TTL.
+	Sent time.Time
+	// Asks holds the calls with their results, and Plans the plan of each.
+	Asks  []route.Ask
+	Plans []*policy.Plan
+}
+
+// Acquire is like Check, and also takes a slot in each concurrency limit. If r is a peek with a
+// receipt, the other limits are charged at settlement. waiting is as for CheckWaiting.
+func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a Acquisition, d policy.Decision, err error) {
+	began := e.Stopwatch()
+	// The calls outlive this function, so c is not pooled.
+	c := &check{action: action{op: limiter.Acquire, waiting: waiting, payLater: r.Peek && r.Receipt}}
+	r.Peek = false
+	if err := e.resolve(c, &r); err != nil {
+		return a, d, err
+	}
+	if a.TTL, err = leaseTTL(&r, c.applied); err != nil {
+		return a, d, err
+	}
+	c.deadline = e.useFormerKeys(ctx, c.applied)
+	if err := e.prepare(c, &r); err != nil {
+		return a, d, err
+	}
+
+	var sent limiter.Instant
+	if r.ID == "" {
+		a.Lease = token.RandomID[limiter.LeaseID]()
+	} else { // every attempt gets the same lease
+		a.Lease, sent = limiter.LeaseID(c.id), e.options.Clock.Now()
+	}
+	for _, p := range c.counted {
+		p.call.Lease, p.call.TTL = a.Lease, a.TTL
+		a.Plans = append(a.Plans, p.applied.Plan)
+	}
+	a.Asks, a.Sent = c.asks(), time.Now()
+	e.routeTogether(ctx, c, a.Asks)
+	err = e.finish(c, &r, &d)
+
+	if d.Allowed && r.ID != "" && cancelled(ctx) {
+		e.refund(c, sent) // a release could take the slots away from a retry
+		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry}
+		d, err = policy.Decision{Policy: d.Policy, Result: denial}, ctx.Err()
+	}
+	if e.details != nil && (err == nil || e.observeFailure(ctx, err)) {
+		e.details.CheckDuration(e.Stopwatch()-began, 1)
+	}
+	return a, d, err
+}
+
+// refund undoes, in the background, what the owners charged for the calls of c.
+func (e *Engine) refund(c *check, sent limiter.Instant) {
+	for _, p := range c.counted {
+		if p.err == nil && p.results[0].Source != limiter.SourceShare {
+			e.options.Share.Undo(&p.call, p.results, sent)
+		}
+	}
+}
+
+// leaseTTL returns the TTL that r asks for, or else the shortest among the concurrency limits.
+// The error is a policy.ErrInput.
+func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error) {
+	if r.TTL != 0 && r.TTL < limiter.MinPeriod {
+		return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at least %v", limiter.MinPeriod)}
+	}
+	var shortest time.Duration
+	for i := range applied {
+		p := applied[i].Plan.Policy()
+		for j := range p.Limits {
+			l := &p.Limits[j]
+			if l.Algorithm != limiter.Concurrency {
+				continue
+			}
+			if r.TTL > l.Period {
+				return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at most %d, the ttl of limit %q of policy %q", l.Period.Milliseconds(), l.Name, p.Name)}
+			}
+			if shortest == 0 || l.Period < shortest {
+				shortest = l.Period
+			}
+		}
+	}
+	if shortest == 0 && len(applied) > 0 {
+		return 0, &policy.InputError{Field: "policy", Detail: fmt.Sprintf(
+			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", applied[0].Plan.Policy().Name)}
+	}
+	return cmp.Or(r.TTL, shortest, limiter.DefaultTTL), nil
+}

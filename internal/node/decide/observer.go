@@ -1,0 +1,61 @@
+package decide
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Observer receives the outcomes of checks and settlements; see murmurate.Observer.
+type Observer interface {
+	Decision(policyName, outcome string, source limiter.Source)
+	Denied(policyName, limitName string)
+	UnknownTier(policyName string)
+	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
+	Settlement(outcome string)
+}
+
+// DetailObserver is what an Observer can implement in addition; see murmurate.DetailObserver.
+type DetailObserver interface {
+	CheckDuration(took time.Duration, checks int)
+	NearLimit(policyName string, keyHash uint64)
+	CheckCancelled()
+	SettlementCancelled()
+}
+
+// CheckObserver is an optional interface of an Observer.
+//
+// It is called once for each check, at the node that received it, however many policies
+// applied. It is not called for peeks, resets, invalid requests, cancelled checks, or the denied
+// attempts of a caller that waits and retries.
+type CheckObserver interface {
+	// CheckOutcome receives an [Outcome].
+	CheckOutcome(outcome string)
+}
+
+// KeyObserver is an optional interface of an Observer. It is called for the same checks as a
+// [CheckObserver], once for each policy that has a key for the request.
+type KeyObserver interface {
+	// RecordKey must copy c.Key and c.InlineName to keep them.
+	RecordKey(c topkeys.Check)
+}
+
+// MissingKeyObserver is an optional interface of an Observer.
+type MissingKeyObserver interface {
+	// MissingKey is called for a check that has no value for a part of the policy's key.
+	MissingKey(policyName string)
+}
+
+// Outcome is the result of a check or decision, as a metric label.
+type Outcome string
+
+// The outcomes.
+const (
+	Allowed Outcome = "allowed"
+	Denied  Outcome = "denied"
+	// ShadowDenied means that a limit was exceeded and the request was allowed anyway.
+	ShadowDenied Outcome = "shadow_denied"
+	// Failed means that nothing could be counted.
+	Failed Outcome = "error"
+)

@@ -1,0 +1,86 @@
+package decide
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// part is one policy's part of a check.
+type part struct {
+	applied *policy.Applied
+	// err is why the owner did not decide the call. The results are then the failure mode's.
+	err error
+	// cancelled is set if the caller had gone away when the call failed.
+	cancelled bool
+	// counts is false for a blocked, exempt or unlimited key. Such a part makes no call, and the
+	// fields below are not valid.
+	counts bool
+
+	// fingerprint is the subject that operators see. That of call may be derived from it.
+	fingerprint limiter.Subject
+	call        limiter.Call
+	results     []limiter.Result
+	mode        policy.Unreachable
+}
+
+// newPart returns a part that runs op on the counters of subject, outside any check.
+func newPart(op limiter.Op, a *policy.Applied, subject limiter.Subject) *part {
+	p := &part{applied: a, counts: true}
+	p.setCall(&check{action: action{op: op}}, new(policy.Request), subject)
+	return p
+}
+
+// setCall builds the call that applies c's action to the counters of subject. It reuses the
+// memory of the previous call.
+func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
+	charges := p.applied.Charges(p.call.Charges[:0])
+	if c.payLater {
+		for i := range charges {
+			if charges[i].Limit.Algorithm != limiter.Concurrency {
+				charges[i].Cost = 0
+			}
+		}
+	}
+	call := &p.call
+	*call = limiter.Call{}
+	call.Op, call.Subject, call.Charges = c.op, subject, charges
+	call.ID, call.Patient, call.Conserve = c.id, c.waiting, conserves(p.applied, r)
+	if c.receipt != nil && (c.chargesNow() || c.id != limiter.CallID{}) {
+		call.Receipt = c.receipt.ID
+	}
+	p.mode = failureMode(p.applied, r)
+	p.results = append(p.results[:0], make([]limiter.Result, len(charges))...)
+}
+
+// buildDecision sets d to the decision of p's policy. It reuses d.Limits if it can.
+func (p *part) buildDecision(d *policy.Decision) {
+	a := p.applied
+	if !p.counts {
+		*d, _ = a.Uncounted()
+		a.AdjustWaits(d, time.Now)
+		return
+	}
+	a.Plan.DecideInto(d, a.Cost, p.results)
+	a.AdjustWaits(d, time.Now)
+	if costs := a.LimitCosts(); costs != nil { // d has the numbers of the closest limit, so also its cost
+		d.Cost = costs[closestLimit(d)].Units
+	}
+	d.OnUnreachable = p.mode
+	if p.usesDurableShare() && p.results[0].Source == limiter.SourceFailClosed {
+		d.OnUnreachable = policy.Deny // the share could not decide either
+	}
+}
+
+// usesDurableShare reports whether p's failure mode is this node's share of a durable limit.
+func (p *part) usesDurableShare() bool { return p.mode == policy.Share && base.Durable(&p.call) }
+
+// setResults gives every limit the same result.
+func (p *part) setResults(r limiter.Result) {
+	for i := range p.results {
+		r.Limit = p.call.Charges[i].Limit.Count
+		p.results[i] = r
+	}
+}
