@@ -11,26 +11,27 @@ const Never time.Duration = -1
 type Source uint8
 
 const (
-	// SourceOwner is the key's owner: exact.
+	// SourceOwner means that the key's owner decided. The decision is exact.
 	SourceOwner Source = iota
-	// SourceLease is tokens that the owner has lent to the asking node, and charged: exact.
+	// SourceLease means that the node spent a token that the owner had charged and lent to it. The
+	// decision is exact.
 	SourceLease
-	// SourceDeniedCache is a denial of the owner's that the asking node remembers, for a
-	// second at most.
+	// SourceDeniedCache means that the node repeated a denial by the owner, which it caches for at
+	// most a second.
 	SourceDeniedCache
-	// SourceSketch is the key's owner too, which is full of live counters and
-	// counts the key together with others: it may deny too early, never too late.
+	// SourceSketch means that the owner's table is full, so it counts the key together with others.
+	// It may deny too early, but never too late.
 	SourceSketch
-	// SourceStandby is the member that acts for the key's owner, which is lost. It
-	// goes on from a copy, which may lack what the owner admitted last.
+	// SourceStandby means that another member has taken over from a failed owner. Its replica may
+	// lack the owner's last admissions.
 	SourceStandby
-	// SourceShare is a part of the limit: that of the asking node, while the owner
-	// cannot be reached, or that of the members on one side of a cut.
+	// SourceShare means that the owner was unreachable, and a fraction of the limit decided: that of
+	// this node, or of its part of a split network.
 	SourceShare
-	// SourceFailOpen admitted without counting, as the policy says.
+	// SourceFailOpen means that the policy's failure mode admitted the call without counting it.
 	SourceFailOpen
-	// SourceFailClosed denied without counting, as the policy says or
-	// because there was no room to count.
+	// SourceFailClosed means that the call was denied without being counted, because of the policy's
+	// failure mode or a full table.
 	SourceFailClosed
 	// SourceNone means that no limit applied.
 	SourceNone
@@ -61,25 +62,25 @@ func (s Source) String() string {
 	return "unknown"
 }
 
-// ByOwner reports whether the key's owner decided, now or a moment ago.
+// ByOwner reports whether the key's owner decided, directly or through a token loan or a cached
+// denial.
 func (s Source) ByOwner() bool { return s <= SourceSketch }
 
-// Whole reports whether the key's own counters decided, wherever they are: not a share
-// of the limit, and no failure mode.
+// Whole reports whether the key's counters decided against the whole limit, at the owner or a
+// standby. It is false for a share or another failure mode.
 func (s Source) Whole() bool { return s <= SourceStandby }
 
-// Result is one limit's answer to one call, with its cool-down if it has begun
-// one. Durations are rounded up to whole nanoseconds and saturate instead of
-// overflowing.
+// Result is one limit's answer to one call. Durations include any cooldown, are rounded up to
+// whole nanoseconds, and saturate instead of overflowing.
 type Result struct {
 	// Allowed says whether this limit admits the call. The call as a whole
 	// passes, and is charged, only if every limit admits it.
 	Allowed bool
-	// Contended is set on a denial that only the open holds of others cause:
-	// without them this limit would have admitted the call.
+	// Contended is set on a denial if the limit would have admitted the call without the open holds
+	// of other calls.
 	Contended bool
-	// Cooling is set on a denial that has begun a cool-down, or falls into one.
-	// Contended is not set then.
+	// Cooling is set on a denial that starts a cooldown or happens during one. Contended is then
+	// false.
 	Cooling bool
 	// Repeated is set on an admission that charged nothing, because an earlier call
 	// with the same [CallID] was admitted. On a denial it means that the earlier call
@@ -87,10 +88,9 @@ type Result struct {
 	Repeated bool
 	// Source says where the answer came from.
 	Source Source
-	// Lent is the tokens that the call's [Loan] was given. They are not among Remaining.
+	// Lent is the number of tokens lent for the call's [Loan]. Remaining excludes them.
 	Lent int32
-	// ReceiptOffset leads from the receipt of a repeat to that of the first call: see
-	// [ReceiptID.First].
+	// ReceiptOffset lets [ReceiptID.First] derive the first call's receipt from that of a repeat.
 	ReceiptOffset int32
 	// Limit is the limit's Count.
 	Limit int64
@@ -100,10 +100,10 @@ type Result struct {
 	// RetryAfter is the time after which the same call would pass if nothing
 	// else happened: 0 if Allowed, [Never] if the cost exceeds the capacity.
 	RetryAfter time.Duration
-	// NextUnit is the time until one more unit is available: 0 when unused,
-	// [Never] when time brings none.
+	// NextUnit is the time until one more unit is available. It is 0 for an unused counter, and
+	// [Never] if waiting does not help.
 	NextUnit time.Duration
-	// ResetAfter is the time until the counter is as if unused.
+	// ResetAfter is the time until the whole limit is available again.
 	ResetAfter time.Duration
 	// Delay is how long an admitted call waits its turn in a leaky bucket.
 	Delay time.Duration

@@ -51,7 +51,7 @@ func (c *Call) validateUpdate(results int) error {
 	return nil
 }
 
-// update decides an Update. One that reconciles and has a number is applied only once.
+// update runs an Update. A numbered [ForReconcile] call is applied only once.
 func (s *shard) update(now Instant, partition uint, call *Call, results []Result) error {
 	if call.Purpose != ForReconcile || call.Hold == (HoldID{}) {
 		return s.updateCounter(now, call, results)
@@ -110,7 +110,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	}
 	e := s.slots.at(at)
 	e.state = packCounter(after)
-	s.setOrigin(e, max(e.origin(), call.origin())) // through an earlier release, Envoy's pass for those of Redis
+	s.setOrigin(e, max(e.origin(), call.origin())) // an older node forwards Envoy's calls as Redis calls
 	if after.End != before.End {                   // otherwise a clock that was set back would prolong it
 		rest := min(after.End-now.Wall/int64(time.Millisecond), math.MaxInt64/int64(time.Millisecond))
 		e.expires = expiry(now.Mono, time.Duration(rest)*time.Millisecond)
