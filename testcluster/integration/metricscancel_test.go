@@ -12,6 +12,8 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -148,5 +150,31 @@ func TestWaitTimeoutIsNotAnOutage(t *testing.T) {
 		c.Delay(0, 0)
 		time.Sleep(time.Second)
 		c.wantNoOutage("n1", logged)
+	})
+}
+
+// If a caller leaves between two policies, the first one's hold in a share must not deny others.
+func TestCancelledCheckEndsItsHoldInAShare(t *testing.T) {
+	narrow, broad := apiOf(4), apiOf(1000) // each of four nodes has a share of 1 in narrow
+	narrow.Name, broad.Name = "narrow", "broad"
+	runMonitored(t, 3, withPolicies(narrow, broad), func(t *testing.T, c *monitored) {
+		node, key := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient}), "k"
+		time.Sleep(2 * time.Second)
+		for testkit.Value(node.OwnerOf("narrow", key)) != "n2" || testkit.Value(node.OwnerOf("broad", key)) != "n3" {
+			key += "k"
+		}
+		c.Reject([]string{"client"}, []string{"n2"})
+		time.Sleep(5 * time.Second)
+		c.Delay(10*time.Millisecond, 0)
+		for after := time.Millisecond; ; after += time.Millisecond { // cancel at every step in turn
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(after, cancel)
+			if d, _ := node.Check(ctx, policy.Request{Key: key, Attributes: visitor{path: "/"}}); d.Allowed {
+				return
+			}
+			if d, _ := node.Peek(t.Context(), "narrow", key); !d.Allowed || d.Source != limiter.SourceShare {
+				t.Fatalf("after a check was cancelled at %v: %+v", after, d.Result)
+			}
+		}
 	})
 }
