@@ -98,6 +98,7 @@ func intendedAttribute(name string) string {
 	return ""
 }
 
+// keepName is the normalization for stringMap that leaves names unchanged.
 func keepName(name string) string { return name }
 
 // stringMap reads an object of strings. It normalizes the names with form.

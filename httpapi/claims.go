@@ -21,7 +21,8 @@ type TokenVerifier interface {
 // tokenSource holds a TokenVerifier behind one pointer, because every request copies it.
 type tokenSource struct{ verifier TokenVerifier }
 
-// newTokenSource returns nil if v is nil or a nil pointer.
+// newTokenSource returns a tokenSource that verifies with v, or nil if v is nil or a nil
+// pointer.
 func newTokenSource(v TokenVerifier) *tokenSource {
 	if isNil(v) {
 		return nil

@@ -72,7 +72,8 @@ func (c *cors) grant(request http.Header) string {
 	return ""
 }
 
-// admit sets the headers of an admitted response, and reports whether it exposed any.
+// admit sets the CORS headers of an admitted response in h. It reports whether the request's
+// origin may read the rate limit headers.
 func (c *cors) admit(h, request http.Header) bool {
 	if c == nil {
 		return false

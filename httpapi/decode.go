@@ -42,8 +42,8 @@ func (a *API) readCheck(buf *buffers, w http.ResponseWriter, r *http.Request, de
 
 var errInlineOff = inputError("limit", "inline limits are disabled (http.inline_limits is false): name a policy instead")
 
-// prepare makes a decoded check ready for the node. Every route that accepts a
-// check calls it.
+// prepare applies the API's settings for inline limits, JWTs and address prefixes to a decoded
+// check. Every route that accepts a check calls it.
 func (a *API) prepare(c *checkRequest, set *policy.Set) error {
 	if c.Limit != nil {
 		if !a.inlineLimits.Load() {

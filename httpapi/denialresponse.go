@@ -30,8 +30,8 @@ func newDenier(headers *headerWriter, cors *cors, policies func() *policy.Set) *
 	return &denier{headers: headers, cors: cors, policies: policies}
 }
 
-// prepare sets the headers of the denial d and returns the rest of it. The rate
-// limit headers are set already. request is what the policies saw.
+// prepare sets the headers of the denial d in h, and returns the status and body to send. The
+// rate limit headers are set already. request is what the policies saw.
 func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitInfo) denialResponse {
 	n.headers.writeRetryAfter(h, limits)
 	h["Cache-Control"] = noStore

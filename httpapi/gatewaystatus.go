@@ -41,8 +41,8 @@ func statusMappingOf(h http.Header, query, clientQuery string) (m statusMapping,
 	return m, nil
 }
 
-// wantsForbidden reports whether query is deny_status=403. A query that
-// repeats clientQuery belongs to the client.
+// wantsForbidden reports whether a gateway's query is deny_status=403, which asks for denials
+// with status 403. Any other query is an error, unless it is empty or a copy of clientQuery.
 func wantsForbidden(query, clientQuery string) (bool, error) {
 	switch query {
 	case denyStatus + "=403":

@@ -59,8 +59,8 @@ func writeGRPC(w http.ResponseWriter, status int, contentType string, code grpcC
 	w.WriteHeader(status)
 }
 
-// encodeGRPCMessage percent-encodes message as the gRPC protocol requires, and
-// cuts it between characters.
+// encodeGRPCMessage percent-encodes message as the gRPC protocol requires. It truncates the
+// result to maxGRPCMessage bytes, without splitting a character.
 func encodeGRPCMessage(message string) string {
 	var out []byte
 	for _, c := range message {

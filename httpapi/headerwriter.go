@@ -98,7 +98,8 @@ type headerValues struct {
 	ends  [1 + len(legacyNames) + len(xNames)]int
 }
 
-// add names the value that has just been appended to text, and returns text.
+// add records that the bytes appended to text since the last add are the value of the named
+// header. It returns text.
 func (v *headerValues) add(name string, text []byte) []byte {
 	v.names[v.count], v.ends[v.count] = name, len(text)
 	v.count++

@@ -28,7 +28,8 @@ type overrideRequest struct {
 	base policy.Override
 }
 
-// baseWarnings returns warnings about unexpected effects of o on its base.
+// baseWarnings warns if o replaces a configured override completely, or layers limits on an
+// override that blocks.
 func (o *overrideRequest) baseWarnings() []string {
 	switch configured := o.base.Key+o.base.KeyPrefix+o.base.CIDR != ""; {
 	case o.Layer && len(o.Limits) > 0 && o.base.Blocked:

@@ -11,8 +11,9 @@ import (
 // This file turns a limit's result into the figures of the headers, which count in whole
 // seconds. docs/headers.md states what they promise, and pace_test.go checks it.
 
-// advertised returns q and w of RateLimit-Policy: the limit's rate over a whole number of
-// seconds, long enough for q to cover the burst. seconds is 0 if the limit has no period.
+// advertised returns the quota (q) and window (w) of the RateLimit-Policy header: the limit's
+// rate over a whole number of seconds, long enough for q to cover the burst. seconds is 0 if the
+// limit has no period.
 func (l *limitInfo) advertised() (units, seconds int64) {
 	size := max(l.quota, l.burst)
 	if l.window == 0 || l.quota == 0 || size == l.quota && l.window%time.Second == 0 {
@@ -37,14 +38,16 @@ type pace struct {
 // seconds is the span rounded up.
 func (p pace) seconds() int64 { return ceil(p.span, time.Second) }
 
-// setPaces sets the pace of every limit for a clock.
+// setPaces sets the remaining units and reset time that the headers report for each limit; see
+// paceFor.
 func setPaces(limits []limitInfo, clock ticks) {
 	for i := range limits {
 		limits[i].pace = limits[i].paceFor(clock)
 	}
 }
 
-// paceFor returns what the client may spend. The span ends on a tick of the clock.
+// paceFor returns the remaining units and reset time to report for l: the client may spend those
+// units evenly over that time. The time ends on a whole second of clock.
 func (l *limitInfo) paceFor(clock ticks) pace {
 	quota, seconds := l.advertised()
 	p := pace{units: l.remaining}
@@ -72,8 +75,8 @@ func (l *limitInfo) paceFor(clock ticks) pace {
 	return p
 }
 
-// spanOf returns how long the units that are available now should last. If there are any,
-// every span is safe, and the choice only sets the client's speed.
+// spanOf returns the reset time to report with the given remaining units. If there are any,
+// every time is safe, and the choice only sets the speed of a client that spreads them over it.
 func (l *limitInfo) spanOf(units int64, clock ticks) time.Duration {
 	switch {
 	case units == 0, l.algorithm.Windowed() && l.nextUnit > 0:
@@ -91,7 +94,8 @@ func (l *limitInfo) spanOf(units int64, clock ticks) time.Duration {
 	return span
 }
 
-// untilMore returns the time until the first tick at which another unit is available.
+// untilMore returns the time until the first whole second of clock at which another unit is
+// available.
 func (l *limitInfo) untilMore(clock ticks) time.Duration {
 	if l.aligned && clock != 0 && l.nextUnit > 0 {
 		// The clock is read after the decision, so the window appears to end just after its tick.
@@ -103,10 +107,10 @@ func (l *limitInfo) untilMore(clock ticks) time.Duration {
 // shortPeriod is the period below which rounding to seconds can cost over 10% of the rate.
 const shortPeriod = 10 * time.Second
 
-// evenPace returns a pace that also counts the units restored during its span. Without them,
-// 10/100ms could promise only 10 a second. It leaves room for one more request at the end of
-// the span. It has no units if the limit reaches its rate without it. w is that of
-// RateLimit-Policy.
+// evenPace returns remaining units and a reset time that include the units restored during that
+// time. Without them, 10/100ms could promise only 10 a second. It leaves room for one more
+// request at the end. The result has no units if l needs no such correction. w is the window of
+// RateLimit-Policy, in seconds.
 func (l *limitInfo) evenPace(w int64, clock ticks) pace {
 	switch {
 	case !l.allowed || l.partial:
@@ -117,8 +121,8 @@ func (l *limitInfo) evenPace(w int64, clock ticks) pace {
 	return l.evenWindowPace(w, clock)
 }
 
-// evenBucketPace is the steady rate, for a bucket that holds less than a second of it or
-// holds a single unit.
+// evenBucketPace implements evenPace for a bucket. It applies only to one that refills in less
+// than a second or holds a single unit.
 func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
 	if l.capacity > 1 && l.capacity >= l.quota && l.window >= time.Second { // the usual case needs no division
 		return pace{}
@@ -131,8 +135,8 @@ func (l *limitInfo) evenBucketPace(w int64, clock ticks) pace {
 	return pace{l.unitsIn(span) - max(l.capacity-l.remaining, 1), span}
 }
 
-// evenWindowPace is the steady rate of a short window or log, or the slower one at which
-// the available units last until the next is restored.
+// evenWindowPace implements evenPace for a short window or log. It reports the steady rate, or
+// the slower one at which the available units last until the next is restored.
 func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 	if l.window >= shortPeriod || l.nextUnit >= time.Second {
 		return pace{}
@@ -164,7 +168,8 @@ func (l *limitInfo) evenWindowPace(w int64, clock ticks) pace {
 	return p
 }
 
-// evenSpan is long enough for 20 units, so that rounding them costs little, but at most w seconds.
+// evenSpan returns the time in which l restores 20 units, rounded up to seconds and at most w
+// seconds. With so many units, rounding them down costs little.
 func (l *limitInfo) evenSpan(w int64) time.Duration {
 	return time.Duration(min(ceil(l.timeFor(20), time.Second), w)) * time.Second
 }
@@ -207,7 +212,7 @@ func mulDiv(a, b, c int64) (n int64, exact bool) {
 // Unix time. The value is the time since the last tick, so it is 0 for the former.
 type ticks time.Duration
 
-// up returns the time until the first tick that is at least d away.
+// up rounds the wait d up so that it ends on a whole second of the clock t.
 func (t ticks) up(d time.Duration) time.Duration {
 	if d > math.MaxInt64-2*time.Second {
 		return d

@@ -72,7 +72,8 @@ func (k *Key) spellings(a *requestAttributes) (key, former string) {
 	return policy.JoinKey(parts...), former
 }
 
-// normalValue returns the value that p shares with equivalent requests.
+// normalValue returns p's value in normal form, so that equivalent credentials, cookies and
+// methods give the same key.
 func normalValue(p *policy.KeyPart) string {
 	switch {
 	case p.Kind == policy.KeyHeader && httpsyntax.IsCredentialHeader(p.Name):

@@ -41,7 +41,8 @@ func formatWait(seconds int64) string {
 	return formatUnits(hours, 24, "d", "h")
 }
 
-// formatUnits formats n small units as large and small ones. One large unit is per small ones.
+// formatUnits formats n small units in two units, such as "1 h 30 min" for 90 minutes. per is
+// the number of small units in a large one.
 func formatUnits(n, per int64, large, small string) string {
 	if n%per == 0 {
 		return fmt.Sprintf("%d %s", n/per, large)

@@ -8,7 +8,7 @@ type stateHeader struct {
 	ietf12 bool // repeat r and t as a and w, for IETF12
 }
 
-// write writes the header's value into b, which is empty.
+// write formats the value of the RateLimit header for limits into b, which must be empty.
 func (f *stateHeader) write(b []byte, limits []limitInfo) []byte {
 	for i := range limits {
 		l := &limits[i]

@@ -24,11 +24,13 @@ type targetRequest struct {
 	all bool
 }
 
-// keyTarget returns the target for a key in a path.
+// keyTarget returns a policy.Target that selects one key of the named policy, with the API's
+// prefix lengths for addresses.
 func (a *API) keyTarget(policyName, key string) policy.Target {
 	return policy.Target{Policy: policyName, Key: key, AddressBits: a.addressBits()}
 }
 
+// addressBits returns the prefix lengths by which client addresses are grouped into keys.
 func (a *API) addressBits() policy.AddressBits {
 	return policy.AddressBits{IPv4: a.client.prefixes.ipv4, IPv6: a.client.prefixes.ipv6}
 }

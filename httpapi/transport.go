@@ -129,6 +129,7 @@ func (t *Transport) validate(r *http.Request) error {
 	return nil
 }
 
+// key returns the rate limit key of r: the result of t.Key, or else the host.
 func (t *Transport) key(r *http.Request) string {
 	if t.Key != nil {
 		return t.Key(r)

@@ -20,8 +20,8 @@ type holds struct {
 	until map[string]time.Time
 }
 
-// set holds key for pause. It keeps an existing later time, because responses can arrive out
-// of order.
+// set blocks requests with key for the duration pause, at most maxHold. It keeps an existing
+// later time, because responses can arrive out of order.
 func (h *holds) set(key string, now time.Time, pause time.Duration) {
 	if pause <= 0 {
 		return

@@ -285,7 +285,7 @@ func (c *Counters) load(now int64) error {
 	return nil
 }
 
-// inherit sets the mark of a stored counter.
+// inherit sets a counter's state in memory from r, a record that was read from the disk.
 func (c *Counters) inherit(r counter) {
 	m := c.marks.get(r.id)
 	if m == nil {

@@ -4,7 +4,8 @@
 // [Open] locks a data directory for this process. A caller gets the records of its [Bucket],
 // reads them once with [Records.All], and then writes changes with [Records.Put], which returns
 // when they are durable. [Counters] does the same for durable counters, and writes all pending
-// changes with one sync.
+// changes with one sync. A counter's mark is the usage stored for it, which may include units
+// that are reserved in advance.
 //
 // Changes are appended to a log in which every record has a checksum. The log is compacted in
 // the background. Open migrates the data file of an earlier release, which cannot open the

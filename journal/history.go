@@ -62,7 +62,7 @@ func decodeRetired(key string, value []byte) (r retired, ok bool) {
 	return r, ok && err == nil
 }
 
-// absorb adds the calls that other has counted and r has not.
+// absorb adds other's usage to r, except the part that r already includes (r.Successor).
 func (r *retired) absorb(other counter) {
 	if other.end == r.Successor.End {
 		other.mark -= r.Successor.Used
@@ -70,7 +70,8 @@ func (r *retired) absorb(other counter) {
 	r.mark += min(max(other.mark, 0), limiter.MaxCount)
 }
 
-// retire adds the history record of r to the changes in to.
+// retire adds a history record of the window r to the changes in to, so that the window can be
+// restored if the clock turns out to be wrong.
 func (c *Counters) retire(to changes, r counter, f historyFields) {
 	if r.id.IsCallRecord() {
 		return // it has no period
@@ -80,7 +81,7 @@ func (c *Counters) retire(to changes, r counter, f historyFields) {
 	to.add(changes{historyBucket: {r.historyKey(): value}})
 }
 
-// retireEnded is retire for a mark whose window has ended. A window that this
+// retireEnded adds a history record of m's ended window to the changes in to. A window that this
 // process saw from its first charge to its end needs no record.
 func (c *Counters) retireEnded(to changes, id limiter.CounterID, m *mark) {
 	if m.inherited && m.counted > 0 {

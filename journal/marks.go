@@ -31,6 +31,7 @@ type target int64
 // noTarget means that the counter is not in the batch.
 const noTarget target = 0
 
+// targetOf returns the target that writes count as a counter's stored usage.
 func targetOf(count int64) target { return target(count + 1) }
 
 // count returns the value to write, or -1 for noTarget.

@@ -62,8 +62,8 @@ func prepare(dir string, log *slog.Logger) error {
 	return syncDir(dir)
 }
 
-// prepareEmpty creates an empty draft, unless an interrupted start has left a complete one, and
-// installs the guard.
+// prepareEmpty creates an empty log at the temporary path draft, unless an interrupted start has
+// left a complete one. It then keeps earlier releases from starting; see installGuard.
 func prepareEmpty(old, draft string) error {
 	if err := syncParents(filepath.Dir(old)); err != nil {
 		return err
@@ -78,6 +78,7 @@ func prepareEmpty(old, draft string) error {
 	return installGuard(old)
 }
 
+// createDraft writes records to a new log at the temporary path draft, replacing anything there.
 func createDraft(draft string, records changes) error {
 	if err := os.RemoveAll(draft); err != nil {
 		return err

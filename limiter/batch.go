@@ -41,7 +41,7 @@ func (b *batchRecord) covers(other *batchRecord) bool {
 	return b.number > other.number || b.number == other.number && other.charged&^b.charged == 0
 }
 
-// findBatch returns a record, or nil if there is none.
+// findBatch returns the record of which calls in a reconciled batch have been charged, or nil.
 func (s *shard) findBatch(key batchKey) *batchRecord {
 	records := s.batches[key.partition]
 	for i := range records {
@@ -52,7 +52,8 @@ func (s *shard) findBatch(key batchKey) *batchRecord {
 	return nil
 }
 
-// batchRecordOf returns the record of a numbered call, and whether the shard has charged it before.
+// batchRecordOf returns a record that marks call as charged, and whether the shard has charged
+// it before. call is a [ForReconcile] call, whose Hold carries its sequence and number.
 func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record batchRecord, repeat bool) {
 	record = batchRecord{
 		sequence: call.Hold.Hi, number: call.Hold.Lo / batchCalls, charged: 1 << (call.Hold.Lo % batchCalls),
@@ -62,7 +63,8 @@ func (s *shard) batchRecordOf(now Instant, partition uint, call *Call) (record b
 	return record, known != nil && known.covers(&record)
 }
 
-// reconcile decides a numbered Confirm, Occupy or Refund. A repeat is admitted without a charge.
+// reconcile applies a Confirm, Occupy or Refund whose purpose is [ForReconcile], at most once. A
+// repeat is admitted without a charge.
 func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Result) (err error) {
 	record, repeat := s.batchRecordOf(now, partition, call)
 	if repeat {
@@ -84,8 +86,8 @@ func (s *shard) reconcile(now Instant, partition uint, call *Call, results []Res
 	return err
 }
 
-// mergeBatch adds the calls in record to those that the shard knows. The order of
-// merges does not matter.
+// mergeBatch marks the calls in record as charged, so that repeats of them are detected. The
+// order of merges does not matter.
 func (s *shard) mergeBatch(partition uint, record batchRecord) {
 	key := batchKey{partition, record.sequence}
 	known, records := s.findBatch(key), s.batches[partition]

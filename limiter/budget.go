@@ -56,7 +56,7 @@ func (b *budgets) hasPolicyReserve() bool {
 	return b.policyReserve.Load() || b.entries[OriginPolicy].Load() > 0
 }
 
-// free releases n log blocks or slots of an origin.
+// free returns n entries to the budget, and subtracts them from the count of origin o.
 func (b *budgets) free(o Origin, n int) {
 	if n > 0 {
 		b.entries[o].Add(-int64(n))

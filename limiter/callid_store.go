@@ -110,7 +110,7 @@ func (s *shard) sweepIDs(now Instant) {
 	}
 }
 
-// liveIDs copies the unexpired records that match selects by their subject's Lo.
+// liveIDs returns a copy of the unexpired ID records whose Subject.Lo satisfies match.
 func (s *shard) liveIDs(now Instant, match func(lo uint64) bool) (live []idRecord) {
 	for i := 0; s.ids != nil && i < len(s.ids.records); i++ {
 		if r := &s.ids.records[i]; r.expires > now.Mono && match(r.key.lo) {

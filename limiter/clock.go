@@ -21,24 +21,25 @@ func (m *tableClock) init() {
 	m.setBack.Store(minClock - 1)
 }
 
-// advance returns the latest of now, a shard's clock and m. It updates m if m lags by more
-// than maxClockLag.
-func (m *tableClock) advance(now, clock Instant) Instant {
+// advance returns the time at which to decide a call, so that time never runs backward: the
+// latest of now, shardTime and the table's time. It updates the table's time if that lags by
+// more than maxClockLag.
+func (m *tableClock) advance(now, shardTime Instant) Instant {
 	if now.Mono <= m.setBack.Load() {
 		now.Wall = minClock // it may have been read before the clock was corrected
 	}
 	return Instant{
-		Mono: advanceClock(now.Mono, clock.Mono, &m.mono),
-		Wall: advanceClock(now.Wall, clock.Wall, &m.wall),
+		Mono: advanceClock(now.Mono, shardTime.Mono, &m.mono),
+		Wall: advanceClock(now.Wall, shardTime.Wall, &m.wall),
 	}
 }
 
 // advanceClock implements tableClock.advance for either Mono or Wall.
-func advanceClock(now, clock int64, mark *atomic.Int64) int64 {
-	seen := mark.Load()
-	now = max(now, clock, seen)
-	for now-seen > maxClockLag && !mark.CompareAndSwap(seen, now) {
-		seen = mark.Load()
+func advanceClock(now, shardTime int64, tableTime *atomic.Int64) int64 {
+	seen := tableTime.Load()
+	now = max(now, shardTime, seen)
+	for now-seen > maxClockLag && !tableTime.CompareAndSwap(seen, now) {
+		seen = tableTime.Load()
 	}
 	return now
 }

@@ -59,14 +59,16 @@ func (r *reader) number(limit int64) int64 {
 	return int64(n)
 }
 
-// flagged reports whether the next number has a flag. It does not consume the number.
+// flagged reports whether the next varint was written with its flag set (see
+// [codec.AppendFlagged]). It does not consume the varint.
 func (r *reader) flagged() bool {
 	_, flag := (&codec.Reader{Rest: r.buf}).Flagged()
 	return flag
 }
 
-// withExtras reads a duration from 0 to limit, and its extras.
-func (r *reader) withExtras(limit int64) (ns int64, extras uint32) {
+// durationWithExtras reads a duration of 0 to limit ns, and the value of slot.extras that is
+// packed into its low bits. extras is 0 if there is none.
+func (r *reader) durationWithExtras(limit int64) (ns int64, extras uint32) {
 	in := codec.Reader{Rest: r.buf}
 	n, extras := in.WithExtras()
 	if r.buf = in.Rest; in.Bad || n > uint64(limit) {
@@ -158,7 +160,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 		r.fail()
 	}
 	e := slot{id: r.counter(a).slotKey, algorithm: a}
-	life, extras := r.withExtras(math.MaxInt64)
+	life, extras := r.durationWithExtras(math.MaxInt64)
 	e.expires, e.flags = tickAfter(r.now, life), slotFlags(extras>>16)
 	if a == SlidingLog {
 		e.state = r.log(logs).state()

@@ -58,7 +58,7 @@ type editedCounter struct {
 
 func (c *editedCounter) read(r *reader) {
 	key := r.counter(Algorithm(r.byte()))
-	life, extras := r.withExtras(math.MaxInt64)
+	life, extras := r.durationWithExtras(math.MaxInt64)
 	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
 	switch key.algorithm {
 	case Concurrency: // has a record of holders instead

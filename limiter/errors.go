@@ -34,8 +34,9 @@ type CallError struct {
 // Error returns the field and the detail as one message.
 func (e *CallError) Error() string { return "limiter: " + e.Field + ": " + e.Detail }
 
-// validate returns a CallError if c is malformed or results is not its number of charges.
-// It does not validate the limits; see [Limit.Validate].
+// validate returns a CallError if c is malformed, or if results, the length of the caller's
+// result slice, differs from the number of charges. It does not validate the limits; see
+// [Limit.Validate].
 func (c *Call) validate(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:

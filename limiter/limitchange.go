@@ -38,8 +38,8 @@ func (s *shard) load(e *slot, q *request) state {
 	return s.loadBucket(e, q)
 }
 
-// loadBucket returns the part of a bucket's debt that is visible to q's limit. Unless q is
-// late, it also records whether the limit was lowered or raised.
+// loadBucket returns the state of the bucket at e under q's limit; see visibleBucket. Unless q
+// completes an earlier call, it also records whether the limit was lowered or raised.
 func (s *shard) loadBucket(e *slot, q *request) state {
 	t := q.limit.params()
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
@@ -69,9 +69,9 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	return seen
 }
 
-// estimatePace estimates the pace of a bucket from a release that stored none. It does so
-// only if t cannot be the limit that charged the bucket: under t the debt would outlast the
-// slot's expiry, or exceed what a settlement can cause.
+// estimatePace estimates the drain rate (e.pace) of a bucket from a release that stored none. It
+// does so only if t cannot be the limit that charged the bucket: under t the debt would outlast
+// the slot's expiry, or exceed what a settlement can cause.
 func (s *shard) estimatePace(e *slot, q *request, t params) {
 	b := bucketOf(e.state)
 	owed, capacity := b.owed(t), mul128(t.capacity, t.period)
@@ -98,8 +98,9 @@ func (s *shard) store(e *slot, q *request, seen, next state) {
 	}
 }
 
-// storeBucket updates the bucket at e from seen to next. If the limit sees only a part of
-// the debt, the change is made to both that part and the whole.
+// storeBucket updates the bucket at e from seen, the result of visibleBucket, to next. If a
+// lowered limit has capped the debt in seen, the change applies to both the capped and the full
+// debt.
 func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 	part, capacity := next.debtAt(now, t), mul128(t.capacity, t.period)
 	whole, fast := part, t.withPaceIfFaster(e.pace)
@@ -129,8 +130,9 @@ func (s *shard) storeBucket(e *slot, now int64, t params, seen, next bucket) {
 	e.keepUntilDrained(now, t)
 }
 
-// setDebt gives the bucket at e a debt that drains within d from since, or later if t's count is too
-// low for that. The pace is rounded up, and the debt with it.
+// setDebt sets the debt of the bucket at e as of since, and marks the bucket as overdrawn. It
+// picks the drain rate (e.pace) that clears the debt within d, but at most t's rate. That rate
+// is rounded up, and the debt with it.
 func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	count := min(uint64(debt.durationUp(uint64(d))), t.count)
 	p := paceOf(count)
@@ -143,7 +145,8 @@ func (e *slot) setDebt(debt uint128, since int64, d time.Duration, t params) {
 	e.state, e.pace = bucketWithDebt(debt, since, t).state(), p|overdrawn
 }
 
-// keepUntilDrained delays the expiry of the bucket at e until it has drained at its pace.
+// keepUntilDrained delays the expiry of the bucket at e until its debt has drained at its stored
+// rate, e.pace.
 func (e *slot) keepUntilDrained(now int64, t params) {
 	t = t.withPace(e.pace)
 	e.expires = max(e.expires, expiry(now, bucketOf(e.state).debtAt(now, t).durationUp(t.count)))
@@ -171,8 +174,8 @@ func (e *slot) outdated(t params) bool {
 	return e.flags&raised == 0 && e.pace.rate() != 0 && paceOf(t.count) > e.pace.rate()
 }
 
-// chargeOutdated adds units that were admitted under t, which is outdated. Nothing drains at
-// t's rate except those units.
+// chargeOutdated charges the bucket at e with units that were admitted under t, a limit that has
+// since been lowered. Only those units drain at t's rate.
 func (e *slot) chargeOutdated(now int64, t params, units int64) {
 	b, own := bucketOf(e.state), t.withPace(e.pace)
 	debt, since := b.debtAt(now, own), now
@@ -190,8 +193,9 @@ func (e *slot) chargeOutdated(now int64, t params, units int64) {
 	e.keepUntilDrained(now, t)
 }
 
-// refundBucket takes a debt out of the bucket at e. partial says that it was charged under t
-// while t saw only a part of the debt. Otherwise t may be outdated, and its count is not used.
+// refundBucket subtracts debt from the bucket at e. partial is set if the charge was made while
+// t, a lowered limit, capped the bucket's debt (see visibleBucket). Otherwise t may be outdated,
+// and its count is not used.
 func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial bool) {
 	switch b, seen := bucketOf(e.state), e.visibleBucket(t); {
 	case partial && seen != b:
@@ -203,8 +207,9 @@ func (s *shard) refundBucket(e *slot, now int64, t params, debt uint128, partial
 	}
 }
 
-// rebaseCharges drains the open charges of the bucket at e at its pace, up to the given time.
-// Call it before a lower rate applies, or they would seem to have drained less than they have.
+// rebaseCharges drains the open charges of the bucket at e at its stored rate, up to the given
+// time. Call it before a lower rate applies, or they would seem to have drained less than they
+// have.
 func (s *shard) rebaseCharges(e *slot, until int64, t params) {
 	if s.receipts == nil {
 		return

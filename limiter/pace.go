@@ -15,22 +15,23 @@ const (
 	paceFraction = 9 // bits below the leading one
 )
 
-// paceOf converts count to a pace, rounding down.
+// paceOf compresses a limit's count to the 16-bit form that a bucket stores, rounding down.
 func paceOf(count uint64) pace {
 	shift := max(bits.Len64(count)-1-paceFraction, 0)
 	return pace(shift<<paceFraction) + pace(count>>shift)
 }
 
-// rate returns p without its flag.
+// rate returns p without the overdrawn flag.
 func (p pace) rate() pace { return p &^ overdrawn }
 
-// count returns the lowest count that has the pace p.
+// count is the inverse of paceOf. It returns the lowest count that compresses to p.
 func (p pace) count() uint64 {
 	shift := max(int(p.rate()>>paceFraction)-1, 0)
 	return uint64(p.rate()-pace(shift<<paceFraction)) << shift
 }
 
-// withPace returns t with the count of p. It keeps t's exact count if that has the same pace, or p is unknown.
+// withPace returns t with its count replaced by p, the rounded count that a bucket has stored.
+// It keeps t's exact count if that rounds to p, or if p is unknown.
 func (t params) withPace(p pace) params {
 	if p.rate() != 0 && p.rate() != paceOf(t.count) {
 		t.count = p.count()

@@ -42,7 +42,7 @@ func (t *Table) prefetchShard(i int) {
 // Readers may see a partial update, which is safe because they only prefetch.
 type slotAddresses struct{ control, entries, groups atomic.Uintptr }
 
-// set publishes the addresses of s.
+// set stores the addresses of the arrays of s, so that Prefetch can read them without a lock.
 func (l *slotAddresses) set(s *slots) {
 	l.control.Store(addressOf(unsafe.SliceData(s.control))) //nolint:gosec // see addressOf
 	l.entries.Store(addressOf(unsafe.SliceData(s.entries))) //nolint:gosec // see addressOf

@@ -117,7 +117,8 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 	return &p.snapshot
 }
 
-// encode encodes p into the spare capacity. The caller may retain the result.
+// encode returns the encoding of p. It uses the unused end of r.states, so that many states
+// share one allocation. The caller may retain the result.
 func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
 	if cap(r.states) < 2*slotBytes*(1+len(p.slots)) {
 		r.states = make([]byte, 0, slotBytes*(32+len(p.slots)))

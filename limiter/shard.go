@@ -238,8 +238,8 @@ func (s *shard) peekSlot(i int, q *request, r *Result) {
 }
 
 // makeRoom reserves the entries needed to charge call, or returns ErrFull. reserved is the
-// number that the caller already has; any surplus is released. A negative value asks for
-// that many extra entries.
+// number that the caller already has; any surplus is released. A negative reserved asks for that
+// many extra entries.
 func (s *shard) makeRoom(now Instant, call *Call, reserved int) error {
 	counters, others := s.entriesNeeded(call)
 	if counters > 0 && !s.slots.hasRoom(counters) {

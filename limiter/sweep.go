@@ -33,7 +33,9 @@ type sweepProgress struct {
 	exhausted atomic.Uint32 // last tick in which a full pass found nothing
 }
 
-// recordVisit records the outcome of one visit. done is set if it reached the end of a shard.
+// recordVisit records that sweeping part of a shard removed dropped items. done is set if it
+// reached the shard's end. After a full pass that removed nothing, reclaim does not sweep again
+// in this tick.
 func (s *sweepProgress) recordVisit(now Instant, dropped int, done bool, shards int) {
 	if at := tickAt(now.Mono); at != s.tick || dropped > 0 {
 		s.tick, s.fruitless = at, 0

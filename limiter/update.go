@@ -33,6 +33,7 @@ func unpackCounter(s state) counter.State {
 	return counter.State{Value: s.b<<32 | s.c>>1, End: s.a, Expires: s.c&1 != 0}
 }
 
+// isCounter reports whether s holds a plain counter, rather than a real sliding window.
 func isCounter(s *state) bool { return s.b&^math.MaxUint32 == counterMark }
 
 // validateUpdate is [Call.validate] for an Update.

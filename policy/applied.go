@@ -176,8 +176,8 @@ func (a *Applied) Uncounted() (d Decision, ok bool) {
 	return Decision{}, false
 }
 
-// keyOf returns the key of v for this policy, and its former spelling if that differs.
-// It sets v.missing.
+// keyOf returns the key of v for this policy, and an earlier release's spelling of it if that
+// differs. It sets v.missing.
 func (r *rules) keyOf(v *view, o *MatchOptions) (key, former string, err error) {
 	p := r.policy()
 	v.missing = 0

@@ -82,7 +82,8 @@ func (c *Cost) forRequest(v *view) (int64, error) {
 	return max(c.Default, 1), nil
 }
 
-// attributeCost parses the value of the named attribute as a cost of least or more.
+// attributeCost parses written, the value of the named attribute, as a cost. It returns an
+// InputError if the cost is malformed or less than least.
 func attributeCost(name, written string, least int64) (int64, error) {
 	cost, err := ParseSize(written)
 	if err == nil && cost < least {

@@ -53,7 +53,7 @@ func (c Costs) validate() error {
 	return &InputError{Field: costField(name), Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), c[name])}
 }
 
-// checkNames returns an InputError if c has a cost that none of limits takes.
+// checkNames returns an InputError if c names a cost that none of limits uses.
 func (c Costs) checkNames(limits iter.Seq[LimitCost]) error {
 	name, found := c.firstInvalid(func(name string, _ int64) bool {
 		for l := range limits {
@@ -120,8 +120,8 @@ func (s *Set) CheckCosts(c Costs, limits []LimitCost) error {
 	return c.checkNames(limitCostsOf(limits, s.rules))
 }
 
-// checkApplied returns an InputError if c has a cost that neither the applied
-// policies nor the candidates take.
+// checkApplied returns an InputError if c names a cost that no limit uses, in either the applied
+// or the candidate policies.
 func (c Costs) checkApplied(applied []Applied, candidates ...*rules) error {
 	if len(c) == 0 {
 		return nil
@@ -133,8 +133,8 @@ func (c Costs) checkApplied(applied []Applied, candidates ...*rules) error {
 	return c.checkNames(limitCostsOf(limits, candidates))
 }
 
-// appendApplied appends a to buf, unless c has a cost that neither a nor the
-// candidates take.
+// appendApplied appends a to buf. It returns buf unchanged and an InputError if c names a cost
+// that no limit uses, in either a or the candidate policies.
 func (c Costs) appendApplied(buf []Applied, a *Applied, candidates ...*rules) ([]Applied, error) {
 	found := append(buf, *a) //nolint:gocritic // buf is the result after an error
 	if err := c.checkApplied(found[len(buf):], candidates...); err != nil {
@@ -143,7 +143,8 @@ func (c Costs) appendApplied(buf []Applied, a *Applied, candidates ...*rules) ([
 	return found, nil
 }
 
-// limitCostsOf yields first, and then the limits of policies and their tiers.
+// limitCostsOf yields the elements of first, and then the cost names of every limit of policies,
+// including those of tiers.
 func limitCostsOf(first []LimitCost, policies []*rules) iter.Seq[LimitCost] {
 	return func(yield func(LimitCost) bool) {
 		for _, l := range first {

@@ -31,6 +31,7 @@ func (s *Set) Explain(a Attributes, o MatchOptions) []Explanation {
 	return all
 }
 
+// explain reports whether and how this policy applies to v.
 func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 	e := Explanation{Policy: r.policy().Name, NoMatch: r.match.mismatch(v)}
 	if e.NoMatch != "" {

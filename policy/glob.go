@@ -6,8 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// matchGlob reports whether text consists of pieces, at least two, with any text between
-// them. If spelled is not nil, it receives text with the spelling of the pieces.
+// matchGlob reports whether text matches a glob. pieces are the literals around its wildcards,
+// at least two. If spelled is not nil, it receives text with those literals in the glob's letter
+// case.
 func matchGlob(pieces []string, text string, anyCase bool, spelled *strings.Builder) bool {
 	for i, piece := range pieces {
 		begin := 0
@@ -43,7 +44,8 @@ func startOfLast(text, suffix string, anyCase bool) int {
 	return len(text)
 }
 
-// prefixLength returns how many bytes of text are prefix, or -1.
+// prefixLength returns the length in bytes of the start of text that matches prefix, or -1 if
+// text does not start with it.
 func prefixLength(text, prefix string, anyCase bool) int {
 	length := min(len(prefix), len(text))
 	if anyCase {

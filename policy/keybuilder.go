@@ -49,7 +49,7 @@ func (k keyBuilder) isJoined(key string) bool {
 	})
 }
 
-// build returns the key of v, and its former spelling if that differs.
+// build returns the key of v, and an earlier release's spelling of it if that differs.
 //
 // Requests that have none of an entry's sources share one counter, and v.missing names the
 // entry. A preflight that lacks an entry's first source has a key of its own. A bad token is

@@ -38,8 +38,9 @@ func (p *Policy) limitCost(l *limiter.Limit) LimitCost {
 	return LimitCost{Name: name, Unit: p.unitOf(l).String()}
 }
 
-// unitOf returns what l counts. Requests is also the unit of a limit that states
-// none, so then the limit that it replaces decides, or a name such as "tokens".
+// unitOf returns what l counts. Requests may mean that no unit was set. In that case unitOf uses
+// the unit of p's limit with the same name, or else the name itself if it is a unit, such as
+// "tokens".
 func (p *Policy) unitOf(l *limiter.Limit) limiter.Unit {
 	if l.Unit != limiter.Requests {
 		return l.Unit

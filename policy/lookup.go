@@ -156,7 +156,8 @@ func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, 
 	}
 }
 
-// withCount returns l with the count that a request supplies.
+// withCount returns l with Count set to count, or l unchanged for defaultCount. A count of 0
+// also clears the burst.
 func withCount(l limiter.Limit, count int64) limiter.Limit {
 	if count == defaultCount {
 		return l
@@ -241,7 +242,8 @@ func (k *keyLookup) numPeeks() int {
 	return n
 }
 
-// appendPeeks appends the peeks. Peek n has variant n of each limit that has so many.
+// appendPeeks appends enough peeks to read every variant of every limit. Peek n reads variant n
+// of each limit, wrapping around for limits that have fewer.
 func (k *keyLookup) appendPeeks(all []Applied) []Applied {
 	for n := range k.numPeeks() {
 		a := k.applied

@@ -22,8 +22,9 @@ type targetFacts struct {
 // defaultCount marks a count that requests are known not to supply.
 const defaultCount = -1
 
-// factsOf collects the facts of t, whose normalized key is given. A described request need
-// not be complete, so a source that it lacks is unknown.
+// factsOf returns what t and its normalized key reveal about the client's tier, counts and
+// address. t.Attributes need not be complete, so a value that it lacks is unknown rather than
+// empty.
 func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
 	f := targetFacts{counts: make(map[int]int64)}
 	var tier string
@@ -93,8 +94,9 @@ func (r *rules) addGivenCounts(given map[string]int64, counts map[int]int64) err
 	return nil
 }
 
-// valueIn returns the value, possibly empty, that wanted has in every request with the
-// given key. ok is false if the key does not determine it.
+// valueIn recovers a request's value for wanted from the key that k built for it. For example,
+// the key attr:plan=pro gives "pro" for attr:plan. The value is empty if the request had none.
+// ok is false if the key does not reveal it.
 func (k keyBuilder) valueIn(key string, wanted keyEntry) (value string, ok bool) {
 	parts := strings.Split(key, "&")
 	if len(parts) != len(k) || strings.Contains(key, hashMark) {
@@ -112,7 +114,8 @@ func (k keyBuilder) valueIn(key string, wanted keyEntry) (value string, ok bool)
 	return value, ok
 }
 
-// valueIn is [keyBuilder.valueIn] for one part of a key and one source.
+// valueIn recovers a request's value for s from part, the part of its key that e built. ok is
+// false if part does not reveal it.
 func (e keyEntry) valueIn(part string, s *source) (value string, ok bool) {
 	name, value, _ := strings.Cut(part, "=")
 	taken := slices.IndexFunc(e, func(own source) bool { return JoinKey(KeyPart{Kind: own.kind, Name: own.name}) == name })

@@ -71,7 +71,8 @@ func (report reportFunc) under(path string) reportFunc {
 	}
 }
 
-// alternatives yields a setting and the elements of its plural, each with its field name.
+// alternatives yields the field name and value of a setting such as path, if it is set, and then
+// of each element of its list form, such as paths[0].
 func alternatives(name, one string, more []string) iter.Seq2[string, string] {
 	return func(yield func(field, value string) bool) {
 		if one != "" && !yield(name, one) {
@@ -85,7 +86,8 @@ func alternatives(name, one string, more []string) iter.Seq2[string, string] {
 	}
 }
 
-// joinAlternatives joins a setting and the elements of its plural with "or".
+// joinAlternatives joins the values of a setting and its list form, such as path and paths, with
+// "or".
 func joinAlternatives(one string, more []string) string {
 	if one != "" {
 		more = append([]string{one}, more...)

@@ -50,8 +50,8 @@ func missingKeyError(policyName, source string) error {
 	}
 }
 
-// attributeField returns the member of a check's attributes that the first source of a key's
-// entry is read from.
+// attributeField returns the field of a check's JSON attributes that supplies the first source
+// in entry. For example, "header:X-Api-Key | ip" gives "headers.X-Api-Key".
 func attributeField(entry string) string {
 	first, _, _ := strings.Cut(entry, "|")
 	if first = strings.TrimSpace(first); strings.HasPrefix(first, "lower(") {

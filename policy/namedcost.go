@@ -32,7 +32,8 @@ func (n *NamedCost) defaultCost() int64 {
 	return *n.Default
 }
 
-// forRequest returns the cost of v, which is nil for a check without attributes.
+// forRequest returns the cost in v's attribute n.Attr, or else the default. v is nil for a check
+// without attributes.
 func (n *NamedCost) forRequest(v *view) (int64, error) {
 	if n.Attr != "" && v != nil {
 		if written := v.Attr(n.Attr); written != "" {

@@ -149,8 +149,8 @@ func (t *overrideTable) addNetwork(o *configuredOverride, report reportFunc) {
 	}
 }
 
-// plansWith returns a copy of each plan of r, with the limits that instead returns for
-// it.
+// plansWith returns a copy of each plan of r, with its limits replaced by the result of calling
+// instead on the plan's policy.
 func (r *rules) plansWith(instead func(of *Policy) []limiter.Limit) []*Plan {
 	p, plans := r.policy(), make([]*Plan, len(r.plans))
 	for i, plan := range r.plans {

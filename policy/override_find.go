@@ -74,7 +74,8 @@ func (r *rules) appendRuntime(found []*CompiledOverride, live *CompiledOverride,
 	return found, false
 }
 
-// findKey returns the configured override of either key, or nil. former may be empty.
+// findKey returns the configured override for key, or nil. former is an earlier release's
+// spelling of the key, or empty. An override for former takes precedence.
 func (t *overrideTable) findKey(former, key string) *configuredOverride {
 	if former != "" && t.exact[former] != nil {
 		return t.exact[former]

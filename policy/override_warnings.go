@@ -133,7 +133,8 @@ func (k keyBuilder) canBuild(key string, whole bool, bits AddressBits) bool {
 	return true
 }
 
-// canBuild is keyBuilder.canBuild for one part of a key.
+// canBuild reports whether e can build the given part of a key or, if whole is false, a part
+// with that prefix.
 func (e keyEntry) canBuild(part string, whole bool, bits AddressBits) bool {
 	for i := range e {
 		s := &e[i]

@@ -24,7 +24,8 @@ var (
 	backslashes    = strings.NewReplacer("%5C", "/", "%5c", "/", `\`, "/")
 )
 
-// parse sets r to the readings of path. It returns false if path is plainly normal.
+// parse sets r to the normalized paths that different servers may read path as. It returns false
+// if isPlainlyNormal shows that path is its own only reading.
 func (r *pathReadings) parse(path string) (unusual bool) {
 	if path = cmp.Or(path, "/"); isPlainlyNormal(path) {
 		r.plain[0] = path
@@ -81,6 +82,7 @@ func (r *pathReadings) unsplit() []string {
 	return all[:len(all)-r.split]
 }
 
+// normal returns the [NormalPath] of the parsed path.
 func (r *pathReadings) normal() string { return r.plain[0] }
 
 // hasDotSegment reports whether a reading has unresolved dot segments. Another reading then

@@ -60,6 +60,7 @@ type envelope struct {
 	period       time.Duration
 }
 
+// envelopeOf returns an upper bound on what l admits in any interval.
 func envelopeOf(l *limiter.Limit) envelope {
 	shortest, _ := windowLengths(l)
 	e := envelope{burst: l.Capacity(), count: l.Count, period: shortest}

@@ -161,7 +161,8 @@ func (s *source) isCredential() bool {
 	return s.kind == KeyHeader && httpsyntax.IsCredentialHeader(s.name)
 }
 
-// network returns the value of an address source.
+// network returns the client's network for an ip source: its address masked to the prefix length
+// of s, or v's address key if s sets none.
 func (s *source) network(v *view) string {
 	if bits := s.bits.forAddr(v.addr); bits > 0 && v.addr.IsValid() {
 		return netip.PrefixFrom(v.addr, bits).Masked().String()

@@ -98,7 +98,8 @@ func (t *Target) Request() Request {
 	return r
 }
 
-// requestKeys is TargetKeys for Attributes.
+// requestKeys returns the key that the policy builds from t.Attributes, followed by an earlier
+// release's spelling of it if that differs. An exempt request has no keys.
 func (s *Set) requestKeys(t *Target) ([]string, error) {
 	r := t.Request()
 	applied, err := s.Apply(nil, &r, MatchOptions{})

@@ -74,7 +74,8 @@ func newView(a Attributes) view {
 	return v
 }
 
-// asSent returns a view of the request without the rewriting that sets respelled.
+// asSent returns a view with the method, host and path as the client sent them. It normalizes
+// the host and path, but skips the other rewriting of newView.
 func (v *view) asSent() view {
 	l := view{Attributes: v.Attributes, method: v.Method(), host: normalHost(v.Host()), addr: v.addr}
 	l.paths.parse(v.Path())
@@ -96,7 +97,8 @@ func (v *view) rawValues(s *source) (first string, others []string) {
 	}
 }
 
-// values returns what the request has at s, before trim and normalize. s is not a claim.
+// values returns the request's values for the source s, neither trimmed nor normalized. s must
+// not be a JWT claim.
 func (v *view) values(s *source) (first string, others []string) {
 	switch s.kind {
 	case KeyIP:

@@ -53,6 +53,7 @@ func (c *Cluster) Agree() bool {
 	return true
 }
 
+// seenBy returns the placement digest and the owners as n sees them.
 func (c *Cluster) seenBy(n *Node) agreement {
 	a := agreement{digest: n.Digest(), owners: make(map[string]uint64)}
 	for _, m := range n.Members() {
@@ -73,6 +74,7 @@ func (c *Cluster) Connected() bool {
 	return !slices.ContainsFunc(c.running, func(n *Node) bool { return !n.paused && !c.reachesAll(n) })
 }
 
+// reachesAll reports whether n reaches every running, unpaused owner with the same label.
 func (c *Cluster) reachesAll(n *Node) bool {
 	reached := make(map[string]bool)
 	for _, m := range n.Members() {

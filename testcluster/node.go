@@ -196,6 +196,8 @@ func (c *Cluster) StopWithin(name string, grace time.Duration) bool {
 	return c.stop(name, grace) == nil
 }
 
+// stop closes the named node, and kills it if that takes longer than grace. It returns the error
+// of Close.
 func (c *Cluster) stop(name string, grace time.Duration) error {
 	c.t.Helper()
 	n := c.mustBeRunning(name)

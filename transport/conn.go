@@ -229,12 +229,14 @@ func (c *conn) handlePing(body []byte) error {
 	return nil
 }
 
+// mergePlacement applies the peer's member list, and logs any error.
 func (c *conn) mergePlacement(state []byte) {
 	if err := c.server.options.Placement.Merge(state); err != nil {
 		c.server.log.write(slog.LevelWarn, "ignoring a peer's member list", "", err)
 	}
 }
 
+// mergeFeed applies records of the peer's feed, and logs any error.
 func (c *conn) mergeFeed(records []byte) {
 	if err := c.feeder.merge(records); err != nil {
 		c.server.log.write(slog.LevelWarn, "ignoring a peer's overrides", "", err)

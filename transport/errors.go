@@ -29,6 +29,7 @@ var (
 	errExpiredUnsent = notSent(ErrDeadline)
 )
 
+// notSent returns an error that wraps both ErrNotSent and reason.
 func notSent(reason error) error { return fmt.Errorf("%w: %w", ErrNotSent, reason) }
 
 // NotReceived reports whether an error of [Client.Post] proves that the peer did not process the

@@ -26,6 +26,8 @@ type feeder struct {
 	sent uint64 // the number of the last change sent
 }
 
+// newFeeder returns a feeder that sends f's records to one peer. It sends nothing if the peer's
+// protocol version has no feeds.
 func newFeeder(f Feed, protocol uint8) feeder {
 	if protocol < protocolV3 {
 		return feeder{}

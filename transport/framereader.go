@@ -14,6 +14,7 @@ type clock struct{ start time.Time }
 
 func newClock() clock { return clock{start: time.Now()} }
 
+// now returns the time since c was created.
 func (c clock) now() time.Duration { return time.Since(c.start) }
 
 // frameReader reads frames from a connection. It does not copy frames that fit in its buffer.
@@ -54,8 +55,9 @@ type stampedReader struct {
 // A read that takes less than immediateRead did not block.
 const immediateRead = 50 * time.Microsecond
 
-// Read reads and sets s.at. Bytes that were available immediately are dated to the previous
-// read, and bytes read after a stall of the process to the start of the stall.
+// Read reads into p, and sets s.at to the earliest time at which the bytes can have arrived.
+// Bytes that were available immediately are dated to the previous read, and bytes read after a
+// stall of the process to the start of the stall.
 func (s *stampedReader) Read(p []byte) (int, error) {
 	before := s.clock.now()
 	n, err := s.from.Read(p)

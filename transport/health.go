@@ -31,7 +31,8 @@ type health struct {
 	upFrom time.Duration
 }
 
-// downAfter returns the age of the proof of life at which the session is down.
+// downAfter returns how long the peer may stay silent, as measured by age, before the session is
+// down.
 func (h *health) downAfter() time.Duration {
 	if h.timeout != nil {
 		return h.timeout()
@@ -92,8 +93,8 @@ func (h *health) answered(now, sentAt time.Duration, more bool) {
 	h.waiting = more
 }
 
-// age returns the age of the proof of life. For an on-demand session, only time spent waiting
-// for an answer counts.
+// age returns how long ago the latest message that the peer has answered was sent. For an
+// on-demand session, only time spent waiting for an answer counts.
 func (h *health) age(now time.Duration) time.Duration {
 	switch {
 	case !h.onDemand:
@@ -104,8 +105,8 @@ func (h *health) age(now time.Duration) time.Duration {
 	return 0
 }
 
-// wasStalled reports whether this process has missed its own pings. It is always false without
-// patience.
+// wasStalled reports whether this process has sent nothing, not even a ping, for downAfter. It
+// is always false unless ClientOptions.Patience is set.
 func (h *health) wasStalled(now time.Duration) bool {
 	return h.patience > 0 && now-h.lastSent >= h.downAfter()
 }

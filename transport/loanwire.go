@@ -22,6 +22,7 @@ func appendLoan(body []byte, l *limiter.Loan) []byte {
 	return appendTokens(appendTokens(body, l.ID, l.Want), l.Back, l.Unused)
 }
 
+// appendTokens appends the ID of a token loan and a number of tokens.
 func appendTokens(b []byte, id limiter.HoldID, tokens int64) []byte {
 	b = binary.LittleEndian.AppendUint64(b, id.Hi)
 	b = binary.LittleEndian.AppendUint64(b, id.Lo)

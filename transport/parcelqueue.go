@@ -63,6 +63,7 @@ type parcelQueue struct {
 	bytes int // the total size of open
 }
 
+// hasOpen reports whether a parcel has been started and not yet fully answered.
 func (l *parcelQueue) hasOpen() bool { return len(l.open) > 0 }
 
 // append appends parts of parcels, as far as the window and parcelBurst allow.

@@ -20,6 +20,7 @@ type part struct {
 	bytes  []byte
 }
 
+// append appends p to b as one frame of kind k.
 func (p *part) append(b []byte, k kind) []byte {
 	start := len(b)
 	b = openFrame(b, k)

@@ -128,6 +128,7 @@ func (s *session) compareDigest(theirs uint64) {
 	}
 }
 
+// mergePlacement applies the peer's member list, and logs any error.
 func (s *session) mergePlacement(state []byte) {
 	if err := s.client.options.Placement.Merge(state); err != nil {
 		s.client.log.write(slog.LevelWarn, "ignoring a peer's member list", s.client.options.Peer, err)

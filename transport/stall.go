@@ -42,7 +42,8 @@ type stallWatch struct {
 
 func newStallWatch(c clock) *stallWatch { return &stallWatch{clock: c, to: -stallGrace} }
 
-// addReader registers a reader. The first one starts the beat.
+// addReader registers a connection's reader. The first one starts the ticker that detects
+// stalls.
 func (w *stallWatch) addReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -54,7 +55,7 @@ func (w *stallWatch) addReader() {
 	}
 }
 
-// removeReader unregisters a reader. The last one stops the beat.
+// removeReader unregisters a connection's reader. The last one stops the ticker.
 func (w *stallWatch) removeReader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +76,7 @@ func (w *stallWatch) run(ticker *time.Ticker, stop <-chan struct{}) {
 	}
 }
 
-// tick records a beat, and slows the beat if the server is idle.
+// tick handles one tick of the ticker, and slows the ticker if the server is idle.
 func (w *stallWatch) tick(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -86,7 +87,8 @@ func (w *stallWatch) tick(now time.Duration) {
 	}
 }
 
-// noteCall records that calls have arrived. The caller must be a reader.
+// noteCall records that calls have arrived, and returns an idle ticker to full speed. The caller
+// must have called addReader.
 func (w *stallWatch) noteCall(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -97,7 +99,8 @@ func (w *stallWatch) noteCall(now time.Duration) {
 	}
 }
 
-// noteBeat records a beat, and a stall if the beat is overdue.
+// noteBeat records that the process is running at now. If the previous beat was too long ago, it
+// records the gap as a stall.
 func (w *stallWatch) noteBeat(now time.Duration) {
 	if w.overdue(now) {
 		w.from, w.to = w.beat, now

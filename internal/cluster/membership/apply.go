@@ -128,8 +128,9 @@ func (m *Membership) refreshLocked() (opened, ended []*session) {
 	return opened, ended
 }
 
-// stillExpected returns a filter for the lost boots that are worth looking for: those that are
-// still active in the placement and have no live successor.
+// stillExpected returns a function that reports whether to keep trying to contact a process that
+// gossip has declared dead. That is so if its member is still active in the placement, and none
+// of the live processes in boots has the same ID.
 func (m *Membership) stillExpected(boots []boot) func(boot) bool {
 	live := currentBoots(boots)
 	return func(b boot) bool {

@@ -65,10 +65,10 @@ func (a *absences) overdue(id string, now time.Time, after time.Duration) bool {
 // majority reports whether some is more than half of all.
 func majority(some, all int) bool { return 2*some > all }
 
-// followCore removes the names from the placement that the core has dropped. A name that it
-// never admitted may belong to a cluster that has yet to merge, and is kept for EvictAfter.
-// The caller holds mu.
-func (m *Membership) followCore(core base.Core, now time.Time) {
+// applyCoreEvictions evicts from the placement the unreachable members that the ownership
+// protocol (core) no longer lists. A member that it never listed may belong to a cluster that
+// has yet to merge, and is kept for EvictAfter. The caller holds mu.
+func (m *Membership) applyCoreEvictions(core base.Core, now time.Time) {
 	since := make(map[string]time.Time)
 	for _, id := range m.placement.holders(m.self.ID) {
 		if m.reaches(id) || m.aliveInGossip(id) {
@@ -84,14 +84,14 @@ func (m *Membership) followCore(core base.Core, now time.Time) {
 	m.absences.since = since
 }
 
-// evictAbsent evicts owners that have been unreachable for EvictAfter. If a core is attached,
-// it follows the core's evictions instead. The caller holds mu.
+// evictAbsent evicts owners that have been unreachable for EvictAfter. If the ownership protocol
+// is running, it applies that protocol's evictions instead. The caller holds mu.
 func (m *Membership) evictAbsent(now time.Time) {
 	if !m.isActiveOwner() {
 		return
 	}
 	if core := m.core.Load(); core != nil {
-		m.followCore(*core, now)
+		m.applyCoreEvictions(*core, now)
 		return
 	}
 	m.absences.update(now, len(m.ring.Members()), m.unreachableOwners())

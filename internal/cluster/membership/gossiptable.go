@@ -72,6 +72,7 @@ func (t *gossipTable) NotifyLeave(n *memberlist.Node) {
 	}
 }
 
+// put records n as alive, unless it is this node.
 func (t *gossipTable) put(n *memberlist.Node) {
 	if n.Name == t.self {
 		return
@@ -94,7 +95,7 @@ func (t *gossipTable) boots() []boot {
 	return sortedBoots(t.live)
 }
 
-// lostBoots returns the lost boots in a stable order.
+// lostBoots returns the processes that gossip has declared dead, in a stable order.
 func (t *gossipTable) lostBoots() []boot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +115,7 @@ func sortedBoots(m map[string]boot) []boot {
 	return slices.SortedFunc(maps.Values(m), func(a, b boot) int { return strings.Compare(a.name, b.name) })
 }
 
-// keepLost drops the lost boots for which keep returns false.
+// keepLost forgets the dead processes for which keep returns false.
 func (t *gossipTable) keepLost(keep func(boot) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

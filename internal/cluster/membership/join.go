@@ -69,7 +69,8 @@ func (m *Membership) activateIfSeedless() {
 // owner. The channel stays open if the membership fails or leaves first.
 func (m *Membership) OwnersKnown() <-chan struct{} { return m.ownersKnown }
 
-// noteOwners closes ownersKnown if its condition holds. The caller holds mu.
+// noteOwners closes ownersKnown once this node has been admitted, and knows an owner or is a
+// client. The caller holds mu.
 func (m *Membership) noteOwners() {
 	known := len(m.view.Load().Ring.Members()) > 0 || m.self.Role == base.RoleClient
 	if m.progress.admitted && known {

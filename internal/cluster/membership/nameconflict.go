@@ -130,6 +130,7 @@ func (m *Membership) fail(err error) {
 	m.failed <- err
 }
 
+// endProbe closes the session, if any, that tests whether another node with this ID is alive.
 func (r *nameConflict) endProbe() {
 	if r.probe != nil {
 		r.probe.Close()

@@ -53,7 +53,8 @@ func encodePlacement(shared uint64, entries []wireEntry) []byte {
 	return b
 }
 
-// decodePlacement is the inverse of encodePlacement for the given shared.
+// decodePlacement is the inverse of encodePlacement. It returns ErrPlacement if b is malformed,
+// or if the sender's Options.Shared differs from shared.
 func decodePlacement(shared uint64, b []byte) ([]wireEntry, error) {
 	d := codec.Reader{Rest: b}
 	if v := d.Uint8(); !d.Bad && v != placementVersion {

@@ -56,6 +56,7 @@ func (m *Membership) alone(boots []boot) bool {
 	return !slices.ContainsFunc(boots, func(b boot) bool { return b.Role == base.RoleOwner })
 }
 
+// joinedCondition returns the readiness condition that this node is an active member.
 func (m *Membership) joinedCondition(alone bool) Condition {
 	c := Condition{Name: "joined", OK: m.self.State == base.StateActive}
 	switch {
@@ -78,6 +79,8 @@ func (m *Membership) joinedCondition(alone bool) Condition {
 	return c
 }
 
+// settledCondition returns the readiness condition that this node has become ready, and that
+// Options.Trouble reports nothing.
 func (m *Membership) settledCondition(boots []boot) Condition {
 	trouble := m.o.Trouble()
 	c := Condition{Name: "settled", OK: m.progress.ready && trouble == ""}
@@ -93,6 +96,8 @@ func (m *Membership) settledCondition(boots []boot) Condition {
 	return c
 }
 
+// peersCondition returns the readiness condition that this node reaches all other owners, and
+// has not recently refused a node for its old protocol.
 func (m *Membership) peersCondition() Condition {
 	missing := m.unreachableOwners()
 	c := Condition{Name: "peers", OK: len(missing) == 0}

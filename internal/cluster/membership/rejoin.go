@@ -70,6 +70,7 @@ func (m *Membership) pauseRejoin(ctx context.Context, began time.Time) {
 	}
 }
 
+// rejoinPause returns the time between two rounds of rejoinLoop.
 func (m *Membership) rejoinPause() time.Duration {
 	if len(m.seeds.list) > 0 && len(m.table.boots()) == 0 {
 		return aloneInterval
@@ -145,7 +146,7 @@ func (m *Membership) exchangeWith(ctx context.Context, t target) {
 	}
 }
 
-// sample returns at most n of targets, in random order.
+// sample shuffles targets in place, and returns at most n of them.
 func sample(targets []target, n int) []target {
 	rand.Shuffle(len(targets), func(i, j int) { //nolint:gosec // spreads load over members, protects nothing
 		targets[i], targets[j] = targets[j], targets[i]

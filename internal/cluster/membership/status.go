@@ -36,15 +36,16 @@ type contact struct {
 	unreachable bool
 }
 
-// lose counts the loss of c's process, once.
-func (o *outages) lose(c *contact) {
+// countLoss counts the process that c last reached as lost, unless it has been counted.
+func (o *outages) countLoss(c *contact) {
 	if c.boot != "" {
 		c.boot = ""
 		o.lost++
 	}
 }
 
-// watchOwners updates the contacts. The caller holds mu.
+// watchOwners records which other owners are unreachable. It counts a lost process for each that
+// has restarted or stays down. The caller holds mu.
 func (m *Membership) watchOwners(now time.Time) {
 	for _, id := range m.ring.Members() {
 		if id == m.self.ID {
@@ -59,25 +60,25 @@ func (m *Membership) watchOwners(now time.Time) {
 		case m.reaches(id):
 			boot := m.sessions.byID[id].boot.name
 			if boot != c.boot { // it has restarted without leaving the ring
-				m.outages.lose(c)
+				m.outages.countLoss(c)
 			}
 			*c = contact{boot: boot}
 		case c.downSince.IsZero():
 			c.downSince = now
 		case now.Sub(c.downSince) >= unreachableAfter:
 			c.unreachable = true
-			m.outages.lose(c)
+			m.outages.countLoss(c)
 		}
 	}
 }
 
-// forgetDeparted drops the contacts of owners that are no longer in the ring. The caller
-// holds mu.
+// forgetDeparted stops tracking the reachability of owners that are no longer in the ring. The
+// caller holds mu.
 func (m *Membership) forgetDeparted() {
 	for id, c := range m.outages.byID {
 		state := m.placement.records[id].state
 		if state == base.StateEvicted && !c.downSince.IsZero() { // perhaps sooner than unreachableAfter
-			m.outages.lose(c)
+			m.outages.countLoss(c)
 		}
 		if state != base.StateActive {
 			delete(m.outages.byID, id)

@@ -81,8 +81,8 @@ func decodeStored(value []byte, now time.Time) (updates []update, elapsed time.D
 	return updates, min(max(0, now.Sub(written)), maxOverrideTime), err
 }
 
-// forgetDormant deletes the dormant overrides once the node has run for
-// tombstoneLife. The caller holds mu.
+// forgetDormant deletes the stored overrides that expired while the node was down, once it has
+// run for tombstoneLife. The caller holds mu.
 func (m *Overrides) forgetDormant(now time.Time) {
 	if now.Sub(m.loaded) < tombstoneLife {
 		return

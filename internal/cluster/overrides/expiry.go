@@ -80,7 +80,7 @@ func (m *Overrides) sweepDelay(now time.Time) time.Duration {
 	return min(max(m.nextExpiry.Sub(now), minSweepInterval), maxSweepInterval)
 }
 
-// forget deletes a tombstone and raises the floor to its version. The caller holds mu.
+// forget deletes a tombstone, and raises m.floor to its version counter. The caller holds mu.
 func (m *Overrides) forget(subject limiter.Subject) {
 	r := m.records[subject]
 	m.floor = max(m.floor, r.counter)

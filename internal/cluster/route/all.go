@@ -257,8 +257,8 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op) (
 	return failed
 }
 
-// Immediate reports whether DoAll could currently decide asks without waiting for another
-// member or a disk.
+// Immediate reports whether DoAll could currently decide asks without waiting for another member
+// or a disk. It does not account for an Acquire, which also waits for the standby.
 func (r *Router) Immediate(asks []Ask) bool {
 	return !slices.ContainsFunc(asks, func(a Ask) bool {
 		return !r.local.Has(a.Call.Subject) || a.Call.Conserve || base.Durable(a.Call)

@@ -65,7 +65,8 @@ func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder
 	return r.export(&base.UnreachableError{Member: holder, Err: refusal})
 }
 
-// consultStandby limits the share to what the standby has left for call.
+// consultStandby asks the standby how much of call's limits remains, and caps this node's share
+// at that.
 func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *limiter.Call) {
 	if !r.sharable(call) {
 		return

@@ -49,7 +49,8 @@ type batch struct {
 
 var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-// run decides at most chunkSize requests. The single calls go to the router together.
+// run decides at most chunkSize requests, and fills outcomes. The checks that make only one call
+// are routed as one batch.
 func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcomes []policy.Outcome) {
 	rs = b.requests[:copy(b.requests[:], rs)]
 	deadline := b.resolve(ctx, e, outcomes)
@@ -73,8 +74,8 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 	clear(rs)
 }
 
-// resolve finds the policies and keys of the requests. It returns the deadline as
-// [formerKeys.use] does.
+// resolve finds the policies and keys of the requests. If that needs a peek at former keys, it
+// returns the deadline that the rest of the batch must keep, and otherwise zero.
 func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
 	var former formerKeys
 	for i := range outcomes {

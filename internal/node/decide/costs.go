@@ -44,8 +44,9 @@ func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, er
 	return b, policies.CheckCosts(actual.costs, named)
 }
 
-// settledCost returns what limit i of p takes of costs, or else its estimate. If the check
-// had no named costs, the receipt has no names, and the policies in force supply them.
+// settledCost returns the actual cost of limit i of p: its entry in costs or, without one, its
+// estimate. If the check had no named costs, the receipt has no names, and the policies in force
+// supply them.
 func settledCost(p *receipt.Part, i int, costs policy.Costs, policies *policy.Set) (c policy.LimitCost) {
 	if p.Costs == nil {
 		c = policies.LimitCost(p.Policy, &p.Limits[i])
@@ -59,7 +60,8 @@ func settledCost(p *receipt.Part, i int, costs policy.Costs, policies *policy.Se
 	return c
 }
 
-// estimates returns the named costs of the limits of a that can be settled, or nil.
+// estimates returns the named cost of each limit of a, to record in a receipt. It skips
+// concurrency limits, and returns nil if a has no named costs.
 func estimates(a *policy.Applied) (costs []receipt.Cost) {
 	for i, c := range a.LimitCosts() {
 		if a.Plan.Policy().Limits[i].Algorithm != limiter.Concurrency {

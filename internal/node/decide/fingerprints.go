@@ -79,7 +79,8 @@ func (e *Engine) counterSubject(r *policy.Request, a *policy.Applied, byFingerpr
 	return e.storedSubject(r, a, e.fingerprint(a, byFingerprint))
 }
 
-// storedSubject is counterSubject for a key whose fingerprint is s.
+// storedSubject returns the subject under which the counters of a are stored, given s, the
+// fingerprint of its key.
 //
 // A reset of a whole policy changes the subject's Hi half, which leaves the earlier
 // counters behind. The owner depends on Lo alone, so it stays the same.

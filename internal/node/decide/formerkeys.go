@@ -18,7 +18,8 @@ type formerKeys struct {
 	peeks   []limiter.Job // one for each of applied
 }
 
-// add lists the policies that may have a quota under a former key.
+// add queues a peek for each applied policy that has a durable limit, and whose key an earlier
+// release spelled differently.
 func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 	for i := range applied {
 		if a := &applied[i]; a.FormerKey != "" && a.Plan.Durable() && !a.Blocked && !a.Unlimited {
@@ -30,9 +31,9 @@ func (f *formerKeys) add(e *Engine, applied []policy.Applied) {
 	}
 }
 
-// use peeks at all former keys at once, and puts those that have a quota in place of the
-// keys. It returns the deadline that the peeks have started, which the checks must keep
-// too, or zero if there was no peek.
+// use runs the queued peeks, and switches each policy to its former key if a quota is in use
+// there. The peeks and the checks share one deadline, which use returns. It is zero if there was
+// no peek.
 //
 // A key stays if the owner of its former key does not answer. Charging the former key
 // then could open a second quota for the client.
@@ -52,7 +53,8 @@ func (f *formerKeys) use(ctx context.Context, e *Engine) (deadline time.Time) {
 	return deadline
 }
 
-// useFormerKeys is [formerKeys.use] for the policies of one request.
+// useFormerKeys switches each of applied to the key that an earlier release built, if a quota is
+// still in use there. It returns the deadline of [formerKeys.use].
 func (e *Engine) useFormerKeys(ctx context.Context, applied []policy.Applied) (deadline time.Time) {
 	var f formerKeys
 	f.add(e, applied)

@@ -78,7 +78,7 @@ type round struct {
 
 var roundPool = sync.Pool{New: func() any { return new(round) }}
 
-// group sorts the first commands by key, and returns how many fit in the round.
+// group groups the leading commands by key in r, and returns how many fit in the round.
 func (r *round) group(commands []Command) int {
 	r.keys = r.keys[:0]
 	clear(r.slots[:])

@@ -73,7 +73,8 @@ func useCurrentNames(p *receipt.Part, set *policy.Set) {
 	}
 }
 
-// settle settles b and reports the outcome to the observer.
+// settle charges or refunds the difference between b's actual and estimated costs, and reports
+// the outcome to the observer.
 func (e *Engine) settle(ctx context.Context, b *bill) (policy.Decision, error) {
 	d, err := e.settleAll(ctx, b)
 	switch {

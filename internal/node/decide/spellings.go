@@ -41,7 +41,8 @@ func (s *spellings) watches(r *policy.Request, p *policy.Policy) bool {
 
 var spellingSeed = maphash.MakeSeed()
 
-// conflicts reports whether key's other spelling was charged last. If charged, it remembers key.
+// conflicts reports whether the same value was last charged in its other spelling, such as k1
+// instead of header:x-api-key=k1. If charged is set, it remembers key's spelling.
 func (s *spellings) conflicts(policyName, key string, charged bool) bool {
 	value, withSource := valueOf(key)
 	hash := (maphash.String(spellingSeed, value) ^ bits.RotateLeft64(maphash.String(spellingSeed, policyName), 17)) &^ 1
@@ -56,8 +57,8 @@ func (s *spellings) conflicts(policyName, key string, charged bool) bool {
 	return last == hash^1
 }
 
-// valueOf returns the value of a key that has one part with a source. It returns any other
-// key as it is.
+// valueOf returns VALUE and true for a key of the form SOURCE=VALUE. It returns any other key
+// unchanged.
 func valueOf(key string) (value string, withSource bool) {
 	source, value, found := strings.Cut(key, "=")
 	if !found || strings.Contains(value, "&") {
@@ -83,8 +84,8 @@ func (e *Engine) notePeek(r *policy.Request) {
 	}
 }
 
-// noteSpelling warns if key's other spelling was charged last. If charged is set, it remembers
-// key.
+// noteSpelling warns if key is in use both as VALUE and as SOURCE=VALUE, which have separate
+// counters. If charged is set, it remembers key's spelling.
 func (e *Engine) noteSpelling(policyName, key string, charged bool) {
 	s := &e.mistakes.spellings
 	if !s.conflicts(policyName, key, charged) {

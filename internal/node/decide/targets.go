@@ -113,7 +113,8 @@ func (e *Engine) Reset(ctx context.Context, policyName, key string) (policy.Deci
 	return e.reset(ctx, lookups)
 }
 
-// emptyCounters returns a result for t that has the hints and an admission without limits.
+// emptyCounters returns a lookup result for t that is allowed and lists no limits. It includes
+// any hint on why t may not select the intended client.
 func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters {
 	c := policy.Counters{
 		Decision: policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy},

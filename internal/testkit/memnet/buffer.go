@@ -16,6 +16,7 @@ func (b *buffer) add(p []byte) {
 	b.bytes = append(b.bytes, p...)
 }
 
+// take moves up to len(p) bytes from the front of b into p, and returns their number.
 func (b *buffer) take(p []byte) int {
 	n := copy(p, b.bytes[b.start:])
 	if b.start += n; b.start == len(b.bytes) {

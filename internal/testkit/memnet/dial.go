@@ -29,6 +29,7 @@ func (h *Host) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return c, nil
 }
 
+// dial implements DialContext. If owner is not nil, its Shutdown closes the stream.
 func (h *Host) dial(ctx context.Context, to netip.AddrPort, owner *Transport) (*conn, error) {
 	h.countSent()
 	d := pendingDial{from: h, to: to, owner: owner}

@@ -36,6 +36,7 @@ func (n *Network) CutOneWay(from, to netip.Addr) {
 	n.cut(link{from, to})
 }
 
+// cut blocks traffic on the given one-way links, until Heal.
 func (n *Network) cut(links ...link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -99,6 +99,7 @@ func (h *Host) Crash() { h.crash(false) }
 // address wait. When [Network.Host] starts a new host there, the old streams are reset.
 func (h *Host) PowerOff() { h.crash(true) }
 
+// crash implements Crash or, if off is set, PowerOff.
 func (h *Host) crash(off bool) {
 	n := h.network
 	n.mu.Lock()

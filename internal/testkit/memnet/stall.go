@@ -72,6 +72,7 @@ func (h *Host) dropUnsent(now time.Time) {
 	}
 }
 
+// dropUnsent discards the segments that a stall has kept from leaving by now.
 func (f *flow) dropUnsent(now time.Time) {
 	i := slices.IndexFunc(f.inFlight, func(s segment) bool { return s.sent.After(now) })
 	if i < 0 {

@@ -15,8 +15,10 @@ func newWaiter() waiter {
 	return waiter{turn: make(chan struct{}, 1), woken: make(chan struct{}, 1)}
 }
 
+// enter blocks until no other goroutine is between enter and leave.
 func (w *waiter) enter() { w.turn <- struct{}{} }
 
+// leave lets the next goroutine enter.
 func (w *waiter) leave() { <-w.turn }
 
 // wake ends the current or next sleep.
