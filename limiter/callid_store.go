@@ -177,10 +177,10 @@ func (w *writer) id(r *idRecord) {
 func (r *reader) id(key slotKey) idRecord {
 	var words [2]uint64
 	for i := range words {
-		if r.byte() != recordGone || Algorithm(r.byte()) != Concurrency || r.fixed64() != key.lo {
-			r.fail()
+		if r.Uint8() != recordGone || Algorithm(r.Uint8()) != Concurrency || r.Uint64() != key.lo {
+			r.Fail()
 		}
-		words[i] = r.fixed64()
+		words[i] = r.Uint64()
 	}
 	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idRetention)
 	return idRecord{

@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"encoding/binary"
 	"math"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
@@ -10,50 +9,16 @@ import (
 // reader decodes the output of a writer. It bounds every number, so that corrupt input
 // cannot cause an overflow later. After an error it returns zeros.
 type reader struct {
+	codec.Reader
 	now   int64 // Instant.Mono
 	match func(lo uint64) bool
-	buf   []byte
-	bad   bool
-}
-
-// fail marks the input as invalid.
-func (r *reader) fail() { r.bad, r.buf = true, nil }
-
-func (r *reader) byte() byte {
-	if len(r.buf) == 0 {
-		r.fail()
-		return 0
-	}
-	b := r.buf[0]
-	r.buf = r.buf[1:]
-	return b
-}
-
-func (r *reader) fixed64() uint64 {
-	if len(r.buf) < 8 {
-		r.fail()
-		return 0
-	}
-	word := binary.LittleEndian.Uint64(r.buf)
-	r.buf = r.buf[8:]
-	return word
-}
-
-func (r *reader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.buf)
-	if size <= 0 {
-		r.fail()
-		return 0
-	}
-	r.buf = r.buf[size:]
-	return n
 }
 
 // number reads a varint from 0 to limit.
 func (r *reader) number(limit int64) int64 {
-	n := r.uvarint()
+	n := r.Uvarint()
 	if n > uint64(limit) {
-		r.fail()
+		r.Fail()
 		return 0
 	}
 	return int64(n)
@@ -62,17 +27,17 @@ func (r *reader) number(limit int64) int64 {
 // flagged reports whether the next varint was written with its flag set (see
 // [codec.AppendFlagged]). It does not consume the varint.
 func (r *reader) flagged() bool {
-	_, flag := (&codec.Reader{Rest: r.buf}).Flagged()
+	ahead := r.Reader
+	_, flag := ahead.Flagged()
 	return flag
 }
 
 // durationWithExtras reads a duration of 0 to limit ns, and the value of slot.extras that is
 // packed into its low bits. extras is 0 if there is none.
 func (r *reader) durationWithExtras(limit int64) (ns int64, extras uint32) {
-	in := codec.Reader{Rest: r.buf}
-	n, extras := in.WithExtras()
-	if r.buf = in.Rest; in.Bad || n > uint64(limit) {
-		r.fail()
+	n, extras := r.WithExtras()
+	if r.Bad || n > uint64(limit) {
+		r.Fail()
 		return 0, 0
 	}
 	return int64(n), extras
@@ -80,9 +45,9 @@ func (r *reader) durationWithExtras(limit int64) (ns int64, extras uint32) {
 
 // lo reads a Subject.Lo, which must belong to the partition.
 func (r *reader) lo() uint64 {
-	lo := r.fixed64()
+	lo := r.Uint64()
 	if !r.match(lo) {
-		r.fail()
+		r.Fail()
 	}
 	return lo
 }
@@ -94,11 +59,11 @@ func (r *reader) age(limit int64) int64 { return r.now - min(r.number(limit), r.
 func (r *reader) deadline(limit int64) int64 { return r.now + r.number(limit) }
 
 // wall reads an Instant.Wall.
-func (r *reader) wall() int64 { return min(max(int64(r.fixed64()), minClock), maxClock) }
+func (r *reader) wall() int64 { return min(max(int64(r.Uint64()), minClock), maxClock) }
 
 // readList reads a count followed by that many elements.
 func readList[T any](r *reader, element func() T) (all []T) {
-	for n := r.uvarint(); n > 0 && !r.bad; n-- {
+	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
 		all = append(all, element())
 	}
 	return all
@@ -107,29 +72,29 @@ func readList[T any](r *reader, element func() T) (all []T) {
 // decode parses an encoded state, resolving its relative times against now. It returns
 // ErrState if the state is malformed or has a subject that match rejects.
 func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot, error) {
-	r := reader{now: now.Mono, match: match, buf: encoded}
-	if r.byte() != stateVersion {
+	r := reader{now: now.Mono, match: match, Reader: codec.Reader{Rest: encoded}}
+	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
 	p := snapshotPool.Get().(*snapshot)
-	for len(r.buf) > 0 {
-		switch kind := r.byte(); kind {
+	for len(r.Rest) > 0 {
+		switch kind := r.Uint8(); kind {
 		case recordHolds:
 			p.holds = append(p.holds, r.holds())
 		case recordEnded:
-			p.ended = append(p.ended, endedHold{lo: r.lo(), id: HoldID{r.fixed64(), r.fixed64()}, at: r.age(endedHoldRetention)})
+			p.ended = append(p.ended, endedHold{lo: r.lo(), id: HoldID{r.Uint64(), r.Uint64()}, at: r.age(endedHoldRetention)})
 		case recordHolders:
 			p.holders = append(p.holders, r.holders())
 		case recordCharges:
 			p.charges = append(p.charges, r.charges())
 		case recordSettled:
-			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.fixed64(), r.fixed64()}, inline: r.flagged(), ends: r.deadline(settledRetention)})
+			p.settled = append(p.settled, settledCharge{lo: r.lo(), id: ReceiptID{r.Uint64(), r.Uint64()}, inline: r.flagged(), ends: r.deadline(settledRetention)})
 		case recordBatch:
 			p.batches = append(p.batches, batchRecord{
-				lo: r.lo(), sequence: r.fixed64(), number: r.fixed64(), charged: r.fixed64(), expires: r.deadline(batchRetention), conserve: r.byte() != 0,
+				lo: r.lo(), sequence: r.Uint64(), number: r.Uint64(), charged: r.Uint64(), expires: r.deadline(batchRetention), conserve: r.Uint8() != 0,
 			})
 		case recordGone:
-			if id := r.counter(Algorithm(r.byte())); id.algorithm == Concurrency {
+			if id := r.counter(Algorithm(r.Uint8())); id.algorithm == Concurrency {
 				p.ids = append(p.ids, r.id(id.slotKey))
 			} else {
 				p.deleted = append(p.deleted, id)
@@ -140,7 +105,7 @@ func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot,
 			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
 		}
 	}
-	if r.bad {
+	if r.Bad {
 		return nil, ErrState
 	}
 	return p, nil
@@ -149,15 +114,15 @@ func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot,
 // counter reads the key of a counter whose algorithm has already been read.
 func (r *reader) counter(a Algorithm) counterKey {
 	if !(a &^ cooldownBit).known() {
-		r.fail()
+		r.Fail()
 	}
-	return counterKey{slotKey{lo: r.lo(), hi: r.fixed64()}, a}
+	return counterKey{slotKey{lo: r.lo(), hi: r.Uint64()}, a}
 }
 
 // slot reads a counter or cooldown. It stores the entries of a sliding log in logs.
 func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	if a == Concurrency { // stored as holders, never as a slot
-		r.fail()
+		r.Fail()
 	}
 	e := slot{id: r.counter(a).slotKey, algorithm: a}
 	life, extras := r.durationWithExtras(math.MaxInt64)
@@ -173,7 +138,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	if a&cooldownBit != 0 {
 		e.state.c = int64(uint16(extras))
 	} else if e.pace = pace(extras); e.pace.rate() > paceOf(MaxCount) {
-		r.fail()
+		r.Fail()
 	}
 	return e
 }
@@ -200,7 +165,7 @@ func (r *reader) log(logs *logSlab) (g callLog) {
 	for units := r.number(math.MaxUint16); units > 0; units = r.number(math.MaxUint16) {
 		at := r.age(math.MaxInt64)
 		if at < latest {
-			r.fail()
+			r.Fail()
 		}
 		latest = at
 		g = logs.push(g, at, units)
@@ -211,19 +176,19 @@ func (r *reader) log(logs *logSlab) (g callLog) {
 // holds reads the open holds of one subject.
 func (r *reader) holds() subjectHolds {
 	return subjectHolds{
-		subject: Subject{Lo: r.lo(), Hi: r.fixed64()},
+		subject: Subject{Lo: r.lo(), Hi: r.Uint64()},
 		open: readList(r, func() hold {
 			h := hold{
-				id:       HoldID{r.fixed64(), r.fixed64()},
+				id:       HoldID{r.Uint64(), r.Uint64()},
 				expires:  r.deadline(int64(MaxLapse)),
 				reserved: int(r.number(3 * MaxCharges)), // a counter, a block and a receipt for each
 				loanRate: refillRate{r.number(MaxCount), r.number(maxPeriod)},
 				units: readList(r, func() heldUnits {
-					return heldUnits{r.fixed64(), Algorithm(r.byte()), r.number(math.MaxInt64)}
+					return heldUnits{r.Uint64(), Algorithm(r.Uint8()), r.number(math.MaxInt64)}
 				}),
 			}
 			if h.isLoan() && (len(h.units) != 1 || h.units[0].algorithm != TokenBucket) {
-				r.fail()
+				r.Fail()
 			}
 			return h
 		}),
@@ -232,24 +197,24 @@ func (r *reader) holds() subjectHolds {
 
 // holders reads the holders of one concurrency limit.
 func (r *reader) holders() limitHolders {
-	h := limitHolders{counterKey: r.counter(Algorithm(r.byte()))}
+	h := limitHolders{counterKey: r.counter(Algorithm(r.Uint8()))}
 	if h.algorithm != Concurrency {
-		r.fail()
+		r.Fail()
 	}
 	h.holders = readList(r, func() holder {
-		return holder{lease: LeaseID{r.fixed64(), r.fixed64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
+		return holder{lease: LeaseID{r.Uint64(), r.Uint64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
 	})
 	return h
 }
 
 // charges reads the open charges of one counter.
 func (r *reader) charges() counterCharges {
-	c := counterCharges{counterKey: r.counter(Algorithm(r.byte()))}
+	c := counterCharges{counterKey: r.counter(Algorithm(r.Uint8()))}
 	if !c.algorithm.known() || c.algorithm == Concurrency { // also rejects cooldowns
-		r.fail()
+		r.Fail()
 	}
 	c.open = readList(r, func() openCharge {
-		return openCharge{id: ReceiptID{r.fixed64(), r.fixed64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(c.algorithm)}
+		return openCharge{id: ReceiptID{r.Uint64(), r.Uint64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(c.algorithm)}
 	})
 	return c
 }

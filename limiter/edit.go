@@ -22,14 +22,14 @@ import (
 // shorten it by up to 2.1 ms.
 func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Duration, wall *int64) (keep bool)) ([]byte, error) {
 	// At the end of the clock's range, the reader shortens no age.
-	r := reader{now: maxClock, match: func(uint64) bool { return true }, buf: encoded}
-	if r.byte() != stateVersion {
+	r := reader{now: maxClock, match: func(uint64) bool { return true }, Reader: codec.Reader{Rest: encoded}}
+	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
 	w := writer{now: r.now, buf: append(dst, stateVersion)}
 	var c editedCounter
-	for len(r.buf) > 0 && isCounterRecord(r.buf[0]) {
-		if c.read(&r); r.bad {
+	for len(r.Rest) > 0 && isCounterRecord(r.Rest[0]) {
+		if c.read(&r); r.Bad {
 			return nil, ErrState
 		}
 		id := CounterID{Subject: Subject{Hi: c.key.hi, Lo: c.key.lo}, Algorithm: c.key.algorithm}
@@ -37,7 +37,7 @@ func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Durati
 			c.write(&w)
 		}
 	}
-	if w.buf = append(w.buf, r.buf...); len(w.buf) == len(dst)+1 {
+	if w.buf = append(w.buf, r.Rest...); len(w.buf) == len(dst)+1 {
 		return w.buf[:len(dst)], nil
 	}
 	return w.buf, nil
@@ -57,18 +57,18 @@ type editedCounter struct {
 }
 
 func (c *editedCounter) read(r *reader) {
-	key := r.counter(Algorithm(r.byte()))
+	key := r.counter(Algorithm(r.Uint8()))
 	life, extras := r.durationWithExtras(math.MaxInt64)
 	*c = editedCounter{key: key, life: time.Duration(life), extras: extras}
 	switch key.algorithm {
 	case Concurrency: // has a record of holders instead
-		r.fail()
+		r.Fail()
 	case SlidingLog:
-		start := r.buf
-		for r.uvarint() > 0 { // an entry's units
-			r.uvarint() // its age
+		start := r.Rest
+		for r.Uvarint() > 0 { // an entry's units
+			r.Uvarint() // its age
 		}
-		c.log = start[:len(start)-len(r.buf)]
+		c.log = start[:len(start)-len(r.Rest)]
 	default:
 		c.state = r.state(key.algorithm)
 	}

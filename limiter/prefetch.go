@@ -3,6 +3,8 @@ package limiter
 import (
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
 // In a large table a call spends most of its time on three cache misses: the shard, a
@@ -23,10 +25,10 @@ func (t *Table) Prefetch(subject Subject, tag uint64) {
 // PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
 // [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
-	r := reader{buf: state}
-	version, first, second := r.byte(), r.byte(), r.byte()
+	r := reader{Reader: codec.Reader{Rest: state}}
+	version, first, second := r.Uint8(), r.Uint8(), r.Uint8()
 	if version == stateVersion && first == recordChanges && Algorithm(second).known() {
-		t.Prefetch(Subject{Lo: r.fixed64(), Hi: r.fixed64()}, 0) // the encoded key already includes the tag
+		t.Prefetch(Subject{Lo: r.Uint64(), Hi: r.Uint64()}, 0) // the encoded key already includes the tag
 	}
 }
 
