@@ -111,6 +111,7 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 }
 
 // Immediate reports whether DoAll could now decide asks without waiting for another member or a disk.
+// It does not account for an Acquire, which also waits for the standby.
 func (r *Router) Immediate(asks []Ask) bool { return r.impl.Immediate(internalAsks(asks)) }
 
 // Ask is one of several calls that are decided together.

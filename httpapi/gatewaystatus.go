@@ -51,7 +51,7 @@ func wantsForbidden(query, clientQuery string) (bool, error) {
 		return false, nil
 	}
 	return false, &policy.InputError{Field: denyStatus, Detail: "must be 403, once, or left out, and there are no other parameters; " +
-		"those of the client's request belong into X-Forwarded-Uri"}
+		"those of the client's request belong in X-Forwarded-Uri"}
 }
 
 // replacement returns the status to send in place of status, if there is one.
