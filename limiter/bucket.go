@@ -21,7 +21,7 @@ func (b bucket) debtAt(now int64, t params) uint128 {
 	return b.owed(t).sub(mul128(uint64(now-b.last), t.count))
 }
 
-// owed returns the debt at b.last.
+// owed returns the debt at b.last, in units of 1/period.
 func (b bucket) owed(t params) uint128 {
 	return mul128(uint64(b.spent), t.period).add(uint128{lo: uint64(b.fraction)})
 }

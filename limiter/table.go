@@ -207,7 +207,8 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	return s.run(now, partition, until, call, results, useSketch)
 }
 
-// run dispatches call by its Op. For until and useSketch, see Table.do.
+// run dispatches call by its Op. Once now.Wall reaches until, a call that needs a reservation fails
+// with ErrNotReserved. If useSketch is set, a Take that finds the table full uses sketches.
 func (s *shard) run(now Instant, partition uint, until int64, call *Call, results []Result, useSketch bool) error {
 	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
 		return ErrNotReserved

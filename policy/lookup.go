@@ -233,7 +233,8 @@ func (k *keyLookup) dependOn(field string) {
 	}
 }
 
-// numPeeks returns the number of peeks needed to cover all variants.
+// numPeeks returns the most variants that any limit has, and at least 1. One peek reads one variant
+// of every limit.
 func (k *keyLookup) numPeeks() int {
 	n := 1
 	for _, variants := range k.variants {

@@ -26,8 +26,8 @@ type Decision struct {
 	NearLimit bool
 }
 
-// ReportDuration records the duration, by [Engine.Stopwatch], of a listener's checks that were
-// decided together.
+// ReportDuration tells the observer how long a listener took to decide a batch of checks. The
+// caller measures took with [Engine.Stopwatch].
 func (e *Engine) ReportDuration(took time.Duration, checks int) {
 	if e.details != nil && checks > 0 {
 		e.details.CheckDuration(took, checks)

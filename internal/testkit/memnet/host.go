@@ -68,8 +68,8 @@ func (h *Host) Slow(extra time.Duration) {
 	h.slow = extra
 }
 
-// Pause holds back all traffic to and from the host until Resume. Streams behave as in a cut,
-// and up to packetQueue packets are kept. The host's programs keep running.
+// Pause holds back all traffic to and from the host until Resume. Streams behave as if the link
+// were cut, and up to packetQueue packets are queued. The host's programs keep running.
 func (h *Host) Pause() {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
