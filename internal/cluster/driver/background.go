@@ -27,7 +27,7 @@ func (d *Driver) background() {
 	look := func() {
 		if rest == nil && len(d.backlog.queue) > 0 {
 			began := time.Now()
-			d.workOff()
+			d.runBacklogBatch()
 			rest = time.After(restFactor * time.Since(began))
 		}
 		for scope, t := range d.scopes {

@@ -19,9 +19,9 @@ var (
 	errIncomplete = errors.New("a member that may have newer counts is down: start it, or evict it if it is gone for good")
 )
 
-// exact returns the term in which this node has all counts of a partition, and is the only
-// node that decides them.
-func (o *Owner) exact(p int) (term uint64, err error) {
+// exclusiveTerm returns the partition's term if this node has all its counts and is the only node
+// that decides them. Otherwise the error says why not.
+func (o *Owner) exclusiveTerm(p int) (term uint64, err error) {
 	if o.driver == nil {
 		return 0, nil
 	}
@@ -41,7 +41,8 @@ func (o *Owner) exact(p int) (term uint64, err error) {
 	}
 }
 
-// open is exact for a caller that is about to use the partition's counters.
+// open runs the partition's backlog, so that its counters can be used, and returns its
+// exclusiveTerm.
 func (o *Owner) open(p int) (term uint64, err error) {
 	if d := o.driver; d != nil {
 		d.mu.Lock()
@@ -51,12 +52,12 @@ func (o *Owner) open(p int) (term uint64, err error) {
 			return 0, errClosed
 		}
 	}
-	return o.exact(p)
+	return o.exclusiveTerm(p)
 }
 
 // unchanged returns an error unless this node has owned a partition ever since term.
 func (o *Owner) unchanged(p int, term uint64) error {
-	now, err := o.exact(p)
+	now, err := o.exclusiveTerm(p)
 	if err == nil && now != term {
 		return errMoving
 	}
@@ -67,7 +68,7 @@ func (o *Owner) unchanged(p int, term uint64) error {
 // the node cannot vouch for others that may be its own.
 func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 	for p := range ring.Partitions {
-		if _, err := o.exact(p); err == nil {
+		if _, err := o.exclusiveTerm(p); err == nil {
 			partitions = append(partitions, p)
 		} else if !errors.Is(err, errMoving) {
 			trouble = err
@@ -140,7 +141,7 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 			return raised, errClosed
 		}
 	}
-	if wait := all(writes...); wait != nil {
+	if wait := joinWrites(writes...); wait != nil {
 		if err := wait(time.Until(deadline)); err != nil {
 			return raised, err
 		}
@@ -165,7 +166,7 @@ func (o *Owner) raise(c limiter.WindowCount, store bool) (raised bool, write bas
 		return false, nil, fmt.Errorf("restoring a quota: %w", err)
 	}
 	if w := m.ledger.markOf(o.table, c.ID, now); store && w.Used > 0 {
-		write = all(m.raise(nil, c.ID, w, 0)...)
+		write = joinWrites(m.raise(nil, c.ID, w, 0)...)
 	}
 	return raised, write, nil
 }

@@ -58,7 +58,7 @@ func (m markWriter) storeRecords(call *limiter.Call) base.Kept {
 			writes = m.raise(writes, r.ID, r.Window, 0)
 		}
 	}
-	return bestEffort(all(writes...))
+	return bestEffort(joinWrites(writes...))
 }
 
 // voidCharges deletes the records of a counter's open charges, so that none is refunded after a reset.

@@ -97,7 +97,7 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 
 func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
-// awaitWrite has the next state wait for a write of the journal, unless that is nil.
+// awaitWrite makes the next save of the state wait for write, which may be nil.
 func (d *Driver) awaitWrite(p int, write base.Kept) {
 	if write == nil {
 		return
@@ -108,7 +108,7 @@ func (d *Driver) awaitWrite(p int, write base.Kept) {
 	d.unsaved.counters[p] = append(d.unsaved.counters[p], write)
 }
 
-// saveHeader has the header that an operation has changed written.
+// saveHeader schedules a write of the partition header that op changed.
 func (d *Driver) saveHeader(op ownership.Op) {
 	if d.o.Journal != nil && (op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard) {
 		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)

@@ -12,4 +12,16 @@
 // One mutex serializes the machine and everything that it changes. Durable calls are decided
 // without it, under the lock of their partition's ledger. Nothing waits for the network or the
 // disk while holding either.
+//
+// # Terms
+//
+//   - The machine is the node's [ownership.Machine]. It is created from the first membership
+//     view. A node in the client role has none.
+//   - A copy is the counters of a partition that a node holds as its owner or replica.
+//   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
+//     down. It is kept until it is merged into the owner's copy or discarded.
+//   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.
+//   - A mark is a durable counter's usage as stored on disk, including reserved units.
+//   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
+//   - A parcel is one network message between drivers: a header and any number of items.
 package driver

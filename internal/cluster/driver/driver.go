@@ -20,9 +20,9 @@ type Options struct {
 	Table *limiter.Table
 	// Replicas is a table like it for the replicas. Nil: partitions have no standby.
 	Replicas *limiter.Table
-	// Clock is the Owner's. Required.
+	// Clock must be the same as OwnerOptions.Clock. Required.
 	Clock *base.Clock
-	// Journal is the Owner's. Nil: there is none.
+	// Journal must be the same as OwnerOptions.Journal. It may be nil.
 	Journal Journal
 	// Zone is the node's failure domain, if known.
 	Zone string
@@ -136,8 +136,8 @@ func (d *Driver) Remains(partitions []int) {
 // member that replaces its peer. Unlike the lease it does not grow with the round trip.
 func (d *Driver) Timeout() time.Duration { return time.Duration(d.timeout.Load()) }
 
-// Follow takes in what the membership knows. A node that knows no other and has no
-// stored state owns all partitions when Follow returns.
+// Follow applies a new membership view. A node with no known peers and no stored state owns all
+// partitions when Follow returns.
 func (d *Driver) Follow(v *base.View) {
 	d.update(func() {
 		if d.view.Swap(v) == nil {
@@ -227,7 +227,7 @@ func (d *Driver) update(change func()) bool {
 		d.run()
 	}
 	if n := len(d.backlog.queue); n > 0 && n <= d.batchSize() {
-		d.workOff()
+		d.runBacklogBatch()
 	} else if n > 0 {
 		base.Signal(d.chores)
 	}
@@ -309,7 +309,7 @@ func (d *Driver) publish() {
 	d.changed = make(chan struct{})
 }
 
-// reconfigured follows a new configuration in either scope.
+// reconfigured handles a new configuration in either scope.
 func (d *Driver) reconfigured(r *routing) {
 	for scope, t := range d.scopes {
 		if t != nil {
@@ -334,7 +334,7 @@ const pollInterval = 25 * time.Millisecond
 
 func (d *Driver) setTimer() {
 	now, wake := d.now(), d.wake
-	if d.reconcile != 0 || d.active() && (d.strangers > 0 || d.published.Load().Config(ownership.Primary).Epoch == 0) {
+	if d.reconcile != 0 || d.active() && (d.unidentified > 0 || d.published.Load().Config(ownership.Primary).Epoch == 0) {
 		wake = min(wake, (now/pollInterval+1)*pollInterval)
 	}
 	if d.probes.next != 0 {

@@ -9,23 +9,22 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Journal keeps what the durable counters of an [Owner] have counted, so that
-// it outlives the process. It is safe for concurrent use.
+// Journal stores the durable counters of an [Owner] across restarts. It is safe for concurrent use.
 type Journal interface {
-	// Keep sees to it that at least w.Used of the counter is on disk. Nil: it
-	// is there already. Otherwise kept waits until it is, at most that long.
-	// count is the limit's, which says how much may be reserved ahead.
+	// Keep raises the counter's stored usage to at least w.Used. It returns a function that waits for
+	// the write, or nil if none is needed. count is the limit's Count, which determines how much may be
+	// reserved in advance.
 	Keep(id limiter.CounterID, w limiter.Window, count int64) (kept base.Kept)
-	// Lower makes less of the counter, after a reset or an unused reservation: what
-	// is on disk becomes what read returns. No Keep comes in between.
+	// Lower sets the stored usage to the result of read, after a reset or an unused reservation. No
+	// Keep runs between the read and the update.
 	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept base.Kept)
 	// In lists the counters of a partition that are on disk.
 	In(partition int) []limiter.CounterID
-	// Forget takes counters off the disk by and by, which another node keeps now.
+	// Forget eventually deletes counters that another node now stores.
 	Forget(ids []limiter.CounterID)
 }
 
-// errNoJournal is the ErrNotKept of an owner that never keeps anything.
+// errNoJournal is returned for a durable call if the owner has no journal.
 var errNoJournal = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
 
 // appendWrites appends the waits that are not nil.
@@ -38,8 +37,8 @@ func appendWrites(writes []base.Kept, more ...base.Kept) []base.Kept {
 	return writes
 }
 
-// all returns a function that waits for those that are not nil, or nil if all are.
-func all(writes ...base.Kept) base.Kept {
+// joinWrites returns a function that waits for all non-nil writes, or nil if there are none.
+func joinWrites(writes ...base.Kept) base.Kept {
 	pending := appendWrites(nil, writes...)
 	if len(pending) == 0 {
 		return nil

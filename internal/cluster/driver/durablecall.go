@@ -29,12 +29,12 @@ type durableCall struct {
 	results []limiter.Result
 
 	reserved []reservation
-	// booked is set while the reservations are in the ledger's accounts.
-	booked bool
-	// term is the partition's when the reservations were made. They are void in another.
+	// inLedger is set while the reservations are in the ledger's accounts.
+	inLedger bool
+	// term is the partition's term when the reservations were made. A new term invalidates them.
 	term uint64
 
-	// writes are those that the call waits for.
+	// writes are the journal and replica writes that the call waits for.
 	writes []base.Kept
 	// previous is closed when the subject's previous call has been decided, and turn when this
 	// one has. Each is nil unless two calls wait.
@@ -66,10 +66,11 @@ func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Ke
 	if l.mu.Unlock(); err != nil {
 		return nil, err
 	}
-	return all(stored, c.confirmRest()), nil
+	return joinWrites(stored, c.confirmRest()), nil
 }
 
-// queue puts a copy of c behind the subject's previous call, which may be nil, and returns its wait.
+// queue puts a copy of c behind the subject's previous call, which may be nil. It returns a
+// function that waits for the writes and then decides the call.
 func (c *durableCall) queue(previous *durableCall) base.Kept {
 	w := &struct {
 		durableCall
@@ -89,7 +90,7 @@ func (c *durableCall) queue(previous *durableCall) base.Kept {
 			if stored, w.err = w.wait(deadline); w.err != nil {
 				return
 			}
-			if rest := all(stored, w.confirmRest()); rest != nil {
+			if rest := joinWrites(stored, w.confirmRest()); rest != nil {
 				w.err = rest(time.Until(deadline))
 			}
 		})
@@ -140,7 +141,7 @@ func (c *durableCall) wait(deadline time.Time) (stored base.Kept, err error) {
 	}
 	if err != nil {
 		c.release()
-		if d := c.owner.driver; errors.Is(err, errUnconfirmed) && d.disturbed() {
+		if d := c.owner.driver; errors.Is(err, errUnconfirmed) && d.recentlyChanged() {
 			err = d.tryAgain() // the standby may have been replaced
 		}
 	}
@@ -169,7 +170,7 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 		if c.term != decision.Write.Term || now.Wall >= c.until() {
 			c.release()
 			if c.term = decision.Write.Term; !c.reserve(now, queued) {
-				c.book()
+				c.addToLedger()
 				return nil, false, nil
 			}
 		}
@@ -178,9 +179,9 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 		c.afterDecision(err == nil && !slices.ContainsFunc(c.results, base.Denied))
 		switch {
 		case err == nil:
-			return all(c.storeRecords(c.call), c.lowerMarks(now)), true, nil
+			return joinWrites(c.storeRecords(c.call), c.lowerMarks(now)), true, nil
 		case errors.Is(err, limiter.ErrElsewhere):
-			return nil, false, o.handedOff()
+			return nil, false, o.handedOffError()
 		case !errors.Is(err, limiter.ErrNotReserved):
 			return nil, false, err
 		}
@@ -203,7 +204,7 @@ func (c *durableCall) until() int64 {
 func (c *durableCall) reserve(now limiter.Instant, queued bool) (covered bool) {
 	c.writes = nil
 	needs := c.owner.table.Preview(now, c.call, c.results)
-	if queued && slices.ContainsFunc(needs, c.outbid) {
+	if queued && slices.ContainsFunc(needs, c.blockedByReservations) {
 		return false
 	}
 	simple := c.call.Op == limiter.Take
@@ -219,14 +220,14 @@ func (c *durableCall) reserve(now limiter.Instant, queued bool) (covered bool) {
 		simple = simple && need.Window.Used > 0 && a.reserved == 0
 	}
 	if !simple {
-		c.book()
+		c.addToLedger()
 	}
 	return len(c.writes) == 0
 }
 
-// outbid reports whether earlier calls have reserved the units that this one
-// needs. It will be denied unless they fail, so it writes nothing yet.
-func (c *durableCall) outbid(need limiter.Reservation) bool {
+// blockedByReservations reports whether need exceeds the limit once the reservations of earlier
+// calls are counted. The call will be denied unless they fail, so it writes nothing yet.
+func (c *durableCall) blockedByReservations(need limiter.Reservation) bool {
 	if op := c.call.Op; op != limiter.Take && op != limiter.Acquire && op != limiter.Hold {
 		return false
 	}
@@ -234,13 +235,14 @@ func (c *durableCall) outbid(need limiter.Reservation) bool {
 	return need.Window.Used+c.ledger.accounts[charge.ID(c.call.Subject)].reserved+need.Units > charge.Limit.Count
 }
 
-// book adds the reservations to the ledger's accounts. A take needs none if it is admitted at once
-// in open windows that nobody else has reserved units of: its marks are then the new counts.
-func (c *durableCall) book() {
-	if c.booked {
+// addToLedger adds the reservations to the ledger's accounts, unless they are there already. A Take
+// skips this if it is admitted without waiting, and its counters are in use and have no other
+// reservations: its marks then equal the new counts.
+func (c *durableCall) addToLedger() {
+	if c.inLedger {
 		return
 	}
-	c.booked = true
+	c.inLedger = true
 	for _, r := range c.reserved {
 		c.ledger.set(r.id, account{c.ledger.accounts[r.id].reserved + r.units, r.mark})
 	}
@@ -251,22 +253,23 @@ func (c *durableCall) afterDecision(admitted bool) {
 	switch {
 	case admitted && c.call.Op == limiter.Hold:
 		c.openHold()
-	case admitted && !c.booked:
+	case admitted && !c.inLedger:
 		c.reserved = c.reserved[:0]
 	default:
 		c.release()
 	}
 }
 
-// release ends the call's reservations. What was not charged leaves the disks with the next write.
+// release ends the call's reservations, and lowers the marks by the units that were not charged. It
+// does not wait for those writes.
 func (c *durableCall) release() {
 	if len(c.reserved) > 0 {
-		c.book()
+		c.addToLedger()
 	}
 	for _, r := range c.reserved {
 		a := c.ledger.accounts[r.id]
 		a.reserved -= r.units
-		switch w := a.over(c.owner.table.Window(r.id), c.owner.clock.Now()); {
+		switch w := a.coveringMark(c.owner.table.Window(r.id), c.owner.clock.Now()); {
 		case !c.owns():
 		case w.Used < a.mark.Used:
 			a.mark = w
@@ -277,7 +280,7 @@ func (c *durableCall) release() {
 		}
 		c.ledger.set(r.id, a)
 	}
-	c.reserved, c.booked = c.reserved[:0], false
+	c.reserved, c.inLedger = c.reserved[:0], false
 }
 
 // lowerMarks tells the disks what a reset, a settlement or a refund took off the counters.
@@ -296,7 +299,7 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 			c.voidCharges(id)
 		}
 		a := c.ledger.accounts[id]
-		a.mark = a.over(c.owner.table.Window(id), now)
+		a.mark = a.coveringMark(c.owner.table.Window(id), now)
 		c.ledger.set(id, a)
 		switch untagged, lowered := c.lowerUntagged(id, a.mark), c.lower(id, a.mark, charge.Limit.Count); call.Op {
 		case limiter.Reset:
@@ -306,14 +309,14 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 		default:
 		}
 	}
-	return all(writes...)
+	return joinWrites(writes...)
 }
 
 // openHold keeps the reservations until the hold ends or lapses.
 func (c *durableCall) openHold() {
 	l, key := c.ledger, holdKey{c.call.Subject, c.call.Hold}
-	hold := &durableCall{markWriter: c.markWriter, reserved: slices.Clone(c.reserved), booked: true, term: c.term}
-	l.holds[key], c.reserved, c.booked = hold, c.reserved[:0], false
+	hold := &durableCall{markWriter: c.markWriter, reserved: slices.Clone(c.reserved), inLedger: true, term: c.term}
+	l.holds[key], c.reserved, c.inLedger = hold, c.reserved[:0], false
 	hold.lapse = time.AfterFunc(c.call.Lapse, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -333,7 +336,7 @@ func (c *durableCall) endHold() {
 	if hold := c.ledger.holds[key]; hold != nil {
 		hold.lapse.Stop()
 		delete(c.ledger.holds, key)
-		c.reserved, c.booked, c.term, hold.reserved = hold.reserved, true, hold.term, nil
+		c.reserved, c.inLedger, c.term, hold.reserved = hold.reserved, true, hold.term, nil
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // A new replica has no copy until its snapshot arrives, which can take many seconds in a large
 // handoff. Sending the snapshot for each check would undo the pacing, and overload both nodes. But a
 // mark is a counter's total, so the replica can store it before the snapshot. That is an early mark.
-// A node without a copy keeps it in a stray.
+// A node without a copy keeps it with the partition's unmerged counters (a stray).
 
 // awaitsSnapshot reports whether a partition's snapshot is deferred, and the receiver can take marks before it.
 func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {

@@ -16,7 +16,8 @@ var evictionErrors = []error{nil, ownership.ErrNoMember, ownership.ErrReachable,
 
 func refusalCode(err error) int { return slices.Index(evictionErrors, err) }
 
-// Evict gives up on an unreachable member. A node without a machine asks an owner to.
+// Evict removes an unreachable member. A node that runs no ownership machine, such as a client,
+// forwards the request to an owner.
 func (d *Driver) Evict(name string, force bool) error {
 	e, err, local := ownership.Evict{Name: name, Force: force}, ownership.ErrNoQuorum, false
 	d.update(func() {

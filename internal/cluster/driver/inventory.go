@@ -71,7 +71,7 @@ func snapshotOf(m *ownership.Message) (partition int, is bool) {
 // for one once the last batch is delivered, because a request makes the receiver forget its previous inventory.
 func (d *Driver) awaitsInventory(s *stream, l *link, room int) bool {
 	p, is := snapshotOf(s.deferred[0])
-	if _, known := s.inventory.hashes[p]; !is || known || d.o.Journal == nil || !d.can(s, canList) {
+	if _, known := s.inventory.hashes[p]; !is || known || d.o.Journal == nil || !d.can(s, canListInventory) {
 		return false
 	}
 	if s.inventory.asking {

@@ -178,7 +178,7 @@ func (d *Driver) Repay(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	worthWaiting := func() bool {
+	shouldRetry := func() bool {
 		r := d.published.Load()
 		for _, conserved := range owner.share.Pending {
 			if conserved || r == nil || r.leased(d.now()) {
@@ -187,7 +187,7 @@ func (d *Driver) Repay(ctx context.Context) {
 		}
 		return false
 	}
-	for worthWaiting() {
+	for shouldRetry() {
 		select {
 		case <-ctx.Done():
 			d.log.Warn("leaving with pending usage: what this node admitted from its share is not charged to the owners")

@@ -23,7 +23,7 @@ type ledger struct {
 	last map[limiter.Subject]*durableCall
 	// advances are, for each partition, the marks that its replicas were sent ahead of need.
 	advances [ring.Partitions/ledgerStripes + 1]map[limiter.CounterID]advance
-	// scratch has the reservations of the call that holds mu, unless that has waited before.
+	// scratch is a reusable buffer for a call's reservations. A call that must wait copies them.
 	scratch []reservation
 }
 
@@ -75,9 +75,9 @@ func (l *ledger) set(id limiter.CounterID, a account) {
 	}
 }
 
-// over returns the mark that covers the reserved units on top of a counter. If that is unused
-// or belongs to an earlier period, they stay in the window in which they were reserved.
-func (a account) over(counter limiter.Window, now limiter.Instant) limiter.Window {
+// coveringMark returns the counter's usage plus the reserved units. If the counter is unused or
+// belongs to an earlier period, the units stay in the window in which they were reserved.
+func (a account) coveringMark(counter limiter.Window, now limiter.Instant) limiter.Window {
 	if a.mark.Used > 0 && (counter.Used == 0 || counter.End < a.mark.End && counter.End <= now.Wall) {
 		counter = limiter.Window{End: a.mark.End}
 	}
@@ -87,5 +87,5 @@ func (a account) over(counter limiter.Window, now limiter.Instant) limiter.Windo
 
 // markOf returns what the disks must hold of a counter of table.
 func (l *ledger) markOf(table *limiter.Table, id limiter.CounterID, now limiter.Instant) limiter.Window {
-	return l.accounts[id].over(table.Window(id), now)
+	return l.accounts[id].coveringMark(table.Window(id), now)
 }

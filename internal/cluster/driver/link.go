@@ -14,8 +14,8 @@ import (
 type peers struct {
 	links map[string]*link
 	byID  map[ownership.ID]*link
-	// strangers counts the links whose process is not known yet.
-	strangers int
+	// unidentified counts the links whose process is not known yet.
+	unidentified int
 	// dead are the members whose process is known to have ended.
 	dead map[ownership.ID]bool
 	// unlisted are the names that the configuration has dropped and the placement still has.
@@ -105,10 +105,10 @@ func (d *Driver) followSessions(v *base.View) {
 // tellPeers brings the machine up to date with the links.
 func (d *Driver) tellPeers() {
 	clear(d.byID)
-	d.strangers = 0
+	d.unidentified = 0
 	for _, l := range d.links {
 		if other := d.byID[l.process.ID]; l.process.ID == 0 {
-			d.strangers++
+			d.unidentified++
 		} else if other == nil || l.supersedes(other) {
 			d.byID[l.process.ID] = l
 		}

@@ -43,8 +43,8 @@ func (o *Owner) Decider(v *base.View, call *limiter.Call) string {
 	return v.Self
 }
 
-// locate returns who should handle a partition after a decision, or "" if nobody can yet.
-// r is nil on a node without a machine.
+// locate returns the member that should handle partition p, given this node's decision d, or "" if
+// none can yet. r is nil in the client role, and before the first membership view.
 func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 	home := v.MemberID(v.Ring.Owner(p))
 	switch {
@@ -73,20 +73,21 @@ func locate(v *base.View, r *routing, p int, d ownership.Decision) string {
 	return home
 }
 
-// elsewhere is the answer to a call that this node does not decide.
+// elsewhere returns the redirect for a call that this node does not decide.
 func (d *Driver) elsewhere(r *routing, p int, call *limiter.Call, decision ownership.Decision) error {
 	v, e := d.view.Load(), new(base.ElsewhereError)
 	if v != nil {
 		e.Holder = locate(v, r, p, decision)
-		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.worthWaiting(call)) {
+		if e.Holder == v.Self && (r == nil || decision.Mode == ownership.Redirect || r.Config(ownership.Primary).Epoch == 0 || d.shouldRetry(call)) {
 			e.Holder = "" // the cluster is about to form or to settle
 		}
 	}
 	return d.o.Export(e)
 }
 
-// undecided says that the counters are here, but that this node may not decide the call.
-func (d *Driver) undecided() error {
+// cannotDecide returns a redirect that names this node: it cannot decide the call, and has no other
+// member to suggest.
+func (d *Driver) cannotDecide() error {
 	return d.o.Export(&base.ElsewhereError{Holder: d.view.Load().Self})
 }
 
@@ -128,14 +129,14 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	defer d.mu.Unlock()
 	decision := d.published.Load().Fallback(p, ownership.Available)
 	if !decision.HasCopy {
-		return d.undecided()
+		return d.cannotDecide()
 	}
 	d.catchUp(p)
 	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
-// estimateDurable answers a peek of durable limits by the highest count that this node has:
-// in its copy, in a stray, or reserved by the owner.
+// estimateDurable answers a peek of durable limits with the highest count that this node knows:
+// from its copy, its unmerged counters (a stray), or the marks that the owner has sent.
 func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -146,7 +147,7 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	d.catchUp(p)
 	h := &t.partitions[p]
 	if h.in == nowhere && !h.hasStray {
-		return d.undecided()
+		return d.cannotDecide()
 	}
 	if err := t.copyTable(p).Look(now, call, results); err != nil {
 		return err
@@ -166,7 +167,8 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	return nil
 }
 
-// ensureOpen opens a partition that the node has come to own ahead of its turn.
+// ensureOpen runs a partition's backlog now if the partition is still closed, so that a call for a
+// newly owned partition need not wait for the background goroutine.
 func (d *Driver) ensureOpen(owned *limiter.Table, p int) {
 	if !owned.Has(p) {
 		d.update(func() { d.catchUp(p) })

@@ -47,8 +47,8 @@ func (t *tables) pruneMarks(now limiter.Instant, p int) {
 	})
 }
 
-// marksOf lists the durable counters of a partition as table has them, and if asked with
-// the reservations of this node as their owner. It needs the ledger's lock.
+// marksOf lists a partition's durable counters with their counts in table. If reserved is set, it
+// includes the units that this node has reserved as their owner. It needs the ledger's lock.
 func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []mark) {
 	if d.o.Journal == nil {
 		return nil
@@ -59,7 +59,7 @@ func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []ma
 		if id.IsCallRecord() {
 			m.Window = storedRecord(d.o.Journal, id)
 		} else if reserved {
-			m.Window = l.accounts[id].over(m.Window, now)
+			m.Window = l.accounts[id].coveringMark(m.Window, now)
 			if a := (*l.advancesOf(p))[id]; a.End >= m.End && a.Used > m.Used {
 				m.Window = a.Window
 			}

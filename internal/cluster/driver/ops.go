@@ -58,8 +58,8 @@ func (d *Driver) batchSize() int {
 	return max(ring.Partitions/2*batchCounters/counters, 1)
 }
 
-// workOff catches up on one batch of partitions.
-func (d *Driver) workOff() {
+// runBacklogBatch runs the backlog of one batch of partitions.
+func (d *Driver) runBacklogBatch() {
 	b := &d.backlog
 	for n := d.batchSize(); n > 0 && len(b.queue) > 0; n-- {
 		p := b.queue[0]

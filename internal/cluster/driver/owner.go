@@ -19,14 +19,15 @@ import (
 type OwnerOptions struct {
 	// Table holds the counters. Required.
 	Table *limiter.Table
-	// Clock is the time by which they count. Required.
+	// Clock supplies the time for the counters. Required.
 	Clock *base.Clock
-	// Driver says which of them this node may decide. Nil: all, for good.
+	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
+	// partition.
 	Driver *Driver
-	// Journal keeps durable counters. Nil: durable limits are not decided.
+	// Journal stores durable counters. If it is nil, calls with a durable limit fail.
 	Journal Journal
-	// Share decides while this node may only spend a part of the limits. Nil: it
-	// never may.
+	// Share decides calls while this node may spend only a fraction of each limit. If it is nil, those
+	// calls fail.
 	Share *fallback.Share
 	// Hot is the hot-key cache that this Owner shares with its routers. Nil: there is none.
 	Hot *hotkey.Cache
@@ -113,7 +114,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		return nil, o.count(o.table, now, call, results)
 	}
 	confirmed := needsConfirmation(call)
-	// Until exactUntil, authorize would allow a plain call the whole limit in any open partition.
+	// Before exactUntil, authorize would let a plain call use the whole limit in any open partition.
 	if !confirmed && now.Mono < d.exactUntil.Load() {
 		if err = o.count(o.table, now, call, results); err == nil || !errors.Is(err, limiter.ErrElsewhere) {
 			return nil, err
@@ -136,7 +137,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 
 // authorize returns how this node may decide a call of partition p at now, or the error to answer
 // it with. Without an error the mode is Full, or Share for a conserved call that may spend escrow.
-// r is nil on a node without a machine.
+// r is nil in the client role, and before the first membership view.
 func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.Instant, call *limiter.Call) (decision ownership.Decision, err error) {
 	d, at := o.driver, ownership.Time(now.Mono)
 	if r == nil {
@@ -150,18 +151,19 @@ func (o *Owner) authorize(r *routing, p int, class ownership.Class, now limiter.
 		class == ownership.Escrowed,                // the usage stays pending and is sent again
 		class == ownership.Durable && !r.IsVoter(): // a voter may know the owner
 		err = d.elsewhere(r, p, call, decision)
-	case d.worthWaiting(call):
+	case d.shouldRetry(call):
 		err = d.tryAgain()
 	case class == ownership.Conserved && decision.Mode == ownership.Share && o.share != nil:
 	case class == ownership.Durable && r.HasLease(ownership.Primary, at):
-		err = errGap
+		err = errCountMissing
 	default:
 		err = errNoQuorum
 	}
 	return decision, err
 }
 
-// count has table decide call by its whole limits, after the key's pending usage.
+// count charges the key's pending fallback usage to table, and then decides call against its full
+// limits.
 func (o *Owner) count(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result) error {
 	if o.share != nil {
 		o.share.Apply(now, call.Subject, table)
@@ -184,15 +186,15 @@ func classOf(call *limiter.Call) ownership.Class {
 	return ownership.Available
 }
 
-// decide carries out a decision of the mode Full.
+// decide decides a call that authorize has allowed with the mode Full.
 func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, call *limiter.Call, results []limiter.Result) (err error) {
 	table, part := r.owned[d.Scope], fraction(d.Part)
 	switch {
 	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
-		return o.driver.undecided() // a merge keeps only the higher count
+		return o.driver.cannotDecide() // a merge keeps only the higher count
 	case d.UsesShare && o.share == nil:
-		return o.driver.undecided()
-	case d.UsesShare && o.driver.worthWaiting(call):
+		return o.driver.cannotDecide()
+	case d.UsesShare && o.driver.shouldRetry(call):
 		return o.driver.tryAgain()
 	case d.UsesShare:
 		left := make([]limiter.Result, len(results))
@@ -209,14 +211,15 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 		err = o.count(table, now, call, results)
 	}
 	if errors.Is(err, limiter.ErrElsewhere) {
-		return o.handedOff()
+		return o.handedOffError()
 	}
 	markActing(d, results)
 	return err
 }
 
-// handedOff is the answer to a call that has just missed its counters.
-func (o *Owner) handedOff() error {
+// handedOffError returns the error for a call whose partition was closed, as in a handoff, after
+// the call was authorized. In a cluster, it tells the router to retry.
+func (o *Owner) handedOffError() error {
 	if o.driver == nil {
 		return limiter.ErrElsewhere
 	}
@@ -253,9 +256,9 @@ func usedUp(call *limiter.Call, since ownership.Time, now limiter.Instant) (left
 
 // The reasons why a conserved or durable call is not decided.
 var (
-	errNoQuorum = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
-	errGap      = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
-	errClosed   = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+	errNoQuorum     = fmt.Errorf("%w: the owner has no majority of the members, or has only just regained one", base.ErrNotKept)
+	errCountMissing = fmt.Errorf("%w: a member that may have it on disk is unreachable", base.ErrNotKept)
+	errClosed       = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
 )
 
 // doConfirmed decides a call that the replicas must have before it is answered. It holds
@@ -280,9 +283,9 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 	return kept, err
 }
 
-// confirmRest has the replicas confirm the other limits of a decided durable call, if
-// that is conserved or takes slots. Its marks cover only the durable ones. It does the same
-// for a call with an ID, which must survive a failover whenever its count does.
+// confirmRest asks the replicas to confirm what the marks of a decided durable call do not cover:
+// its non-durable limits, if the call is conserved or takes slots, and its ID, which must survive a
+// failover whenever its count does. It returns nil if there is nothing to wait for.
 func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
 	d, volatile := o.driver, func(c limiter.Charge) bool { return !c.Limit.Durable }
 	needed := call.ID != limiter.CallID{} || needsConfirmation(call) && slices.ContainsFunc(call.Charges, volatile)
@@ -294,8 +297,8 @@ func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept 
 	return kept
 }
 
-// needsConfirmation reports whether a crash must not forget call. That is so of conserved
-// limits, and of slots, which are held for long.
+// needsConfirmation reports whether the replicas should have call before it is answered. That
+// applies to conserved limits, and to concurrency slots, which can be held for a long time.
 func needsConfirmation(call *limiter.Call) bool {
 	return call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
 }

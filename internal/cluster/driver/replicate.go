@@ -148,7 +148,7 @@ func (c *confirmation) ended() bool {
 // failed reports whether c, which may be nil, has ended without success.
 func (c *confirmation) failed() bool { return c != nil && c.ended() && c.err != nil }
 
-// kept returns c's wait, or nil if c is nil or has succeeded.
+// kept returns a function that waits for c, or nil if c is nil or has succeeded.
 func (c *confirmation) kept() base.Kept {
 	if c == nil || c.ended() && c.err == nil {
 		return nil

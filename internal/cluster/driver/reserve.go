@@ -108,7 +108,7 @@ func (m markWriter) lower(id limiter.CounterID, w limiter.Window, count int64) b
 	if !m.replicated() {
 		return lowered
 	}
-	return all(lowered, m.send(change).kept())
+	return joinWrites(lowered, m.send(change).kept())
 }
 
 // send queues a change for the replicas.
@@ -146,7 +146,7 @@ func (b *outbox) take() (queue []*confirmation) {
 	return queue
 }
 
-// markSender has the outbox emptied whenever it fills, until Close.
+// markSender sends the queued marks whenever the outbox has any, until Close.
 func (d *Driver) markSender() {
 	for {
 		select {

@@ -101,7 +101,7 @@ func (d *Driver) enqueue(s *stream, it item) {
 	start := len(last.items)
 	last.items = appendItem(last.items, it)
 	whole := last.items[start:]
-	if len(whole) <= windowBytes || !d.can(s, canJoin) {
+	if len(whole) <= windowBytes || !d.can(s, canJoinPieces) {
 		s.bytes += len(whole)
 		return
 	}

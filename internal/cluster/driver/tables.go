@@ -42,7 +42,7 @@ const (
 	inReplicas
 )
 
-// tables returns those of a scope, which it makes if necessary.
+// tables returns a scope's tables, creating them if necessary.
 func (d *Driver) tables(s ownership.Scope) *tables {
 	if d.scopes[s] == nil {
 		d.scopes[s] = &tables{owned: limiter.NewTable(d.o.Table.Options()), tracking: true}

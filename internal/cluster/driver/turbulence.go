@@ -39,18 +39,19 @@ func (d *Driver) noteTurbulence(previous, next *routing) {
 	}
 }
 
-// disturbed reports whether the cluster has just changed around this node.
-func (d *Driver) disturbed() bool {
+// recentlyChanged reports whether the ownership lease, the reachable peers or the configuration
+// changed within turbulence.wait, or the lease has expired since the last publication.
+func (d *Driver) recentlyChanged() bool {
 	t, now := &d.turbulence, d.now()
 	unnoticed := t.leased.Load() && !d.published.Load().HasLease(ownership.Primary, now)
 	return unnoticed || int64(now)-t.changed.Load() < t.wait.Load()
 }
 
-// worthWaiting reports whether a call that no owner can decide at present should try again.
-func (d *Driver) worthWaiting(call *limiter.Call) bool {
+// shouldRetry reports whether a call that no owner can decide at present should try again.
+func (d *Driver) shouldRetry(call *limiter.Call) bool {
 	t := &d.turbulence
-	return call.Purpose == limiter.ForCheck && d.disturbed() && int64(d.now())-t.died.Load() >= t.wait.Load()
+	return call.Purpose == limiter.ForCheck && d.recentlyChanged() && int64(d.now())-t.died.Load() >= t.wait.Load()
 }
 
-// tryAgain is the redirect that names no member.
+// tryAgain returns a redirect that names no member, which tells the router to retry.
 func (d *Driver) tryAgain() error { return d.o.Export(new(base.ElsewhereError)) }

@@ -36,7 +36,7 @@ func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Clas
 			return nil
 		}
 		// A hold that has ended cannot be confirmed again.
-		if o.undo(write, charge, results, at) && !charge.Op.OfHold() && d.disturbed() {
+		if o.undo(write, charge, results, at) && !charge.Op.OfHold() && d.recentlyChanged() {
 			return d.tryAgain()
 		}
 		return err

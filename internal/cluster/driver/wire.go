@@ -14,14 +14,14 @@ import (
 
 // The optional features of a link.
 const (
-	// canJoin is the reading of a pieceItem.
-	canJoin uint64 = 1 << iota
-	// canList is the answering of an inventoryRequest.
-	canList
-	// canStoreEarly is the storing of a mark before its partition's snapshot.
+	// canJoinPieces means that the peer can reassemble an item from pieceItems.
+	canJoinPieces uint64 = 1 << iota
+	// canListInventory means that the peer answers an inventoryRequest.
+	canListInventory
+	// canStoreEarly means that the peer can store a mark before its partition's snapshot arrives.
 	canStoreEarly
 
-	capabilities = canJoin | canList | canStoreEarly
+	capabilities = canJoinPieces | canListInventory | canStoreEarly
 )
 
 // header begins a parcel.
@@ -31,7 +31,7 @@ type header struct {
 	// that the sender still waits for.
 	To             ownership.Process
 	Number, Oldest uint64
-	// Evict is the request of a node that has no machine of its own.
+	// Evict is an eviction request from a node that runs no ownership machine, such as a client.
 	Evict     *ownership.Evict
 	Inventory *inventoryRequest
 }

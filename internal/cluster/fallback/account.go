@@ -19,7 +19,7 @@ type account struct {
 	counter *counter.Local
 	// conserve is set if the key has spent a share of a conserved limit.
 	conserve bool
-	// origin is that of the key's counters.
+	// origin is the Origin of the key's counters.
 	origin limiter.Origin
 }
 
@@ -36,7 +36,7 @@ type entry struct {
 	amounts []amount
 }
 
-// size is what the account takes of the ledger's capacity.
+// size returns how much the account counts toward maxPending.
 func (a *account) size() int {
 	if a.counter != nil {
 		return 1

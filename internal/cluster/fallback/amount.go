@@ -8,8 +8,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// longest bounds the life of an amount, so that sums of times do not overflow.
-const longest = 50 * 365 * 24 * time.Hour
+// maxLifetime bounds the lifetime of an amount, so that sums of times do not overflow.
+const maxLifetime = 50 * 365 * 24 * time.Hour
 
 // amount is a number of units of one limit that the owner's counter does not show yet.
 // It expires as it would have in that counter.
@@ -36,7 +36,7 @@ func (a *amount) sameCounter(b *amount) bool {
 func lifeOf(l *limiter.Limit, units int64, now limiter.Instant, backlog time.Duration) time.Duration {
 	switch {
 	case isBucket(l):
-		return min(min(l.RefillTime(units), longest)+backlog, longest)
+		return min(min(l.RefillTime(units), maxLifetime)+backlog, maxLifetime)
 	case l.Algorithm == limiter.SlidingWindow:
 		return l.WindowEnd(now) + l.Period
 	}
@@ -60,7 +60,7 @@ func (a *amount) left(now int64) int64 {
 	return size
 }
 
-// scaleUp returns n * num / den, rounded up, or the largest int64 if that is less.
+// scaleUp returns n * num / den, rounded up and capped at the largest int64.
 func scaleUp(n, num, den int64) int64 {
 	hi, lo := bits.Mul64(uint64(n), uint64(num))
 	if den <= 0 || hi >= uint64(den) {
@@ -89,7 +89,7 @@ func (a *amount) absorb(b *amount) bool {
 func (a *amount) reduce(n int64) int64 {
 	n = min(n, a.units)
 	if a.units -= n; isBucket(a.limit) {
-		a.ends -= int64(min(a.limit.RefillTime(n), longest))
+		a.ends -= int64(min(a.limit.RefillTime(n), maxLifetime))
 	}
 	return n
 }

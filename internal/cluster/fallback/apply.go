@@ -7,9 +7,9 @@ import (
 	"github.com/murmurate/murmurate/ring"
 )
 
-// Apply charges the pending usage of a key whose counters are in table, so that the next
-// check sees it. Usage of conserved limits is left to [Share.Reconcile]: the owner has
-// reserved room for it, and its replicas must confirm it. So is that of durable limits.
+// Apply charges the pending usage of a key whose counters are in table, so that the next check sees
+// it. It leaves keys with durable or conserved usage to [Share.Reconcile]. The owner has reserved
+// room for conserved usage, and its replicas must confirm it.
 func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
 	l := s.pending
 	if l.numKeys.Load() == 0 || !table.Has(ring.Partition(subject.Point())) {

@@ -14,7 +14,7 @@ import (
 // update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
 func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool) {
 	s.noteUse(limiter.Take)
-	s.change(call, func(local *counter.Local, now int64) {
+	s.editCounter(call, func(local *counter.Local, now int64) {
 		for i := range call.Counter {
 			results[i] = countercall.Answer(local.Apply(call.Counter[i], now, unsure), limiter.SourceShare)
 		}
@@ -24,15 +24,16 @@ func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool
 // undoUpdate is [Share.Undo] for an Update. Only additions need it: other operations can be
 // applied twice.
 func (s *Share) undoUpdate(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
-	s.change(call, func(local *counter.Local, now int64) {
+	s.editCounter(call, func(local *counter.Local, now int64) {
 		for i := range call.Counter {
 			local.Discount(call.Counter[i], countercall.Result(&results[i]), asked.Wall, now)
 		}
 	})
 }
 
-// change runs edit on the copy of call's counter, which is pending from then on if it has changed.
-func (s *Share) change(call *limiter.Call, edit func(local *counter.Local, now int64)) {
+// editCounter runs edit on this node's copy of call's counter. A changed copy becomes pending
+// usage, unless the ledger is full.
+func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, now int64)) {
 	subject := call.Subject
 	s.pending.edit(subject, func(a *account, now limiter.Instant) {
 		a.origin = call.Charges[0].Origin
@@ -51,7 +52,7 @@ func (s *Share) change(call *limiter.Call, edit func(local *counter.Local, now i
 	})
 }
 
-// learnCounter takes in what the owner or a replica has of a counter.
+// learnCounter updates this node's copy of a plain counter from an owner's or replica's answer.
 func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
 	l := s.pending
 	l.mu.Lock()
@@ -86,8 +87,8 @@ func (s *Share) storeCopy(now limiter.Instant, o limiter.Origin, subject limiter
 	_ = s.table.Do(now, &call, make([]limiter.Result, 1)) // without room, counting starts from 0
 }
 
-// Updated is told of an Update that has been decided. If an expiry has found no counter, the
-// additions that create it may still be here or on their way, so the expiry must follow them.
+// Updated is called after an Update is decided. If an Expire found no counter, the additions that
+// create it may still be pending or in flight, so Updated records the expiry to follow them.
 func (s *Share) Updated(j *limiter.Job) {
 	for i := range j.Call.Counter {
 		op, r := &j.Call.Counter[i], &j.Results[i]
@@ -95,7 +96,7 @@ func (s *Share) Updated(j *limiter.Job) {
 			continue
 		}
 		if status := s.Status(); status.InUse || status.Pending > 0 {
-			s.change(j.Call, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
+			s.editCounter(j.Call, func(local *counter.Local, now int64) { local.NoteExpiry(op, now) })
 		}
 	}
 }

@@ -50,9 +50,9 @@ func canDeny(op limiter.Op) bool {
 	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek
 }
 
-// Decide has table decide call by a fraction of its limits. If left is not nil, the
-// table's count must also stay within left's Remaining. The caller must then
-// serialize the calls for these counters.
+// Decide decides call in table against a fraction of its limits. If left is not nil, the table's
+// count must also stay within left's Remaining. The caller must then serialize the calls for these
+// counters.
 func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction, left []limiter.Result) error {
 	if left == nil || !canDeny(call.Op) {
 		return doFraction(table, now, call, results, f)

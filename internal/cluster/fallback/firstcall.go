@@ -10,8 +10,8 @@ import (
 // to the call's cost. It therefore passes only while the counter is unused, and uses up
 // the share like any other charge.
 
-// doFraction has table decide call by a fraction of its limits. It admits a key's first
-// call even if the fraction is too small for it.
+// doFraction decides call in table against a fraction of its limits. It admits a key's first call
+// even if the fraction is too small for it.
 func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, results []limiter.Result, f Fraction) error {
 	local, admits := reduceCall(call, f)
 	if call.Conserve || base.Durable(call) {

@@ -95,7 +95,7 @@ func (l *ledger) count(subject limiter.Subject, conserve bool, n int32) {
 	}
 }
 
-// amountOf returns units of c's limit, which it copies because the caller may reuse it. The
+// amountOf returns an amount for c's limit. It copies the limit, which the caller may reuse. The
 // caller holds mu.
 func (l *ledger) amountOf(c *limiter.Charge, units, at int64) amount {
 	limit := l.limits[*c.Limit]

@@ -134,7 +134,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	return min(failed+s.send(ctx, r, calls), len(subjects))
 }
 
-// sendUnapplied sends the calls that [Share.Apply] has left.
+// sendUnapplied sends the calls that [Share.Apply] could not charge.
 func (s *Share) sendUnapplied(ctx context.Context, r Sender) {
 	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.newBatch()
 	for _, u := range calls {

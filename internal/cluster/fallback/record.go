@@ -139,7 +139,7 @@ func refundLife(call *limiter.Call, c *limiter.Charge, r *limiter.Result) time.D
 	case c.Limit.Algorithm == limiter.Concurrency:
 		return call.TTL
 	case c.Limit.Algorithm.Windowed() && (call.Conserve || c.Limit.Durable):
-		return min(r.ResetAfter, longest) - sendTimeout // it must not arrive in the next window
+		return min(r.ResetAfter, maxLifetime) - sendTimeout // it must not arrive in the next window
 	}
-	return min(r.ResetAfter, longest)
+	return min(r.ResetAfter, maxLifetime)
 }

@@ -36,7 +36,7 @@ const (
 	flagReceipt = 1 << iota
 	flagSettled
 	flagConfirmed
-	flagNamed
+	flagSendCallID
 )
 
 // disk is the state of the group commit. Share.mu guards it.
@@ -137,8 +137,8 @@ func (s *Share) save(e *entry) {
 	if e.receipt {
 		flags |= flagReceipt
 	}
-	if e.named {
-		flags |= flagNamed
+	if e.sendCallID {
+		flags |= flagSendCallID
 	}
 	if e.settled {
 		flags |= flagSettled
@@ -205,7 +205,7 @@ func readEntry(r *codec.Reader, limits *transport.LimitReader) *entry {
 	flags := r.Uint8()
 	e := &entry{
 		receipt: flags&flagReceipt != 0, settled: flags&flagSettled != 0, confirmed: flags&flagConfirmed != 0,
-		named: flags&flagNamed != 0, number: limiter.HoldID{Hi: r.Uint64(), Lo: r.Uint64()},
+		sendCallID: flags&flagSendCallID != 0, number: limiter.HoldID{Hi: r.Uint64(), Lo: r.Uint64()},
 	}
 	for len(r.Rest) > 0 && !r.Bad {
 		c := charge{tag: r.Uint64(), cost: int64(r.Uint64()), extra: int64(r.Uint64()), end: int64(r.Uint64())}

@@ -36,9 +36,9 @@ type entry struct {
 	// number is set before the Confirm is first sent, and cleared when it is answered.
 	// The costs must not change meanwhile.
 	number limiter.HoldID
-	// receipt is set if id is a receipt's, and named if it is a call ID to send to the owner.
-	receipt, named     bool
-	settled, confirmed bool
+	// receipt is set if id is a receipt ID, and sendCallID if it is a call ID to send to the owner.
+	receipt, sendCallID bool
+	settled, confirmed  bool
 	// held is set while the call may still be undone, and separate if the entry must not be
 	// merged afterwards. Neither is stored.
 	held, separate bool
@@ -77,7 +77,7 @@ func (e *entry) call(until int64) *limiter.Call {
 	if e.receipt {
 		call.Receipt = e.id.id
 	}
-	if e.named {
+	if e.sendCallID {
 		call.ID = limiter.CallID(e.id.id)
 	}
 	if e.confirmed {
@@ -152,7 +152,7 @@ func (s *Share) signal() {
 func (s *Share) pass(ctx context.Context) (progress bool) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	entries, jobs := s.choose()
+	entries, jobs := s.preparePass()
 	if len(jobs) == 0 || s.sync(ctx) != nil { // the numbers must be on disk first
 		return false
 	}
@@ -172,9 +172,10 @@ func (s *Share) pass(ctx context.Context) (progress bool) {
 	return progress
 }
 
-// choose numbers the entries of the next pass, and removes those whose windows have ended.
-// A partition gets a new batch only when all calls of its last one are answered.
-func (s *Share) choose() (entries []*entry, jobs []limiter.Job) {
+// preparePass selects and numbers the entries of the next pass, and removes those whose windows end
+// within sendTimeout. A partition gets a new batch only when all calls of its last one are
+// answered.
+func (s *Share) preparePass() (entries []*entry, jobs []limiter.Job) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, inBatch := s.o.Clock.Now().Wall, make(map[int]int)

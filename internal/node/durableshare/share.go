@@ -39,7 +39,7 @@ type Options struct {
 	// Owner has this node's copies, and Router reaches those of other nodes.
 	Owner  *driver.Owner
 	Router *route.Router
-	// Rest decides the limits of a call that are not durable.
+	// Rest decides a call's non-durable limits.
 	Rest *fallback.Share
 }
 
@@ -53,7 +53,8 @@ type Share struct {
 	// spent is what the share has admitted, reconciled or not.
 	spent   map[limiter.CounterID]limiter.Window
 	pending map[entryID]*entry
-	// open has the entry of each key that later plain charges are added to.
+	// open holds, for each key, the unsent entry into which later charges without a receipt or call ID
+	// are merged.
 	open map[limiter.Subject]*entry
 	// unanswered counts the numbered entries of each partition.
 	unanswered [ring.Partitions]int
@@ -82,13 +83,13 @@ func (s *Share) Do(ctx context.Context, call *limiter.Call, results []limiter.Re
 	switch call.Op {
 	case limiter.Confirm, limiter.Occupy, limiter.Cancel:
 		s.finish(id, call.Op != limiter.Cancel)
-		s.describe(durable, s.ownCopy(durable))
+		s.fillAdmitted(durable, s.peekLocal(durable))
 		return s.doRest(rest, call.Op)
 	case limiter.Take, limiter.Acquire, limiter.Hold, limiter.Peek:
 	default:
 		return fmt.Errorf("only the owner can do operation %d on a durable limit", call.Op)
 	}
-	left := s.bestCopy(ctx, durable)
+	left := s.peekLowest(ctx, durable)
 	if err := s.doRest(rest, limiter.Peek); err != nil { // so that their denial costs no write
 		return err
 	}
@@ -118,8 +119,8 @@ func (s *Share) doRest(rest *part, op limiter.Op) error {
 	return s.o.Rest.Do(&rest.call, rest.results, false)
 }
 
-// ownCopy returns what this node's copy has left of p's limits, or nil if it has none.
-func (s *Share) ownCopy(p *part) []limiter.Result {
+// peekLocal peeks at p's limits in this node's copy of the counters. It returns nil if that fails.
+func (s *Share) peekLocal(p *part) []limiter.Result {
 	left := make([]limiter.Result, len(p.results))
 	if _, err := s.o.Owner.Do(p.estimate(), left); err != nil {
 		return nil
@@ -127,11 +128,12 @@ func (s *Share) ownCopy(p *part) []limiter.Result {
 	return left
 }
 
-// bestCopy returns the least that this node's copy, and the owner's or standby's, have left.
-func (s *Share) bestCopy(ctx context.Context, p *part) []limiter.Result {
+// peekLowest peeks at this node's copy and at the owner's or standby's, and returns for each limit
+// the result with fewer units remaining. It returns nil if neither answers.
+func (s *Share) peekLowest(ctx context.Context, p *part) []limiter.Result {
 	ctx, cancel := context.WithTimeout(ctx, estimateTimeout)
 	defer cancel()
-	own, other := s.ownCopy(p), make([]limiter.Result, len(p.results))
+	own, other := s.peekLocal(p), make([]limiter.Result, len(p.results))
 	if s.o.Router.Do(ctx, p.estimate(), other) != nil {
 		return own
 	}
@@ -165,7 +167,7 @@ func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) 
 			return false, err // it can be neither stored nor sent
 		}
 	}
-	e := &entry{id: id, receipt: p.call.Receipt != limiter.ReceiptID{}, named: p.named, held: true, charges: charges}
+	e := &entry{id: id, receipt: p.call.Receipt != limiter.ReceiptID{}, sendCallID: p.sendCallID, held: true, charges: charges}
 	e.separate = e.receipt || p.call.ID != limiter.CallID{}
 	for i := range charges {
 		s.spend(id.subject, &charges[i], charges[i].cost)
@@ -175,8 +177,8 @@ func (s *Share) decide(id entryID, p *part, left []limiter.Result, charge bool) 
 	return true, nil
 }
 
-// describe fills p's results for a call that cannot be denied.
-func (s *Share) describe(p *part, left []limiter.Result) {
+// fillAdmitted fills p's results for a call that cannot be denied.
+func (s *Share) fillAdmitted(p *part, left []limiter.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.evaluate(p, left)
@@ -218,7 +220,8 @@ func (s *Share) evaluate(p *part, left []limiter.Result) []charge {
 	return charges
 }
 
-// nodes returns how many nodes share a limit. A node that knows no other owner gets half.
+// nodes returns how many nodes share a limit. It is at least 2, so an isolated node gets at most
+// half.
 func (s *Share) nodes() int64 {
 	v := s.o.View()
 	n := len(v.Ring.Members())
@@ -276,7 +279,7 @@ func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.
 	durable, rest := split(call)
 	defer join(call, results, durable, rest)
 	if s != nil && s.settlePending(&durable.call) {
-		s.describe(durable, s.ownCopy(durable))
+		s.fillAdmitted(durable, s.peekLocal(durable))
 		err = s.sync(ctx)
 	} else {
 		err = router.Do(ctx, &durable.call, durable.results)
@@ -325,8 +328,9 @@ func idOf(call *limiter.Call) entryID {
 type part struct {
 	call    limiter.Call
 	results []limiter.Result
-	// named is set if the owner can recognize a repeat of the whole call by this part's Confirm.
-	named bool
+	// sendCallID is set if this part's Confirm carries the call's ID. That requires that the owner can
+	// recognize a repeat of the whole call from this part alone.
+	sendCallID bool
 }
 
 // split separates the durable limits of call from the rest. The durable part gets a receipt
@@ -345,7 +349,7 @@ func split(call *limiter.Call) (durable, rest *part) {
 		p.call.Charges, p.results = append(p.call.Charges, c), append(p.results, limiter.Result{})
 	}
 	oneCost := !slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost != call.Charges[0].Cost })
-	durable.named = call.ID != limiter.CallID{} && call.Receipt == limiter.ReceiptID{} && call.Lease == limiter.LeaseID{} &&
+	durable.sendCallID = call.ID != limiter.CallID{} && call.Receipt == limiter.ReceiptID{} && call.Lease == limiter.LeaseID{} &&
 		(oneCost || len(rest.results) == 0)
 	return durable, rest
 }
