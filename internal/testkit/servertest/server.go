@@ -109,9 +109,10 @@ func (s *Server) Expect(path string, texts ...string) {
 }
 
 // ExpectDocumentedMetrics compares the metrics whose names match prefix with docs/metrics.md.
+// The calling package must be two directories below the root.
 func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	s.t.Helper()
-	page, err := os.ReadFile("../../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/metrics.md")
 	testkit.Must(s.t, err)
 	unseen := make(map[string]bool)
 	for _, m := range regexp.MustCompile("(?m)^\\| `(murmurate_"+prefix+"_\\w+)` \\| (\\w+) ").FindAllStringSubmatch(string(page), -1) {
