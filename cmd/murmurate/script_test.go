@@ -29,7 +29,10 @@ func TestMain(m *testing.M) {
 // leakChecked fails a run of tests that leaves goroutines behind.
 type leakChecked struct{ *testing.M }
 
-func (l leakChecked) Run() int { return testkit.RunChecked(l.M) }
+func (l leakChecked) Run() int {
+	testkit.RaiseParallelism()
+	return testkit.RunChecked(l.M)
+}
 
 // scriptsEnd bounds the scripts together: a node that should have ended and
 // runs on would otherwise hold them up.

@@ -26,7 +26,10 @@ const (
 	body     = `{"policy":"default","key":"in-flight"}`
 )
 
-func TestMain(m *testing.M) { os.Exit(testkit.RunChecked(m)) }
+func TestMain(m *testing.M) {
+	testkit.RaiseParallelism() // closing a server waits for late connections
+	testkit.Main(m)
+}
 
 // testOptions are those of a server on free ports whose file holds text.
 func testOptions(t testing.TB, text string) Options {

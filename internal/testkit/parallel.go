@@ -1,0 +1,24 @@
+package testkit
+
+import (
+	"flag"
+	"runtime"
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/base/race"
+)
+
+// minParallel is the lowest default for -parallel after RaiseParallelism.
+const minParallel = 8
+
+// RaiseParallelism lets more tests run at once than a small machine has cores. Call it from
+// TestMain in a package whose tests mostly wait on real time. An explicit -parallel still applies.
+// It does nothing under the race detector, which makes those tests CPU-bound.
+func RaiseParallelism() {
+	if race.Enabled || runtime.GOMAXPROCS(0) >= minParallel {
+		return
+	}
+	if err := flag.Set("test.parallel", strconv.Itoa(minParallel)); err != nil {
+		panic(err)
+	}
+}
