@@ -16,6 +16,7 @@ import (
 // Three of five nodes close at once, with too little time for a handoff. The others keep
 // their majority, and count no quota from zero.
 func TestCloseGivesUpTheVoteWithoutAHandoff(t *testing.T) {
+	testkit.FullOnly(t)
 	o, warnings := withDisks(), new(testkit.Log)
 	o.Logger = slog.New(slog.NewTextHandler(warnings, nil))
 	inBubble(t, o, func(t *testing.T, c *testcluster.Cluster) {

@@ -43,6 +43,11 @@ func throttled(t *testing.T, deadline time.Duration, test func(c *trial)) {
 	}
 }
 
+// throttledPolicies returns a rate limit, and in a full run also a conserved limit and a quota.
+func throttledPolicies() []policy.Policy {
+	return testkit.Pick([]policy.Policy{perMinute}, []policy.Policy{perMinute, conserved, plan})
+}
+
 // keyOfEach returns an unused key of each node.
 func (c *trial) keyOfEach(p policy.Policy) (keys []string) {
 	for _, n := range c.Nodes() {
@@ -118,7 +123,7 @@ func TestThrottledWorkers(t *testing.T) {
 // A key that asks for three times its limit gets exactly the limit, and no error.
 func TestThrottledLimitsAreExact(t *testing.T) {
 	t.Parallel()
-	for _, p := range []policy.Policy{perMinute, conserved, plan} {
+	for _, p := range throttledPolicies() {
 		t.Run(p.Name, func(t *testing.T) {
 			throttled(t, 0, func(c *trial) {
 				admitted := make(map[string]int)
@@ -137,7 +142,7 @@ func TestThrottledLimitsAreExact(t *testing.T) {
 // right. The keys stay below their limit, so that a double charge would show.
 func TestThrottledPastTheDeadline(t *testing.T) {
 	t.Parallel()
-	for _, p := range []policy.Policy{perMinute, conserved, plan} {
+	for _, p := range throttledPolicies() {
 		t.Run(p.Name, func(t *testing.T) {
 			throttled(t, 50*time.Millisecond, func(c *trial) {
 				admitted, late := make(map[string]int), 0

@@ -12,6 +12,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -106,6 +107,7 @@ func TestHandoffOfALargePartition(t *testing.T) {
 
 // A node works on each partition that it is handed, so large ones must come a few at a time.
 func TestLargePartitionsAreTransferredInSmallBatches(t *testing.T) {
+	testkit.FullOnly(t)
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		const perPartition = 250
 		now := b.o.Clock.Now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -63,6 +64,7 @@ func TestReturningNodeIsSentWhatItsDiskHasLost(t *testing.T) {
 }
 
 func TestNoCountIsLostWithAnInventory(t *testing.T) {
+	testkit.FullOnly(t)
 	var forgot atomic.Bool
 	for name, fault := range map[string]func(from, to *meshNode, answered bool) (lost bool){
 		"the request is lost": func(_, _ *meshNode, answered bool) bool { return !answered },
