@@ -16,13 +16,15 @@ import (
 // decide. The policy's failure mode has then made the Decision, so the error can be ignored. If
 // ctx is canceled, the request is denied whatever the failure mode, so that disconnecting is no way
 // around a limit.
-func (n *Node) Check(ctx context.Context, r policy.Request) (policy.Decision, error) {
-	return n.impl().Engine().Check(ctx, &r)
+func (n *Node) Check(ctx context.Context, r policy.Request) (d policy.Decision, err error) {
+	err = n.impl().Engine().Check(ctx, &r, &d)
+	return d, err
 }
 
 // Allow is shorthand for Check with a policy and a key, at the policy's default cost.
-func (n *Node) Allow(ctx context.Context, policyName, key string) (policy.Decision, error) {
-	return n.Check(ctx, policy.Request{Policy: policyName, Key: key})
+func (n *Node) Allow(ctx context.Context, policyName, key string) (d policy.Decision, err error) {
+	err = n.impl().Engine().Check(ctx, &policy.Request{Policy: policyName, Key: key}, &d)
+	return d, err
 }
 
 // AllowN is Allow with a cost. With 0 units it reports whether a request of cost 1 would pass,

@@ -12,31 +12,33 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Check implements murmurate.Node.Check. It may replace a fingerprint in r with its key.
-func (e *Engine) Check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+// Check implements murmurate.Node.Check. It fills the zero decision d, because returning one
+// costs a measurable copy. It may replace a fingerprint in r with its key.
+func (e *Engine) Check(ctx context.Context, r *policy.Request, d *policy.Decision) error {
 	if r.Peek {
 		e.notePeek(r)
 	}
-	return e.run(ctx, actionOf(r), r)
+	return e.run(ctx, actionOf(r), r, d)
 }
 
 // CheckWaiting is Check for a caller that waits and retries: a denial neither starts nor
 // extends a cooldown.
-func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (policy.Decision, error) {
+func (e *Engine) CheckWaiting(ctx context.Context, r *policy.Request) (d policy.Decision, err error) {
 	a := actionOf(r)
 	a.waiting = true
-	return e.run(ctx, a, r)
+	err = e.run(ctx, a, r, &d)
+	return d, err
 }
 
 // Preview answers as CheckWaiting would, and charges nothing. A failure shows in the
 // decision's source.
-func (e *Engine) Preview(ctx context.Context, r policy.Request) policy.Decision {
+func (e *Engine) Preview(ctx context.Context, r policy.Request) (d policy.Decision) {
 	if r.Peek && r.Receipt { // the cost is charged at settlement, so one free unit is enough
 		r.Cost, r.Costs = 1, nil
 	}
 	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r)}
 	r.Peek, r.Receipt = true, false
-	d, _ := e.run(ctx, a, &r)
+	_ = e.run(ctx, a, &r, &d)
 	return d
 }
 
@@ -95,7 +97,7 @@ func (c *check) release() {
 }
 
 // run takes one request through all steps, and times it if the sampler selects it.
-func (e *Engine) run(ctx context.Context, a action, r *policy.Request) (d policy.Decision, err error) {
+func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy.Decision) error {
 	c := checkPool.Get().(*check)
 	defer c.release()
 	c.action = a
@@ -110,22 +112,22 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request) (d policy
 	}
 
 	if err := e.resolve(c, r); err != nil {
-		return d, err
+		return err
 	}
 	if r.Attributes != nil {
 		c.deadline = e.useFormerKeys(ctx, c.applied)
 	}
 	if err := e.prepare(c, r); err != nil {
-		return d, err
+		return err
 	}
 	e.route(ctx, c)
-	err = e.finish(c, r, &d)
+	err := e.finish(c, r, d)
 
 	if timed && (err == nil || e.observeFailure(ctx, err)) && weight > 0 {
 		c.sampler.record(began)
 		e.details.CheckDuration(e.Stopwatch()-began, weight)
 	}
-	return d, err
+	return err
 }
 
 // resolve sets c.applied to the policies that apply to r. The error is a policy.ErrInput.

@@ -132,8 +132,8 @@ func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters 
 func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.Decision, err error) {
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
-		d, err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request)
-		if err != nil {
+		var d policy.Decision
+		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request, &d); err != nil {
 			return d, err
 		}
 		for _, p := range e.partsFor(limiter.Reset, l, e.otherLimits(l)) {
