@@ -125,11 +125,7 @@ func TestCountsAreExactOverABadNetwork(t *testing.T) {
 		c.Await(30*time.Second, "the cluster to form", whole(c))
 		degraded := 0
 		for round := range 20 {
-			// Connected needs all six sessions to have been up for a while. Under loss, that
-			// is a matter of chance, and no deadline bounds the wait.
-			c.Loss(0)
 			c.Await(30*time.Second, "the sessions to be up", c.Connected)
-			c.Loss(0.02)
 			got := gather(t, c.Nodes(), fmt.Sprint(round), 200)
 			if got.shares > 0 {
 				degraded++
