@@ -72,4 +72,4 @@ release:
   prerelease: auto
   header: |
     See the [changelog](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/CHANGELOG.md)
-    and [how to install](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/docs/deployment.md).
+    and [how to install](https://github.com/murmurate/murmurate/blob/{{ .Tag }}/docs/start/deployment.md).

@@ -43,7 +43,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
 
 // Restore merges a backup into the cluster, which may have any size. Each counter gets the
 // higher of its count and the backup's. An override is added unless its key has one. Ended
-// periods and expired overrides are skipped. docs/backup.md has the complete rules.
+// periods and expired overrides are skipped. docs/guides/backup.md has the complete rules.
 //
 // Restore reads and verifies all of r before it changes anything. It keeps a file of more than
 // 1 MiB in Options.DataDir, or without one in os.TempDir. When it returns nil, the owners and

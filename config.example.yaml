@@ -45,7 +45,7 @@ http:
     cert: ""                # PEM files; with both, listen and admin_listen speak HTTPS
     key: ""
     client_ca: ""           # clients must then show a certificate signed by one of these
-  jwt:                      # verifies the tokens of clients, for policies with jwt:CLAIM; see docs/identity.md
+  jwt:                      # verifies the tokens of clients, for policies with jwt:CLAIM; see docs/reference/identity.md
     secret: ""              # HMAC secret of at least 16 bytes
     public_key: ""          # PEM file of public keys or certificates: RSA, ECDSA or Ed25519
     jwks_file: ""           # file with a JSON Web Key Set
@@ -80,11 +80,11 @@ cluster:
   denied_cache: true        # cache denials from other nodes for up to a second
   evict_after: 5m           # evict a node that most others cannot reach for this long
 
-redis:                      # for Redis clients, with the tokens and TLS of http; see docs/redis.md
+redis:                      # for Redis clients, with the tokens and TLS of http; see docs/reference/redis.md
   listen: ""                # such as 127.0.0.1:6379; "" is off
   max_life: 24h             # of a counter that never gets an expiry
 
-grpc:                       # Envoy's rate limit service, with the tokens and TLS of http; see docs/envoy.md
+grpc:                       # Envoy's rate limit service, with the tokens and TLS of http; see docs/reference/envoy.md
   listen: ""                # such as 127.0.0.1:8081; "" is off
   client_ca: ""             # gRPC clients must then show a certificate signed by one of these
   domains_dir: ""           # rule files of envoyproxy/ratelimit; relative to this file
@@ -102,7 +102,7 @@ grpc:                       # Envoy's rate limit service, with the tokens and TL
   limit_header: RateLimit-Limit
   remaining_header: RateLimit-Remaining
   reset_header: RateLimit-Reset
-  xds:                      # rules from a management server, instead of domains_dir; see docs/envoy-rules.md
+  xds:                      # rules from a management server, instead of domains_dir; see docs/reference/envoy-rules.md
     address: ""             # such as envoy-gateway:18001
     node_id: default
     node_metadata: ""       # KEY=VALUE,KEY=VALUE
@@ -122,11 +122,11 @@ log:
   level: info               # debug, info, warn or error
   format: text              # or json
 
-tracing:                    # OpenTelemetry; see docs/tracing.md
+tracing:                    # OpenTelemetry; see docs/reference/tracing.md
   endpoint: ""              # OTLP/HTTP collector, such as http://collector:4318; "" is OTEL_EXPORTER_OTLP_ENDPOINT, or off
   sample_ratio: 1           # fraction of the requests without a traceparent that are traced
 
-top:                        # the busiest and the most denied keys; see docs/top.md
+top:                        # the busiest and the most denied keys; see docs/reference/top.md
   enabled: true
   reveal_keys: false        # true: keep keys in memory, and show them beside their fingerprints
 

@@ -1,4 +1,4 @@
-// Bench measures Murmurate beside other servers, on loopback, and writes docs/performance.md
+// Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
 // from page.md. It needs Linux, two processors, user namespaces, taskset and redis-server 8.8
 // or later. It builds the other programs into .bin. From this directory:
 //

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	pageFile = "../docs/performance.md"
+	pageFile = "../docs/reference/performance.md"
 	// dataDir has the plots, and the figures of every round.
 	dataDir  = "../docs/benchmarks/"
 	dataFile = dataDir + "figures.json"

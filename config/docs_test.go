@@ -19,7 +19,7 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 // Every example of the page on policies can be pasted as it is.
 func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/policies.md")
+	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 // The page on policies has the defaults and the bounds that there are.
 func TestNumbersOfThePoliciesPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/policies.md")
+	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestNumbersOfThePoliciesPage(t *testing.T) {
 // The example of a file in policies_dir is one.
 func TestPolicyFileOfTheDocumentation(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reloading.md")
+	page, err := os.ReadFile("../docs/reference/reloading.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestPolicyFileOfTheDocumentation(t *testing.T) {
 
 func TestExampleOfTheGatewaysPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/gateways.md")
+	page, err := os.ReadFile("../docs/guides/gateways.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestExampleOfTheGatewaysPage(t *testing.T) {
 // is one that the page explains.
 func TestExamplesOfTheSecurityPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/security.md")
+	page, err := os.ReadFile("../docs/guides/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -106,11 +106,7 @@ func TestSchemaAcceptsWhatLoads(t *testing.T) {
 		}
 		files[path] = text
 	}
-	pages, err := filepath.Glob("../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("%v, %v", pages, err)
-	}
-	for _, path := range pages {
+	for _, path := range manualPages(t) {
 		page, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -324,4 +320,18 @@ func TestPatternsAreThoseOfTheReaders(t *testing.T) {
 			}
 		})
 	}
+}
+
+// manualPages returns the paths of the pages in docs and in its parts.
+func manualPages(t *testing.T) []string {
+	t.Helper()
+	var pages []string
+	for _, pattern := range []string{"../docs/*.md", "../docs/*/*.md"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatalf("%s: %v, %v", pattern, found, err)
+		}
+		pages = append(pages, found...)
+	}
+	return pages
 }

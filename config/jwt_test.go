@@ -75,7 +75,7 @@ func TestPoliciesWithClaimsAndBodies(t *testing.T) {
 // The only warning is the one about body:FIELD, which the page explains.
 func TestExamplesOfTheIdentityPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/identity.md")
+	page, err := os.ReadFile("../docs/reference/identity.md")
 	if err != nil {
 		t.Fatal(err)
 	}

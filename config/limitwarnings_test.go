@@ -2,7 +2,6 @@ package config
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -40,11 +39,7 @@ func TestWarningsAboutLimits(t *testing.T) {
 
 func TestDocumentedPoliciesHaveSoundLimitsAndConditions(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatal(pages, err)
-	}
-	for _, name := range append(pages, "../README.md") {
+	for _, name := range append(manualPages(t), "../README.md") {
 		page, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// pageTemplate is docs/configuration.md without the tables of settings.
+// pageTemplate is docs/reference/configuration.md without the tables of settings.
 //
 //go:embed testdata/page.md
 var pageTemplate string
@@ -21,7 +21,7 @@ var furtherReading = map[string]string{
 	"http":        "[Access control](access.md), [Rate limit headers](headers.md) and [The client's address](identity.md#the-clients-address)",
 	"http.tls":    "[Reloading certificates](reloading.md#certificates)",
 	"http.jwt":    "[Tokens](identity.md#tokens)",
-	"cluster":     "[Guarantees](guarantees.md), [Hot keys](hot-keys.md) and [Rotating the secret](privacy.md#rotating-the-secret)",
+	"cluster":     "[Guarantees](guarantees.md), [Hot keys](../internals/hot-keys.md) and [Rotating the secret](privacy.md#rotating-the-secret)",
 	"cluster.tls": "[Reloading certificates](reloading.md#certificates)",
 	"redis":       "[The Redis protocol](redis.md)",
 	"grpc":        "[Envoy's rate limit service](envoy.md)",
@@ -60,7 +60,7 @@ func TestGeneratedSettingsPage(t *testing.T) {
 		}
 		fmt.Fprintf(&tables, "| %s | %s | %s | `%s` | %s |\n", names, told.text, typeOf(s.schema, &told), value, changes)
 	}
-	generated(t, "../docs/configuration.md", []byte(strings.Replace(pageTemplate, "<!-- settings -->\n", tables.String(), 1)))
+	generated(t, "../docs/reference/configuration.md", []byte(strings.Replace(pageTemplate, "<!-- settings -->\n", tables.String(), 1)))
 }
 
 // tableHead introduces the settings of a group, or those at the top level.

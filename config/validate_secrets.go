@@ -51,7 +51,7 @@ func (v *validator) tokensWithoutSecret() {
 	remedy := "set cluster.secret, the same on every node (" + makeSecret + ")"
 	if v.Cluster.IdentityKey == "" {
 		risk += ", and receipts and leases can be forged"
-		remedy += ". That changes the identity key, so existing counters and overrides stop matching; see docs/access.md"
+		remedy += ". That changes the identity key, so existing counters and overrides stop matching; see docs/reference/access.md"
 	}
 	v.warn(path, "can be bypassed, because cluster.secret is not set: "+risk+"; "+remedy)
 }

@@ -197,8 +197,8 @@ func TestDocsShowTheExampleFiles(t *testing.T) {
 		return string(text)
 	}
 	_, code, _ := strings.Cut(read("examples/quickstart/main.go"), "package main\n")
-	if !strings.Contains(read("docs/tutorial.md"), "```go\npackage main\n"+code+"```") {
-		t.Error("docs/tutorial.md differs from examples/quickstart/main.go")
+	if !strings.Contains(read("docs/start/tutorial.md"), "```go\npackage main\n"+code+"```") {
+		t.Error("docs/start/tutorial.md differs from examples/quickstart/main.go")
 	}
 	if !strings.Contains(read("README.md"), "```yaml\n"+read("examples/murmurate.yaml")+"```") {
 		t.Error("README.md differs from examples/murmurate.yaml")

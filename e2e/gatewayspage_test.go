@@ -10,7 +10,7 @@ import (
 // Every file in docs/gateways is tested, and the page on gateways links to it.
 func TestGatewaysPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/gateways.md")
+	page, err := os.ReadFile("../docs/guides/gateways.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestGatewaysPage(t *testing.T) {
 		t.Errorf("%d files in docs/gateways, %d tested", len(files), len(tested))
 	}
 	for _, file := range files {
-		if name := filepath.Base(file); !tested[name] || !strings.Contains(string(page), "](gateways/"+name+")") {
+		if name := filepath.Base(file); !tested[name] || !strings.Contains(string(page), "](../gateways/"+name+")") {
 			t.Errorf("%s is not tested, or the page does not link to it", name)
 		}
 	}

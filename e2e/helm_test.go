@@ -264,11 +264,11 @@ func TestDeployHelmNetworkPolicy(t *testing.T) {
 	}
 }
 
-// TestDeployHelmPageExamples renders the values files in docs/kubernetes.md.
+// TestDeployHelmPageExamples renders the values files in docs/guides/kubernetes.md.
 func TestDeployHelmPageExamples(t *testing.T) {
 	deployment(t)
 	helm := newHelm(t)
-	page, err := os.ReadFile("../docs/kubernetes.md")
+	page, err := os.ReadFile("../docs/guides/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

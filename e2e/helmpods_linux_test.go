@@ -217,10 +217,10 @@ func TestDeployHelmOwnSecrets(t *testing.T) {
 	}
 }
 
-// TestDeployHelmEnvoyGateway runs a pod with the values in docs/migrate-envoy.md.
+// TestDeployHelmEnvoyGateway runs a pod with the values in docs/guides/migrate-envoy.md.
 func TestDeployHelmEnvoyGateway(t *testing.T) {
 	deployment(t)
-	_, values, _ := strings.Cut(fileText(t, "../docs/migrate-envoy.md"), "```yml\n")
+	_, values, _ := strings.Cut(fileText(t, "../docs/guides/migrate-envoy.md"), "```yml\n")
 	values, _, _ = strings.Cut(values, "```")
 	// There is no Envoy Gateway, so the pod gets no rules, and must be ready without them.
 	values = strings.NewReplacer("envoy-gateway:18001", "127.0.0.1:18001", "health_requires_rules: true", "health_requires_rules: false").Replace(values)

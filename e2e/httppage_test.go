@@ -26,7 +26,7 @@ var (
 // with the page's configuration, answer what the page says.
 func TestHTTPPage(t *testing.T) {
 	t.Parallel()
-	const file = "../docs/http.md"
+	const file = "../docs/reference/http.md"
 	page, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

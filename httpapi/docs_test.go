@@ -15,14 +15,14 @@ import (
 // pages of their own.
 func TestHTTPPageHasEverything(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../docs/http.md")
+	text, err := os.ReadFile("../docs/reference/http.md")
 	testkit.Must(t, err)
-	headers, err := os.ReadFile("../docs/headers.md")
+	headers, err := os.ReadFile("../docs/reference/headers.md")
 	testkit.Must(t, err)
 	page, document := string(text)+string(headers), described(t, false)
 	need := func(what string) { // alone, or with a method or query beside it
 		if !strings.Contains(page, "`"+what+"`") && !strings.Contains(page, "`"+what+" ") && !strings.Contains(page, " "+what+"`") {
-			t.Errorf("docs/http.md does not say `%s`", what)
+			t.Errorf("docs/reference/http.md does not say `%s`", what)
 		}
 	}
 	for path := range document.Paths.Map() {
@@ -49,7 +49,7 @@ var jsonBlock = regexp.MustCompile("(?ms)^```json\n(.*?)^```$")
 // What the page on policies shows of a check is one.
 func TestChecksOfThePoliciesPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/policies.md")
+	page, err := os.ReadFile("../docs/reference/policies.md")
 	testkit.Must(t, err)
 	checks := 0
 	for _, block := range jsonBlock.FindAllSubmatch(page, -1) {

@@ -25,7 +25,7 @@ var (
 // of the examples.
 func TestCostsPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/costs.md")
+	page, err := os.ReadFile("../docs/reference/costs.md")
 	testkit.Must(t, err)
 	var calls, answers []string
 	file := filepath.Join(t.TempDir(), "page.yaml")

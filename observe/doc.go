@@ -7,5 +7,5 @@
 // fill of the tables, is read at each scrape through the functions in [Options].
 //
 // The number of series is bounded whatever is configured or sent, and a rate-limit key
-// is never a label. docs/metrics.md lists the metrics and the bounds.
+// is never a label. docs/reference/metrics.md lists the metrics and the bounds.
 package observe

@@ -48,7 +48,7 @@ var curl = regexp.MustCompile(`^curl (?:-X (\w+) )?'?localhost:7380([^\s']+)'?(?
 // Every command of the section on overrides at run time can be typed as it is.
 func TestOverrideExamplesOfTheDocumentation(t *testing.T) {
 	t.Parallel()
-	content, err := os.ReadFile("../../docs/overrides.md")
+	content, err := os.ReadFile("../../docs/reference/overrides.md")
 	if err != nil {
 		t.Fatal(err)
 	}

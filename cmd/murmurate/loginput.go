@@ -151,7 +151,7 @@ func (in *logInput) read(source logSource, options accesslog.Options, progress l
 		return fmt.Errorf("%s: %w; check that --log-format is the format that wrote this file, or leave the file out", source.name, err)
 	case unreadable:
 		return fmt.Errorf("%s: %w; if nginx or Apache wrote it, give its format with --log-format; "+
-			"otherwise leave the file out, or see docs/logs.md for the formats and for --field", source.name, err)
+			"otherwise leave the file out, or see docs/reference/logs.md for the formats and for --field", source.name, err)
 	case errors.Is(err, accesslog.ErrNoRequests):
 		in.warnings = append(in.warnings, source.name+" is empty") // as a log is after rotation
 	case err != nil:

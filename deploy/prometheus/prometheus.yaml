@@ -1,4 +1,4 @@
-# Scrapes three nodes and evaluates the alerts. See docs/operations.md.
+# Scrapes three nodes and evaluates the alerts. See docs/guides/operations.md.
 #
 #   prometheus --config.file=deploy/prometheus/prometheus.yaml
 global:

@@ -4,6 +4,6 @@
 //	import _ "github.com/murmurate/murmurate/server/redis"
 //
 // A server then answers Redis clients on redis.listen, with the tokens and certificates of its
-// HTTP API; docs/redis.md lists the commands. The package exports nothing. It is separate so that
+// HTTP API; docs/reference/redis.md lists the commands. The package exports nothing. It is separate so that
 // other programs do not link the protocol.
 package redis

@@ -1,4 +1,4 @@
-# See docs/kubernetes.md in the repository.
+# See docs/guides/kubernetes.md in the repository.
 
 # Three pods keep their majority if any one fails. At most 100.
 replicaCount: 3
@@ -13,7 +13,7 @@ imagePullSecrets: []
 # Replaces the name of the Service and the other objects.
 fullnameOverride: ""
 
-# The configuration file (docs/configuration.md), without addresses and secrets.
+# The configuration file (docs/reference/configuration.md), without addresses and secrets.
 # Changes to policies and to the settings marked "live" there reload in the running
 # pods. Any other change replaces the pods one at a time.
 config:
@@ -23,12 +23,12 @@ config:
 # A ConfigMap of yours with further policies, one per key, such as login.yaml.
 policiesConfigMap: ""
 
-# Answers Redis clients on this port of the Service (docs/redis.md).
+# Answers Redis clients on this port of the Service (docs/reference/redis.md).
 redis:
   enabled: false
   port: 6379
 
-# Serves Envoy's rate limit service on this port of the Service (docs/envoy.md). It
+# Serves Envoy's rate limit service on this port of the Service (docs/reference/envoy.md). It
 # needs one source of rules: domains, domainsConfigMap or config.grpc.xds.
 grpc:
   enabled: false
@@ -101,7 +101,7 @@ shutdownDelaySeconds: 5
 # grace period is the sum of both, plus 5 seconds.
 shutdownTimeoutSeconds: 20
 
-# A node sizes its table from the memory limit (docs/resources.md). There is no
+# A node sizes its table from the memory limit (docs/reference/resources.md). There is no
 # CPU limit, because a throttled node delays the checks of its keys.
 resources:
   requests:

@@ -17,7 +17,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// The limits in docs/envoy.md.
+// The limits in docs/reference/envoy.md.
 const (
 	maxMessageBytes = 256 << 10
 	maxHeaderBytes  = 32 << 10

@@ -8,5 +8,5 @@
 //     charging, limits.go asks the limiter instead.
 //  4. report.go tells the metrics and the span, and response.go builds the answer.
 //
-// Package rules loads and matches the rules. docs/envoy.md describes the behavior.
+// Package rules loads and matches the rules. docs/reference/envoy.md describes the behavior.
 package envoy

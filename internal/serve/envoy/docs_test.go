@@ -89,7 +89,7 @@ func yamlBlocks(t *testing.T, page string) (blocks []string) {
 
 func TestDocsEnvoySnippetsPassEnvoysValidation(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../../../docs/*envoy*.md")
+	pages, err := filepath.Glob("../../../docs/*/*envoy*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestDocsEnvoySnippetsPassEnvoysValidation(t *testing.T) {
 
 func TestDocsValidationReachesNestedTypedConfig(t *testing.T) {
 	t.Parallel()
-	blocks := yamlBlocks(t, "../../../docs/envoy.md")
+	blocks := yamlBlocks(t, "../../../docs/reference/envoy.md")
 	if _, err := compile(rules.Options{}, blocks[0]); err != nil {
 		t.Errorf("the page's rule file: %v", err)
 	}

@@ -293,13 +293,13 @@ func TestReports(t *testing.T) {
 }
 
 func TestEveryCommandIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/redis.md")
+	page, err := os.ReadFile("../../../docs/reference/redis.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range CommandNames()[1:] {
 		if name = "`" + strings.ToUpper(name); !strings.Contains(string(page), name+"`") && !strings.Contains(string(page), name+" ") {
-			t.Errorf("docs/redis.md lacks %s`", name)
+			t.Errorf("docs/reference/redis.md lacks %s`", name)
 		}
 	}
 }

@@ -6,5 +6,5 @@
 // (batch.go), and their replies to the client in one write (conn.go).
 //
 // Replies and error texts are those of Redis 8.8. Only integers can be stored, and a transaction
-// is atomic for each of its keys, not across them. docs/redis.md is the reference.
+// is atomic for each of its keys, not across them. docs/reference/redis.md is the reference.
 package resp

@@ -2,7 +2,7 @@ package resp
 
 import "time"
 
-// The limits on memory. docs/redis.md states them.
+// The limits on memory. docs/reference/redis.md states them.
 const (
 	// readSize is the input buffer of a connection. It grows to pipelineReadSize for a client
 	// that fills it, and beyond that only while one command needs it.

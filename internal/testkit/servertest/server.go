@@ -108,11 +108,11 @@ func (s *Server) Expect(path string, texts ...string) {
 	}
 }
 
-// ExpectDocumentedMetrics compares the metrics whose names match prefix with docs/metrics.md.
+// ExpectDocumentedMetrics compares the metrics whose names match prefix with docs/reference/metrics.md.
 // The calling package must be two directories below the root.
 func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	s.t.Helper()
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	testkit.Must(s.t, err)
 	unseen := make(map[string]bool)
 	for _, m := range regexp.MustCompile("(?m)^\\| `(murmurate_"+prefix+"_\\w+)` \\| (\\w+) ").FindAllStringSubmatch(string(page), -1) {
@@ -120,11 +120,11 @@ func (s *Server) ExpectDocumentedMetrics(prefix string) {
 	}
 	for _, m := range regexp.MustCompile(`# TYPE (murmurate_`+prefix+`_\w+ \w+)`).FindAllStringSubmatch(s.Get("/metrics"), -1) {
 		if !unseen[m[1]] {
-			s.t.Errorf("docs/metrics.md lacks %s", m[1])
+			s.t.Errorf("docs/reference/metrics.md lacks %s", m[1])
 		}
 		delete(unseen, m[1])
 	}
 	if len(unseen) > 0 {
-		s.t.Errorf("docs/metrics.md lists %v, which the scrape lacks", unseen)
+		s.t.Errorf("docs/reference/metrics.md lists %v, which the scrape lacks", unseen)
 	}
 }

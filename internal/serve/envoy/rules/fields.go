@@ -117,7 +117,7 @@ func advice(unknown string) string {
 			return "write " + name
 		}
 	}
-	return "remove it, or use a field from docs/envoy-rules.md"
+	return "remove it, or use a field from docs/reference/envoy-rules.md"
 }
 
 // misplaced reports a known field that has no meaning where it is.
