@@ -130,6 +130,11 @@ top:                        # the busiest and the most denied keys; see docs/ref
   enabled: true
   reveal_keys: false        # true: keep keys in memory, and show them beside their fingerprints
 
+webhook:                    # receives an event when usage reaches a limit's notify_at
+  url: ""                   # such as https://billing.example.com/hooks/limits; "" sends none
+  secret: ""                # signs the events: echo "whsec_$(openssl rand -base64 32)"
+  include_keys: false       # true: an event has the key beside its fingerprint
+
 policies_dir: ""            # one more policy per .yaml, .yml, .json or .toml file; relative to this file
 
 # A policy selects requests and says what they are charged. A check that names
@@ -238,6 +243,39 @@ policies:
       body: '{"error": "busy", "retry_in": {{retry_after}}}'
       content_type: application/json
       headers: [{name: X-Error, value: busy}]
+
+  # A monthly budget in dollars. Checks and settlements give token counts, which are priced.
+  - name: llm
+    match: {path: /v1/chat, method: [POST]}
+    key: [attr:team]
+    durable: false                    # remove this once node.data_dir is set
+    limits:
+      - name: budget
+        algorithm: quota
+        rate: 249.50/month            # 249.50/lifetime never resets
+        unit: usd                     # a currency code; any other word is a label
+        notify_at: [80%, 100%]        # each causes one event for each key and period
+        soft: false                   # true: never denies, and reports the excess
+        anchor_from: attr:billing_day # the customer's own first day of the month
+        starts_at: "09:00"            # local time; default: midnight
+    prices:
+      by: attr:model
+      per: 1M                         # default: 1
+      default: large                  # for other models; default: they are refused
+      sets:
+        - {name: small, costs: {input_tokens: 0.15, output_tokens: 0.60}}
+        - {name: large, costs: {input_tokens: 2.50, output_tokens: 10}}
+
+  # A client that probes for secrets is banned from the whole site, for longer each time.
+  - name: probes
+    match: {path: /.env}
+    key: [ip]
+    limits:
+      - {algorithm: sliding_log, rate: 2/h}
+    cooldown:
+      for: [1min, 10min, 1d]
+      forget_after: 7d                # the list starts over after this quiet time; default: 1d
+      covers: {path: /**}             # denied during a ban, but not counted
 
   # A dry run: counts and reports what it would deny, but denies nothing.
   - name: signup

@@ -18,6 +18,7 @@ type Config struct {
 	Log     Log     `yaml:"log"`
 	Tracing Tracing `yaml:"tracing"`
 	Top     Top     `yaml:"top"`
+	Webhook Webhook `yaml:"webhook"`
 	// PoliciesDir, if not empty, is a directory with one more policy in each file. Load
 	// appends them to Policies, in the order of the file names.
 	PoliciesDir string   `yaml:"policies_dir"`

@@ -18,9 +18,17 @@ func (d *document) decode(n *configfile.Node, s *schema, path string, dst reflec
 	switch {
 	case n.Kind == configfile.Null:
 		return false
-	case s.short != "" && n.Scalar():
-		short := s.fields[s.short]
-		return d.decodeScalar(n, short, join(path, s.short), dst.FieldByIndex(short.field))
+	case s.short != "" && (n.Scalar() || n.Kind == configfile.List && s.fields[s.short].doc.steps):
+		return d.decodeSetting(n, s.fields[s.short], join(path, s.short), dst)
+	case dst.Kind() == reflect.Pointer:
+		value := reflect.New(dst.Type().Elem())
+		if !d.decode(n, s, path, value.Elem()) {
+			return false
+		}
+		dst.Set(value)
+		return true
+	case s.kind == priceMap:
+		return d.decodePrices(n, s, path, dst)
 	case s.kind == group:
 		return d.decodeGroup(n, s, path, dst)
 	case s.kind == list:
@@ -43,23 +51,25 @@ func (d *document) decodeScalar(n *configfile.Node, s *schema, path string, dst 
 		dst.SetString(s.normalize(written))
 		return true
 	}
-	if whole, fraction, _ := strings.Cut(written, "."); n.Kind == configfile.Number && fraction == "000" {
-		written = whole // JSON and TOML have no thousands separator to confuse it with
-	}
-	value, err := s.parse(written)
+	value, err := s.parse(unambiguous(n, written))
 	if err != nil {
 		d.fault(int(n.Line), path, "%s", d.env.explain(path, err.Error()))
 		return false
-	}
-	if dst.Kind() == reflect.Pointer {
-		dst.Set(reflect.New(dst.Type().Elem()))
-		dst = dst.Elem()
 	}
 	if i, ok := value.(int64); ok && dst.OverflowInt(i) {
 		value = math.MaxInt // for validation to report the bound
 	}
 	dst.Set(reflect.ValueOf(value).Convert(dst.Type()))
 	return true
+}
+
+// unambiguous removes the trailing zeros from a number such as 1.000 in JSON or TOML, where the
+// point cannot be a thousands separator.
+func unambiguous(n *configfile.Node, written string) string {
+	if _, fraction, _ := strings.Cut(written, "."); n.Kind == configfile.Number && len(fraction) == 3 && bareNumber.MatchString(written) {
+		return strings.TrimSuffix(strings.TrimRight(written, "0"), ".")
+	}
+	return written
 }
 
 // ignoredName matches the top-level names that are not settings: places for
@@ -85,7 +95,7 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 			d.faultBeside(int(entry.Line), join(path, entry.Key), "is already set on line %d", first.Line)
 		default:
 			at, value := join(path, entry.Key), dst.FieldByIndex(field.field)
-			if d.decode(entry, field, at, value) && isProtection(at) {
+			if d.decodeSetting(entry, field, at, dst) && isProtection(at) {
 				d.explicit[at] = true
 			}
 			d.checkEmpty(entry, field, at, value)
@@ -162,7 +172,7 @@ func hasSetting(n *configfile.Node, s *schema) bool {
 	return slices.ContainsFunc(n.Children, func(entry configfile.Node) bool { return s.fields[entry.Key] != nil })
 }
 
-var kindNames = map[kind]string{text: "a string", number: "a number", boolean: "true or false", duration: "a duration", ratio: "a number"}
+var kindNames = map[kind]string{text: "a string", number: "a number", boolean: "true or false", duration: "a duration", ratio: "a number", amount: "an amount"}
 
 // describe names a node in an error.
 func describe(n *configfile.Node) string {

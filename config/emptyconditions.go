@@ -32,7 +32,7 @@ func isCondition(s *schema, path string) bool {
 
 // checkEmpty warns if n, which has been decoded into dst, is an empty condition.
 func (d *document) checkEmpty(n *configfile.Node, s *schema, path string, dst reflect.Value) {
-	empty := s.kind == group && len(n.Children) == 0 || (s.kind == text || s.kind == list) && dst.Len() == 0
+	empty := s.kind == group && len(n.Children) == 0 || (dst.Kind() == reflect.String || dst.Kind() == reflect.Slice) && dst.Len() == 0
 	if !empty || !isCondition(s, path) {
 		return
 	}

@@ -26,6 +26,10 @@ type about struct {
 	nonempty bool
 	// sources is set if the value lists key sources, such as "header:X-Api-Key | ip".
 	sources bool
+	// money is set if a number of a limit may be an amount, and weekday if it may be a weekday's name.
+	money, weekday bool
+	// steps is set if a cooldown's duration may be a list.
+	steps bool
 }
 
 // summary describes the setting in an error.
@@ -71,6 +75,7 @@ var settingFields = map[string]about{
 	"Config.limiter":      {text: "The table of counters."},
 	"Config.log":          {text: "Logging to standard error."},
 	"Config.tracing":      {text: "OpenTelemetry traces of the HTTP API and the Envoy service."},
+	"Config.webhook":      {text: "Where the node sends an event when a key's usage reaches one of a limit's notify_at thresholds."},
 	"Config.top":          {text: "The lists of the busiest and the most denied keys."},
 	"Config.policies_dir": {text: "A directory with one additional policy per file (.yaml, .yml, .json or .toml). A relative path starts from the directory of the configuration file."},
 	"Config.policies":     {text: "The rate limit policies. If there are none, a built-in policy named default allows 100/min for each key with a sliding_window."},
@@ -187,6 +192,10 @@ var settingFields = map[string]about{
 	"Tracing.endpoint": {text: "The base URL of an OTLP/HTTP collector, such as http://collector:4318. If empty, OTEL_EXPORTER_OTLP_ENDPOINT is used; without either, tracing is off. none turns it off in any case.",
 		pattern: orEmpty(whole(anyCase("none")) + `|^` + anyCase("https?") + `://[^/?#@\s]+(/[^?#]*)?$`)},
 	"Tracing.sample_ratio": {text: "The fraction of requests without a traceparent header that are traced. Other requests follow their caller's decision."},
+
+	"Webhook.url":          {text: "The http or https URL that receives each event as a POST, signed as the Standard Webhooks specification describes. If empty, no events are sent.", pattern: `^$|^` + anyCase(`https?`) + `://\S+$`},
+	"Webhook.secret":       {text: "The signing secret: whsec_ followed by 24 to 64 random bytes in base64. Required with url."},
+	"Webhook.include_keys": {text: "Whether an event has the rate-limit key beside its fingerprint."},
 
 	"Top.enabled":     {text: "Whether the node counts the checks that it receives for GET /v1/top, murmurate top and the dashboard."},
 	"Top.reveal_keys": {text: "Whether those lists show keys beside their fingerprints. The node then keeps keys in memory for about an hour, and sends them to other nodes that have this setting."},

@@ -19,7 +19,7 @@ func JSONSchema() ([]byte, error) {
 	file := w.group(root, "")
 	file.Schema = "https://json-schema.org/draft/2020-12/schema"
 	file.Title = "Configuration of murmurate"
-	file.Patterned = map[string]bool{ignoredName.String(): true}
+	file.Patterned = map[string]any{ignoredName.String(): true}
 	w.defs["placeholder"] = &jsonSchema{Type: "string", Pattern: placeholderPattern}
 	w.defs["boolean"] = &jsonSchema{AnyOf: []*jsonSchema{
 		{Type: "boolean"},
@@ -52,7 +52,7 @@ type jsonSchema struct {
 	Required    []string               `json:"required,omitempty"`
 	AnyOf       []*jsonSchema          `json:"anyOf,omitempty"`
 	Properties  map[string]*jsonSchema `json:"properties,omitempty"`
-	Patterned   map[string]bool        `json:"patternProperties,omitempty"`
+	Patterned   map[string]any         `json:"patternProperties,omitempty"`
 	Additional  *bool                  `json:"additionalProperties,omitempty"`
 	Defs        map[string]*jsonSchema `json:"$defs,omitempty"`
 }
@@ -61,7 +61,7 @@ type jsonSchema struct {
 var elementNames = map[string]string{
 	"Policy": "policy", "Field": "field", "RegexField": "regex_field", "LimitSpec": "limit", "TierSet": "tier",
 	"Override": "override", "Exemption": "exemption", "MethodCost": "method_cost", "NamedCost": "named_cost",
-	"JWTIssuer": "jwt_issuer",
+	"JWTIssuer": "jwt_issuer", "PriceSet": "price_set",
 }
 
 // schemaWriter turns the schema of this package into one in JSON.
@@ -101,6 +101,8 @@ func (w *schemaWriter) field(s *schema, path string) *jsonSchema {
 	case group:
 		j = w.group(s, path)
 		j.Type = []string{"object", "null"} // everything in it may be commented out
+	case priceMap:
+		j = &jsonSchema{Type: "object", Patterned: map[string]any{namePattern: scalar(amount, &doc)}, Additional: new(false)}
 	case list:
 		several := &jsonSchema{Type: []string{"array", "null"}}
 		if doc.nonempty {
@@ -143,6 +145,10 @@ func scalar(k kind, doc *about) *jsonSchema {
 	switch {
 	case k == boolean:
 		forms = []*jsonSchema{{Ref: "#/$defs/boolean"}}
+	case k == amount:
+		forms = []*jsonSchema{{Type: []string{"number", "string"}, Minimum: new(int64(0)), Pattern: sizePattern}}
+	case doc.money:
+		forms = []*jsonSchema{{Type: []string{"number", "string"}, Minimum: new(int64(0)), Maximum: &doc.max, Pattern: sizePattern}}
 	case k == number:
 		forms = []*jsonSchema{{Type: []string{"integer", "string"}, Minimum: &doc.min, Maximum: &doc.max, Pattern: sizePattern}}
 	case k == ratio:
@@ -153,6 +159,12 @@ func scalar(k kind, doc *about) *jsonSchema {
 		forms = []*jsonSchema{{Type: "string", Pattern: doc.pattern}}
 	default: // YAML reads unquoted text such as 123 or true as another type
 		return &jsonSchema{AnyOf: []*jsonSchema{{Type: []string{"string", "number", "boolean"}}}}
+	}
+	if doc.weekday {
+		forms = append(forms, &jsonSchema{Type: "string", Pattern: weekdayPattern})
+	}
+	if doc.steps {
+		forms = append(forms, &jsonSchema{Type: "array", MinItems: 1, Items: scalar(k, &about{pattern: doc.pattern})})
 	}
 	return &jsonSchema{AnyOf: append(forms, &jsonSchema{Ref: "#/$defs/placeholder"})}
 }

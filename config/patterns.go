@@ -21,12 +21,18 @@ var (
 	calendarUnits = anyCase(`mo|months?|monthly|y|yrs?|years?|yearly`)
 	durations     = `([0-9]+(\.[0-9]+)?\s*(m|` + anyCase(`ns|us|µs|ms|msecs?|milliseconds?`) + `|` + fixedUnits + `)\s*)+`
 	period        = `(` + fixedUnits + `|(1\s*)?` + calendarUnits + `|` + durations + `)`
+	limitPeriod   = `(` + period + `|` + anyCase(`lifetime`) + `)`
+
+	unitPattern      = whole(`[A-Za-z][A-Za-z0-9_.-]*`)
+	percentPattern   = whole(`([1-9][0-9]{0,2}|1000)\s*%`)
+	timeOfDayPattern = whole(`([01]?[0-9]|2[0-3]):[0-5][0-9](:00)?`)
+	weekdayPattern   = whole(anyCase(`(mon|fri|sun)(day)?|tue(sday)?|wed(nesday)?|thu(rsday)?|sat(urday)?`))
 
 	sizePattern     = whole(size)
 	ratioPattern    = whole(`([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?`)
 	periodPattern   = whole(period)
 	durationPattern = whole(durations)
-	ratePattern     = whole(size + `\s*` + anyCase(`r|reqs?|requests?`) + `?((\s*/\s*|\s+` + anyCase(`per|every`) + `\s+)` + period +
+	ratePattern     = whole(size + `\s*` + anyCase(`r|reqs?|requests?`) + `?((\s*/\s*|\s+` + anyCase(`per|every`) + `\s+)` + limitPeriod +
 		`|r/m|` + anyCase(`rps|rpm`) + `)`)
 
 	keyPattern = alternatives(anyCase(`ip`) + `(/[0-9]+){0,2}|` + anyCase(`method|global`) + `|` +

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -73,12 +74,13 @@ func (b *builder) fault(field, format string, args ...any) {
 
 func (b *builder) build(written *Policy) policy.Policy {
 	limits, counts := policy.SplitCounts(written.Limits)
+	limits, anchors := policy.SplitAnchors(limits)
 	p := policy.Policy{
 		Counts:   counts,
 		Name:     written.Name,
 		Match:    written.Match,
 		Key:      written.Key,
-		Limits:   b.limits("limits", limits, written.Durable),
+		Limits:   b.limits("limits", limits, written.Durable, nil),
 		Tiers:    policy.Tiers{By: written.Tiers.By},
 		Exempt:   written.Exempt,
 		Cost:     b.cost(&written.Cost),
@@ -87,16 +89,18 @@ func (b *builder) build(written *Policy) policy.Policy {
 		Deny:     written.Deny,
 
 		RequireKey: written.RequireKey,
+		Anchors:    anchors,
+		Prices:     b.prices(&written.Prices),
 	}
 	for i, set := range written.Tiers.Sets {
-		limits := b.limits(fmt.Sprintf("tiers.sets[%d].limits", i), set.Limits, written.Durable)
+		limits := b.limits(fmt.Sprintf("tiers.sets[%d].limits", i), set.Limits, written.Durable, &p)
 		p.Tiers.Sets = append(p.Tiers.Sets, policy.TierSet{Name: set.Name, Limits: limits})
 	}
 	p.Overrides = slices.Grow(p.Overrides, len(written.Overrides))
 	for i, o := range written.Overrides {
 		p.Overrides = append(p.Overrides, policy.Override{
 			Key: o.Key, KeyPrefix: o.KeyPrefix, CIDR: o.CIDR, Unlimited: o.Unlimited, Blocked: o.Blocked,
-			Limits: b.limits(indexed("overrides", i)+".limits", o.Limits, written.Durable),
+			Limits: b.limits(indexed("overrides", i)+".limits", o.Limits, written.Durable, &p),
 		})
 	}
 	if written.Durable != nil && *written.Durable && noneCanBeDurable(written) {
@@ -139,23 +143,48 @@ func noneCanBeDurable(written *Policy) bool {
 }
 
 // standIn replaces an invalid limit, so that the rest of its policy can still be
-// validated. Its count is 0, so no cost is reported as too large for it.
-var standIn = limiter.Limit{Algorithm: limiter.SlidingWindow, Period: time.Second}
+// validated. Its count is 0, so no cost is reported as too large for it. It keeps the
+// unit, which costs and prices refer to, and has a period that anchor_from accepts.
+func standIn(spec *policy.LimitSpec, like *limiter.Limit) limiter.Limit {
+	l := limiter.Limit{Name: spec.Name, Algorithm: limiter.FixedWindow, Period: 7 * 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Week}
+	if l.Unit, l.UnitName = policy.ParseUnit(spec.Unit); spec.Unit == "" || l.Validate() != nil {
+		l.Unit, l.UnitName = like.Unit, like.UnitName
+	}
+	return l
+}
+
+// inherited returns the settings that a tier or an override of p takes from the named limit, as an
+// argument for [policy.LimitSpec.LimitLike]. They are a currency or label, soft, and a billing
+// period. A limit without those passes on nothing, not even its time zone.
+func inherited(p *policy.Policy, name string) limiter.Limit {
+	like := limiter.Limit{Algorithm: limiter.Quota}
+	if p == nil || p.LimitNamed(name) == nil {
+		return like
+	}
+	own := p.LimitNamed(name)
+	if like.Soft = own.Soft; own.UnitName != "" {
+		like.Unit, like.UnitName = own.Unit, own.UnitName
+	}
+	anchored := slices.ContainsFunc(p.Anchors, func(a policy.AnchorFrom) bool { return a.Limit == own.Name })
+	if anchored || own.StartsAt != 0 || own.Calendar == limiter.Week && own.Anchor != 0 {
+		like.Calendar, like.Zone, like.Anchor, like.StartsAt = own.Calendar, own.Zone, own.Anchor, own.StartsAt
+	}
+	return like
+}
 
 // limits converts the list of limits at path. A limit without a durable setting takes the
-// policy's, if its algorithm allows. If the policy has none, only quotas are durable.
-func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool) []limiter.Limit {
+// policy's, if its algorithm allows. If the policy has none, only quotas are durable. replaced
+// is the policy whose limits these replace, or nil for a policy's own limits.
+func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, replaced *policy.Policy) []limiter.Limit {
 	limits := make([]limiter.Limit, len(specs))
 	for i := range specs {
 		spec, at := &specs[i], indexed(path, i)
-		limit, err := b.limit(*spec)
+		like := inherited(replaced, spec.Name)
+		limit, err := b.limit(*spec, &like)
 		// If the burst could not be decoded, the capacity would be too low and cause more errors.
-		if err != nil || spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst") {
-			limit = standIn
-			limit.Name = spec.Name
-			limit.Unit, _ = limiter.ParseUnit(spec.Unit) // a named cost may refer to it
-		}
 		switch {
+		case err != nil, spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst"):
+			limit = standIn(spec, &like)
 		case spec.Durable != nil:
 		case durable != nil:
 			limit.Durable = *durable && limit.Algorithm.Windowed()
@@ -187,17 +216,21 @@ func (b *builder) needsDataDir(at string, ofLimit, ofPolicy *bool) {
 	}
 }
 
-// limit is spec.Limit, but it loads each time zone only once. Loading a zone
+// limit is spec.LimitLike, but it loads each time zone only once. Loading a zone
 // reads a file, and the result takes kilobytes.
-func (b *builder) limit(spec policy.LimitSpec) (limiter.Limit, error) {
+func (b *builder) limit(spec policy.LimitSpec, like *limiter.Limit) (limiter.Limit, error) {
+	if spec.Algorithm == "" { // a file must give it, so report that
+		spec.Unit = cmp.Or(spec.Unit, like.UnitName)
+		return spec.Limit()
+	}
 	zone := b.zones[spec.Timezone]
 	if zone != nil {
 		spec.Timezone = "UTC" // needs no loading
 	}
-	limit, err := spec.Limit()
+	limit, err := spec.LimitLike(like)
 	if zone != nil {
 		limit.Zone = zone
-	} else if limit.Zone != nil {
+	} else if limit.Zone != nil && spec.Timezone != "" {
 		b.zones[spec.Timezone] = limit.Zone
 	}
 	return limit, err
@@ -216,4 +249,14 @@ func (b *builder) cost(written *Cost) policy.Cost {
 		}
 	}
 	return cost
+}
+
+func (b *builder) prices(written *Prices) policy.Prices {
+	prices := policy.Prices{By: written.By, Default: written.Default, Sets: written.Sets}
+	if written.Per != nil {
+		if prices.Per = *written.Per; prices.Per == 0 { // which would be the default
+			b.fault("prices.per", "must be at least 1, got 0")
+		}
+	}
+	return prices
 }

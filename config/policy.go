@@ -41,6 +41,20 @@ type Policy struct {
 	DenyStatus *int `yaml:"deny_status,omitempty"`
 	// Deny customizes the body and headers of a denial.
 	Deny policy.Denial `yaml:"deny,omitempty"`
+	// Prices turn named costs into the amount that money limits are charged.
+	Prices Prices `yaml:"prices,omitempty"`
+}
+
+// Prices are the prices of a policy. See [policy.Prices].
+type Prices struct {
+	// By is the source of the name of a request's set, such as attr:model.
+	By string `yaml:"by,omitempty"`
+	// Per is the number of units that each price is for. It is at least 1, and nil means 1.
+	Per *int64 `yaml:"per,omitempty"`
+	// Default names the set for requests that name none or an unknown one.
+	Default string `yaml:"default,omitempty"`
+	// Sets are the price lists.
+	Sets []policy.PriceSet `yaml:"sets,omitempty"`
 }
 
 // Tiers are the tiers of a policy.

@@ -3,6 +3,7 @@ package config
 import (
 	"io"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -34,6 +35,10 @@ func (c *Config) Redacted() *Config {
 	hide(&shown.Cluster.SecondarySecret)
 	hide(&shown.Cluster.IdentityKey)
 	hide(&shown.GRPC.XDS.Headers)
+	hide(&shown.Webhook.Secret)
+	if address, query, _ := strings.Cut(c.Webhook.URL, "?"); query != "" { // hosted functions take a token there
+		shown.Webhook.URL = address + "?" + Hidden
+	}
 	for _, tokens := range []*[]string{&shown.HTTP.AuthTokens, &shown.HTTP.CheckTokens} {
 		*tokens = slices.Clone(*tokens)
 		for i := range *tokens {
@@ -59,8 +64,13 @@ func hideExemptions(policies []Policy) []Policy {
 			})
 		}
 	}
+	exempts := func(value string) bool { return exempting[value] }
 	for i := range policies {
-		hideValues(&policies[i].Match, func(value string) bool { return exempting[value] })
+		hideValues(&policies[i].Match, exempts)
+		if c := &policies[i].Cooldown; c.Covers != nil {
+			c.Covers = new(*c.Covers)
+			hideValues(c.Covers, exempts)
+		}
 	}
 	return policies
 }
@@ -107,6 +117,9 @@ func (v *validator) hiddenValues() {
 	for i := range v.Policies {
 		p, path := &v.Policies[i], indexed("policies", i)
 		check(path+".match", &p.Match)
+		if p.Cooldown.Covers != nil {
+			check(path+".cooldown.covers", p.Cooldown.Covers)
+		}
 		for j := range p.Exempt {
 			check(indexed(path+".exempt", j), &p.Exempt[j].Match)
 		}

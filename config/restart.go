@@ -17,7 +17,7 @@ func (c *Config) reloadable(next *Config, path string) bool {
 		return false
 	case path == grpcClientCAPath:
 		return c.HTTP.TLS.Cert != "" && next.HTTP.TLS.Cert != ""
-	case parent(path) == "grpc", path == "redis.max_life":
+	case parent(path) == "grpc", parent(path) == "webhook", path == "redis.max_life":
 		return true
 	case strings.HasPrefix(path, "http.tls."): // turning TLS on or off needs a restart
 		return c.HTTP.TLS.Cert != "" && next.HTTP.TLS.Cert != ""
@@ -31,7 +31,7 @@ func (c *Config) reloadable(next *Config, path string) bool {
 // effect only after a restart, in the order of the file.
 //
 // These can be reloaded: the policies, policies_dir, log.level, the tokens,
-// http.inline_limits, http.jwt, top, redis.max_life, how the Envoy service counts and
+// http.inline_limits, http.jwt, top, webhook, redis.max_life, how the Envoy service counts and
 // answers, and the certificates. Turning TLS on or off needs a restart.
 func (c *Config) NeedRestart(next *Config) []string {
 	var names []string

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 // kind is the type of a setting.
@@ -18,7 +20,9 @@ const (
 	number // whole and not negative
 	boolean
 	duration
-	ratio // from 0 to 1
+	ratio    // from 0 to 1
+	amount   // of money
+	priceMap // amounts by the name of a cost
 )
 
 // schema describes a setting, and is derived from its Go type. The yaml tag gives the
@@ -30,7 +34,7 @@ type schema struct {
 	about  string             // the key in fields, TYPE.NAME; list elements inherit it
 	doc    about              // the entry in fields; list elements inherit it
 	field  []int              // of a setting: its index in the struct of its group
-	elem   *schema            // of a list
+	elem   *schema            // of a list or a priceMap
 	goType string             // of a group: the name of its struct
 	short  string             // of a group: the name of the setting that may be written alone
 	names  []string           // of a group, in the order of its struct
@@ -46,6 +50,8 @@ func schemaOf(t reflect.Type) *schema {
 	switch {
 	case t == durationType:
 		return &schema{kind: duration}
+	case t == reflect.TypeFor[map[string]policy.Amount]():
+		return &schema{kind: priceMap, elem: &schema{kind: amount}}
 	case t.Kind() == reflect.Pointer:
 		return schemaOf(t.Elem())
 	case t.Kind() == reflect.Slice:
@@ -63,7 +69,7 @@ func schemaOf(t reflect.Type) *schema {
 	}
 	s := &schema{kind: group, goType: t.Name(), fields: make(map[string]*schema)}
 	for field := range t.Fields() {
-		if !field.IsExported() {
+		if !field.IsExported() || field.Tag.Get("yaml") == "-" {
 			continue
 		}
 		if field.Anonymous { // its settings are inlined
@@ -81,7 +87,7 @@ func schemaOf(t reflect.Type) *schema {
 		of.short = field.Tag.Get("short")
 		of.secret = field.Tag.Get("secret") == "true"
 		of.doc, of.field = fields[of.about], field.Index
-		if of.kind == list {
+		if of.elem != nil {
 			of.elem.about, of.elem.doc, of.elem.secret = of.about, of.doc, of.secret
 		}
 		s.names = append(s.names, name)

@@ -42,6 +42,7 @@ func (c *Config) validate(o *origin, f *files) (problems, warnings []problem) {
 	v.limiter()
 	v.log()
 	v.tracing()
+	v.webhook()
 	set, faults := c.policies(o)
 	for _, f := range faults {
 		if !v.unsound(f.Field) {

@@ -15,15 +15,19 @@ func (v *validator) claims() {
 			v.requireJWT(indexed(path+".key", j), sources)
 		}
 		v.requireJWT(path+".tiers.by", p.Tiers.By)
+		v.requireJWT(path+".prices.by", p.Prices.By)
 		for j := range p.Limits {
-			if sources := p.Limits[j].CountFrom; hasSource(sources, policy.KeyJWT) {
-				at := indexed(path+".limits", j) + ".count_from"
-				v.requireJWT(at, sources)
-				if v.HTTP.JWT.Unverified {
-					v.report(at, "cannot use jwt:CLAIM with http.jwt.unverified, or clients could choose their own limit: configure keys, or use attr:NAME")
-				}
-			}
+			v.requireVerified(indexed(path+".limits", j)+".count_from", p.Limits[j].CountFrom)
+			v.requireVerified(indexed(path+".limits", j)+".anchor_from", p.Limits[j].AnchorFrom)
 		}
+	}
+}
+
+// requireVerified is like requireJWT, for sources that a client must not control.
+func (v *validator) requireVerified(path, sources string) {
+	v.requireJWT(path, sources)
+	if hasSource(sources, policy.KeyJWT) && v.HTTP.JWT.Unverified {
+		v.report(path, "cannot use jwt:CLAIM with http.jwt.unverified, or clients could choose their own limit: configure keys, or use attr:NAME")
 	}
 }
 

@@ -21,6 +21,8 @@ func (s *schema) parse(written string) (value any, err error) {
 		value, err = parseBool(written)
 	case duration:
 		value, err = parseDuration(written)
+	case amount:
+		value, err = policy.ParseAmount(written)
 	case ratio:
 		value, err = parseRatio(written)
 	default:

@@ -19,7 +19,8 @@ type MatchOptions struct {
 	FormerKey string
 	// Cost, if not 0, replaces the policies' costs.
 	Cost int64
-	// Costs replace the costs of the limits that they name. If set, Cost must be 0.
+	// Costs replace the costs of the limits that they name. Cost must then be 0, unless they
+	// hold only amounts.
 	Costs Costs
 	// Override, if not nil, returns the run-time override for a policy's exact key, or
 	// nil; see [Set.CompileOverride]. It takes precedence over configured overrides.
@@ -28,6 +29,11 @@ type MatchOptions struct {
 	// that contains a client's address, or nil. An override for the exact key takes
 	// precedence, whether it is configured or set at run time.
 	NetworkOverride func(policy string, client netip.Addr) *CompiledOverride
+	// Lookup is set if the request only selects counters, to read, reset or pause them. It is then
+	// not priced, and so needs no value for [Prices.By].
+	Lookup bool
+
+	onlyReads bool // a peek without costs or a receipt, which may also lack that value
 }
 
 // Applied is one policy that applies to a request.
@@ -39,7 +45,7 @@ type Applied struct {
 	// FormerKey is how the first release spelled Key, if it did so differently: with
 	// "bearer k" for "Bearer k", for example. Overrides and quotas may be stored under it.
 	FormerKey string
-	// Cost is the number of units to charge: at least 1, or 0 if Exempt is set.
+	// Cost is the number of units to charge: at least 1, or 0 if Exempt or CooldownOnly is set.
 	Cost int64
 	// Exempt is set if the request matches one of the policy's exemptions.
 	Exempt bool
@@ -52,11 +58,14 @@ type Applied struct {
 	// UnknownTier is set if the request names a tier that the policy does not have. The
 	// policy's own limits then apply.
 	UnknownTier bool
+	// CooldownOnly is set if the request matches only [Cooldown.Covers]. It is charged nothing, and
+	// is denied only while its key is in a cooldown.
+	CooldownOnly bool
 
 	missingCost uint8 // see MissingCost; 1-based index of the limit, or 0
 	missingKey  int32 // see MissingKey; 1-based index of the key part, or 0
 
-	costs *[]LimitCost // see LimitCosts; a pointer keeps Applied comparable
+	costs *appliedCosts // nil if Cost applies to every limit; a pointer keeps Applied comparable
 	// expiring is the override in force if it expires; see AdjustWaits.
 	expiring *CompiledOverride
 }
@@ -78,6 +87,11 @@ func (s *Set) Match(buf []Applied, a Attributes, o MatchOptions) ([]Applied, err
 	s.index.eachCandidate(&v, func(i int) bool {
 		r := s.rules[i]
 		if r.match.mismatch(&v) != "" {
+			if r.covers != nil {
+				if covered, ok := r.applyCovered(&v, &o); ok {
+					found = append(found, covered)
+				}
+			}
 			return true
 		}
 		var applied Applied
@@ -142,17 +156,27 @@ func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
 	if v.ambiguous && o.Key == "" {
 		r.blockIfAnyReadingBlocked(&a, *v, o)
 	}
-	// A layer on an unlimited key leaves only overridden limits in the plan.
-	if len(r.counts) > 0 && len(a.Plan.policy.Limits) == len(p.Limits) {
-		if a.Plan, err = r.withCounts(a.Plan, v, overridden); err != nil {
+	if len(r.counts)+len(r.anchors) > 0 {
+		if a.Plan, err = r.withSupplied(a.Plan, v, overridden); err != nil {
 			return Applied{}, err
 		}
 	}
 	if len(r.metered) > 0 {
 		a.missingCost = r.missingCost(a.Plan, v, o)
 	}
-	err = a.setCosts(p, v, o)
+	err = a.setCosts(r, v, o)
 	return a, err
+}
+
+// withSupplied returns plan with the counts and anchors that v supplies.
+func (r *rules) withSupplied(plan *Plan, v *view, overridden []limiter.Limit) (_ *Plan, err error) {
+	// A layer on an unlimited key leaves only overridden limits in the plan.
+	if len(plan.policy.Limits) == len(r.policy().Limits) {
+		if plan, err = r.withCounts(plan, v, overridden); err != nil {
+			return nil, err
+		}
+	}
+	return r.withAnchors(plan, v, overridden)
 }
 
 // Uncounted returns the decision for a request that needs no counter: an admission if it

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -13,6 +14,7 @@ import (
 func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error) {
 	o.Key, o.DefaultKey, o.Cost = r.Key, r.DefaultKey, r.Cost
 	o.FormerKey, o.Costs = r.FormerKey, r.costs()
+	o.onlyReads = r.Peek && !r.Receipt && len(o.Costs) == 0
 	if err := o.validate(); err != nil {
 		return buf, err
 	}
@@ -32,6 +34,11 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 	rules, known := s.byName[r.Policy]
 	if !known {
 		return buf, s.unknownPolicyError(r.Policy)
+	}
+	if rules.money {
+		if err := rules.checkPlainCost(&o); err != nil {
+			return buf, err
+		}
 	}
 	if r.Attributes == nil {
 		if o.Key == "" {
@@ -90,10 +97,10 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	if len(r.metered) > 0 {
 		a.missingCost = r.missingCost(a.Plan, nil, o)
 	}
-	if len(o.Costs) == 0 && len(p.Cost.Named) == 0 {
+	if len(o.Costs) == 0 && !r.namedCosts {
 		return found, nil
 	}
-	if err := a.setCosts(p, nil, o); err != nil {
+	if err := a.setCosts(r, nil, o); err != nil {
 		return buf, err
 	}
 	return o.Costs.appendApplied(buf, a, r)
@@ -123,7 +130,11 @@ func applyInline(buf []Applied, r *Request, o *MatchOptions) ([]Applied, error) 
 		return buf, err
 	}
 	a := Applied{Plan: plan, Key: r.Key, Cost: max(r.Cost, 1)}
-	if err := a.setCosts(plan.policy, nil, o); err != nil {
+	if len(o.Costs) == 0 && !isMoney(*r.Limit) {
+		return append(buf, a), nil
+	}
+	inline := rules{plans: []*Plan{plan}, money: isMoney(*r.Limit)}
+	if err := cmp.Or(inline.checkPlainCost(o), a.resolveCosts(&inline, nil, o)); err != nil {
 		return buf, err
 	}
 	return o.Costs.appendApplied(buf, &a)

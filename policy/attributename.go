@@ -28,7 +28,17 @@ func (r *rules) sources() []source {
 	for _, c := range r.counts {
 		all = append(all, c.from...)
 	}
-	for _, e := range append(slices.Clone(r.exempt), exemption{r.match}) {
+	for _, a := range r.anchors {
+		all = append(all, a.from...)
+	}
+	if r.prices != nil {
+		all = append(all, r.prices.by...)
+	}
+	conditions := append(slices.Clone(r.exempt), exemption{r.match})
+	if r.covers != nil {
+		conditions = append(conditions, exemption{r.covers})
+	}
+	for _, e := range conditions {
 		for _, f := range e.matcher.fields {
 			all = append(all, f.source)
 		}
@@ -43,7 +53,7 @@ func (r *rules) sources() []source {
 }
 
 // Uses reports whether any policy reads a source of the given kind: in a key, tier, count,
-// field condition or, for KeyIP, a network.
+// anchor, price, field condition or, for KeyIP, a network.
 func (s *Set) Uses(kind KeyKind) bool { return s.kinds[kind] }
 
 // MisspeltAttribute returns the built-in request field that an attribute name is probably

@@ -1,6 +1,9 @@
 package policy
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // clone returns a deep copy of p, except for Cost.Named, which NewPlan copies.
 func (p *Policy) clone() Policy {
@@ -21,6 +24,17 @@ func (p *Policy) clone() Policy {
 		c.Exempt[i].Match = p.Exempt[i].clone()
 	}
 	c.Counts = slices.Clone(p.Counts)
+	c.Anchors = slices.Clone(p.Anchors)
+	c.Prices.Sets = slices.Clone(p.Prices.Sets)
+	for i := range c.Prices.Sets {
+		c.Prices.Sets[i].Costs = maps.Clone(p.Prices.Sets[i].Costs)
+	}
+	if then := p.Cooldown.Then; then != nil {
+		c.Cooldown.Then = new(slices.Clone(*then))
+	}
+	if covers := p.Cooldown.Covers; covers != nil {
+		c.Cooldown.Covers = new(covers.clone())
+	}
 	c.Deny.Headers = slices.Clone(p.Deny.Headers)
 	c.Cost.ByMethod = slices.Clone(p.Cost.ByMethod)
 	return c

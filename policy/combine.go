@@ -12,7 +12,7 @@ func Combine(first Decision, others ...Decision) Decision {
 	limits := first.Limits[:len(first.Limits):len(first.Limits)] // appending copies
 	for i := range others {
 		other := &others[i]
-		if d.Shadow && !other.Shadow || d.Shadow == other.Shadow && Closer(&other.Result, &d.Result) {
+		if d.Shadow && !other.Shadow || d.Shadow == other.Shadow && closerOrHarder(&other.Result, &d.Result, other.allSoft(), d.allSoft()) {
 			d = *other
 		}
 		delay, source = max(delay, other.Delay), max(source, other.Source)

@@ -30,12 +30,13 @@ type MethodCost struct {
 	Cost int64 `json:"cost" yaml:"cost"`
 }
 
-// validate reports the errors in c, including costs that limits could never admit.
-func (c *Cost) validate(limits []limiter.Limit, policy string, report reportFunc) {
+// validateCost reports the errors in p.Cost, including costs that a limit could never admit.
+func (p *Policy) validateCost(report reportFunc) {
+	c := &p.Cost
 	if c.Default < 0 {
 		report("default", "must not be negative")
 	}
-	checkCostFits(c.Default, limits, policy, "default", report)
+	checkCostFits(c.Default, p.Limits, p.Name, "default", report)
 	seen := make(map[string]bool)
 	for i, m := range c.ByMethod {
 		path := indexed("by_method", i)
@@ -43,23 +44,23 @@ func (c *Cost) validate(limits []limiter.Limit, policy string, report reportFunc
 		if m.Cost < 1 {
 			report(path+".cost", "must be at least 1, got %d; list free requests under exempt", m.Cost)
 		}
-		checkCostFits(m.Cost, limits, policy, path+".cost", report)
+		checkCostFits(m.Cost, p.Limits, p.Name, path+".cost", report)
 	}
 	if c.Attr != "" {
 		if _, err := namedSource(KeyAttr, c.Attr); err != nil {
 			report("attr", "%v", err)
 		}
 	}
-	(&Policy{Name: policy, Limits: limits, Cost: *c}).validateNamedCosts(report)
+	p.validateNamedCosts(report)
 }
 
 // checkCostFits reports an error for each limit whose capacity is below cost. It skips
-// concurrency limits, which take no cost, and limits with a count of 0, which are meant
-// to deny everything.
+// concurrency and money limits, which do not take it, soft limits, and limits with a count
+// of 0, which are meant to deny everything.
 func checkCostFits(cost int64, limits []limiter.Limit, policy, field string, report reportFunc) {
 	for i := range limits {
 		l := &limits[i]
-		if most := l.Capacity(); !isConcurrency(*l) && most > 0 && cost > most && l.Validate() == nil {
+		if most := l.Capacity(); !isConcurrency(*l) && !isMoney(*l) && !l.Soft && most > 0 && cost > most && l.Validate() == nil {
 			report(field, "%d is more than limit %q can ever hold (%d)", cost, clip(cmp.Or(l.Name, policy)), most)
 		}
 	}

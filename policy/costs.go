@@ -15,7 +15,8 @@ import (
 //
 // A limit takes the cost that has its name, or else the one that has the name of
 // its unit. [NamedCost] can assign it another. A limit whose cost is 0 is charged
-// nothing, but still denies while it has nothing left.
+// nothing, but still denies while it has nothing left. A money limit takes the price of the
+// costs (see [Prices]), or an amount (see [Costs.WithAmount]).
 type Costs map[string]int64
 
 // Of returns the cost that a limit takes, and whether c has one for it.
@@ -39,7 +40,11 @@ func (r *Request) costs() Costs {
 // validateCosts validates o.Costs, which is not empty.
 func (o *MatchOptions) validateCosts() error {
 	if o.Cost != 0 {
-		return &InputError{Field: "costs", Detail: "give either cost or costs, not both"}
+		for name := range o.Costs {
+			if _, isAmount := AmountCurrency(name); !isAmount {
+				return &InputError{Field: "costs", Detail: "give either cost or costs, not both"}
+			}
+		}
 	}
 	return o.Costs.validate()
 }
@@ -49,6 +54,9 @@ func (c Costs) validate() error {
 	name, found := c.firstInvalid(func(_ string, units int64) bool { return units < 0 || units > limiter.MaxCount })
 	if !found {
 		return nil
+	}
+	if _, isAmount := AmountCurrency(name); isAmount {
+		return &InputError{Field: costField(name), Detail: fmt.Sprintf("must be 0 to %v, got %v", maxAmount, Amount(c[name]))}
 	}
 	return &InputError{Field: costField(name), Detail: fmt.Sprintf("must be 0 to %d, got %d", int64(limiter.MaxCount), c[name])}
 }
@@ -66,20 +74,41 @@ func (c Costs) checkNames(limits iter.Seq[LimitCost]) error {
 	if !found {
 		return nil
 	}
-	var names []string
+	return &InputError{Field: costField(name), Detail: unknownCostDetail(name, limits)}
+}
+
+// unknownCostDetail says what to give in place of a cost that none of limits takes.
+func unknownCostDetail(name string, limits iter.Seq[LimitCost]) string {
+	var names, money []string
 	seen := map[string]bool{"": true}
 	for l := range limits {
 		for _, name := range [...]string{l.Name, l.Unit} {
-			if !seen[name] {
-				names, seen[name] = append(names, name), true
+			switch currency, isAmount := AmountCurrency(name); {
+			case seen[name]:
+			case isAmount:
+				money = append(money, currency)
+			default:
+				names = append(names, name)
 			}
+			seen[name] = true
 		}
 	}
-	if len(names) == 0 {
-		return &InputError{Field: costField(name), Detail: "no limit takes this cost: a concurrency limit takes one slot and no cost"}
+	switch isAmount := strings.HasPrefix(name, amountPrefix); {
+	case isAmount && len(money) == 0:
+		return "no limit counts money: give one a currency as its unit, or leave the amount out"
+	case isAmount:
+		return "no limit counts this currency; valid currencies are " + listNames(money)
+	case len(names)+len(money) == 0:
+		return "no limit takes this cost: a concurrency limit takes one slot and no cost"
 	}
-	return &InputError{Field: costField(name), Detail: fmt.Sprintf(
-		"no limit takes this cost; valid names are %s%s", listNames(names), didYouMean(name, names))}
+	detail := "no limit takes this cost"
+	if len(names) > 0 {
+		detail += "; valid names are " + listNames(names) + didYouMean(name, names)
+	}
+	if len(money) > 0 {
+		detail += "; " + giveAmount(money[0])
+	}
+	return detail
 }
 
 // firstInvalid returns the alphabetically first name for which wrong is true, so that an
@@ -95,6 +124,9 @@ func (c Costs) firstInvalid(wrong func(name string, units int64) bool) (firstInv
 
 // costField is the path of a cost in errors. A name that no limit can have is quoted.
 func costField(name string) string {
+	if currency, ok := strings.CutPrefix(name, amountPrefix); ok && ValidName(currency) {
+		return "amounts." + currency
+	}
 	if ValidName(name) {
 		return "costs." + name
 	}
@@ -144,7 +176,7 @@ func (c Costs) appendApplied(buf []Applied, a *Applied, candidates ...*rules) ([
 }
 
 // limitCostsOf yields the elements of first, and then the cost names of every limit of policies,
-// including those of tiers.
+// including those of tiers and prices.
 func limitCostsOf(first []LimitCost, policies []*rules) iter.Seq[LimitCost] {
 	return func(yield func(LimitCost) bool) {
 		for _, l := range first {
@@ -153,6 +185,9 @@ func limitCostsOf(first []LimitCost, policies []*rules) iter.Seq[LimitCost] {
 			}
 		}
 		for _, r := range policies {
+			if r.prices != nil && slices.ContainsFunc(r.prices.costs, func(name string) bool { return !yield(LimitCost{Name: name}) }) {
+				return
+			}
 			for _, plan := range r.plans {
 				for i := range plan.policy.Limits {
 					if !yield(r.policy().limitCost(&plan.policy.Limits[i])) {

@@ -25,11 +25,14 @@ func (p *Policy) mixedUnitWarnings() []Warning {
 	for i := range p.Limits {
 		l := &p.Limits[i]
 		switch {
-		case isConcurrency(*l) || p.Cost.named(p.limitCost(l)) != nil:
+		case isConcurrency(*l) || isMoney(*l) || p.Cost.named(p.limitCost(l)) != nil:
 		case first == nil:
 			first = l
 		case p.unitOf(l) != p.unitOf(first):
-			example := max(p.unitOf(first), p.unitOf(l)) // not requests
+			example := max(p.unitOf(first), p.unitOf(l))
+			if example == requestsUnit {
+				example = min(p.unitOf(first), p.unitOf(l))
+			}
 			return []Warning{{indexed("limits", i), fmt.Sprintf(
 				"counts %s and limit %q counts %s, but a single cost is charged to both; "+
 					"add cost: {named: [{name: %s}]} to the policy, and pass costs instead of cost in checks and settlements",
@@ -44,7 +47,7 @@ func (p *Policy) defaultCostWarnings(limits []limiter.Limit, path string) []Warn
 	var warnings []Warning
 	for i := range limits {
 		l := &limits[i]
-		if n := p.Cost.named(p.limitCost(l)); n != nil && l.Capacity() > 0 && n.defaultCost() > l.Capacity() {
+		if n := p.Cost.named(p.limitCost(l)); n != nil && !l.Soft && l.Capacity() > 0 && n.defaultCost() > l.Capacity() {
 			warnings = append(warnings, Warning{indexed(path+".limits", i), fmt.Sprintf(
 				"holds %d, so it denies every request with the default of %d for cost %q: raise the limit or lower the default",
 				l.Capacity(), n.defaultCost(), n.Name)})
@@ -58,5 +61,5 @@ func (p *Policy) defaultCostWarnings(limits []limiter.Limit, path string) []Warn
 func (p *Policy) sameCost(a, b *limiter.Limit) bool {
 	unit := p.unitOf(a)
 	return unit == p.unitOf(b) && p.Cost.named(p.limitCost(a)) == p.Cost.named(p.limitCost(b)) &&
-		(unit == limiter.Requests || a.Period != b.Period)
+		(unit == requestsUnit || isMoney(*a) || a.Period != b.Period)
 }

@@ -17,24 +17,27 @@ type CountFrom struct {
 	// From is attr:NAME or jwt:CLAIM, or several with "|" between them, of which the first
 	// that a request has is taken. The claims of an unverified token are ignored.
 	From string
-	// Max caps the count that a request supplies. Required.
+	// Max caps the count that a request supplies. Required. For a money limit it is an [Amount],
+	// and requests supply decimals.
 	Max int64
 }
 
 // SplitCounts separates a policy's limits as written into those for [LimitSpec.Limit] and
-// the policy's Counts.
+// the policy's Counts. A max_count that is invalid in the limit's unit becomes a Max of -1.
 func SplitCounts(written []LimitSpec) (limits []LimitSpec, counts []CountFrom) {
 	limits = slices.Clone(written)
 	for i := range limits {
 		l := &limits[i]
-		if l.CountFrom == "" && l.MaxCount == nil {
+		if l.CountFrom == "" && l.MaxCount == nil && l.text.maxCount == "" {
 			continue
 		}
 		c := CountFrom{Limit: l.Name, From: l.CountFrom}
-		if l.MaxCount != nil {
-			c.Max = *l.MaxCount
+		var r specParser
+		r.limit.Unit, _ = ParseUnit(l.Unit)
+		if c.Max, _ = r.parseCount("max_count", l.MaxCount, l.text.maxCount); r.errs != nil {
+			c.Max = -1
 		}
-		counts, l.CountFrom, l.MaxCount = append(counts, c), "", nil
+		counts, l.CountFrom, l.MaxCount, l.text.maxCount = append(counts, c), "", nil, ""
 	}
 	return limits, counts
 }
@@ -44,43 +47,51 @@ type countSource struct {
 	limit int // index into the limits of every plan
 	from  keyEntry
 	max   int64
+	money bool
 }
 
 // compileCounts compiles p.Counts. The tiers must be compiled first. Errors use the field
 // names of the configuration file.
 func (r *rules) compileCounts(p *Policy, report reportFunc) {
 	for i, c := range p.Counts {
-		own := p.LimitNamed(c.Limit)
-		if len(p.Limits) == 1 && c.Limit == "" {
-			own = &p.Limits[0]
-		}
-		if own == nil {
+		at := p.limitIndex(c.Limit)
+		if at < 0 {
 			report(indexed("counts", i)+".limit", "must name one of the policy's limits, got %q", clip(c.Limit))
 			continue
 		}
-		s := countSource{limit: slices.IndexFunc(p.Limits, func(l limiter.Limit) bool { return l.Name == own.Name }), max: c.Max}
+		own := &p.Limits[at]
+		s := countSource{limit: at, max: c.Max, money: isMoney(*own)}
 		report := report.under(indexed("limits", s.limit))
 		if slices.ContainsFunc(r.counts, func(other countSource) bool { return other.limit == s.limit }) {
 			report("count_from", "is given twice")
 		}
-		s.from = parseCountFrom(c.From, report)
+		if c.From == "" {
+			report("count_from", "is required with max_count: attr:NAME or jwt:CLAIM")
+		} else {
+			s.from = parseTrustedSources(c.From, "count_from", report)
+		}
 		r.checkMaxCount(&s, own, report)
 		r.counts = append(r.counts, s)
 	}
 }
 
-// parseCountFrom parses CountFrom.From.
-func parseCountFrom(written string, report reportFunc) (from keyEntry) {
-	if written == "" {
-		report("count_from", "is required with max_count: attr:NAME or jwt:CLAIM")
-		return nil
+// limitIndex returns the index of the limit that a CountFrom or an AnchorFrom names, or -1.
+func (p *Policy) limitIndex(name string) int {
+	if len(p.Limits) == 1 && name == "" {
+		return 0
 	}
+	own := p.LimitNamed(name)
+	return slices.IndexFunc(p.Limits, func(l limiter.Limit) bool { return own != nil && l.Name == own.Name })
+}
+
+// parseTrustedSources parses CountFrom.From or AnchorFrom.From.
+func parseTrustedSources(written, field string, report reportFunc) (from keyEntry) {
 	for alternative := range strings.SplitSeq(written, "|") {
 		switch s, err := parseSource(strings.TrimSpace(alternative), nil); {
 		case s.kind != KeyAttr && s.kind != KeyJWT:
-			report("count_from", "must be attr:NAME or jwt:CLAIM, so that clients cannot choose their own limit, got %q", clip(strings.TrimSpace(alternative)))
+			report(field, "must be attr:NAME or jwt:CLAIM, so that clients cannot choose their own limit, got %q", clip(strings.TrimSpace(alternative)))
 		case err != nil:
-			report("count_from", "%v", err)
+			report(field, "%v", err)
 		default:
 			from = append(from, s)
 		}
@@ -91,11 +102,17 @@ func parseCountFrom(written string, report reportFunc) (from keyEntry) {
 // checkMaxCount checks that s.max is at least the default count, and valid in every tier.
 func (r *rules) checkMaxCount(s *countSource, own *limiter.Limit, report reportFunc) {
 	switch {
-	case s.max <= 0:
+	case s.max < 0 && s.money:
+		report("max_count", "must be an amount of at most %v, with at most %d decimal places", maxAmount, amountDecimals)
+		return
+	case s.max < 0:
+		report("max_count", "must be a whole number, at least 1")
+		return
+	case s.max == 0:
 		report("max_count", "is required with count_from: the highest count that a request may bring, at least 1")
 		return
 	case s.max < own.Count:
-		report("max_count", "must be at least the default count of %d, got %d", own.Count, s.max)
+		report("max_count", "must be at least the default count of %s, got %s", formatCount(own, own.Count), formatCount(own, s.max))
 		return
 	}
 	for _, plan := range r.plans {
@@ -121,7 +138,7 @@ func (r *rules) withCounts(plan *Plan, v *view, overridden []limiter.Limit) (*Pl
 			return nil, err
 		}
 		own := &p.Limits[s.limit]
-		if !given || count == own.Count || slices.ContainsFunc(overridden, func(l limiter.Limit) bool { return p.LimitNamed(l.Name) == own }) {
+		if !given || count == own.Count || p.isReplaced(own, overridden) {
 			continue
 		}
 		if plan == shared {
@@ -151,23 +168,41 @@ func (p *Plan) clone() *Plan {
 // error. An invalid claim is ignored, because the client cannot correct it.
 func (s *countSource) forRequest(v *view) (count int64, given bool, err error) {
 	for i := range s.from {
-		from, written := &s.from[i], ""
-		if from.kind == KeyAttr {
-			written = v.Attr(from.name)
-		} else if value, verified, _ := v.claim(from.name); verified {
-			written = value
-		}
+		from := &s.from[i]
+		written := v.trustedValue(from)
 		if written == "" {
 			continue
 		}
-		switch count, err := ParseSize(written); {
+		switch count, err := s.parse(written); {
 		case err == nil:
-			return min(count, s.max), true, nil
-		case written[0] != '0' && strings.Trim(written, "0123456789") == "": // beyond every limit
-			return s.max, true, nil
+			return count, true, nil
 		case from.kind == KeyAttr:
 			return 0, false, &InputError{Field: "attributes." + from.name, Detail: fmt.Sprintf("is the count of a limit and %v", err)}
 		}
 	}
 	return 0, false, nil
+}
+
+// parse parses a count that a request supplies, and caps it.
+func (s *countSource) parse(written string) (int64, error) {
+	if !s.money {
+		count, err := ParseSize(written)
+		return min(count, s.max), err
+	}
+	if whole, _, _ := strings.Cut(written, "."); isDecimal(written) && parseSaturating(whole) > s.max/million {
+		return s.max, nil // it may exceed the largest amount
+	}
+	amount, err := ParseAmount(written)
+	return min(int64(amount), s.max), err
+}
+
+// trustedValue returns the value of an attribute or a verified claim.
+func (v *view) trustedValue(s *source) string {
+	if s.kind == KeyAttr {
+		return v.Attr(s.name)
+	}
+	if value, verified, _ := v.claim(s.name); verified {
+		return value
+	}
+	return ""
 }

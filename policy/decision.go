@@ -38,19 +38,22 @@ type LimitResult struct {
 	// Capacity is the number of units available when none is used; see
 	// [limiter.Limit.Capacity].
 	Capacity int64
-	// Window is the limit's period, or 0 for a concurrency limit.
+	// Window is the limit's period, or 0 for a concurrency or lifetime limit.
 	Window time.Duration
 	// Algorithm is how the limit counts.
 	Algorithm limiter.Algorithm
 	// Unit is what it counts.
 	Unit limiter.Unit
-	// Zone is the time zone of the limit's calendar windows. Nil means UTC.
-	Zone *time.Location
 	// Shadow is set if the limit's policy is in shadow mode.
 	Shadow bool
-	// Excess is the units used beyond Capacity, after a settlement or because the limit was
-	// lowered. Only the lookup of a [Target] sets it; a check leaves it 0.
-	Excess int64
+	// Soft is set if the limit counts beyond its count instead of denying; see Excess.
+	Soft bool
+	// Lifetime is set if the limit never resets.
+	Lifetime bool
+	// Zone is the time zone of the limit's calendar windows. Nil means UTC.
+	Zone *time.Location
+	// Details is nil unless the unit is money or a label, or the call crossed a threshold.
+	Details *LimitDetails
 
 	limit *limiter.Limit // nil: not known
 }
@@ -68,7 +71,7 @@ func (l *LimitResult) Definition() (limit limiter.Limit, ok bool) {
 // if its window starts only with the next request.
 func (l *LimitResult) Resets(now time.Time) (at time.Time, ok bool) {
 	switch {
-	case !l.Algorithm.Windowed():
+	case !l.Algorithm.Windowed(), l.Lifetime:
 	case l.ResetAfter > 0:
 		return now.Add(l.ResetAfter), true
 	case l.Aligned():
@@ -80,7 +83,7 @@ func (l *LimitResult) Resets(now time.Time) (at time.Time, ok bool) {
 // Aligned reports whether l's windows are aligned to the clock or the calendar, rather
 // than to the first request.
 func (l *LimitResult) Aligned() bool {
-	return l.Algorithm.Windowed() && l.limit != nil && l.limit.Align != limiter.AlignFirst
+	return l.Algorithm.Windowed() && !l.Lifetime && l.limit != nil && l.limit.Align != limiter.AlignFirst
 }
 
 // Used returns the number of units in use, at most Capacity; Excess holds the rest. ok is
@@ -158,6 +161,10 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 		d.Limits[i] = LimitResult{
 			Result: results[i], Name: p.names[i], Capacity: l.Capacity(), Window: WindowOf(l),
 			Algorithm: l.Algorithm, Unit: l.Counts(), Zone: l.Zone, Shadow: d.Shadow, limit: l,
+			Soft: l.Soft, Lifetime: l.Calendar == limiter.Lifetime,
+		}
+		if l.UnitName != "" || results[i].Crossed != 0 {
+			d.Limits[i].Details = newDetails(l, results[i].Crossed)
 		}
 	}
 	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
@@ -194,22 +201,46 @@ func Held(policyName string, names []string, results []limiter.Result) Decision 
 // takeClosest sets d.Result to that of the limit closest to denying, with the weakest
 // Source of all limits, and returns that limit.
 func (d *Decision) takeClosest() (closest *LimitResult) {
-	closest, source := &d.Limits[0], limiter.SourceOwner
-	for i := range d.Limits {
-		l := &d.Limits[i]
-		source = max(source, l.Source)
-		if Closer(&l.Result, &closest.Result) {
-			closest = l
-		}
-	}
+	closest = &d.Limits[d.Closest()]
 	d.Result = closest.Result
-	d.Source = source
+	for i := range d.Limits {
+		d.Source = max(d.Source, d.Limits[i].Source)
+	}
 	return closest
 }
 
-// WindowOf returns the period of l, or 0 for a concurrency limit.
+// Closest returns the index in d.Limits of the limit closest to denying; see [Closer]. A soft limit
+// that admits is the closest only if all limits are soft.
+func (d *Decision) Closest() (closest int) {
+	for i := 1; i < len(d.Limits); i++ {
+		if l, other := &d.Limits[i], &d.Limits[closest]; closerOrHarder(&l.Result, &other.Result, l.Soft, other.Soft) {
+			closest = i
+		}
+	}
+	return closest
+}
+
+// closerOrHarder is Closer, except that of two admissions that of a hard limit is closer.
+func closerOrHarder(a, b *limiter.Result, aSoft, bSoft bool) bool {
+	if aSoft != bSoft && a.Allowed && b.Allowed {
+		return bSoft
+	}
+	return Closer(a, b)
+}
+
+// allSoft reports whether d has limits, and all are soft.
+func (d *Decision) allSoft() bool {
+	for i := range d.Limits {
+		if !d.Limits[i].Soft {
+			return false
+		}
+	}
+	return len(d.Limits) > 0
+}
+
+// WindowOf returns the period of l, or 0 for a concurrency or lifetime limit.
 func WindowOf(l *limiter.Limit) time.Duration {
-	if isConcurrency(*l) {
+	if l.Algorithm == limiter.Concurrency || l.Calendar == limiter.Lifetime {
 		return 0
 	}
 	return l.Period

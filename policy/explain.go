@@ -13,8 +13,8 @@ type Explanation struct {
 	// Rule is the exemption or override that decided, such as "exempt[0]" or
 	// "overrides[2]", or "override" for one that was set at run time.
 	Rule string
-	// Applied is what [Set.Match] would return. It is zero if NoMatch is set, and not
-	// valid if Err is set.
+	// Applied is what [Set.Match] would return. It is zero if NoMatch is set, unless the
+	// policy's cooldown covers the request. It is not valid if Err is set.
 	Applied Applied
 	// Err is the error that [Set.Match] would return.
 	Err error
@@ -35,6 +35,9 @@ func (s *Set) Explain(a Attributes, o MatchOptions) []Explanation {
 func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 	e := Explanation{Policy: r.policy().Name, NoMatch: r.match.mismatch(v)}
 	if e.NoMatch != "" {
+		if r.covers != nil {
+			e.Applied, _ = r.applyCovered(v, o)
+		}
 		return e
 	}
 	if e.Err = o.validate(); e.Err != nil {

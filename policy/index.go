@@ -86,7 +86,7 @@ func newIndex(all []*rules) index {
 		x.segments[i] = newDimension(len(all))
 	}
 	for i, r := range all {
-		m := r.match
+		m := r.required()
 		x.method.add(i, m.methods...)
 		x.host.add(i, hostNames(m.hosts)...)
 		for at := range x.segments {
@@ -100,6 +100,14 @@ func newIndex(all []*rules) index {
 		x.segments[i].finish()
 	}
 	return x
+}
+
+// required returns conditions that every request meets to which the policy or its cooldown applies.
+func (r *rules) required() *matcher {
+	if r.covers != nil {
+		return &matcher{}
+	}
+	return r.match
 }
 
 // hostNames returns the hosts that patterns match, or nil if one has a wildcard.
@@ -117,7 +125,7 @@ func hostNames(patterns []hostPattern) (names []string) {
 func (x *index) addFields(all []*rules) {
 	wanted := make(map[source]map[int]string) // by policy
 	for i, r := range all {
-		for _, f := range r.match.fields {
+		for _, f := range r.required().fields {
 			if f.value == "" {
 				continue
 			}

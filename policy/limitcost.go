@@ -20,7 +20,16 @@ type LimitCost struct {
 	overMax bool // Units exceeds NamedCost.Max
 }
 
-// beyondCapacity is a cost that every limit denies, with limiter.Never.
+// appliedCosts holds the separate costs of an Applied.
+type appliedCosts struct {
+	limits []LimitCost
+	quote  *Quote // nil without prices
+}
+
+// requestsUnit is the name of the default unit, and of the cost that its limits take.
+const requestsUnit = "requests"
+
+// beyondCapacity is a cost that every hard limit denies, with limiter.Never.
 const beyondCapacity = 2 * limiter.MaxCount
 
 // limitCost returns the names of the costs that l takes. l is a limit of p, or
@@ -29,27 +38,30 @@ func (p *Policy) limitCost(l *limiter.Limit) LimitCost {
 	if isConcurrency(*l) {
 		return LimitCost{}
 	}
+	if l.Unit == limiter.Money {
+		return LimitCost{Name: l.UnitLabel()}
+	}
 	name := p.limitName(l)
 	for i := range p.Cost.Named {
 		if n := &p.Cost.Named[i]; slices.Contains(n.Limits, name) {
 			return LimitCost{Name: n.Name}
 		}
 	}
-	return LimitCost{Name: name, Unit: p.unitOf(l).String()}
+	return LimitCost{Name: name, Unit: p.unitOf(l)}
 }
 
 // unitOf returns what l counts. Requests may mean that no unit was set. In that case unitOf uses
 // the unit of p's limit with the same name, or else the name itself if it is a unit, such as
 // "tokens".
-func (p *Policy) unitOf(l *limiter.Limit) limiter.Unit {
+func (p *Policy) unitOf(l *limiter.Limit) string {
 	if l.Unit != limiter.Requests {
-		return l.Unit
+		return l.UnitLabel()
 	}
-	if own := p.LimitNamed(l.Name); own != nil && own.Unit != limiter.Requests {
-		return own.Unit
+	if own := p.LimitNamed(l.Name); own != nil && own.Unit != limiter.Requests && own.Unit != limiter.Money {
+		return own.UnitLabel()
 	}
 	unit, _ := limiter.ParseUnit(p.limitName(l))
-	return unit
+	return unit.String()
 }
 
 // LimitCost returns the names of the costs that l takes in the named policy,
@@ -62,13 +74,13 @@ func (s *Set) LimitCost(policyName string, l *limiter.Limit) LimitCost {
 }
 
 // LimitCosts returns the cost of each limit of a.Plan, for reading only. It is
-// nil if neither the request nor the policy has named costs: a.Cost then applies
-// to every limit.
+// nil if neither the request nor the policy has named costs or money: a.Cost then
+// applies to every limit.
 func (a *Applied) LimitCosts() []LimitCost {
 	if a.costs == nil {
 		return nil
 	}
-	return *a.costs
+	return a.costs.limits
 }
 
 // Charges appends to buf what each limit of a.Plan is charged.
@@ -76,26 +88,30 @@ func (a *Applied) Charges(buf []limiter.Charge) []limiter.Charge {
 	start := len(buf)
 	buf = a.Plan.Charges(buf, a.Cost)
 	for i, c := range a.LimitCosts() {
-		if buf[start+i].Cost = c.Units; c.overMax {
-			buf[start+i].Cost = beyondCapacity
+		charge := &buf[start+i]
+		if charge.Cost = c.Units; c.overMax && !charge.Limit.Soft {
+			charge.Cost = beyondCapacity
 		}
+	}
+	for i := start; a.CooldownOnly && i < len(buf); i++ {
+		buf[i].Cost, buf[i].CooldownOnly = 0, true
 	}
 	return buf
 }
 
-// setCosts gives each limit of a its own cost, if the request or the policy p has
+// setCosts gives each limit of a its own cost, if the request or the policy has
 // named costs. v is nil for a check without attributes.
-func (a *Applied) setCosts(p *Policy, v *view, o *MatchOptions) error {
-	if len(o.Costs) == 0 && len(p.Cost.Named) == 0 {
+func (a *Applied) setCosts(r *rules, v *view, o *MatchOptions) error {
+	if len(o.Costs) == 0 && !r.namedCosts {
 		return nil
 	}
-	return a.resolveCosts(p, v, o)
+	return a.resolveCosts(r, v, o)
 }
 
 // resolveCosts takes each cost from the check, or else from the policy's named
 // costs, or else from a.Cost.
-func (a *Applied) resolveCosts(p *Policy, v *view, o *MatchOptions) (err error) {
-	limits := a.Plan.policy.Limits
+func (a *Applied) resolveCosts(r *rules, v *view, o *MatchOptions) (err error) {
+	p, limits := r.policy(), a.Plan.policy.Limits
 	costs := make([]LimitCost, len(limits))
 	for i := range costs {
 		c := &costs[i]
@@ -104,7 +120,7 @@ func (a *Applied) resolveCosts(p *Policy, v *view, o *MatchOptions) (err error) 
 		switch units, given := o.Costs.Of(*c); {
 		case isConcurrency(limits[i]):
 			c.Units = 1
-		case given:
+		case given, limits[i].Unit == limiter.Money:
 			c.Units = units
 		case named == nil || o.Cost != 0:
 			c.Units = a.Cost
@@ -115,6 +131,9 @@ func (a *Applied) resolveCosts(p *Policy, v *view, o *MatchOptions) (err error) 
 		}
 		c.overMax = named != nil && named.Max != nil && c.Units > *named.Max
 	}
-	a.costs = &costs
+	a.costs = &appliedCosts{limits: costs}
+	if r.money {
+		return a.setAmounts(r, v, o)
+	}
 	return nil
 }

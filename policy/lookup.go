@@ -39,6 +39,7 @@ func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []lim
 	if len(checks) == 0 { // an exempt request
 		return Counters{Decision: Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Policy: t.Policy}}, nil
 	}
+	o.Lookup = true
 	keys := make([]keyLookup, len(checks))
 	for i := range checks {
 		applied, err := s.Apply(nil, &checks[i], o)
@@ -126,11 +127,16 @@ func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, 
 		a := k.applied
 		a.Plan = r.plans[tier]
 		overridden = r.applyOverrides(&a, tier, o, known.addr)
+		if known.request != nil {
+			if plan, err := r.withAnchors(a.Plan, known.request, overridden); err == nil { // Apply has reported an error
+				a.Plan = plan
+			}
+		}
 		for i, form := range a.Plan.policy.Limits {
 			j := slices.IndexFunc(r.counts, func(s countSource) bool { return p.Limits[s.limit].Name == form.Name })
 			count, hasCount := known.counts[i] // i is an index of p's limits unless form is overridden
 			switch {
-			case j < 0 || slices.ContainsFunc(overridden, func(l limiter.Limit) bool { return p.LimitNamed(l.Name) == p.LimitNamed(form.Name) }):
+			case j < 0 || p.isReplaced(p.LimitNamed(form.Name), overridden):
 				k.add(i, variant{form: form}, tiers[tier])
 			case hasCount:
 				k.add(i, variant{form: withCount(form, count)}, tiers[tier])
@@ -177,12 +183,12 @@ func (k *keyLookup) addOverrideVariants(r *rules, known *targetFacts, networks [
 		for _, form := range limits {
 			replaced := p.LimitNamed(form.Name)
 			i := slices.IndexFunc(p.Limits, func(own limiter.Limit) bool {
-				return replaced != nil && own.Name == replaced.Name && isConcurrency(own) == isConcurrency(form)
+				return replaced != nil && own.Name == replaced.Name && canReplace(&form, &own)
 			})
 			if i < 0 || len(k.variants[i]) > len(r.plans)+maxOverrideVariants {
 				continue
 			}
-			if form.Name, form.Counter = replaced.Name, replaced.Counter; inheritDurable {
+			if form = replacement(form, replaced); inheritDurable {
 				form.Durable = p.Limits[i].Durable && form.Algorithm.Windowed()
 			}
 			k.add(i, variant{form: form, ConditionalResult: ConditionalResult{Override: true}}, "")
@@ -299,7 +305,9 @@ func (k *keyLookup) counters(decisions []Decision) Counters {
 }
 
 // inUse reports whether v's counter has usage or is in a cooldown.
-func (v *variant) inUse() bool { return v.ResetAfter > 0 || v.Cooling }
+func (v *variant) inUse() bool {
+	return v.ResetAfter > 0 || v.Cooling || v.Lifetime && (v.Remaining < v.Capacity || v.Excess > 0)
+}
 
 // fittingVariants returns the variants that are consistent with a limit's usage: no other
 // counter is in use, and the usage does not exceed their capacity.
@@ -318,7 +326,7 @@ func fittingVariants(variants []variant) (fit []*variant) {
 		}
 	}
 	for i := range variants {
-		if v := &variants[i]; most == 0 || v.form.Tag() == tag && v.Capacity >= most {
+		if v := &variants[i]; most == 0 || v.form.Tag() == tag && (v.Capacity >= most || v.Soft) {
 			fit = append(fit, v)
 		}
 	}

@@ -17,6 +17,8 @@ type targetFacts struct {
 	// counts has the known counts by the index of their limit.
 	counts map[int]int64
 	addr   netip.Addr
+	// request is nil if the target has no attributes.
+	request *view
 }
 
 // defaultCount marks a count that requests are known not to supply.
@@ -34,7 +36,7 @@ func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
 	} else {
 		v := newView(t.Attributes)
 		_, tier, _ = r.tierBy.firstValue(&v)
-		f.hasTier, f.addr = tier != "", v.addr
+		f.hasTier, f.addr, f.request = tier != "", v.addr, &v
 		for i := range r.counts {
 			if count, given, _ := r.counts[i].forRequest(&v); given { // Apply has reported an error
 				f.counts[r.counts[i].limit] = count
@@ -66,8 +68,8 @@ func (r *rules) addCountsFromKey(key string, counts map[int]int64) {
 		}
 		if written == "" {
 			counts[s.limit] = defaultCount
-		} else if count, err := ParseSize(written); err == nil {
-			counts[s.limit] = min(count, s.max)
+		} else if count, err := s.parse(written); err == nil {
+			counts[s.limit] = count
 		}
 	}
 }

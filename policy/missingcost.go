@@ -19,7 +19,8 @@ type meteredLimit struct {
 func (p *Policy) meteredLimits() (metered []meteredLimit) {
 	for i := range p.Limits {
 		l := &p.Limits[i]
-		if isConcurrency(*l) || p.unitOf(l) == limiter.Requests {
+		// With a label such as "emails", one unit for each request may be right.
+		if isConcurrency(*l) || l.UnitName != "" || p.unitOf(l) == requestsUnit {
 			continue
 		}
 		m := meteredLimit{index: i, cost: p.limitCost(l), attr: p.Cost.Attr}
@@ -54,7 +55,7 @@ func (r *rules) missingCost(plan *Plan, v *view, o *MatchOptions) uint8 {
 	return 0
 }
 
-// MissingCost returns the name of the first limit of tokens or bytes for which neither the
+// MissingCost returns the name of the first limit of tokens, bytes or money for which neither the
 // request nor the policy gives a cost, or "" if there is none. That is a mistake unless the
 // request is settled later.
 func (a *Applied) MissingCost() string {

@@ -17,10 +17,11 @@ type NamedCost struct {
 	// Attr is the attribute that holds the cost, if the check does not give it.
 	// Empty: none.
 	Attr string `json:"attr,omitempty" yaml:"attr,omitempty"`
-	// Default is the cost if neither gives it. It may be 0. Nil: 1.
+	// Default is the cost if neither gives it. It may be 0. Nil: 1, or 0 in a price.
 	Default *int64 `json:"default,omitempty" yaml:"default,omitempty"`
 	// Max is the highest cost of one check. A check that costs more is denied, like
-	// one that exceeds a limit's capacity. It does not bound settlements. Nil: none.
+	// one that exceeds a limit's capacity. It does not bound settlements or soft limits.
+	// Nil: none.
 	Max *int64 `json:"max,omitempty" yaml:"max,omitempty"`
 }
 
@@ -92,7 +93,9 @@ func (p *Policy) validateNamedCosts(report reportFunc) {
 			report("name", "%s, got %q", NameRule, clip(n.Name))
 		case p.Cost.named(LimitCost{Name: n.Name}) != n:
 			report("name", "%q is already the name of another cost of this policy", n.Name)
-		case len(takers) == 0 && len(n.Limits) == 0:
+		case p.namesMoney(n.Name):
+			report("name", "%q names a money limit or its currency, which is charged by prices or amounts", n.Name)
+		case len(takers) == 0 && len(n.Limits) == 0 && !slices.Contains(p.Prices.costNames(), n.Name):
 			report("name", "no limit takes the cost %q: use the name or unit of a limit, or list the limits that take it under limits", n.Name)
 		}
 	}
@@ -128,6 +131,8 @@ func (p *Policy) checkAssigned(name string, assigned map[string]bool, field stri
 		report(field, "must name one of the policy's limits (%s), got %q%s", listNames(names), clip(name), didYouMean(name, names))
 	case isConcurrency(*l):
 		report(field, "%q is a concurrency limit, which takes one slot and no cost", clip(name))
+	case isMoney(*l):
+		report(field, "%q is a money limit, which is charged by prices or amounts", clip(name))
 	case assigned[name]:
 		report(field, "%q is listed twice: a limit takes one cost", clip(name))
 	}

@@ -79,7 +79,7 @@ func (a *Applied) canPass(c *CompiledOverride, charges []limiter.Charge) bool {
 		return false
 	}
 	for i := range charges {
-		if l := a.limitUnder(c, charges[i].Limit); l != nil && charges[i].Cost > l.Capacity() {
+		if l := a.limitUnder(c, charges[i].Limit); l != nil && !l.Soft && charges[i].Cost > l.Capacity() {
 			return false
 		}
 	}
@@ -93,12 +93,16 @@ func (a *Applied) carriedWait(c *CompiledOverride, current time.Duration, charge
 	if a.Blocked || after == nil || after.Tag() != charge.Tag {
 		return 0 // the counter was not read, or another one takes over
 	}
-	exhausted := max(before.Capacity()-r.Remaining, 0)+charge.Cost > after.Capacity()
+	exhausted := !after.Soft && max(before.Capacity()-r.Remaining, 0)+r.Excess+charge.Cost > after.Capacity()
 	switch {
+	case exhausted && after.Calendar == limiter.Lifetime:
+		return forever
 	case exhausted && after.Count <= before.Count && current != forever:
 		return current
 	case exhausted && after.Algorithm.Windowed():
 		return r.ResetAfter
+	case r.Cooling && (charge.Cooldown == 0 || charge.Escalation != nil || r.ResetAfter == limiter.Never) && current != forever:
+		return current // a pause, or a cooldown whose length is not known
 	case r.Cooling:
 		return min(current, r.ResetAfter, charge.Cooldown)
 	}

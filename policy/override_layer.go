@@ -95,7 +95,5 @@ func (c *CompiledOverride) limitsOver(lower *CompiledOverride, tier int) (limits
 
 // replaces reports whether c has a limit for own, which is an element of p.Limits.
 func (c *CompiledOverride) replaces(p *Policy, own *limiter.Limit) bool {
-	return slices.ContainsFunc(c.effect.Limits, func(l limiter.Limit) bool {
-		return p.LimitNamed(l.Name) == own && isConcurrency(l) == isConcurrency(*own)
-	})
+	return p.isReplaced(own, c.effect.Limits)
 }

@@ -23,7 +23,7 @@ func NewPlan(p *Policy) *Plan {
 	own := *p
 	own.Limits = append([]limiter.Limit(nil), p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
-	plan := &Plan{policy: &own}
+	plan, escalation := &Plan{policy: &own}, own.Cooldown.escalation()
 	for i := range own.Limits {
 		l := &own.Limits[i]
 		name := own.Name
@@ -39,10 +39,12 @@ func NewPlan(p *Policy) *Plan {
 		cost := own.defaultCost()
 		if l.Algorithm == limiter.Concurrency {
 			cost = 1
+		} else if l.Unit == limiter.Money {
+			cost = 0
 		}
 		plan.charge = append(plan.charge, limiter.Charge{
 			Limit: l, Tag: l.Tag(), Cost: cost,
-			Cooldown: own.Cooldown.For, Extend: own.Cooldown.Extend,
+			Cooldown: own.Cooldown.For, Extend: own.Cooldown.Extend, Escalation: escalation,
 		})
 	}
 	return plan
@@ -77,13 +79,14 @@ func (p *Plan) Concurrency() bool { return slices.ContainsFunc(p.policy.Limits, 
 func isConcurrency(l limiter.Limit) bool { return l.Algorithm == limiter.Concurrency }
 
 // Charges appends to buf one charge for each limit. A cost of 0 means the policy's
-// default. A concurrency limit is always charged one slot.
+// default. A concurrency limit is always charged one slot, and a money limit nothing;
+// [Applied.Charges] has its amount.
 func (p *Plan) Charges(buf []limiter.Charge, cost int64) []limiter.Charge {
 	start := len(buf)
 	buf = append(buf, p.charge...)
 	if cost > 0 {
 		for i := range buf[start:] {
-			if c := &buf[start+i]; c.Limit.Algorithm != limiter.Concurrency {
+			if c := &buf[start+i]; c.Limit.Algorithm != limiter.Concurrency && c.Limit.Unit != limiter.Money {
 				c.Cost = cost
 			}
 		}

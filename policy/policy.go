@@ -93,6 +93,10 @@ type Policy struct {
 	DenyStatus int
 	// Deny customizes the body and headers of a denial.
 	Deny Denial
+	// Anchors let requests supply the first day of the periods of some of Limits.
+	Anchors []AnchorFrom
+	// Prices turn named costs into the amount that money limits are charged.
+	Prices Prices
 }
 
 // DefaultDenyStatus is the HTTP status of denials, Too Many Requests
@@ -187,10 +191,22 @@ func (p *Policy) validateBase(report reportFunc) {
 
 // validateLimit reports each error of l.Validate under its field.
 func validateLimit(l *limiter.Limit, report reportFunc) {
-	for _, err := range splitErrors(l.Validate()) {
+	for _, err := range limitErrors(l) {
 		field, detail, _ := strings.Cut(err.Error(), ": ")
 		report(field, "%s", detail)
 	}
+}
+
+// limitErrors returns the errors of l.Validate. It also rejects a unit that would mean something
+// else when it is written, as in a call to a remote node.
+func limitErrors(l *limiter.Limit) []error {
+	if err := l.Validate(); err != nil || l.UnitName == "" {
+		return splitErrors(err)
+	}
+	if unit, _ := ParseUnit(l.UnitName); unit != l.Unit {
+		return []error{fmt.Errorf("unit: money needs an ISO 4217 code such as usd, and a label any other name, got %q", l.UnitName)}
+	}
+	return nil
 }
 
 // joinErrors is errors.Join for InputErrors.

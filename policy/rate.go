@@ -83,26 +83,57 @@ func namedPeriod(s string) (Period, bool) {
 // also accepts "100 per minute", "100 requests/sec", "100rps", "100rpm", and
 // nginx's "10r/s" and "10r/m". See [ParseSize] and [ParsePeriod] for the two
 // parts. The error does not name a field.
+//
+// Only a [LimitSpec] can have an amount as its count, or "lifetime" as its period.
 func ParseRate(s string) (Rate, error) {
+	rate, err := parseRate(s, false)
+	if rate.Period == lifetime {
+		return Rate{}, fmt.Errorf("the period %w", errNotPeriod(lifetimeName))
+	}
+	return rate, err
+}
+
+// lifetime is the period of a quota that never resets.
+var lifetime = Period{limiter.MaxPeriod, limiter.Lifetime}
+
+const lifetimeName = "lifetime"
+
+// parseLimitPeriod is ParsePeriod for a limit, which may also last a lifetime.
+func parseLimitPeriod(s string) (Period, error) {
+	if keyword(s) == lifetimeName {
+		return lifetime, nil
+	}
+	p, err := ParsePeriod(s)
+	if err != nil {
+		err = fmt.Errorf("%w%s", err, didYouMean(s, []string{lifetimeName}))
+	}
+	return p, err
+}
+
+// parseRate parses the rate of a limit. The count of a money limit is in millionths.
+func parseRate(s string, money bool) (Rate, error) {
 	count, period, ok := splitRate(strings.Join(strings.Fields(s), " "))
 	if !ok {
 		return Rate{}, fmt.Errorf("must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got %q", clip(s))
 	}
 	count = strings.TrimSpace(count)
 	for _, noun := range []string{"r", "req", "reqs", "request", "requests"} {
-		if rest, found := cutSuffixFold(count, noun); found {
+		if rest, found := cutSuffixFold(count, noun); found && !money {
 			count = rest
 			break
 		}
 	}
-	n, err := ParseSize(count)
+	n, err := parseCount(count, money)
 	if err != nil {
-		if whole := wholeRate(strings.TrimSpace(count), period); whole != "" {
+		if whole := wholeRate(strings.TrimSpace(count), period); whole != "" && !money {
 			return Rate{}, fmt.Errorf("the count must be a whole number: write %s", whole)
+		}
+		if !money && isDecimal(count) && !isDigits(count) && !groupedDigits.MatchString(count) {
+			return Rate{}, fmt.Errorf("the count %w; an amount of money needs a currency as the unit", err)
 		}
 		return Rate{}, fmt.Errorf("the count %w", err)
 	}
-	p, err := ParsePeriod(period)
+	p, err := parseLimitPeriod(period)
 	if err != nil {
 		return Rate{}, fmt.Errorf("the period %w", err)
 	}

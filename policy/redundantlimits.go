@@ -13,6 +13,9 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 	if stricter.Count == 0 { // a deliberate block; l applies once it is removed
 		return false
 	}
+	if l.Soft || stricter.Soft || l.NotifyAt[0] != 0 || l.Calendar == limiter.Lifetime || stricter.Calendar == limiter.Lifetime {
+		return false // these limits report usage, or are topped up
+	}
 	if isConcurrency(*l) || isConcurrency(*stricter) { // request durations are unknown
 		return isConcurrency(*l) && isConcurrency(*stricter) && stricter.Count <= l.Count
 	}
@@ -44,7 +47,7 @@ func neverDenies(l, stricter *limiter.Limit) bool {
 // sameWindows reports whether a and b differ in count and burst only.
 func sameWindows(a, b *limiter.Limit) bool {
 	return a.Algorithm == b.Algorithm && a.Period == b.Period && a.Align == b.Align && a.Calendar == b.Calendar &&
-		a.Zone.String() == b.Zone.String() && max(a.Anchor, 1) == max(b.Anchor, 1)
+		a.Zone.String() == b.Zone.String() && max(a.Anchor, 1) == max(b.Anchor, 1) && a.StartsAt == b.StartsAt
 }
 
 // windowsNest reports whether each window of outer consists of whole windows of inner.

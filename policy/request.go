@@ -175,8 +175,8 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	if !ValidName(l.Name) {
 		return nil, &InputError{Field: "limit.name", Detail: fmt.Sprintf("%s, got %q", NameRule, clip(l.Name))}
 	}
-	if err := l.Validate(); err != nil {
-		field, detail, _ := strings.Cut(splitErrors(err)[0].Error(), ": ")
+	if errs := limitErrors(&l); errs != nil {
+		field, detail, _ := strings.Cut(errs[0].Error(), ": ")
 		return nil, &InputError{Field: "limit." + field, Detail: detail}
 	}
 	if l.Durable {
@@ -184,6 +184,12 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	}
 	if l.Counter != "" {
 		return nil, &InputError{Field: "limit.counter", Detail: "only the limits of policies can have one: use it as the name"}
+	}
+	if l.Calendar == limiter.Lifetime {
+		return nil, &InputError{Field: "limit.period", Detail: "only the limits of policies can last a lifetime: whoever may check could fill the table for good"}
+	}
+	if l.NotifyAt[0] != 0 {
+		return nil, &InputError{Field: "limit.notify_at", Detail: "only the limits of policies can have thresholds: whoever may check could send events in a policy's name"}
 	}
 	plan := NewPlan(&Policy{Name: l.Name, Limits: []limiter.Limit{l}})
 	plan.charge[0].Origin = limiter.OriginInline

@@ -1,5 +1,7 @@
 package policy
 
+import "slices"
+
 // rules is a compiled Policy. It is immutable.
 type rules struct {
 	// plans holds the plan of the policy's own limits, followed by that of each tier.
@@ -12,13 +14,19 @@ type rules struct {
 	overrides overrideTable
 	counts    []countSource
 	metered   []meteredLimit
+	anchors   []anchorSource
+	covers    *matcher   // nil if the cooldown covers only what match does
+	prices    *priceList // nil if there are none
+	money     bool       // some limit counts money
+	// namedCosts is set if the limits have separate costs even when a check names none.
+	namedCosts bool
 }
 
 // compile compiles p and reports all its errors. The result keeps references into p, and
 // is unusable if an error was reported.
 func compile(p *Policy, report reportFunc) *rules {
 	p.validateBase(report)
-	p.Cost.validate(p.Limits, p.Name, report.under("cost"))
+	p.validateCost(report.under("cost"))
 	r := &rules{plans: []*Plan{NewPlan(p)}}
 	r.match = p.Match.compile(false, report.under("match"))
 	r.key = parseKey(p.Key, r.match.path.names, report)
@@ -27,6 +35,11 @@ func compile(p *Policy, report reportFunc) *rules {
 	}
 	r.compileTiers(p, report)
 	r.compileCounts(p, report)
+	r.compileAnchors(p, report)
+	r.compileCovers(p, report.under("cooldown.covers"))
+	r.prices = p.compilePrices(r.match.path.names, report.under("prices"))
+	r.money = slices.ContainsFunc(p.Limits, isMoney)
+	r.namedCosts = r.money || len(p.Cost.Named) > 0
 	r.compileOverrides(p, report)
 	r.metered = p.meteredLimits()
 	return r

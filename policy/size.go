@@ -42,18 +42,27 @@ func ParseSize(s string) (int64, error) {
 	case parts[4] == "m":
 		return 0, fmt.Errorf("%q is ambiguous: write %sM for millions", clip(s), clip(strings.TrimRight(s, " m")))
 	}
-	// Shift the digits instead of using floating point, which would round.
+	n, exact := scale(parts, 0)
+	if !exact {
+		return 0, errNotWhole(s)
+	}
+	return n, nil
+}
+
+// scale returns the number that sizeForm captured in parts, times 10 to the given power. exact is
+// false if that is not a whole number. It shifts digits, because floating point would round.
+func scale(parts []string, power int) (n int64, exact bool) {
 	digits := strings.ReplaceAll(parts[1], "_", "") + parts[2]
 	significant := strings.TrimRight(digits, "0")
 	exponent, _ := strconv.Atoi(cmp.Or(parts[3], "0")) // at most three digits
-	zeros := exponent + sizeExponents[parts[4]] - len(parts[2]) + len(digits) - len(significant)
+	zeros := power + exponent + sizeExponents[parts[4]] - len(parts[2]) + len(digits) - len(significant)
 	switch {
 	case significant == "":
-		return 0, nil
+		return 0, true
 	case zeros < 0:
-		return 0, errNotWhole(s)
+		return 0, false
 	}
-	return parseSaturating(significant + strings.Repeat("0", zeros)), nil
+	return parseSaturating(significant + strings.Repeat("0", zeros)), true
 }
 
 func errNotWhole(s string) error {

@@ -34,7 +34,7 @@ func (p *Policy) smallWindowWarnings() []Warning {
 func (p *Policy) smallWindowsIn(limits []limiter.Limit, path string) (warnings []Warning) {
 	for i := range limits {
 		l := &limits[i]
-		if l.Algorithm != limiter.SlidingWindow {
+		if l.Algorithm != limiter.SlidingWindow || isMoney(*l) {
 			continue
 		}
 		cost := p.defaultCost()

@@ -2,7 +2,9 @@ package policy
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -10,6 +12,9 @@ import (
 // LimitSpec is a limit as it is written in a configuration file or an inline check. A
 // zero field means that the setting is omitted. Algorithm, Align, Timezone and Unit may
 // be in any letter case.
+//
+// In a money limit, Count, Burst and MaxCount are whole units of the currency. Rate and
+// [LimitSpec.Set] also take fractions.
 type LimitSpec struct {
 	// Name tells the limits of one policy apart.
 	Name string `json:"name,omitempty" yaml:"name,omitempty"`
@@ -17,7 +22,7 @@ type LimitSpec struct {
 	Algorithm string `json:"algorithm,omitempty" yaml:"algorithm,omitempty"`
 	// Rate is COUNT/PERIOD, see [ParseRate]. Required, unless Count and
 	// Period are given. A concurrency limit has a Count, and neither Rate nor
-	// Period.
+	// Period. The period of a quota may be "lifetime".
 	Rate string `json:"rate,omitempty" yaml:"rate,omitempty"`
 	// Count and Period are the two halves of a rate, see [ParsePeriod].
 	Count  *int64 `json:"count,omitempty" yaml:"count,omitempty"`
@@ -34,9 +39,11 @@ type LimitSpec struct {
 	Align string `json:"align,omitempty" yaml:"align,omitempty"`
 	// Timezone is the IANA name of a calendar window's zone. Default: UTC.
 	Timezone string `json:"timezone,omitempty" yaml:"timezone,omitempty"`
-	// Anchor is the day, 1 to 31, on which a calendar month begins. Default: 1.
+	// Anchor is the day, 1 to 31, on which a calendar month begins, or for a week 1 (Monday)
+	// to 7. Default: 1.
 	Anchor *int64 `json:"anchor,omitempty" yaml:"anchor,omitempty"`
-	// Unit is what is counted: "requests", "bytes" or "tokens". Default: requests.
+	// Unit is what is counted: "requests", "bytes", "tokens", a currency code such as "usd", or
+	// any other label. Default: requests.
 	Unit string `json:"unit,omitempty" yaml:"unit,omitempty"`
 	// Durable keeps the counter on disk. Default: true for a quota in a configured
 	// policy, otherwise false.
@@ -48,6 +55,17 @@ type LimitSpec struct {
 	// Counter is the former name of a limit that was renamed. Only a policy's own
 	// limits may have one.
 	Counter string `json:"counter,omitempty" yaml:"counter,omitempty"`
+	// Soft makes a fixed window or quota count beyond its count instead of denying.
+	Soft *bool `json:"soft,omitempty" yaml:"soft,omitempty"`
+	// NotifyAt lists the percentages of the count, such as "80%", that cause a [ThresholdEvent].
+	NotifyAt *[]string `json:"notify_at,omitempty" yaml:"notify_at,omitempty"`
+	// AnchorFrom is [AnchorFrom.From]. Only a policy's own limits may have it; see [SplitAnchors].
+	AnchorFrom string `json:"anchor_from,omitempty" yaml:"anchor_from,omitempty"`
+	// StartsAt is the local time, such as "09:00", at which a calendar day, week, month or year
+	// begins. Default: midnight.
+	StartsAt string `json:"starts_at,omitempty" yaml:"starts_at,omitempty"`
+
+	text specText
 }
 
 var alignNames = []string{
@@ -65,6 +83,10 @@ func (s *LimitSpec) Limit() (limiter.Limit, error) { return s.parse(nil) }
 func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
 	r := specParser{spec: s, limit: limiter.Limit{Name: s.Name, Counter: s.Counter}}
 	r.parseAlgorithm()
+	r.limit.Unit, r.limit.UnitName = ParseUnit(s.Unit)
+	if own != nil && s.Unit == "" && !isConcurrency(r.limit) { // the unit says how to read the counts
+		r.limit.Unit, r.limit.UnitName = own.Unit, own.UnitName
+	}
 	var period Period
 	if r.limit.Algorithm == limiter.Concurrency {
 		r.parseConcurrency()
@@ -77,13 +99,21 @@ func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
 	}
 	r.parseTimezone()
 	r.parseAnchor()
-	r.parseUnit()
+	r.parseStartsAt()
+	r.parseThresholds()
+	r.limit.Soft = s.Soft != nil && *s.Soft
 	r.limit.Durable = s.Durable != nil && *s.Durable
-	if s.CountFrom != "" || s.MaxCount != nil {
+	if s.CountFrom != "" || s.MaxCount != nil || s.text.maxCount != "" {
 		r.report("count_from", "and max_count belong to a policy's own limits, where they apply to its tiers too: remove them here")
+	}
+	if s.AnchorFrom != "" {
+		r.report("anchor_from", "belongs to a policy's own limits, where it applies to tiers and overrides too: remove it here")
 	}
 	if own != nil {
 		r.inherit(own)
+	}
+	if s.Anchor == nil && s.text.anchor != "" && r.limit.Calendar != limiter.Week && !r.causedByEarlierError("anchor") {
+		r.report("anchor", "only a calendar week starts on a weekday, as in 1000/week; a month starts on a day from 1 to 31")
 	}
 	r.validate()
 	if len(r.errs) > 0 {
@@ -135,19 +165,20 @@ func (r *specParser) parseRate() Period {
 	if s.TTL != "" && r.limit.Algorithm != 0 {
 		r.report("ttl", "only concurrency has a ttl: how long a holder may go without renewing")
 	}
+	count, hasCount := r.parseCount("count", s.Count, s.text.count)
 	switch {
-	case s.Rate != "" && (s.Count != nil || s.Period != ""):
+	case s.Rate != "" && (hasCount || s.Period != ""):
 		r.report("rate", "give either rate, or count and period, not both")
 	case s.Rate != "":
-		rate, err := ParseRate(s.Rate)
+		rate, err := parseRate(s.Rate, isMoney(r.limit))
 		if err != nil {
 			r.report("rate", "%v", err)
 		}
 		r.limit.Count, r.limit.Period = rate.Count, rate.Length
 		return rate.Period
-	case s.Count == nil && s.Period == "":
+	case !hasCount && s.Period == "":
 		r.report("rate", "is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day")
-	case s.Count == nil:
+	case !hasCount:
 		r.report("count", "is required with period")
 	case s.Period == "":
 		r.report("period", "is required with count: a duration such as 1m or 24h, or a name such as day")
@@ -155,23 +186,35 @@ func (r *specParser) parseRate() Period {
 	if s.Rate != "" || s.Period == "" {
 		return Period{}
 	}
-	period, err := ParsePeriod(s.Period)
+	period, err := parseLimitPeriod(s.Period)
 	if err != nil {
 		r.report("period", "%v", err)
 	}
-	if s.Count != nil {
-		r.limit.Count = *s.Count
-	}
-	r.limit.Period = period.Length
+	r.limit.Count, r.limit.Period = count, period.Length
 	return period
 }
 
-func (r *specParser) parseBurst() {
-	if r.spec.Burst == nil {
-		return
+// parseCount returns the two parts of a specNumber in the units of the limit.
+func (r *specParser) parseCount(field string, whole *int64, text string) (n int64, given bool) {
+	switch {
+	case whole == nil && text == "":
+		return 0, false
+	case whole != nil && !isMoney(r.limit):
+		return *whole, true
+	case whole != nil:
+		text = strconv.FormatInt(*whole, 10)
 	}
-	r.limit.Burst = *r.spec.Burst
-	if r.limit.Burst != 0 {
+	n, err := parseCount(text, isMoney(r.limit))
+	if err != nil {
+		r.report(field, "%v", err)
+	}
+	return n, true
+}
+
+func (r *specParser) parseBurst() {
+	var given bool
+	r.limit.Burst, given = r.parseCount("burst", r.spec.Burst, r.spec.text.burst)
+	if !given || r.limit.Burst != 0 || r.invalid["burst"] {
 		return
 	}
 	switch r.limit.Algorithm {
@@ -186,6 +229,15 @@ func (r *specParser) parseBurst() {
 // parseAlign sets the window alignment of a fixed window or quota.
 func (r *specParser) parseAlign(period Period) {
 	s, l := r.spec, &r.limit
+	switch {
+	case period != lifetime:
+	case l.Algorithm != limiter.Quota && l.Algorithm != 0:
+		r.report("algorithm", "must be quota for the period lifetime, got %q", l.Algorithm)
+		return
+	case s.Align != "" && keyword(s.Align) != alignNames[limiter.AlignCalendar]:
+		r.report("align", "a lifetime quota has no windows to align: leave it out")
+		return
+	}
 	if !l.Algorithm.Windowed() {
 		if s.Align != "" && l.Algorithm != 0 {
 			r.report("align", "only fixed_window and quota have windows to align")
@@ -239,6 +291,7 @@ func (r *specParser) parseTimezone() {
 // means the default.
 func (r *specParser) parseAnchor() {
 	if r.spec.Anchor == nil {
+		r.limit.Anchor = parseWeekday(r.spec.text.anchor)
 		return
 	}
 	r.limit.Anchor = -1 // rejected by Limit.Validate
@@ -247,15 +300,22 @@ func (r *specParser) parseAnchor() {
 	}
 }
 
-func (r *specParser) parseUnit() {
-	if r.spec.Unit == "" {
+// timeOfDay is the layout of LimitSpec.StartsAt.
+const timeOfDay = "15:04"
+
+func (r *specParser) parseStartsAt() {
+	if r.spec.StartsAt == "" {
 		return
 	}
-	var ok bool
-	if r.limit.Unit, ok = limiter.ParseUnit(keyword(r.spec.Unit)); !ok {
-		names := limiter.UnitNames()
-		r.report("unit", "must be one of %s, got %q%s", strings.Join(names, ", "), clip(r.spec.Unit), didYouMean(r.spec.Unit, names))
+	written := strings.TrimSpace(r.spec.StartsAt)
+	t, err := time.Parse(timeOfDay, written)
+	if err != nil {
+		t, err = time.Parse(timeOfDay+":00", written) // as TOML writes a time
 	}
+	if err != nil {
+		r.report("starts_at", "must be a time of day from 00:00 to 23:59, got %q", clip(written))
+	}
+	r.limit.StartsAt = time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute
 }
 
 // validate adds the errors of Limit.Validate, except those that repeat or result from an
@@ -279,7 +339,9 @@ func (r *specParser) causedByEarlierError(field string) bool {
 	switch field {
 	case "count", "period":
 		return r.invalid["rate"]
-	case "durable":
+	case "unit":
+		return false
+	case "durable", "soft", "notify_at":
 		return r.invalid["algorithm"]
 	default: // the other fields depend on the algorithm and the alignment
 		return r.invalid["algorithm"] || field != "burst" && (r.invalid["align"] || r.invalid["rate"] || r.invalid["period"])

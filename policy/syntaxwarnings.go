@@ -39,6 +39,9 @@ func (p *Policy) syntaxWarnings() []Warning {
 		warnings = append(warnings, Warning{field, fmt.Sprintf(format, args...)})
 	})
 	p.Match.warnSyntax(false, warn.under("match"))
+	if covers := p.Cooldown.Covers; covers != nil {
+		covers.warnSyntax(false, warn.under("cooldown.covers"))
+	}
 	for i := range p.Exempt {
 		e, warn := &p.Exempt[i], warn.under(indexed("exempt", i))
 		e.warnSyntax(true, warn)

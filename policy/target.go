@@ -25,7 +25,7 @@ type Target struct {
 	// own tier, so they go with NoTier only. It is only valid for peeks.
 	Tier string
 	// Counts, if not nil, gives the counts that requests bring for limits with a
-	// [CountFrom], by the limit's name. Only peeks use it.
+	// [CountFrom], by the limit's name. That of a money limit is an [Amount]. Only peeks use it.
 	Counts *map[string]int64
 	// AddressBits are the prefix lengths for addresses in Key. They must equal those
 	// that requests are counted with. 0 means 32 for IPv4 and 64 for IPv6.
@@ -102,7 +102,7 @@ func (t *Target) Request() Request {
 // release's spelling of it if that differs. An exempt request has no keys.
 func (s *Set) requestKeys(t *Target) ([]string, error) {
 	r := t.Request()
-	applied, err := s.Apply(nil, &r, MatchOptions{})
+	applied, err := s.Apply(nil, &r, MatchOptions{Lookup: true})
 	if err != nil || applied[0].Exempt {
 		return nil, err
 	}

@@ -26,7 +26,8 @@ type TierSet struct {
 	Name string
 	// Limits replace the policy's limits of the same name; the others remain. Only a
 	// concurrency limit can replace a concurrency limit. A replaced limit keeps its
-	// counter and usage unless the algorithm or period differs.
+	// counter and usage unless the algorithm or period differs. A replacement must have the
+	// same currency. If it has no thresholds, it takes those of the limit that it replaces.
 	Limits []limiter.Limit
 }
 
@@ -115,6 +116,9 @@ func validateReplacements(limits []limiter.Limit, p *Policy, report reportFunc) 
 			report(path+".counter", "belongs to the policy's own limit, where it applies to tiers and overrides too: remove it here")
 		case l.Algorithm != 0 && isConcurrency(*l) != isConcurrency(p.Limits[slices.Index(names, name)]):
 			report(path+".algorithm", "a concurrency limit can only replace, or be replaced by, another concurrency limit")
+		case currencyOf(l) != currencyOf(p.LimitNamed(name)):
+			own := p.LimitNamed(name)
+			report(path+".unit", "must be %s, as in the limit that it replaces: a currency cannot be added, changed or removed", cmp.Or(own.UnitName, own.Unit.String()))
 		}
 		seen[name] = true
 		validateLimit(l, report.under(path))
@@ -142,20 +146,39 @@ func (p *Policy) LimitNamed(name string) *limiter.Limit {
 }
 
 // replaceLimits returns p's limits, each replaced by the limit of the same name in by. It
-// ignores replacements that name no limit, or that would swap a concurrency limit and a
-// rate limit.
+// ignores replacements that name no limit, or that canReplace refuses.
 func replaceLimits(p *Policy, by []limiter.Limit) []limiter.Limit {
 	limits := slices.Clone(p.Limits)
 	for i := range limits {
 		own := &p.Limits[i]
 		if j := slices.IndexFunc(by, func(l limiter.Limit) bool {
-			return p.LimitNamed(l.Name) == own && isConcurrency(l) == isConcurrency(*own)
+			return p.LimitNamed(l.Name) == own && canReplace(&l, own)
 		}); j >= 0 {
-			limits[i] = by[j]
-			limits[i].Name, limits[i].Counter = own.Name, own.Counter
+			limits[i] = replacement(by[j], own)
 		}
 	}
 	return limits
+}
+
+// canReplace reports whether the count of l means the same as that of own. It may not in a run-time
+// override that was set before the policy changed.
+func canReplace(l, own *limiter.Limit) bool {
+	return isConcurrency(*l) == isConcurrency(*own) && currencyOf(l) == currencyOf(own)
+}
+
+// isReplaced reports whether one of by replaces own, which is an element of p.Limits.
+func (p *Policy) isReplaced(own *limiter.Limit, by []limiter.Limit) bool {
+	return slices.ContainsFunc(by, func(l limiter.Limit) bool { return p.LimitNamed(l.Name) == own && canReplace(&l, own) })
+}
+
+// replacement returns l as it applies in place of own.
+func replacement(l limiter.Limit, own *limiter.Limit) limiter.Limit {
+	l.Name, l.Counter = own.Name, own.Counter
+	if l.Unit == limiter.Requests && own.Unit == limiter.Custom {
+		l.Unit, l.UnitName = own.Unit, own.UnitName
+	}
+	inheritThresholds(&l, own)
+	return l
 }
 
 // withLimits returns a shallow copy of p with the given limits.

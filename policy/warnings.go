@@ -47,7 +47,8 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 		warnings = append(warnings, Warning{"cooldown", "blocks every client after one denial, because the key is global: " +
 			"remove it, or use a per-client key"})
 	}
-	warnings = slices.Concat(warnings, p.costWarnings(), r.missingCostWarnings(), p.smallWindowWarnings())
+	warnings = slices.Concat(warnings, p.costWarnings(), r.missingCostWarnings(), p.smallWindowWarnings(),
+		p.unitWarnings(), r.priceWarnings(), r.coversWarnings())
 	warnings = append(warnings, p.redundantLimitWarnings(p.Limits, "limits", nil)...)
 	for i := range p.Tiers.Sets {
 		set := &p.Tiers.Sets[i]

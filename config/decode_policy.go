@@ -1,0 +1,71 @@
+package config
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/configfile"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// decodeSetting is decode for the setting s of a group. Some settings of a policy can be written in
+// forms that their released Go fields cannot hold, so it stores those elsewhere in the group.
+func (d *document) decodeSetting(n *configfile.Node, s *schema, path string, group reflect.Value) bool {
+	switch {
+	case s.doc.steps && n.Kind == configfile.List:
+		return d.decodeSteps(n, s, path, group.Addr().Interface().(*policy.Cooldown))
+	case (s.doc.money || s.doc.weekday) && n.Scalar():
+		written, ok := d.expand(n, s, path)
+		if !ok {
+			return false
+		}
+		err := group.Addr().Interface().(*policy.LimitSpec).Set(n.Key, unambiguous(n, written))
+		if err != nil {
+			d.fault(int(n.Line), path, "%s", d.env.explain(path, err.Error()))
+		}
+		return err == nil
+	}
+	return d.decode(n, s, path, group.FieldByIndex(s.field))
+}
+
+// decodeSteps stores a list of durations in c.For and c.Then.
+func (d *document) decodeSteps(n *configfile.Node, s *schema, path string, c *policy.Cooldown) bool {
+	if len(n.Children) == 0 {
+		d.fault(int(n.Line), path, "is empty: list durations such as [1min, 10min, 1d], or remove it")
+		return false
+	}
+	var steps []time.Duration
+	if !d.decodeList(n, &schema{kind: list, elem: s}, path, reflect.ValueOf(&steps).Elem()) {
+		return false
+	}
+	if c.For = steps[0]; len(steps) > 1 {
+		c.Then = new(steps[1:])
+	}
+	return true
+}
+
+// decodePrices stores a map from cost names to amounts in dst.
+func (d *document) decodePrices(n *configfile.Node, s *schema, path string, dst reflect.Value) bool {
+	if n.Kind != configfile.Map {
+		d.fault(int(n.Line), path, "expected a map such as {input_tokens: 0.15}, got %s", describe(n))
+		return false
+	}
+	all := make(map[string]policy.Amount, len(n.Children))
+	for i := range n.Children {
+		entry := &n.Children[i]
+		at := join(path, printable(entry.Key))
+		var price policy.Amount
+		switch first := d.child(n, entry.Key); {
+		case bareNumber.MatchString(entry.Key) && entry.Kind == configfile.Null: // YAML splits {a: 0,15}
+			d.fault(int(entry.Line), path, "has a number with a comma: write a price with a point, such as 0.15")
+		case first != entry && first != nil:
+			d.fault(int(entry.Line), at, "is already set on line %d", first.Line)
+		case d.decode(entry, s.elem, at, reflect.ValueOf(&price).Elem()):
+			all[entry.Key] = price
+		case !d.unsound[at]:
+			d.fault(int(entry.Line), at, "is empty: give it a price, or 0 if it is free")
+		}
+	}
+	dst.Set(reflect.ValueOf(all))
+	return true
+}

@@ -1,0 +1,64 @@
+package config
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+)
+
+// Webhook says where the node sends an event when usage reaches a limit's notify_at.
+type Webhook struct {
+	// URL receives the events. Empty: none are sent.
+	URL string `yaml:"url"`
+	// Secret signs them. It is "whsec_" followed by a key in base64, and is required with URL.
+	Secret string `yaml:"secret" secret:"true"`
+	// IncludeKeys puts the rate-limit key in each event, beside its fingerprint.
+	IncludeKeys bool `yaml:"include_keys"`
+}
+
+// The bounds that the Standard Webhooks specification gives for a signing key, in bytes.
+const minWebhookKey, maxWebhookKey = 24, 64
+
+const makeWebhookSecret = `generate one with: echo "whsec_$(openssl rand -base64 32)"` //nolint:gosec // advice, not a credential
+
+// Key returns the signing key in w.Secret. The error does not quote the secret.
+func (w Webhook) Key() ([]byte, error) {
+	encoded := strings.TrimPrefix(strings.TrimSpace(w.Secret), "whsec_")
+	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	switch {
+	case err != nil:
+		return nil, errors.New("must be whsec_ followed by base64")
+	case len(key) < minWebhookKey || len(key) > maxWebhookKey:
+		return nil, fmt.Errorf("must encode %d to %d bytes, got %d", minWebhookKey, maxWebhookKey, len(key))
+	}
+	return key, nil
+}
+
+// webhook validates the webhook group. Its errors do not quote the URL, which may hold a token.
+func (v *validator) webhook() {
+	const urlPath, secretPath = "webhook.url", "webhook.secret"
+	w := v.Webhook
+	switch _, err := w.Key(); {
+	case w.Secret == "" && w.URL != "":
+		v.report(secretPath, "is required with url; %s", makeWebhookSecret)
+	case w.Secret == Hidden, onlyPlaceholder.MatchString(w.Secret), barePlaceholder.MatchString(w.Secret):
+		v.secret(secretPath, w.Secret)
+	case w.Secret != "" && err != nil:
+		v.report(secretPath, "%v; %s", err, makeWebhookSecret)
+	case w.Secret != "" && w.URL == "":
+		v.warn(secretPath, "has no effect without webhook.url, so no events are sent: set that too")
+	}
+	switch u, err := url.Parse(w.URL); {
+	case w.URL == "":
+	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Hostname() == "", strings.Contains(w.URL, " "):
+		v.report(urlPath, "must be an http or https URL such as https://billing.example.com/hooks")
+	case u.User != nil, u.Fragment != "":
+		v.report(urlPath, "must have no user or fragment: the receiver authenticates an event by its signature")
+	case u.Port() != "" && !validPort(u.Port()):
+		v.report(urlPath, "must have a port from 1 to 65535")
+	case u.RawQuery == Hidden:
+		v.report(urlPath, maskedSecret)
+	}
+}

@@ -1,0 +1,112 @@
+package policy
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Amount is an amount of money in millionths of its currency: 250_000 is 0.25. In JSON and YAML
+// it is a decimal string.
+type Amount int64
+
+const (
+	amountDecimals = 6
+	million        = 1_000_000
+	maxAmount      = Amount(limiter.MaxCount)
+)
+
+// ParseAmount parses a decimal from 0 to one billion that is exact to a millionth, such as
+// "249.50", "0.000105" or "1.5k". It never rounds. The error does not name a field.
+func ParseAmount(s string) (Amount, error) {
+	s = strings.TrimSpace(s)
+	number := s
+	if strings.HasPrefix(s, ".") {
+		number = "0" + s
+	}
+	parts := sizeForm.FindStringSubmatch(number)
+	switch {
+	case strings.HasPrefix(s, "-"):
+		return 0, fmt.Errorf("must not be negative, got %q", clip(s))
+	case parts == nil, parts[4] == "m", len(parts[1]) > 1 && s[0] == '0':
+		return 0, fmt.Errorf("must be an amount such as 1249.50, without a currency sign or commas, got %q", clip(s))
+	}
+	switch n, exact := scale(parts, amountDecimals); {
+	case !exact:
+		return 0, fmt.Errorf("must have at most %d decimal places, got %q", amountDecimals, clip(s))
+	case Amount(n) > maxAmount:
+		return 0, fmt.Errorf("must be at most %v, got %q", maxAmount, clip(s))
+	default:
+		return Amount(n), nil
+	}
+}
+
+// String returns a with two to six decimal places, such as "249.50" or "0.000105".
+func (a Amount) String() string {
+	sign, n := "", uint64(a)
+	if a < 0 {
+		sign, n = "-", -n
+	}
+	fraction := strconv.FormatUint(million+n%million, 10)[1:]
+	return sign + strconv.FormatUint(n/million, 10) + "." + fraction[:2] + strings.TrimRight(fraction[2:], "0")
+}
+
+// MarshalText returns the result of String.
+func (a Amount) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
+
+// UnmarshalText calls [ParseAmount].
+func (a *Amount) UnmarshalText(text []byte) (err error) {
+	*a, err = ParseAmount(string(text))
+	return err
+}
+
+// UnmarshalJSON reads a string, or the digits of a number.
+func (a *Amount) UnmarshalJSON(data []byte) (err error) {
+	if text, given := jsonText(data); given {
+		*a, err = ParseAmount(text)
+	}
+	return err
+}
+
+// jsonText returns the content of a JSON string, or any other value as it is written. given is
+// false if the value is missing or null.
+func jsonText(data []byte) (text string, given bool) {
+	if json.Unmarshal(data, &text) != nil {
+		text = string(data)
+	}
+	return text, len(data) > 0 && string(data) != "null"
+}
+
+// amountPrefix begins the [limiter.Limit.UnitLabel] of a money limit, which is also the name of
+// the cost that it takes.
+const amountPrefix = "micro-"
+
+// WithAmount returns a copy of c, which may be nil, that charges a to the money limits of a
+// currency, such as "usd". The policy's prices are then not used.
+func (c Costs) WithAmount(currency string, a Amount) Costs {
+	with := make(Costs, len(c)+1)
+	maps.Copy(with, c)
+	with[amountPrefix+keyword(currency)] = int64(a)
+	return with
+}
+
+// AmountCurrency returns the currency of a cost that [Costs.WithAmount] has added. ok is false
+// for the name of any other cost.
+func AmountCurrency(costName string) (currency string, ok bool) {
+	if currency, ok = strings.CutPrefix(costName, amountPrefix); ok && currencies[currency] {
+		return currency, true
+	}
+	return "", false
+}
+
+// formatCount returns n units of l as a user writes them.
+func formatCount(l *limiter.Limit, n int64) string {
+	if l.Unit == limiter.Money {
+		return Amount(n).String()
+	}
+	return strconv.FormatInt(n, 10)
+}

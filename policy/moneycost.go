@@ -1,0 +1,142 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Quote returns the prices that apply to the request, or nil if none do.
+func (a *Applied) Quote() *Quote {
+	if a.costs == nil {
+		return nil
+	}
+	return a.costs.quote
+}
+
+// setAmounts charges the price of the request to each money limit for which it gives no amount. v
+// is nil for a check without attributes.
+func (a *Applied) setAmounts(r *rules, v *view, o *MatchOptions) error {
+	if o.Lookup || a.Blocked || a.Unlimited {
+		return nil
+	}
+	p := r.policy()
+	var e estimate
+	if r.prices != nil {
+		var err error
+		if e, err = r.prices.estimate(p, v, o); err != nil {
+			return err
+		}
+		a.costs.quote = e.quote
+	}
+	for i := range a.costs.limits {
+		if a.Plan.policy.Limits[i].Unit != limiter.Money {
+			continue
+		}
+		c := &a.costs.limits[i]
+		c.overMax = e.overMax
+		if _, given := o.Costs.Of(*c); given {
+			continue
+		}
+		if e.err != nil && !p.Shadow {
+			return e.err
+		}
+		if c.Units = e.amount; a.missingCost == 0 && (!e.hasCosts || e.err != nil) {
+			a.missingCost = uint8(i + 1)
+		}
+	}
+	return nil
+}
+
+// estimate is the price of one check.
+type estimate struct {
+	quote  *Quote
+	amount int64
+	// err is why the check has no price. It does not matter if the check gives an amount.
+	err      error
+	hasCosts bool // the check or the policy gives a priced cost
+	overMax  bool // a priced cost exceeds NamedCost.Max
+}
+
+// estimate prices a check of p. The error is for an attribute that is not a valid cost.
+func (l *priceList) estimate(p *Policy, v *view, o *MatchOptions) (e estimate, err error) {
+	var name string
+	if v != nil {
+		_, name, _ = l.by.firstValue(v)
+	}
+	shared, known := l.sets[name]
+	if !known {
+		shared = l.fallback
+	}
+	e.quote = &Quote{Set: shared.Set, Per: shared.Per, Items: slices.Clone(shared.Items)}
+	for i := range e.quote.Items {
+		item := &e.quote.Items[i]
+		named := p.Cost.named(LimitCost{Name: item.Name})
+		given, err := item.setUnits(named, v, o.Costs)
+		if err != nil {
+			return e, err
+		}
+		e.hasCosts = e.hasCosts || given
+		e.overMax = e.overMax || named != nil && named.Max != nil && item.Units > *named.Max
+		if p.Shadow { // must not fail the settlement of other policies
+			item.Price = max(item.Price, 0)
+		}
+	}
+	if shared.Set != "" {
+		e.amount, e.err = e.quote.total(nil)
+	} else if name != "" || !o.onlyReads {
+		e.err = unpricedError(p, name)
+	}
+	return e, nil
+}
+
+// setUnits takes the estimate from the check, or else from named, which may be nil. It reports
+// whether there is one.
+func (item *QuoteItem) setUnits(named *NamedCost, v *view, costs Costs) (given bool, err error) {
+	switch item.Units, given = costs[item.Name]; {
+	case given:
+	case named != nil && named.Attr != "" && v != nil && v.Attr(named.Attr) != "":
+		if item.Units, err = named.forRequest(v); item.Units > limiter.MaxCount {
+			err = &InputError{Field: "attributes." + named.Attr, Detail: fmt.Sprintf("is the request's cost and must be at most %d", int64(limiter.MaxCount))}
+		}
+	case item.Price == NoPrice: // a default is meant for the sets that price the cost
+		return false, nil
+	case named != nil && named.Default != nil:
+		item.Units = *named.Default
+		return item.Units > 0, nil
+	case item.Name == requestsUnit:
+		item.Units = 1
+	default:
+		return false, nil
+	}
+	return true, err
+}
+
+// unpricedError returns the error for a request whose name, which may be empty, is none of p's
+// price sets. Clients see it, so it does not list the sets.
+func unpricedError(p *Policy, name string) error {
+	detail := fmt.Sprintf("policy %q has no prices for %q: add them to prices.sets, set prices.default, or give the amount", p.Name, clip(name))
+	if name == "" {
+		detail = fmt.Sprintf("is required: policy %q selects its prices by %s", p.Name, p.Prices.By)
+	}
+	return &InputError{Field: "attributes." + attributeField(p.Prices.By), Detail: detail}
+}
+
+// checkPlainCost returns an InputError if a check for this policy alone has a cost that only money
+// limits could take, which would otherwise be free. A cost of 1 is what callers send by default.
+func (r *rules) checkPlainCost(o *MatchOptions) error {
+	if !r.money || o.Cost <= 1 {
+		return nil
+	}
+	p := r.policy()
+	if p.Shadow || slices.ContainsFunc(p.Limits, func(l limiter.Limit) bool { return !isMoney(l) && !isConcurrency(l) }) {
+		return nil
+	}
+	return &InputError{Field: "cost", Detail: "a money limit takes no plain cost: " + giveAmount(p.Limits[slices.IndexFunc(p.Limits, isMoney)].UnitName)}
+}
+
+// giveAmount says how to charge a money limit directly.
+func giveAmount(currency string) string {
+	return fmt.Sprintf(`give money as amounts, such as {%q: "0.25"}`, currency)
+}

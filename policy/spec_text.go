@@ -1,0 +1,224 @@
+package policy
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// specText holds the values that do not fit the integer fields of a LimitSpec: amounts with a
+// fraction, and a weekday's name. Each applies only while its integer field is nil.
+type specText struct{ count, burst, maxCount, anchor string }
+
+// specNumber is an integer field of a LimitSpec together with its field in specText.
+type specNumber struct {
+	whole **int64
+	text  *string
+}
+
+// specSettings are the names that LimitSpec.field knows.
+var specSettings = strings.Fields(`name algorithm rate count period ttl burst align timezone anchor unit durable
+	count_from max_count counter soft notify_at anchor_from starts_at`)
+
+// field returns a specNumber or a pointer for the named setting, or nil if there is no such setting.
+func (s *LimitSpec) field(name string) any {
+	switch name {
+	case "name":
+		return &s.Name
+	case "algorithm":
+		return &s.Algorithm
+	case "rate":
+		return &s.Rate
+	case "count":
+		return specNumber{&s.Count, &s.text.count}
+	case "period":
+		return &s.Period
+	case "ttl":
+		return &s.TTL
+	case "burst":
+		return specNumber{&s.Burst, &s.text.burst}
+	case "align":
+		return &s.Align
+	case "timezone":
+		return &s.Timezone
+	case "anchor":
+		return specNumber{&s.Anchor, &s.text.anchor}
+	case "unit":
+		return &s.Unit
+	case "durable":
+		return &s.Durable
+	case "count_from":
+		return &s.CountFrom
+	case "max_count":
+		return specNumber{&s.MaxCount, &s.text.maxCount}
+	case "counter":
+		return &s.Counter
+	case "soft":
+		return &s.Soft
+	case "notify_at":
+		return &s.NotifyAt
+	case "anchor_from":
+		return &s.AnchorFrom
+	case "starts_at":
+		return &s.StartsAt
+	}
+	return nil
+}
+
+// Set sets the setting that has the given name in a file. Unlike the fields of s, it can give count,
+// burst and max_count a fraction, for a money limit, and anchor a weekday's name. The percentages
+// of notify_at are separated by spaces, commas, semicolons or plus signs.
+//
+// Set checks only the syntax of rates, numbers and booleans. The error does not name a field.
+func (s *LimitSpec) Set(name, value string) error {
+	switch field := s.field(name).(type) {
+	case *string:
+		if *field = value; name == "rate" {
+			if _, err := parseRate(value, true); err != nil {
+				_, err = parseRate(value, false)
+				return err
+			}
+		}
+	case specNumber:
+		return field.set(strings.TrimSpace(value), name == "anchor")
+	case **bool:
+		b, err := strconv.ParseBool(keyword(value))
+		if err != nil {
+			return fmt.Errorf("must be true or false, got %q", clip(value))
+		}
+		*field = &b
+	case **[]string:
+		*field = new(strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" ,;+", r) }))
+	default:
+		return errors.New("is not a setting of a limit")
+	}
+	return nil
+}
+
+func (n specNumber) set(value string, isAnchor bool) error {
+	whole, err := ParseSize(value)
+	switch {
+	case err == nil:
+		*n.whole, *n.text = &whole, ""
+		return nil
+	case !isAnchor:
+		if _, notAmount := parseCount(value, true); notAmount != nil && (!isDecimal(value) || maybeThousands.MatchString(value) || isDigits(value)) {
+			return err // LimitSpec.Limit reports other decimals, because it knows the unit
+		}
+	case strings.ContainsAny(value, "0123456789"):
+		return err
+	case parseWeekday(value) == 0:
+		return fmt.Errorf("must be a day of the month or a weekday such as monday, got %q%s", clip(value), didYouMean(value, weekdays))
+	}
+	*n.whole, *n.text = nil, value
+	return nil
+}
+
+// maybeThousands matches an amount such as 2.500, whose point probably separates thousands.
+var maybeThousands = regexp.MustCompile(`^[1-9][0-9]{0,2}\.[0-9]{2}0$`)
+
+// parseCount parses a count or a burst. That of a money limit is an amount.
+func parseCount(written string, money bool) (int64, error) {
+	if !money {
+		return ParseSize(written)
+	}
+	amount, err := ParseAmount(written)
+	if written = strings.TrimSpace(written); maybeThousands.MatchString(written) {
+		return 0, fmt.Errorf("%q has an ambiguous separator: write %v or %s", written, amount, separators.Replace(written))
+	}
+	return int64(amount), err
+}
+
+// Get returns the named setting in the form that [LimitSpec.Set] takes, or "" if it is omitted.
+func (s *LimitSpec) Get(name string) string {
+	switch value := s.value(name).(type) {
+	case nil:
+		return ""
+	case []string:
+		return strings.Join(value, "+")
+	default:
+		return fmt.Sprint(value)
+	}
+}
+
+// value returns the named setting, or nil if it is omitted.
+func (s *LimitSpec) value(name string) any {
+	switch field := s.field(name).(type) {
+	case *string:
+		if *field != "" {
+			return *field
+		}
+	case specNumber:
+		if *field.whole != nil {
+			return **field.whole
+		}
+		if *field.text != "" {
+			return *field.text
+		}
+	case **bool:
+		if *field != nil {
+			return **field
+		}
+	case **[]string:
+		if *field != nil {
+			return **field
+		}
+	}
+	return nil
+}
+
+// plainSpec is a LimitSpec without its methods.
+type plainSpec LimitSpec
+
+// encodable returns a value that has all settings of s when it is encoded.
+func (s *LimitSpec) encodable() any {
+	if s.text == (specText{}) {
+		return (*plainSpec)(s)
+	}
+	all := make(map[string]any)
+	for _, name := range specSettings {
+		if value := s.value(name); value != nil {
+			all[name] = value
+		}
+	}
+	return all
+}
+
+// MarshalYAML is like MarshalJSON, for YAML encoders.
+func (s LimitSpec) MarshalYAML() (any, error) { return s.encodable(), nil }
+
+// MarshalJSON writes the settings of s. An amount with a fraction is a string.
+func (s LimitSpec) MarshalJSON() ([]byte, error) { return json.Marshal(s.encodable()) }
+
+// UnmarshalJSON reads what MarshalJSON writes. An amount may also be a number.
+func (s *LimitSpec) UnmarshalJSON(data []byte) error {
+	written := struct {
+		*plainSpec
+		Count    json.RawMessage `json:"count"`
+		Burst    json.RawMessage `json:"burst"`
+		MaxCount json.RawMessage `json:"max_count"`
+		Anchor   json.RawMessage `json:"anchor"`
+	}{plainSpec: (*plainSpec)(s)}
+	if err := json.Unmarshal(data, &written); err != nil {
+		return err
+	}
+	return errors.Join(s.setJSON("count", written.Count), s.setJSON("burst", written.Burst),
+		s.setJSON("max_count", written.MaxCount), s.setJSON("anchor", written.Anchor))
+}
+
+// setJSON sets a numeric setting from its JSON value, if there is one.
+func (s *LimitSpec) setJSON(name string, data []byte) error {
+	text, given := jsonText(data)
+	if !given {
+		return nil
+	}
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil { // LimitSpec.Limit checks the range
+		*s.field(name).(specNumber).whole = &n
+	} else if err := s.Set(name, text); err != nil {
+		return &InputError{Field: name, Detail: err.Error()}
+	}
+	return nil
+}

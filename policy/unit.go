@@ -1,0 +1,71 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// currencies holds the ISO 4217 codes, without those for tests and for "no currency".
+var currencies = func() map[string]bool {
+	all := make(map[string]bool)
+	for code := range strings.FieldsSeq(`
+		aed afn all amd ang aoa ars aud awg azn bam bbd bdt bgn bhd bif bmd bnd bob bov brl bsd btn bwp byn
+		bzd cad cdf che chf chw clf clp cny cop cou crc cuc cup cve czk djf dkk dop dzd egp ern etb eur fjd
+		fkp gbp gel ghs gip gmd gnf gtq gyd hkd hnl hrk htg huf idr ils inr iqd irr isk jmd jod jpy kes kgs
+		khr kmf kpw krw kwd kyd kzt lak lbp lkr lrd lsl lyd mad mdl mga mkd mmk mnt mop mru mur mvr mwk mxn
+		mxv myr mzn nad ngn nio nok npr nzd omr pab pen pgk php pkr pln pyg qar ron rsd rub rwf sar sbd scr
+		sdg sek sgd shp sle sll sos srd ssp stn svc syp szl thb tjs tmt tnd top try ttd twd tzs uah ugx usd
+		usn uyi uyu uyw uzs ved ves vnd vuv wst xaf xag xau xba xbb xbc xbd xcd xcg xdr xof xpd xpf xpt xsu
+		xua yer zar zmw zwg zwl`) {
+		all[code] = true
+	}
+	return all
+}()
+
+// ParseUnit returns the Unit and UnitName of a limit for a unit as it is written, in any letter
+// case. An ISO 4217 code is [limiter.Money]. Any other name that is not built in is
+// [limiter.Custom], and [limiter.Limit.Validate] checks its form.
+func ParseUnit(written string) (unit limiter.Unit, name string) {
+	name = keyword(written)
+	if unit, ok := limiter.ParseUnit(name); ok || written == "" {
+		return unit, ""
+	}
+	if currencies[name] {
+		return limiter.Money, name
+	}
+	return limiter.Custom, name
+}
+
+func isMoney(l limiter.Limit) bool { return l.Unit == limiter.Money }
+
+// currencyOf returns the currency of l, or "" if it does not count money.
+func currencyOf(l *limiter.Limit) string {
+	if l.Unit == limiter.Money {
+		return l.UnitName
+	}
+	return ""
+}
+
+// currencyWords maps what people call money, in the singular, to the code that they probably mean.
+var currencyWords = map[string]string{
+	"dollar": "usd", "us_dollar": "usd", "money": "usd", "currency": "usd", "uds": "usd", "usd": "usd",
+	"euro": "eur", "pound": "gbp", "yen": "jpy", "yuan": "cny", "rmb": "cny", "rupee": "inr", "franc": "chf",
+}
+
+// unitWarnings warns of labels that were probably meant as a currency or a built-in unit.
+func (p *Policy) unitWarnings() (warnings []Warning) {
+	for i := range p.Limits {
+		l := &p.Limits[i]
+		if l.Unit != limiter.Custom {
+			continue
+		}
+		if meant := cmp.Or(currencyWords[strings.TrimSuffix(l.UnitName, "s")], Nearest(l.UnitName, limiter.UnitNames())); meant != "" {
+			warnings = append(warnings, Warning{indexed("limits", i) + ".unit", fmt.Sprintf(
+				"%q is not a currency code or a built-in unit, so it is only a label (did you mean %q?)", l.UnitName, meant)})
+		}
+	}
+	return warnings
+}
