@@ -24,11 +24,17 @@ func (l *Limit) calendarWindow(wall int64) (start, end int64) {
 		return clockWindow(wall, int64(time.Minute), zone)
 	case Hour:
 		return clockWindow(wall, int64(time.Hour), zone)
+	case Lifetime:
+		return minClock, LifetimeEnd
 	default:
-		from, to := dateBounds(latestLocalTime(wall, zone), l.Calendar, l.Anchor)
-		return firstInstantAt(from, zone), firstInstantAt(to, zone)
+		shift := int64(l.timeOfDay())
+		from, to := dateBounds(latestLocalTime(wall, zone)-shift, l.Calendar, l.Anchor)
+		return firstInstantAt(from+shift, zone), firstInstantAt(to+shift, zone)
 	}
 }
+
+// timeOfDay returns l.StartsAt, clamped to less than a day.
+func (l *Limit) timeOfDay() time.Duration { return min(max(l.StartsAt, 0), 24*time.Hour-1) }
 
 // clockWindow returns the local minute or hour that contains wall. A change of the zone's
 // offset ends a window: a repeated hour is two windows, and a half-hour shift leaves a
@@ -115,8 +121,8 @@ func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 	year, month, day := time.Unix(0, local).UTC().Date()
 	switch c {
 	case Week:
-		monday := day - (int(time.Unix(0, local).UTC().Weekday())+6)%7
-		return midnight(year, month, monday), midnight(year, month, monday+7)
+		first := day - (int(time.Unix(0, local).UTC().Weekday())+7-min(max(anchor, 1), 7))%7
+		return midnight(year, month, first), midnight(year, month, first+7)
 	case Month:
 		if day < anchorDay(year, month, anchor) {
 			month--

@@ -66,6 +66,11 @@ const (
 	// caller must exclude units that have since drained or left their window. The results
 	// are allowed, and describe the counters after the change.
 	Refund
+	// Pause denies every Take, Hold and Acquire of the subject for the call's TTL, whatever
+	// their limits, and then acts like Peek. It never shortens a pause; a Reset ends one.
+	// The denials are Cooling and start no cooldown. Their Remaining and ResetAfter still
+	// describe the counters.
+	Pause
 )
 
 // OfHold reports whether op requires [Call.Hold].
@@ -73,6 +78,14 @@ func (op Op) OfHold() bool { return op >= Hold && op <= Cancel || op == Occupy }
 
 // OfLease reports whether op requires [Call.Lease].
 func (op Op) OfLease() bool { return op >= Acquire && op <= Occupy }
+
+// asksAdmission reports whether op is a new request, which the limits may deny.
+func (op Op) asksAdmission() bool { return op == Take || op == Hold || op == Acquire }
+
+// mayCharge reports whether op can add to a counter, at once or when it is confirmed.
+func (op Op) mayCharge() bool {
+	return op.asksAdmission() || op == Confirm || op == Occupy || op == Settle
+}
 
 // occupies reports whether op gives concurrency slots to a lease.
 func (op Op) occupies() bool { return op == Acquire || op == Occupy }
@@ -94,6 +107,12 @@ type Charge struct {
 	Extend bool
 	// Origin says where the limit came from. It must be the same in all charges of a call.
 	Origin Origin
+	// CooldownOnly makes the charge deny only during its limit's cooldown. It ignores the counter
+	// and any pause, and changes nothing. It requires a Cooldown, and a Cost of 0.
+	CooldownOnly bool
+	// Escalation lengthens the cooldowns after the first. It is read-only, may be nil, and
+	// requires a Cooldown.
+	Escalation *Escalation
 }
 
 // unitsToHold returns the number of units that a hold reserves for c.
@@ -101,7 +120,7 @@ func (c *Charge) unitsToHold() int64 {
 	if c.Limit.Algorithm == Concurrency {
 		return min(c.Cost, 1)
 	}
-	return c.Cost
+	return min(c.Cost, maxSpent)
 }
 
 // changesCounter reports whether charging c changes a counter.
@@ -127,13 +146,16 @@ type Call struct {
 	// Conserve is set if all sides of a network split together must stay within the limits.
 	// Otherwise one side may spend the whole limit. Renew and Release do not set it.
 	Conserve bool
+	// Quiet is set if nobody will read [Result.Crossed], so thresholds are left for a later call
+	// to report. It is not sent to peers; any Purpose but ForCheck implies it.
+	Quiet bool
 	// Purpose marks the calls that a cluster makes for itself. A Table treats them
 	// like any other, except as [ForReconcile] describes.
 	Purpose Purpose
 	// Lease identifies the concurrency lease of an Acquire, Occupy, Renew or Release.
 	Lease LeaseID
 	// TTL is how long the lease keeps its slots without a Renew. Each limit caps it at its
-	// Period. Release ignores it.
+	// Period. Release ignores it. In a Pause it is the pause's length, at most [MaxPause].
 	TTL time.Duration
 	// Receipt identifies the charge of a Take, Acquire, Confirm or Occupy, so that a Settle
 	// with the same Receipt can correct it within [ReceiptLife]. A Hold carries the Receipt

@@ -162,26 +162,14 @@ func (s *shard) mergeIDs(now Instant, p *snapshot) {
 	}
 }
 
-// id writes an ID record as three recordGone records of a Concurrency counter, each
-// carrying one word. A new record kind would make released nodes reject the whole state.
-// They ignore these records, because a Concurrency counter never has a slot.
+// id writes an ID record as an extension.
 func (w *writer) id(r *idRecord) {
 	rest := uint64(max(r.expires-w.now, 0)+int64(time.Millisecond)-1) / uint64(time.Millisecond)
-	for _, word := range [...]uint64{r.key.hi, uint64(r.costs)<<32 | uint64(r.receipt), uint64(r.delay)<<32 | rest<<8 | uint64(r.flags)} {
-		w.byte(recordGone)
-		w.counter(counterKey{slotKey{lo: r.key.lo, hi: word}, Concurrency})
-	}
+	w.extension(r.key, uint64(r.costs)<<32|uint64(r.receipt), uint64(r.delay)<<32|rest<<8|uint64(r.flags))
 }
 
-// id reads the rest of the record that begins with key.
-func (r *reader) id(key slotKey) idRecord {
-	var words [2]uint64
-	for i := range words {
-		if r.Uint8() != recordGone || Algorithm(r.Uint8()) != Concurrency || r.Uint64() != key.lo {
-			r.Fail()
-		}
-		words[i] = r.Uint64()
-	}
+// id decodes the extension that writer.id wrote.
+func (r *reader) id(key slotKey, words [2]uint64) idRecord {
 	rest := min(int64(uint32(words[1])>>8)*int64(time.Millisecond), idRetention)
 	return idRecord{
 		key: key, expires: r.now + rest, costs: uint32(words[0] >> 32), receipt: uint32(words[0]),

@@ -13,13 +13,17 @@ const cooldownBit Algorithm = 1 << 7
 //
 //	a  its start, as Instant.Mono
 //	b  the longest duration that any call gave it while it was active
-//	c  the shortfall: the units that the first denied call lacked, at most maxShortfall
+//	c  the shortfall: the units that the first denied call lacked, at most maxShortfall,
+//	   plus oneOffense for each earlier offense that an [Escalation] remembers
 //
 // Each call applies its own duration, but no call revives a cooldown after b, so results do
 // not depend on when the slot is swept. A cooldown ends early once its shortfall has been
 // refunded.
 
-const maxShortfall = 1<<16 - 1
+const (
+	maxShortfall = 1<<16 - 1
+	oneOffense   = maxShortfall + 1
+)
 
 // cooldownLeft returns the time left in c's cooldown, or 0 if none is active. It extends
 // the stored duration if c's is longer.
@@ -30,16 +34,16 @@ func (s *shard) cooldownLeft(now Instant, subject Subject, c *Charge) time.Durat
 	}
 	e := s.slots.at(i)
 	began, longest := e.state.a, time.Duration(e.state.b)
-	age := time.Duration(now.Mono - began)
-	if age >= longest || age >= c.Cooldown {
+	age, length := time.Duration(now.Mono-began), c.cooldownAfter(e.state.c/oneOffense)
+	if age >= longest || age >= length {
 		return 0
 	}
-	if c.Cooldown > longest {
-		e.state.b = int64(c.Cooldown)
-		e.expires = expiry(began, c.Cooldown)
+	if length > longest && !c.CooldownOnly {
+		e.state.b = int64(length)
+		e.expires = expiry(began, length+c.forgetAfter())
 		s.markDirty(e)
 	}
-	return c.Cooldown - age
+	return length - age
 }
 
 // findCooldown returns the slot index of c's cooldown, or -1.
@@ -56,6 +60,12 @@ func (s *shard) applyCooldown(now Instant, subject Subject, c *Charge, r *Result
 
 // denyForCooldown turns r into a denial whose waits are at least left.
 func (r *Result) denyForCooldown(left time.Duration) {
+	r.denyFor(left)
+	r.Remaining, r.ResetAfter = 0, max(r.ResetAfter, left)
+}
+
+// denyFor is like denyForCooldown, but keeps the fields that show the counter's usage.
+func (r *Result) denyFor(left time.Duration) {
 	r.Allowed, r.Contended, r.Cooling, r.Delay = false, false, true, 0
 	if r.RetryAfter != Never {
 		r.RetryAfter = max(r.RetryAfter, left)
@@ -66,22 +76,20 @@ func (r *Result) denyForCooldown(left time.Duration) {
 	case r.NextUnit != Never:
 		r.NextUnit = max(r.NextUnit, left)
 	}
-	r.Remaining = 0
-	r.ResetAfter = max(r.ResetAfter, left)
 }
 
 // startCooldowns starts the cooldowns that a denied call triggers, and updates results.
 // While any cooldown of the call is active, only limits with Extend start one. Otherwise
 // calls with different costs could prolong the wait one limit at a time.
 func (s *shard) startCooldowns(now Instant, call *Call, results []Result) {
-	if call.Patient || !call.HasCooldowns() {
+	if call.Patient || !call.HasCooldowns() || s.pauseLeft(now, call.Subject) > 0 {
 		return
 	}
 	active := s.inCooldown(now, call)
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
-		if c.triggersCooldown(r) && (c.Extend || !active) && s.startCooldown(now, call.Subject, c, r) {
-			r.denyForCooldown(c.Cooldown)
+		if c.triggersCooldown(r) && (c.Extend || !active) {
+			s.startCooldown(now, call.Subject, c, r)
 		}
 	}
 }
@@ -94,6 +102,16 @@ func (c *Call) HasCooldowns() bool {
 		}
 	}
 	return false
+}
+
+// CooldownOnly reports whether every charge of c is [Charge.CooldownOnly].
+func (c *Call) CooldownOnly() bool {
+	for i := range c.Charges {
+		if !c.Charges[i].CooldownOnly {
+			return false
+		}
+	}
+	return true
 }
 
 // inCooldown reports whether any limit of call has an active cooldown.
@@ -111,24 +129,27 @@ func (c *Charge) triggersCooldown(r *Result) bool {
 	return c.Cooldown > 0 && c.Cost > 0 && !r.Allowed && !r.Contended && r.RetryAfter != Never
 }
 
-// startCooldown starts or restarts c's cooldown after the denial r. It returns false if the
-// table is full.
-func (s *shard) startCooldown(now Instant, subject Subject, c *Charge, r *Result) bool {
+// startCooldown starts or restarts c's cooldown after the denial r, and updates r. It does
+// nothing if the table is full.
+func (s *shard) startCooldown(now Instant, subject Subject, c *Charge, r *Result) {
 	i := s.findCooldown(subject, c)
 	if i < 0 {
 		if !s.makeRoomForOne(now, c.Origin) {
-			return false
+			return
 		}
 		i = s.insert(slotKeyOf(subject, c.Tag), c.Limit.Algorithm|cooldownBit, c.Origin)
 	}
 	e := s.slots.at(i)
-	e.state.a, e.state.b, e.expires = now.Mono, int64(c.Cooldown), expiry(now.Mono, c.Cooldown)
 	if !r.Cooling {
-		e.state.c = min(c.Cost-r.Remaining, maxShortfall)
-		s.keepChargesOpen(now, c.counterOf(subject), c.Cooldown)
+		e.state.c = c.offensesAt(now, e.state)*oneOffense + min(c.Cost-r.Remaining, maxShortfall)
+	}
+	length := c.cooldownAfter(e.state.c / oneOffense)
+	e.state.a, e.state.b, e.expires = now.Mono, int64(length), expiry(now.Mono, length+c.forgetAfter())
+	if !r.Cooling {
+		s.keepChargesOpen(now, c.counterOf(subject), length)
 	}
 	s.markDirty(e)
-	return true
+	r.denyForCooldown(length)
 }
 
 // keepChargesOpen keeps the charges that are open on a counter for at least d, so that their
@@ -149,16 +170,23 @@ func (s *shard) keepChargesOpen(now Instant, counter counterKey, d time.Duration
 }
 
 // relieveCooldown takes refunded units off the shortfall of c's cooldown, and ends the cooldown
-// if its first denial was caused by them.
+// if its first denial was caused by them. That denial is then no offense.
 func (s *shard) relieveCooldown(subject Subject, c *Charge, units int64) {
 	i := s.findCooldown(subject, c)
 	if i < 0 {
 		return
 	}
 	e := s.slots.at(i)
-	if s.markDirty(e); units < e.state.c {
+	age := s.clock.Mono - e.state.a
+	if age >= e.state.b { // it has ended, and its offense stands
+		return
+	}
+	switch s.markDirty(e); {
+	case units < e.state.c%oneOffense:
 		e.state.c -= units
-	} else {
+	case e.state.c >= oneOffense:
+		e.state.b, e.state.c = age, e.state.c-oneOffense
+	default:
 		s.remove(i)
 	}
 }

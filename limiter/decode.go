@@ -95,7 +95,7 @@ func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot,
 			})
 		case recordGone:
 			if id := r.counter(Algorithm(r.Uint8())); id.algorithm == Concurrency {
-				p.ids = append(p.ids, r.id(id.slotKey))
+				r.extension(id.slotKey, p)
 			} else {
 				p.deleted = append(p.deleted, id)
 			}

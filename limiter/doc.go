@@ -31,7 +31,9 @@
 //     [Concurrency] limit until it is released or expires.
 //   - A receipt ([Settle]) lets the caller correct an estimated cost. Until then the charge
 //     is called open.
-//   - A cooldown ([Charge.Cooldown]) keeps a limit denying for a while after a denial.
+//   - A cooldown ([Charge.Cooldown]) keeps a limit denying for a while after a denial, and
+//     longer for a repeat offender ([Escalation]). A [Pause] denies a subject on request.
+//   - [Thresholds] report once per window that a part of a limit is used.
 //   - A token loan ([Loan]) lets another node spend part of a bucket locally.
 //   - A partition is a subset of the subjects. It can move to another table
 //     ([Table.Withdraw], [Table.Deposit]) or be replicated there ([Table.Copy],

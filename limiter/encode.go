@@ -107,6 +107,9 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	for i := range p.ids {
 		w.id(&p.ids[i])
 	}
+	for i := range p.annexes {
+		w.annex(&p.annexes[i])
+	}
 	return w.buf
 }
 
@@ -132,7 +135,7 @@ func (w *writer) slot(e *slot, logs *logSlab) {
 func (e *slot) extras() uint32 {
 	low := uint32(e.pace)
 	if e.algorithm&cooldownBit != 0 {
-		low = uint32(e.state.c)
+		low = uint32(e.state.c % oneOffense)
 	}
 	return uint32(e.flags&^dirty)<<16 | low
 }

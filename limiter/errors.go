@@ -41,8 +41,8 @@ func (c *Call) validate(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:
 		return c.validateUpdate(results)
-	case c.Op > Refund || c.Op == Update:
-		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle or refund, got %d", c.Op)}
+	case c.Op > Pause || c.Op == Update:
+		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:
 		return &CallError{"lease", "acquiring, renewing and releasing need the lease's id, 128 random bits"}
 	case c.Op.OfLease() && c.Op != Release && c.TTL <= 0:
@@ -51,6 +51,8 @@ func (c *Call) validate(results int) error {
 		return &CallError{"hold", "holding, confirming and cancelling need the hold's id, 128 random bits"}
 	case c.Op == Hold && (c.Lapse <= 0 || c.Lapse > MaxLapse):
 		return &CallError{"lapse", fmt.Sprintf("must be more than 0 and at most %v, got %v", MaxLapse, c.Lapse)}
+	case c.Op == Pause && (c.TTL <= 0 || c.TTL > MaxPause):
+		return &CallError{"ttl", fmt.Sprintf("a pause must be more than 0 and at most %v, got %v", MaxPause, c.TTL)}
 	case c.Op == Settle && c.Receipt == ReceiptID{}:
 		return &CallError{"receipt", "settling needs the id of the charge"}
 	case c.Op == Settle && c.Charged < 0:
@@ -75,6 +77,10 @@ func (c *Call) validate(results int) error {
 			return chargeError(i, "origin", "must be a known origin, and the same in all charges")
 		case charge.Cooldown < 0 || charge.Cooldown > MaxCooldown:
 			return chargeError(i, "cooldown", fmt.Sprintf("must be 0 to %d days, got %v", MaxCooldown/(24*time.Hour), charge.Cooldown))
+		case charge.CooldownOnly && (charge.Cooldown == 0 || charge.Cost != 0):
+			return chargeError(i, "cooldown_only", "needs a cooldown, and a cost of 0")
+		case charge.Escalation != nil && (charge.Cooldown == 0 || !charge.Escalation.valid()):
+			return chargeError(i, "escalation", fmt.Sprintf("needs a cooldown and at most %d more; each, and the time to forget them, must be more than 0 and at most %d days", MaxEscalations, MaxCooldown/(24*time.Hour)))
 		case c.Op == Settle && charge.Limit.Algorithm == Concurrency:
 			return chargeError(i, "limit", "a concurrency limit has slots, which are released, and no units to settle")
 		case (c.Op == Renew || c.Op == Release) && !charge.occupies():

@@ -5,7 +5,7 @@ package limiter
 //
 //	TokenBucket, LeakyBucket  the fields of bucket
 //	SlidingWindow             the fields of slidingState
-//	FixedWindow, Quota        a is the units used, b the end of the window
+//	FixedWindow, Quota        a is the units used, b the end of the window, c its packed reports
 //	SlidingLog                a packed callLog
 type state struct{ a, b, c int64 }
 

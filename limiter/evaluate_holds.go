@@ -51,8 +51,8 @@ func forceCharge(s state, q *request, units int64) state {
 		return state{w.start, min(w.current+units, maxSpent), w.previous}
 	default:
 		if s.a == 0 || q.now.Wall >= s.b {
-			s = state{b: q.limit.windowEnd(q.now.Wall)}
+			s = s.withWindow(0, q.limit.windowEnd(q.now.Wall))
 		}
-		return state{a: min(s.a+units, maxSpent), b: s.b}
+		return s.withWindow(min(s.a+units, maxSpent), s.b)
 	}
 }

@@ -1,18 +1,19 @@
 package limiter
 
 // isSimpleTake reports whether c can use the fast path: it is a valid Take of one simple
-// charge, without a receipt, loan or ID.
+// charge, without a receipt, loan, ID or thresholds.
 func (c *Call) isSimpleTake() bool {
 	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
 		return false
 	}
 	only := &c.Charges[0]
-	return only.Limit != nil && only.Limit.Algorithm.known() && only.isSimple() && only.Cost >= 0 && only.Origin <= OriginEnvoy
+	return only.Limit != nil && only.Limit.Algorithm.known() && only.isSimple() && only.Cost >= 0 && only.Origin <= OriginEnvoy &&
+		!only.Limit.notifies() && !only.CooldownOnly
 }
 
 // takeFast is the fast path of [Table.Do] for a simple take. It charges nothing and returns
-// false if the partition is closed, the table is full, the shard has holds, or the deadline
-// until has passed (see [Table.DoReserved]).
+// false if the partition is closed, the table is full, the shard has holds or pauses, or the
+// deadline until has passed (see [Table.DoReserved]).
 func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decided bool) {
 	c, partition := &call.Charges[0], t.partitions.of(call.Subject.Lo)
 	id, i := slotKeyOf(call.Subject, c.Tag), t.shardIndex(partition)
@@ -23,7 +24,7 @@ func (t *Table) takeFast(now Instant, until int64, call *Call, r *Result) (decid
 	s.mu.Lock()
 	if s.holds == nil && t.partitions.isOpen(partition) {
 		now = t.advance(s, now)
-		decided = now.Wall < until && s.takeOne(now, call, r) == nil
+		decided = now.Wall < until && !s.hasPauses(now) && s.takeOne(now, call, r) == nil
 	}
 	s.mu.Unlock()
 	return decided

@@ -15,9 +15,9 @@ func fixedWindow(s state, q *request, r *Result) state {
 	}
 	*r = Result{Limit: q.limit.Count}
 	switch {
-	case q.units() > t.count:
+	case q.units() > t.count && !q.limit.Soft:
 		r.RetryAfter = Never
-	case used+q.units() > t.count: // both terms are bounded, so the sum cannot overflow
+	case used+q.units() > t.count && !q.limit.Soft: // both terms are bounded, so the sum cannot overflow
 		r.RetryAfter = time.Duration(end - now)
 	default:
 		r.Allowed = true
@@ -25,11 +25,11 @@ func fixedWindow(s state, q *request, r *Result) state {
 			if used == 0 {
 				end = q.limit.windowEnd(now)
 			}
-			used += q.units()
-			s = state{a: int64(used), b: end}
+			used = min(used+q.units(), maxSpent)
+			s = s.withWindow(int64(used), end)
 		}
 	}
-	r.Remaining = remaining(t.count, used)
+	r.Remaining, r.Excess = remaining(t.count, used), remaining(used, t.count)
 	if used > 0 {
 		r.ResetAfter = time.Duration(end - now)
 	}
@@ -38,6 +38,15 @@ func fixedWindow(s state, q *request, r *Result) state {
 		r.NextUnit = Never
 	}
 	return s
+}
+
+// withWindow returns the state of a window with the given usage and end. It keeps the reported
+// thresholds of s if that is the same window.
+func (s state) withWindow(used, end int64) state {
+	if end != s.b {
+		s.c = 0
+	}
+	return state{used, end, s.c}
 }
 
 // windowEnd returns the end of the window that contains wall, or that a first charge at

@@ -101,10 +101,16 @@ const (
 	Minute Calendar = 1 + iota
 	Hour
 	Day
-	Week  // starts on Monday
+	Week  // starts on the weekday Limit.Anchor
 	Month // starts on the day Limit.Anchor
 	Year
+	// Lifetime is the single window of a [Quota] that never resets. Raising its Count is a top-up.
+	// The waits in a [Result] run until [LifetimeEnd], and its Period has no effect.
+	Lifetime
 )
+
+// LifetimeEnd is the [Window.End] of a [Lifetime]: the last instant of a table's clock, in 2116.
+const LifetimeEnd int64 = maxClock
 
 // Bounds on the fields of a [Limit].
 const (
@@ -130,7 +136,7 @@ type Limit struct {
 	// Algorithm says how units are counted. Required.
 	Algorithm Algorithm
 	// Count is the number of units per Period, from 0 to MaxCount. For Concurrency it is
-	// the number of slots. A Count of 0 denies every call.
+	// the number of slots. A Count of 0 denies every call, unless the limit is Soft.
 	Count int64
 	// Period is the interval that Count applies to, from MinPeriod to MaxPeriod. For a
 	// calendar window it is the nominal length (a month is 30 days, a year 365). For
@@ -147,7 +153,8 @@ type Limit struct {
 	// Zone is the time zone of a calendar window. Nil means UTC.
 	Zone *time.Location
 	// Anchor is the day, 1 to 31, on which a monthly calendar window begins, or the last
-	// day in a shorter month. Zero means 1. It must be 0 for other windows.
+	// day in a shorter month. For a week it is 1 (Monday) to 7. Zero means 1. It must be 0 for
+	// other windows. After a change, an open window keeps its end, and the next ends on the new day.
 	Anchor int
 	// Unit labels what Count counts, and does not affect decisions. It must be Requests for
 	// Concurrency.
@@ -160,42 +167,18 @@ type Limit struct {
 	// Counter takes the place of Name in the counter's identity. Set it to the former
 	// name of a limit that is renamed, to keep its counts.
 	Counter string
-}
-
-// Unit says what a [Limit] counts. The zero value is Requests.
-type Unit uint8
-
-// Units of limits.
-const (
-	Requests Unit = iota
-	Bytes
-	Tokens
-	// ConcurrentRequests is what [Limit.Counts] returns for a [Concurrency] limit. It is
-	// not a valid value of [Limit.Unit].
-	ConcurrentRequests
-)
-
-var unitNames = [...]string{Requests: "requests", Bytes: "bytes", Tokens: "tokens", ConcurrentRequests: "concurrent-requests"}
-
-// ParseUnit returns the unit with the given configuration name.
-func ParseUnit(name string) (Unit, bool) {
-	for u, n := range UnitNames() {
-		if n == name {
-			return Unit(u), true
-		}
-	}
-	return 0, false
-}
-
-// UnitNames lists the configuration names of the units that a limit can have.
-func UnitNames() []string { return unitNames[:ConcurrentRequests] }
-
-// String returns the configuration name, such as "requests".
-func (u Unit) String() string {
-	if int(u) < len(unitNames) {
-		return unitNames[u]
-	}
-	return fmt.Sprintf("unit(%d)", uint8(u))
+	// UnitName is the lower-case ISO 4217 code of a Money limit, or the label of a Custom unit.
+	// It must be empty for other units. A currency is part of the counter's identity.
+	UnitName string
+	// StartsAt is the local time of day, in whole minutes, at which a calendar day, week, month or
+	// year begins. If the clocks skip that time, the window begins when they do.
+	StartsAt time.Duration
+	// NotifyAt lists the percentages of Count that [Result.Crossed] reports. It requires
+	// FixedWindow or Quota.
+	NotifyAt Thresholds
+	// Soft makes the limit admit and count every call; see [Result.Excess]. It requires
+	// FixedWindow or Quota.
+	Soft bool
 }
 
 // Errors from [Limit.Validate]. Each begins with the name of the field.
@@ -211,10 +194,18 @@ var (
 	errAlign     = errors.New("align: only fixed_window and quota have windows to align")
 	errCalendar  = errors.New("align: a calendar window needs a calendar period (minute, hour, day, week, month, year), and only a calendar window has one")
 	errZone      = errors.New("timezone: only a calendar window has a time zone")
-	errUnit      = fmt.Errorf("unit: must be one of %v", UnitNames())
+	errUnit      = fmt.Errorf("unit: must be one of %v, a currency or a label", UnitNames())
 	errNoUnit    = errors.New("unit: a concurrency limit counts requests, and nothing else")
 	errDurable   = errors.New("durable: only fixed_window and quota can be durable")
-	errAnchor    = errors.New("anchor: must be a day from 1 to 31, and only calendar months have one")
+	errAnchor    = errors.New("anchor: must be a day from 1 to 31, and only calendar months and weeks have one")
+	errWeekday   = errors.New("anchor: must be a weekday from 1 (Monday) to 7 (Sunday) in a calendar week")
+	errUnitName  = fmt.Errorf("unit: Money needs a UnitName of three lower-case letters, Custom one of 1 to %d bytes, and other units have none", maxUnitName)
+	errMoney     = errors.New("unit: a sliding_log cannot count money; use sliding_window")
+	errLifetime  = errors.New("period: only a quota can last a lifetime")
+	errStartsAt  = errors.New("starts_at: must be a time from 00:00 to 23:59 in whole minutes, and only calendar days, weeks, months and years have one")
+	errSoft      = errors.New("soft: only fixed_window and quota can be soft")
+	errNoNotify  = errors.New("notify_at: only fixed_window and quota have thresholds")
+	errNotifyAt  = fmt.Errorf("notify_at: must be ascending percentages from 1 to 100, or to %d in a soft limit", maxPercent)
 )
 
 // Validate returns nil if l is valid. Otherwise it returns all errors joined, each
@@ -238,25 +229,35 @@ func (l *Limit) Validate() error {
 	check(l.Burst >= 0 && l.Burst <= MaxCount, errBurst)
 	check(l.Burst == 0 || l.Algorithm.isBucket(), errNoBurst)
 	check(l.Align == AlignEpoch || l.Algorithm.Windowed() && l.Align <= AlignFirst, errAlign)
-	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Year, errCalendar)
+	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Lifetime, errCalendar)
+	check(l.Calendar != Lifetime || l.Algorithm == Quota, errLifetime)
 	check(l.Zone == nil || l.Align == AlignCalendar, errZone)
-	check(l.Anchor == 0 || l.Anchor >= 1 && l.Anchor <= 31 && l.Calendar == Month, errAnchor)
-	check(l.Unit < ConcurrentRequests, errUnit)
+	if l.Calendar == Week {
+		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
+	} else {
+		check(l.Anchor == 0 || l.Anchor >= 1 && l.Anchor <= 31 && l.Calendar == Month, errAnchor)
+	}
+	check(l.StartsAt == 0 || l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar <= Year, errStartsAt)
+	check(l.Unit <= Custom && l.Unit != ConcurrentRequests, errUnit)
+	check(l.hasValidUnitName(), errUnitName)
+	check(l.Unit != Money || l.Algorithm != SlidingLog, errMoney)
 	check(l.Unit == Requests || l.Algorithm != Concurrency, errNoUnit)
 	check(!l.Durable || l.Algorithm.Windowed(), errDurable)
+	check(!l.Soft || l.Algorithm.Windowed(), errSoft)
+	if l.NotifyAt != (Thresholds{}) {
+		check(l.Algorithm.Windowed(), errNoNotify)
+		check(l.NotifyAt.valid(l.Soft), errNotifyAt)
+	}
 	return errors.Join(errs...)
 }
 
-// Counts returns ConcurrentRequests for a [Concurrency] limit, and l.Unit for any other.
-func (l *Limit) Counts() Unit {
-	if l.Algorithm == Concurrency {
-		return ConcurrentRequests
-	}
-	return l.Unit
-}
+// Billed reports whether l's usage stands for money: l is Soft, counts [Money] or lasts a
+// [Lifetime]. Such a limit is never charged in advance, as by a token loan or a reservation on
+// disk, and never counted in a sketch.
+func (l *Limit) Billed() bool { return l.Soft || l.Unit == Money || l.Calendar == Lifetime }
 
 // Capacity returns the most units that l can admit at once. A call that costs more is
-// always denied. The capacity is 0 if Count is 0.
+// always denied, unless l is Soft. The capacity is 0 if Count is 0.
 func (l *Limit) Capacity() int64 {
 	switch {
 	case l.Count == 0:
@@ -270,16 +271,19 @@ func (l *Limit) Capacity() int64 {
 }
 
 // Tag returns a hash that identifies l among the limits of a subject. It covers Counter or
-// Name, the algorithm and the period. It excludes Count, Burst and the TTL of a
+// Name, the algorithm, the period and any currency. It excludes Count, Burst and the TTL of a
 // [Concurrency] limit, so changing those keeps the counter.
 func (l *Limit) Tag() uint64 {
 	period := l.Period
-	if l.Algorithm == Concurrency {
+	if l.Algorithm == Concurrency || l.Calendar == Lifetime {
 		period = 0
 	}
 	var b [128]byte
 	buf := append(b[:0], byte(l.Algorithm), byte(l.Calendar))
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(period))
 	buf = append(buf, cmp.Or(l.Counter, l.Name)...)
+	if l.Unit == Money {
+		buf = append(append(buf, 0), l.UnitName...)
+	}
 	return xxhash.Sum64(buf)
 }

@@ -29,10 +29,10 @@ type Loan struct {
 }
 
 // Lendable reports whether c can have a Loan: it is a Take of one token bucket, without a
-// cooldown, a receipt or an ID.
+// cooldown, a receipt or an ID. The bucket must not count money.
 func (c *Call) Lendable() bool {
 	return c.Op == Take && len(c.Charges) == 1 && c.Receipt == ReceiptID{} && c.ID == CallID{} &&
-		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0
+		c.Charges[0].Limit.Algorithm == TokenBucket && c.Charges[0].Cooldown == 0 && !c.Charges[0].Limit.Billed()
 }
 
 // isSet reports whether l asks for a loan or ends one.

@@ -13,6 +13,9 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	for i := range p.slots {
 		s.mergeSlot(now, &p.slots[i], p)
 	}
+	for i := range p.annexes {
+		s.mergeAnnex(&p.annexes[i])
+	}
 	if len(p.holds)+len(p.ended) > 0 {
 		s.mergeHolds(p)
 	}
@@ -50,7 +53,11 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 		s.budget.free(s.slots.at(at).origin(), s.logs.drop(loadLog(s.slots.at(at).state)))
 	}
 	to := s.slots.at(at)
+	if e.algorithm.Windowed() && !p.incremental {
+		e.state = to.state.withWindow(e.state.a, e.state.b)
+	}
 	to.state, to.expires, to.pace = e.state, e.expires, e.pace
+	s.trackPause(to)
 	to.flags = to.flags&^(lowered|raised) | e.flags&(lowered|raised)
 	s.setOrigin(to, max(to.origin(), e.origin())) // an earlier release drops the origin
 	s.markDirty(to)

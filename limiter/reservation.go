@@ -39,7 +39,7 @@ func (t *Table) preview(needs []Reservation, now Instant, call *Call, results []
 	now = t.advance(s, now.clamp())
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)
-	} else if simple {
+	} else if simple && !s.hasPauses(now) {
 		if w, ok := s.windowWithRoom(now, call); ok {
 			return append(needs, Reservation{Units: call.Charges[0].Cost, Window: w})
 		}
@@ -67,13 +67,13 @@ func (t *Table) DoReserved(now Instant, until int64, call *Call, results []Resul
 
 // TakeWithin is like [Table.Do] for a take whose durable counters are stored in advance.
 // marks holds the stored window for each charge. If the call would take a durable counter
-// past its mark or into another window, has an ID or cannot be decided, TakeWithin charges
-// nothing and reports false. Otherwise it leaves the new counts in marks.
+// past its mark or into another window, has an ID or thresholds, or cannot be decided, TakeWithin
+// charges nothing and reports false. Otherwise it leaves the new counts in marks.
 //
 // Deprecated: Call [Table.Preview] and [Table.DoReserved].
 func (t *Table) TakeWithin(now Instant, call *Call, results []Result, marks []Window) bool {
 	simple := len(results) == 1 && call.isSimpleTake()
-	if !simple && (call.Op != Take || call.Loan.isSet() || call.ID != (CallID{}) || call.validate(len(results)) != nil) {
+	if !simple && (call.Op != Take || call.Loan.isSet() || call.ID != (CallID{}) || call.validate(len(results)) != nil || call.notifies()) {
 		return false
 	}
 	partition := t.partitions.of(call.Subject.Lo)
@@ -115,7 +115,7 @@ func (s *shard) fitsMarks(now Instant, call *Call, marks []Window) bool {
 			return false
 		}
 		used, end := s.slots.at(at).state.a, s.slots.at(at).state.b
-		if used == 0 || end != mark.End || now.Wall >= end || c.Cost > mark.Used-used && c.Cost <= c.Limit.Count-used {
+		if used == 0 || end != mark.End || now.Wall >= end || c.Cost > mark.Used-used && (c.Limit.Soft || c.Cost <= c.Limit.Count-used) {
 			return false
 		}
 		mark.Used = used

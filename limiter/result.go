@@ -79,8 +79,8 @@ type Result struct {
 	// Contended is set on a denial if the limit would have admitted the call without the open holds
 	// of other calls.
 	Contended bool
-	// Cooling is set on a denial that starts a cooldown or happens during one. Contended is then
-	// false.
+	// Cooling is set on a denial that starts a cooldown or happens during one or during a [Pause].
+	// Contended is then false.
 	Cooling bool
 	// Repeated is set on an admission that charged nothing, because an earlier call
 	// with the same [CallID] was admitted. On a denial it means that the earlier call
@@ -88,6 +88,8 @@ type Result struct {
 	Repeated bool
 	// Source says where the answer came from.
 	Source Source
+	// Crossed has bit i set if this call reports the threshold Limit.NotifyAt[i]; see [Thresholds].
+	Crossed uint8
 	// Lent is the number of tokens lent for the call's [Loan]. Remaining excludes them.
 	Lent int32
 	// ReceiptOffset lets [ReceiptID.First] derive the first call's receipt from that of a repeat.
@@ -107,4 +109,7 @@ type Result struct {
 	ResetAfter time.Duration
 	// Delay is how long an admitted call waits its turn in a leaky bucket.
 	Delay time.Duration
+	// Excess is the usage of a fixed window or quota beyond its Count. A soft limit, a
+	// settlement or a lowered Count can cause it.
+	Excess int64
 }

@@ -19,8 +19,9 @@ type shardFields struct {
 	mu     sync.Mutex
 	clock  Instant // latest time of any call on this shard
 	slots  slots
-	logs   *logSlab // nil until the first log
 	budget *budgets // shared by all shards
+	// pausedUntil is an Instant.Mono by which all pauses have ended. From then on no call looks for one.
+	pausedUntil int64
 
 	holds     *holdStore     // nil while there are no holds
 	receipts  *receiptStore  // nil while there are none
@@ -29,6 +30,7 @@ type shardFields struct {
 	sketches  *sketchStore   // nil while there are none
 	addresses *slotAddresses // for prefetching slots
 
+	logs    *logSlab               // nil until the first log
 	batches map[uint][]batchRecord // by partition
 	ids     *idStore               // nil while there are none
 }
@@ -40,7 +42,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.isLate()}
-		if c.Limit.Algorithm == Concurrency {
+		if c.CooldownOnly {
+			results[i] = Result{Allowed: true, Limit: c.Limit.Count, Remaining: int64(c.Limit.params().capacity)}
+		} else if c.Limit.Algorithm == Concurrency {
 			concurrency(s.holdersOf(now, call.Subject, c), &q, &results[i])
 		} else if at := s.find(call.Subject, c); at < 0 && s.sketches != nil {
 			s.peekUntracked(call.Subject, c, &q, &results[i])
@@ -53,6 +57,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 		if c.Cooldown > 0 {
 			s.applyCooldown(now, call.Subject, c, &results[i])
 		}
+		if s.hasPauses(now) && !c.CooldownOnly {
+			s.applyPause(now, call, &results[i])
+		}
 		admitted = admitted && results[i].Allowed
 	}
 	return admitted
@@ -60,7 +67,7 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 
 // take charges every limit if all admit the call.
 func (s *shard) take(now Instant, call *Call, results []Result) error {
-	if len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{}) &&
+	if len(call.Charges) == 1 && call.Charges[0].isSimple() && call.Receipt == (ReceiptID{}) && !s.hasPauses(now) &&
 		(s.holds == nil || len(s.holdsOn(call.Subject, now)) == 0) {
 		return s.takeOne(now, call, &results[0])
 	}
@@ -95,7 +102,7 @@ func (c *Charge) isSimple() bool {
 }
 
 // takeOne evaluates and charges a call in one pass. The call must have one simple charge
-// and no receipt, and its subject no holds.
+// and no receipt, and its subject no holds or pause.
 func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	c := &call.Charges[0]
 	i := s.slots.find(slotKeyOf(call.Subject, c.Tag), c.Limit.Algorithm)
@@ -171,12 +178,12 @@ func (s *shard) makeRoomForOne(now Instant, o Origin) bool {
 	return s.budget.reserveFor(o, 1)
 }
 
-// reset clears the call's counters, cooldowns, holders and open charges, and then peeks. It
-// returns ErrFull if a key counted in a sketch cannot get a slot.
+// reset clears the call's counters, cooldowns, pause, holders and open charges, and then peeks.
+// It returns ErrFull if a key counted in a sketch cannot get a slot.
 func (s *shard) reset(now Instant, call *Call, results []Result) error {
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		for _, at := range [...]int{s.find(call.Subject, c), s.findCooldown(call.Subject, c)} {
+		for _, at := range [...]int{s.find(call.Subject, c), s.findCooldown(call.Subject, c), s.findPause(call.Subject)} {
 			if at >= 0 {
 				s.markDirty(s.slots.at(at))
 				s.remove(at)
@@ -196,15 +203,15 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 
 // updateExpiry sets the expiry of the counter at e from r.ResetAfter, and marks the counter
 // dirty. A call that charges nothing can only extend the expiry, as when a lower count
-// drains the debt more slowly. A count of 0 does not extend it, because the debt would
-// never drain.
+// drains the debt more slowly. A count of 0 extends only a fixed window's, because a
+// debt would never drain.
 func (s *shard) updateExpiry(e *slot, q *request, r *Result) {
 	switch expires := expiry(q.now.Mono, r.ResetAfter); {
 	case q.charges() && r.Allowed:
 		if e.flags&lowered == 0 || expires > e.expires { // r may describe only a part of the debt
 			e.expires = expires
 		}
-	case r.ResetAfter > 0 && q.limit.Count > 0 && expires > e.expires:
+	case r.ResetAfter > 0 && (q.limit.Count > 0 || e.algorithm.Windowed()) && expires > e.expires:
 		e.expires = expires
 	default:
 		return
@@ -261,7 +268,7 @@ func (s *shard) entriesNeeded(call *Call) (counters, others int) {
 		if call.Op.occupies() && c.occupies() {
 			others++
 		}
-		if !c.changesCounter() {
+		if !c.changesCounter() || call.Op == Settle && c.Cost <= call.Charged {
 			continue
 		}
 		log := callLog{}

@@ -72,6 +72,9 @@ func (s *shard) openSketch(now Instant, c *Charge) bool {
 // window must be one that all keys share.
 func (c *Charge) sketchable() bool {
 	l := c.Limit
+	if l.Billed() || l.notifies() {
+		return false
+	}
 	switch t := l.params(); l.Algorithm {
 	case TokenBucket, LeakyBucket:
 		return c.Cooldown == 0 && mul128(t.capacity, t.period).durationUp(t.count) <= MaxPeriod

@@ -18,7 +18,7 @@ func (l *Limit) Share(n int) (share Limit, ok bool) { return l.Part(1, n) }
 // [MaxPeriod], so do not validate a part.
 //
 // For a durable limit ok is always false, because it must not be exceeded even while its
-// owner is unreachable.
+// owner is unreachable. Any other soft limit admits everything, so each part is the whole.
 //
 // Each part of a leaky bucket has one unit in service, so p parts can admit Burst+p units
 // at once. Their long-term rate stays within Count.
@@ -27,6 +27,8 @@ func (l *Limit) Part(k, n int) (part Limit, ok bool) {
 	switch {
 	case l.Durable: // its usage is unknown without the owner
 		return part, false
+	case l.Soft:
+		return part, true
 	case k < 1:
 		part.Count = 0
 		return part, false

@@ -42,12 +42,14 @@ const (
 // counter returns the key of the counter in e.
 func (e *slot) counter() counterKey { return counterKey{e.id, e.algorithm} }
 
-// unused reports whether the counter records no usage.
+// unused reports whether the counter records no usage and no reported threshold.
 func (e *slot) unused() bool {
 	switch e.algorithm {
 	case SlidingWindow:
 		return e.state.b|e.state.c == 0
-	case SlidingLog, FixedWindow, Quota:
+	case FixedWindow, Quota:
+		return e.state.a == 0 && unpackReports(e.state.c).highest == 0
+	case SlidingLog:
 		return e.state.a == 0
 	default:
 		return e.state.a|e.state.b == 0

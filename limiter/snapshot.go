@@ -20,6 +20,7 @@ type snapshot struct {
 	settled     []settledCharge
 	batches     []batchRecord
 	ids         []idRecord
+	annexes     []annex
 }
 
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
@@ -110,6 +111,9 @@ func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
 		return false
 	}
 	p.slots = append(p.slots, *e)
+	if needsAnnex(e.algorithm, e.state.c) {
+		p.annexes = append(p.annexes, annex{e.counter(), e.state.b >> annexShift, e.state.c})
+	}
 	if e.algorithm == SlidingLog {
 		p.slots[len(p.slots)-1].state = s.logs.copyTo(loadLog(e.state), &p.logs).state()
 	}

@@ -17,7 +17,7 @@ type TableOptions struct {
 	// negative value means 1. Each of these takes one entry:
 	//
 	//   - a counter, which is one limit of one subject
-	//   - an active cooldown
+	//   - an active pause or cooldown, or a cooldown that an [Escalation] remembers
 	//   - every six calls in a sliding log
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
@@ -96,6 +96,7 @@ func NewTable(o TableOptions) *Table {
 	t.clock.init()
 	for i := range t.shards {
 		t.shards[i].clock = Instant{Mono: minClock, Wall: minClock}
+		t.shards[i].pausedUntil = minClock
 		t.shards[i].budget, t.shards[i].addresses = &t.budget, &t.addresses[i]
 		if o.Track {
 			t.shards[i].changes = newChanges(t, i)
@@ -156,7 +157,7 @@ func shardsFor(keys, partitions int) int {
 // keys ([SourceSketch]). It may be denied too early, but is never admitted when an exact
 // counter would deny it. If the key gets a counter later, that starts from the sketch's
 // estimate. Sketches support buckets, and fixed and sliding windows that are aligned for
-// all keys. They do not support receipts, cooldowns or durable limits.
+// all keys. They do not support receipts, cooldowns, thresholds, or durable or billed limits.
 //
 // # Errors
 //
@@ -182,7 +183,7 @@ func (t *Table) Do(now Instant, call *Call, results []Result) error {
 
 // do locks the subject's shard and decides a validated call. If useSketch is set, a Take
 // that finds the table full falls back to sketches. For until, see [Table.DoReserved].
-func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSketch bool) error {
+func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSketch bool) (err error) {
 	partition := t.partitions.of(call.Subject.Lo)
 	s := t.shard(partition)
 	s.mu.Lock()
@@ -201,10 +202,19 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 		s.expireLoans(call.Subject, now)
 		s.updateLoanRates(call)
 	}
-	if call.ID != (CallID{}) {
-		return s.runWithID(now, partition, until, call, results, useSketch)
+	notifies := call.notifies() && call.Op.mayCharge()
+	if notifies {
+		s.armThresholds(now, call)
 	}
-	return s.run(now, partition, until, call, results, useSketch)
+	if call.ID != (CallID{}) && !call.CooldownOnly() {
+		err = s.runWithID(now, partition, until, call, results, useSketch)
+	} else {
+		err = s.run(now, partition, until, call, results, useSketch)
+	}
+	if notifies && err == nil {
+		s.reportThresholds(now, call, results)
+	}
+	return err
 }
 
 // run dispatches call by its Op. Once now.Wall reaches until, a call that needs a reservation fails
@@ -249,6 +259,8 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 		return s.occupy(now, call, results)
 	case Settle:
 		return s.settle(now, call, results)
+	case Pause:
+		return s.pause(now, call, results)
 	case Refund:
 		if call.Purpose == ForReconcile {
 			return s.reconcile(now, partition, call, results)

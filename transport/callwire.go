@@ -90,6 +90,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 		b = binary.LittleEndian.AppendUint64(b, call.Lease.Lo)
 		b = binary.AppendUvarint(b, uint64(call.TTL))
 	}
+	if call.Op == limiter.Pause {
+		b = binary.AppendUvarint(b, uint64(call.TTL))
+	}
 	if call.Op == limiter.Hold {
 		b = binary.AppendUvarint(b, uint64(call.Lapse))
 	}
@@ -114,7 +117,7 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 }
 
 // requiredProtocol returns the lowest protocol version that can express call, ignoring the
-// optional fields that encodeCall can omit.
+// optional fields that encodeCall can omit, and what callFeature finds.
 func requiredProtocol(call *limiter.Call) uint8 {
 	if call.Op == limiter.Refund {
 		return protocolV7
@@ -142,6 +145,8 @@ type callBuffer struct {
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
 	ops     [limiter.MaxCharges]counter.Op
+	// escalations keep the capacity of their lists between calls.
+	escalations [limiter.MaxCharges]limiter.Escalation
 }
 
 // decode parses body into s.call and reports whether it is valid. The next decode overwrites the
@@ -165,6 +170,9 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 		s.call.Lease = limiter.LeaseID{Hi: d.Uint64(), Lo: d.Uint64()}
 		s.call.TTL = time.Duration(min(d.Uvarint(), uint64(limiter.MaxTTL)))
 	}
+	if s.call.Op == limiter.Pause {
+		s.call.TTL = time.Duration(min(d.Uvarint(), uint64(limiter.MaxPause)))
+	}
 	if s.call.Op == limiter.Hold {
 		s.call.Lapse = time.Duration(min(d.Uvarint(), uint64(limiter.MaxLapse)))
 	}
@@ -175,7 +183,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 		s.call.Charged = int64(d.Uvarint())
 	}
 	n := int(d.Uint8())
-	if s.call.Op > limiter.Refund || s.call.Op == limiter.Update || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
+	if s.call.Op > limiter.Pause || s.call.Op == limiter.Update || s.call.Charged < 0 || n == 0 || n > limiter.MaxCharges {
 		return false
 	}
 	s.call.Charges = s.charges[:n]
@@ -187,7 +195,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 		}
 	}
 	s.call.Patient = false
-	if op&flagCooldowns != 0 && !decodeCooldowns(&d, &s.call) {
+	if op&flagCooldowns != 0 && !s.decodeCooldowns(&d) {
 		return false
 	}
 	s.call.Loan = limiter.Loan{}

@@ -152,7 +152,7 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 		if len(c.replies) >= frameBytes {
 			c.finishReplies()
 		}
-		c.replies = appendReply(c.replies, e.slot, c.downgrade(verdict), results)
+		c.replies = appendReply(c.replies, e.slot, c.downgrade(verdict, results), results)
 	}
 	if d.Bad {
 		return errMalformed
@@ -185,8 +185,13 @@ func (c *conn) decide(e *entry, arrived time.Duration) Verdict {
 	return s.options.Handler.Handle(&c.decoded.call, results)
 }
 
-// downgrade converts v to the peer's protocol version.
-func (c *conn) downgrade(v Verdict) Verdict {
+// downgrade converts v, and results in place, to the peer's protocol version.
+func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
+	if v.Code == CodeOK && c.protocol < protocolV8 {
+		for i := range results {
+			results[i].Crossed, results[i].Excess = 0, 0
+		}
+	}
 	if v.Code == CodeElsewhere && c.protocol < protocolV4 {
 		return Verdict{Code: CodeNotOwner}
 	}

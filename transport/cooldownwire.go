@@ -13,8 +13,20 @@ import (
 // cooldowns is encoded as in protocol version 2.
 const flagCooldowns = 0x80
 
-// flagPatient is the only call flag. See limiter.Call.Patient.
-const flagPatient = 1
+// The call's flags.
+const (
+	// flagPatient is limiter.Call.Patient.
+	flagPatient = 1 << iota
+	// flagBans is set if each cooldown is followed by the output of appendBan.
+	flagBans
+)
+
+// The first byte of a ban has these flags, and above them the length of Escalation.Then.
+const (
+	banCooldownOnly = 1 << iota
+	banEscalates
+	banLengthShift = iota
+)
 
 // extendBit is the lowest bit of an encoded cooldown. See limiter.Charge.Extend.
 const extendBit = 1
@@ -30,6 +42,9 @@ func appendCooldowns(body []byte, call *limiter.Call) []byte {
 	if call.Patient {
 		flags = flagPatient
 	}
+	if hasBans(call) {
+		flags |= flagBans
+	}
 	body = append(body, flags)
 	for i := range call.Charges {
 		c := &call.Charges[i]
@@ -38,14 +53,17 @@ func appendCooldowns(body []byte, call *limiter.Call) []byte {
 			written |= extendBit
 		}
 		body = binary.AppendUvarint(body, written)
+		if flags&flagBans != 0 {
+			body = appendBan(body, c)
+		}
 	}
 	return body
 }
 
-// decodeCooldowns reads the cooldowns of call and reports whether they are valid.
-func decodeCooldowns(d *codec.Reader, call *limiter.Call) bool {
-	flags := d.Uint8()
-	call.Patient = flags == flagPatient
+// decodeCooldowns reads the cooldowns of s.call and reports whether they are valid.
+func (s *callBuffer) decodeCooldowns(d *codec.Reader) bool {
+	call, flags := &s.call, d.Uint8()
+	call.Patient = flags&flagPatient != 0
 	for i := range call.Charges {
 		c := &call.Charges[i]
 		written := d.Uvarint()
@@ -53,6 +71,54 @@ func decodeCooldowns(d *codec.Reader, call *limiter.Call) bool {
 			return false
 		}
 		c.Cooldown, c.Extend = time.Duration(written>>1), written&extendBit != 0
+		if flags&flagBans != 0 && !decodeBan(d, c, &s.escalations[i]) {
+			return false
+		}
 	}
-	return flags <= flagPatient && call.HasCooldowns()
+	return flags <= flagPatient|flagBans && call.HasCooldowns()
+}
+
+// hasBans reports whether a cooldown of call needs appendBan.
+func hasBans(call *limiter.Call) bool {
+	for i := range call.Charges {
+		if c := &call.Charges[i]; c.CooldownOnly || c.Escalation != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// appendBan appends c's CooldownOnly and Escalation: a byte of flags and, for an escalation,
+// ForgetAfter and the list Then, as uvarints in ns.
+func appendBan(b []byte, c *limiter.Charge) []byte {
+	var flags byte
+	if c.CooldownOnly {
+		flags = banCooldownOnly
+	}
+	e := c.Escalation
+	if e == nil {
+		return append(b, flags)
+	}
+	then := e.Then[:min(len(e.Then), limiter.MaxEscalations+1)] // enough for the peer to refuse it
+	b = append(b, flags|banEscalates|byte(len(then))<<banLengthShift)
+	b = binary.AppendUvarint(b, uint64(e.ForgetAfter))
+	for _, d := range then {
+		b = binary.AppendUvarint(b, uint64(d))
+	}
+	return b
+}
+
+// decodeBan reads the output of appendBan into c, with e as the memory for its Escalation. It
+// reports whether the list has a valid length. The table validates the durations.
+func decodeBan(d *codec.Reader, c *limiter.Charge, e *limiter.Escalation) bool {
+	flags := d.Uint8()
+	n := flags >> banLengthShift
+	if c.CooldownOnly = flags&banCooldownOnly != 0; flags&banEscalates == 0 {
+		return n == 0
+	}
+	c.Escalation, e.ForgetAfter, e.Then = e, time.Duration(d.Uvarint()), e.Then[:0]
+	for range n {
+		e.Then = append(e.Then, time.Duration(d.Uvarint()))
+	}
+	return n <= limiter.MaxEscalations
 }

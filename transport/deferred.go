@@ -34,7 +34,7 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	}
 	l.unresolved++
 	l.waiting.Go(func() {
-		reply := appendReply(nil, slot, c.downgrade(later(left)), results)
+		reply := appendReply(nil, slot, c.downgrade(later(left), results), results)
 		l.mu.Lock()
 		l.unresolved--
 		l.ready = append(l.ready, reply)

@@ -40,6 +40,8 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 		p.progress, p.err = done, errResults
 	case err != nil:
 		p.progress, p.err = done, err
+	case protocol < protocolV8 && callFeature(call) != "":
+		p.progress, p.err = done, &FeatureError{callFeature(call)}
 	case protocol < requiredProtocol(call):
 		p.progress, p.err = done, ErrOldPeer
 	default:

@@ -16,9 +16,10 @@ import (
 // Version 2 added holds and contended results. Version 3 added concurrency leases, receipts,
 // quotas, durable counters, cooldowns and the feed. Version 4 added parcels, CodeElsewhere,
 // Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
-// counter, and version 7 Refund, call IDs and origins.
+// counter, and version 7 Refund, call IDs and origins. Version 8 added what callFeature
+// lists, and a result's Excess and Crossed.
 const (
-	minProtocol, maxProtocol = 1, 7
+	minProtocol, maxProtocol = 1, 8
 
 	protocolV2 = 2
 	protocolV3 = 3
@@ -26,6 +27,7 @@ const (
 	protocolV5 = 5
 	protocolV6 = 6
 	protocolV7 = 7
+	protocolV8 = 8
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

@@ -41,7 +41,7 @@ const (
 	maxParcelsWaiting = 1024
 
 	// maxEntryBytes is more than one encoded call or reply can take.
-	maxEntryBytes = 128 + limiter.MaxCharges*(80+maxZoneBytes)
+	maxEntryBytes = 128 + limiter.MaxCharges*(192+maxZoneBytes)
 	maxZoneBytes  = 64
 )
 

@@ -3,7 +3,10 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
+	"slices"
 	"time"
+	"unique"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
@@ -12,9 +15,20 @@ import (
 // durableBit is set in the alignment byte of a durable limit.
 const durableBit = 0x80
 
+// billingBit is set in the alignment byte if the output of appendBilling follows the burst.
+// Earlier releases reject it as an unknown alignment.
+const billingBit = 0x40
+
+// The first byte of appendBilling has these flags, and above them the number of thresholds.
+const (
+	billingSoft = 1 << iota
+	billingMoney
+	billingLengthShift = iota
+)
+
 // AppendLimit appends the fields of l that an owner needs: all except the name, which the tag
-// covers, and the unit, which does not affect decisions. It returns an error if other nodes
-// cannot load the limit's time zone by name.
+// covers, and a unit other than money, which does not affect decisions. It returns an error if
+// other nodes cannot load the limit's time zone by name.
 func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	if !hasPortableZone(l) {
 		return b, fmt.Errorf("transport: zone %q of limit %q: other nodes cannot know it; use a name of the time zone database", l.Zone, l.Name)
@@ -23,10 +37,16 @@ func AppendLimit(b []byte, l *limiter.Limit) ([]byte, error) {
 	if l.Durable {
 		align |= durableBit
 	}
+	if l.Soft || l.Unit == limiter.Money || l.NotifyAt[0] != 0 || l.StartsAt != 0 {
+		align |= billingBit
+	}
 	b = append(b, byte(l.Algorithm), align)
 	b = binary.AppendUvarint(b, uint64(l.Count))
 	b = binary.AppendUvarint(b, uint64(l.Period))
 	b = binary.AppendUvarint(b, uint64(l.Burst))
+	if align&billingBit != 0 {
+		b = appendBilling(b, l)
+	}
 	if l.Align != limiter.AlignCalendar {
 		return b, nil
 	}
@@ -54,10 +74,13 @@ func (r *LimitReader) Read(b []byte, l *limiter.Limit) (rest []byte, ok bool) {
 func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 	*l = limiter.Limit{Algorithm: limiter.Algorithm(d.Uint8())}
 	align := d.Uint8()
-	l.Align, l.Durable = limiter.Align(align&^durableBit), align&durableBit != 0
+	l.Align, l.Durable = limiter.Align(align&^(durableBit|billingBit)), align&durableBit != 0
 	l.Count = int64(d.Uvarint())
 	l.Period = time.Duration(d.Uvarint())
 	l.Burst = int64(d.Uvarint())
+	if align&billingBit != 0 {
+		decodeBilling(d, l)
+	}
 	if l.Align == limiter.AlignCalendar {
 		l.Calendar = limiter.Calendar(d.Uint8())
 		l.Anchor = int(d.Uvarint())
@@ -70,6 +93,48 @@ func decodeLimit(d *codec.Reader, l *limiter.Limit, z *zoneCache) bool {
 		}
 	}
 	return !d.Bad && l.Validate() == nil
+}
+
+// appendBilling appends a byte of flags, the thresholds and StartsAt in ns (uvarints), and the
+// currency of a money limit.
+func appendBilling(b []byte, l *limiter.Limit) []byte {
+	thresholds := l.NotifyAt[:]
+	if end := slices.Index(thresholds, 0); end >= 0 {
+		thresholds = thresholds[:end]
+	}
+	flags := byte(len(thresholds)) << billingLengthShift
+	if l.Soft {
+		flags |= billingSoft
+	}
+	if l.Unit == limiter.Money {
+		flags |= billingMoney
+	}
+	b = append(b, flags)
+	for _, percent := range thresholds {
+		b = binary.AppendUvarint(b, uint64(percent))
+	}
+	b = binary.AppendUvarint(b, uint64(l.StartsAt))
+	if l.Unit == limiter.Money {
+		b = codec.AppendShort(b, l.UnitName)
+	}
+	return b
+}
+
+// decodeBilling reads the output of appendBilling into l.
+func decodeBilling(d *codec.Reader, l *limiter.Limit) {
+	flags := d.Uint8()
+	n := int(flags >> billingLengthShift)
+	if n > len(l.NotifyAt) {
+		d.Fail()
+		return
+	}
+	for i := range n {
+		l.NotifyAt[i] = uint16(min(d.Uvarint(), math.MaxUint16))
+	}
+	l.Soft, l.StartsAt = flags&billingSoft != 0, time.Duration(d.Uvarint())
+	if flags&billingMoney != 0 {
+		l.Unit, l.UnitName = limiter.Money, unique.Make(string(d.Short())).Value() // interned, to allocate nothing
+	}
 }
 
 // hasPortableZone reports whether a peer can load the limit's time zone by its name.

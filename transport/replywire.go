@@ -73,6 +73,10 @@ const (
 	flagReusedID  = 6 // the denial of a call whose ID belongs to a different call
 )
 
+// flagUsage is added to the first byte of a result if Crossed (uint8) and Excess (uvarint)
+// come before the source. It needs protocol version 8.
+const flagUsage = 0x80
+
 func appendResult(b []byte, r *limiter.Result) []byte {
 	var flags byte
 	switch {
@@ -89,7 +93,12 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 	case r.Cooling:
 		flags = flagCooling
 	}
-	b = append(b, flags, byte(r.Source))
+	if r.Crossed == 0 && r.Excess == 0 {
+		b = append(b, flags)
+	} else {
+		b = binary.AppendUvarint(append(b, flags|flagUsage, r.Crossed), uint64(r.Excess))
+	}
+	b = append(b, byte(r.Source))
 	if flags == flagLent {
 		b = binary.AppendUvarint(b, uint64(r.Lent))
 	}
@@ -106,6 +115,9 @@ func appendResult(b []byte, r *limiter.Result) []byte {
 
 func decodeResult(d *codec.Reader, r *limiter.Result) {
 	flags := d.Uint8()
+	if r.Crossed, r.Excess = 0, 0; flags&flagUsage != 0 {
+		flags, r.Crossed, r.Excess = flags&^flagUsage, d.Uint8(), int64(d.Uvarint())
+	}
 	r.Allowed, r.Contended, r.Cooling = flags == flagAllowed, flags == flagContended, flags == flagCooling
 	r.Source, r.Lent = limiter.Source(d.Uint8()), 0
 	if flags == flagLent {

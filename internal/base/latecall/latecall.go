@@ -39,29 +39,29 @@ type Error struct {
 
 	mu       sync.Mutex
 	finished bool
-	onFinish func()
+	onFinish []func()
 }
 
-// Finish records the outcome of the call, closes Done, and runs the function given to
-// OnFinish, if any. It keeps results and must be called only once.
+// Finish records the outcome of the call, closes Done, and runs the functions given to
+// OnFinish, in order. It keeps results and must be called only once.
 func (e *Error) Finish(results []limiter.Result, refused bool) {
 	e.mu.Lock()
 	e.Results, e.Refused, e.finished = results, refused, true
 	close(e.Done)
-	f := e.onFinish
+	callbacks := e.onFinish
 	e.mu.Unlock()
-	if f != nil {
+	for _, f := range callbacks {
 		f()
 	}
 }
 
 // OnFinish arranges for f to run inside Finish, or runs it now if the call has finished.
-// It must be called at most once. The transport calls Finish with its session locked, so
+// f must not modify Results. The transport calls Finish with its session locked, so
 // f must not block or use a session.
 func (e *Error) OnFinish(f func()) {
 	e.mu.Lock()
 	finished := e.finished
-	e.onFinish = f
+	e.onFinish = append(e.onFinish, f)
 	e.mu.Unlock()
 	if finished {
 		f()
@@ -79,6 +79,9 @@ func Clone(call *limiter.Call) *limiter.Call {
 	clone.Charges, clone.Counter = slices.Clone(call.Charges), slices.Clone(call.Counter)
 	for i := range clone.Charges {
 		clone.Charges[i].Limit = new(*call.Charges[i].Limit)
+		if e := call.Charges[i].Escalation; e != nil {
+			clone.Charges[i].Escalation = &limiter.Escalation{Then: slices.Clone(e.Then), ForgetAfter: e.ForgetAfter}
+		}
 	}
 	return &clone
 }

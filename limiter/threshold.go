@@ -1,0 +1,184 @@
+package limiter
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// Thresholds lists whole percentages of a limit's Count in ascending order. A 0 ends the list.
+// They go up to 100, or to 1,000 in a soft limit.
+//
+// A table reports each threshold once per counter and window, in [Result.Crossed] of the first
+// check or settlement that finds it reached. A Peek, an admitted Hold and a repeat report nothing.
+// A hard limit seldom lands on its Count, so it also counts as used up when it denies a cost
+// of at most a tenth of that.
+//
+// A refund does not re-arm a threshold. A Count above all earlier ones in the window re-arms
+// those that are no longer reached. If a counter has no record of its reports, as after
+// [Table.Restore], the thresholds that it has reached count as reported.
+type Thresholds [8]uint16
+
+// maxPercent is the highest threshold of a soft limit.
+const maxPercent = 1000
+
+func (t *Thresholds) valid(soft bool) bool {
+	for i, percent := range t {
+		if percent > maxPercent || percent > 100 && !soft || i > 0 && percent != 0 && (t[i-1] == 0 || percent <= t[i-1]) {
+			return false
+		}
+	}
+	return true
+}
+
+// between returns a bit for each threshold in (from, to], and the highest of them or else from.
+func (t *Thresholds) between(from, to int64) (bits uint8, highest int64) {
+	highest = from
+	for i, percent := range t {
+		if p := int64(percent); p > from && p <= to {
+			bits, highest = bits|1<<i, p
+		}
+	}
+	return bits, highest
+}
+
+// notifies reports whether l has thresholds.
+func (l *Limit) notifies() bool { return l.NotifyAt[0] != 0 }
+
+// notifies reports whether any limit of c has thresholds.
+func (c *Call) notifies() bool {
+	for i := range c.Charges {
+		if c.Charges[i].Limit.notifies() {
+			return true
+		}
+	}
+	return false
+}
+
+// percentUsed returns used as a percentage of l's count, rounded down and at most maxPercent.
+func (l *Limit) percentUsed(used int64) int64 {
+	if used == 0 {
+		return 0
+	}
+	percent, _ := mul128(uint64(used), 100).quoRem(l.params().count)
+	return int64(min(percent, maxPercent))
+}
+
+// reports is a window's record of the thresholds that it has reported. It has two percentages, so
+// that counts which alternate on one counter do not re-arm each other's thresholds.
+type reports struct {
+	top     int64 // the rank of the window's highest count; never 0 in a record
+	atTop   int64 // the highest percentage reported for that count
+	highest int64 // the highest percentage reported for any count
+	lowered bool  // the latest check had a lower count than top
+}
+
+// countRank compresses l's count to a positive number of 42 bits, keeping the order of counts
+// that differ by a billionth or more.
+func (l *Limit) countRank() int64 { return int64(math.Float64bits(float64(l.params().count+1)) >> 21) }
+
+// pack returns r as the word c of a state. Of two records of a window, the larger has seen more.
+// The layout is stored and replicated, and must not change.
+func (r reports) pack() int64 {
+	word := r.top<<21 | r.atTop<<11 | r.highest<<1
+	if r.lowered {
+		word |= 1
+	}
+	return word
+}
+
+func unpackReports(word int64) reports {
+	const percentMask = 1<<10 - 1
+	return reports{top: word >> 21, atTop: word >> 11 & percentMask, highest: word >> 1 & percentMask, lowered: word&1 != 0}
+}
+
+// notifyingWindow returns c's counter if it has thresholds and an open window, or else nil.
+func (s *shard) notifyingWindow(now Instant, subject Subject, c *Charge) *slot {
+	if !c.Limit.notifies() || !c.Limit.Algorithm.Windowed() || c.CooldownOnly {
+		return nil
+	}
+	if i := s.find(subject, c); i >= 0 && now.Wall < s.slots.at(i).state.b {
+		return s.slots.at(i)
+	}
+	return nil
+}
+
+func (s *shard) setReports(e *slot, r reports) {
+	if word := r.pack(); word != e.state.c {
+		e.state.c = word
+		s.markDirty(e)
+	}
+}
+
+// armThresholds runs before a call. It gives a record to each window that has lost its own, and
+// re-arms the thresholds that a higher count has moved beyond the usage.
+func (s *shard) armThresholds(now Instant, call *Call) {
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		e := s.notifyingWindow(now, call.Subject, c)
+		if e == nil {
+			continue
+		}
+		if known, rank := unpackReports(e.state.c), c.Limit.countRank(); rank > known.top {
+			reached := c.Limit.percentUsed(e.state.a)
+			if known.top == 0 {
+				known.highest = reached
+			}
+			s.setReports(e, reports{top: rank, atTop: min(known.highest, reached), highest: known.highest})
+		}
+	}
+}
+
+// reportThresholds runs after a call, and sets Crossed in its results.
+func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
+	// The results of an admitted hold, or of a contended call, are replaced by those of the next step.
+	quiet := call.Quiet || call.Purpose != ForCheck ||
+		slices.ContainsFunc(results, func(r Result) bool { return r.Repeated || r.Contended }) ||
+		call.Op == Hold && !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed })
+	for i := range call.Charges {
+		c, r := &call.Charges[i], &results[i]
+		e := s.notifyingWindow(now, call.Subject, c)
+		if e == nil {
+			continue
+		}
+		known := unpackReports(e.state.c)
+		known.top = max(known.top, c.Limit.countRank()) // the call may have opened the window
+		if !quiet {
+			r.Crossed = known.report(c.Limit, c.percentReached(e.state.a, r), call.isLate())
+		}
+		if r.Crossed != 0 && r.Allowed && c.Cooldown > 0 { // a cooldown hides the usage that the report is about
+			r.Remaining, r.ResetAfter = remaining(c.Limit.params().count, uint64(e.state.a)), time.Duration(e.state.b-now.Wall)
+		}
+		s.setReports(e, known)
+	}
+}
+
+// percentReached returns the percentage up to which c reports thresholds, given its result and
+// the usage after the call.
+func (c *Charge) percentReached(used int64, r *Result) int64 {
+	l := c.Limit
+	switch count := int64(l.params().count); {
+	case !r.Allowed && !l.Soft && c.Cost <= max(count/10, 1) && used+max(c.Cost, 1) > count:
+		return 100
+	case r.Cooling: // r may not show the usage, so a later call reports it
+		return 0
+	default:
+		return l.percentUsed(used)
+	}
+}
+
+// report records and returns l's unreported thresholds up to percent. late is as in [request].
+func (r *reports) report(l *Limit, percent int64, late bool) (crossed uint8) {
+	lower := l.countRank() < r.top
+	if !late {
+		r.lowered = lower
+	}
+	switch {
+	case !lower:
+		crossed, r.atTop = l.NotifyAt.between(r.atTop, percent)
+		r.highest = max(r.highest, r.atTop)
+	case r.lowered: // otherwise l is from before a top-up
+		crossed, r.highest = l.NotifyAt.between(r.highest, percent)
+	}
+	return crossed
+}
