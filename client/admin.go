@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -58,7 +57,7 @@ func (c *Client) SetOverride(ctx context.Context, policyName, key string, o poli
 		Note      string             `json:"note,omitempty"`
 	}{target: target{Policy: policyName, Key: key, Layer: o.Layer}, Unlimited: o.Unlimited, Blocked: o.Blocked, Note: o.Note}
 	for i := range o.Limits {
-		spec := wire.LimitSpec(&o.Limits[i])
+		spec := policy.SpecOf(&o.Limits[i])
 		spec.Durable = nil // a limit is as durable as the one that it replaces
 		body.Limits = append(body.Limits, spec)
 	}

@@ -233,10 +233,10 @@ func (c *Client) newCheck(op wire.Op, r *policy.Request) exchange {
 // needsID reports whether the client generates an ID for r, so that it can be retried.
 func (c *Client) needsID(op wire.Op, r *policy.Request) bool {
 	switch {
-	case op == wire.Check && r.Peek:
+	case op == wire.Check && r.Peek, op == wire.Pause:
 		return false
 	case op == wire.Acquire || c.options.RetryChecks:
 		return true
 	}
-	return op == wire.Admit && c.takesSlots(r)
+	return op == wire.Admit && (r.Receipt || c.takesSlots(r))
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,11 +80,14 @@ func (c *Client) mode(r *policy.Request, plan *policy.Plan, deny bool) policy.Un
 		mode = plan.OnUnreachable()
 	}
 	// A client has no share, and no disk on which to record a durable limit's usage.
-	if mode == policy.Deny || mode != policy.Allow && plan != nil && plan.Durable() {
+	if mode == policy.Deny || mode != policy.Allow && plan != nil && slices.ContainsFunc(plan.Policy().Limits, isHardQuota) {
 		return policy.Deny
 	}
 	return policy.Allow
 }
+
+// isHardQuota reports whether l is kept on disk and can deny.
+func isHardQuota(l limiter.Limit) bool { return l.Durable && !l.Soft }
 
 // uncounted returns the result of one limit under the failure mode Allow or Deny.
 func uncounted(mode policy.Unreachable) limiter.Result {

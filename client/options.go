@@ -32,7 +32,8 @@ type Options struct {
 	FailureMode FailureMode
 	// RetryChecks gives each check without a Request.ID a random one, so that the client can
 	// repeat it at another node if the first is slow or its connection breaks. Such checks
-	// always go to the key's owner, which remembers their IDs. Acquisitions always get an ID.
+	// always go to the key's owner, which remembers their IDs. Acquisitions always get an ID, as do
+	// the checks of a middleware that settles costs.
 	RetryChecks bool
 	// Logger reports addresses that fail or recover, and lost settlements. Keys are never
 	// logged. Nil means slog.Default().
@@ -45,8 +46,8 @@ type FailureMode uint8
 
 const (
 	// FailByPolicy denies if a policy that applies has on_unreachable: deny, or has the mode
-	// local or share and a durable limit. It admits other requests, and all of them until the
-	// client has loaded the policies.
+	// local or share and a durable limit that is not soft. It admits other requests, and all of
+	// them until the client has loaded the policies.
 	FailByPolicy FailureMode = iota
 	// FailOpen admits, with the source limiter.SourceFailOpen.
 	FailOpen

@@ -103,7 +103,7 @@ func (o *outlines) update(a *wire.Answer) {
 	o.current.Store(outline)
 }
 
-// applied returns the policies of the outline that apply to r. The error says why the outline
+// applied returns the policies of the outline that count r. The error says why the outline
 // cannot tell.
 func (c *Client) applied(r *policy.Request) ([]policy.Applied, error) {
 	set := new(policy.Set) // an inline limit needs no policies
@@ -112,5 +112,6 @@ func (c *Client) applied(r *policy.Request) ([]policy.Applied, error) {
 	} else if r.Limit == nil {
 		return nil, ErrUnavailable
 	}
-	return set.Apply(nil, r, policy.MatchOptions{})
+	applied, err := set.Apply(nil, r, policy.MatchOptions{})
+	return slices.DeleteFunc(applied, func(a policy.Applied) bool { return a.CooldownOnly }), err
 }

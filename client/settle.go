@@ -15,7 +15,8 @@ const (
 	// usually sees the settlement.
 	settleSoonWait = 25 * time.Millisecond
 	// persistTries and persistPause say how a settlement or release is repeated in the background.
-	persistTries = 4
+	// The pauses double, and together outlast a failover.
+	persistTries = 6
 	persistPause = 250 * time.Millisecond
 )
 

@@ -125,6 +125,8 @@ type API struct {
 	denier    *denier
 	openAdmin bool
 	log       *slog.Logger
+	// middleware writes the refusals of /v1/admit.
+	middleware *middleware
 
 	tokens       atomic.Pointer[tokenSet]
 	inlineLimits atomic.Bool
@@ -166,6 +168,7 @@ func New(o Options) *API {
 		a.log.Error("ignoring invalid CORS origins", "error", err)
 	}
 	a.denier = newDenier(a.headers, a.cors, o.Node.Policies)
+	a.middleware = &middleware{settings: settings{cors: a.cors, log: a.log}, denier: a.denier}
 	a.rejections.Interval, a.ignoredAddresses.Interval = warningInterval, warningInterval
 	a.SetTokens(o.Tokens, o.CheckTokens)
 	a.SetInlineLimits(!o.NoInlineLimits)

@@ -98,7 +98,7 @@ func appendResults(b []byte, items []batchItem, outcomes []policy.Outcome) []byt
 			continue
 		}
 		item.restoreZeroCost(&outcome.Decision)
-		b = appendDecision(b, &outcome.Decision)
+		b = addFields(appendDecision(b, &outcome.Decision), failureField(&outcome.Decision, outcome.Err))
 	}
 	return append(b, "]}\n"...)
 }

@@ -44,7 +44,16 @@ func (a *API) serveCheck(w http.ResponseWriter, r *http.Request, explain bool) {
 	if explained != nil {
 		explained = append([]byte(`"explain":`), explained...)
 	}
-	a.writeDecision(w, buf, &d, statusOf(&d), explained)
+	a.writeDecision(w, buf, &d, statusOf(&d), explained, failureField(&d, err))
+}
+
+// failureField returns the JSON field that says why the limiter could not decide, or nil if it
+// could. err is the error of the check.
+func failureField(d *policy.Decision, err error) []byte {
+	if err == nil || !undecided(d) {
+		return nil
+	}
+	return appendString(nil, `"detail":`, err.Error())
 }
 
 // restoreZeroCost adjusts d if the caller asked for cost 0, which is evaluated as a peek of
@@ -81,13 +90,12 @@ func uncounted(s limiter.Source) bool {
 
 // writeDecision responds with d.
 //
-// extra, if not nil, holds more JSON fields to add to the decision's.
-func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decision, status int, extra []byte) {
+// extra holds more JSON fields to add to the decision's.
+func (a *API) writeDecision(w http.ResponseWriter, buf *buffers, d *policy.Decision, status int, extra ...[]byte) {
 	a.writeDecisionHead(w, d, status)
 	buf.response = appendDecision(buf.response, d)
-	if extra != nil {
-		buf.response = append(append(buf.response[:len(buf.response)-1], ','), extra...)
-		buf.response = append(buf.response, '}')
+	for _, fields := range extra {
+		buf.response = addFields(buf.response, fields)
 	}
 	buf.response = append(buf.response, '\n')
 	_, _ = w.Write(buf.response) // fails only if the client has gone

@@ -87,20 +87,20 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied, _ := set.Apply(nil, new(call.Request), policy.MatchOptions{}) // the node reports any error
+	applied, _ := set.Apply(nil, new(call.Request), policy.MatchOptions{Lookup: call.Op == wire.Pause}) // the node reports any error
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}
 	if call.Op == wire.Admit {
 		call.Op = wire.Check
-		if slices.ContainsFunc(applied, func(p policy.Applied) bool { return p.Plan.Concurrency() }) {
+		if takesSlots(applied) {
 			call.Op = wire.Acquire
 		}
 	}
 	return len(reply.Missing) == 0
 }
 
-// executeOther runs a call that is not a check: a settlement, renewal, release or acquisition.
+// executeOther runs a call that is not a check.
 func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Reply) {
 	switch call.Op {
 	case wire.Settle:
@@ -113,11 +113,10 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 		if released, reply.Err = a.node.Release(ctx, call.Token); reply.Err == nil && !released {
 			reply.Err = errNotReleased
 		}
+	case wire.Pause:
+		reply.Decision, reply.Err = a.pauseFor(ctx, call.Request)
 	default:
-		reply.Grant, reply.Err = a.node.Grant(ctx, call.Request)
-		if reply.Token != "" && ctx.Err() != nil && call.Request.ID == "" { // the client has gone; with an ID, Grant undoes the call itself
-			_, _ = a.node.Release(context.WithoutCancel(ctx), reply.Token)
-		}
+		reply.Grant, reply.Err = a.grant(ctx, &call.Request)
 	}
 	return reply
 }
@@ -162,11 +161,12 @@ func (a *API) currentOutline() *encodedOutline {
 		policies := slices.Clone(o.set.Policies())
 		shown := make([]policyJSON, len(policies))
 		for i := range policies {
-			shown[i] = policyJSON{Match: policies[i].Match, Exempt: policies[i].Exempt}
+			shown[i] = policyJSON{Match: policies[i].Match, Exempt: policies[i].Exempt, Cooldown: &cooldownJSON{Covers: policies[i].Cooldown.Covers}}
 		}
 		redact(shown)
 		for i := range policies {
 			policies[i].Match, policies[i].Exempt = shown[i].Match, shown[i].Exempt
+			policies[i].Cooldown.Covers = shown[i].Cooldown.Covers
 		}
 		o.version, o.data = wire.EncodeOutline(policies)
 	})

@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	allowOrigin   = "Access-Control-Allow-Origin"
-	exposeHeaders = "Access-Control-Expose-Headers"
-	requestMethod = "Access-Control-Request-Method"
+	allowOrigin    = "Access-Control-Allow-Origin"
+	exposeHeaders  = "Access-Control-Expose-Headers"
+	requestMethod  = "Access-Control-Request-Method"
+	requestHeaders = "Access-Control-Request-Headers"
 
 	// limitHeaders are the headers of all dialects.
 	limitHeaders = "RateLimit, RateLimit-Policy, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, " +
@@ -114,7 +115,7 @@ func (c *cors) refuse(h http.Header, method string, request http.Header) (approv
 // no preflight.
 func approvePreflight(h, request http.Header, named bool) bool {
 	method := request.Get(requestMethod)
-	names := strings.Join(request.Values("Access-Control-Request-Headers"), ", ")
+	names := strings.Join(request.Values(requestHeaders), ", ")
 	if method == "" || len(method)+len(names) > maxEchoBytes || !tokenList.MatchString(method+names) {
 		return false
 	}

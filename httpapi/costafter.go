@@ -21,9 +21,18 @@ type Settler interface {
 
 // serveAndSettle calls next and then settles the request's actual cost, even if next panics.
 func (m *middleware) serveAndSettle(w http.ResponseWriter, r *http.Request, next http.Handler, receipt string) {
+	ctx := r.Context()
+	if m.after == nil && m.costs.after == nil { // nothing looks at the response
+		defer m.settleReported(ctx, receipt)
+		next.ServeHTTP(w, r)
+		return
+	}
 	metered := &meter{ResponseWriter: w}
 	returned, began := false, time.Now()
 	defer func() {
+		if m.settleReported(ctx, receipt) {
+			return
+		}
 		if metered.status == 0 {
 			metered.status = http.StatusOK
 			if !returned {
@@ -37,7 +46,7 @@ func (m *middleware) serveAndSettle(w http.ResponseWriter, r *http.Request, next
 		cost := m.after(metered.status, metered.Header(), metered.bytes, time.Since(began))
 		if cost < 0 {
 			m.negativeLogged.Do(func() {
-				m.log.ErrorContext(r.Context(), "the function of WithCostAfter returned a negative cost; the estimate stays charged", "cost", cost)
+				m.log.ErrorContext(ctx, "the function of WithCostAfter returned a negative cost; the estimate stays charged", "cost", cost)
 			})
 			return
 		}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 
@@ -13,10 +14,10 @@ import (
 const maxBatch = 1000
 
 var (
-	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "id"}
-	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit"}
+	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
+	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at"}
 	batchNames  = []string{"checks"}
-	settleNames = []string{"receipt", "cost", "costs"}
+	settleNames = []string{"receipt", "cost", "costs", "amounts"}
 )
 
 // checkRequest is a decoded check.
@@ -93,66 +94,82 @@ func decodeCheck(data []byte) (checkRequest, error) {
 // check reads a check that may have the given fields.
 func (r *reader) check(names []string) (checkRequest, error) {
 	var c checkRequest
-	costGiven := false
-	err := r.object(names, func(name string) (err error) {
-		switch name {
-		case "policy":
-			c.Policy, err = r.text(name)
-		case "key":
-			c.Key, err = r.text(name)
-		case "attributes":
-			c.Attributes, err = r.attributes()
-		case "limit":
-			err = r.limit(&c.Request)
-		case "cost":
-			costGiven = true
-			c.Cost, err = r.integer(name)
-		case "costs":
-			c.Costs, err = r.costs()
-		case "peek":
-			c.Peek, err = r.boolean(name)
-		case "ttl_ms":
-			c.TTL, err = r.ttl(name)
-		case "receipt":
-			c.Receipt, err = r.boolean(name)
-		case "id":
-			if c.ID, err = r.text(name); err == nil && c.ID == "" {
-				err = inputError(name, "must not be empty: leave it out, or give a value that is unique to this call")
-			}
-		}
-		return err
-	})
-	if err == nil && c.Peek && c.Receipt {
-		err = inputError("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
-	}
-	if err == nil && c.Attributes != nil && c.Limit != nil {
-		err = inputError("attributes", "must be empty when the check brings its own limit")
-	}
-	if err == nil && costGiven && c.Costs != nil {
-		err = errBothCosts
-	}
-	if costGiven && c.Cost == 0 {
-		c.free, c.Peek, c.Cost = true, true, 1
+	err := r.object(names, func(name string) error { return r.checkField(&c, name) })
+	if err == nil {
+		err = c.finish()
 	}
 	return c, err
 }
 
-var errBothCosts = inputError("costs", "give either cost or costs, not both")
-
-// costs reads named costs. Their names and range are checked against the policies.
-func (r *reader) costs() (*policy.Costs, error) {
-	costs, err := r.integerMap("costs")
-	return new(policy.Costs(costs)), err
+// checkField reads the value of the named field into c.
+func (r *reader) checkField(c *checkRequest, name string) (err error) {
+	switch name {
+	case "policy":
+		c.Policy, err = r.text(name)
+	case "key":
+		c.Key, err = r.text(name)
+	case "attributes":
+		c.Attributes, err = r.attributes()
+	case "limit":
+		err = r.limit(&c.Request)
+	case "cost":
+		c.Cost, err = r.integer(name)
+		c.free = c.Cost == 0
+	case "costs", "amounts":
+		c.Costs, err = r.costs(name, c.Costs)
+	case "peek":
+		c.Peek, err = r.boolean(name)
+	case "ttl_ms":
+		c.TTL, err = r.ttl(name)
+	case "receipt":
+		c.Receipt, err = r.boolean(name)
+	case "id":
+		if c.ID, err = r.text(name); err == nil && c.ID == "" {
+			err = inputError(name, "must not be empty: leave it out, or give a value that is unique to this call")
+		}
+	}
+	return err
 }
 
-// integerMap reads an object of integers.
-func (r *reader) integerMap(field string) (map[string]int64, error) {
-	values := make(map[string]int64)
+// finish checks the fields of c against each other, and turns a cost of 0 into a peek.
+func (c *checkRequest) finish() error {
+	switch {
+	case c.Peek && c.Receipt:
+		return inputError("receipt", "must not be asked for with peek, which decides nothing; cost 0 looks now and is charged when it is settled")
+	case c.Attributes != nil && c.Limit != nil:
+		return inputError("attributes", "must be empty when the check brings its own limit")
+	case c.Costs != nil && (c.free || c.Cost != 0 && !onlyAmounts(*c.Costs)):
+		return errBothCosts
+	case c.free:
+		c.Peek, c.Cost = true, 1
+	}
+	return nil
+}
+
+var errBothCosts = inputError("costs", "give either cost or costs, not both; amounts go with costs")
+
+// costs reads the field "costs" or "amounts", and adds its entries to those of the other one,
+// which may be nil. The names and ranges are checked against the policies.
+func (r *reader) costs(field string, other *policy.Costs) (*policy.Costs, error) {
+	costs := policy.Costs{}
+	if other != nil {
+		costs = *other
+	}
 	err := r.members(func(name string) (err error) {
-		values[name], err = r.integer("")
+		before := len(costs)
+		if field == "costs" {
+			costs[name], err = r.integer("")
+		} else {
+			var amount policy.Amount
+			amount, err = r.amount()
+			maps.Copy(costs, policy.Costs(nil).WithAmount(name, amount))
+		}
+		if err == nil && len(costs) == before {
+			err = inputError("", "is given twice")
+		}
 		return err
 	})
-	return values, prefixField(field, err)
+	return &costs, prefixField(field, err)
 }
 
 // settlement is the body of POST /v1/settle.
@@ -178,8 +195,8 @@ func decodeSettlement(data []byte) (settlement, error) {
 		case "cost":
 			costGiven = true
 			s.cost, err = r.integer(name)
-		case "costs":
-			s.costs, err = r.costs()
+		case "costs", "amounts":
+			s.costs, err = r.costs(name, s.costs)
 		}
 		return err
 	})
@@ -218,33 +235,58 @@ func (r *reader) specField(spec *policy.LimitSpec, name string) (err error) {
 	case "rate":
 		spec.Rate, err = r.text(name)
 	case "count":
-		spec.Count, err = r.optionalInt(name)
+		err = r.specNumber(spec, name, &spec.Count)
 	case "period":
 		spec.Period, err = r.text(name)
 	case "ttl":
 		spec.TTL, err = r.text(name)
 	case "burst":
-		spec.Burst, err = r.optionalInt(name)
+		err = r.specNumber(spec, name, &spec.Burst)
 	case "align":
 		spec.Align, err = r.text(name)
 	case "timezone":
 		spec.Timezone, err = r.text(name)
 	case "anchor":
-		spec.Anchor, err = r.optionalInt(name)
+		err = r.specNumber(spec, name, &spec.Anchor)
 	case "unit":
 		spec.Unit, err = r.text(name)
+	case "starts_at":
+		spec.StartsAt, err = r.text(name)
+	case "soft":
+		spec.Soft = new(bool)
+		*spec.Soft, err = r.boolean(name)
+	case "notify_at":
+		spec.NotifyAt = new([]string)
+		err = r.array(name, func(int) error {
+			percent, err := r.scalar()
+			*spec.NotifyAt = append(*spec.NotifyAt, percent)
+			return prefixField(name, err)
+		})
 	}
 	return err
 }
 
-// optionalInt reads an integer whose absence differs from 0. A value outside int64 is clamped,
-// because the limit's validation has narrower bounds and reports them.
-func (r *reader) optionalInt(field string) (*int64, error) {
-	n, _, err := r.number(field)
-	if errors.Is(err, strconv.ErrRange) {
-		err = nil
+// specNumber reads an integer into whole, a field of spec, or else sets that field from an
+// amount or a weekday. A value outside int64 is clamped, because the limit's validation has
+// narrower bounds and reports them.
+func (r *reader) specNumber(spec *policy.LimitSpec, field string, whole **int64) error {
+	if r.next() == '"' {
+		text, err := r.text(field)
+		if err != nil {
+			return err
+		}
+		if err := spec.Set(field, text); err != nil {
+			return inputError(field, err.Error())
+		}
+		return nil
 	}
-	return &n, err
+	switch n, raw, err := r.number(field); {
+	case err == nil || errors.Is(err, strconv.ErrRange):
+		*whole = &n
+	case raw == nil || spec.Set(field, string(raw)) != nil:
+		return err
+	}
+	return nil
 }
 
 // batchItem is one item of a batch: a check, or the error that makes it invalid.

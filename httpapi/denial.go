@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -59,6 +60,34 @@ func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, p *problem) 
 	}
 }
 
+// refuseInput answers a request whose check failed with a policy.ErrInput. Either the client or
+// the application may be at fault.
+func (m *middleware) refuseInput(w http.ResponseWriter, r *http.Request, err error) {
+	switch input, ok := errors.AsType[*policy.InputError](err); {
+	case ok && input.Token:
+		if !m.answerPreflight(w, r) {
+			refuseToken(toCaller(w, r), r, input)
+		}
+	case ok && input.MissingKey:
+		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Detail))
+	case ok && strings.HasPrefix(input.Field, "attributes."):
+		m.refuse(w, r, newProblem(http.StatusBadRequest, attributeAdvice(input)))
+	case ok && input == wire.ErrTooLarge:
+		m.refuse(w, r, newProblem(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
+	default:
+		m.reportMisuse(w, r, misuseOf(err))
+	}
+}
+
+// attributeAdvice returns what a client is told about an invalid attribute. The error's own text
+// may quote a value that only the application knows.
+func attributeAdvice(err *policy.InputError) string {
+	if strings.Contains(err.Detail, " prices ") {
+		return err.Field + " is missing, or has no price in the rate limit policy"
+	}
+	return err.Field + " is not a valid number for the rate limit policy"
+}
+
 // answerPreflight sets the CORS headers of a refusal. If they approve a
 // preflight, it sends them with status 204 and reports true.
 func (m *middleware) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
@@ -95,6 +124,8 @@ func denialProblem(d *policy.Decision, limits []limitInfo) *problem {
 	advice, wait := "; waiting does not help: the request costs more than that limit can ever hold, or its key is blocked", ""
 	if seconds := retryAfter(limits); seconds != noRetry {
 		advice, wait = "; try again in ", formatWait(seconds)
+	} else if l := closest(limits); l != nil && l.lifetime {
+		advice = "; waiting does not help: that limit never resets"
 	}
 	p.Detail = reason + strings.Join(p.Violated, ", ") + advice + wait
 	return p

@@ -80,6 +80,10 @@ func (n *denier) templateValues(h http.Header, request requestLine, d *policy.De
 		Method:    request.method,
 		Path:      request.path,
 	}
+	if l := closest(limits); l != nil && l.money {
+		quota, _ := l.advertised()
+		v.Limit, v.Remaining = policy.Amount(clamp(quota)).String(), policy.Amount(l.pace.units).String()
+	}
 	if seconds := retryAfter(limits); seconds != noRetry {
 		v.RetryAfter = h.Get("Retry-After") // with its jitter
 		if at, err := http.ParseTime(v.RetryAfter); err == nil {

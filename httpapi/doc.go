@@ -1,7 +1,7 @@
 // Package httpapi connects a rate limiter to HTTP. It has three parts:
 //
 //   - [Middleware] limits the requests to a Go program's handlers.
-//   - [Transport] paces a Go program's outgoing requests, and honors Retry-After.
+//   - [Transport] paces a Go program's outgoing requests, and shares the server's pauses.
 //   - [API] serves a node's JSON API to other programs and to gateways.
 //
 // # Middleware
@@ -9,7 +9,7 @@
 // A [Key] selects what a request is counted by, and a [Checker] decides it under every
 // matching policy. An admitted request reaches the handler with the rate limit headers set
 // and the decision in its context. A denied request gets Retry-After and a problem
-// (RFC 9457). [WithCostAfter] charges a cost that is known only after the handler has run.
+// (RFC 9457). [ReportCosts] charges a cost that is known only once the handler runs.
 // A misconfigured middleware admits nothing: it responds with 500 and says what to change.
 //
 // [ClientAddress] finds a client's address. It believes forwarding headers only from
@@ -22,7 +22,8 @@
 // policy's deny status, or 503), the headers that [Fields] selects, and the JSON body.
 // A batch does the same for each item. /gateway serves reverse proxies: it reconstructs the
 // client's request from headers, and the status is the decision. /v1/acquire, /v1/renew and
-// /v1/release manage concurrency leases, and /v1/settle replaces an estimated cost. Other
+// /v1/release manage concurrency leases, and /v1/settle replaces an estimated cost.
+// /v1/admit does the work of a [Middleware] for programs in other languages. Other
 // routes read and reset counters, set [Overrides], and report policies, members, health and
 // metrics.
 //

@@ -61,11 +61,45 @@ func appendLimit(b []byte, l *policy.LimitResult) []byte {
 	b = appendInt(b, `,"remaining":`, l.Remaining)
 	b = appendBool(b, `,"allowed":`, l.Allowed)
 	b = appendMillis(b, `,"retry_after_ms":`, l.RetryAfter)
-	b = appendMillis(b, `,"reset_after_ms":`, l.ResetAfter)
+	reset := l.ResetAfter
+	if l.Lifetime { // also while it is unused
+		reset = limiter.Never
+	}
+	b = appendMillis(b, `,"reset_after_ms":`, reset)
 	b = appendMillis(b, `,"next_unit_ms":`, l.NextUnit)
 	b = appendMillis(b, `,"window_ms":`, l.Window)
-	b = appendPlain(b, `,"unit":`, l.Unit.String())
+	if l.Details == nil {
+		b = appendPlain(b, `,"unit":`, l.Unit.String())
+	} else {
+		b = appendDetails(b, l)
+	}
+	if l.Soft {
+		b = append(b, `,"soft":true`...)
+	}
+	if l.Excess > 0 {
+		b = appendInt(b, `,"excess":`, l.Excess)
+	}
+	if l.Cooling {
+		b = append(b, `,"cooling":true`...)
+	}
 	return append(b, '}')
+}
+
+// appendDetails appends the unit, money and crossed thresholds of a limit that has Details.
+func appendDetails(b []byte, l *policy.LimitResult) []byte {
+	b = appendString(b, `,"unit":`, l.UnitLabel())
+	if l.Unit == limiter.Money {
+		b = appendMoney(b, l)
+	}
+	return appendList(b, `,"crossed":`, l.Thresholds())
+}
+
+// addFields adds fields, which may be nil, to the JSON object at the end of b.
+func addFields(b, fields []byte) []byte {
+	if fields == nil {
+		return b
+	}
+	return append(append(append(b[:len(b)-1], ','), fields...), '}')
 }
 
 func appendBool(b []byte, label string, v bool) []byte {

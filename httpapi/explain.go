@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,6 +25,13 @@ type explanationJSON struct {
 	Cost    int64    `json:"cost,omitempty"`
 	// Costs is what each limit is charged, by its name, if there are named costs.
 	Costs map[string]int64 `json:"costs,omitempty"`
+	// Amounts repeats the costs of money limits as decimals, and PriceSet names their prices.
+	Amounts  map[string]policy.Amount `json:"amounts,omitempty"`
+	PriceSet string                   `json:"price_set,omitempty"`
+	// Anchors is the day on which each anchored limit's period starts, by its name.
+	Anchors map[string]int `json:"anchors,omitempty"`
+	// Covered is set if the policy does not match, but its cooldown applies.
+	Covered bool `json:"covered,omitempty"`
 	// Rule is the exemption or override that decided.
 	Rule        string `json:"rule,omitempty"`
 	Exempt      bool   `json:"exempt,omitempty"`
@@ -71,18 +79,39 @@ func (a *API) explanation(r *policy.Request) ([]byte, error) {
 		if e.Err != nil {
 			list[i].Because = e.Err.Error()
 		}
+		if e.Applied.CooldownOnly {
+			list[i].Covered, list[i].Key = true, e.Applied.Key
+		}
 		if !list[i].Applies {
 			continue
 		}
 		l, applied := &list[i], &e.Applied
 		l.Key, l.KeyFrom, l.Cost, l.Rule, l.Tier = applied.Key, e.KeyFrom, applied.Cost, e.Rule, applied.Tier
 		l.Exempt, l.Unlimited, l.Blocked, l.UnknownTier = applied.Exempt, applied.Unlimited, applied.Blocked, applied.UnknownTier
-		if costs := applied.LimitCosts(); costs != nil {
-			l.Cost, l.Costs = 0, make(map[string]int64, len(costs))
-			for j, c := range costs {
-				l.Costs[applied.Plan.Policy().Limits[j].Name] = c.Units
-			}
+		if quote := applied.Quote(); quote != nil {
+			l.PriceSet = quote.Set
 		}
+		l.addLimits(applied)
 	}
 	return json.Marshal(list)
+}
+
+// addLimits adds the cost and the anchor of each limit that has its own.
+func (e *explanationJSON) addLimits(applied *policy.Applied) {
+	if applied.Plan == nil {
+		return
+	}
+	limits := applied.Plan.Policy().Limits
+	e.Costs, e.Amounts, e.Anchors = make(map[string]int64), make(map[string]policy.Amount), make(map[string]int)
+	for i, c := range applied.LimitCosts() {
+		e.Cost, e.Costs[limits[i].Name] = 0, c.Units
+		if limits[i].Unit == limiter.Money {
+			e.Amounts[limits[i].Name] = policy.Amount(c.Units)
+		}
+	}
+	for i := range limits {
+		if limits[i].Anchor > 0 {
+			e.Anchors[limits[i].Name] = limits[i].Anchor
+		}
+	}
 }

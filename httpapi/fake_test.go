@@ -137,6 +137,10 @@ func (n *fakeNode) Settle(_ context.Context, receipt string, actual int64) (poli
 	return d, n.err
 }
 
+func (n *fakeNode) Pause(ctx context.Context, r policy.Request, _ time.Duration) (policy.Decision, error) {
+	return n.Check(ctx, r)
+}
+
 func (n *fakeNode) Policies() *policy.Set { return n.set }
 
 // api returns a policy with two limits.

@@ -96,7 +96,7 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 		}
 		return b
 	}
-	b = append(appendStrings(b, `,"depends_on":`, c.DependsOn), `,"in_use":[`...)
+	b = append(appendList(b, `,"depends_on":`, c.DependsOn), `,"in_use":[`...)
 	now := time.Now()
 	for i := range c.InUse {
 		if i > 0 {
@@ -104,7 +104,7 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 		}
 		l := &c.InUse[i]
 		b = appendCounter(b, &l.LimitResult, now)
-		b = appendStrings(b[:len(b)-1], `,"tiers":`, l.Tiers)
+		b = appendList(b[:len(b)-1], `,"tiers":`, l.Tiers)
 		if l.CountFrom != "" {
 			b = appendString(b, `,"count_from":`, l.CountFrom)
 		}
@@ -116,12 +116,12 @@ func (a *API) appendDependencies(b []byte, policyName string, c *policy.Counters
 	return append(b, ']')
 }
 
-// appendStrings appends a list, unless it is empty.
-func appendStrings(b []byte, label string, list []string) []byte {
+// appendList appends a list, unless it is empty.
+func appendList[T string | int](b []byte, label string, list []T) []byte {
 	if len(list) == 0 {
 		return b
 	}
-	encoded, _ := json.Marshal(list) // strings cannot fail
+	encoded, _ := json.Marshal(list) // strings and numbers cannot fail
 	return append(append(b, label...), encoded...)
 }
 
@@ -135,7 +135,7 @@ func (a *API) foundFields(c *policy.Counters) (b []byte) {
 	if c.Hint != "" {
 		b = appendString(b, `,"hint":`, c.Hint)
 	}
-	return appendStrings(b, `,"needs":`, c.Needs)
+	return appendList(b, `,"needs":`, c.Needs)
 }
 
 // tierOf returns the tier in r's query, or "".
@@ -159,7 +159,7 @@ func (a *API) tierFields(policyName, tier string) []byte {
 	if err != nil {
 		return nil
 	}
-	return appendStrings(nil, `,"tiers":`, p.TierNames())
+	return appendList(nil, `,"tiers":`, p.TierNames())
 }
 
 // peekByCheck peeks through a Node that is not a CounterAdmin. For each limit it returns the
@@ -268,9 +268,6 @@ func appendCounter(b []byte, l *policy.LimitResult, now time.Time) []byte {
 	b = appendString(b[:len(b)-1], `,"algorithm":`, l.Algorithm.String())
 	if used, ok := l.Used(); ok {
 		b = appendInt(b, `,"used":`, used)
-		if l.Excess > 0 {
-			b = appendInt(b, `,"excess":`, l.Excess)
-		}
 		if at, ok := l.Resets(now); ok {
 			b = appendString(b, `,"resets_at":`, formatReset(at, l.Zone))
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	acquireNames = []string{"policy", "key", "attributes", "limit", "cost", "costs", "receipt", "ttl_ms", "id"}
+	acquireNames = []string{"policy", "key", "attributes", "limit", "cost", "costs", "amounts", "receipt", "ttl_ms", "id"}
 	renewNames   = []string{"lease", "ttl_ms"}
 	releaseNames = []string{"lease"}
 )
@@ -25,18 +25,26 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	grant, err := a.node.Grant(r.Context(), c.Request)
+	grant, err := a.grant(r.Context(), &c.Request)
 	c.restoreZeroCost(&grant.Decision)
 	switch {
 	case errors.Is(err, policy.ErrInput):
 		writeProblem(w, problemOf(err))
 	case grant.Token == "":
-		a.writeDecision(w, buf, &grant.Decision, statusOf(&grant.Decision), nil)
-	case r.Context().Err() != nil && c.ID == "": // the client has gone; with an ID, Grant undoes the call itself
-		_, _ = a.node.Release(context.WithoutCancel(r.Context()), grant.Token) // cannot fail for a valid token
+		a.writeDecision(w, buf, &grant.Decision, statusOf(&grant.Decision), failureField(&grant.Decision, err))
 	default:
 		a.writeDecision(w, buf, &grant.Decision, http.StatusOK, leaseFields(&grant))
 	}
+}
+
+// grant acquires a lease, and releases it again if the caller has gone. With an ID, the node
+// undoes the call itself.
+func (a *API) grant(ctx context.Context, r *policy.Request) (policy.Grant, error) {
+	grant, err := a.node.Grant(ctx, *r)
+	if grant.Token != "" && ctx.Err() != nil && r.ID == "" {
+		_, _ = a.node.Release(context.WithoutCancel(ctx), grant.Token) // cannot fail for a valid token
+	}
+	return grant, err
 }
 
 // renew serves POST /v1/renew.
@@ -133,6 +141,11 @@ func decodeLease(data []byte, names []string) (l leaseCall, err error) {
 // ttl reads a duration in milliseconds. It clamps a large value to just above limiter.MaxTTL,
 // so that it cannot overflow and is still refused.
 func (r *reader) ttl(field string) (time.Duration, error) {
+	return r.millis(field, limiter.MaxTTL+time.Millisecond)
+}
+
+// millis reads a positive duration in milliseconds, and caps it at most.
+func (r *reader) millis(field string, most time.Duration) (time.Duration, error) {
 	ms, err := r.integer(field)
 	if err != nil {
 		return 0, err
@@ -140,5 +153,5 @@ func (r *reader) ttl(field string) (time.Duration, error) {
 	if ms < 1 {
 		return 0, inputError(field, fmt.Sprintf("must be at least 1, got %d", ms))
 	}
-	return time.Duration(min(ms, limiter.MaxTTL.Milliseconds()+1)) * time.Millisecond, nil
+	return time.Duration(min(ms, most.Milliseconds())) * time.Millisecond, nil
 }

@@ -31,14 +31,16 @@ type limitInfo struct {
 	aligned    bool // nextUnit ends on a whole second of Unix time
 	partial    bool // a share of the limit decided, and restores units more slowly
 	cooling    bool // a cooldown denies
+	money      bool // the units are millionths of a currency
+	lifetime   bool // the limit never resets
 }
 
-// appendLimitInfos appends the limits of d to buf. It skips shadow limits, so that clients do
-// not slow down for a limit that is not enforced.
+// appendLimitInfos appends the limits of d to buf. It skips shadow and soft limits, so that
+// clients do not slow down for a limit that is not enforced.
 func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 	for i := range d.Limits {
 		l := &d.Limits[i]
-		if l.Shadow {
+		if l.Shadow || l.Soft && l.Allowed { // a paused key is denied by a soft limit too
 			continue
 		}
 		buf = append(buf, limitInfo{})
@@ -51,6 +53,12 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		f.allowed, f.cooling = l.Allowed, l.Cooling
 		f.uncounted, f.partial = uncounted(l.Source), !l.Source.Whole()
 		f.aligned = l.Aligned() && l.Window%time.Second == 0 && !f.partial && !l.Cooling && l.NextUnit == l.ResetAfter
+		if l.Details != nil && l.Details.UnitName != "" {
+			f.unit, f.money = l.UnitLabel(), l.Unit == limiter.Money
+		}
+		if f.lifetime = l.Lifetime; l.Lifetime && !l.Cooling {
+			f.nextUnit = limiter.Never
+		}
 	}
 	return buf
 }

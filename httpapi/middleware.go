@@ -2,13 +2,10 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"reflect"
-	"strings"
 	"sync"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -171,7 +168,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		Attributes:    &state.attributes,
 		OnUnreachable: m.mode,
 		Receipt:       m.after != nil,
-		Peek:          m.after != nil && m.noEstimate,
+		Peek:          m.noEstimate,
 	}
 	check.DefaultKey, check.FormerKey = m.key.spellings(&state.attributes)
 	if m.cost != nil {
@@ -197,23 +194,8 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		m.reportMisuse(w, r, misuse)
 		return
 	}
-	switch input, ok := errors.AsType[*policy.InputError](err); {
-	case ok && input.Token:
-		if !m.answerPreflight(w, r) {
-			refuseToken(toCaller(w, r), r, input)
-		}
-		return
-	case ok && input.MissingKey:
-		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Detail))
-		return
-	case ok && strings.HasPrefix(input.Field, "attributes."):
-		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Field+" is not a valid number for the rate limit policy"))
-		return
-	case ok && input == wire.ErrTooLarge:
-		m.refuse(w, r, newProblem(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
-		return
-	case err != nil:
-		m.reportMisuse(w, r, misuseOf(err))
+	if err != nil {
+		m.refuseInput(w, r, err)
 		return
 	}
 	m.enforce(w, state, next, &d)
@@ -231,14 +213,15 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 	var room [usualLimits]limitInfo
 	limits := mergeLimits(room[:0], &outer, d)
 	m.headers.writeLimits(w.Header(), d.Policy, limits)
-	state.request = *r.WithContext(ctx)
+	state.request = *r.WithContext(m.costs.withReport(ctx))
 	r = &state.request
 	tooLate := pastDeadline(r.Context(), d.Delay)
 	switch {
 	case !d.Allowed:
 		m.deny(w, r, d, limits)
-	case !d.Source.Whole() && d.Source != limiter.SourceNone && hasEnded(r.Context()):
+	case (!d.Source.Whole() || m.costs.reported) && d.Source != limiter.SourceNone && hasEnded(r.Context()):
 		// A client must not bypass the limit by disconnecting or by setting a short deadline.
+		// Nor does it owe an estimate for work that has not begun.
 		m.refund(d)
 		m.refuse(w, r, newProblem(http.StatusServiceUnavailable, "the time given to this request ended before the limiter could decide"))
 	case !sleep(r.Context(), d.Delay):

@@ -31,11 +31,22 @@ func (m *middleware) decide(ctx context.Context, check policy.Request) (policy.L
 	if needsLease {
 		return m.acquire(ctx, check)
 	}
+	ctx = m.chargeContext(ctx)
 	if m.admitter != nil {
 		return keepInputError(m.admitter.Admit(ctx, check))
 	}
 	d, err := m.checkNode(ctx, check)
 	return nil, d, err
+}
+
+// chargeContext returns the context of the call that charges a request. With reported costs, that
+// call outlasts a client that leaves, because only its receipt can refund the estimate. The node's
+// own timeout still bounds it.
+func (m *middleware) chargeContext(ctx context.Context) context.Context {
+	if m.costs.reported {
+		return context.WithoutCancel(ctx)
+	}
+	return ctx
 }
 
 // keepInputError passes on the result of an acquisition, and drops its error unless it is a
@@ -59,11 +70,8 @@ func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *po
 		return false, false
 	}
 	applied, _ := set.Apply(nil, check, policy.MatchOptions{}) // empty after an error, which the node reports
-	for i := range applied {
-		peekFirst = peekFirst || mayDelay && applied[i].Plan.Delays()
-		needsLease = needsLease || set.Concurrency() && applied[i].Plan.Concurrency()
-	}
-	return peekFirst, needsLease
+	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
+	return peekFirst, set.Concurrency() && takesSlots(applied)
 }
 
 // hasLeakyBucket reports whether any policy, tier or configured override of set has a leaky bucket.
@@ -87,7 +95,7 @@ func (m *middleware) acquire(ctx context.Context, check policy.Request) (lease p
 			return keepInputError(lease, d, err)
 		}
 	}
-	return keepInputError(m.acquirer.Acquire(ctx, check))
+	return keepInputError(m.acquirer.Acquire(m.chargeContext(ctx), check))
 }
 
 // checkNode calls the node's Check. It returns only a policy.ErrInput, because after any other

@@ -9,7 +9,7 @@ import (
 
 // CostsAfter returns the named costs of a request that has been served. The arguments after r
 // are those of [CostAfter]. header includes headers that the handler set after it began the
-// response, which are not sent. A streaming handler can pass its usage in one of those.
+// response, which are not sent. A handler that knows its costs can call [ReportCosts] instead.
 type CostsAfter func(r *http.Request, status int, header http.Header, bytes int64, elapsed time.Duration) policy.Costs
 
 // CostsSettler is a [Settler] for [WithCostsAfter]. *murmurate.Node implements it.
@@ -43,8 +43,9 @@ func WithCostsAfter(costs CostsAfter) Option {
 
 // namedCosts are the settings of a middleware that give requests named costs.
 type namedCosts struct {
-	before func(*http.Request) policy.Costs
-	after  CostsAfter
+	before   func(*http.Request) policy.Costs
+	after    CostsAfter
+	reported bool // WithReportedCosts was given
 }
 
 // misuse describes a conflict with the other settings or the node, or returns "".
@@ -55,6 +56,8 @@ func (c *namedCosts) misuse(s *settings, node Checker) string {
 		return "use either WithCost or WithCosts, not both"
 	case c.after != nil && s.after != nil:
 		return "use either WithCostAfter or WithCostsAfter, not both"
+	case c.reported && !settles:
+		return "WithReportedCosts needs a node with SettleSoon and SettleCostsSoon, such as a *murmurate.Node"
 	case c.after != nil && !settles:
 		return "WithCostsAfter needs a node with SettleSoon and SettleCostsSoon, such as a *murmurate.Node"
 	}
@@ -63,7 +66,7 @@ func (c *namedCosts) misuse(s *settings, node Checker) string {
 
 // add sets the named costs of r in check. It returns a message if they are invalid.
 func (c *namedCosts) add(check *policy.Request, r *http.Request) (misuse string) {
-	check.Receipt = check.Receipt || c.after != nil
+	check.Receipt = check.Receipt || c.after != nil || c.reported
 	if c.before == nil {
 		return ""
 	}

@@ -100,12 +100,16 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 		}
 		return p.Value
 	}
-	var algorithms, sources, units []any
+	var algorithms, sources []any
 	for _, a := range limiter.Algorithms() {
 		algorithms = append(algorithms, a.String())
 	}
-	for _, name := range limiter.UnitNames() {
-		units = append(units, name)
+	for _, name := range limiter.UnitNames() { // any other label is a unit too
+		for _, schema := range []string{"LimitFields", "LimitResult"} {
+			if !strings.Contains(property(schema, "unit").Description, name) {
+				t.Errorf("%s does not name the unit %s", schema, name)
+			}
+		}
 	}
 	for _, s := range limiter.Sources() {
 		sources = append(sources, s.String())
@@ -117,8 +121,6 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 		{"algorithm", property("LimitFields", "algorithm").Enum, algorithms},
 		{"algorithm of an answer", property("LimitResult", "algorithm").Enum, algorithms},
 		{"source", property("Decision", "source").Enum, sources},
-		{"unit", property("LimitFields", "unit").Enum, units},
-		{"unit of an answer", property("LimitResult", "unit").Enum, append(units, limiter.ConcurrentRequests.String())},
 		{"on_unreachable", property("Policy", "on_unreachable").Enum, []any{policy.Local.String(), policy.Share.String(), policy.Allow.String(), policy.Deny.String()}},
 		{"on_cut", property("Policy", "on_cut").Enum, []any{policy.Available.String(), policy.Conserve.String()}},
 	} {
@@ -129,8 +131,9 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 	for name, want := range map[string][]string{
 		"Check": checkNames, "Batch": batchNames, "NewOverride": overrideNames,
 		"Peek": peekNames, "Reset": resetNames, "OverrideTarget": overrideTargetNames, "NewTargetOverride": setOverrideNames,
-		"LimitFields": append([]string{"durable", "counter", "count_from", "max_count"}, limitNames...), // which are only shown
+		"LimitFields": append([]string{"durable", "counter", "count_from", "max_count", "anchor_from"}, limitNames...), // which are only shown
 		"Acquisition": acquireNames, "Renewal": renewNames, "Leased": releaseNames, "Settlement": settleNames,
+		"Admit": admitNames, "DescribedRequest": describedNames, "Pause": pauseNames,
 	} {
 		if got, want := slices.Sorted(maps.Keys(schemas[name].Value.Properties)), slices.Sorted(slices.Values(want)); !slices.Equal(got, want) {
 			t.Errorf("%s: described %q, read %q", name, got, want)

@@ -52,7 +52,7 @@ func (s *settings) misuse() string {
 	switch {
 	case s.hasPolicy && s.policy == "":
 		return "WithPolicy must name a policy; without it every policy applies that matches"
-	case s.noEstimate && s.after == nil:
+	case s.noEstimate && s.after == nil && !s.costs.reported:
 		return "WithoutEstimate goes with WithCostAfter; without that nothing would ever be charged. With WithCostsAfter, give a cost of 0 in WithCosts instead"
 	case s.hasAddress && s.address == nil:
 		return "WithClientAddress needs the result of NewClientAddress; was its error looked at?"
@@ -129,9 +129,9 @@ func WithCostAfter(cost CostAfter) Option {
 	return func(s *settings) { s.after = cost }
 }
 
-// WithoutEstimate charges nothing until [WithCostAfter] does. A request is admitted if its
-// estimate would be, so any number of concurrent requests can pass and leave the limit in
-// debt.
+// WithoutEstimate charges nothing until [WithCostAfter] or [ReportCost] does. A request is
+// admitted if its estimate would be, so any number of concurrent requests can pass and leave
+// the limit in debt.
 func WithoutEstimate() Option {
 	return func(s *settings) { s.noEstimate = true }
 }

@@ -149,12 +149,16 @@ func (r *reader) limitsFor(p *policy.Policy) ([]limiter.Limit, error) {
 		var spec policy.LimitSpec
 		item := &reader{data: r.value()}
 		own := item.objectErrors(limitNames, func(v *reader, name string) error { return v.specField(&spec, name) })
-		limit, err := spec.LimitLike(replacedLimit(&spec, p))
+		replaced := replacedLimit(&spec, p)
+		limit, err := spec.LimitLike(replaced)
 		if len(own) == 0 {
 			own = policy.InputErrors(err)
 		}
 		if len(own) > 0 {
 			limit = limiter.Limit{Name: spec.Name, Algorithm: limiter.SlidingWindow, Period: time.Second}
+			if replaced.Unit == limiter.Money {
+				limit.Unit, limit.UnitName = replaced.Unit, replaced.UnitName
+			}
 		}
 		for _, f := range own {
 			errs = append(errs, policy.InputErrors(prefixField(fmt.Sprintf("limits[%d]", i), f))...)

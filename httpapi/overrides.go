@@ -134,14 +134,15 @@ func newOverrideJSON(o *RuntimeOverride, set *policy.Set) overrideJSON {
 }
 
 // inForce reports whether o has an effect: its policy exists and, if o sets limits, the policy
-// has one of them.
+// has one of them in the same currency.
 func inForce(o *RuntimeOverride, set *policy.Set) bool {
 	p, err := set.Policy(o.Policy)
 	if err != nil {
 		return false
 	}
 	return o.Override.Unlimited || o.Override.Blocked || slices.ContainsFunc(o.Override.Limits, func(l limiter.Limit) bool {
-		return p.LimitNamed(l.Name) != nil
+		own := p.LimitNamed(l.Name)
+		return own != nil && (own.Unit != limiter.Money && l.Unit != limiter.Money || own.UnitLabel() == l.UnitLabel())
 	})
 }
 

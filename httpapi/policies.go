@@ -22,6 +22,7 @@ type policyJSON struct {
 	Overrides     int                `json:"overrides"`
 	Exempt        []policy.Exemption `json:"exempt,omitempty"`
 	Cost          costJSON           `json:"cost"`
+	Prices        policy.Prices      `json:"prices,omitzero"`
 	OnUnreachable string             `json:"on_unreachable"`
 	OnCut         string             `json:"on_cut"`
 	Shadow        bool               `json:"shadow"`
@@ -51,6 +52,10 @@ type costJSON struct {
 type cooldownJSON struct {
 	For    string `json:"for"`
 	Extend bool   `json:"extend"`
+	// Then continues the list that a file has in "for". Here "for" is always one duration.
+	Then        []string      `json:"then,omitempty"`
+	ForgetAfter string        `json:"forget_after,omitempty"`
+	Covers      *policy.Match `json:"covers,omitempty"`
 }
 
 // policies serves GET /v1/policies. Secret values need an admin token even on
@@ -91,11 +96,12 @@ func newPolicyJSON(p *policy.Policy) policyJSON {
 		Match:         p.Match,
 		Key:           p.Key,
 		RequireKey:    p.RequireKey,
-		Limits:        ownLimitSpecs(p),
+		Limits:        p.Specs(),
 		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),
 		Exempt:        p.Exempt,
 		Cost:          costJSON{max(p.Cost.Default, 1), p.Cost.ByMethod, p.Cost.Attr, p.Cost.Named},
+		Prices:        p.Prices,
 		OnUnreachable: p.OnUnreachable.String(),
 		OnCut:         p.OnCut.String(),
 		Shadow:        p.Shadow,
@@ -103,19 +109,6 @@ func newPolicyJSON(p *policy.Policy) policyJSON {
 		DenyStatus:    cmp.Or(p.DenyStatus, defaultDenyStatus(p)),
 		Deny:          p.Deny,
 	}
-}
-
-// ownLimitSpecs returns p's own limits, with the sources of their counts.
-func ownLimitSpecs(p *policy.Policy) []policy.LimitSpec {
-	specs := specsOf(p.Limits)
-	for _, c := range p.Counts {
-		for i := range specs {
-			if len(specs) == 1 || specs[i].Name == cmp.Or(c.Limit, p.Name) {
-				specs[i].CountFrom, specs[i].MaxCount = c.From, &c.Max
-			}
-		}
-	}
-	return specs
 }
 
 // defaultDenyStatus returns the status of p's denials if p sets none, or 0 if p has both
@@ -147,7 +140,14 @@ func newCooldownJSON(c policy.Cooldown) *cooldownJSON {
 	if c.For == 0 {
 		return nil
 	}
-	return &cooldownJSON{wire.FormatPeriod(c.For), c.Extend}
+	shown := &cooldownJSON{For: policy.FormatPeriod(c.For), Extend: c.Extend, Covers: c.Covers}
+	for _, step := range c.Steps()[1:] {
+		shown.Then = append(shown.Then, policy.FormatPeriod(step))
+	}
+	if shown.Then != nil {
+		shown.ForgetAfter = policy.FormatPeriod(cmp.Or(c.ForgetAfter, policy.DefaultForgetAfter))
+	}
+	return shown
 }
 
 // newTiersJSON converts t for a response. It returns nil if there are no tiers.
@@ -166,7 +166,7 @@ func newTiersJSON(t *policy.Tiers) *tiersJSON {
 func specsOf(limits []limiter.Limit) []policy.LimitSpec {
 	specs := make([]policy.LimitSpec, len(limits))
 	for i := range limits {
-		specs[i] = wire.LimitSpec(&limits[i])
+		specs[i] = policy.SpecOf(&limits[i])
 	}
 	return specs
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -86,7 +85,7 @@ func TestShownLimitsReadBack(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%+v: %v", text, err)
 		}
-		shown := wire.LimitSpec(&limit)
+		shown := policy.SpecOf(&limit)
 		again, err := shown.Limit()
 		if err != nil {
 			t.Errorf("%s: %+v: %v", text.Rate, shown, err)

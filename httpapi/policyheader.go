@@ -54,8 +54,15 @@ func formatPolicies(set *policy.Set) map[string]formattedPolicy {
 		var m formattedPolicy
 		for i := range p.Limits {
 			l := &p.Limits[i]
+			if l.Soft {
+				continue
+			}
+			unit := quotaUnit(l.Counts())
+			if l.UnitName != "" {
+				unit = l.UnitLabel()
+			}
 			m.limits = append(m.limits, limitInfo{
-				name: l.Name, unit: quotaUnit(l.Counts()), quota: l.Count, window: policy.WindowOf(l), burst: burstOf(l.Algorithm, l.Count, l.Capacity()),
+				name: l.Name, unit: unit, quota: l.Count, window: policy.WindowOf(l), burst: burstOf(l.Algorithm, l.Count, l.Capacity()),
 			})
 		}
 		m.value = formatQuotas(m.limits)
@@ -69,6 +76,9 @@ func formatQuotas(limits []limitInfo) string {
 	list := make(httpsfv.List, 0, len(limits))
 	for i := range limits {
 		l := &limits[i]
+		if l.uncounted && l.algorithm == 0 && l.quota == 0 { // a client that has reached no node knows no limits
+			continue
+		}
 		item := httpsfv.NewItem(l.name)
 		units, seconds := l.advertised()
 		item.Params.Add("q", clamp(units))

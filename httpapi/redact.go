@@ -29,10 +29,13 @@ func redact(policies []policyJSON) {
 			})
 		}
 	}
+	secret := func(f policy.Field) bool { return exempting[f.Value] || credentialName.MatchString(f.Name) }
 	for i := range policies {
-		redactMatch(&policies[i].Match, func(f policy.Field) bool {
-			return exempting[f.Value] || credentialName.MatchString(f.Name)
-		})
+		redactMatch(&policies[i].Match, secret)
+		if c := policies[i].Cooldown; c != nil && c.Covers != nil {
+			c.Covers = new(*c.Covers)
+			redactMatch(c.Covers, secret)
+		}
 	}
 }
 

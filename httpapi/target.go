@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -50,6 +51,7 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 		return t, err
 	}
 	selectors := 0
+	var counts *reader // read last, because the policy has their units
 	err = r.object(names, func(name string) (err error) {
 		switch name {
 		case "policy":
@@ -57,9 +59,7 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 		case "tier":
 			t.Tier, err = r.text(name)
 		case "counts":
-			var counts map[string]int64
-			counts, err = r.integerMap(name)
-			t.Counts = &counts
+			counts = &reader{data: r.value()}
 		case "key":
 			selectors++
 			t.Key, err = r.text(name)
@@ -86,10 +86,34 @@ func (a *API) decodeTarget(data []byte, names []string) (targetRequest, error) {
 	case selectors != 1:
 		return t, inputError("", "must have exactly one of "+selectorsIn(names))
 	}
+	if counts != nil {
+		if t.Counts, err = counts.counts(a.node.Policies(), t.Policy); err != nil {
+			return t, err
+		}
+	}
 	c := checkRequest{Request: policy.Request{Policy: t.Policy, Attributes: t.Attributes}}
 	err = a.prepare(&c, a.node.Policies())
 	t.Attributes = c.Attributes
 	return t, err
+}
+
+// counts reads counts by the names of a policy's limits. That of a money limit is an amount.
+func (r *reader) counts(set *policy.Set, policyName string) (*map[string]int64, error) {
+	p, err := set.Policy(policyName)
+	if err != nil {
+		return nil, err
+	}
+	counts := make(map[string]int64)
+	err = r.members(func(name string) (err error) {
+		if l := p.LimitNamed(name); l == nil || l.Unit != limiter.Money {
+			counts[name], err = r.integer("")
+			return err
+		}
+		amount, err := r.amount()
+		counts[name] = int64(amount)
+		return err
+	})
+	return &counts, prefixField("counts", err)
 }
 
 // selectorsIn lists, for an error message, the fields among names that select a target.

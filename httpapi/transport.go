@@ -34,12 +34,19 @@ type Waiter interface {
 }
 
 // Transport is an [http.RoundTripper] that keeps outgoing requests within a local limit and
-// the server's. It sends a request when Node admits it. If the response is 429 or 503 with
-// Retry-After (RFC 9110, section 10.2.3), it holds later requests with the same key until
+// the server's. It sends a request when Node admits it. If the response is 429, 503 or 403
+// with Retry-After (RFC 9110, section 10.2.3), it holds later requests with the same key until
 // then. It also retries the request, if that has no body or has GetBody.
 //
+// Without Retry-After, it holds requests until the reset of a limit that has nothing remaining
+// according to RateLimit, RateLimit-Remaining or X-RateLimit-Remaining. It does so after any
+// status, but retries only after those three.
+//
+// If Node has the Pause method of murmurate.Node and client.Client, the wait applies to every
+// process that uses the same policy and key.
+//
 // All waiting is bounded by the request's context and by MaxWait. If there is no time or
-// attempt left for a retry, the 429 or 503 response is returned. A request that would wait too
+// attempt left for a retry, the last response is returned. A request that would wait too
 // long before its first attempt fails with a [*HeldError]. One response holds a key for at
 // most an hour, whatever its Retry-After.
 //
@@ -81,12 +88,9 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		pause, refused := retryAfterOf(response, time.Now())
-		if !refused {
-			return response, nil
-		}
-		t.holds.set(wait.key, time.Now(), pause)
-		if attempt >= t.retries() || !wait.canWait(r.Context(), pause) {
+		pause, refused := pauseOf(response, time.Now())
+		t.pause(r.Context(), wait.key, pause)
+		if !refused || attempt >= t.retries() || !wait.canWait(r.Context(), pause) {
 			return response, nil
 		}
 		if send, err = rewind(r); err != nil {

@@ -3,6 +3,8 @@ package httpapi
 import (
 	"sync"
 	"time"
+
+	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
@@ -10,7 +12,7 @@ const (
 	maxHolds = 1024
 	// maxHold bounds how long one response can hold a key. Some servers send a Retry-After of
 	// thousands of years.
-	maxHold = time.Hour
+	maxHold = limiter.MaxPause
 )
 
 // holds records, for each key, until when the server has asked for no requests. The zero value

@@ -87,13 +87,15 @@ func (w *requestWait) untilAdmitted(ctx context.Context) error {
 	begin := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, max(w.left, minNodeTimeout))
 	defer cancel()
-	_, err := w.transport.Node.Wait(bounded, w.transport.Policy, w.key)
+	d, err := w.transport.Node.Wait(bounded, w.transport.Policy, w.key)
 	w.left = max(w.left-time.Since(begin), 0)
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded) && d.Cooling && d.RetryAfter > 0: // another process shared a pause
+		return &HeldError{Until: time.Now().Add(d.RetryAfter)}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &HeldError{}
 	}

@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -38,6 +38,15 @@ type knownLimit struct {
 	limit limiter.Limit // not stored
 }
 
+// kindOf returns the Kind of a knownLimit.
+func kindOf(l *limiter.Limit) string {
+	spec := policy.SpecOf(l)
+	if _, period, isMoney := strings.Cut(spec.Rate, "/"); isMoney {
+		return fmt.Sprintf("algorithm %v, period %s, unit %s", l.Algorithm, period, spec.Unit)
+	}
+	return fmt.Sprintf("algorithm %v, period %s", l.Algorithm, spec.Period)
+}
+
 // limitsOf returns one limit for each counter of set, including those of tiers and overrides.
 func limitsOf(set *policy.Set) (all []knownLimit) {
 	for _, p := range set.Policies() {
@@ -53,7 +62,7 @@ func limitsOf(set *policy.Set) (all []knownLimit) {
 				index[l.Tag()] = len(all)
 				all = append(all, knownLimit{
 					Policy: p.Name, Key: p.Key, Name: l.Name, Counter: cmp.Or(l.Counter, l.Name), Tag: l.Tag(),
-					Kind: fmt.Sprintf("algorithm %v, period %s", l.Algorithm, wire.LimitSpec(&l).Period), Period: l.Period, limit: l,
+					Kind: kindOf(&l), Period: l.Period, limit: l,
 				})
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 // Values are what placeholders stand for.
 type Values struct {
-	// These are decimal integers. Empty: there is no such value, as there is no
+	// These are decimal numbers. Empty: there is no such value, as there is no
 	// time after which a blocked key may retry.
 	RetryAfter, Limit, Remaining, Reset, Status string
 	// These may be any text.

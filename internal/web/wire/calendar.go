@@ -15,9 +15,15 @@ type windows struct {
 	align     limiter.Align
 	calendar  limiter.Calendar
 	period    time.Duration
-	anchor    int
-	zone      string
+	// anchor is the limit's Anchor, plus anchorRange for each minute of its StartsAt. To a
+	// client of release 0.2 such an anchor is invalid, so it computes no windows rather than
+	// wrong ones.
+	anchor int
+	zone   string
 }
+
+// anchorRange exceeds every limiter.Limit.Anchor.
+const anchorRange = 32
 
 // calendar codes the windows of l, if it has any.
 func (c *coder) calendar(l *policy.LimitResult) {
@@ -26,7 +32,7 @@ func (c *coder) calendar(l *policy.LimitResult) {
 	if c.flags(&windowed); !windowed {
 		return
 	}
-	w := windows{limit.Algorithm, limit.Align, limit.Calendar, limit.Period, limit.Anchor, ""}
+	w := windows{limit.Algorithm, limit.Align, limit.Calendar, limit.Period, limit.Anchor + int(limit.StartsAt/time.Minute)*anchorRange, ""}
 	if limit.Zone != nil {
 		w.zone = limit.Zone.String()
 	}
@@ -54,7 +60,8 @@ func (w windows) template() policy.LimitResult {
 	if cached, ok := templates.Load(w); ok {
 		return cached.(policy.LimitResult)
 	}
-	limit := limiter.Limit{Algorithm: w.algorithm, Align: w.align, Calendar: w.calendar, Period: w.period, Anchor: w.anchor}
+	limit := limiter.Limit{Algorithm: w.algorithm, Align: w.align, Calendar: w.calendar, Period: w.period}
+	limit.Anchor, limit.StartsAt = w.anchor%anchorRange, time.Duration(w.anchor/anchorRange)*time.Minute
 	if w.zone != "" {
 		limit.Zone, _ = time.LoadLocation(w.zone)
 	}

@@ -25,11 +25,21 @@ const (
 	Renew
 	// Release releases the lease in Token.
 	Release
+	// Pause pauses the key of Request for Request.TTL.
+	Pause
 )
 
 // withID is set in the Op of a call that ends with its request's ID. A node that knows no IDs
 // would ignore the field, and then a repeat would be charged again. It refuses the unknown Op.
 const withID Op = 0x20
+
+// withSettings is set, for the same reason, in the Op of a call that ends with the laterSettings
+// of its inline limit.
+const withSettings Op = 0x40
+
+// laterSettings are the settings of a limit that release 0.2 lacks. A money limit has a rate in
+// place of its count, and its burst may have a fraction.
+var laterSettings = [...]string{"rate", "burst", "soft", "notify_at", "starts_at"}
 
 // Call is one operation in a batch.
 type Call struct {
@@ -63,7 +73,7 @@ func (call *Call) Decode(data []byte) error {
 	if c.tooMany {
 		return errTooMany
 	}
-	if c.in.Bad || call.Op < Check || call.Op > Release {
+	if c.in.Bad || call.Op < Check || call.Op > Pause {
 		return &policy.InputError{Field: "call", Detail: "is malformed, or is from a newer client: upgrade the node"}
 	}
 	if call.Snapshot != nil {
@@ -72,14 +82,17 @@ func (call *Call) Decode(data []byte) error {
 	return err
 }
 
-func (call *Call) code(c *coder) (err error) {
+func (call *Call) code(c *coder) error {
 	r := &call.Request
 	op := call.Op
 	if r.ID != "" {
 		op |= withID
 	}
+	if l := r.Limit; l != nil && (l.Unit == limiter.Money || l.Soft || l.NotifyAt[0] != 0 || l.StartsAt != 0) {
+		op |= withSettings
+	}
 	if number(c, &op); c.reading {
-		call.Op = op &^ withID
+		call.Op = op &^ (withID | withSettings)
 	}
 	c.texts(&call.Token, &r.Policy, &r.Key, &r.DefaultKey, &r.FormerKey, &r.Tier)
 	c.flags(&r.Peek, &r.Receipt)
@@ -96,8 +109,9 @@ func (call *Call) code(c *coder) (err error) {
 	if optional(c, &r.OnCut) {
 		number(c, r.OnCut)
 	}
+	var spec *policy.LimitSpec
 	if optional(c, &r.Limit) {
-		err = c.limit(r.Limit)
+		spec = c.limit(r.Limit)
 	}
 	if optional(c, &call.Snapshot) {
 		call.Snapshot.code(c)
@@ -105,7 +119,13 @@ func (call *Call) code(c *coder) (err error) {
 	if op&withID != 0 {
 		c.texts(&r.ID)
 	}
-	return err
+	if spec != nil && op&withSettings != 0 {
+		c.settings(spec)
+	}
+	if spec == nil || !c.reading {
+		return nil
+	}
+	return parseLimit(r.Limit, spec)
 }
 
 const (
@@ -136,10 +156,10 @@ func (c *coder) costs(costs *policy.Costs) {
 }
 
 // limit codes an inline limit as a spec, so that a node validates it like one in JSON.
-func (c *coder) limit(l *limiter.Limit) error {
+func (c *coder) limit(l *limiter.Limit) *policy.LimitSpec {
 	var s policy.LimitSpec
 	if !c.reading {
-		s = LimitSpec(l)
+		s = policy.SpecOf(l)
 	}
 	c.texts(&s.Name, &s.Algorithm, &s.Period, &s.TTL, &s.Align, &s.Timezone, &s.Unit)
 	for _, n := range []**int64{&s.Count, &s.Burst, &s.Anchor} {
@@ -147,9 +167,21 @@ func (c *coder) limit(l *limiter.Limit) error {
 			c.int(*n)
 		}
 	}
-	if !c.reading {
-		return nil
+	return &s
+}
+
+// settings codes the laterSettings of s.
+func (c *coder) settings(s *policy.LimitSpec) {
+	for _, name := range laterSettings {
+		value := s.Get(name)
+		if c.texts(&value); c.reading && value != "" && s.Set(name, value) != nil {
+			c.in.Fail()
+		}
 	}
+}
+
+// parseLimit sets l to the limit that s describes.
+func parseLimit(l *limiter.Limit, s *policy.LimitSpec) error {
 	limit, err := s.Limit()
 	if input, ok := errors.AsType[*policy.InputError](err); ok {
 		return &policy.InputError{Field: "limit." + input.Field, Detail: input.Detail}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -8,6 +9,7 @@ import (
 	"net/textproto"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -33,6 +35,29 @@ type Outline struct {
 type outlinePolicy struct {
 	policy.Policy
 	Share bool `json:",omitempty"`
+	// Exact is the policy itself, if the embedded one is simplified for older clients.
+	Exact *policy.Policy `json:",omitempty"`
+}
+
+// simplify replaces the units and periods for which a client of release 0.2 would drop the
+// policy, and with it the custom denial and the failure mode.
+func (p *outlinePolicy) simplify() {
+	exact := p.Policy
+	simple := func(limits []limiter.Limit) []limiter.Limit {
+		limits = slices.Clone(limits)
+		for i := range limits {
+			l := &limits[i]
+			if l.UnitName != "" || l.Calendar == limiter.Lifetime || l.Calendar == limiter.Week && l.Anchor != 0 {
+				*l = limiter.Limit{Name: l.Name, Algorithm: limiter.FixedWindow, Count: l.Count, Period: time.Hour, Durable: l.Durable}
+				p.Exact, p.Cost = &exact, policy.Cost{} // a named cost may depend on the unit
+			}
+		}
+		return limits
+	}
+	p.Limits, p.Tiers.Sets = simple(p.Limits), slices.Clone(p.Tiers.Sets)
+	for i := range p.Tiers.Sets {
+		p.Tiers.Sets[i].Limits = simple(p.Tiers.Sets[i].Limits)
+	}
 }
 
 // EncodeOutline returns the outline of policies, whose secret values must be Redacted.
@@ -44,6 +69,7 @@ func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
 			Name: p.Name, Match: p.Match, Key: p.Key, Limits: withoutZones(p.Limits), Counts: p.Counts,
 			Tiers: policy.Tiers{By: p.Tiers.By}, Exempt: p.Exempt, Cost: p.Cost, OnUnreachable: p.OnUnreachable,
 			OnCut: p.OnCut, Shadow: p.Shadow, Cooldown: p.Cooldown, DenyStatus: p.DenyStatus, Deny: p.Deny,
+			Anchors: p.Anchors, Prices: p.Prices,
 		}
 		if p.OnUnreachable == policy.Share {
 			public[i].OnUnreachable, public[i].Share = policy.Local, true
@@ -51,6 +77,7 @@ func EncodeOutline(policies []policy.Policy) (version string, data []byte) {
 		for _, tier := range p.Tiers.Sets {
 			public[i].Tiers.Sets = append(public[i].Tiers.Sets, policy.TierSet{Name: tier.Name, Limits: withoutZones(tier.Limits)})
 		}
+		public[i].simplify()
 	}
 	data, _ = json.Marshal(public) // strings and numbers cannot fail
 	sum := sha256.Sum256(data)
@@ -75,7 +102,7 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	}
 	policies := make([]policy.Policy, len(public))
 	for i := range public {
-		if policies[i] = public[i].Policy; public[i].Share {
+		if policies[i] = *cmp.Or(public[i].Exact, &public[i].Policy); public[i].Share {
 			policies[i].OnUnreachable = policy.Share
 		}
 	}
@@ -83,6 +110,9 @@ func DecodeOutline(version string, data []byte) (*Outline, error) {
 	for i := range policies {
 		p := &policies[i]
 		replaceSecrets(&p.Match, "", "(?s).") // any value matches
+		if p.Cooldown.Covers != nil {
+			replaceSecrets(p.Cooldown.Covers, "", "(?s).")
+		}
 		// JSON drops empty lists, and an exemption without conditions is invalid.
 		p.Exempt = slices.DeleteFunc(p.Exempt, func(e policy.Exemption) bool { return reflect.ValueOf(e).IsZero() })
 		for j := range p.Exempt {

@@ -47,6 +47,9 @@ func (r *Reply) code(c *coder) {
 	c.texts(&r.Token)
 	number(c, &r.TTL)
 	c.decision(&r.Decision)
+	if len(c.in.Rest) > 0 || !c.reading && hasBilling(&r.Decision) {
+		c.billing(&r.Decision)
+	}
 }
 
 func (c *coder) failure(err *error) {
@@ -104,5 +107,35 @@ func (c *coder) result(r *limiter.Result) {
 	c.int(&r.Remaining)
 	for _, d := range [...]*time.Duration{&r.RetryAfter, &r.NextUnit, &r.ResetAfter, &r.Delay} {
 		number(c, d)
+	}
+}
+
+// hasBilling reports whether d has any of the fields that billing codes.
+func hasBilling(d *policy.Decision) bool {
+	for i := range d.Limits {
+		if l := &d.Limits[i]; l.Soft || l.Lifetime || l.Excess != 0 || l.Details != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// billing codes the fields of d that release 0.2 lacks. They end a reply, where its clients
+// ignore them, and are left out if all are zero.
+func (c *coder) billing(d *policy.Decision) {
+	c.int(&d.Excess)
+	number(c, &d.Crossed)
+	for i := range d.Limits {
+		l := &d.Limits[i]
+		c.int(&l.Excess)
+		number(c, &l.Crossed)
+		c.flags(&l.Soft, &l.Lifetime)
+		if optional(c, &l.Details) {
+			c.texts(&l.Details.UnitName)
+			c.int((*int64)(&l.Details.Charged))
+			for j := range list(c, &l.Details.Thresholds, maxItems) {
+				number(c, &l.Details.Thresholds[j])
+			}
+		}
 	}
 }

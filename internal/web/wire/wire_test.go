@@ -43,8 +43,8 @@ func fill(v reflect.Value, next *int64, skip map[string]bool) {
 func TestDecisionsArriveWhole(t *testing.T) {
 	t.Parallel()
 	var sent, got Reply
-	// Lent and ReceiptOffset are internal to a cluster, no call of a client sets Excess, and Zone is tested below.
-	fill(reflect.ValueOf(&sent.Grant).Elem(), new(int64), map[string]bool{"Lent": true, "ReceiptOffset": true, "Excess": true, "Zone": true})
+	// Lent and ReceiptOffset are internal to a cluster, and Zone is tested below.
+	fill(reflect.ValueOf(&sent.Grant).Elem(), new(int64), map[string]bool{"Lent": true, "ReceiptOffset": true, "Zone": true})
 	sent.Err = &policy.InputError{Field: "f", Detail: "d", Other: "o", Unknown: true, Token: true}
 	sent.Missing = []Lookup{{partHeader, "X"}}
 	if err := got.Decode(sent.Append(nil)); err != nil || !reflect.DeepEqual(got, sent) {
@@ -66,6 +66,8 @@ func TestWindowsArriveWhole(t *testing.T) {
 	t.Parallel()
 	for _, spec := range []policy.LimitSpec{
 		{Algorithm: "quota", Rate: "5/month", Timezone: "Asia/Tokyo", Anchor: new(int64(15))},
+		{Algorithm: "quota", Rate: "5/week", Timezone: "Asia/Tokyo", Anchor: new(int64(7)), StartsAt: "23:59"},
+		{Algorithm: "quota", Rate: "2.50/lifetime", Unit: "usd"},
 		{Algorithm: "fixed_window", Rate: "5/min"},
 		{Algorithm: "fixed_window", Rate: "5/min", Align: "first"},
 		{Algorithm: "sliding_window", Rate: "5/min"},
@@ -128,4 +130,34 @@ func FuzzDecode(f *testing.F) {
 		}
 		_, _ = set.Apply(nil, &first.Request, policy.MatchOptions{})
 	})
+}
+
+func TestLaterSettingsOfInlineLimits(t *testing.T) {
+	t.Parallel()
+	for _, limit := range []limiter.Limit{
+		{Algorithm: limiter.TokenBucket, Count: 2_500_000, Burst: 105, Period: time.Second, Unit: limiter.Money, UnitName: "usd"},
+		{Algorithm: limiter.FixedWindow, Count: 5, Period: time.Minute, Soft: true},
+		{Algorithm: limiter.FixedWindow, Count: 5, Period: 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Day, StartsAt: 9 * time.Hour},
+	} {
+		sent, got := Call{Op: Check, Request: policy.Request{Key: "k", ID: "i", Limit: &limit}}, Call{}
+		if err := got.Decode(sent.Encode()); err != nil || !reflect.DeepEqual(got, sent) {
+			t.Errorf("%v\n got %+v\nwant %+v", err, got.Request.Limit, limit)
+		}
+		if op := Op(reader(sent.Encode()).in.Varint()); op&^withID <= Release {
+			t.Errorf("an older node would accept %+v and ignore its settings", limit)
+		}
+	}
+}
+
+func TestOutlineWithMoney(t *testing.T) {
+	t.Parallel()
+	budget := limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: time.Hour, Durable: true, Unit: limiter.Money, UnitName: "usd"}
+	version, data := EncodeOutline([]policy.Policy{{Name: "p", Limits: []limiter.Limit{budget}}})
+	if o, err := DecodeOutline(version, data); err != nil || o.Set.Policies()[0].Limits[0].UnitName != "usd" {
+		t.Errorf("got %+v, %v; want the currency", o, err)
+	}
+	var older []policy.Policy
+	if err := json.Unmarshal(data, &older); err != nil || older[0].Validate() != nil || older[0].Limits[0].Unit != limiter.Requests || !older[0].Limits[0].Durable {
+		t.Errorf("an older client gets %+v, %v; want a durable limit of requests", older, err)
+	}
 }

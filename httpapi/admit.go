@@ -1,0 +1,111 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// admission is the response of POST /v1/admit: what a middleware does with a request.
+type admission struct {
+	Allowed     bool            `json:"allowed"`
+	Status      int             `json:"status"`
+	Headers     [][2]string     `json:"headers"`
+	Body        string          `json:"body"`
+	DelayMS     int64           `json:"delay_ms"`
+	Lease       string          `json:"lease,omitempty"`
+	ExpiresInMS int64           `json:"expires_in_ms,omitempty"`
+	Receipt     string          `json:"receipt,omitempty"`
+	Decision    json.RawMessage `json:"decision,omitempty"`
+}
+
+// admit serves POST /v1/admit, for middleware in other languages. If a policy reads a part of
+// the request that the caller has withheld, it charges nothing and asks for that part.
+func (a *API) admit(w http.ResponseWriter, r *http.Request) {
+	buf := getBuffers()
+	defer buf.release()
+	c, ok := decodeBody(buf, w, r, decodeAdmit)
+	if !ok {
+		return
+	}
+	if c.free {
+		writeJSON(w, newRecorder().admission(true))
+		return
+	}
+	described := c.described
+	described.configure(a.client, a.jwt, a.cors)
+	if c.DefaultKey == "" {
+		c.DefaultKey = policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: described.IPKey()})
+	}
+	applied, _ := a.node.Policies().Apply(nil, &c.Request, policy.MatchOptions{}) // the node reports any error
+	if described.needs != nil {
+		writeJSON(w, map[string]*needs{"needs": described.needs})
+		return
+	}
+	if peer, _ := parseNode(described.request.RemoteAddr); !described.ip.IsValid() && (peer.IsPrivate() || peer.IsLoopback()) {
+		a.reportIgnoredAddress(described.request) // a public peer is a client, not a proxy
+	}
+	var grant policy.Grant
+	var err error
+	if takesSlots(applied) {
+		grant, err = a.grant(r.Context(), &c.Request)
+	} else {
+		grant.Decision, err = a.node.Check(r.Context(), c.Request)
+	}
+	writeJSON(w, a.admissionOf(described.request, &grant, err))
+}
+
+// takesSlots reports whether any of the applied policies has a concurrency limit.
+func takesSlots(applied []policy.Applied) bool {
+	return slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Concurrency() })
+}
+
+// admissionOf records what a [Middleware] sends for r after the given result of its check.
+func (a *API) admissionOf(r *http.Request, grant *policy.Grant, err error) *admission {
+	w, d := newRecorder(), &grant.Decision
+	if errors.Is(err, policy.ErrInput) {
+		a.middleware.refuseInput(w, r, err)
+		return w.admission(false)
+	}
+	limits := mergeLimits(nil, d)
+	a.headers.writeLimits(w.header, d.Policy, limits)
+	if !d.Allowed {
+		a.middleware.deny(w, r, d, limits)
+	} else if len(limits) > 0 {
+		a.cors.admit(w.header, r.Header)
+	}
+	out := w.admission(d.Allowed)
+	out.DelayMS, out.Receipt = ceil(d.Delay, time.Millisecond), d.Receipt
+	out.Lease, out.ExpiresInMS = grant.Token, grant.TTL.Milliseconds()
+	out.Decision = addFields(appendDecision(nil, d), failureField(d, err))
+	return out
+}
+
+// recorder is a ResponseWriter that keeps the response.
+type recorder struct {
+	strings.Builder // the body
+	header          http.Header
+	status          int
+}
+
+func newRecorder() *recorder { return &recorder{header: make(http.Header), status: http.StatusOK} }
+
+func (w *recorder) Header() http.Header    { return w.header }
+func (w *recorder) WriteHeader(status int) { w.status = status }
+
+// admission returns the recorded response.
+func (w *recorder) admission(allowed bool) *admission {
+	out := &admission{Allowed: allowed, Status: w.status, Headers: make([][2]string, 0, len(w.header)), Body: w.String()}
+	for _, name := range slices.Sorted(maps.Keys(w.header)) {
+		for _, value := range w.header[name] {
+			out.Headers = append(out.Headers, [2]string{name, value})
+		}
+	}
+	return out
+}

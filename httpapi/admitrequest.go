@@ -1,0 +1,95 @@
+package httpapi
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/web/httpsyntax"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// describedRequest implements policy.Attributes for the request in a call of /v1/admit. It
+// reads the request as a [Middleware] does, and notes the withheld parts that are asked for.
+type describedRequest struct {
+	requestAttributes
+	path   string     // as sent, even if net/url would refuse it
+	ip     netip.Addr // the client's address, if the caller has found it
+	custom map[string]string
+
+	withheld          map[string]bool // headers without their values, by canonical name
+	hasQuery, hasBody bool
+	needs             *needs // nil: nothing is missing
+}
+
+// needs lists the parts of a request that the caller of /v1/admit must add.
+type needs struct {
+	Headers []string `json:"headers,omitempty"`
+	Query   bool     `json:"query,omitempty"`
+	// Body is the size of the largest body that is wanted.
+	Body int `json:"body,omitempty"`
+}
+
+// configure applies the node's settings, and requires the headers that are read whatever the
+// policies are.
+func (d *describedRequest) configure(client *ClientAddress, jwt *tokenSource, c *cors) {
+	d.address, d.readers.jwt = client, jwt
+	always := []string{"Content-Type"} // identifies a gRPC call
+	if d.ip.IsValid() {
+		d.address, d.request.RemoteAddr = &ClientAddress{prefixes: client.prefixes}, d.ip.String()
+	} else {
+		always = append(always, client.header.name)
+	}
+	if c != nil {
+		always = append(always, "Origin", requestMethod, requestHeaders)
+	}
+	d.require(needs{}, always...)
+}
+
+// require records n and the withheld ones among headers, unless something is missing already.
+// What policies read after a missing part may be a fallback that they do not need.
+func (d *describedRequest) require(n needs, headers ...string) {
+	for _, name := range headers {
+		if d.withheld[name] {
+			n.Headers = append(n.Headers, strings.ToLower(name))
+		}
+	}
+	if d.needs == nil && (n.Headers != nil || n.Query || n.Body > 0) {
+		d.needs = new(n)
+	}
+}
+
+func (d *describedRequest) Path() string            { return d.path }
+func (d *describedRequest) Attr(name string) string { return d.custom[name] }
+
+func (d *describedRequest) Header(name string) string {
+	d.require(needs{}, name)
+	return d.requestAttributes.Header(name)
+}
+
+func (d *describedRequest) Cookie(name string) string {
+	d.require(needs{}, "Cookie")
+	return d.requestAttributes.Cookie(name)
+}
+
+func (d *describedRequest) Query(name string) string {
+	d.require(needs{Query: !d.hasQuery})
+	return d.requestAttributes.Query(name)
+}
+
+func (d *describedRequest) BodyField(name string) []string {
+	n := needs{Query: !d.hasQuery} // a form's fields may also be there
+	if !d.hasBody && !httpsyntax.BodyEncoded(d.request.Header) {
+		n.Body = defaultBodyLimit
+	}
+	d.require(n, "Content-Encoding")
+	return d.requestAttributes.BodyField(name)
+}
+
+func (d *describedRequest) Claim(name string) (value string, verified bool, err error) {
+	if d.token == nil {
+		d.token = d.readers.jwt.read(d, maxKeyWait)
+	}
+	return d.token.claim(name)
+}
+
+var _ policy.Attributes = (*describedRequest)(nil)

@@ -1,0 +1,43 @@
+package httpapi
+
+import "github.com/murmurate/murmurate/policy"
+
+// amount reads an amount of money from a string, or from the digits of a number.
+func (r *reader) amount() (policy.Amount, error) {
+	text, err := r.scalar()
+	if err != nil {
+		return 0, err
+	}
+	amount, err := policy.ParseAmount(text)
+	if err != nil {
+		return 0, inputError("", err.Error())
+	}
+	return amount, nil
+}
+
+// onlyAmounts reports whether costs has entries, and all are amounts of money.
+func onlyAmounts(costs policy.Costs) bool {
+	for name := range costs {
+		if _, ok := policy.AmountCurrency(name); !ok {
+			return false
+		}
+	}
+	return len(costs) > 0
+}
+
+// appendMoney appends the "money" field, which repeats the numbers of a money limit as decimals.
+func appendMoney(b []byte, l *policy.LimitResult) []byte {
+	b = appendString(b, `,"money":{"currency":`, l.Currency())
+	b = appendAmount(b, `,"limit":`, l.Limit)
+	b = appendAmount(b, `,"remaining":`, l.Remaining)
+	if used, ok := l.Used(); ok {
+		b = appendAmount(b, `,"used":`, used)
+	}
+	b = appendAmount(b, `,"excess":`, l.Excess)
+	b = appendAmount(b, `,"charged":`, int64(l.Charged()))
+	return append(b, '}')
+}
+
+func appendAmount(b []byte, label string, millionths int64) []byte {
+	return appendPlain(b, label, policy.Amount(millionths).String())
+}

@@ -1,0 +1,93 @@
+package httpapi_test
+
+import (
+	"errors"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/httpapi"
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+func TestPauseOfAResponse(t *testing.T) {
+	t.Parallel()
+	const s, spent = time.Second, "X-RateLimit-Remaining: 0\nX-RateLimit-Reset: "
+	now := time.Unix(1_700_000_000, 0) // 2023-11-14 22:13:20 UTC
+	for _, test := range []struct {
+		status  int
+		header  string
+		pause   time.Duration
+		refused bool
+	}{
+		{403, "Retry-After: 7", 7 * s, true},
+		{403, "X-RateLimit-Remaining: 1\nX-RateLimit-Reset: 9", 0, false},
+		{403, spent + "1700000030", 30 * s, true},
+		{429, spent + "30\nRetry-After: 2", 2 * s, true},
+		{200, spent + "1700000030500", 30*s + s/2, false},
+		{200, spent + "1.5", s + s/2, false},
+		{200, spent + "2023-11-14T22:14:20Z", 60 * s, false},
+		{200, spent + "1699999999", 0, false},
+		{200, spent + "1699999945\nDate: Tue, 14 Nov 2023 22:12:20 GMT", 5 * s, false},
+		{200, spent + "30\nAge: 20", 0, false},
+		{429, spent + "NaN", 0, false},
+		{429, spent + "-1", 0, false},
+		{429, "Retry-After: " + strings.Repeat("9", 400), math.MaxInt64, true},
+		{200, "Retry-After: 7", 0, false},
+		{200, `RateLimit: "a";r=0;t=3, "b";r=1;t=99` + "\n" + `RateLimit: "c"; r=0; t=8`, 8 * s, false},
+		{200, `RateLimit: "a;r=0;t=9,";r=5;t=1`, 0, false},
+		{429, `RateLimit: "slots";r=0`, 0, false},
+		{429, "RateLimit: limit=10, remaining=0, reset=4", 4 * s, true},
+		{503, "RateLimit-Remaining: 0\nRateLimit-Reset: 6", 6 * s, true},
+	} {
+		response := &http.Response{StatusCode: test.status, Header: make(http.Header)}
+		for line := range strings.SplitSeq(test.header, "\n") {
+			name, value, _ := strings.Cut(line, ": ")
+			response.Header.Add(name, value)
+		}
+		if pause, refused := httpapi.PauseOf(response, now); pause != test.pause || refused != test.refused {
+			t.Errorf("%d %q: got %v, %t; want %v, %t", test.status, test.header, pause, refused, test.pause, test.refused)
+		}
+	}
+}
+
+func TestTransportsShareAPause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		node, provider := alone(t, bucket("provider", 100)), newOtherSide(t, "429 2", "200")
+		var workers sync.WaitGroup
+		for range 5 {
+			transport, r := &httpapi.Transport{Node: node, Policy: "provider", Base: provider}, request(t, "")
+			workers.Go(func() {
+				if response, err := transport.RoundTrip(r); err != nil || response.StatusCode != http.StatusOK {
+					t.Errorf("got %v, %v", response, err)
+				}
+			})
+			time.Sleep(100 * time.Millisecond)
+		}
+		workers.Wait()
+		if want := slices.Repeat([]time.Duration{2 * time.Second}, 5); !slices.Equal(provider.at[1:], want) {
+			t.Errorf("sent at %v, want one call and then %v", provider.at, want)
+		}
+	})
+}
+
+func TestTransportsShareAPauseThroughClients(t *testing.T) {
+	t.Parallel()
+	api, provider := apiOf(alone(t, bucket("provider", 100))), newOtherSide(t, "403 3000")
+	send := func() error {
+		transport := &httpapi.Transport{Node: clientOf(t, api, client.FailByPolicy), Policy: "provider", Base: provider}
+		_, err := transport.RoundTrip(request(t, ""))
+		return err
+	}
+	testkit.Must(t, send())
+	if held, ok := errors.AsType[*httpapi.HeldError](send()); !ok || held.Until.IsZero() || len(provider.at) != 1 {
+		t.Errorf("got %v after %d calls, want the end of the pause after one", held, len(provider.at))
+	}
+}
