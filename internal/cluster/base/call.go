@@ -27,10 +27,10 @@ func Charged(call *limiter.Call, results []limiter.Result) bool {
 	}
 }
 
-// Durable reports whether one of call's limits is durable.
+// Durable reports whether call uses the counter of a durable limit.
 func Durable(call *limiter.Call) bool {
 	for i := range call.Charges {
-		if call.Charges[i].Limit.Durable {
+		if c := &call.Charges[i]; c.Limit.Durable && !c.CooldownOnly {
 			return true
 		}
 	}

@@ -46,7 +46,7 @@ type durableCall struct {
 type reservation struct {
 	id    limiter.CounterID
 	units int64
-	count int64 // of the limit
+	count int64 // see advanceBasis
 	// mark is what the disks were told to hold. The reservation ends with its window.
 	mark limiter.Window
 }
@@ -210,7 +210,7 @@ func (c *durableCall) reserve(now limiter.Instant, queued bool) (covered bool) {
 	simple := c.call.Op == limiter.Take
 	for _, need := range needs {
 		charge := &c.call.Charges[need.Charge]
-		r := reservation{id: charge.ID(c.call.Subject), units: need.Units, count: charge.Limit.Count, mark: need.Window}
+		r := reservation{id: charge.ID(c.call.Subject), units: need.Units, count: advanceBasis(charge.Limit), mark: need.Window}
 		a := c.ledger.accounts[r.id]
 		if need.Window.Used == 0 && a.mark.End > now.Wall {
 			r.mark.End = a.mark.End // calls that open a window together agree on its end
@@ -232,7 +232,7 @@ func (c *durableCall) blockedByReservations(need limiter.Reservation) bool {
 		return false
 	}
 	charge := &c.call.Charges[need.Charge]
-	return need.Window.Used+c.ledger.accounts[charge.ID(c.call.Subject)].reserved+need.Units > charge.Limit.Count
+	return !charge.Limit.Soft && need.Window.Used+c.ledger.accounts[charge.ID(c.call.Subject)].reserved+need.Units > charge.Limit.Count
 }
 
 // addToLedger adds the reservations to the ledger's accounts, unless they are there already. A Take
@@ -301,7 +301,7 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 		a := c.ledger.accounts[id]
 		a.mark = a.coveringMark(c.owner.table.Window(id), now)
 		c.ledger.set(id, a)
-		switch untagged, lowered := c.lowerUntagged(id, a.mark), c.lower(id, a.mark, charge.Limit.Count); call.Op {
+		switch untagged, lowered := c.lowerUntagged(id, a.mark), c.lower(id, a.mark, advanceBasis(charge.Limit)); call.Op {
 		case limiter.Reset:
 			writes = append(writes, untagged, lowered)
 		case limiter.Settle:

@@ -37,6 +37,15 @@ const (
 	maxAdvances = 256
 )
 
+// advanceBasis returns the count of which a part is stored ahead of need. It is 0 for a billed
+// limit, because a crash charges that part.
+func advanceBasis(l *limiter.Limit) int64 {
+	if l.Billed() {
+		return 0
+	}
+	return l.Count
+}
+
 // lockMarks locks the ledger of a partition. The caller unlocks it.
 func (o *Owner) lockMarks(p int) markWriter {
 	if d := o.driver; d != nil && !o.table.Has(p) {
@@ -50,7 +59,7 @@ func (o *Owner) lockMarks(p int) markWriter {
 // owns reports whether the node has the partition. The driver closes it only under the ledger's lock.
 func (m markWriter) owns() bool { return m.owner.driver == nil || m.owner.table.Has(m.partition) }
 
-// raise makes a counter's mark at least w, and appends to writes what to wait for. count is the limit's Count.
+// raise makes a counter's mark at least w, and appends to writes what to wait for. count is from advanceBasis.
 func (m markWriter) raise(writes []base.Kept, id limiter.CounterID, w limiter.Window, count int64) []base.Kept {
 	d := m.owner.driver
 	switch {

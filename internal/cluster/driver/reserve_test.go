@@ -16,6 +16,7 @@ type largeQuota struct {
 	node *meshNode
 	// atOnce counts the calls that were decided without a wait.
 	atOnce int
+	soft   bool
 }
 
 // newLargeQuota has n admit the first unit.
@@ -33,7 +34,7 @@ func newLargeQuota(t *testing.T, n *meshNode) *largeQuota {
 
 func (q *largeQuota) do(op limiter.Op, cost int64) error {
 	call, results := q.call(cost)
-	call.Charges[0].Limit.Count = 10 * advanceDivisor
+	call.Charges[0].Limit.Count, call.Charges[0].Limit.Soft = 10*advanceDivisor, q.soft
 	call.Op, call.Hold, call.Lapse = op, limiter.HoldID{Lo: 1}, time.Second
 	kept, err := q.node.owner.Do(call, results)
 	switch {
@@ -111,6 +112,18 @@ func TestDurableCallsDoNotTakeTheDriversLock(t *testing.T) {
 		}
 		if err := kept(defaultDeadline); err != nil || results[0].Remaining != 48 {
 			m.t.Errorf("%d units remain, want 48 (%v)", results[0].Remaining, err)
+		}
+	})
+}
+
+func TestBilledLimitsReserveNothingAhead(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		q := &largeQuota{counter: b.counter(m.t, ownership.Durable), node: b, soft: true}
+		if err := errors.Join(q.do(limiter.Take, 20_000), q.do(limiter.Take, 1)); err != nil {
+			m.t.Fatal(err)
+		}
+		if got := storedRecord(a.disk, q.id()).Used; got != 20_001 {
+			m.t.Errorf("the replica has stored %d, want 20001", got)
 		}
 	})
 }

@@ -25,7 +25,8 @@ type account struct {
 
 // entry is usage that the owner must be able to recognize, by its receipt, lease or ID.
 type entry struct {
-	// op is Confirm, Refund, Settle or Occupy.
+	// op is Confirm, Refund, Settle, Occupy or Pause. A pause has one amount without units,
+	// which ends with it.
 	op      limiter.Op
 	id      limiter.CallID
 	receipt limiter.ReceiptID
@@ -208,6 +209,9 @@ func (e *entry) call(subject limiter.Subject, now limiter.Instant, conserve bool
 		}
 		if e.op == limiter.Refund {
 			units = -units
+		}
+		if e.op == limiter.Pause {
+			u.TTL = min(life, limiter.MaxPause)
 		}
 		if life > 0 {
 			u.Charges = append(u.Charges, limiter.Charge{Limit: b.limit, Tag: b.tag, Cost: e.charged + units, Origin: origin})

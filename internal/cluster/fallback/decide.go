@@ -74,7 +74,8 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 			capacity = c.Limit.Capacity()
 		}
 		room[i] = max(left[i].Remaining-max(capacity-r.Remaining, 0), 0)
-		if r.Remaining = min(r.Remaining, room[i]); r.Allowed && units(c) > room[i] {
+		r.Excess = max(r.Excess, left[i].Excess)
+		if r.Remaining = min(r.Remaining, room[i]); left[i].Cooling || r.Allowed && needsRoom(*c) && units(c) > room[i] {
 			r.Allowed, r.Cooling, fits = false, left[i].Cooling, false
 			if r.RetryAfter = left[i].RetryAfter; r.RetryAfter <= 0 {
 				r.RetryAfter = c.Limit.WindowEnd(now)
@@ -91,9 +92,13 @@ func Decide(table *limiter.Table, now limiter.Instant, call *limiter.Call, resul
 			room[i] -= units(c)
 		}
 		results[i].Remaining = min(results[i].Remaining, max(room[i], 0))
+		results[i].Excess = max(results[i].Excess, left[i].Excess)
 	}
 	return err
 }
+
+// needsRoom reports whether c is denied when its counter has too few units left.
+func needsRoom(c limiter.Charge) bool { return !c.Limit.Soft && !c.CooldownOnly }
 
 // units returns how much capacity c needs.
 func units(c *limiter.Charge) int64 {

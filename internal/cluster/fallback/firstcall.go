@@ -22,7 +22,7 @@ func doFraction(table *limiter.Table, now limiter.Instant, call *limiter.Call, r
 	for i := range min(len(call.Charges), len(extra)) {
 		whole, share := call.Charges[i].Limit, local.Charges[i].Limit
 		units := firstUnits(call.Op, &call.Charges[i])
-		if whole.Capacity() == 0 || admits[i] && share.Capacity() >= units {
+		if whole.Capacity() == 0 || !needsRoom(call.Charges[i]) || admits[i] && share.Capacity() >= units {
 			continue
 		}
 		if !admits[i] {

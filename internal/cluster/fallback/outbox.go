@@ -28,8 +28,8 @@ type usageCall struct {
 	lifetimes []time.Duration
 }
 
-// trim removes the charges that have expired. It returns the time until the next one does,
-// or 0 if there is nothing left to send.
+// trim removes the charges that have expired, and shortens a pause. It returns the time until
+// the next charge expires, or 0 if there is nothing left to send.
 func (u *usageCall) trim(now limiter.Instant) (left time.Duration) {
 	age, n := time.Duration(now.Wall-u.taken.Wall), 0
 	left = math.MaxInt64
@@ -43,6 +43,9 @@ func (u *usageCall) trim(now limiter.Instant) (left time.Duration) {
 	u.Charges, u.lifetimes = u.Charges[:n], u.lifetimes[:n]
 	if n == 0 || !u.Conserve && time.Duration(now.Mono-u.taken.Mono) >= resendFor {
 		return 0
+	}
+	if u.Op == limiter.Pause {
+		u.TTL = min(u.TTL, left)
 	}
 	return left
 }

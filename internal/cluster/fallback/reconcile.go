@@ -152,8 +152,8 @@ func (s *Share) awaitsMerge(call *limiter.Call) bool {
 }
 
 // send sends numbered calls. It keeps those that fail in the outbox and returns their
-// number. Available usage that a full table refuses is dropped, as is a refund for an
-// owner that is too old to know refunds.
+// number. Available usage that a full table refuses is dropped, as is a refund or pause for
+// an owner that is too old to know it.
 func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed int) {
 	jobs := make([]limiter.Job, len(calls))
 	for i, u := range calls {
@@ -164,7 +164,7 @@ func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed 
 		if u.Op == limiter.Update && jobs[i].Err == nil {
 			s.learnCounter(u.Subject, &jobs[i].Results[0])
 		}
-		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) || u.Op == limiter.Refund && errors.Is(err, errors.ErrUnsupported) {
+		if err := jobs[i].Err; err == nil || !u.Conserve && errors.Is(err, limiter.ErrFull) || (u.Op == limiter.Refund || u.Op == limiter.Pause) && errors.Is(err, errors.ErrUnsupported) {
 			s.pending.done(u)
 		} else {
 			s.outbox.keep(u)

@@ -14,6 +14,8 @@ func (l *ledger) record(call *limiter.Call, results []limiter.Result, withSlots 
 	switch {
 	case call.Op == limiter.Reset:
 		l.edit(call.Subject, func(a *account, _ limiter.Instant) { *a = account{} })
+	case call.Op == limiter.Pause:
+		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.pause(a, call, now) })
 	case call.Op == limiter.Settle || base.Charged(call, results):
 		l.edit(call.Subject, func(a *account, now limiter.Instant) { l.charge(a, call, now, withSlots) })
 	}
@@ -57,6 +59,18 @@ func (l *ledger) charge(a *account, call *limiter.Call, now limiter.Instant, wit
 		for _, b := range e.amounts {
 			a.add(b)
 		}
+	}
+}
+
+// pause adds a pause to a, or lengthens the one that it has. The caller holds mu.
+func (l *ledger) pause(a *account, call *limiter.Call, now limiter.Instant) {
+	b := l.amountOf(&call.Charges[0], 0, now.Wall)
+	a.origin, b.ends = call.Charges[0].Origin, now.Wall+int64(call.TTL)
+	e := entry{op: limiter.Pause, amounts: []amount{b}}
+	if i := slices.IndexFunc(a.entries, func(e entry) bool { return e.op == limiter.Pause }); i < 0 {
+		a.entries = append(a.entries, e)
+	} else if a.entries[i].amounts[0].ends < b.ends {
+		a.entries[i] = e
 	}
 }
 

@@ -2,6 +2,7 @@ package fallback
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,7 +62,7 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 		return nil
 	case f.N == 0:
 		return base.ErrNoOwner
-	case call.Conserve && call.Op != limiter.Settle:
+	case call.Conserve && call.Op != limiter.Settle && slices.ContainsFunc(call.Charges, needsRoom):
 		return ErrConserved
 	}
 	if err := s.decide(call, results, f, s.estimates.lookup(call, s.clock.Now())); err != nil {
@@ -74,6 +75,11 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 // DoFrom is [Share.Spend] with this node's share of an available limit.
 func (s *Share) DoFrom(call *limiter.Call, results, left []limiter.Result) error {
 	return s.Spend(call, results, s.fractionOf(call.Subject), left)
+}
+
+// Paused returns the time left in a pause that the share has accepted for subject, or 0.
+func (s *Share) Paused(subject limiter.Subject) time.Duration {
+	return s.table.Paused(s.clock.Now(), subject)
 }
 
 // Core is what the ownership core tells a Share about a partition.
@@ -132,6 +138,9 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 		}
 		r.RetryAfter = min(r.RetryAfter, maxRetryAfter)
 		r.Limit = whole.Count
+		if r.Excess > 0 { // beyond the fraction
+			r.Excess = max(r.Excess+local.Charges[i].Limit.Count-whole.Count, 0)
+		}
 	}
 	return nil
 }
@@ -139,19 +148,21 @@ func doReduced(table *limiter.Table, now limiter.Instant, call, local *limiter.C
 // reduceCall returns call with every limit reduced to a fraction, and whether each reduced
 // limit can admit anything. If one cannot, the call becomes a peek and charges nothing.
 // Renew, Release and Settle are exempt: they concern earlier charges, which stay valid
-// even if the fraction has shrunk since.
+// even if the fraction has shrunk since. So is Pause, which charges nothing.
 func reduceCall(call *limiter.Call, f Fraction) (*limiter.Call, []bool) {
 	local := new(limiter.Call)
 	*local = *call
 	local.Loan = limiter.Loan{} // a share makes no loans
+	local.Quiet = true          // thresholds are those of the whole limit
 	local.Charges = make([]limiter.Charge, len(call.Charges))
 	admits := make([]bool, len(call.Charges))
 	limits := make([]limiter.Limit, len(call.Charges))
 	for i, c := range call.Charges {
 		limits[i], admits[i] = c.Limit.Part(f.K, f.N)
+		admits[i] = admits[i] || c.CooldownOnly
 		local.Charges[i] = c
 		local.Charges[i].Limit = &limits[i]
-		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle {
+		if !admits[i] && call.Op != limiter.Renew && call.Op != limiter.Release && call.Op != limiter.Settle && call.Op != limiter.Pause {
 			local.Op = limiter.Peek
 		}
 	}

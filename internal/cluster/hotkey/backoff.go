@@ -37,7 +37,7 @@ func (b *bucket) updateBackoff(asked int64) {
 	burst := b.limit.Capacity()
 	emptied := !b.lastResult.Allowed || asked < b.backoff.lowUntil
 	// If a quarter of the bucket takes long to refill, backing off would deny for too long.
-	if !emptied || b.limit.RefillTime(burst/4) > limiter.LoanLife {
+	if !emptied || b.lastResult.Cooling || b.limit.RefillTime(burst/4) > limiter.LoanLife {
 		b.backoff = backoff{}
 		return
 	}

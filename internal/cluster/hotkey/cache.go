@@ -110,6 +110,9 @@ func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted b
 	case q.Call.Op == limiter.Reset:
 		c.lastReset.Store(now)
 		c.forget(q.Call.Subject)
+	case q.Call.Op == limiter.Pause:
+		c.forget(q.Call.Subject) // its wait may now be too short
+		c.stopSpending(q.Call.Subject, now)
 	case q.Call.Op == limiter.Settle, q.Call.Op == limiter.Refund:
 		c.forget(q.Call.Subject)
 	case fromOwner && !q.Own && !c.options.NoDenials && cacheable(q.Call):
@@ -133,6 +136,15 @@ func (c *Cache) forget(subject limiter.Subject) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.denial.until, k.bucket.backoff = 0, backoff{}
+	}
+}
+
+// stopSpending makes the loans of subject that were requested by now unusable.
+func (c *Cache) stopSpending(subject limiter.Subject, now int64) {
+	if k := c.find(subject); k != nil {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.bucket.voidUpTo = now + leaseLife
 	}
 }
 

@@ -102,16 +102,17 @@ func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 	r = v.result
 	more := c.Cost - v.charge.Cost
 	switch {
-	case more < 0 || c.Tag != v.charge.Tag || c.Cooldown != v.charge.Cooldown || c.Extend || *c.Limit != v.limit:
+	case more < 0 || c.Tag != v.charge.Tag || c.Cooldown != v.charge.Cooldown || c.Extend || *c.Limit != v.limit,
+		c.CooldownOnly != v.charge.CooldownOnly || c.Escalation != v.charge.Escalation:
 		return r, false
 	case more == 0 || r.RetryAfter == limiter.Never:
 		return r, true
 	case r.Allowed:
 		return r, c.Cost <= r.Remaining
-	case c.Cost > v.limit.Capacity():
+	case c.Cost > v.limit.Capacity() && !v.limit.Soft:
 		r.RetryAfter = limiter.Never
 		return r, true
-	case c.Cooldown > 0:
+	case c.Cooldown > 0 || r.Cooling:
 		return r, false
 	case v.limit.Algorithm == limiter.TokenBucket || v.limit.Algorithm == limiter.LeakyBucket:
 		more = c.Cost - max(v.charge.Cost, 1) // a cost of 0 waits as long as one of 1
@@ -122,13 +123,13 @@ func (v *limitResult) resultFor(c *limiter.Charge) (r limiter.Result, ok bool) {
 }
 
 // aged returns r with the given source, and its waits reduced by the given nanoseconds. A positive
-// wait stays positive.
+// wait stays positive. It reports no threshold again.
 func aged(r limiter.Result, by int64, source limiter.Source) limiter.Result {
 	for _, wait := range [...]*time.Duration{&r.RetryAfter, &r.NextUnit, &r.ResetAfter} {
 		if *wait > 0 {
 			*wait = max(*wait-time.Duration(max(by, 0)), 1)
 		}
 	}
-	r.Source, r.Lent = source, 0
+	r.Source, r.Lent, r.Crossed = source, 0, 0
 	return r
 }

@@ -102,3 +102,12 @@ func TestDenialFromBeforeAResetIsNotCached(t *testing.T) {
 		t.Error("denied from memory after the reset")
 	}
 }
+
+func TestCachedDenialReportsNoThreshold(t *testing.T) {
+	t.Parallel()
+	c, q := hotkey.New(hotkey.Options{}), question(start, limiter.PerHour(10), 1)
+	q.Results[0] = limiter.Result{RetryAfter: time.Minute, Crossed: 1}
+	if c.Learn(q, start, true); !c.Answer(q) || q.Results[0].Crossed != 0 {
+		t.Errorf("got %+v", q.Results[0])
+	}
+}

@@ -45,6 +45,8 @@ type bucket struct {
 	// zero. The current loan has left tokens, and expires at ends.
 	pending, loan limiter.HoldID
 	left, ends    int64
+	// voidUpTo is the latest ends of a loan that was requested before a pause.
+	voidUpTo int64
 	// lastResult is the owner's reply to the latest loan request, and received is when it arrived.
 	lastResult limiter.Result
 	received   int64
@@ -68,7 +70,7 @@ func (b *bucket) track(q *Question) bool {
 // spend admits q from the current loan, and reports whether that was possible.
 func (b *bucket) spend(q *Question) bool {
 	cost := q.Call.Charges[0].Cost
-	if cost > b.left || q.At >= b.ends {
+	if cost > b.left || q.At >= b.ends || b.ends <= b.voidUpTo {
 		return false
 	}
 	b.left -= cost

@@ -191,3 +191,28 @@ func TestWhenNodesBorrow(t *testing.T) {
 		}
 	}
 }
+
+func TestPauseEndsTheLoan(t *testing.T) {
+	t.Parallel()
+	w, c := newWorld(t, 1, limiter.PerSecond(10_000)), hotkey.New(hotkey.Options{})
+	decide := func(op limiter.Op) limiter.Result {
+		w.now += ms
+		q := question(w.now, w.limit, 1)
+		if q.Call.Op, q.Call.TTL = op, time.Second; !c.Answer(q) {
+			q.Results[0] = w.do(w.owner, q.Call)
+			c.Learn(q, w.now, true)
+		}
+		return q.Results[0]
+	}
+	for i := 0; decide(limiter.Take).Source != limiter.SourceLease; i++ {
+		if i == 1000 {
+			t.Fatal("no tokens were borrowed")
+		}
+	}
+	decide(limiter.Pause)
+	for left := 999 * time.Millisecond; left > 0; left -= time.Millisecond {
+		if r := decide(limiter.Take); r.Allowed || r.RetryAfter != left {
+			t.Fatalf("%v before the end: %+v", left, r)
+		}
+	}
+}

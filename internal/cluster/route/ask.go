@@ -11,7 +11,7 @@ import (
 
 // Ask is one of several calls that are decided together.
 type Ask struct {
-	// Call is a Take, Peek, Reset, Acquire, Renew, Release or Settle. While DoAll runs, it
+	// Call is a Take, Peek, Reset, Acquire, Renew, Release, Settle or Pause. While DoAll runs, it
 	// changes the call's Op, Hold and Lapse to describe the current step.
 	Call *limiter.Call
 	// Results receives the answer, one element for each charge.

@@ -233,7 +233,7 @@ func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instan
 		}
 		go func() { // the session is locked here
 			if peer := r.view().Sessions[late.member]; peer != nil {
-				sendOnce(peer, call, late.Results) // if it is lost, the hold or loan expires
+				sendOnce(peer, call, slices.Clone(late.Results)) // if it is lost, the hold or loan expires
 			}
 		}()
 	})

@@ -11,8 +11,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -70,5 +72,15 @@ func TestSpool(t *testing.T) {
 	defer s.close()
 	if _, err := s.Write([]byte{0}); err == nil || !strings.Contains(err.Error(), "TMPDIR") {
 		t.Errorf("beyond the bound: %v", err)
+	}
+}
+
+func TestOnlyALifetimeEndsInDecades(t *testing.T) {
+	for end, valid := range map[int64]bool{limiter.LifetimeEnd: true, limiter.LifetimeEnd - 1: false} {
+		v := verifier{began: time.Now()}
+		v.counts([]limiter.WindowCount{{ID: limiter.CounterID{Algorithm: limiter.Quota}, Window: limiter.Window{Used: 1, End: end}}})
+		if (v.err == nil) != valid {
+			t.Errorf("end %d: %v", end, v.err)
+		}
 	}
 }

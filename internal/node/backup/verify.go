@@ -75,7 +75,7 @@ func date(at int64) string { return time.Unix(0, at).UTC().Format(time.DateOnly)
 func (v *verifier) counts(counts []limiter.WindowCount) {
 	for i := 0; i < len(counts) && v.err == nil; i++ {
 		switch c := &counts[i]; {
-		case v.beyond(c.End, limiter.MaxPeriod):
+		case (c.End != limiter.LifetimeEnd || c.ID.Algorithm != limiter.Quota) && v.beyond(c.End, limiter.MaxPeriod):
 			v.refuse("a quota whose period ends on %s, although no period is longer than %d days", date(c.End), limiter.MaxPeriod/day)
 		case c.Used > maxUsed:
 			v.refuse("a quota with %d units used, which is more than a node can count", c.Used)

@@ -30,6 +30,8 @@ type Store interface {
 const (
 	kindCounter = 'c'
 	kindEntry   = 'e'
+	// kindPlanEntry is an entry with a limit that release 0.2 cannot read.
+	kindPlanEntry = 'p'
 )
 
 const (
@@ -127,8 +129,14 @@ func (s *Share) saveCounter(id limiter.CounterID, w limiter.Window) {
 	s.signal()
 }
 
-func (id entryID) key() string {
-	return string(appendNumbers([]byte{kindEntry}, id.subject.Hi, id.subject.Lo, id.id.Hi, id.id.Lo))
+func (e *entry) key() string {
+	id, kind := e.id, byte(kindEntry)
+	for i := range e.charges {
+		if transport.LimitFeature(&e.charges[i].limit) != "" {
+			kind = kindPlanEntry
+		}
+	}
+	return string(appendNumbers([]byte{kind}, id.subject.Hi, id.subject.Lo, id.id.Hi, id.id.Lo))
 }
 
 // save adds or updates a pending entry. The caller holds mu.
@@ -152,7 +160,7 @@ func (s *Share) save(e *entry) {
 		b = appendNumbers(b, c.tag, uint64(c.cost), uint64(c.extra), uint64(c.end))
 		b, _ = transport.AppendLimit(b, &c.limit) // decide has checked the limit
 	}
-	s.pending[e.id], s.disk.dirty[e.id.key()] = e, b
+	s.pending[e.id], s.disk.dirty[e.key()] = e, b
 	s.signal()
 }
 
@@ -166,7 +174,7 @@ func (s *Share) remove(e *entry) {
 		delete(s.open, e.id.subject)
 	}
 	delete(s.pending, e.id)
-	s.disk.dirty[e.id.key()] = nil
+	s.disk.dirty[e.key()] = nil
 }
 
 var errRecord = errors.New("a record of the node's share cannot be read")
@@ -184,7 +192,7 @@ func (s *Share) load() error {
 		case kindCounter:
 			id := limiter.CounterID{Subject: subject, Tag: k.Uint64(), Algorithm: limiter.Algorithm(k.Uint64())}
 			s.spent[id] = limiter.Window{Used: int64(v.Uint64()), End: int64(v.Uint64())}
-		case kindEntry:
+		case kindEntry, kindPlanEntry:
 			e := readEntry(&v, &limits)
 			e.id = entryID{subject, limiter.ReceiptID{Hi: k.Uint64(), Lo: k.Uint64()}}
 			if s.pending[e.id] = e; e.numbered() {

@@ -209,13 +209,18 @@ func (s *Share) preparePass() (entries []*entry, jobs []limiter.Job) {
 	return entries, jobs
 }
 
-// sweep removes the counters whose windows have ended.
+// sweep removes the counters whose windows have ended. A lifetime has no end, so its counter goes
+// once the owner has the key's usage. Otherwise each outage would shrink the share for good.
 func (s *Share) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.o.Clock.Now().Wall
+	pending := make(map[limiter.Subject]bool, len(s.pending))
+	for id := range s.pending {
+		pending[id.subject] = true
+	}
 	for id, w := range s.spent {
-		if w.End <= now {
+		if w.End <= now || w.End == limiter.LifetimeEnd && !pending[id.Subject] {
 			s.saveCounter(id, limiter.Window{})
 		}
 	}

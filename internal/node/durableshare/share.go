@@ -76,6 +76,9 @@ func Open(o Options) (*Share, error) {
 // Do decides a call that has a durable limit, and fills results. It charges nothing if it
 // returns an error. A hold that it admits must be confirmed or cancelled.
 func (s *Share) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
+	if call.Op == limiter.Pause || !base.Durable(call) { // neither pauses nor cooldowns are stored
+		return s.o.Rest.Do(call, results, false)
+	}
 	durable, rest := split(call)
 	defer join(call, results, durable, rest)
 	id := idOf(&durable.call)
@@ -129,7 +132,8 @@ func (s *Share) peekLocal(p *part) []limiter.Result {
 }
 
 // peekLowest peeks at this node's copy and at the owner's or standby's, and returns for each limit
-// the result with fewer units remaining. It returns nil if neither answers.
+// the result with fewer units remaining, and any cooldown or pause. It returns nil
+// if neither answers.
 func (s *Share) peekLowest(ctx context.Context, p *part) []limiter.Result {
 	ctx, cancel := context.WithTimeout(ctx, estimateTimeout)
 	defer cancel()
@@ -139,7 +143,10 @@ func (s *Share) peekLowest(ctx context.Context, p *part) []limiter.Result {
 	}
 	for i := range own {
 		if own[i].Remaining < other[i].Remaining {
-			other[i] = own[i]
+			own[i], other[i] = other[i], own[i]
+		}
+		if own[i].Cooling {
+			other[i].Cooling, other[i].RetryAfter = true, own[i].RetryAfter
 		}
 	}
 	return other
@@ -190,12 +197,15 @@ func sameCost(a, b charge) bool { return a.cost == b.cost }
 // evaluate fills p's results without charging, and returns what the call would charge.
 // The caller holds mu.
 func (s *Share) evaluate(p *part, left []limiter.Result) []charge {
-	now, nodes := s.o.Clock.Now(), s.nodes()
+	now, nodes, paused := s.o.Clock.Now(), s.nodes(), s.o.Rest.Paused(p.call.Subject)
 	charges := make([]charge, len(p.results))
 	for i, c := range p.call.Charges {
 		known := limiter.Result{Remaining: c.Limit.Count}
 		if left != nil {
 			known = left[i]
+		}
+		if paused > 0 {
+			known.Cooling, known.RetryAfter = true, max(known.RetryAfter, paused)
 		}
 		w := s.spent[c.ID(p.call.Subject)]
 		if w.End <= now.Wall {
@@ -206,13 +216,19 @@ func (s *Share) evaluate(p *part, left []limiter.Result) []charge {
 		}
 		// The copy may be too old to show any of what the share has spent.
 		room, share, need := known.Remaining-w.Used, c.Limit.Count/nodes-w.Used, max(c.Cost, 1)
+		fits := need <= room && (need <= share || w.Used == 0) // a first call may exceed the share
+		if c.Limit.Soft {
+			fits, share = true, room
+		}
 		rest := time.Duration(w.End - now.Wall)
 		r := limiter.Result{
-			Allowed: need <= room && (need <= share || w.Used == 0) && !known.Cooling, // a first call may exceed the share
-			Cooling: known.Cooling, Source: limiter.SourceShare,
+			Allowed: fits && !known.Cooling, Cooling: known.Cooling, Source: limiter.SourceShare,
 			Limit: c.Limit.Count, Remaining: max(min(room, share), 0), NextUnit: rest, ResetAfter: rest,
+			Excess: max(known.Excess, w.Used-c.Limit.Count),
 		}
-		if !r.Allowed {
+		if fits && known.RetryAfter > 0 && known.Cooling {
+			r.RetryAfter = min(known.RetryAfter, maxRetryAfter)
+		} else if !r.Allowed {
 			r.RetryAfter = min(max(rest, known.RetryAfter), maxRetryAfter)
 		}
 		p.results[i], charges[i] = r, charge{limit: *c.Limit, tag: c.Tag, cost: c.Cost, end: w.End}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
@@ -26,7 +28,8 @@ func (s *failingStore) Put(records map[string][]byte) error {
 	return s.Records.Put(records)
 }
 
-func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
+// ownerless returns the options of a share whose owner decides no durable call.
+func ownerless(t *testing.T) (Options, *failingStore) {
 	j, err := journal.Open(t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -40,6 +43,12 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 	o := Options{Store: store, Clock: base.NewClockFrom(time.Now), View: func() *base.View { return alone }}
 	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: o.Clock})
 	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
+	o.Rest = fallback.NewShare(limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
+	return o, store
+}
+
+func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
+	o, store := ownerless(t)
 	limit := limiter.Limit{Algorithm: limiter.Quota, Count: 20, Period: time.Hour, Align: limiter.AlignFirst, Durable: true}
 	call := &limiter.Call{Charges: []limiter.Charge{{Limit: &limit, Tag: limit.Tag(), Cost: 3}}}
 	results := make([]limiter.Result, 1)
@@ -67,5 +76,39 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 		if err := s.Do(t.Context(), call, results); err != nil || !results[0].Allowed || results[0].Repeated != (i > 0) || s.Pending() != 3 {
 			t.Fatalf("call %d with one ID: %+v, %v, %d pending entries", i+1, results[0], err, s.Pending())
 		}
+	}
+}
+
+func TestSoftLifetimeLimit(t *testing.T) {
+	o, _ := ownerless(t)
+	call, results := clustertest.Take(limiter.Subject{Lo: 1}, limiter.Limit{
+		Algorithm: limiter.Quota, Count: 2, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Lifetime, Durable: true, Soft: true,
+	})
+	call.Charges[0].Cost, call.TTL = 5, time.Hour
+	var s *Share
+	for i, step := range []struct {
+		op      limiter.Op
+		allowed bool
+	}{{limiter.Take, true}, {limiter.Take, true}, {limiter.Pause, false}, {limiter.Take, false}} {
+		var err error
+		if s, err = Open(o); err != nil {
+			t.Fatal(err)
+		}
+		s.sweep()
+		call.Op = step.op
+		if err = s.Do(t.Context(), call, results); err != nil || results[0].Allowed != step.allowed {
+			t.Fatalf("step %d: %+v, %v", i, results[0], err)
+		}
+	}
+	if s.Pending() != 2 || results[0].Excess != 8 {
+		t.Errorf("%d pending entries and an excess of %d, want 2 and 8", s.Pending(), results[0].Excess)
+	}
+	for _, e := range s.pending {
+		if s.remove(e); e.key()[0] == kindEntry {
+			t.Error("release 0.2 would fail to read the entry")
+		}
+	}
+	if s.sweep(); len(s.spent) != 0 {
+		t.Error("the share is still spent after its usage was reconciled")
 	}
 }
