@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"testing"
@@ -35,7 +36,7 @@ func FuzzCall(f *testing.F) {
 		}
 		f.Add(appendCooldowns(body, c))
 	}
-	for _, c := range append(sampleConserving(f), sampleUpdate()) {
+	for _, c := range slices.AppendSeq(append(sampleConserving(f), sampleUpdate()), maps.Values(sampleFeatures())) {
 		body, err := encodeCall(nil, c, maxProtocol)
 		if err != nil {
 			f.Fatal(err)

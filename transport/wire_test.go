@@ -180,7 +180,8 @@ func sameCall(a, b *limiter.Call) bool {
 			return false
 		}
 		lx.Zone, ly.Zone = nil, nil
-		if lx != ly || x.Tag != y.Tag || x.Cost != y.Cost || x.Cooldown != y.Cooldown || x.Extend != y.Extend {
+		if lx != ly || x.Tag != y.Tag || x.Cost != y.Cost || x.Cooldown != y.Cooldown || x.Extend != y.Extend ||
+			x.CooldownOnly != y.CooldownOnly || !reflect.DeepEqual(x.Escalation, y.Escalation) {
 			return false
 		}
 	}
@@ -190,13 +191,15 @@ func sameCall(a, b *limiter.Call) bool {
 func TestTheLargestEntriesFitAFrame(t *testing.T) {
 	t.Parallel()
 	wide := limiter.Limit{Algorithm: limiter.FixedWindow, Align: limiter.AlignCalendar, Calendar: limiter.Month, Anchor: 31,
-		Count: -1, Period: -1, Burst: -1, Zone: time.FixedZone(strings.Repeat("z", maxZoneBytes), 0)}
+		Count: -1, Period: -1, Burst: -1, Zone: time.FixedZone(strings.Repeat("z", maxZoneBytes), 0),
+		Unit: limiter.Money, UnitName: "usd", StartsAt: -1, NotifyAt: limiter.Thresholds{993, 994, 995, 996, 997, 998, 999, 1000}}
+	bans := &limiter.Escalation{Then: slices.Repeat([]time.Duration{-1}, limiter.MaxEscalations), ForgetAfter: -1}
 	c := &limiter.Call{Op: limiter.Occupy, TTL: -1, Receipt: limiter.ReceiptID{Lo: 1}} // the operation with the most fields
 	var results []limiter.Result
 	for range limiter.MaxCharges {
-		c.Charges = append(c.Charges, limiter.Charge{Limit: &wide, Tag: math.MaxUint64, Cost: -1, Cooldown: math.MaxInt64})
+		c.Charges = append(c.Charges, limiter.Charge{Limit: &wide, Tag: math.MaxUint64, Cost: -1, Cooldown: math.MaxInt64, Escalation: bans})
 		results = append(results, limiter.Result{Limit: -1, Remaining: -1, RetryAfter: math.MinInt64,
-			NextUnit: math.MinInt64, ResetAfter: math.MinInt64, Delay: math.MinInt64})
+			NextUnit: math.MinInt64, ResetAfter: math.MinInt64, Delay: math.MinInt64, Excess: -1})
 	}
 	body, err := appendCall(nil, c)
 	if err != nil {

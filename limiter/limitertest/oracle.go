@@ -201,6 +201,9 @@ func (o *Oracle) evaluateCounter(counter counter, c *limiter.Charge, cool *big.I
 	if cooled(new(big.Int)) {
 		r.Remaining = max(floor(room(new(big.Int))), 0)
 	}
+	if l.Algorithm.Windowed() {
+		r.Excess = max(-floor(room(new(big.Int))), 0)
+	}
 	r.RetryAfter = waitFor(needed)
 	r.Allowed = r.RetryAfter == 0
 	r.ResetAfter = shortestWait(func(d *big.Int) bool { return cooled(d) && counter.used(o.now, d, l).Sign() == 0 })

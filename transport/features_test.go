@@ -1,0 +1,78 @@
+package transport
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// sampleFeatures returns a call for each feature of protocol version 8, by a word of its name.
+func sampleFeatures() map[string]*limiter.Call {
+	calls := make(map[string]*limiter.Call)
+	for name, change := range map[string]func(*limiter.Charge){
+		"money":     func(c *limiter.Charge) { c.Limit.Unit, c.Limit.UnitName = limiter.Money, "usd" },
+		"soft":      func(c *limiter.Charge) { c.Limit.Soft = true },
+		"notify_at": func(c *limiter.Charge) { c.Limit.NotifyAt = limiter.Thresholds{1, 2, 3, 4, 5, 6, 7, 100} },
+		"lifetime":  func(c *limiter.Charge) { c.Limit.Calendar = limiter.Lifetime },
+		"anchor":    func(c *limiter.Charge) { c.Limit.Anchor = 7 },
+		"starts_at": func(c *limiter.Charge) { c.Limit.StartsAt = 9 * time.Hour },
+		"covers":    func(c *limiter.Charge) { c.Cooldown, c.CooldownOnly = time.Minute, true },
+		"growing": func(c *limiter.Charge) {
+			c.Cooldown, c.Escalation = time.Minute, &limiter.Escalation{Then: []time.Duration{time.Hour, 2 * time.Hour}, ForgetAfter: time.Second}
+		},
+		"pause": func(*limiter.Charge) {},
+	} {
+		l := limiter.Limit{Algorithm: limiter.Quota, Count: 5, Period: time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Week}
+		calls[name] = &limiter.Call{Charges: []limiter.Charge{{Limit: &l}}}
+		change(&calls[name].Charges[0])
+	}
+	calls["pause"].Op, calls["pause"].TTL = limiter.Pause, time.Second
+	return calls
+}
+
+func TestFeaturesSurviveTheWire(t *testing.T) {
+	t.Parallel()
+	var space callBuffer
+	for name, want := range sampleFeatures() {
+		body, err := encodeCall(nil, want, maxProtocol)
+		if err != nil || !space.decode(body, new(zoneCache)) || !sameCall(&space.call, want) {
+			t.Errorf("%s became %+v (%v)", name, space.call, err)
+		}
+		for n := range body {
+			if space.decode(body[:n], new(zoneCache)) {
+				t.Errorf("%s: accepted %d of %d bytes", name, n, len(body))
+			}
+		}
+	}
+}
+
+func TestOldPeerErrorNamesTheFeature(t *testing.T) {
+	t.Parallel()
+	_, c := pair(t, ServerOptions{Handler: new(spendings)}, oldPeer(protocolV6))
+	for name, call := range sampleFeatures() {
+		if _, err := ask(c, time.Minute, call); !errors.Is(err, ErrOldPeer) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	labeled := call(1, 2)
+	labeled.Charges[0].Limit.Unit, labeled.Charges[0].Limit.UnitName = limiter.Custom, "images"
+	if _, err := ask(c, time.Minute, labeled); err != nil {
+		t.Errorf("a label: %v", err)
+	}
+}
+
+func TestOldPeerIsSentNoExcess(t *testing.T) {
+	t.Parallel()
+	whole := limiter.Result{Allowed: true, Crossed: 5, Excess: 300}
+	for protocol, want := range map[uint8]limiter.Result{protocolV7: {Allowed: true}, protocolV8: whole} {
+		results, got := []limiter.Result{whole}, limiter.Result{Excess: 1}
+		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
+		if decodeResult(&codec.Reader{Rest: appendResult(nil, &results[0])}, &got); got != want {
+			t.Errorf("protocol %d: %+v", protocol, got)
+		}
+	}
+}
