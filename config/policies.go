@@ -146,9 +146,11 @@ func noneCanBeDurable(written *Policy) bool {
 // validated. Its count is 0, so no cost is reported as too large for it. It keeps the
 // unit, which costs and prices refer to, and has a period that anchor_from accepts.
 func standIn(spec *policy.LimitSpec, like *limiter.Limit) limiter.Limit {
-	l := limiter.Limit{Name: spec.Name, Algorithm: limiter.FixedWindow, Period: 7 * 24 * time.Hour, Align: limiter.AlignCalendar, Calendar: limiter.Week}
-	if l.Unit, l.UnitName = policy.ParseUnit(spec.Unit); spec.Unit == "" || l.Validate() != nil {
-		l.Unit, l.UnitName = like.Unit, like.UnitName
+	valid := policy.LimitSpec{Name: spec.Name, Algorithm: limiter.FixedWindow.String(), Rate: "0/week", Unit: spec.Unit}
+	l, err := valid.LimitLike(like)
+	if err != nil {
+		valid.Unit = ""
+		l, _ = valid.LimitLike(like) // only the unit can be invalid
 	}
 	return l
 }

@@ -73,13 +73,13 @@ func TestAnchorFrom(t *testing.T) {
 func TestSoftLimitIsNotTheClosest(t *testing.T) {
 	t.Parallel()
 	limits := limitsFromJSON(t, `{"name":"soft","algorithm":"quota","rate":"9/month","soft":true}`, `{"name":"hard","algorithm":"quota","rate":"50/lifetime"}`)
-	results := []limiter.Result{{Allowed: true, Excess: 4}, {Allowed: true, Remaining: 37, ResetAfter: limiter.Never}}
+	results := []limiter.Result{{Allowed: true, Excess: 4}, {Allowed: true, Remaining: 37, ResetAfter: 80 * 365 * day}}
 	decide := func(from, to int) Decision {
 		return NewPlan(&Policy{Name: "p", Limits: limits[from:to]}).Decide(1, results[from:to])
 	}
 	for _, d := range []Decision{decide(0, 2), Combine(decide(0, 1), decide(1, 2)), Combine(decide(1, 2), decide(0, 1))} {
 		l := d.Limits[d.Closest()]
-		if _, resets := l.Resets(time.Unix(0, 0)); d.Remaining != 37 || resets || !l.Lifetime || l.Window != 0 {
+		if _, resets := l.Resets(time.Unix(0, 0)); d.Remaining != 37 || d.ResetAfter != limiter.Never || resets || !l.Lifetime || l.Window != 0 {
 			t.Errorf("%+v", d)
 		}
 	}

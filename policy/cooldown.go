@@ -31,7 +31,7 @@ type Cooldown struct {
 const DefaultForgetAfter = 24 * time.Hour
 
 // maxCooldownSteps bounds Cooldown.Steps.
-const maxCooldownSteps = 8
+const maxCooldownSteps = 1 + limiter.MaxEscalations
 
 // Steps returns For followed by Then.
 func (c Cooldown) Steps() []time.Duration {

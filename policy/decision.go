@@ -48,7 +48,7 @@ type LimitResult struct {
 	Shadow bool
 	// Soft is set if the limit counts beyond its count instead of denying; see Excess.
 	Soft bool
-	// Lifetime is set if the limit never resets.
+	// Lifetime is set if the limit never resets. Once it has usage, ResetAfter is [limiter.Never].
 	Lifetime bool
 	// Zone is the time zone of the limit's calendar windows. Nil means UTC.
 	Zone *time.Location
@@ -91,7 +91,8 @@ func (l *LimitResult) Aligned() bool {
 // in a sketch, or it is blocked or in a cooldown.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
-	if !l.Source.Whole() || l.Source == limiter.SourceSketch || l.Cooling || blocked {
+	hidden := l.Cooling && l.Remaining == 0 && !l.Soft // a pause leaves the usage visible
+	if !l.Source.Whole() || l.Source == limiter.SourceSketch || hidden || blocked {
 		return 0, false
 	}
 	return max(l.Capacity-l.Remaining, 0), true
@@ -161,7 +162,10 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 		d.Limits[i] = LimitResult{
 			Result: results[i], Name: p.names[i], Capacity: l.Capacity(), Window: WindowOf(l),
 			Algorithm: l.Algorithm, Unit: l.Counts(), Zone: l.Zone, Shadow: d.Shadow, limit: l,
-			Soft: l.Soft, Lifetime: l.Calendar == limiter.Lifetime,
+			Soft: l.Soft,
+		}
+		if l.Calendar == limiter.Lifetime {
+			d.Limits[i].setLifetime()
 		}
 		if l.UnitName != "" || results[i].Crossed != 0 {
 			d.Limits[i].Details = newDetails(l, results[i].Crossed)
@@ -169,6 +173,17 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	}
 	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
 		d.DenyStatus = QuotaDenyStatus
+	}
+}
+
+// setLifetime marks l as a lifetime limit. Its waits for the end of the window, which are longer than
+// any cooldown, become Never.
+func (l *LimitResult) setLifetime() {
+	l.Lifetime = true
+	for _, wait := range [...]*time.Duration{&l.RetryAfter, &l.NextUnit, &l.ResetAfter} {
+		if *wait > limiter.MaxCooldown {
+			*wait = limiter.Never
+		}
 	}
 }
 

@@ -305,9 +305,7 @@ func (k *keyLookup) counters(decisions []Decision) Counters {
 }
 
 // inUse reports whether v's counter has usage or is in a cooldown.
-func (v *variant) inUse() bool {
-	return v.ResetAfter > 0 || v.Cooling || v.Lifetime && (v.Remaining < v.Capacity || v.Excess > 0)
-}
+func (v *variant) inUse() bool { return v.ResetAfter != 0 || v.Cooling }
 
 // fittingVariants returns the variants that are consistent with a limit's usage: no other
 // counter is in use, and the usage does not exceed their capacity.

@@ -197,18 +197,6 @@ func validateLimit(l *limiter.Limit, report reportFunc) {
 	}
 }
 
-// limitErrors returns the errors of l.Validate. It also rejects a unit that would mean something
-// else when it is written, as in a call to a remote node.
-func limitErrors(l *limiter.Limit) []error {
-	if err := l.Validate(); err != nil || l.UnitName == "" {
-		return splitErrors(err)
-	}
-	if unit, _ := ParseUnit(l.UnitName); unit != l.Unit {
-		return []error{fmt.Errorf("unit: money needs an ISO 4217 code such as usd, and a label any other name, got %q", l.UnitName)}
-	}
-	return nil
-}
-
 // joinErrors is errors.Join for InputErrors.
 func joinErrors(inputErrs []*InputError) error {
 	errs := make([]error, len(inputErrs))

@@ -280,6 +280,10 @@ func (r *specParser) parseTimezone() {
 	if r.spec.Timezone == "" {
 		return
 	}
+	if r.limit.Calendar == limiter.Lifetime {
+		r.report("timezone", "a lifetime quota has no time zone: leave it out")
+		return
+	}
 	zone, err := parseZone(r.spec.Timezone)
 	if err != nil {
 		r.report("timezone", "%v", err)
@@ -321,7 +325,7 @@ func (r *specParser) parseStartsAt() {
 // validate adds the errors of Limit.Validate, except those that repeat or result from an
 // error already reported.
 func (r *specParser) validate() {
-	for _, err := range splitErrors(r.limit.Validate()) {
+	for _, err := range limitErrors(&r.limit) {
 		field, detail, _ := strings.Cut(err.Error(), ": ")
 		if r.invalid[field] || r.causedByEarlierError(field) {
 			continue

@@ -114,7 +114,7 @@ func TestLimitSpecRefuses(t *testing.T) {
 		noRate     = "rate: is required: COUNT/PERIOD such as 100/1m, 20/s or 5000/day"
 		noCalendar = "align: a calendar window needs a calendar period (minute, hour, day, week, month, year), and only a calendar window has one"
 		noZone     = "timezone: only a calendar window has a time zone"
-		noAnchor   = "anchor: must be a day from 1 to 31, and only calendar months have one"
+		noAnchor   = "anchor: must be a day from 1 to 31, and only calendar months and weeks have one"
 		noBurst    = "burst: only token_bucket and leaky_bucket have a burst"
 	)
 	for _, c := range []struct {

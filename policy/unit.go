@@ -27,7 +27,7 @@ var currencies = func() map[string]bool {
 
 // ParseUnit returns the Unit and UnitName of a limit for a unit as it is written, in any letter
 // case. An ISO 4217 code is [limiter.Money]. Any other name that is not built in is
-// [limiter.Custom], and [limiter.Limit.Validate] checks its form.
+// [limiter.Custom]. A policy accepts only those that pass [ValidName].
 func ParseUnit(written string) (unit limiter.Unit, name string) {
 	name = keyword(written)
 	if unit, ok := limiter.ParseUnit(name); ok || written == "" {
@@ -37,6 +37,23 @@ func ParseUnit(written string) (unit limiter.Unit, name string) {
 		return limiter.Money, name
 	}
 	return limiter.Custom, name
+}
+
+// limitErrors returns the errors of l.Validate. A unit must also be valid in headers and as the name
+// of a cost, and must mean the same when it is written and parsed again.
+func limitErrors(l *limiter.Limit) []error {
+	if l.UnitName == "" && l.Unit != limiter.Custom {
+		return splitErrors(l.Validate())
+	}
+	unit, name := ParseUnit(l.UnitName)
+	_, isAmount := AmountCurrency(name)
+	if unit == l.Unit && name == l.UnitName && ValidName(name) && !isAmount && name != limiter.ConcurrentRequests.String() {
+		return splitErrors(l.Validate())
+	}
+	rest := *l
+	rest.Unit, rest.UnitName = limiter.Requests, ""
+	return append(splitErrors(rest.Validate()), fmt.Errorf(
+		"unit: must be a currency code such as usd for money, or else a word such as tokens or gpu_seconds, got %q", clip(l.UnitName)))
 }
 
 func isMoney(l limiter.Limit) bool { return l.Unit == limiter.Money }
