@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,7 +43,14 @@ func appendValue(b []byte, v reflect.Value) []byte {
 			}
 		}
 		return append(b, '}')
-	case kind == reflect.Slice:
+	case kind == reflect.Map:
+		var entries []string
+		for key, value := range v.Seq2() {
+			entries = append(entries, string(appendValue(append(appendValue(nil, key), ':'), value)))
+		}
+		slices.Sort(entries)
+		return fmt.Append(b, entries)
+	case kind == reflect.Slice, kind == reflect.Array:
 		b = append(b, '[')
 		for i := range v.Len() {
 			b = append(appendValue(b, v.Index(i)), ',')

@@ -31,6 +31,12 @@ func TestPolicyDigest(t *testing.T) {
 			p.Limits[0].Zone = zone
 		}
 	}
+	priced := func(input, output policy.Amount) func(*policy.Policy) {
+		return func(p *policy.Policy) {
+			p.Limits[0].Unit, p.Limits[0].UnitName = limiter.Money, "usd"
+			p.Prices = policy.Prices{By: "attr:model", Sets: []policy.PriceSet{{Name: "m", Costs: map[string]policy.Amount{"in": input, "out": output, "cached": 1}}}}
+		}
+	}
 	seen := make(map[uint64]int)
 	for i, change := range []func(*policy.Policy){
 		func(*policy.Policy) {},
@@ -39,6 +45,10 @@ func TestPolicyDigest(t *testing.T) {
 		func(p *policy.Policy) { p.Match.Path = "/a" },
 		func(p *policy.Policy) { p.Overrides = []policy.Override{{Key: "a", Blocked: true}} },
 		func(p *policy.Policy) { p.Overrides = []policy.Override{{Key: "a", Unlimited: true}} },
+		func(p *policy.Policy) { p.Limits[0].NotifyAt[0] = 80 },
+		func(p *policy.Policy) { p.Limits[0].NotifyAt[0] = 90 },
+		priced(2, 3),
+		priced(3, 2),
 		inZone("Europe/Berlin"),
 		inZone("Asia/Tokyo"),
 	} {
@@ -60,7 +70,7 @@ func TestEveryFieldOfAPolicyCanBeHashed(t *testing.T) {
 	check = func(typ reflect.Type) {
 		switch kind := typ.Kind(); {
 		case typ == reflect.TypeFor[*time.Location](), kind == reflect.String, kind <= reflect.Uint64:
-		case kind == reflect.Pointer, kind == reflect.Slice:
+		case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map && typ.Key().Kind() == reflect.String:
 			check(typ.Elem())
 		case kind == reflect.Struct:
 			for field := range typ.Fields() {

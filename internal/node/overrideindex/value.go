@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
@@ -49,6 +50,9 @@ type effect struct {
 	Limits    []limitValue `json:"limits,omitempty"`
 	Unlimited bool         `json:"unlimited,omitempty"`
 	Blocked   bool         `json:"blocked,omitempty"`
+	// Extended takes the place of Limits if one of them has a setting that release 0.2 would ignore.
+	// Limits then holds one invalid limit, so that such a node warns and applies none.
+	Extended []limitValue `json:"extended_limits,omitempty"`
 }
 
 func effectOf(o *policy.Override) effect {
@@ -56,7 +60,15 @@ func effectOf(o *policy.Override) effect {
 	for i := range o.Limits {
 		e.Limits = append(e.Limits, valueOf(&o.Limits[i]))
 	}
+	if slices.ContainsFunc(e.Limits, isExtended) {
+		e.Limits, e.Extended = make([]limitValue, 1), e.Limits
+	}
 	return e
+}
+
+// isExtended reports whether release 0.2 cannot express v.
+func isExtended(v limitValue) bool {
+	return v.extensions != extensions{} || v.Calendar == limiter.Lifetime || v.Calendar == limiter.Week && v.Anchor != 0
 }
 
 // limitValue is the JSON form of a limiter.Limit. Enums have the same numbers as in the peer
@@ -73,6 +85,15 @@ type limitValue struct {
 	Anchor    int               `json:"anchor,omitempty"`
 	Unit      limiter.Unit      `json:"unit,omitempty"`
 	Durable   bool              `json:"durable,omitempty"`
+	extensions
+}
+
+// extensions holds the fields of a limit that release 0.2 lacks.
+type extensions struct {
+	UnitName string             `json:"unit_name,omitempty"`
+	Soft     bool               `json:"soft,omitempty"`
+	NotifyAt limiter.Thresholds `json:"notify_at,omitzero"`
+	StartsAt time.Duration      `json:"starts_at,omitempty"` // in nanoseconds
 }
 
 // Encode returns the value that is stored and replicated for the override o. base is what
@@ -100,10 +121,14 @@ func decodeOverride(b []byte) (v overrideValue, o policy.Override, err error) {
 	}
 	e := cmp.Or(v.Layer, &v.effect)
 	o = policy.Override{Unlimited: e.Unlimited, Blocked: e.Blocked, Layer: v.Layer != nil, Note: v.Note}
-	for i := range e.Limits {
-		l, err := e.Limits[i].limit()
+	limits := e.Limits
+	if e.Extended != nil {
+		limits = e.Extended
+	}
+	for i := range limits {
+		l, err := limits[i].limit()
 		if err != nil {
-			return v, o, fmt.Errorf("limit %q: %w", e.Limits[i].Name, err)
+			return v, o, fmt.Errorf("limit %q: %w", limits[i].Name, err)
 		}
 		o.Limits = append(o.Limits, l)
 	}
@@ -114,6 +139,7 @@ func valueOf(l *limiter.Limit) limitValue {
 	v := limitValue{
 		Name: l.Name, Algorithm: l.Algorithm, Count: l.Count, Period: l.Period, Burst: l.Burst,
 		Align: l.Align, Calendar: l.Calendar, Anchor: l.Anchor, Unit: l.Unit, Durable: l.Durable,
+		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt},
 	}
 	if l.Zone != nil {
 		v.Zone = l.Zone.String()
@@ -125,6 +151,7 @@ func (v *limitValue) limit() (limiter.Limit, error) {
 	l := limiter.Limit{
 		Name: v.Name, Algorithm: v.Algorithm, Count: v.Count, Period: v.Period, Burst: v.Burst,
 		Align: v.Align, Calendar: v.Calendar, Anchor: v.Anchor, Unit: v.Unit, Durable: v.Durable,
+		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt,
 	}
 	if v.Zone != "" {
 		zone, err := time.LoadLocation(v.Zone)
