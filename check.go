@@ -93,7 +93,7 @@ func (n *Node) CheckAllInto(ctx context.Context, old []policy.Outcome, rs []poli
 
 // Settle replaces the estimated cost of an admitted request with its actual cost, which may be 0.
 // receiptText is the Receipt of the request's Decision. actual is charged to each limit that
-// applied; if their units differ, use SettleCosts.
+// applied; if their units differ, use SettleCosts. A money limit needs SettleCosts unless actual is 0.
 //
 // A higher cost is charged even beyond the limit, which then denies until the debt has drained, for
 // at most Options.MaxDebt. A lower cost is refunded as far as it still counts: not if it has
@@ -120,6 +120,9 @@ func (n *Node) Settle(ctx context.Context, receiptText string, actual int64) (po
 // A limit whose cost is not given keeps its estimate. A name that neither the
 // receipt nor any policy in force knows is a policy.ErrInput. Decision.Cost is
 // that of the limit closest to denying.
+//
+// A money limit is charged the amount in actual (see [policy.Costs.WithAmount]), or else the price
+// of the costs, at the prices that applied to the check.
 func (n *Node) SettleCosts(ctx context.Context, receiptText string, actual policy.Costs) (policy.Decision, error) {
 	return n.impl().Engine().Settle(ctx, receiptText, decide.NamedCosts(actual))
 }

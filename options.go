@@ -120,6 +120,15 @@ type Options struct {
 	Logger *slog.Logger
 	// Observer receives every decision, and may be a DetailObserver. Nil: there is none.
 	Observer Observer
+	// OnThreshold, if not nil, is called when a check or settlement that this node received crosses
+	// one of a limit's NotifyAt thresholds. Set it on every node. It runs in the background, for one
+	// event at a time; if 20,000 are waiting, further ones are dropped with a warning. [Node.Close]
+	// waits for it, and a crash loses the waiting events. After a failover an event can be repeated
+	// with the same ID.
+	OnThreshold func(policy.ThresholdEvent)
+	// ThresholdKeys gives OnThreshold the key besides its fingerprint. The receipts of limits with
+	// thresholds then contain the key, unencrypted.
+	ThresholdKeys bool
 }
 
 // TLSFiles names the PEM files of the peer certificates. Set all three or none.
@@ -138,6 +147,7 @@ func (o *Options) internal() node.Options {
 		NoStandby: o.NoStandby, NoTokenLeases: o.NoTokenLeases, NoDeniedCache: o.NoDeniedCache,
 		DataDir: o.DataDir, MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Policies: o.Policies,
 		WallClock: o.WallClock, Logger: o.Logger, Observer: o.Observer,
+		OnThreshold: o.OnThreshold, ThresholdKeys: o.ThresholdKeys,
 	}
 }
 
@@ -153,7 +163,7 @@ type Observer interface {
 	// UnknownTier reports a request that names a tier that the policy does not have.
 	UnknownTier(policyName string)
 	// QuotaUsed reports the fraction of a quota, 0 to 1, that a key has used after a check or
-	// settlement. rest is the time until the quota's period ends.
+	// settlement. rest is the time until the quota's period ends, or limiter.Never.
 	QuotaUsed(policyName, limitName string, ratio float64, rest time.Duration)
 	// Settlement reports the outcome of one attempt to settle a receipt: "settled", "refused" (a
 	// retry will not help) or "failed". It is not called for canceled attempts.

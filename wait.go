@@ -10,7 +10,8 @@ import (
 
 // Errors, matched with errors.Is.
 var (
-	// ErrNever is returned by Wait if the request costs more than a limit can ever hold.
+	// ErrNever is returned by Wait if the request costs more than a limit can ever hold, or more
+	// than is left of a lifetime limit.
 	ErrNever = waiter.ErrNever
 	// ErrClosed means that the node is closed. Checks return it with the failure mode's decision,
 	// but no longer admit from the node's share.
@@ -27,7 +28,8 @@ var (
 // owner was unreachable and the failure mode denied. The decision is the last one made.
 //
 // Callers that wait on one node for one key are admitted in order of arrival. They wait for a
-// policy's cooldown to end, and never start or extend one.
+// policy's cooldown to end, and never start or extend one. They also wait for a [Node.Pause], even
+// if it begins during their delay.
 func (n *Node) Wait(ctx context.Context, policyName, key string) (policy.Decision, error) {
 	return n.impl().Waits().Wait(ctx, policy.Request{Policy: policyName, Key: key})
 }

@@ -30,6 +30,11 @@ type Answer struct {
 	ResetAfter time.Duration
 	// Delay is how long an allowed request must wait before it proceeds.
 	Delay time.Duration
+	// Excess is the usage beyond the count, reported for every limit of the policy.
+	Excess int64
+	// Crossed is a percentage that the request crosses, in each limit that has it in NotifyAt; see
+	// [Limiter.WithPolicies]. If 0, it crosses none.
+	Crossed int
 	// Source is the decision's source. If Err is set, the zero value stands for
 	// limiter.SourceFailOpen or limiter.SourceFailClosed.
 	Source limiter.Source
@@ -43,6 +48,11 @@ func (a *Answer) decision(plan *policy.Plan, cost int64) policy.Decision {
 	results := make([]limiter.Result, len(charges))
 	for i := range results {
 		results[i] = a.result(charges[i].Limit.Count)
+		for bit, percent := range charges[i].Limit.NotifyAt {
+			if percent != 0 && int(percent) == a.Crossed {
+				results[i].Crossed = 1 << bit
+			}
+		}
 	}
 	return plan.Decide(cost, results)
 }
@@ -55,10 +65,11 @@ func (a *Answer) result(count int64) limiter.Result {
 		Limit:      a.Limit,
 		Remaining:  a.Remaining,
 		ResetAfter: a.ResetAfter,
+		Excess:     a.Excess,
 	}
 	if r.Limit == 0 {
 		r.Limit = count
-		if r.Allowed && r.Remaining == 0 {
+		if r.Allowed && r.Remaining == 0 && r.Excess == 0 {
 			r.Remaining = count
 		}
 	}

@@ -41,6 +41,10 @@ type Options struct {
 	// Observer is called each time a node starts, and returns the observer of that node's
 	// decisions. Both the function and its result may be nil.
 	Observer func(node string) murmurate.Observer
+	// OnThreshold and ThresholdKeys are passed to the murmurate.Options of every node, so OnThreshold
+	// must be safe for concurrent use.
+	OnThreshold   func(policy.ThresholdEvent)
+	ThresholdKeys bool
 }
 
 // Cluster is a set of nodes on one in-memory network. Its methods report errors by failing the

@@ -24,6 +24,7 @@ type Limiter struct {
 	consumed    int                    // number of answers consumed
 	calls       []policy.Request
 	resets      []policy.Request
+	pauses      []Pause
 	leases      map[string]*lease     // by token
 	admissions  map[string]*admission // by receipt
 	settlements []Settlement
@@ -134,7 +135,7 @@ func (l *Limiter) Reset(_ context.Context, policyName, key string) (policy.Decis
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := policy.Request{Policy: policyName, Key: key}
-	plan, err := l.resolve(&r)
+	plan, err := l.lookUp(r)
 	if err != nil {
 		return policy.Decision{}, err
 	}
@@ -143,10 +144,18 @@ func (l *Limiter) Reset(_ context.Context, policyName, key string) (policy.Decis
 	return unused.decision(plan, 0), nil
 }
 
+// lookUp is resolve for a request that only selects counters, and so needs no price.
+func (l *Limiter) lookUp(r policy.Request) (*policy.Plan, error) {
+	if l.set != nil {
+		return firstPlan(l.set, &r, policy.MatchOptions{Lookup: true})
+	}
+	return l.resolve(&r)
+}
+
 // resolve validates r as a node does, and returns its plan. The caller holds l.mu.
 func (l *Limiter) resolve(r *policy.Request) (*policy.Plan, error) {
 	if l.set != nil {
-		return firstPlan(l.set, r)
+		return firstPlan(l.set, r, policy.MatchOptions{})
 	}
 	if l.generated[r.Policy] == nil {
 		made := policy.Default()
@@ -167,20 +176,21 @@ func (l *Limiter) resolve(r *policy.Request) (*policy.Plan, error) {
 	}
 	plain := *r
 	plain.Costs = nil // a generated policy accepts any named cost
-	return firstPlan(l.generated[r.Policy], &plain)
+	return firstPlan(l.generated[r.Policy], &plain, policy.MatchOptions{})
 }
 
 // firstPlan returns the plan of the first policy in set that applies to r. It returns an error
 // if none applies.
-func firstPlan(set *policy.Set, r *policy.Request) (*policy.Plan, error) {
-	found, err := set.Apply(nil, r, policy.MatchOptions{})
+func firstPlan(set *policy.Set, r *policy.Request, o policy.MatchOptions) (*policy.Plan, error) {
+	found, err := set.Apply(nil, r, o)
 	if err != nil {
 		return nil, err
 	}
 	if len(found) == 0 {
 		return nil, &policy.InputError{Field: "attributes", Detail: "match no policy of this double"}
 	}
-	return found[0].Plan, nil
+	counting := slices.IndexFunc(found, func(a policy.Applied) bool { return !a.CooldownOnly })
+	return found[max(counting, 0)].Plan, nil
 }
 
 // next returns the answer to r, and consumes it unless r is a peek. The caller holds l.mu.

@@ -151,6 +151,8 @@ func (c *Cluster) startOptions(name string, o NodeOptions) (murmurate.Options, e
 
 		SecondarySecret: o.SecondarySecret,
 		IdentityKey:     o.IdentityKey,
+		OnThreshold:     c.options.OnThreshold,
+		ThresholdKeys:   c.options.ThresholdKeys,
 	}
 	if c.options.Logger != nil {
 		options.Logger = c.options.Logger.With("node", name)

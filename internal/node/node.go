@@ -102,6 +102,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.identity = identity
+	o := &n.options
+	events := decide.NewEvents(o.Observer, o.OnThreshold, o.ThresholdKeys, o.Logger)
+	n.onClose("threshold callback", events.Wait) // last, so that it cannot delay the handoff
 	if err := n.startCounters(); err != nil {
 		return err
 	}
@@ -118,11 +121,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
-	o := &n.options
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: n.stopped,
-		DurableShare: n.durableShare, Observer: o.Observer, Logger: o.Logger,
+		DurableShare: n.durableShare, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}

@@ -57,6 +57,9 @@ type Options struct {
 	WallClock func() time.Time
 	Logger    *slog.Logger
 	Observer  Observer
+
+	OnThreshold   func(policy.ThresholdEvent)
+	ThresholdKeys bool
 }
 
 // TLSFiles names the PEM files of the peer certificates.

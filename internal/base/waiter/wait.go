@@ -76,13 +76,14 @@ func (s *Scheduler) Wait(ctx context.Context, r policy.Request) (policy.Decision
 	if err != nil {
 		return policy.Decision{}, err
 	}
-	d, err := w.queueAndCheck(ctx, queueOf(applied))
+	key := queueOf(applied)
+	d, err := w.queueAndCheck(ctx, key)
 	switch {
 	case err != nil:
 	case r.Peek:
 		d.Cost, d.Delay = 0, 0
-	default:
-		err = s.sleep(ctx, d.Delay)
+	case d.Delay > 0:
+		err = w.awaitTurn(ctx, key, &d)
 	}
 	d.Allowed = err == nil
 	return d, err

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // limitSeries are the series of one limit of one policy.
@@ -27,6 +29,10 @@ type quotaUse struct {
 // periodSlack is the difference between two ends of a period that is put down to latency and
 // to the coarse clock.
 const periodSlack = time.Second
+
+// lifetimeShown is how long a use of a lifetime quota counts. Otherwise a top-up would never lower
+// the gauge.
+const lifetimeShown = time.Hour
 
 // current returns the highest use, which is 0 once its period has ended.
 func (q *quotaUse) current(now time.Duration) float64 {
@@ -85,6 +91,9 @@ func (m *Metrics) QuotaUsed(policyName, limitName string, ratio float64, rest ti
 	q, now := &m.policies.findLimit(policyName, limitName).quota, m.clock.coarse()
 	if now+periodSlack >= time.Duration(q.ends.Load()) { // the period may have ended
 		now = m.clock.now()
+	}
+	if rest == limiter.Never {
+		rest = lifetimeShown
 	}
 	q.see(ratio, now, now+rest)
 }

@@ -37,7 +37,7 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	if a.TTL, err = leaseTTL(&r, c.applied); err != nil {
 		return a, d, err
 	}
-	c.deadline = e.useFormerKeys(ctx, c.applied)
+	e.resolveAtOwners(ctx, c, &r)
 	if err := e.prepare(c, &r); err != nil {
 		return a, d, err
 	}
@@ -83,8 +83,13 @@ func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error
 		return 0, &policy.InputError{Field: "ttl_ms", Detail: fmt.Sprintf("must be at least %v", limiter.MinPeriod)}
 	}
 	var shortest time.Duration
+	var first string // the first policy that counts r
 	for i := range applied {
+		if applied[i].CooldownOnly {
+			continue
+		}
 		p := applied[i].Plan.Policy()
+		first = cmp.Or(first, p.Name)
 		for j := range p.Limits {
 			l := &p.Limits[j]
 			if l.Algorithm != limiter.Concurrency {
@@ -98,9 +103,9 @@ func leaseTTL(r *policy.Request, applied []policy.Applied) (time.Duration, error
 			}
 		}
 	}
-	if shortest == 0 && len(applied) > 0 {
+	if shortest == 0 && first != "" {
 		return 0, &policy.InputError{Field: "policy", Detail: fmt.Sprintf(
-			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", applied[0].Plan.Policy().Name)}
+			"has no concurrency limit, which acquiring needs: ask with a check, or give policy %q a limit with algorithm concurrency", first)}
 	}
 	return cmp.Or(r.TTL, shortest, limiter.DefaultTTL), nil
 }

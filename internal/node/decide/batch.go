@@ -74,7 +74,7 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 	clear(rs)
 }
 
-// resolve finds the policies and keys of the requests. If that needs a peek at former keys, it
+// resolve finds the policies and keys of the requests. If that needs calls to owners, it
 // returns the deadline that the rest of the batch must keep, and otherwise zero.
 func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
 	var former formerKeys
@@ -88,7 +88,14 @@ func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcom
 			former.add(e, c.applied)
 		}
 	}
-	return former.use(ctx, e)
+	deadline := former.use(ctx, e)
+	var covered coveredChecks
+	for i := range outcomes {
+		if r := &b.requests[i]; r.Attributes != nil && outcomes[i].Err == nil {
+			covered.add(e, &b.checks[i], r)
+		}
+	}
+	return covered.findBans(ctx, e, deadline)
 }
 
 // prepare builds the calls of the valid requests, and finishes the checks that need none.

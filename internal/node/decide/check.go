@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -36,7 +37,7 @@ func (e *Engine) Preview(ctx context.Context, r policy.Request) (d policy.Decisi
 	if r.Peek && r.Receipt { // the cost is charged at settlement, so one free unit is enough
 		r.Cost, r.Costs = 1, nil
 	}
-	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r)}
+	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), lookup: true}
 	r.Peek, r.Receipt = true, false
 	_ = e.run(ctx, a, &r, &d)
 	return d
@@ -47,6 +48,8 @@ type action struct {
 	op limiter.Op
 	// byFingerprint is set if the request's key may be a fingerprint.
 	byFingerprint bool
+	// lookup is set if the request only selects counters, and so needs no price.
+	lookup bool
 	// waiting is set if the caller will retry, so a denial starts no cooldown.
 	waiting bool
 	// payLater is set if the check takes only concurrency slots. Its settlement charges the
@@ -63,7 +66,7 @@ func actionOf(r *policy.Request) action {
 }
 
 // chargesNow reports whether an admitted request is charged at once.
-func (a action) chargesNow() bool { return a.op != limiter.Peek && !a.payLater }
+func (a action) chargesNow() bool { return a.op != limiter.Peek && !a.payLater && !a.lookup }
 
 // check is the state of one request while it is decided. The request is passed beside it,
 // because a pointer in pooled memory would move every request to the heap.
@@ -82,6 +85,8 @@ type check struct {
 	parts   []part
 	// counted holds the parts that make a call, in order.
 	counted []*part
+	// bans holds the results of the policies in applied that are CooldownOnly, in order.
+	bans [][]limiter.Result
 
 	sampler   sampler
 	unsampled bool // the sampler has skipped this check
@@ -115,7 +120,7 @@ func (e *Engine) run(ctx context.Context, a action, r *policy.Request, d *policy
 		return err
 	}
 	if r.Attributes != nil {
-		c.deadline = e.useFormerKeys(ctx, c.applied)
+		e.resolveAtOwners(ctx, c, r)
 	}
 	if err := e.prepare(c, r); err != nil {
 		return err
@@ -137,11 +142,22 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 			return err
 		}
 	}
-	c.applied, err = e.policies().Apply(c.applied[:0], r, e.options.Overrides.MatchOptions(c.byFingerprint))
+	o := e.options.Overrides.MatchOptions(c.byFingerprint)
+	o.Lookup = c.lookup
+	c.applied, err = e.policies().Apply(c.applied[:0], r, o)
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
 	return err
+}
+
+// resolveAtOwners completes c.applied with what only counters can tell: whether a former key is in
+// use, and whether a covering policy has banned the key. Most requests need no call for it.
+func (e *Engine) resolveAtOwners(ctx context.Context, c *check, r *policy.Request) {
+	deadline := e.useFormerKeys(ctx, c.applied)
+	var covered coveredChecks
+	covered.add(e, c, r)
+	c.deadline = covered.findBans(ctx, e, deadline)
 }
 
 // prepare builds the parts of c, with a call for each policy that counts r. It fails, with a
@@ -154,13 +170,16 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	for i := range c.parts {
 		p, a := &c.parts[i], &c.applied[i]
 		p.applied, p.err, p.cancelled = a, nil, false
-		p.counts = !a.Blocked && !a.Exempt && !a.Unlimited || c.op == limiter.Reset
+		p.counts = !a.Blocked && !a.Exempt && !a.Unlimited && !a.CooldownOnly || c.op == limiter.Reset
 		if p.counts {
 			p.fingerprint = e.fingerprint(a, c.byFingerprint)
 			c.counted = append(c.counted, p)
-		} else if a.Blocked && !a.Plan.Policy().Shadow {
-			blocked = true
+			continue
 		}
+		if a.CooldownOnly {
+			p.results, c.bans = c.bans[0], c.bans[1:]
+		}
+		blocked = blocked || (a.Blocked || a.CooldownOnly) && !a.Plan.Policy().Shadow
 	}
 	if r.Receipt {
 		if c.receipt, err = e.newReceipt(c, r); err != nil {
@@ -170,7 +189,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	if r.ID != "" {
 		e.setCallID(c, r)
 	}
-	if blocked { // the request will be denied, so the other policies must not charge it
+	if blocked && c.op != limiter.Pause { // the request will be denied, so the other policies must not charge it
 		c.op = limiter.Peek
 	}
 	for _, p := range c.counted {
@@ -237,7 +256,7 @@ func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask
 	e.options.Router.DoAll(ctx, asks, fallBack)
 }
 
-// finish builds the decision in d, signs its receipt, and notifies the observer. It returns the
+// finish builds the decision in d, signs its receipt, and reports it and its events. It returns the
 // error of the first call that its owner did not decide.
 func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err error) {
 	var each []policy.Decision
@@ -251,11 +270,18 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		*d = combine(r, each)
 	}
 	for _, p := range c.counted {
-		if p.err == nil {
-			e.noteTimely(p)
-		} else if err == nil {
-			err = p.err
+		if p.err != nil {
+			e.publishLate(e.eventSourceOf(r, p), p.err)
+			err = cmp.Or(err, p.err)
+			continue
 		}
+		e.noteTimely(p)
+		if p.crossed() {
+			e.publish(e.eventSourceOf(r, p), p.results)
+		}
+	}
+	if !d.Allowed || !c.chargesNow() {
+		clearAmounts(d)
 	}
 	if c.receipt != nil && d.Allowed {
 		d.Receipt = e.signReceipt(c)

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"fmt"
+
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -34,14 +36,45 @@ func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, er
 		p := &r.Parts[i]
 		b.actual[i] = make([]int64, len(p.Limits))
 		for j := range p.Limits {
-			b.actual[i][j] = actual.cost
-			if actual.named {
-				c := settledCost(p, j, actual.costs, policies)
-				b.actual[i][j], named = c.Units, append(named, c)
+			c, err := actual.of(p, j, policies)
+			if err != nil {
+				return nil, err
+			}
+			if b.actual[i][j] = c.Units; actual.named {
+				named = append(named, c)
 			}
 		}
+		named = append(named, p.Quote.LimitCosts()...)
 	}
 	return b, policies.CheckCosts(actual.costs, named)
+}
+
+// of returns the actual cost of limit i of p. The error is a policy.ErrInput.
+func (a Actual) of(p *receipt.Part, i int, policies *policy.Set) (c policy.LimitCost, err error) {
+	l := &p.Limits[i]
+	switch {
+	case l.Unit == limiter.Money:
+		c = policy.LimitCost{Name: l.UnitLabel(), Units: p.Estimate(i)}
+		if c.Units, err = a.amount(p, c); err != nil && p.Shadow { // a shadow policy must not fail the others
+			c.Units, err = p.Estimate(i), nil
+		}
+		return c, err
+	case a.named:
+		return settledCost(p, i, a.costs, policies), nil
+	}
+	return policy.LimitCost{Units: a.cost}, nil
+}
+
+// amount returns the actual cost of a money limit of p, at the prices of its check.
+func (a Actual) amount(p *receipt.Part, estimate policy.LimitCost) (int64, error) {
+	switch {
+	case a.named:
+		return p.Quote.Settle(estimate, a.costs)
+	case a.cost != 0:
+		return 0, &policy.InputError{Field: "cost", Detail: fmt.Sprintf(
+			"policy %q counts money, which takes no plain cost: settle with costs or amounts, or with a cost of 0 to refund everything", p.Policy)}
+	}
+	return 0, nil
 }
 
 // settledCost returns the actual cost of limit i of p: its entry in costs or, without one, its
@@ -71,12 +104,20 @@ func estimates(a *policy.Applied) (costs []receipt.Cost) {
 	return costs
 }
 
-// closestLimit returns the index of the limit of d that is closest to denying.
-func closestLimit(d *policy.Decision) (closest int) {
+// setAmounts records the cost of each money limit of d, if a call with these results was charged.
+func setAmounts(d *policy.Decision, results []limiter.Result, cost func(i int) int64) {
 	for i := range d.Limits {
-		if policy.Closer(&d.Limits[i].Result, &d.Limits[closest].Result) {
-			closest = i
+		if l := &d.Limits[i]; l.Unit == limiter.Money && placeOf(results) != receipt.Nobody {
+			l.Details.Charged = policy.Amount(cost(i))
 		}
 	}
-	return closest
+}
+
+// clearAmounts undoes setAmounts for a request that was not charged as a whole.
+func clearAmounts(d *policy.Decision) {
+	for i := range d.Limits {
+		if details := d.Limits[i].Details; details != nil {
+			details.Charged = 0
+		}
+	}
 }

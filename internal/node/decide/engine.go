@@ -48,6 +48,7 @@ type Options struct {
 	// Closed is closed once the node has shut down.
 	Closed <-chan struct{}
 
+	Events   *Events
 	Observer Observer
 	Logger   *slog.Logger
 }
@@ -88,14 +89,16 @@ func (e *Engine) Now() time.Time { return time.Unix(0, e.options.Clock.Now().Wal
 
 func (e *Engine) policies() *policy.Set { return e.options.Policies.Load() }
 
-// Apply returns the policies that apply to r, with the run-time overrides in force. If
-// byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
+// Apply returns the policies that match r, with the run-time overrides in force. r needs no price.
+// If byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
 func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
-	applied, err := e.policies().Apply(nil, r, e.options.Overrides.MatchOptions(byFingerprint))
+	o := e.options.Overrides.MatchOptions(byFingerprint)
+	o.Lookup = true
+	applied, err := e.policies().Apply(nil, r, o)
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
-	return applied, err
+	return withoutCovering(applied), err
 }
 
 // closed reports whether the node has closed.

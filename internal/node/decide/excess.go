@@ -9,7 +9,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// addExcess sets Excess in each exhausted limit of d, which is a peek of l.
+// addExcess sets Excess in each exhausted limit of d, which is a peek of l, unless its owner has.
 //
 // A result's Remaining stops at 0, so a window is read again with the highest count. That
 // is the same counter, and owners of every release can answer.
@@ -17,7 +17,7 @@ func (e *Engine) addExcess(ctx context.Context, l *lookup, d *policy.Decision) {
 	for i := range d.Limits {
 		r := &d.Limits[i]
 		limit, defined := r.Definition()
-		if _, known := r.Used(); !defined || !known || r.Remaining > 0 || r.ResetAfter == 0 {
+		if _, known := r.Used(); !defined || !known || r.Remaining > 0 || r.ResetAfter == 0 || r.Excess > 0 {
 			continue
 		}
 		switch limit.Algorithm {

@@ -3,6 +3,7 @@ package decide
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -15,7 +16,7 @@ import (
 const failClosedRetry = time.Second
 
 // failureMode returns what decides r if the owner does not. A durable limit has a share only
-// if the mode is Share and the limit is not conserved.
+// if it is not conserved, and either the mode is Share or all durable limits are soft.
 func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 	m := a.Plan.OnUnreachable()
 	if r.OnUnreachable != nil {
@@ -25,6 +26,10 @@ func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 		m = policy.Local
 	}
 	if m == policy.Local && a.Plan.Durable() {
+		hard := func(l limiter.Limit) bool { return l.Durable && !l.Soft }
+		if !conserves(a, r) && !slices.ContainsFunc(a.Plan.Policy().Limits, hard) {
+			return policy.Share
+		}
 		return policy.Deny
 	}
 	return m
@@ -49,6 +54,9 @@ func (e *Engine) fallBack(ctx context.Context, p *part) {
 
 // applyFailureMode logs p.err, and fills p.results as p.mode says.
 func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
+	if ownerLacksFeature(p.err) && p.mode != policy.Allow {
+		p.mode = policy.Deny // that owner could not take over a share's usage either
+	}
 	mode := p.mode
 	p.cancelled = cancelled(ctx)
 	switch {
@@ -59,10 +67,17 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	default:
 		e.warnings.ownerFailed(e.options.View().OwnerID(p.call.Subject), p.err)
 	}
-	switch {
-	case mode == policy.Allow:
+	if mode != policy.Allow && mode != policy.Deny {
+		if e.decideFromShare(ctx, p) {
+			return
+		}
+		if p.allSoft() && !errors.Is(p.err, ErrClosed) { // a closed node sends its callers elsewhere
+			mode = policy.Allow
+		}
+	}
+	if mode == policy.Allow {
 		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
-	case mode == policy.Deny || !e.decideFromShare(ctx, p):
+	} else {
 		p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
 	}
 }
@@ -80,6 +95,12 @@ func (e *Engine) decideFromShare(ctx context.Context, p *part) bool {
 	// If the owner made a hold too late, it expires without a charge.
 	maybeCharged := !NotCharged(p.err) && !p.call.Op.OfHold()
 	return e.options.Share.Do(&p.call, p.results, maybeCharged) == nil
+}
+
+// ownerLacksFeature reports whether a call has failed because its owner runs an older release.
+func ownerLacksFeature(err error) bool {
+	_, lacks := errors.AsType[*transport.FeatureError](err)
+	return lacks
 }
 
 // endsHold reports whether op confirms or cancels a hold.

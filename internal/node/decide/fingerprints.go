@@ -108,7 +108,7 @@ func (e *Engine) SubjectOf(policyName, key string) (limiter.Subject, error) {
 	if err := e.resolveFingerprint(&r); err != nil {
 		return limiter.Subject{}, err
 	}
-	applied, err := e.policies().Apply(nil, &r, policy.MatchOptions{})
+	applied, err := e.policies().Apply(nil, &r, policy.MatchOptions{Lookup: true})
 	if err != nil {
 		return limiter.Subject{}, err
 	}

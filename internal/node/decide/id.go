@@ -27,7 +27,7 @@ func (e *Engine) setCallID(c *check, r *policy.Request) {
 	b = append(append(b, r.Key...), r.DefaultKey...)
 	var scope limiter.Subject // a sum, so that the order of the policies does not matter
 	for i := range c.applied {
-		if a := &c.applied[i]; !a.Exempt && !a.Unlimited {
+		if a := &c.applied[i]; !a.Exempt && !a.Unlimited && !a.CooldownOnly {
 			s := e.counterSubject(r, a, c.byFingerprint)
 			scope.Hi, scope.Lo = scope.Hi+s.Hi, scope.Lo+s.Lo
 		}

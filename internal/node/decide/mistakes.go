@@ -75,7 +75,7 @@ func (m *mistakes) missingCost(policyName, limit string) {
 	reported, m.missingCosts[policyName] = m.missingCosts[policyName], true
 	m.mu.Unlock()
 	if !reported {
-		m.log.Warn("a check gave no cost for a limit of tokens or bytes, so its real usage is not counted: "+
+		m.log.Warn("a check gave no cost for a limit of tokens, bytes or money, so its real usage is not counted: "+
 			"send the cost or settle a receipt; a gateway can do neither, so behind one give the policy an estimate as its cost",
 			"policy", policyName, "limit", limit)
 	}

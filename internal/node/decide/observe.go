@@ -53,7 +53,7 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 			e.observeUsage(r, p, d)
 		}
 	}
-	if r.Limit == nil && len(d.Limits) > 0 {
+	if r.Limit == nil && len(d.Limits) > 0 && !p.applied.CooldownOnly {
 		e.noteMistakes(r, p.applied)
 	}
 	if d.Source == limiter.SourceSketch {

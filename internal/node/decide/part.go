@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -15,8 +16,8 @@ type part struct {
 	err error
 	// cancelled is set if the caller had gone away when the call failed.
 	cancelled bool
-	// counts is false for a blocked, exempt or unlimited key. Such a part makes no call, and the
-	// fields below are not valid.
+	// counts is false for a blocked, exempt or unlimited key, and for a ban that covers the request.
+	// Such a part makes no call, and the fields below are not valid, except the results of a ban.
 	counts bool
 
 	// fingerprint is the subject that operators see. That of call may be derived from it.
@@ -51,6 +52,9 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	if c.receipt != nil && (c.chargesNow() || c.id != limiter.CallID{}) {
 		call.Receipt = c.receipt.ID
 	}
+	if c.op == limiter.Pause {
+		call.TTL = r.TTL
+	}
 	p.mode = failureMode(p.applied, r)
 	p.results = append(p.results[:0], make([]limiter.Result, len(charges))...)
 }
@@ -59,19 +63,39 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 func (p *part) buildDecision(d *policy.Decision) {
 	a := p.applied
 	if !p.counts {
-		*d, _ = a.Uncounted()
+		if a.CooldownOnly {
+			a.Plan.DecideInto(d, a.Cost, p.results)
+		} else {
+			*d, _ = a.Uncounted()
+		}
 		a.AdjustWaits(d, time.Now)
 		return
 	}
 	a.Plan.DecideInto(d, a.Cost, p.results)
 	a.AdjustWaits(d, time.Now)
 	if costs := a.LimitCosts(); costs != nil { // d has the numbers of the closest limit, so also its cost
-		d.Cost = costs[closestLimit(d)].Units
+		d.Cost = costs[d.Closest()].Units
+		setAmounts(d, p.results, func(i int) int64 { return costs[i].Units })
 	}
 	d.OnUnreachable = p.mode
 	if p.usesDurableShare() && p.results[0].Source == limiter.SourceFailClosed {
 		d.OnUnreachable = policy.Deny // the share could not decide either
 	}
+}
+
+// crossed reports whether p's call has crossed a threshold.
+func (p *part) crossed() bool {
+	for i := range p.results {
+		if p.results[i].Crossed != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// allSoft reports whether no limit of p's call can deny it.
+func (p *part) allSoft() bool {
+	return !slices.ContainsFunc(p.call.Charges, func(c limiter.Charge) bool { return !c.Limit.Soft })
 }
 
 // usesDurableShare reports whether p's failure mode is this node's share of a durable limit.

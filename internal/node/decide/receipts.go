@@ -24,6 +24,7 @@ func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, erro
 		draft.Parts = append(draft.Parts, receipt.Part{
 			Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r), Inline: r.Limit != nil,
 			Subject: e.storedSubject(r, a, counted.fingerprint), Charged: a.Cost, Limits: settleable(p.Limits), Costs: estimates(a),
+			Quote: a.Quote(), Client: e.eventClient(r, counted),
 		})
 	}
 	if err := draft.Fits(); err != nil {
@@ -43,10 +44,7 @@ func (e *Engine) signReceipt(c *check) string {
 		p := &c.receipt.Parts[i]
 		p.Place = placeOf(counted.results)
 		if !c.chargesNow() {
-			p.Charged = 0
-			for j := range p.Costs {
-				p.Costs[j].Charged = 0
-			}
+			p.ClearEstimates()
 		}
 	}
 	if c.id != (limiter.CallID{}) {

@@ -113,19 +113,33 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	for j, i := range asked {
 		parts[i].err = asks[j].Err
 	}
+	for i := range parts { // even if another part has failed, because a repeat crosses nothing
+		e.publishSettled(&parts[i])
+	}
 	if err := settlementError(parts); err != nil {
 		return policy.Decision{}, err
 	}
 	decisions := make([]policy.Decision, len(parts))
 	for i := range parts {
 		decisions[i] = parts[i].plan.Decide(0, parts[i].results)
-		decisions[i].Cost = b.actual[i][closestLimit(&decisions[i])]
+		decisions[i].Cost = b.actual[i][decisions[i].Closest()]
+		setAmounts(&decisions[i], parts[i].results, func(j int) int64 { return b.actual[i][j] })
 		e.logCappedDebt(&parts[i], b.actual[i])
 		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // an inline limit's name must not become a label
 			e.observeQuotas(parts[i].plan, &decisions[i])
 		}
 	}
 	return policy.Combine(decisions[0], decisions[1:]...), nil
+}
+
+// publishSettled sends the events of the thresholds that s has crossed.
+func (e *Engine) publishSettled(s *settlement) {
+	source := eventSource{policy: s.plan.Policy(), subject: s.part.Subject, client: s.part.Client}
+	if s.err != nil {
+		e.publishLate(source, s.err)
+	} else {
+		e.publish(source, s.results)
+	}
 }
 
 // logCappedDebt warns about each bucket that a settlement has taken to the debt cap.

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // warnings logs problems with owners and settlements. Each message is throttled, and says how
@@ -25,6 +27,8 @@ func (w *warnings) ownerFailed(owner string, err error) {
 	switch {
 	case errors.Is(err, limiter.ErrFull):
 		message = "owner is full: new keys are refused, raise limiter.max_keys"
+	case ownerLacksFeature(err):
+		message = "owner runs a release that lacks a feature of the policy: finish the upgrade"
 	case errors.Is(err, cluster.ErrNotKept):
 		message = "owner cannot update a counter safely; the policy's on_unreachable setting applies"
 	}
@@ -64,5 +68,24 @@ func (w *warnings) debtCapped(policyName, limitName string, key limiter.Subject,
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
 		w.log.Warn(message, "policy", policyName, "limit", limitName, "key", key.String(), "cost", cost,
 			"max_debt", maxDebt, "more_since_last_line", skipped)
+	}
+}
+
+// banUnknown logs that the owner of a covering policy did not say whether a key is banned.
+func (w *warnings) banUnknown(ctx context.Context, policyName string, err error) {
+	const message = "cannot read a cooldown, so the requests that it covers pass"
+	if cancelled(ctx) {
+		return
+	}
+	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
+		w.log.Warn(message, "policy", policyName, "error", err, "more_since_last_line", skipped)
+	}
+}
+
+// eventDropped logs an event for which the callback's queue has no room.
+func (w *warnings) eventDropped(event *policy.ThresholdEvent) {
+	const message = "threshold event dropped: OnThreshold is too slow"
+	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
+		w.log.Warn(message, "policy", event.Policy, "key", event.Fingerprint, "threshold", event.Threshold, "more_since_last_line", skipped)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -65,6 +66,33 @@ type Part struct {
 	// Costs has one element for each limit if the check used named costs, and
 	// takes the place of Charged. Otherwise it is nil.
 	Costs []Cost
+	// Quote holds the prices of the check, and is nil if the policy has none. Its Set is not encoded.
+	Quote *policy.Quote
+	// Client is zero unless the settlement can cause threshold events.
+	Client Client
+}
+
+// Client is what a threshold event says about a key.
+type Client struct {
+	Fingerprint limiter.Subject
+	// Key is empty unless the operator has opted in.
+	Key string
+}
+
+// ClearEstimates records that the check has charged nothing. A price per request stays due.
+func (p *Part) ClearEstimates() {
+	p.Charged = 0
+	for i := range p.Costs {
+		p.Costs[i].Charged = 0
+	}
+	if p.Quote == nil {
+		return
+	}
+	for i := range p.Quote.Items {
+		if item := &p.Quote.Items[i]; item.Name != limiter.Requests.String() {
+			item.Units = 0
+		}
+	}
 }
 
 // Estimate returns what the limit at index i was charged.

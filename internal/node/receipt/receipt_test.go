@@ -11,6 +11,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 func signer(key string) *Signer { return NewSigner(token.NewSigner([]byte(key))) }
@@ -33,10 +34,22 @@ func sample() *Receipt {
 	}
 }
 
+// priced is a receipt with money, thresholds and a label.
+func priced() *Receipt {
+	r := sample()
+	p := &r.Parts[0]
+	p.Limits[0].Unit, p.Limits[0].UnitName = limiter.Custom, "images"
+	l := &p.Limits[1]
+	l.Unit, l.UnitName, l.Soft, l.NotifyAt, l.StartsAt = limiter.Money, "usd", true, limiter.Thresholds{80, 1000}, 9*time.Hour
+	p.Quote = &policy.Quote{Per: 1e6, Items: []policy.QuoteItem{{Name: "input", Price: 150_000, Units: 700}, {Name: "audio", Price: policy.NoPrice}}}
+	p.Client = Client{Fingerprint: limiter.Subject{Hi: 9, Lo: 8}, Key: strings.Repeat("ü", 512)}
+	return r
+}
+
 func TestOpenReturnsWhatWasSigned(t *testing.T) {
 	t.Parallel()
 	none := &Receipt{ID: limiter.ReceiptID{Lo: 1}, Expires: time.UnixMilli(5), Parts: []Part{}}
-	for _, r := range []*Receipt{sample(), none} {
+	for _, r := range []*Receipt{sample(), priced(), none} {
 		text, err := signer("key").Sign(r)
 		if err != nil {
 			t.Fatal(err)

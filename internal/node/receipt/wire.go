@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -16,12 +17,15 @@ import (
 //	version, id (2 x uint64), expiry in Unix ms (uvarint), node, parts (uint8)
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
-//	for each limit: name, unit (uint8), and the output of transport.AppendLimit
+//	for each limit: name, unit (uint8), the name of a money or custom unit, and the
+//	output of transport.AppendLimit
 //	after the limits of a part with flagCosts, for each limit: two cost names,
 //	charged (uvarint)
+//	with flagQuote: per (uvarint), items (uint8), and for each item: name, price
+//	(varint), units (uvarint)
+//	with flagClient: fingerprint (2 x uint64), the key's length (uvarint), key
 //
-// Nodes without named costs refuse flagCosts as an unknown place, and open every
-// other receipt.
+// A node refuses a receipt with a flag or a unit that it does not know.
 const version = 1
 
 // Flags that share a byte with a part's Place.
@@ -29,6 +33,8 @@ const (
 	flagShadow   = 0x80
 	flagConserve = 0x40
 	flagCosts    = 0x20
+	flagQuote    = 0x10
+	flagClient   = 0x08
 )
 
 func (r *Receipt) encode() ([]byte, error) {
@@ -60,6 +66,12 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	if p.Costs != nil {
 		place |= flagCosts
 	}
+	if p.Quote != nil {
+		place |= flagQuote
+	}
+	if p.Client != (Client{}) {
+		place |= flagClient
+	}
 	b = appendPair(b, p.Subject.Hi, p.Subject.Lo)
 	b = codec.AppendFlagged(append(b, place), uint64(p.Charged), p.Inline)
 	b = codec.AppendShort(b, p.Policy)
@@ -67,6 +79,9 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	for i := range p.Limits {
 		var err error
 		b = append(codec.AppendShort(b, cmp.Or(p.Limits[i].Counter, p.Limits[i].Name)), byte(p.Limits[i].Unit))
+		if hasName(p.Limits[i].Unit) {
+			b = codec.AppendShort(b, p.Limits[i].UnitName)
+		}
 		if b, err = transport.AppendLimit(b, &p.Limits[i]); err != nil {
 			return nil, err
 		}
@@ -74,7 +89,26 @@ func (p *Part) append(b []byte) ([]byte, error) {
 	for _, c := range p.Costs {
 		b = binary.AppendUvarint(codec.AppendShort(codec.AppendShort(b, c.Name), c.Unit), uint64(c.Charged))
 	}
+	if place&flagQuote != 0 {
+		b = appendQuote(b, p.Quote)
+	}
+	if c := &p.Client; place&flagClient != 0 {
+		b = appendPair(b, c.Fingerprint.Hi, c.Fingerprint.Lo)
+		b = append(binary.AppendUvarint(b, uint64(len(c.Key))), c.Key...)
+	}
 	return b, nil
+}
+
+// hasName reports whether a limit with the unit u has a UnitName.
+func hasName(u limiter.Unit) bool { return u == limiter.Money || u == limiter.Custom }
+
+func appendQuote(b []byte, q *policy.Quote) []byte {
+	b = append(binary.AppendUvarint(b, uint64(q.Per)), byte(len(q.Items)))
+	for _, item := range q.Items {
+		b = binary.AppendVarint(codec.AppendShort(b, item.Name), int64(item.Price))
+		b = binary.AppendUvarint(b, uint64(item.Units))
+	}
+	return b
 }
 
 func appendPair(b []byte, hi, lo uint64) []byte {
@@ -105,7 +139,7 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 	p.Subject.Hi, p.Subject.Lo = d.Uint64(), d.Uint64()
 	place := d.Uint8()
-	p.Place = Place(place &^ (flagShadow | flagConserve | flagCosts))
+	p.Place = Place(place &^ (flagShadow | flagConserve | flagCosts | flagQuote | flagClient))
 	p.Shadow, p.Conserve = place&flagShadow != 0, place&flagConserve != 0
 	charged, inline := d.Flagged()
 	p.Charged, p.Inline = int64(charged), inline
@@ -114,9 +148,13 @@ func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 	d.Bad = d.Bad || p.Place > Share || p.Charged < 0 || n < 1 || n > limiter.MaxCharges
 	for !d.Bad && len(p.Limits) < n {
 		name, unit := string(d.Short()), limiter.Unit(d.Uint8())
+		var unitName string
+		if hasName(unit) {
+			unitName = string(d.Short())
+		}
 		var l limiter.Limit
 		rest, ok := limits.Read(d.Rest, &l)
-		l.Name, l.Unit, d.Rest = name, unit, rest
+		l.Name, l.Unit, l.UnitName, d.Rest = name, unit, unitName, rest
 		d.Bad = d.Bad || !ok || l.Validate() != nil
 		p.Limits = append(p.Limits, l)
 	}
@@ -125,4 +163,21 @@ func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 		d.Bad = d.Bad || c.Charged < 0
 		p.Costs = append(p.Costs, c)
 	}
+	if place&flagQuote != 0 {
+		p.Quote = readQuote(d)
+	}
+	if place&flagClient != 0 {
+		p.Client = Client{Fingerprint: limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, Key: string(d.Bytes(maxBytes))}
+	}
+}
+
+// readQuote reads what appendQuote wrote. It sets d.Bad if the quote is invalid.
+func readQuote(d *codec.Reader) *policy.Quote {
+	q := &policy.Quote{Per: int64(d.Uvarint())}
+	for range d.Uint8() {
+		item := policy.QuoteItem{Name: string(d.Short()), Price: policy.Amount(d.Varint()), Units: int64(d.Uvarint())}
+		d.Bad = d.Bad || item.Price < policy.NoPrice || item.Units < 0
+		q.Items = append(q.Items, item)
+	}
+	return q
 }

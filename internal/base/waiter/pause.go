@@ -1,0 +1,64 @@
+package waiter
+
+import (
+	"context"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// awaitTurn sleeps for the delay of an admitted request, and then through any pause that has begun
+// meanwhile. The request is not charged again. The callers that a pause holds up leave the queue
+// at the leaky bucket's rate, so that they do not all start when it ends.
+func (w *waiter) awaitTurn(ctx context.Context, key queueKey, d *policy.Decision) error {
+	s := w.scheduler
+	w.waited = true
+	w.request.ID = "" // a repeat would be admitted despite a pause
+	if err := s.sleep(ctx, d.Delay); err != nil || w.pauseLeft(ctx) == 0 {
+		return err
+	}
+	ticket := s.queues.enter(key)
+	defer ticket.leave()
+	if err := ticket.awaitHead(ctx, s); err != nil {
+		return err
+	}
+	for wait := w.turnLength(d); wait > 0; wait = w.pauseLeft(ctx) {
+		if err := s.sleep(ctx, wait); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pauseLeft returns how long to sleep before asking again, or 0 if the request's key is in no pause
+// or cooldown. A limit that is also exhausted reports a longer wait, so the shortest one counts.
+func (w *waiter) pauseLeft(ctx context.Context) time.Duration {
+	paused, left := false, recheckInterval
+	for _, l := range w.peek(ctx).Limits {
+		if l.Cooling && !l.Shadow {
+			if paused = true; l.RetryAfter > 0 {
+				left = min(left, l.RetryAfter)
+			}
+		}
+	}
+	if !paused {
+		return 0
+	}
+	return max(left, minSleep)
+}
+
+// turnLength returns the time that the request takes up in the slowest leaky bucket of d.
+func (w *waiter) turnLength(d *policy.Decision) time.Duration {
+	length := time.Nanosecond
+	for i := range d.Limits {
+		if l := &d.Limits[i]; l.Algorithm == limiter.LeakyBucket && !l.Shadow && l.Limit > 0 {
+			cost := max(w.request.Cost, 1)
+			if i == d.Closest() { // a decision has the cost of that limit only
+				cost = d.Cost
+			}
+			length = max(length, time.Duration(float64(l.Window)*float64(cost)/float64(l.Limit)))
+		}
+	}
+	return length
+}

@@ -1,0 +1,87 @@
+package decide
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// coveredChecks resolves the policies that cover a request with their cooldown but do not count
+// it (policy.Applied.CooldownOnly). Such a policy applies only while its key is banned. Asking
+// that with a peek keeps the other policies' calls out of a transaction. The zero value is empty.
+type coveredChecks struct {
+	checks []*check
+	peeks  []limiter.Job // one for each covering policy of checks, in order
+}
+
+// add queues a peek for each covering policy of c.
+func (cc *coveredChecks) add(e *Engine, c *check, r *policy.Request) {
+	before := len(cc.peeks)
+	for i := range c.applied {
+		if a := &c.applied[i]; a.CooldownOnly {
+			p := newPart(limiter.Peek, a, e.counterSubject(r, a, c.byFingerprint))
+			cc.peeks = append(cc.peeks, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed}) // the router overwrites Err
+		}
+	}
+	if len(cc.peeks) > before {
+		cc.checks = append(cc.checks, c)
+	}
+}
+
+// findBans runs the queued peeks. It records each ban in its check, and removes the other covering
+// policies, including those whose owners do not answer. It takes and returns the deadline of the
+// checks, which is zero if they have not used any time yet.
+func (cc *coveredChecks) findBans(ctx context.Context, e *Engine, deadline time.Time) time.Time {
+	if len(cc.peeks) == 0 {
+		return deadline
+	}
+	if deadline.IsZero() {
+		deadline = time.Now().Add(cmp.Or(e.options.Deadline, latecall.Wait))
+	}
+	if !e.closed() { // a silent owner must leave time for the policies that count the request
+		e.options.Router.DoEachBy(ctx, halfway(ctx, deadline), cc.peeks)
+	}
+	peeks := cc.peeks
+	for _, c := range cc.checks {
+		peeks = e.keepBans(ctx, c, peeks)
+	}
+	return deadline
+}
+
+// keepBans applies the first of peeks to the covering policies of c, and returns the rest.
+func (e *Engine) keepBans(ctx context.Context, c *check, peeks []limiter.Job) []limiter.Job {
+	all := c.applied
+	c.applied, c.bans = all[:0], nil
+	for _, a := range all {
+		if !a.CooldownOnly {
+			c.applied = append(c.applied, a)
+			continue
+		}
+		if peek := &peeks[0]; peek.Err != nil {
+			e.warnings.banUnknown(ctx, a.Plan.Namespace(), peek.Err)
+		} else if slices.ContainsFunc(peek.Results, func(r limiter.Result) bool { return r.Cooling }) {
+			c.applied, c.bans = append(c.applied, a), append(c.bans, peek.Results)
+		}
+		peeks = peeks[1:]
+	}
+	clear(all[len(c.applied):]) // the pool must not keep keys
+	return peeks
+}
+
+// halfway returns the time halfway to the earlier of deadline and that of ctx.
+func halfway(ctx context.Context, deadline time.Time) time.Time {
+	if end, ok := ctx.Deadline(); ok && end.Before(deadline) {
+		deadline = end
+	}
+	return deadline.Add(-time.Until(deadline) / 2)
+}
+
+// withoutCovering removes the policies that only cover the request.
+func withoutCovering(applied []policy.Applied) []policy.Applied {
+	return slices.DeleteFunc(applied, func(a policy.Applied) bool { return a.CooldownOnly })
+}

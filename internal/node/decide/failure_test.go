@@ -1,0 +1,42 @@
+package decide
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/transport"
+)
+
+func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
+	t.Parallel()
+	var log testkit.Log
+	view := testkit.Value(base.AloneView("old"))
+	e := New(Options{View: func() *base.View { return view }, Logger: log.Logger()})
+	old, down := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"}), errors.New("down")
+	for _, row := range []struct {
+		err  error
+		mode policy.Unreachable
+		want limiter.Source
+	}{
+		{old, policy.Local, limiter.SourceFailClosed},
+		{old, policy.Share, limiter.SourceFailClosed},
+		{old, policy.Allow, limiter.SourceFailOpen},
+		{down, policy.Share, limiter.SourceFailOpen},
+		{down, policy.Deny, limiter.SourceFailClosed},
+		{ErrClosed, policy.Share, limiter.SourceFailClosed},
+	} {
+		p := &part{err: row.err, mode: row.mode, results: make([]limiter.Result, 1)}
+		p.call.Charges = []limiter.Charge{{Limit: &limiter.Limit{Soft: true, Durable: true}, Cost: 1}}
+		if e.applyFailureMode(t.Context(), p); p.results[0].Source != row.want {
+			t.Errorf("%v with mode %v: got %v, want %v", row.err, row.mode, p.results[0].Source, row.want)
+		}
+	}
+	if !log.Contains("finish the upgrade") {
+		t.Errorf("log: %s", &log)
+	}
+}
