@@ -48,6 +48,11 @@ type Options struct {
 	// and with each later one after it has been applied. It must not change cfg, or wait
 	// for Reload or Close.
 	OnLoad func(cfg *config.Config, log *slog.Logger)
+
+	// OnThreshold and ThresholdKeys are those of [murmurate.Options]. They are independent of the
+	// configured webhook.
+	OnThreshold   func(policy.ThresholdEvent)
+	ThresholdKeys bool
 }
 
 // Server is a node with its configuration, HTTP API and metrics. Its methods are safe

@@ -296,3 +296,15 @@ groups:
           summary: A node cannot fetch the keys that verify tokens.
           description: '{{ $labels.instance }} cannot fetch http.jwt.jwks_url.'
           runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratejwksfailing
+
+      - alert: MurmurateWebhookFailing
+        expr: >-
+          murmurate_webhook_oldest_event_age_seconds > 600
+          or sum without (result) (increase(murmurate_webhook_events_total{result!="delivered"}[30m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node cannot deliver threshold events.
+          description: '{{ $labels.instance }} has events for webhook.url that are overdue or were dropped.'
+          runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing

@@ -227,3 +227,30 @@ tests:
               summary: A node cannot fetch the keys that verify tokens.
               description: a cannot fetch http.jwt.jwks_url.
               runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratejwksfailing
+
+  - name: webhook events are overdue on a, dropped on b, and delivered after retries on c
+    interval: 1m
+    input_series:
+      - series: murmurate_webhook_oldest_event_age_seconds{job="limits", instance="a"}
+        values: 0+60x20
+      - series: murmurate_webhook_events_total{job="limits", instance="b", result="dropped"}
+        values: 0x10 3x10
+      - series: murmurate_webhook_oldest_event_age_seconds{job="limits", instance="c"}
+        values: 0+60x12 0x8
+      - series: murmurate_webhook_events_total{job="limits", instance="c", result="delivered"}
+        values: 0+1x20
+    alert_rule_test:
+      - {alertname: MurmurateWebhookFailing, eval_time: 15m, exp_alerts: []}
+      - alertname: MurmurateWebhookFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: limits, instance: a}
+            exp_annotations:
+              summary: A node cannot deliver threshold events.
+              description: a has events for webhook.url that are overdue or were dropped.
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing
+          - exp_labels: {severity: warning, job: limits, instance: b}
+            exp_annotations:
+              summary: A node cannot deliver threshold events.
+              description: b has events for webhook.url that are overdue or were dropped.
+              runbook_url: https://github.com/murmurate/murmurate/blob/main/docs/runbook.md#murmuratewebhookfailing

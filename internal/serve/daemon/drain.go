@@ -98,7 +98,7 @@ func (s *Server) closeNode(ctx context.Context) error {
 	flushed := s.stopTracing(ctx)
 	defer flushed()
 	s.activity.Stop(ctx)
-	err := s.node.Close(ctx)
+	err := errors.Join(s.node.Close(ctx), s.webhook.Close(ctx)) // the last settlements can cause events
 	select {
 	case <-s.reloaderDone:
 		return err

@@ -3,6 +3,7 @@ package daemon
 import (
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
+	"github.com/murmurate/murmurate/internal/node/decide"
 )
 
 // observer receives the node's decisions. The node finds its optional interfaces by type assertion.
@@ -10,4 +11,5 @@ type observer struct {
 	*metrics.Metrics
 	*metrics.Tap
 	*topkeys.Recorder
+	decide.ThresholdObserver
 }

@@ -113,6 +113,10 @@ func (f *reloader) apply(next *config.Config) error {
 	if err != nil {
 		return err
 	}
+	receiver, err := webhookEndpoint(&next.Webhook)
+	if err != nil {
+		return err
+	}
 	if err := f.renew(next); err != nil {
 		return err
 	}
@@ -125,6 +129,7 @@ func (f *reloader) apply(next *config.Config) error {
 	if err != nil {
 		return err
 	}
+	f.webhook.Configure(receiver)
 	f.setAccess(&next.HTTP)
 	for _, v := range f.services {
 		v.Configure(next)

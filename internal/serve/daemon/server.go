@@ -20,6 +20,7 @@ import (
 	"github.com/murmurate/murmurate/internal/monitor/tracing"
 	"github.com/murmurate/murmurate/internal/serve/fromconfig"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
+	"github.com/murmurate/murmurate/internal/serve/webhook"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -37,6 +38,9 @@ type Options struct {
 	Logger    *slog.Logger
 	LogOutput io.Writer
 	OnLoad    func(cfg *config.Config, log *slog.Logger)
+
+	OnThreshold   func(policy.ThresholdEvent)
+	ThresholdKeys bool
 }
 
 // Server is a node with its configuration, HTTP API and metrics. Its methods are safe
@@ -50,6 +54,7 @@ type Server struct {
 	node    *murmurate.Node
 	metrics *metrics.Metrics
 	top     *topkeys.Recorder
+	webhook *webhook.Sender
 	tracer  *tracing.Tracer // nil: tracing is off
 	client  *httpapi.ClientAddress
 	jwt     jwtclaims.Verifier
@@ -145,12 +150,19 @@ func (s *Server) open(ctx context.Context) (err error) {
 	if err := s.setJWT(s.cfg); err != nil {
 		return err
 	}
+	receiver, err := webhookEndpoint(&s.cfg.Webhook)
+	if err != nil {
+		return err
+	}
+	s.webhook = webhook.New(webhook.Options{Endpoint: receiver, DataDir: s.cfg.Node.DataDir, Logger: s.log})
 	if err := s.listen(ctx); err != nil {
 		return err
 	}
 	if err := s.startNode(ctx, fromconfig.Node(s.cfg, policies, s.log)); err != nil {
 		return err
 	}
+	s.webhook.Start()
+	s.metrics.Export(s.webhook.Samples)
 	s.serveTop()
 	s.startTracing(ctx)
 	s.startServices()

@@ -1,0 +1,53 @@
+package daemon
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/policy"
+)
+
+func TestWebhookFollowsRestartsAndReloads(t *testing.T) {
+	t.Parallel()
+	secret := func(letter string) string {
+		return "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat(letter, 32)))
+	}
+	var received, called testkit.Log
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if testkit.Value(standardwebhooks.NewWebhook(secret("b"))).Verify(body, r.Header) != nil {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		fmt.Fprintf(&received, "%s\n", body)
+	}))
+	defer receiver.Close()
+	const text = `
+webhook: {url: %q, secret: %q, include_keys: %t}
+policies: [{name: p, limits: [{algorithm: quota, rate: 2/lifetime, notify_at: [50%%, 100%%]}]}]
+`
+	o := testOptions(t, fmt.Sprintf(text, receiver.URL, secret("a"), false))
+	o.Settings["node.data_dir"] = t.TempDir()
+	o.OnThreshold = func(e policy.ThresholdEvent) { fmt.Fprintf(&called, "%d%s ", e.Threshold, e.Key) }
+	s := startWith(t, o)
+	testkit.Value(s.Node().Allow(t.Context(), "p", "acme"))
+	testkit.Must(t, s.Close())
+
+	s = startWith(t, o)
+	testkit.Must(t, os.WriteFile(o.File, fmt.Appendf(nil, text, receiver.URL, secret("b"), true), 0o600), s.Reload(t.Context(), "test"))
+	testkit.Value(s.Node().Allow(t.Context(), "p", "acme"))
+	testkit.Eventually(t, "both events", func() bool { return received.Contains(`"threshold":50`) && received.Contains(`"threshold":100`) })
+	testkit.Must(t, s.Close())
+	if with := received.Lines(`"key":"acme"`); len(with) != 1 || !strings.Contains(with[0], `"threshold":100`) || called.String() != "50 100 " {
+		t.Errorf("the webhook got %s, and the callback %q", &received, &called)
+	}
+}

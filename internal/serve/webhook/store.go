@@ -1,0 +1,128 @@
+package webhook
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+const (
+	// fileName is the file of undelivered events, with one message on each line. It exists only
+	// while there are any.
+	fileName = "webhooks.jsonl"
+	// saveInterval is how often changes are saved, and so bounds what a crash loses.
+	saveInterval = 5 * time.Second
+)
+
+// load queues the saved events. If the file is damaged, it keeps those before the damage.
+func (s *Sender) load() {
+	if s.dataDir == "" {
+		return
+	}
+	messages, err := readFile(filepath.Join(s.dataDir, fileName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("cannot read all saved webhook events", "file", fileName, "read", len(messages), "error", err)
+	}
+	for _, m := range messages {
+		s.enqueue(m)
+	}
+}
+
+// saveRegularly saves changes until ctx ends.
+func (s *Sender) saveRegularly(ctx context.Context) {
+	tick := time.NewTicker(saveInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			s.save()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// saveAtExit saves the undelivered events, or logs that they are lost.
+func (s *Sender) saveAtExit() {
+	s.save()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.dataDir == "" && len(s.pending) > 0 {
+		s.log.Warn("undelivered webhook events are lost: set node.data_dir to keep them across a restart", "events", len(s.pending))
+	}
+}
+
+// save writes the undelivered events if they have changed.
+func (s *Sender) save() {
+	s.mu.Lock()
+	if !s.unsaved || s.dataDir == "" {
+		s.mu.Unlock()
+		return
+	}
+	pending := slices.Collect(maps.Values(s.pending))
+	s.unsaved = false
+	s.mu.Unlock()
+
+	slices.SortFunc(pending, func(a, b *delivery) int { return a.message.Timestamp.Compare(b.message.Timestamp) })
+	if err := writeFile(filepath.Join(s.dataDir, fileName), pending); err != nil {
+		s.warn("cannot save undelivered webhook events", "events", len(pending), "error", err)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.unsaved = true
+	}
+}
+
+// readFile returns the messages in a file, up to the first error.
+func readFile(path string) (messages []message, err error) {
+	file, err := os.Open(path) //nolint:gosec // the operator named the directory
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	for decoder := json.NewDecoder(file); decoder.More(); {
+		var m message
+		if err := decoder.Decode(&m); err != nil {
+			return messages, err
+		}
+		messages = append(messages, m)
+	}
+	return messages, nil
+}
+
+// writeFile replaces a file atomically, or removes it if nothing is pending.
+func writeFile(path string, pending []*delivery) error {
+	if len(pending) == 0 {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	draft := path + ".tmp"
+	file, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) //nolint:gosec // the operator named the directory
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(writeMessages(file, pending), file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, os.Remove(draft))
+	}
+	return os.Rename(draft, path)
+}
+
+func writeMessages(w io.Writer, pending []*delivery) error {
+	buffer := bufio.NewWriter(w)
+	encoder := json.NewEncoder(buffer)
+	for _, d := range pending {
+		if err := encoder.Encode(&d.message); err != nil {
+			return err
+		}
+	}
+	return buffer.Flush()
+}
