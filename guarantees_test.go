@@ -12,11 +12,11 @@ import (
 	"testing"
 )
 
-// What is guaranteed names the tests that hold it: they must be there.
+// The tests and scenarios that the evidence and design pages name must exist.
 func TestGuaranteesAreHeld(t *testing.T) {
 	t.Parallel()
 	tests := testNames(t)
-	for _, page := range []string{"docs/reference/guarantees.md", "cluster/DESIGN.md", "cluster/RUNTIME.md"} {
+	for _, page := range []string{"docs/internals/evidence.md", "cluster/DESIGN.md", "cluster/RUNTIME.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -50,3 +50,12 @@ func (a aim) verdict(s series) string {
 		return "within the noise"
 	}
 }
+
+// aimsTable compares the figures with their aims. It is for whoever runs the benchmarks, and is not part of the page.
+func (f figures) aimsTable() *table {
+	t := newTable("Figure", "Measured", "Aim", "Result")
+	for _, a := range aims {
+		t.row(a.figure, f[a.figure].String(), a.side+" "+digits(a.bound), a.verdict(f[a.figure]))
+	}
+	return t
+}

@@ -32,7 +32,7 @@ type record struct {
 	Figures figures `json:"figures"`
 }
 
-// publish stores the records of the groups that were measured, and writes the page and its plots.
+// publish stores the records of the groups that were measured, prints the aims, and writes the page and its plots.
 func publish(measured map[string]record) error {
 	if err := os.MkdirAll(dataDir, 0o750); err != nil {
 		return err
@@ -45,7 +45,9 @@ func publish(measured map[string]record) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(pageFile, []byte(page), 0o600), merge(records).plots())
+	all := merge(records)
+	fmt.Println(all.aimsTable())
+	return errors.Join(os.WriteFile(pageFile, []byte(page), 0o600), all.plots())
 }
 
 func readRecords(file string) (map[string]record, error) {

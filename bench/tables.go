@@ -37,30 +37,15 @@ func (f figures) loadBound(name string) bool {
 	return slices.ContainsFunc(comparisons, func(c comparison) bool { return c.name == name && (bound(c.ours) || bound(c.baseline)) })
 }
 
-// resultsTable has the aims, and then the comparisons that have none.
+// resultsTable has a row for each comparison.
 func (f figures) resultsTable() *table {
-	t := newTable("Figure", "Measured", "Aim", "Result", "Per server CPU time")
-	byCPU := func(name string) string {
-		if len(f[name+perCPU]) == 0 {
-			return ""
-		}
-		if f.loadBound(name) {
-			return f[name+perCPU].String() + " †"
-		}
-		return f[name+perCPU].String()
-	}
-	beside := map[string]string{middlewareByHeader + allocations: httprateByHeader, middlewareByAddress + allocations: httprateByAddress}
-	for _, a := range aims {
-		measured := f[a.figure].String()
-		if other, ok := beside[a.figure]; ok {
-			measured += "; go-chi/httprate: " + f.medianCell(other+allocations)
-		}
-		t.row(a.figure, measured, a.side+" "+digits(a.bound), a.verdict(f[a.figure]), byCPU(a.figure))
-	}
+	t := newTable("Figure", "Measured", "Per server CPU time")
 	for _, c := range comparisons {
-		if !slices.ContainsFunc(aims, func(a aim) bool { return a.figure == c.name }) {
-			t.row(c.name, f[c.name].String(), "none", "", byCPU(c.name))
+		byCPU := f[c.name+perCPU].String()
+		if f.loadBound(c.name) {
+			byCPU += " †"
 		}
+		t.row(c.name, f[c.name].String(), byCPU)
 	}
 	return t
 }
