@@ -18,12 +18,12 @@ func TestBadFiles(t *testing.T) {
 		{"misspelt", "http:\n  listn: :80\n", []string{`2: http.listn: unknown setting (did you mean "listen"?)`}},
 		{"other case", "Policies: []\n", []string{`1: Policies: unknown setting (did you mean "policies"?)`}},
 		{"camel case", "limiter: {maxKeys: 5}\n", []string{`1: limiter.maxKeys: unknown setting (did you mean "max_keys"?)`}},
-		{"unlike any", "websocket: {listen: x}\n", []string{`1: websocket: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
-		{"dotted", "http.listen: :80\n", []string{`1: http.listen: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
-		{"empty name", "\"\": 1\n", []string{`1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
-		{"unprintable name", "\"a\\nb\": 1\n", []string{`1: a\nb: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
+		{"unlike any", "websocket: {listen: x}\n", []string{`1: websocket: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies`}},
+		{"dotted", "http.listen: :80\n", []string{`1: http.listen: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies`}},
+		{"empty name", "\"\": 1\n", []string{`1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies`}},
+		{"unprintable name", "\"a\\nb\": 1\n", []string{`1: a\nb: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies`}},
 		{"name that is a list", "? [http]\n: x\n", []string{`1: expected the name of a setting, got a list or map; quote a value that begins with {{`}},
-		{"number as a name", "1: x\n", []string{`1: 1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies`}},
+		{"number as a name", "1: x\n", []string{`1: 1: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies`}},
 		{"given twice", "log: {level: info}\nhttp: {}\nlog: {format: json}\n", []string{"3: log: is already set on line 1"}},
 		{"given twice inside", "log:\n  level: info\n  level: warn\n", []string{"3: log.level: is already set on line 2"}},
 		{"misspelt beside the setting that was meant", "log: {levl: a, level: loud}\ncluster: {role: ownr, rol: x}\n", []string{
@@ -41,7 +41,7 @@ func TestBadFiles(t *testing.T) {
 			`1: polices: unknown setting (did you mean "policies"?)`,
 			`5: cluster.sercet: unknown setting (did you mean "secret"?)`}},
 		{"dotted beside the group that was meant", "log.level: info\nlog: {level: loud}\n", []string{
-			"1: log.level: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, policies_dir, policies",
+			"1: log.level: unknown setting; the settings here are node, http, cluster, redis, grpc, limiter, log, tracing, top, webhook, policies_dir, policies",
 			`2: log.level: must be debug, info, warn or error, got "loud"`}},
 		{"given twice, the first time wrongly", "policies:\n- name: a\n  limits: x\n  limits: []\n", []string{
 			`3: policies[0].limits: expected a list such as [{name: ..., algorithm: ...}], got "x"`,
@@ -326,7 +326,7 @@ policies:
 		{"a cut", "policies: [{name: a, limits: [{algorithm: sliding_log, rate: 5/s}], on_cut: conserved}]\n", []string{
 			`1: policies[0].on_cut: must be available or conserve, got "conserved" (did you mean "conserve"?)`}},
 		{"what there is not", "policies: [{name: a, limits: [{algorithm: sliding_log, rate: 5/s}], on_restart: forget}]\n", []string{
-			"1: policies[0].on_restart: unknown setting; the settings here are name, match, key, require_key, limits, tiers, overrides, exempt, cost, shadow, cooldown, on_unreachable, on_cut, durable, deny_status, deny"}},
+			"1: policies[0].on_restart: unknown setting; the settings here are name, match, key, require_key, limits, tiers, overrides, exempt, cost, shadow, cooldown, on_unreachable, on_cut, durable, deny_status, deny, prices"}},
 		{"a cost that is no number", "policies: [{name: a, limits: [{algorithm: sliding_log, rate: 5/s}], cost: much}]\n", []string{
 			`1: policies[0].cost.default: must be a whole number such as 250, 10k, 5M or 1G, got "much"`}},
 		{"cool-downs", `policies:
@@ -337,7 +337,7 @@ policies:
 - {name: e, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: {for: 0s, extend: true}}
 - {name: f, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: {for: 5, extend: true}}
 - {name: g, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: {fro: 5m, extend: true}}
-- {name: h, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: [5m], extend: true}
+- {name: h, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: [[5m]], extend: true}
 - {name: i, limits: [{algorithm: sliding_log, rate: 5/s}], cooldown: 0s}
 `, []string{
 			"2: policies[0].cooldown.for: needs a unit: write 5ms or 5s",
@@ -347,8 +347,8 @@ policies:
 			"6: policies[4].cooldown.for: is required with extend: how long the key stays denied, such as 5m",
 			"7: policies[5].cooldown.for: needs a unit: write 5ms or 5s",
 			`8: policies[6].cooldown.fro: unknown setting (did you mean "for"?)`,
-			"9: policies[7].cooldown: expected a map (for: ...), got a list",
-			"9: policies[7].extend: unknown setting; the settings here are name, match, key, require_key, limits, tiers, overrides, exempt, cost, shadow, cooldown, on_unreachable, on_cut, durable, deny_status, deny"}},
+			"9: policies[7].cooldown.for[0]: expected a duration, got a list",
+			"9: policies[7].extend: unknown setting; the settings here are name, match, key, require_key, limits, tiers, overrides, exempt, cost, shadow, cooldown, on_unreachable, on_cut, durable, deny_status, deny, prices"}},
 		{"a policy that cannot be durable", `node: {data_dir: d}
 policies:
 - {name: a, durable: true, limits: [{algorithm: token_bucket, rate: 5/s}]}

@@ -139,6 +139,7 @@ func TestEverySetting(t *testing.T) {
 		Log:     Log{Level: "debug", Format: "json"},
 		Tracing: Tracing{Endpoint: "https://collector.example.com/otlp", SampleRatio: 0.25},
 		Top:     Top{RevealKeys: true},
+		Webhook: Webhook{URL: "https://billing.example.com/hooks", Secret: webhookSecret, IncludeKeys: true},
 		Policies: []Policy{
 			{
 				Name: "api",
@@ -298,6 +299,9 @@ func markUsed(v reflect.Value, used map[string]bool) {
 		}
 	case reflect.Struct:
 		for field, value := range v.Fields() {
+			if !field.IsExported() { // not a setting
+				continue
+			}
 			name := v.Type().Name() + "." + field.Name
 			used[name] = used[name] || !value.IsZero()
 			markUsed(value, used)
@@ -316,6 +320,7 @@ func TestPrintReadsBack(t *testing.T) {
 		"MURMURATE_HTTP_CHECK_TOKENS=check-0123456789",
 		"MURMURATE_HTTP_JWT_SECRET=the secret that signs tokens",
 		"MURMURATE_GRPC_XDS_HEADERS=authorization: Bearer for the xDS server",
+		"MURMURATE_WEBHOOK_SECRET=" + webhookSecret,
 	}
 	for _, c := range []struct {
 		name string
@@ -364,7 +369,7 @@ func TestPrintHidesEverySecret(t *testing.T) {
 			}
 		}
 	}
-	if secrets != 7 {
+	if secrets != 8 {
 		t.Errorf("%d settings are secret", secrets)
 	}
 	if !reflect.DeepEqual(*c, before) {

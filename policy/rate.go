@@ -128,9 +128,6 @@ func parseRate(s string, money bool) (Rate, error) {
 		if whole := wholeRate(strings.TrimSpace(count), period); whole != "" && !money {
 			return Rate{}, fmt.Errorf("the count must be a whole number: write %s", whole)
 		}
-		if !money && isDecimal(count) && !isDigits(count) && !groupedDigits.MatchString(count) {
-			return Rate{}, fmt.Errorf("the count %w; an amount of money needs a currency as the unit", err)
-		}
 		return Rate{}, fmt.Errorf("the count %w", err)
 	}
 	p, err := parseLimitPeriod(period)

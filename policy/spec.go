@@ -172,6 +172,9 @@ func (r *specParser) parseRate() Period {
 	case s.Rate != "":
 		rate, err := parseRate(s.Rate, isMoney(r.limit))
 		if err != nil {
+			if amount, _ := parseRate(s.Rate, true); r.limit.Algorithm == limiter.Quota && amount.Count%million != 0 {
+				err = fmt.Errorf("%w; an amount of money needs a currency as the unit", err)
+			}
 			r.report("rate", "%v", err)
 		}
 		r.limit.Count, r.limit.Period = rate.Count, rate.Length
