@@ -5,12 +5,34 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // A new replica has no copy until its snapshot arrives, which can take many seconds in a large
 // handoff. Sending the snapshot for each check would undo the pacing, and overload both nodes. But a
 // mark is a counter's total, so the replica can store it before the snapshot. That is an early mark.
-// A node without a copy keeps it with the partition's unmerged counters (a stray).
+// A node without a copy keeps it beside the partition's unmerged counters (a stray).
+
+// earlyMarks are the early marks of a partition that has no copy here. They are reservations, which
+// their owner may yet charge, cancel or refund. So they become counts of the stray only if it is
+// needed without that owner, and are dropped when its snapshot arrives.
+type earlyMarks struct {
+	owner ownership.Process
+	term  uint64
+	marks map[limiter.CounterID]limiter.Window
+}
+
+// countEarlyMarks adds a partition's early marks to its stray.
+func (t *tables) countEarlyMarks(now limiter.Instant, p int) {
+	h := &t.partitions[p]
+	if h.early == nil {
+		return
+	}
+	for id, w := range h.early.marks {
+		_ = t.strays.Restore(now, id, w) // the mark stays on disk even if the table is full
+	}
+	h.early = nil
+}
 
 // awaitsSnapshot reports whether a partition's snapshot is deferred, and the receiver can take marks before it.
 func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {
@@ -35,9 +57,17 @@ func (d *Driver) storeEarly(it *requestItem) (stored base.Kept, ok bool) {
 		d.run()
 	}
 	d.catchUp(p)
-	if h.stray == nil || t.spare(&t.strays).Restore(d.o.Clock.Now(), m.ID, m.Window) != nil {
+	if h.stray == nil {
 		return nil, false
 	}
+	t.spare(&t.strays)
 	h.hasStray = true
+	if h.early == nil || h.early.owner != it.From || h.early.term != it.Term {
+		t.countEarlyMarks(d.o.Clock.Now(), p)
+		h.early = &earlyMarks{it.From, it.Term, make(map[limiter.CounterID]limiter.Window)}
+	}
+	if old := h.early.marks[m.ID]; !m.ID.IsCallRecord() && (m.End > old.End || m.End == old.End && m.Used > old.Used) {
+		h.early.marks[m.ID] = m.Window
+	}
 	return d.o.Journal.Keep(m.ID, m.Window, 0), true
 }

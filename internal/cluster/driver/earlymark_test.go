@@ -70,3 +70,46 @@ func TestResetSendsTheSnapshotFirst(t *testing.T) {
 		}
 	})
 }
+
+// A node that returns with unmerged counters also stores early marks. Those are reservations, and
+// must not become usage when the counters are merged.
+func TestEarlyMarksAreNotMergedAsUsage(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a"}, func(m *mesh) {
+		strays := make([]ownership.Stray, ring.Partitions)
+		for p := range strays {
+			strays[p] = ownership.Stray{Partition: p, Foreign: true}
+		}
+		a, b := m.nodes["a"], m.add("b", strays...)
+		var counters []counter
+		for c := (counter{class: ownership.Durable}); len(counters) < 10; c.subject.Lo += 0x9e3779b97f4a7c15 {
+			if c.partition() > ring.Partitions-100 { // whose snapshots leave last
+				a.mustTake(m.t, c, 30)
+				counters = append(counters, c)
+			}
+		}
+		m.handling.Store(new(func(_ *meshNode, items int) time.Duration { return time.Duration(items) * 500 * time.Microsecond }))
+		m.connect()
+		for _, c := range counters {
+			a.mustTake(m.t, c, 30)
+			refund, results := c.call(20)
+			refund.Op = limiter.Refund
+			if _, err := a.owner.Do(refund, results); err != nil || b.disk.mark(c.id()).Used != 60 {
+				m.t.Fatalf("%v; the standby has stored %+v", err, b.disk.mark(c.id()))
+			}
+		}
+		m.handling.Store(nil)
+		time.Sleep(20 * time.Second)
+		moved := 0
+		for _, c := range counters {
+			owner := a
+			if b.owner.Has(c.subject) {
+				owner, moved = b, moved+1
+			}
+			owner.wantLeft(m.t, c, 60)
+		}
+		if moved == 0 || moved == len(counters) {
+			m.t.Errorf("%d counters have moved, want some at each node", moved)
+		}
+	})
+}

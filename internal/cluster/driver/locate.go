@@ -154,9 +154,12 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	}
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
-		known := [2]limiter.Window{h.marks[c.ID(call.Subject)]}
+		known := [3]limiter.Window{h.marks[c.ID(call.Subject)]}
 		if h.hasStray {
 			known[1] = t.strays.Window(c.ID(call.Subject))
+		}
+		if h.early != nil {
+			known[2] = h.early.marks[c.ID(call.Subject)]
 		}
 		for _, w := range known {
 			if left := max(c.Limit.Count-w.Used, 0); w.End > now.Wall && left < r.Remaining {

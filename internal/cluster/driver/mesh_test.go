@@ -69,8 +69,8 @@ func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
 }
 
 // add makes a node, which starts with the next connect.
-func (m *mesh) add(name string) *meshNode {
-	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}}
+func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
+	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
 	disk := &memoryDisk{state: encode(nil, stored.code), marks: make(map[limiter.CounterID]limiter.Window)}
 	clock, table := base.NewClock(), limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
 	d := New(Options{

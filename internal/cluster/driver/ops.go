@@ -138,17 +138,20 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	switch op.Kind {
 	case ownership.OpOpen:
 		if h.in = inOwned; h.hasStray {
-			return t.store(now, p, inOwned, t.strays.State(now, p))
+			return t.store(now, p, inOwned, t.strayState(now, p))
 		}
 	case ownership.OpInstall:
 		h.marks = nil
+		if h.early != nil && h.early.term == op.Copy.Term {
+			h.early = nil
+		}
 		t.move(now, p, inReplicas)
 		return t.replicas.UpdateWith(now, p, counters.State, counters.omitted)
 	case ownership.OpMerge:
 		if counters != nil {
 			return t.merge(now, p, counters.State)
 		}
-		return t.merge(now, p, t.spare(&t.strays).State(now, p)) // the node's own
+		return t.merge(now, p, t.strayState(now, p)) // the node's own
 	case ownership.OpLabel:
 		return t.relabel(now, op, counters, transferred)
 	case ownership.OpDrop:
@@ -158,7 +161,7 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		t.applyMarks(now, p)
 		t.addStray(now, p, t.withdraw(now, p))
 	case ownership.OpDiscard:
-		h.hasStray = false
+		h.hasStray, h.early = false, nil
 		t.spare(&t.strays).Withdraw(now, p)
 	case ownership.OpImport:
 		other.export(now, p, t)
@@ -197,6 +200,9 @@ func (d *Driver) attachment(m *ownership.Message, inventory *peerInventory) *pay
 	table, reserved := t.copyTable(p), t.partitions[p].copy.Role == ownership.Owner
 	if _, stray := m.Body.(ownership.Merge); stray {
 		table, reserved = t.spare(&t.strays), false
+		if early := t.partitions[p].early; early != nil && early.owner != m.To {
+			t.countEarlyMarks(d.o.Clock.Now(), p)
+		}
 	}
 	counters := &payload{Partition: p}
 	d.ledgers.with(p, func() {
@@ -228,7 +234,7 @@ func (d *Driver) gather() {
 			continue
 		}
 		if primary.move(now, p, inOwned); h.hasStray {
-			_ = primary.merge(now, p, primary.strays.State(now, p))
+			_ = primary.merge(now, p, primary.strayState(now, p))
 		}
 		if !alone || h.hasStray {
 			// The next run hands them in, because the copy that becomes the owner may have lost its memory.

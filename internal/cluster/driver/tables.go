@@ -31,6 +31,8 @@ type holding struct {
 	hasStray bool
 	// marks are a replica's durable reservations that its copy does not show yet.
 	marks map[limiter.CounterID]limiter.Window
+	// early is nil unless the stray has early marks.
+	early *earlyMarks
 }
 
 // location says which table has a copy.
@@ -122,6 +124,12 @@ func (t *tables) addStray(now limiter.Instant, p int, state []byte) {
 	t.partitions[p].hasStray = true
 }
 
+// strayState returns the counters of a partition's stray, including its early marks.
+func (t *tables) strayState(now limiter.Instant, p int) []byte {
+	t.countEarlyMarks(now, p)
+	return t.spare(&t.strays).State(now, p)
+}
+
 // applyMarks adds a replica's reservations to its copy. The owner may have charged them.
 func (t *tables) applyMarks(now limiter.Instant, p int) {
 	h := &t.partitions[p]
@@ -168,7 +176,7 @@ func (t *tables) export(now limiter.Instant, p int, to *tables) {
 		to.addStray(now, p, t.copyTable(p).State(now, p))
 	}
 	if h.hasStray {
-		to.addStray(now, p, t.strays.State(now, p))
+		to.addStray(now, p, t.strayState(now, p))
 	}
 }
 
