@@ -23,6 +23,8 @@ func CalendarEnd(l *limiter.Limit, wall int64) int64 {
 		return clockEnd(now, func(t time.Time) bool { return t.Second() == 0 })
 	case limiter.Hour:
 		return clockEnd(now, func(t time.Time) bool { return t.Minute() == 0 && t.Second() == 0 })
+	case limiter.Lifetime:
+		return limiter.LifetimeEnd
 	default:
 		return dateEnd(l, now).UnixNano()
 	}
@@ -31,19 +33,19 @@ func CalendarEnd(l *limiter.Limit, wall int64) int64 {
 // dateEnd returns the first whole second after now at which the local date reaches the first day of
 // the next window.
 func dateEnd(l *limiter.Limit, now time.Time) time.Time {
-	next := nextWindowDate(l, latestDate(now))
+	next := nextWindowDate(l, latestDate(l, now))
 	at := now
 	const day = 24 * time.Hour
-	for dateOf(at.Add(day + maxClockShift)).Before(next) {
+	for dateOf(l, at.Add(day+maxClockShift)).Before(next) {
 		at = at.Add(day)
 	}
 	// The first time that the date is reached counts, even if the clock is
 	// put back afterwards.
 	at = at.Truncate(time.Minute)
-	for dateOf(at).Before(next) || !at.After(now) {
+	for dateOf(l, at).Before(next) || !at.After(now) {
 		at = at.Add(time.Minute)
 	}
-	for earlier := at.Add(-time.Second); earlier.After(now) && !dateOf(earlier).Before(next); earlier = at.Add(-time.Second) {
+	for earlier := at.Add(-time.Second); earlier.After(now) && !dateOf(l, earlier).Before(next); earlier = at.Add(-time.Second) {
 		at = earlier
 	}
 	return at
@@ -61,18 +63,21 @@ func clockEnd(now time.Time, begins func(time.Time) bool) int64 {
 	}
 }
 
-// dateOf returns the local date of t, as midnight UTC.
-func dateOf(t time.Time) time.Time {
+// dateOf returns the local date of t, as midnight UTC. A date begins at l.StartsAt.
+func dateOf(l *limiter.Limit, t time.Time) time.Time {
 	year, month, day := t.Date()
+	if time.Duration(t.Hour()*60+t.Minute())*time.Minute < l.StartsAt {
+		day--
+	}
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 }
 
 // latestDate returns the latest local date up to t. It differs from t's date if the clock was set
 // back across midnight.
-func latestDate(t time.Time) time.Time {
-	latest := dateOf(t)
+func latestDate(l *limiter.Limit, t time.Time) time.Time {
+	latest := dateOf(l, t)
 	for at := t.Add(-maxClockShift).Truncate(time.Minute); at.Before(t); at = at.Add(time.Minute) {
-		if d := dateOf(at); d.After(latest) {
+		if d := dateOf(l, at); d.After(latest) {
 			latest = d
 		}
 	}
@@ -93,7 +98,7 @@ func nextWindowDate(l *limiter.Limit, date time.Time) time.Time {
 func begins(l *limiter.Limit, date time.Time) bool {
 	switch l.Calendar {
 	case limiter.Week:
-		return date.Weekday() == time.Monday
+		return date.Weekday() == time.Weekday(max(l.Anchor, 1)%7)
 	case limiter.Month:
 		isLast := date.AddDate(0, 0, 1).Day() == 1
 		anchor := max(l.Anchor, 1)

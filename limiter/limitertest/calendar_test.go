@@ -21,15 +21,17 @@ func TestCalendarAgainstSearch(t *testing.T) {
 			t.Parallel()
 			zone, err := time.LoadLocation(name)
 			testkit.Must(t, err)
-			for _, at := range sampleTimes(zone) {
-				for c := limiter.Minute; c <= limiter.Year; c++ {
-					l := &limiter.Limit{
-						Algorithm: limiter.FixedWindow, Period: time.Hour,
-						Align: limiter.AlignCalendar, Calendar: c, Zone: zone, Anchor: 30,
-					}
+			for i, at := range sampleTimes(zone) {
+				for _, l := range []*limiter.Limit{
+					{Calendar: limiter.Minute}, {Calendar: limiter.Hour}, {Calendar: limiter.Day},
+					{Calendar: limiter.Week}, {Calendar: limiter.Month, Anchor: 30}, {Calendar: limiter.Year},
+					{Calendar: limiter.Day, StartsAt: time.Duration(i%8) * 30 * time.Minute},
+					{Calendar: limiter.Week, Anchor: 1 + i%7, StartsAt: 150 * time.Minute},
+				} {
+					l.Algorithm, l.Period, l.Align, l.Zone = limiter.FixedWindow, time.Hour, limiter.AlignCalendar, zone
 					got := at + int64(l.WindowEnd(limiter.At(at)))
 					if want := limitertest.CalendarEnd(l, at); got != want {
-						t.Errorf("calendar %d at %v: got %v, want %v", c,
+						t.Errorf("%+v at %v: got %v, want %v", l,
 							time.Unix(0, at).In(zone), time.Unix(0, got).In(zone), time.Unix(0, want).In(zone))
 					}
 				}

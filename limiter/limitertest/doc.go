@@ -6,5 +6,6 @@
 // replays one case against a new table. The command in the conformance directory does the same for
 // whole files.
 //
+// The oracle has no soft limits, thresholds, growing or covering cooldowns, or pauses.
 // Nothing here is meant for production use.
 package limitertest
