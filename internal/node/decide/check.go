@@ -271,13 +271,13 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	}
 	for _, p := range c.counted {
 		if p.err != nil {
-			e.publishLate(e.eventSourceOf(r, p), p.err)
+			e.publishLate(e.eventSourceOf(p), p.err)
 			err = cmp.Or(err, p.err)
 			continue
 		}
 		e.noteTimely(p)
 		if p.crossed() {
-			e.publish(e.eventSourceOf(r, p), p.results)
+			e.publish(e.eventSourceOf(p), p.results)
 		}
 	}
 	if !d.Allowed || !c.chargesNow() {

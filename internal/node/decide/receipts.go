@@ -24,7 +24,7 @@ func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, erro
 		draft.Parts = append(draft.Parts, receipt.Part{
 			Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r), Inline: r.Limit != nil,
 			Subject: e.storedSubject(r, a, counted.fingerprint), Charged: a.Cost, Limits: settleable(p.Limits), Costs: estimates(a),
-			Quote: a.Quote(), Client: e.eventClient(r, counted),
+			Quote: a.Quote(), Client: e.eventClient(counted),
 		})
 	}
 	if err := draft.Fits(); err != nil {

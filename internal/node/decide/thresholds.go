@@ -26,15 +26,14 @@ type eventSource struct {
 }
 
 // eventSourceOf returns the source of the events of p's call.
-func (e *Engine) eventSourceOf(r *policy.Request, p *part) eventSource {
-	return eventSource{policy: p.applied.Plan.Policy(), subject: p.call.Subject, client: e.eventClient(r, p)}
+func (e *Engine) eventSourceOf(p *part) eventSource {
+	return eventSource{policy: p.applied.Plan.Policy(), subject: p.call.Subject, client: e.eventClient(p)}
 }
 
-// eventClient returns what events say about the key of p. It is zero if p has no thresholds, or
-// has an untrusted caller's inline limit, whose events could pass for those of a policy.
-func (e *Engine) eventClient(r *policy.Request, p *part) (c receipt.Client) {
+// eventClient returns what events say about the key of p. It is zero if p has no thresholds.
+func (e *Engine) eventClient(p *part) (c receipt.Client) {
 	hasThresholds := func(l limiter.Limit) bool { return l.NotifyAt[0] != 0 }
-	if r.Isolated && r.Limit != nil || !slices.ContainsFunc(p.applied.Plan.Policy().Limits, hasThresholds) {
+	if !slices.ContainsFunc(p.applied.Plan.Policy().Limits, hasThresholds) {
 		return c
 	}
 	if c.Fingerprint = p.fingerprint; e.options.Events.wantsKeys() {
