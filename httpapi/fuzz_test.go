@@ -24,20 +24,36 @@ type looseCheck struct {
 	Costs  map[string]*looseWhole
 	Peek   *bool
 
+	Amounts    map[string]*policy.Amount
 	Attributes map[string]any
 }
 
 // looseLimit is a limit whose numbers may have any spelling.
 type looseLimit struct {
-	policy.LimitSpec
-	Count  *looseWhole `json:"count"`
-	Burst  *looseWhole `json:"burst"`
-	Anchor *looseWhole `json:"anchor"`
+	specFields
+	Count  json.RawMessage `json:"count"`
+	Burst  json.RawMessage `json:"burst"`
+	Anchor json.RawMessage `json:"anchor"`
 }
 
+// specFields is a LimitSpec without its UnmarshalJSON.
+type specFields policy.LimitSpec
+
 func (l *looseLimit) spec() *policy.LimitSpec {
-	spec := l.LimitSpec
-	spec.Count, spec.Burst, spec.Anchor = (*int64)(l.Count), (*int64)(l.Burst), (*int64)(l.Anchor)
+	spec := policy.LimitSpec(l.specFields)
+	set := func(name string, whole **int64, raw []byte) {
+		var n *looseWhole
+		if raw == nil || json.Unmarshal(raw, &n) == nil {
+			*whole = (*int64)(n)
+			return
+		}
+		text := string(raw) // an amount or a weekday, quoted or not
+		_ = json.Unmarshal(raw, &text)
+		_ = spec.Set(name, text)
+	}
+	set("count", &spec.Count, l.Count)
+	set("burst", &spec.Burst, l.Burst)
+	set("anchor", &spec.Anchor, l.Anchor)
 	return &spec
 }
 
@@ -69,6 +85,7 @@ func FuzzDecodeCheck(f *testing.F) {
 	for _, seed := range []string{
 		`{"policy":"api","key":"user:42","cost":1}`,
 		`{"key":"a","costs":{"tokens":7e2,"\u0061":0,"b":null}}`, `{"costs":{"a":1,"a":2}}`, `{"costs":[1]}`,
+		`{"key":"a","amounts":{"usd":0.000105},"limit":{"algorithm":"token_bucket","unit":"usd","count":2.5,"burst":"3.10","period":"1m"}}`,
 		`{"key":"a","cost":1.0,"limit":{"algorithm":"token_bucket","count":1e2,"period":"1m"}}`,
 		` { "policy" : null , "key" : "\u0061\ud83d\ude00\\\"" , "cost" : -0 , "peek" : true } `,
 		`{"key":"a","limit":{"name":"n","algorithm":"fixed_window","count":5,"period":"month","burst":null,"align":"calendar","timezone":"UTC","anchor":3}}`,
@@ -107,6 +124,11 @@ func FuzzDecodeCheck(f *testing.F) {
 		for name, units := range loose.Costs {
 			if units != nil {
 				costs[name] = int64(*units)
+			}
+		}
+		for currency, amount := range loose.Amounts {
+			if amount != nil {
+				costs = costs.WithAmount(currency, *amount)
 			}
 		}
 		if !maps.Equal(orZero(c.Costs), costs) {

@@ -20,11 +20,11 @@ func configured(t *testing.T, text string) *murmurate.Node {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "config.yaml")
 	testkit.Must(t, os.WriteFile(file, []byte(text), 0o600))
-	cfg, err := config.Load(config.Source{File: file})
+	cfg, err := config.Load(config.Source{File: file, Flags: map[string]any{"node.data_dir": t.TempDir()}})
 	testkit.Must(t, err)
 	set, err := cfg.PolicySet()
 	testkit.Must(t, err)
-	return testnode.Start(t, murmurate.Options{Policies: set, DataDir: t.TempDir()})
+	return testnode.Start(t, murmurate.Options{Policies: set, DataDir: cfg.Node.DataDir})
 }
 
 const plansConfig = `
@@ -86,7 +86,7 @@ var planSteps = []planStep{
 	{"/v1/check/batch", `{"checks":[{"policy":"llm","key":"b","cost":1,"amounts":{"USD":"0.1"}},{"policy":"llm","key":"b"}]}`, 200, `"charged":"0.10" ... checks[1].attributes.model`},
 	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"usd":"0.0000001"}}`, 400, `amounts.usd: must have at most 6`},
 	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"usd":"1","USD":"2"}}`, 400, `given twice`},
-	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"eur":"1"}}`, 400, `amounts.eur`},
+	{"/v1/check", `{"policy":"llm","key":"b","amounts":{"usd":"1","eur":"1"}}`, 400, `amounts.eur`},
 	{"/v1/check", `{"key":"b","limit":{"algorithm":"token_bucket","rate":"1/h","burst":"2.50","unit":"eur"},"amounts":{"eur":"1"}}`, 200, `"remaining":"1.50"`},
 	{"/v1/check", `{"key":"b","limit":{"algorithm":"quota","rate":"1/week","anchor":"friday","starts_at":"09:00","soft":true},"cost":3}`, 200, `"reset_after_ms":550800000 ... "excess":2`},
 	{"/v1/check", `{"policy":"included","key":"a","cost":13}`, 200, `"unit":"images","soft":true,"excess":3`},

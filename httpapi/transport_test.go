@@ -369,9 +369,9 @@ func TestTransportMisuse(t *testing.T) {
 func TestZeroTransport(t *testing.T) {
 	t.Parallel()
 	s := limited(t, false, 1, ok)
-	client := http.Client{Transport: &httpapi.Transport{Base: s.Client().Transport}}
-	defer client.CloseIdleConnections()
-	for i, want := range []int{200, 429} { // Retry-After is an hour
+	for i, want := range []int{200, 429} { // both say that nothing remains for an hour
+		client := http.Client{Transport: &httpapi.Transport{Base: s.Client().Transport}}
+		t.Cleanup(client.CloseIdleConnections)
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
 		testkit.Must(t, err)
 		answer, err := client.Do(r)
@@ -381,11 +381,9 @@ func TestZeroTransport(t *testing.T) {
 		if err != nil || answer.StatusCode != want || len(text) == 0 {
 			t.Errorf("request %d: got %d %q %v", i+1, answer.StatusCode, text, err)
 		}
-	}
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL, nil)
-	testkit.Must(t, err)
-	if _, err := client.Do(r); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("third: got %v", err)
+		if _, err := client.Do(r); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("after a %d: got %v", want, err)
+		}
 	}
 }
 
