@@ -259,6 +259,8 @@ func (b *builder) prices(written *Prices) policy.Prices {
 		if prices.Per = *written.Per; prices.Per == 0 { // which would be the default
 			b.fault("prices.per", "must be at least 1, got 0")
 		}
+	} else if _, named := b.origin.doc.find(b.path + ".prices.per"); named { // the default could multiply every price
+		b.fault("prices.per", "is empty: write the number of units that each price is for, such as 1M or 1")
 	}
 	return prices
 }

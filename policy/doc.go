@@ -16,6 +16,9 @@
 // values (see [NormalPath]), and builds each key with [JoinKey]. [Set.Explain] also
 // reports why the other policies do not apply.
 //
+// A money limit counts millionths ([Amount]). [Prices] turn the named costs of a request into its
+// charge, and a [Quote] keeps those prices for the settlement.
+//
 // Applications need [Policy], [NewSet], [Request] and [Decision]; a node runs the steps above.
 //
 // A Set is immutable: a changed configuration is a new Set. This package reads no clock, keeps no
