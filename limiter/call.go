@@ -110,6 +110,10 @@ type Charge struct {
 	// CooldownOnly makes the charge deny only during its limit's cooldown. It ignores the counter
 	// and any pause, and changes nothing. It requires a Cooldown, and a Cost of 0.
 	CooldownOnly bool
+	// LowPriority is set if other calls use the same bucket at the same rate with a larger burst.
+	// The charge then sees all that they have taken, which reserves the difference for them.
+	// Otherwise a debt beyond the burst means that the limit was lowered, and is capped.
+	LowPriority bool
 	// Escalation lengthens the cooldowns after the first. It is read-only, may be nil, and
 	// requires a Cooldown.
 	Escalation *Escalation

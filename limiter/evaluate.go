@@ -19,6 +19,8 @@ type request struct {
 	take bool
 	// late is set for a call whose limit may no longer be in force; see [Call.isLate].
 	late bool
+	// lowPriority is Charge.LowPriority.
+	lowPriority bool
 }
 
 // charges reports whether admitting q changes the counter.

@@ -45,6 +45,9 @@ func (s *shard) loadBucket(e *slot, q *request) state {
 	if e.pace.rate() == 0 && !q.late && t.count > 0 {
 		s.estimatePace(e, q, t)
 	}
+	if q.lowPriority && e.pace == paceOf(t.count) && bucketOf(e.state).owed(t).exceeds(mul128(t.capacity, t.period)) {
+		e.pace |= overdrawn // by calls of a higher priority
+	}
 	seen := e.visibleBucket(t).state()
 	if q.late || t.count == 0 || e.pace.rate() == 0 {
 		return seen

@@ -244,3 +244,25 @@ func TestRefundOfAnEarlierWindowKeepsTheCooldown(t *testing.T) {
 		t.Errorf("an estimate that had no part in the denial ended the cooldown: %+v", r)
 	}
 }
+
+// A flood at five times the rate gets its burst and what the high priority leaves.
+func TestLowPriorityLeavesTheReserve(t *testing.T) {
+	t.Parallel()
+	withMoves(t, "flood", func(m *movingTable) {
+		high := callOf(limiter.Take, testSubject, tokenBucket(100, sec, 100), 1)
+		low := callOf(limiter.Take, testSubject, tokenBucket(100, sec, 80), 1)
+		low.Charges[0].LowPriority = true
+		lows := 0
+		for ; m.after < 2*sec; m.after += 2 * ms {
+			if m.do(low).Allowed {
+				lows++
+			}
+			if m.after%(20*ms) == 0 && !m.do(high).Allowed {
+				m.Fatalf("a high-priority call was denied after %v", m.after)
+			}
+		}
+		if want := 80 + 199 - 100; lows != want { // the last call is at 1.998 s
+			m.Errorf("%d low-priority calls passed, want %d", lows, want)
+		}
+	})
+}

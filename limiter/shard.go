@@ -41,7 +41,7 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 	open := s.holdsAgainst(call, now)
 	for i := range call.Charges {
 		c := &call.Charges[i]
-		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.isLate()}
+		q := request{now: now, limit: c.Limit, cost: c.Cost, held: heldBy(open, c), late: call.isLate(), lowPriority: c.LowPriority}
 		if c.CooldownOnly {
 			results[i] = Result{Allowed: true, Limit: c.Limit.Count, Remaining: int64(c.Limit.params().capacity)}
 		} else if c.Limit.Algorithm == Concurrency {
@@ -115,6 +115,7 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 	if !e.algorithm.isBucket() {
 		e.state = evaluate(e.state, &q, r)
 	} else if e.algorithm != TokenBucket || !e.rateUnchanged(c.Limit) || !takeTokens64(&e.state, now.Mono, c, r) {
+		q.lowPriority = c.LowPriority
 		seen := s.loadBucket(e, &q)
 		s.store(e, &q, seen, evaluate(seen, &q, r))
 	}

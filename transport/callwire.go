@@ -24,6 +24,10 @@ const flagConserve = 0x20
 // flagID is set in the purpose byte if the call's ID follows it.
 const flagID = 0x80
 
+// flagLowPriority is set in the purpose byte if the call ends with a uvarint that has a bit for
+// each charge's LowPriority. Release 0.2 does not need it, because it caps no debt.
+const flagLowPriority = 0x10
+
 // These bits of the purpose byte hold the call's origin. For an Update, 0 means Redis.
 const (
 	originShift = 5
@@ -50,12 +54,21 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	if origin := call.Charges[0].Origin; protocol >= protocolV7 && (call.Op != limiter.Update || origin != limiter.OriginRedis) {
 		purpose |= byte(origin) << originShift & originBits
 	}
+	var lowPriority uint64
+	for i := range call.Charges {
+		if call.Charges[i].LowPriority && protocol >= protocolV8 {
+			lowPriority, purpose = lowPriority|1<<i, purpose|flagLowPriority
+		}
+	}
 	if protocol >= protocolV7 && call.ID != (limiter.CallID{}) {
 		b = append(b, purpose|flagID)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.ID.Lo)
 	} else if protocol >= protocolV5 && purpose != 0 {
 		b = append(b, purpose)
+	}
+	if lowPriority != 0 {
+		b = binary.AppendUvarint(b, lowPriority)
 	}
 	return append(buf, b...), nil // b is already in place if buf had room
 }
@@ -205,8 +218,8 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	return decodePurpose(&d, &s.call)
 }
 
-// decodePurpose reads the optional end of a call: its purpose, origin and ID. It reports whether
-// they are valid and nothing follows them.
+// decodePurpose reads the optional end of a call: its purpose, origin, ID and priorities. It
+// reports whether they are valid and nothing follows them.
 func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 	if call.Purpose, call.ID = limiter.ForCheck, (limiter.CallID{}); len(d.Rest) == 0 {
 		return d.Done()
@@ -220,9 +233,15 @@ func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 			call.Charges[i].Origin = origin
 		}
 	}
-	if call.Purpose = limiter.Purpose(purpose &^ (flagID | originBits)); purpose&flagID != 0 {
+	if call.Purpose = limiter.Purpose(purpose &^ (flagID | originBits | flagLowPriority)); purpose&flagID != 0 {
 		if call.ID = (limiter.CallID{Hi: d.Uint64(), Lo: d.Uint64()}); call.ID == (limiter.CallID{}) {
 			return false
+		}
+	}
+	if purpose&flagLowPriority != 0 && call.Op != limiter.Update {
+		bits := d.Uvarint()
+		for i := range call.Charges {
+			call.Charges[i].LowPriority = bits>>i&1 != 0
 		}
 	}
 	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()

@@ -76,3 +76,16 @@ func TestOldPeerIsSentNoExcess(t *testing.T) {
 		}
 	}
 }
+
+func TestOldPeerIsSentNoPriority(t *testing.T) {
+	t.Parallel()
+	var space callBuffer
+	c := callOf(sampleLimits(t))
+	c.ID, c.Charges[1].LowPriority = limiter.CallID{Lo: 1}, true
+	for protocol := uint8(protocolV6); protocol <= maxProtocol; protocol++ {
+		body, err := encodeCall(nil, c, protocol)
+		if err != nil || !space.decode(body, new(zoneCache)) || space.charges[0].LowPriority || space.charges[1].LowPriority != (protocol >= protocolV8) {
+			t.Errorf("protocol %d: %+v (%v)", protocol, space.call.Charges, err)
+		}
+	}
+}
