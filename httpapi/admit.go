@@ -43,7 +43,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 	if c.DefaultKey == "" {
 		c.DefaultKey = policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: described.IPKey()})
 	}
-	applied, _ := a.node.Policies().Apply(nil, &c.Request, policy.MatchOptions{}) // the node reports any error
+	applied := matchAhead(a.node.Policies(), &c.Request)
 	if described.needs != nil {
 		writeJSON(w, map[string]*needs{"needs": described.needs})
 		return
@@ -59,11 +59,6 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 		grant.Decision, err = a.node.Check(r.Context(), c.Request)
 	}
 	writeJSON(w, a.admissionOf(described.request, &grant, err))
-}
-
-// takesSlots reports whether any of the applied policies has a concurrency limit.
-func takesSlots(applied []policy.Applied) bool {
-	return slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Concurrency() })
 }
 
 // admissionOf records what a [Middleware] sends for r after the given result of its check.

@@ -87,7 +87,7 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied, _ := set.Apply(nil, new(call.Request), policy.MatchOptions{Lookup: call.Op == wire.Pause}) // the node reports any error
+	applied := matchAhead(set, new(call.Request))
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}

@@ -69,9 +69,25 @@ func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *po
 	if !mayDelay && !set.Concurrency() {
 		return false, false
 	}
-	applied, _ := set.Apply(nil, check, policy.MatchOptions{}) // empty after an error, which the node reports
+	applied := matchAhead(set, check)
 	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
 	return peekFirst, set.Concurrency() && takesSlots(applied)
+}
+
+// matchAhead returns the policies that the node will apply to r, and reads the same parts of r. It
+// leaves errors for the node to report. A missing price does not stop it, because a pause needs
+// none, and nor does a key that is unlimited by a run-time override.
+func matchAhead(set *policy.Set, r *policy.Request) []policy.Applied {
+	applied, err := set.Apply(nil, r, policy.MatchOptions{})
+	if err != nil {
+		applied, _ = set.Apply(nil, r, policy.MatchOptions{Lookup: true})
+	}
+	return applied
+}
+
+// takesSlots reports whether any of the applied policies has a concurrency limit.
+func takesSlots(applied []policy.Applied) bool {
+	return slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Concurrency() })
 }
 
 // hasLeakyBucket reports whether any policy, tier or configured override of set has a leaky bucket.
