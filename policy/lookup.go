@@ -55,7 +55,7 @@ func (s *Set) Lookup(t *Target, checks []Request, o MatchOptions, networks []lim
 	var all []Applied
 	for i := range keys {
 		keys[i].findVariants(r, &known, &o, networks)
-		all = keys[i].appendPeeks(all)
+		all = keys[i].appendPeeks(all, r)
 	}
 	decisions := peek(all)
 
@@ -251,7 +251,7 @@ func (k *keyLookup) numPeeks() int {
 
 // appendPeeks appends enough peeks to read every variant of every limit. Peek n reads variant n
 // of each limit, wrapping around for limits that have fewer.
-func (k *keyLookup) appendPeeks(all []Applied) []Applied {
+func (k *keyLookup) appendPeeks(all []Applied, r *rules) []Applied {
 	for n := range k.numPeeks() {
 		a := k.applied
 		if len(k.variants) > 0 {
@@ -259,7 +259,7 @@ func (k *keyLookup) appendPeeks(all []Applied) []Applied {
 			for i, variants := range k.variants {
 				limits[i] = variants[n%len(variants)].form
 			}
-			a.Plan = NewPlan(a.Plan.policy.withLimits(limits))
+			a.Plan = r.newPlan(a.Plan.policy, limits)
 		}
 		all = append(all, a)
 	}

@@ -154,7 +154,7 @@ func (t *overrideTable) addNetwork(o *configuredOverride, report reportFunc) {
 func (r *rules) plansWith(instead func(of *Policy) []limiter.Limit) []*Plan {
 	p, plans := r.policy(), make([]*Plan, len(r.plans))
 	for i, plan := range r.plans {
-		plans[i] = NewPlan(p.withLimits(instead(plan.policy)))
+		plans[i] = r.newPlan(p, instead(plan.policy))
 	}
 	return plans
 }

@@ -64,7 +64,7 @@ func (c *CompiledOverride) fillFrom(lower *CompiledOverride) {
 			plans = nil
 			break
 		}
-		plans[tier] = NewPlan(plan.policy.withLimits(limits))
+		plans[tier] = c.rules.newPlan(plan.policy, limits)
 	}
 	c.plans, c.effect.Limits, c.effect.Unlimited = plans, slices.Concat(c.effect.Limits, lower.effect.Limits), lower.effect.Unlimited
 }

@@ -74,6 +74,9 @@ func (r *rules) compileTiers(p *Policy, report reportFunc) {
 		r.tiers[set.Name] = len(r.plans)
 		r.plans = append(r.plans, NewPlan(p.withLimits(limits)))
 	}
+	for _, plan := range r.plans {
+		r.markLowPriority(plan)
+	}
 }
 
 // parseTierBy parses Tiers.By.
