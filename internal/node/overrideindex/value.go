@@ -50,10 +50,11 @@ type effect struct {
 	Limits    []limitValue `json:"limits,omitempty"`
 	Unlimited bool         `json:"unlimited,omitempty"`
 	Blocked   bool         `json:"blocked,omitempty"`
-	// Extended takes the place of Limits if one of them has a setting that release 0.2 would ignore.
-	// Limits then holds one invalid limit, so that such a node warns and applies none.
-	Extended []limitValue `json:"extended_limits,omitempty"`
 }
+
+// extendedFlag is set in the algorithm of an effect's first limit if release 0.2 would ignore a
+// setting of any limit. Such a node then warns of an unknown algorithm, and applies no limit.
+const extendedFlag = 0x80
 
 func effectOf(o *policy.Override) effect {
 	e := effect{Unlimited: o.Unlimited, Blocked: o.Blocked}
@@ -61,7 +62,7 @@ func effectOf(o *policy.Override) effect {
 		e.Limits = append(e.Limits, valueOf(&o.Limits[i]))
 	}
 	if slices.ContainsFunc(e.Limits, isExtended) {
-		e.Limits, e.Extended = make([]limitValue, 1), e.Limits
+		e.Limits[0].Algorithm |= extendedFlag
 	}
 	return e
 }
@@ -121,14 +122,10 @@ func decodeOverride(b []byte) (v overrideValue, o policy.Override, err error) {
 	}
 	e := cmp.Or(v.Layer, &v.effect)
 	o = policy.Override{Unlimited: e.Unlimited, Blocked: e.Blocked, Layer: v.Layer != nil, Note: v.Note}
-	limits := e.Limits
-	if e.Extended != nil {
-		limits = e.Extended
-	}
-	for i := range limits {
-		l, err := limits[i].limit()
+	for i := range e.Limits {
+		l, err := e.Limits[i].limit()
 		if err != nil {
-			return v, o, fmt.Errorf("limit %q: %w", limits[i].Name, err)
+			return v, o, fmt.Errorf("limit %q: %w", e.Limits[i].Name, err)
 		}
 		o.Limits = append(o.Limits, l)
 	}
@@ -149,7 +146,7 @@ func valueOf(l *limiter.Limit) limitValue {
 
 func (v *limitValue) limit() (limiter.Limit, error) {
 	l := limiter.Limit{
-		Name: v.Name, Algorithm: v.Algorithm, Count: v.Count, Period: v.Period, Burst: v.Burst,
+		Name: v.Name, Algorithm: v.Algorithm &^ extendedFlag, Count: v.Count, Period: v.Period, Burst: v.Burst,
 		Align: v.Align, Calendar: v.Calendar, Anchor: v.Anchor, Unit: v.Unit, Durable: v.Durable,
 		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt,
 	}

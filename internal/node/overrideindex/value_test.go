@@ -26,11 +26,9 @@ func TestOlderNodesReadAllLimitsOfAnOverrideOrNone(t *testing.T) {
 			t.Errorf("%v: decoded %+v, %v", setting, got, err)
 		}
 
-		var fields map[string]json.RawMessage
-		testkit.Must(t, json.Unmarshal(value, &fields))
-		delete(fields, "extended_limits") // which release 0.2 ignores
-		_, old, err := decodeOverride(testkit.Value(json.Marshal(fields)))
-		if known := setting[1] == "tokens"; known != (err == nil) || !known && len(old.Limits) > 0 {
+		var old struct{ Limits []limiter.Limit } // release 0.2 stops at the first invalid one
+		testkit.Must(t, json.Unmarshal(value, &old))
+		if err := old.Limits[0].Validate(); (err == nil) != (setting[1] == "tokens") {
 			t.Errorf("%v: an older node reads %+v, %v", setting, old, err)
 		}
 	}
