@@ -122,7 +122,8 @@ func (n *Node) Settle(ctx context.Context, receiptText string, actual int64) (po
 // that of the limit closest to denying.
 //
 // A money limit is charged the amount in actual (see [policy.Costs.WithAmount]), or else the price
-// of the costs, at the prices that applied to the check.
+// of the costs, at the prices that applied to the check. Its Charged is that amount, even in a
+// repeated settlement, which changes nothing.
 func (n *Node) SettleCosts(ctx context.Context, receiptText string, actual policy.Costs) (policy.Decision, error) {
 	return n.impl().Engine().Settle(ctx, receiptText, decide.NamedCosts(actual))
 }
