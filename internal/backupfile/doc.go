@@ -1,5 +1,5 @@
 // Package backupfile reads and writes backup files, and defines what a backup or a restore
-// reports. docs/guides/backup.md specifies the format.
+// reports. docs/internals/formats.md specifies the format.
 //
 // A file is a signature, a format number and a sequence of blocks: the [Manifest], the
 // quota counts, and a SHA-256 checksum of everything before it. [Writer] and [Scan] hold
