@@ -2,7 +2,7 @@ import js from '@eslint/js';
 import { defineConfig } from 'eslint/config';
 import ts from 'typescript-eslint';
 
-const nodeGlobals = ['AbortSignal', 'URL', 'console', 'fetch', 'process'];
+const nodeGlobals = ['AbortSignal', 'Buffer', 'ReadableStream', 'Request', 'Response', 'URL', 'console', 'fetch', 'process'];
 
 export default defineConfig(
   { ignores: ['dist', 'src/openapi.ts'] },

@@ -1,11 +1,13 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { Batcher } from './batcher.js';
 import { Endpoint } from './endpoint.js';
 import { MurmurateError, UnavailableError } from './errors.js';
 import { keepAlive } from './lease.js';
 import { encode, isDecision, isObject, Transport, withoutId, type Route } from './transport.js';
-import type { Acquisition, Check, Decision, Peek, PolicyReset, Reset, Settlement } from './types.js';
+import { UNDECIDED, UNLIMITED, isAdmitAnswer, type Needs, type Verdict } from './verdict.js';
+import type { Acquisition, Check, Decision, Pause, Peek, PolicyReset, Reset, Settlement } from './types.js';
 
 /** What a check or an acquisition returns when no node answers. */
 export type FailureMode = 'allow' | 'deny' | 'throw';
@@ -30,10 +32,14 @@ export interface ClientOptions {
 const OPTION_NAMES = ['addresses', 'token', 'timeoutMs', 'failureMode', 'retryChecks', 'onError', 'tls'];
 const FAILURE_MODES = ['allow', 'deny', 'throw'];
 const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
+/** How long a settlement or release is repeated. A failover takes about a second. */
+const REPEAT_FOR_MS = 30_000;
 
 const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
 const SETTLE: Route<Decision> = { path: '/v1/settle', idempotent: true, isResult: isDecision };
+const PAUSE: Route<Decision> = { path: '/v1/pause', idempotent: true, isResult: isDecision, recent: true };
+const ADMIT = { path: '/v1/admit', isResult: isAdmitAnswer, recent: true };
 const PEEK: Route<Decision> = { path: '/v1/peek', idempotent: true, isResult: isDecision };
 const RELEASE: Route<{ released: boolean }> = {
   path: '/v1/release',
@@ -60,6 +66,7 @@ export class Client {
   private readonly failureMode: FailureMode;
   private readonly onError: ClientOptions['onError'];
   private readonly inFlight = new Set<Promise<unknown>>();
+  private readonly background = new Set<Promise<unknown>>();
   private closed = false;
 
   constructor(options: ClientOptions = {}) {
@@ -122,6 +129,11 @@ export class Client {
     return this.post(SETTLE, settlement);
   }
 
+  /** Denies every call for a key during `for_ms`, at most an hour. It can only lengthen a wait. */
+  pause(pause: Pause): Promise<Decision> {
+    return this.post(PAUSE, pause);
+  }
+
   /** Takes a slot of a concurrency limit. The decision has a `lease` if a slot was taken. */
   acquire(acquisition: Acquisition): Promise<Decision> {
     return this.decide(
@@ -169,14 +181,48 @@ export class Client {
     }
   }
 
-  /** Waits for the calls in flight and closes the connections. Later calls reject. */
+  /** Waits for the calls in flight and the middleware's settlements, and closes the connections. Later calls reject. */
   async close(): Promise<void> {
+    while (this.background.size > 0) await Promise.allSettled(this.background);
     this.closed = true;
     await Promise.allSettled(this.inFlight);
     this.transport.close();
   }
 
-  private post<T>(route: Route<T>, body: object): Promise<T> {
+  /** @internal Decides a request for the middleware. */
+  async admit(call: Record<string, unknown>): Promise<Verdict | { needs: Needs }> {
+    const idempotent = this.retryChecks || call.receipt === true;
+    try {
+      return await this.post({ ...ADMIT, idempotent }, idempotent ? withId(call) : call);
+    } catch (error) {
+      this.tolerate(error);
+      return this.failureMode === 'allow' ? UNLIMITED : UNDECIDED;
+    }
+  }
+
+  /** @internal Runs work that `close` waits for, and repeats it while no node answers. It logs a failure. */
+  deliver(what: string, work: () => Promise<unknown>): void {
+    const run = async (): Promise<unknown> => {
+      let deadline: number | undefined;
+      for (let waitMs = 100; ; waitMs = Math.min(waitMs * 2, 2000)) {
+        try {
+          return await work();
+        } catch (error) {
+          deadline ??= performance.now() + REPEAT_FOR_MS;
+          if (!(error instanceof UnavailableError) || performance.now() > deadline) throw error;
+        }
+        await sleep(waitMs);
+      }
+    };
+    const done = run()
+      .catch((error: unknown) => {
+        console.error(`murmurate: ${what} failed: ${String(error)}`);
+      })
+      .finally(() => this.background.delete(done));
+    this.background.add(done);
+  }
+
+  private post<T>(route: Route<T>, body: unknown): Promise<T> {
     return this.track(() => this.transport.post(route, encode(body)));
   }
 
@@ -191,13 +237,18 @@ export class Client {
     }
   }
 
+  /** Throws the error again unless the failure mode covers it. */
+  private tolerate(error: unknown): asserts error is UnavailableError {
+    if (!(error instanceof UnavailableError) || this.failureMode === 'throw') throw error;
+    this.onError?.(error);
+  }
+
   /** Applies the failure mode to a call. */
   private async decide(request: Check | Acquisition, call: Promise<Decision>): Promise<Decision> {
     try {
       return await call;
     } catch (error) {
-      if (!(error instanceof UnavailableError) || this.failureMode === 'throw') throw error;
-      this.onError?.(error);
+      this.tolerate(error);
       const allowed = this.failureMode === 'allow';
       return {
         allowed,

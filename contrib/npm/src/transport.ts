@@ -7,6 +7,8 @@ export interface Route<T> {
   path: string;
   /** Whether sending the call twice has the same effect as sending it once. */
   idempotent: boolean;
+  /** Whether release 0.2 lacks the route. During an upgrade, another node may have it. */
+  recent?: boolean;
   isResult: (body: unknown) => body is T;
 }
 
@@ -116,6 +118,8 @@ function interpret<T>(route: Route<T>, { status, text }: Reply, origin: string):
   const body = parse(text);
   if (route.isResult(body)) return body;
   if (!isProblem(body)) throw new UnavailableError(`${origin}: unexpected response with status ${status}`, true);
+  if (route.recent && status === 404 && body.field === undefined)
+    throw new UnavailableError(`${origin}: has no ${route.path}; upgrade the node`, false);
   if (status < 500) throw new RefusedError(body);
   throw new UnavailableError(`${origin}: ${body.detail}`, !body.detail.endsWith(NOT_CHARGED));
 }

@@ -24,12 +24,18 @@ type Body<T> = {
 
 export type Check = Body<Schemas['Check']>;
 export type Acquisition = Body<Schemas['Acquisition']>;
+export type Pause = Body<Schemas['Pause']>;
 export type Peek = Body<Schemas['Peek']>;
 export type Reset = Body<Schemas['Reset']>;
 export type Settlement = Schemas['Settlement'];
 export type Limit = Schemas['Limit'];
 export type PolicyReset = Schemas['PolicyReset'];
 export type Problem = Schemas['Problem'];
+
+/** What a request costs: `cost`, or named `costs` and `amounts` of money, such as `{ usd: '0.25' }`. */
+export type Charge =
+  | { cost: number; costs?: undefined; amounts?: undefined }
+  | { cost?: undefined; costs?: Record<string, number> | undefined; amounts?: Record<string, string> | undefined };
 
 /** A node's decision, or that of the client's failure mode. */
 export type Decision = Schemas['Decision'] & {

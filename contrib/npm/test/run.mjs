@@ -20,6 +20,7 @@ try {
   writeFileSync(join(project, 'package.json'), JSON.stringify({ private: true, dependencies }));
   cpSync(join(source, 'package-lock.json'), join(project, 'package-lock.json'));
   cpSync(join(source, 'test/consumer'), project, { recursive: true });
+  cpSync(join(source, '../../httpapi/testdata/middleware.json'), join(project, 'middleware.json'));
   run(
     project,
     'npm',

@@ -1,5 +1,7 @@
-import express from 'express';
+import express, { type Request as ExpressRequest } from 'express';
 import { rateLimit, type Store } from 'express-rate-limit';
+import fastify, { type FastifyRequest } from 'fastify';
+import { admissionOf, expressMiddleware, fastifyHook, fetchHandler } from 'murmurate';
 import { Client, MurmurateStore, type Decision, type PolicyReset } from 'murmurate';
 
 const client = new Client({ addresses: ['127.0.0.1:7380'], token: process.env.TOKEN });
@@ -20,6 +22,26 @@ export const all: PolicyReset = await client.reset({ policy, all: true });
 export const value: number | undefined = (await client.withLease({ policy, key }, () => 5)).value;
 await client.check({ key, limit: { algorithm: 'token_bucket', rate: '5/s' } });
 
+await client.pause({ policy, key, for_ms: 2000 });
+await client.settle({ receipt: 'r', amounts: { usd: '0.25' } });
+const priced = await client.check({ policy, key, costs: { tokens: 1 }, amounts: { usd: '0.25' } });
+export const left: string | undefined = priced.limits[0]?.money?.remaining;
+
+express().use(expressMiddleware({ client }));
+express().use(expressMiddleware({ client, key: (req: ExpressRequest) => req.get('x-api-key') }));
+express().get('/:id', expressMiddleware({ client, settle: true }), (req: ExpressRequest) =>
+  admissionOf(req).report({ cost: 1 }),
+);
+express().get('/:id', expressMiddleware({ client }), (req, res) => res.send(req.params.id));
+fastify().addHook('onRequest', fastifyHook({ client }));
+fastify({ http2: true }).addHook('preHandler', fastifyHook({ client, skip: (req) => req.url === '/health' }));
+fastify().get('/', { onRequest: fastifyHook({ client, key: (req: FastifyRequest) => req.hostname }) }, () => 'ok');
+export const GET = fetchHandler({ client, key: (req) => req.headers.get('x-api-key') }, () => new Response());
+await fetchHandler({ client }, (_, env: { name: string }) => new Response(env.name))(new Request(''), { name: 'a' });
+await fetchHandler({ client, key: (req) => req.url }, (_, id: string) => new Response(id))(new Request(''), 'a');
+
+// @ts-expect-error money as a float
+admissionOf({}).report({ amounts: { usd: 0.25 } });
 // @ts-expect-error a key alone
 await client.check({ key });
 // @ts-expect-error unknown field

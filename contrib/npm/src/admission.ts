@@ -1,0 +1,158 @@
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
+
+import type { Client } from './client.js';
+import { MurmurateError } from './errors.js';
+import { keepAlive } from './lease.js';
+import { isObject } from './transport.js';
+import type { Charge, Decision, Settlement } from './types.js';
+import type { Verdict } from './verdict.js';
+
+/** A receipt is settled once, and a handler can outlive its response. It counts as done after this long without a report. */
+const QUIET_MS = 1000;
+
+/** A request that the middleware has admitted. */
+export interface Admission {
+  /** Undefined if no node decided, for example for a skipped request. */
+  readonly decision: Decision | undefined;
+  /** Aborted if the request's concurrency lease is lost. */
+  readonly lost: AbortSignal;
+  /** Reports the real costs so far. A later report replaces an earlier one name by name. Needs `settle: true`. */
+  report(charge: Charge): void;
+  /** Keeps the lease and postpones the settlement until `work` ends, even if the caller aborts. */
+  waitUntil<T>(work: Promise<T>): Promise<T>;
+}
+
+const admissions = new WeakMap<object, OpenAdmission>();
+
+/** Returns the admission of an Express, Fastify or fetch request. It throws if no middleware has seen the request. */
+export function admissionOf(request: object): Admission {
+  const admission = admissions.get(request);
+  if (!admission) throw new MurmurateError('this request has no admission: add the middleware before its handler');
+  return admission;
+}
+
+interface Terms {
+  client: Client;
+  verdict: Verdict;
+  /** When the verdict was requested, as `performance.now()` counts. */
+  sentAt: number;
+  settles: boolean;
+}
+
+/** @internal Holds a request's lease and receipt until its response and its work have ended. */
+export class OpenAdmission implements Admission {
+  readonly decision: Decision | undefined;
+  readonly lost: AbortSignal;
+  readonly #client: Client;
+  readonly #verdict: Verdict;
+  readonly #settles: boolean;
+  /** The admission by an earlier middleware. */
+  readonly #outer: OpenAdmission | undefined;
+  readonly #stop = new AbortController();
+  #reported: Charge | undefined;
+  #working = 0;
+  #ended = false;
+  #settleAt = 0;
+  #settlement: 'open' | 'scheduled' | 'sent' | 'missed' = 'open';
+
+  constructor(request: object, { client, verdict, sentAt, settles }: Terms) {
+    this.#outer = admissions.get(request);
+    admissions.set(request, this);
+    this.#client = client;
+    this.#verdict = verdict;
+    this.#settles = settles || (this.#outer !== undefined && this.#outer.#settles);
+    this.decision = verdict.decision ?? this.#outer?.decision;
+    const { lease, expires_in_ms: ttlMs } = verdict;
+    const signals = this.#outer ? [this.#outer.lost] : [];
+    if (lease && ttlMs) signals.push(keepAlive(() => client.renew(lease), ttlMs, sentAt, this.#stop.signal));
+    this.lost = AbortSignal.any(signals);
+  }
+
+  report(charge: Charge): void {
+    if (!this.#settles) throw new MurmurateError('to report costs, give the middleware the option settle: true');
+    validateCharge(charge);
+    if (this.#outer && this.#outer.#settles) this.#outer.report(charge);
+    if (this.#settlement === 'sent') {
+      this.#settlement = 'missed';
+      console.error('murmurate: costs were reported after the settlement; pass the work to waitUntil');
+    }
+    this.#reported = merge(this.#reported, charge);
+    this.#conclude(QUIET_MS);
+  }
+
+  async waitUntil<T>(work: Promise<T>): Promise<T> {
+    this.#working++;
+    try {
+      return await (this.#outer?.waitUntil(work) ?? work);
+    } finally {
+      this.#working--;
+      this.#conclude(0);
+    }
+  }
+
+  /** Records the end of the response. Unless it is `complete`, the handler may still be running. */
+  end(complete: boolean): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.#conclude(complete ? 0 : QUIET_MS);
+  }
+
+  /** Ends a request whose handler will not run. */
+  refund(): void {
+    this.#reported = { cost: 0 };
+    this.end(true);
+  }
+
+  #conclude(quietMs: number): void {
+    if (!this.#ended || this.#working > 0) return;
+    const { lease, receipt } = this.#verdict;
+    if (lease && !this.#stop.signal.aborted) {
+      this.#stop.abort();
+      this.#client.deliver('a release', () => this.#client.release(lease));
+    }
+    this.#settleAt = performance.now() + quietMs;
+    if (receipt && this.#settlement === 'open' && (this.#reported || quietMs > 0)) {
+      this.#settlement = 'scheduled';
+      this.#client.deliver('a settlement', () => this.#settleWhenQuiet(receipt));
+    }
+  }
+
+  async #settleWhenQuiet(receipt: string): Promise<void> {
+    await nextTurn(); // the code that awaits waitUntil may report next
+    while (performance.now() < this.#settleAt) await sleep(this.#settleAt - performance.now());
+    if (!this.#reported || this.#working > 0) {
+      this.#settlement = 'open';
+      return;
+    }
+    this.#settlement = 'sent';
+    const settlement = { receipt, ...this.#reported } as Settlement;
+    this.#client.deliver('a settlement', () => this.#client.settle(settlement));
+  }
+}
+
+function merge(earlier: Charge | undefined, later: Charge): Charge | undefined {
+  if (later.cost !== undefined) return { cost: later.cost };
+  if (Object.keys({ ...later.costs, ...later.amounts }).length === 0) return earlier;
+  return {
+    costs: later.costs ? { ...earlier?.costs, ...later.costs } : earlier?.costs,
+    amounts: later.amounts ? { ...earlier?.amounts, ...later.amounts } : earlier?.amounts,
+  };
+}
+
+/** Throws for a mistake that a node would report only after the response. */
+function validateCharge(charge: unknown): void {
+  const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+  const isAmount = (value: unknown): boolean => typeof value === 'string' && /^\d+(\.\d{1,6}0*)?$/.test(value);
+  const all = (values: unknown, valid: typeof isCount): boolean =>
+    values === undefined || (isObject(values) && Object.values(values).every(valid));
+  if (isObject(charge)) {
+    const { cost, costs, amounts, ...rest } = charge;
+    const valid =
+      cost === undefined ? all(costs, isCount) && all(amounts, isAmount) : isCount(cost) && !costs && !amounts;
+    if (valid && Object.keys(rest).length === 0) return;
+  }
+  throw new TypeError(
+    `expected whole costs and decimal amounts, as in { cost: 3 } or { costs: { tokens: 3 }, amounts: { usd: '0.25' } }, got ${inspect(charge)}`,
+  );
+}

@@ -1,0 +1,57 @@
+import { STATUS_CODES } from 'node:http';
+
+import { isObject } from './transport.js';
+import type { Decision } from './types.js';
+
+/** What the middleware is to do with a request. `status` and `body` are for one that is not allowed. */
+export interface Verdict {
+  allowed: boolean;
+  status: number;
+  headers: [string, string][];
+  body?: string;
+  delay_ms?: number;
+  lease?: string;
+  expires_in_ms?: number;
+  receipt?: string;
+  decision?: Decision;
+}
+
+/** The withheld parts of a request that the policies read. `body` is the most bytes to send. */
+export interface Needs {
+  headers?: string[];
+  query?: boolean;
+  body?: number;
+}
+
+export function isAdmitAnswer(body: unknown): body is Verdict | { needs: Needs } {
+  return isObject(body) && (isObject(body.needs) || (typeof body.allowed === 'boolean' && Array.isArray(body.headers)));
+}
+
+/** Returns a refusal with problem details (RFC 9457). */
+export function refusal(status: number, detail: string, type = 'about:blank', title = STATUS_CODES[status]): Verdict {
+  const headers: Verdict['headers'] = [
+    ['Content-Type', 'application/problem+json'],
+    ['Cache-Control', 'no-store'],
+  ];
+  if (status === 503) headers.push(['Retry-After', '1']);
+  return { allowed: false, status, headers, body: JSON.stringify({ type, title, status, detail }) };
+}
+
+export const UNLIMITED: Verdict = { allowed: true, status: 200, headers: [] };
+
+export const UNDECIDED = refusal(
+  503,
+  'the rate limiter could not decide; try again in 1 second',
+  'https://iana.org/assignments/http-problem-types#temporary-reduced-capacity',
+  'Temporary Reduced Capacity',
+);
+
+/** Encodes header values as UTF-8, because Node.js sends one byte for each character. */
+export function withByteHeaders(verdict: Verdict): Verdict {
+  return { ...verdict, headers: verdict.headers.map(([name, value]) => [name, Buffer.from(value).toString('latin1')]) };
+}
+
+/** Whether the values of a header from several layers of an application add up. */
+export function isList(name: string): boolean {
+  return /^(vary|set-cookie|access-control-expose-headers|ratelimit|ratelimit-policy)$/i.test(name);
+}
