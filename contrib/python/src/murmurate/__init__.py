@@ -1,0 +1,28 @@
+"""Clients and middleware for Murmurate, the distributed rate limiter."""
+
+from ._admission import Admission, admission_of
+from ._asgi import ASGIMiddleware
+from ._async_client import AsyncClient
+from ._client import Client
+from ._decision import Decision, LimitResult, Money
+from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
+from ._fields import Charge, Check
+from ._wsgi import WSGIMiddleware
+
+__all__ = [
+    "ASGIMiddleware",
+    "Admission",
+    "AsyncClient",
+    "Charge",
+    "Check",
+    "Client",
+    "Decision",
+    "DeniedError",
+    "LimitResult",
+    "Money",
+    "MurmurateError",
+    "RefusedError",
+    "UnavailableError",
+    "WSGIMiddleware",
+    "admission_of",
+]

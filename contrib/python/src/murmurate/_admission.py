@@ -1,0 +1,156 @@
+"""The lease and the receipt of admitted work."""
+
+import threading
+import time
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any, Unpack
+
+from ._calls import Calls, log
+from ._decision import Decision
+from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
+from ._fields import JSON, Charge, validate_charge
+from ._runtime import Sleep
+
+KEY = "murmurate.admission"
+# How long a settlement or release is repeated. A failover takes about a second.
+_REPEAT_FOR = 30.0
+
+
+class Admission:
+    """Admitted work, from `admission_of` or a client's `lease`. Any thread can use it."""
+
+    decision: Decision
+    """The source is "none" if no limit applied."""
+
+    def __init__(
+        self, calls: Calls, decision: Decision, sent_at: float, settles: bool, outer: "Admission | None" = None
+    ) -> None:
+        self.decision = decision
+        self._calls = calls
+        self._outer = outer  # the admission by an earlier middleware
+        self._settles: bool = settles or (outer is not None and outer._settles)
+        self._spawn = calls.runtime.spawner()
+        # Reentrant, because the garbage collector can run a generator's finally block anywhere.
+        self._lock = threading.RLock()
+        self._reported: dict[str, Any] = {}
+        self._ended = False
+        self._lease = decision.lease  # None once it is released
+        # A lifetime counts from its request, so that it never ends later here than on the node.
+        self._expires_at = sent_at + decision.expires_in
+        self._stop_renewing = calls.runtime.start(self._renew) if self._lease else lambda: None
+
+    @property
+    def lost(self) -> bool:
+        """Whether the concurrency lease has ended early, so that other work may have its slot."""
+        expired = self._lease is not None and time.monotonic() >= self._expires_at
+        return expired or (self._outer is not None and self._outer.lost)
+
+    def report(self, **charge: Unpack[Charge]) -> None:
+        """Reports the real costs so far, without blocking. A later report replaces an earlier one name by name."""
+        if not self._settles:
+            raise MurmurateError("to report costs, pass settle=True to the middleware or receipt=True to lease")
+        validate_charge(charge)
+        if self._outer and self._outer._settles:
+            self._outer.report(**charge)
+        if not self.decision.receipt:
+            return
+        with self._lock:
+            if self._ended and self._reported:
+                log.error("costs were reported after the settlement; report running totals instead")
+                return
+            self._reported = _merge(self._reported, charge)
+            if self._ended and self._reported:  # a framework may close an abandoned generator after the response
+                self._spawn(self._deliver("a settlement", self._settle))
+
+    async def _renew(self, sleep: Sleep) -> None:
+        call = {"lease": self.decision.lease}
+        ttl = self.decision.expires_in
+        await sleep(ttl / 3)
+        while (sent_at := time.monotonic()) < self._expires_at:
+            try:
+                await self._calls.post("/v1/renew", call)
+            except UnavailableError:
+                await sleep(ttl / 10)
+            except RefusedError:
+                self._expires_at = sent_at
+            else:
+                self._expires_at = sent_at + ttl
+                await sleep(ttl / 3)
+
+    async def _take_turn(self, wait: Callable[[float], Awaitable[None]]) -> None:
+        """Waits out a leaky bucket's delay. If that is interrupted, the work will not run and is refunded."""
+        try:
+            if self.decision.delay:
+                await wait(self.decision.delay)
+        except BaseException:
+            self._reported = {"cost": 0}
+            await self._end()
+            raise
+
+    async def _release(self) -> None:
+        lease, self._lease = self._lease, None
+        if lease:
+            self._stop_renewing()
+            await self._calls.runtime.shield(self._deliver("a release", partial(self._calls.release, lease)))
+
+    async def _end(self) -> None:
+        with self._lock:
+            due = not self._ended and self._reported and self.decision.receipt
+            self._ended = True
+        try:
+            await self._release()
+        finally:
+            if due:
+                await self._calls.runtime.shield(self._deliver("a settlement", self._settle))
+
+    async def _settle(self) -> None:
+        await self._calls.post("/v1/settle", {"receipt": self.decision.receipt, **self._reported})
+
+    async def _deliver(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
+        """Makes a call, and repeats it in the background while no node answers. It logs a failure."""
+        deadline = time.monotonic() + _REPEAT_FOR
+
+        async def attempt() -> bool:
+            try:
+                await call()
+            except MurmurateError as error:
+                if isinstance(error, UnavailableError) and time.monotonic() < deadline:
+                    return False
+                log.error("%s failed: %s", what, error)
+            return True
+
+        async def repeat() -> None:
+            seconds = 0.1
+            while not await attempt():
+                await self._calls.runtime.sleep(seconds)
+                seconds = min(seconds * 2, 2)
+
+        if not await attempt():
+            self._spawn(repeat())
+
+
+def admission_of(request: JSON) -> Admission:
+    """Returns the admission in an ASGI scope or a WSGI environ."""
+    admission = request.get(KEY)
+    if not isinstance(admission, Admission):
+        raise MurmurateError("this request has no admission: wrap the application in the middleware")
+    return admission
+
+
+async def open_lease(calls: Calls, call: JSON) -> Admission:
+    """Acquires a slot and waits for the work's turn. The caller must end the admission."""
+    sent_at = time.monotonic()
+    decision = await calls.acquire(call)
+    if not decision.allowed:
+        raise DeniedError(f"denied by {', '.join(decision.denied_by) or 'the failure mode'}", decision)
+    admission = Admission(calls, decision, sent_at, bool(call.get("receipt")))
+    await admission._take_turn(calls.runtime.sleep)
+    return admission
+
+
+def _merge(earlier: dict[str, Any], later: JSON) -> dict[str, Any]:
+    if "cost" in later:
+        return dict(later)
+    merged = {kind: {**earlier.get(kind, {}), **later.get(kind, {})} for kind in ("costs", "amounts")}
+    return {kind: values for kind, values in merged.items() if values} or earlier

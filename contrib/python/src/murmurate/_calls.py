@@ -1,0 +1,161 @@
+"""The calls of both clients, and the failure mode."""
+
+import logging
+import math
+import random
+import ssl
+import time
+import uuid
+from collections.abc import Callable, Iterable, Sequence
+from typing import Literal, TypedDict
+
+from ._decision import Decision, parse_decision
+from ._errors import DeniedError, RefusedError, UnavailableError
+from ._fields import JSON, encode, positive
+from ._runtime import Runtime
+from ._transport import Transport, parse_problem
+
+log = logging.getLogger("murmurate")
+
+DEFAULT_ADDRESS = "http://127.0.0.1:7380"
+_MAX_BATCH = 1000
+_WARNING_INTERVAL = 10.0
+# A waiting caller asks at least this often, since a limit can be raised or reset.
+_MAX_SLEEP = 5.0
+
+
+class ClientOptions(TypedDict, total=False):
+    token: str | None
+    """One of `http.check_tokens` or `http.auth_tokens`."""
+    timeout: float
+    """The seconds allowed for a call, including attempts at other nodes. Default: 2."""
+    failure_mode: Literal["allow", "deny", "raise"]
+    """What a check or an acquisition does if no node answers. Default: allow."""
+    retry_checks: bool
+    """Gives each check without an id a random one, so that it can be repeated at another node."""
+    on_error: Callable[[UnavailableError], object] | None
+    """Called with each error that the failure mode turns into a decision. Default: log a warning."""
+    tls: ssl.SSLContext | None
+    """For https addresses."""
+
+
+def with_id(call: JSON) -> JSON:
+    """Gives a call a random id unless it has one."""
+    return call if call.get("id") is not None else {**call, "id": uuid.uuid4().hex}
+
+
+class Calls:
+    def __init__(
+        self,
+        runtime: Callable[[dict[str, str], ssl.SSLContext | None], Runtime],
+        addresses: str | Sequence[str],
+        options: ClientOptions,
+    ) -> None:
+        known = ClientOptions.__annotations__
+        if unknown := options.keys() - known:
+            raise TypeError(f"unknown option {unknown.pop()}: expected one of {', '.join(known)}")
+        self._failure_mode = options.get("failure_mode", "allow")
+        if self._failure_mode not in ("allow", "deny", "raise"):
+            raise ValueError(f"failure_mode: expected allow, deny or raise, got {self._failure_mode!r}")
+        headers = {"Content-Type": "application/json"}
+        if token := (options.get("token") or "").strip():
+            if not (token.isascii() and token.isprintable()):
+                raise ValueError("token: expected printable ASCII characters")
+            headers["Authorization"] = f"Bearer {token}"
+        self.runtime = runtime(headers, options.get("tls"))
+        self.transport = Transport(self.runtime, addresses, positive("timeout", options.get("timeout", 2)))
+        self._retry_checks = options.get("retry_checks", False)
+        self._on_error = options.get("on_error") or self._warn
+        self._warn_at = 0.0
+
+    async def post(self, path: str, call: JSON) -> Decision:
+        """Sends a call that is safe to repeat and has no failure mode."""
+        return await self.transport.post(path, encode(call), parse_decision)
+
+    async def release(self, lease: str) -> bool:
+        return await self.transport.post("/v1/release", encode({"lease": lease}), lambda body: bool(body["released"]))
+
+    async def check(self, call: JSON) -> Decision:
+        return await self._decide("/v1/check", self.identify(call))
+
+    async def acquire(self, call: JSON) -> Decision:
+        return await self._decide("/v1/acquire", with_id(call))
+
+    async def batch(self, checks: Iterable[JSON]) -> list[Decision | RefusedError]:
+        calls = [self.identify(check) for check in checks]
+        if not calls:
+            return []
+        if len(calls) > _MAX_BATCH:
+            raise ValueError(f"checks: expected at most {_MAX_BATCH}, got {len(calls)}")
+
+        def parse(body: JSON) -> list[Decision | RefusedError]:
+            items = zip(body["results"], calls, strict=True)
+            return [parse_problem(item["error"]) if "error" in item else parse_decision(item) for item, _ in items]
+
+        body = b'{"checks":[%b]}' % b",".join(map(encode, calls))
+        try:
+            return await self.transport.post("/v1/check/batch", body, parse, idempotent=all(map(_repeatable, calls)))
+        except UnavailableError as error:
+            return [self.fail(call, error) for call in calls]
+
+    async def wait(self, call: JSON, seconds: float | None) -> Decision:
+        deadline = time.monotonic() + (math.inf if seconds is None else positive("timeout", seconds))
+        call = with_id(call)  # the same for every attempt, since one without an answer may have been charged
+        peek = {**call, "peek": True, "receipt": None, "id": None}
+        while True:
+            # A peek starts no cooldown, and takes no place in a queue that is too long for the deadline.
+            decision = await self.check(peek)
+            if decision.error is None and decision.allowed:
+                _require_time(decision, decision.delay, deadline)
+                decision = await self.check(call)
+            if decision.allowed:
+                break
+            await self._back_off(decision, deadline)
+        # A pause may begin during a leaky bucket's delay. Repeating the delay after it keeps callers apart.
+        while decision.delay:
+            await self.runtime.sleep(decision.delay)
+            state = await self.check(peek)
+            if state.allowed or not any(limit.cooling for limit in state.limits):
+                break
+            await self._back_off(state, deadline - decision.delay)
+        return decision
+
+    async def _back_off(self, denial: Decision, deadline: float) -> None:
+        _require_time(denial, denial.retry_after, deadline)
+        await self.runtime.sleep(min(denial.retry_after, _MAX_SLEEP) + random.uniform(0.001, 0.02))
+
+    def identify(self, call: JSON) -> JSON:
+        """Adds an id if the check should be repeated. Without its receipt, an estimate could never be settled."""
+        return with_id(call) if (self._retry_checks or call.get("receipt")) and not call.get("peek") else call
+
+    async def _decide(self, path: str, call: JSON) -> Decision:
+        try:
+            return await self.transport.post(path, encode(call), parse_decision, idempotent=_repeatable(call))
+        except UnavailableError as error:
+            return self.fail(call, error)
+
+    def fail(self, call: JSON, error: UnavailableError) -> Decision:
+        """Applies the failure mode."""
+        if self._failure_mode == "raise":
+            raise error
+        self._on_error(error)
+        policy = call.get("policy") or ""
+        if self._failure_mode == "allow":
+            return Decision(allowed=True, source="fail_open", policy=policy, error=error)
+        return Decision(allowed=False, source="fail_closed", policy=policy, retry_after=1, error=error)
+
+    def _warn(self, error: UnavailableError) -> None:
+        if time.monotonic() >= self._warn_at:
+            self._warn_at = time.monotonic() + _WARNING_INTERVAL
+            log.warning("%s; the failure mode is %s", error, self._failure_mode)
+
+
+def _repeatable(call: JSON) -> bool:
+    return bool(call.get("id") or call.get("peek"))
+
+
+def _require_time(decision: Decision, seconds: float, deadline: float) -> None:
+    if seconds == math.inf:
+        raise DeniedError("waiting does not help: the limit cannot hold the cost, or the key is blocked", decision)
+    if seconds and time.monotonic() + seconds > deadline:
+        raise DeniedError(f"the wait of {seconds:g} s would end after the timeout", decision)

@@ -1,0 +1,194 @@
+"""The part of the middleware that ASGI and WSGI share."""
+
+import inspect
+import json
+import time
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
+from dataclasses import dataclass, replace
+from http import HTTPStatus
+from typing import Any, Generic, TypedDict, TypeVar
+
+from ._admission import KEY, Admission
+from ._calls import Calls, log
+from ._decision import Decision, parse_decision
+from ._errors import RefusedError, UnavailableError
+from ._fields import JSON, Attributes, Charge, encode
+
+R = TypeVar("R", bound=MutableMapping[str, Any])
+T = TypeVar("T")
+Callback = Callable[[R], Awaitable[T | None] | T | None] | None
+Headers = list[tuple[str, str]]
+
+# The headers whose values from several layers of an application add up.
+_LISTS = {"vary", "set-cookie", "access-control-expose-headers", "ratelimit", "ratelimit-policy"}
+_REDUCED_CAPACITY = {
+    "type": "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",
+    "title": "Temporary Reduced Capacity",
+}
+_UNLIMITED = Decision(allowed=True, source="none")
+
+
+class MiddlewareOptions(TypedDict, Generic[R], total=False):
+    """The functions get the ASGI scope or the WSGI environ. With ASGI they may be async."""
+
+    policy: str | None
+    """The only policy to apply. Default: every policy that matches."""
+    key: Callback[R, str]
+    """The key for policies that define none. Default: the caller's address."""
+    attributes: Callback[R, Attributes]
+    """The values of attr:NAME."""
+    ip: Callback[R, str]
+    """The caller's address, if the application finds it itself. Forwarding headers are then ignored."""
+    charge: Callback[R, Charge]
+    """What the request costs; with `settle`, an estimate. Default: the policy's cost."""
+    settle: bool
+    """Lets handlers report the real costs."""
+    skip: Callback[R, bool]
+    """Returns True for a request that is not limited."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Incoming:
+    """A request. The strings have one character for each byte, and header names are in lower case."""
+
+    method: str
+    path: str
+    query: str
+    peer: str | None
+    headers: Headers
+    peek_body: Callable[[int], Awaitable[bytes | None]]
+    """Reads the body, or more than that many bytes of it, and leaves it for the handler. None if it cannot."""
+
+
+@dataclass(frozen=True, slots=True)
+class Refusal:
+    """The response to a request that does not reach the handler."""
+
+    status: int
+    headers: Headers
+    body: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Pass:
+    """A request that may reach the handler after its delay. The middleware must end the admission."""
+
+    admission: Admission
+    headers: Headers
+
+    def headers_beside(self, names: Iterable[str]) -> Headers:
+        """Returns the headers to add to a response that has the named ones."""
+        taken = {name.lower() for name in names} - _LISTS
+        return [(name, value) for name, value in self.headers if name.lower() not in taken]
+
+
+class Gate(Generic[R]):
+    def __init__(self, calls: Calls, options: MiddlewareOptions[R]) -> None:
+        known = MiddlewareOptions.__annotations__
+        for name, value in options.items():
+            if name not in known:
+                raise TypeError(f"unknown option {name}: expected one of {', '.join(known)}")
+            if name not in ("policy", "settle") and value is not None and not callable(value):
+                raise TypeError(f"{name}: expected a function of the request")
+        self._calls = calls
+        self._options: JSON = options
+        self._settles = bool(options.get("settle"))
+        # Header values and the query can hold secrets, so they are sent only once a node has asked for them.
+        self._needed_headers: set[str] = set()
+        self._needs_query = False
+        self._misuse_logged = False
+
+    async def enter(self, request: R, incoming: Incoming) -> Pass | Refusal:
+        """Decides a request, and stores its admission in it."""
+        if await self._option("skip", request):
+            return self._admit(request, _UNLIMITED, [])
+        charge = await self._option("charge", request)
+        if charge is not None and not isinstance(charge, Mapping):
+            raise TypeError("charge: expected it to return a mapping such as {'cost': 3}")
+        call = {
+            **(charge or {}),
+            "policy": self._options.get("policy"),
+            "key": await self._option("key", request),
+            "attributes": await self._option("attributes", request),
+            "receipt": self._settles,
+        }
+        try:
+            return await self._decide(request, incoming, self._calls.identify(call))
+        except UnavailableError as error:
+            decision = self._calls.fail(call, error)
+            if decision.allowed:
+                return self._admit(request, decision, [])
+            return _problem(503, "the rate limiter could not decide; try again in 1 second")
+        except RefusedError as error:  # admitting the request would silently disable the limits
+            if error.status == 413:
+                return _problem(413, "the parts of the request that rate limits depend on are too large")
+            if not self._misuse_logged:
+                self._misuse_logged = True
+                log.error("the middleware answers with 500: %s", error)
+            return _problem(500, str(error))
+
+    async def _option(self, name: str, request: R) -> Any:
+        function = self._options.get(name)
+        value = function(request) if function else None
+        return await value if inspect.isawaitable(value) else value
+
+    async def _decide(self, request: R, incoming: Incoming, call: JSON) -> Pass | Refusal:
+        ip = await self._option("ip", request)
+        extra: dict[str, object] = {"ip": ip} if ip else {"peer": incoming.peer}
+        for _ in range(len(incoming.headers) + 3):  # each round adds a header, the query or the body
+            sent_at = time.monotonic()
+            encoded = encode({**call, "request": self._describe(incoming) | extra})
+            answer = await self._calls.transport.post("/v1/admit", encoded, _parse_answer, idempotent="id" in call)
+            if isinstance(answer, Refusal):
+                return answer
+            if isinstance(answer, tuple):
+                return self._admit(request, *answer, sent_at)
+            self._needed_headers.update(answer.get("headers", ()))
+            if answer.get("query"):
+                self._needs_query = True
+            if "body" in answer:
+                body = await incoming.peek_body(answer["body"])
+                extra["body"] = body is not None and len(body) <= answer["body"] and body.decode("latin-1")
+        return _problem(
+            500, "the rate limiter needs a part of the request that this middleware cannot send; upgrade it"
+        )
+
+    def _describe(self, incoming: Incoming) -> dict[str, object]:
+        return {
+            "method": incoming.method,
+            "host": next((value for name, value in incoming.headers if name == "host"), None),
+            "path": incoming.path,
+            "query": incoming.query if self._needs_query or not incoming.query else None,
+            "headers": [line if line[0] in self._needed_headers else line[:1] for line in incoming.headers],
+        }
+
+    def _admit(self, request: R, decision: Decision, headers: Headers, sent_at: float = 0) -> Pass:
+        request[KEY] = Admission(self._calls, decision, sent_at, self._settles, request.get(KEY))
+        return Pass(request[KEY], headers)
+
+
+def _parse_answer(body: JSON) -> Refusal | tuple[Decision, Headers] | dict[str, Any]:
+    """Returns a refusal, an admitting decision, or the withheld parts of the request that the node needs."""
+    if "needs" in body:
+        return dict(body["needs"])
+    headers = [(name, value.encode().decode("latin-1")) for name, value in body["headers"]]
+    if not body["allowed"]:
+        return Refusal(body["status"], headers, body.get("body", "").encode())
+    decision = replace(
+        parse_decision(body["decision"]) if "decision" in body else _UNLIMITED,
+        delay=body.get("delay_ms", 0) / 1000,
+        receipt=body.get("receipt"),
+        lease=body.get("lease"),
+        expires_in=body.get("expires_in_ms", 0) / 1000,
+    )
+    return decision, headers
+
+
+def _problem(status: int, detail: str) -> Refusal:
+    problem = {"type": "about:blank", "title": HTTPStatus(status).phrase, "status": status, "detail": detail}
+    headers = [("Content-Type", "application/problem+json"), ("Cache-Control", "no-store")]
+    if status == 503:
+        problem.update(_REDUCED_CAPACITY)
+        headers.append(("Retry-After", "1"))
+    body = json.dumps(problem).encode()
+    return Refusal(status, [*headers, ("Content-Length", str(len(body)))], body)

@@ -1,0 +1,234 @@
+import asyncio
+import inspect
+import math
+import multiprocessing
+import pickle
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+from importlib.metadata import files
+
+import pytest
+from harness import PATIENCE, STRICT, dead_address, eventually, start_node
+
+from murmurate import AsyncClient, Client, DeniedError, MurmurateError, RefusedError, UnavailableError
+
+
+class Blocking:
+    """Lets one test drive both clients."""
+
+    def __init__(self, client, run):
+        self.client, self.run, self._calls = client, run, client._calls
+
+    def __getattr__(self, name):
+        return lambda *args, **fields: self.run(getattr(self.client, name)(*args, **fields))
+
+
+@pytest.fixture(params=[Client, AsyncClient])
+def connect(request):
+    clients = []
+
+    def connect(addresses, **options):
+        client = request.param(addresses, **STRICT | options)
+        clients.append(client if request.param is Client else Blocking(client, runner.run))
+        return clients[-1]
+
+    with asyncio.Runner() as runner:
+        yield connect
+        for client in clients:
+            client.close()
+
+
+@pytest.fixture
+def client(connect, node):
+    return connect(node)
+
+
+def test_wheel():
+    assert {"py.typed", "LICENSE"} <= {file.name for file in files("murmurate")}
+
+
+def test_clients_have_the_same_methods():
+    def methods(cls):
+        return {name: inspect.signature(method).parameters for name, method in vars(cls).items() if name[0] != "_"}
+
+    assert methods(Client) == methods(AsyncClient)
+
+
+def test_check_and_batch(client, key):
+    assert client.check("api", key, cost=60).remaining == 40
+    denied, refused, allowed = client.batch([{"policy": "api", "key": key, "cost": cost} for cost in (41, -1, 40)])
+    assert not denied and denied.denied_by == ("api",) and 0 < denied.retry_after <= 3600
+    assert refused.field == "checks[1].cost"
+    assert allowed and allowed.remaining == 0
+    assert client.batch([]) == []
+
+
+def test_money(client, key):
+    decision = client.check("budget", key, amounts={"usd": Decimal("1.000E-6")}, receipt=True)
+    assert decision.limits[0].money.remaining == Decimal("2.499999")
+    [limit] = client.settle(decision.receipt, amounts={"usd": Decimal("1E+1")}).limits
+    assert (limit.soft, limit.crossed, limit.money.excess) == (True, (80,), Decimal("7.5"))
+    for amount in (0.25, Decimal("NaN"), Decimal("1E-7"), -1, True):
+        with pytest.raises((TypeError, ValueError), match=r"amounts\.usd"):
+            client.check("budget", key, amounts={"usd": amount})
+
+
+def test_acquire(client, key):
+    lease = client.acquire("work", key).lease
+    assert not client.acquire("work", key)
+    assert client.renew(lease, ttl=60).expires_in == 60
+    assert client.release(lease)
+    with pytest.raises(RefusedError) as caught:
+        client.renew(lease)
+    assert pickle.loads(pickle.dumps(caught.value)).status == 410
+
+
+def test_lease(node, key):
+    with Client(node, **STRICT) as client, client.lease("brief", key) as slot:
+        with pytest.raises(DeniedError, match="brief/slots"), client.lease("brief", key):
+            pass
+        with pytest.raises(MurmurateError, match="receipt=True"):
+            slot.report(cost=1)
+        client.release(slot.decision.lease)
+        eventually(lambda: slot.lost)
+
+
+def test_lease_of_a_canceled_task(node, key, usage):
+    async def work(client, entered):
+        async with client.lease("work", key, receipt=True) as slot:
+            slot.report(costs={"tokens": 7})
+            entered.set()
+            await asyncio.Future()
+
+    async def main():
+        async with AsyncClient(node, **STRICT) as client, asyncio.timeout(PATIENCE):
+            entered = asyncio.Event()
+            task = asyncio.create_task(work(client, entered))
+            await entered.wait()
+            while task.cancel():  # at every await, as AnyIO does
+                await asyncio.sleep(0)
+
+    asyncio.run(main())
+    assert usage("work") == [7, 0]
+
+
+def test_wait_starts_no_cooldown(client, key):
+    assert all(client.wait("strict", key, timeout=PATIENCE) for _ in range(3))
+
+
+def test_wait_gives_up_without_charging(client, key, usage):
+    client.wait("credits", key)
+    with pytest.raises(DeniedError, match="does not help") as caught:
+        client.wait("credits", key)
+    assert caught.value.decision.retry_after == math.inf
+    client.wait("paced", key)
+    with pytest.raises(DeniedError, match="after the timeout"):
+        client.wait("paced", key, timeout=60)
+    assert usage("paced")[0] == 1
+
+
+def test_pause(client, key):
+    client.pause("api", key, seconds=0.05)
+    assert client.wait("api", key).remaining == 99
+    client.pause("api", key, seconds=600)
+    with pytest.raises(DeniedError):
+        client.wait("api", key, timeout=60)
+    with pytest.raises(RefusedError):
+        client.pause("absent", key, seconds=1)
+
+
+def test_pause_during_a_delay(client, node, key):
+    async def sleep(_):
+        with Client(node, **STRICT) as other:
+            other.pause("paced", key, seconds=600)
+
+    client.wait("paced", key)
+    client._calls.runtime.sleep = sleep
+    with pytest.raises(DeniedError) as caught:
+        client.wait("paced", key, timeout=3700)
+    assert caught.value.decision.limits[0].cooling
+
+
+def test_lost_answer_is_charged_once(connect, proxy, key, usage):
+    addresses = [proxy.address] * 2
+    for path, call in {
+        "/v1/check": lambda client: client.check("api", key),
+        "/v1/check/batch": lambda client: client.batch([{"policy": "api", "key": key}])[0],
+    }.items():
+        proxy.lose[path] = 2
+        with pytest.raises(UnavailableError) as caught:
+            call(connect(addresses))
+        assert caught.value.maybe_applied
+        assert call(connect(addresses, retry_checks=True)).raw["repeated"]
+    assert usage("api") == [4]
+
+
+def test_other_nodes_are_tried(connect, node, key):
+    with dead_address() as dead:
+        client = connect(f"{dead}, {node}")
+        assert [client.check("api", key).remaining for _ in range(3)] == [99, 98, 97]
+    client = connect([f"{node}/without-the-route", node])
+    assert all(client.pause("api", key, seconds=60).retry_after for _ in range(2))
+
+
+def test_failed_node_returns(connect, node, proxy, key):
+    proxy.lose["/v1/peek"] = 1
+    client = connect([node, proxy.address])
+    eventually(lambda: client.peek("api", key) and proxy.calls["/v1/peek"] > 1)
+    assert proxy.calls["/readyz"]
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+@pytest.mark.parametrize(("mode", "source"), [("allow", "fail_open"), ("deny", "fail_closed")])
+def test_failure_mode(connect, hangs, mode, source):
+    errors = []
+    with dead_address(hangs) as dead:
+        decision = connect(dead, timeout=0.05, failure_mode=mode, on_error=errors.append).check("api", "k")
+    assert (decision.allowed, decision.source, [decision.error]) == (mode == "allow", source, errors)
+
+
+def test_token(connect, tmp_path):
+    token = "a-token-for-checks-0123456789abcdef"
+    policies = [{"name": "api", "limits": [{"algorithm": "token_bucket", "rate": "5/s"}]}]
+    with start_node(tmp_path, {"http": {"check_tokens": [token]}, "policies": policies}) as node:
+        assert connect(node, token=token).check("api", "k")
+        with pytest.raises(RefusedError):
+            connect(node, failure_mode="allow").check("api", "k")
+
+
+def test_threads(node, key):
+    for client in (Client(node, **STRICT), Blocking(AsyncClient(node, **STRICT), asyncio.run)):
+        with ThreadPoolExecutor(8) as pool:
+            decisions = pool.map(client.check, ["api"] * 120, [key + type(client).__name__] * 120)
+            assert sorted(decision.remaining for decision in decisions if decision) == list(range(100))
+
+
+def test_forked_child_has_its_own_connection(connect, proxy, key):
+    client = connect(proxy.address)
+
+    def work():
+        own = client if isinstance(client, Client) else Blocking(client.client, asyncio.run)
+        own.check("api", key)
+        own.close()
+
+    client.check("api", key)
+    child = multiprocessing.get_context("fork").Process(target=work, daemon=True)
+    child.start()
+    child.join(PATIENCE)
+    assert (child.exitcode, client.check("api", key).remaining) == (0, 97)
+    assert proxy.ports[0] == proxy.ports[2] != proxy.ports[1]
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        *(("addresses", value) for value in ([], "a,", "ftp://a", "a:port", "http://user:password@a")),
+        *(("timeout", value) for value in (0, math.nan, "1s")),
+        ("failure_mode", "open"),
+        ("token", "a\nb"),
+        ("timeout_ms", 5),
+    ],
+)
+def test_bad_option(name, value):
+    with pytest.raises((TypeError, ValueError), match=name):
+        Client(**{name: value})

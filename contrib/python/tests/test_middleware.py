@@ -1,0 +1,179 @@
+import re
+import threading
+import time
+from contextlib import closing
+from http.client import IncompleteRead
+
+import fastapi
+import pytest
+from frameworks import FastAPISite
+from harness import PATIENCE, STRICT, begin, eventually, finish, send
+
+from murmurate import ASGIMiddleware, Client, MurmurateError, WSGIMiddleware, admission_of
+
+only_asgi = pytest.mark.parametrize("site", [FastAPISite], indirect=True)
+
+
+@pytest.fixture
+def options(site, proxy, key):
+    return {
+        "client": site.client([proxy.address] * 2, **STRICT),
+        "policy": "work",
+        "key": lambda _: key,
+        "charge": lambda _: {"costs": {"tokens": 100}},
+        "settle": True,
+    }
+
+
+def report(request, tokens):
+    admission_of(request).report(costs={"tokens": tokens})
+
+
+def use_seven(request, _):
+    report(request, 7)
+    return b"ok"
+
+
+def test_stream_renews_and_then_settles(site, options, proxy, usage):
+    done = threading.Event()
+
+    def handler(request, _):
+        report(request, 3)
+        yield b"lost: "
+        done.wait(PATIENCE)
+        report(request, 7)
+        yield str(admission_of(request).lost)
+
+    site.use(handler, options | {"policy": "brief"})
+    connection = begin(site.address)
+    eventually(lambda: proxy.calls["/v1/renew"] >= 3)  # the first lifetime has passed
+    assert send(site.address).status == 429
+    done.set()
+    assert finish(connection).body == "lost: False"
+    eventually(lambda: usage("brief"), [7, 0])
+
+
+def test_slot_is_free_when_the_response_arrives(site, options):
+    site.use(use_seven, options)
+    assert {send(site.address).status for _ in range(10)} == {200}
+
+
+def test_handler_raises(site, options, usage):
+    def handler(request, _):
+        report(request, 7)
+        raise RuntimeError
+
+    site.use(handler, options)
+    assert send(site.address).status == 500
+    assert usage("work") == [7, 0]
+
+
+def test_stream_fails(site, options, usage):
+    def handler(request, _):
+        yield b"chunk"
+        report(request, 7)
+        raise RuntimeError
+
+    site.use(handler, options)
+    with pytest.raises(IncompleteRead):
+        send(site.address)
+    eventually(lambda: usage("work"), [7, 0])
+
+
+def test_caller_aborts(site, options, usage):
+    def handler(request, _):
+        report(request, 7)
+        while True:
+            yield b"chunk"
+            time.sleep(0.01)
+
+    site.use(handler, options)
+    with closing(begin(site.address)) as connection, connection.getresponse() as response:
+        assert response.read(5) == b"chunk"
+    eventually(lambda: usage("work"), [7, 0])
+
+
+def test_first_report_after_the_response(site, options, usage):
+    seen = []
+    site.use(lambda request, _: seen.append(request) or b"ok", options)
+    send(site.address)
+    eventually(lambda: site.active, [])
+    assert usage("work") == [100, 0]
+    report(seen[0], 7)
+    eventually(lambda: usage("work"), [7, 0])
+
+
+def test_lost_answers(site, options, proxy, usage):
+    proxy.lose.update({"/v1/admit": 1, "/v1/settle": 5})
+    site.use(use_seven, options)
+    assert send(site.address).status == 200
+    eventually(lambda: proxy.calls["/v1/settle"], 6)
+    assert usage("work") == [7, 0]
+
+
+@pytest.mark.parametrize("chunked", [False, True])
+def test_handler_gets_the_whole_body(site, node, chunked):
+    site.use(lambda _, body: body, {"client": site.client(node, **STRICT), "policy": "login"})
+    for size in (0, 1, 65_535, 65_536, 65_537, 500_000):
+        body = ("0123456" * size)[:size]
+        assert send(site.address, "/", "POST", [("Content-Type", "application/json")], body, chunked).body == body
+
+
+def test_sends_only_what_policies_read(site, options, proxy, key):
+    site.use(lambda *_: b"ok", {"client": options["client"], "policy": "api"})
+    for remaining in ("99", "98"):
+        got = send(site.address, "/?secret", headers=[("X-Api-Key", key), ("Cookie", "secret")])
+        assert got.headers["ratelimit-remaining"] == remaining
+    assert proxy.calls == {"/v1/admit": 3}
+    assert b"secret" not in b"".join(proxy.bodies)
+
+
+def test_nesting(site, options, usage):
+    inner = {"client": options["client"], "policy": "api"}
+    site.use(use_seven, options, inner, inner | {"policy": "absent", "skip": lambda _: True})
+    headers = send(site.address).headers
+    assert sorted(re.findall('"(.*?)"', headers["ratelimit"])) == ["api", "work/slots", "work/tokens"]
+    assert headers["ratelimit-limit"].isdigit()
+    eventually(lambda: usage("work"), [7, 0])
+
+
+@only_asgi
+def test_caller_leaves_during_its_delay(site, options, usage):
+    site.use(lambda *_: b"ok", options | {"policy": "paced"})
+    send(site.address)
+    with closing(begin(site.address)):
+        eventually(lambda: usage("paced")[0], 200)
+    eventually(lambda: usage("paced")[0], 100)
+
+
+@only_asgi
+def test_websocket_holds_a_slot(site, options, usage):
+    site.use(None, options)
+
+    @site.app.websocket("/")
+    async def route(socket: fastapi.WebSocket):
+        await socket.accept()
+        report(socket.scope, 7)
+        await socket.receive()
+
+    headers = {
+        "Connection": "Upgrade",
+        "Upgrade": "websocket",
+        "Sec-WebSocket-Version": "13",
+        "Sec-WebSocket-Key": "A" * 22 + "==",
+    }.items()
+    with closing(begin(site.address, headers=headers)) as connection, connection.getresponse() as response:
+        assert (response.status, response.getheader("RateLimit-Remaining")) == (101, "0")
+        assert send(site.address, headers=headers).status == 429
+    eventually(lambda: usage("work"), [7, 0])
+
+
+def test_misuse(node):
+    with pytest.raises(TypeError, match="expected an AsyncClient"):
+        ASGIMiddleware(None, client=Client(node))
+    with pytest.raises(TypeError, match="unknown option polcy"):
+        WSGIMiddleware(None, client=Client(node), polcy="api")
+    with pytest.raises(TypeError, match="key: expected a function"):
+        WSGIMiddleware(None, client=Client(node), key="k")
+    with pytest.raises(MurmurateError, match="wrap the application"):
+        admission_of({})

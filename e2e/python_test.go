@@ -1,0 +1,30 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// The Python package passes its tests when it is built as a wheel and installed.
+func TestDeployPythonPackage(t *testing.T) {
+	deployment(t)
+	python := filepath.Join(filepath.Dir(find(t, "pytest")), "python3")
+	if exec.CommandContext(t.Context(), python, "-c", "import aiohttp, fastapi, flask, flit_core, pip, urllib3, uvicorn, wsproto").Run() != nil {
+		notInstalled(t, "one of the Python packages in .ci/install")
+	}
+	wheels, site := t.TempDir(), t.TempDir()
+	for _, args := range [][]string{
+		{"-m", "pip", "wheel", "--no-index", "--no-deps", "--no-build-isolation", "--wheel-dir", wheels, "."},
+		{"-m", "pip", "install", "--no-index", "--no-deps", "--find-links", wheels, "--target", site, "murmurate"},
+		{"-B", "-m", "pytest", "-p", "no:cacheprovider", "--basetemp", t.TempDir()},
+	} {
+		cmd := exec.CommandContext(t.Context(), python, args...)
+		cmd.Dir = "../contrib/python"
+		cmd.Env = append(os.Environ(), "E2E_PROGRAM="+program, "PYTHONPATH="+site)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+}
