@@ -4,12 +4,14 @@ import { inspect } from 'node:util';
 import type { Client } from './client.js';
 import { MurmurateError } from './errors.js';
 import { keepAlive } from './lease.js';
-import { isObject } from './transport.js';
+import { isObject, settlesWithin } from './transport.js';
 import type { Charge, Decision, Settlement } from './types.js';
 import type { Verdict } from './verdict.js';
 
 /** A receipt is settled once, and a handler can outlive its response. It counts as done after this long without a report. */
 const QUIET_MS = 1000;
+/** The longest that the end of a response waits for its release. */
+const RELEASE_WAIT_MS = 250;
 
 /** A request that the middleware has admitted. */
 export interface Admission {
@@ -51,6 +53,7 @@ export class OpenAdmission implements Admission {
   readonly #outer: OpenAdmission | undefined;
   readonly #stop = new AbortController();
   #reported: Charge | undefined;
+  #released: Promise<unknown> | undefined;
   #working = 0;
   #ended = false;
   #settleAt = 0;
@@ -104,17 +107,29 @@ export class OpenAdmission implements Admission {
     this.end(true);
   }
 
+  /** Frees the slot before the caller gets the end of its response, so that its next request is not denied. */
+  async beforeEnd(): Promise<void> {
+    if (this.#working > 0) await nextTurn(); // work often ends with its response
+    if (this.#working === 0) this.#release();
+    const released = this.#released && settlesWithin(this.#released, RELEASE_WAIT_MS);
+    await Promise.all([released, this.#outer?.beforeEnd()]);
+  }
+
+  #release(): void {
+    const { lease } = this.#verdict;
+    if (!lease || this.#released) return;
+    this.#stop.abort();
+    this.#released = this.#client.deliver('a release', () => this.#client.release(lease));
+  }
+
   #conclude(quietMs: number): void {
     if (!this.#ended || this.#working > 0) return;
-    const { lease, receipt } = this.#verdict;
-    if (lease && !this.#stop.signal.aborted) {
-      this.#stop.abort();
-      this.#client.deliver('a release', () => this.#client.release(lease));
-    }
+    const { receipt } = this.#verdict;
+    this.#release();
     this.#settleAt = performance.now() + quietMs;
     if (receipt && this.#settlement === 'open' && (this.#reported || quietMs > 0)) {
       this.#settlement = 'scheduled';
-      this.#client.deliver('a settlement', () => this.#settleWhenQuiet(receipt));
+      void this.#client.deliver('a settlement', () => this.#settleWhenQuiet(receipt));
     }
   }
 
@@ -127,7 +142,7 @@ export class OpenAdmission implements Admission {
     }
     this.#settlement = 'sent';
     const settlement = { receipt, ...this.#reported } as Settlement;
-    this.#client.deliver('a settlement', () => this.#client.settle(settlement));
+    void this.#client.deliver('a settlement', () => this.#client.settle(settlement));
   }
 }
 

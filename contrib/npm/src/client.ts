@@ -201,7 +201,7 @@ export class Client {
   }
 
   /** @internal Runs work that `close` waits for, and repeats it while no node answers. It logs a failure. */
-  deliver(what: string, work: () => Promise<unknown>): void {
+  deliver(what: string, work: () => Promise<unknown>): Promise<unknown> {
     const run = async (): Promise<unknown> => {
       let deadline: number | undefined;
       for (let waitMs = 100; ; waitMs = Math.min(waitMs * 2, 2000)) {
@@ -220,6 +220,7 @@ export class Client {
       })
       .finally(() => this.background.delete(done));
     this.background.add(done);
+    return done;
   }
 
   private post<T>(route: Route<T>, body: unknown): Promise<T> {

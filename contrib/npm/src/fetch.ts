@@ -9,11 +9,11 @@ export interface FetchOptions<Args extends unknown[]> extends MiddlewareOptions<
 
 /** Wraps a handler from Request to Response, and applies the nodes' policies. Further arguments are passed on. */
 export function fetchHandler<R extends Request, Rest extends unknown[]>(
-  { peer, ...options }: FetchOptions<[request: R, ...rest: Rest]>,
   handler: (request: R, ...rest: Rest) => Response | Promise<Response>,
+  { peer, ...options }: FetchOptions<[request: R, ...rest: Rest]>,
 ): (request: R, ...rest: Rest) => Promise<Response> {
+  if (typeof handler !== 'function') throw new TypeError('expected a handler, as in fetchHandler(handler, options)');
   const gate = new Gate(options);
-  if (typeof handler !== 'function') throw new TypeError('expected a handler, as in fetchHandler(options, handler)');
   return async (...args) => {
     const [request] = args;
     const { verdict, admission } = await gate.enter(describe(request, peer?.(...args)), args);
@@ -22,7 +22,9 @@ export function fetchHandler<R extends Request, Rest extends unknown[]>(
       return new Response(body && request.method !== 'HEAD' ? Buffer.from(body) : null, { status, headers });
     }
     try {
-      return respond(request, await handler(...args), verdict, admission);
+      const response = await handler(...args);
+      if (!response.body) await admission.beforeEnd();
+      return respond(request, response, verdict, admission);
     } catch (error) {
       admission.end(true);
       throw error;
@@ -73,7 +75,7 @@ function respond(request: Request, response: Response, verdict: Verdict, admissi
 }
 
 function watch(body: ReadableStream, request: Request, admission: OpenAdmission): ReadableStream {
-  const { readable, writable } = new TransformStream();
+  const { readable, writable } = new TransformStream({ flush: () => admission.beforeEnd() });
   const abort = (): void => {
     request.signal.removeEventListener('abort', abort);
     admission.end(false);

@@ -1,8 +1,10 @@
 import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import { Socket } from 'node:net';
 import { stringify, type ParsedUrlQueryInput } from 'node:querystring';
 import type { Readable } from 'node:stream';
 
+import { admissionOf, type OpenAdmission } from './admission.js';
 import type { Gate } from './gate.js';
 import { isObject } from './transport.js';
 import { isList, type Verdict } from './verdict.js';
@@ -39,7 +41,30 @@ export async function admit<R extends FrameworkRequest>(
   };
   const { verdict, admission } = await gate.enter(incoming, [request]);
   closed.addEventListener('abort', () => admission?.end(response.writableEnded));
+  if (verdict.lease && raw.httpVersionMajor === 1) {
+    holdEnd(response as ServerResponse, () => (admissionOf(request) as OpenAdmission).beforeEnd());
+  }
   return verdict;
+}
+
+/**
+ * Keeps what `end` writes in the socket's buffer until `ready` resolves. Postponing the call itself would
+ * make frameworks take the response for unsent. `end` undoes every cork, so `uncork` is disabled meanwhile.
+ */
+function holdEnd(response: ServerResponse, ready: () => Promise<void>): void {
+  const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
+  response.end = (...args: unknown[]) => {
+    const { socket } = response;
+    if (socket instanceof Socket) {
+      socket.cork();
+      socket.uncork = () => undefined;
+      void ready().then(() => {
+        Reflect.deleteProperty(socket, 'uncork');
+        while (socket.writableCorked > 0) socket.uncork();
+      });
+    }
+    return end(...args);
+  };
 }
 
 /** Returns a signal that is aborted when the response has been sent or the caller has left. */

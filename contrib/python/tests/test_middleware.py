@@ -132,7 +132,7 @@ def test_nesting(site, options, usage):
     inner = {"client": options["client"], "policy": "api"}
     site.use(use_seven, options, inner, inner | {"policy": "absent", "skip": lambda _: True})
     headers = send(site.address).headers
-    assert sorted(re.findall('"(.*?)"', headers["ratelimit"])) == ["api", "work/slots", "work/tokens"]
+    assert sorted(re.findall('"(.*?)"', headers["ratelimit"])) == ["api", "slots", "tokens"]
     assert headers["ratelimit-limit"].isdigit()
     eventually(lambda: usage("work"), [7, 0])
 

@@ -36,9 +36,9 @@ express().get('/:id', expressMiddleware({ client }), (req, res) => res.send(req.
 fastify().addHook('onRequest', fastifyHook({ client }));
 fastify({ http2: true }).addHook('preHandler', fastifyHook({ client, skip: (req) => req.url === '/health' }));
 fastify().get('/', { onRequest: fastifyHook({ client, key: (req: FastifyRequest) => req.hostname }) }, () => 'ok');
-export const GET = fetchHandler({ client, key: (req) => req.headers.get('x-api-key') }, () => new Response());
-await fetchHandler({ client }, (_, env: { name: string }) => new Response(env.name))(new Request(''), { name: 'a' });
-await fetchHandler({ client, key: (req) => req.url }, (_, id: string) => new Response(id))(new Request(''), 'a');
+export const GET = fetchHandler(() => new Response(), { client, key: (req) => req.headers.get('x-api-key') });
+await fetchHandler((_, env: { name: string }) => new Response(env.name), { client })(new Request(''), { name: 'a' });
+await fetchHandler((_, id: string) => new Response(id), { client, key: (req) => req.url })(new Request(''), 'a');
 
 // @ts-expect-error money as a float
 admissionOf({}).report({ amounts: { usd: 0.25 } });

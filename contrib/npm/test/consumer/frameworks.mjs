@@ -41,7 +41,7 @@ export const frameworks = {
   fetch(t, layers, handler) {
     const peer = (_, { incoming }) => incoming.socket.remoteAddress;
     const app = layers.reduceRight(
-      (inner, options) => fetchHandler({ ...options, peer }, inner),
+      (inner, options) => fetchHandler(inner, { ...options, peer }),
       async (request) => {
         const result = await handler(request, await request.text());
         return new Response(typeof result === 'string' ? result : ReadableStream.from(result));

@@ -81,7 +81,7 @@ export async function listen(t, handler) {
   await once(server, 'listening');
   const close = () => (server.close(), server.closeAllConnections());
   t.after(close);
-  return { address: `127.0.0.1:${server.address().port}`, close };
+  return { address: `127.0.0.1:${server.address().port}`, close, server };
 }
 
 /** Returns an address that refuses connections. */

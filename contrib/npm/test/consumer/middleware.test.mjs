@@ -5,6 +5,7 @@ import { connect as connectHTTP2 } from 'node:http2';
 import { connect as connectTCP } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, describe, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import express from 'express';
 import fastify from 'fastify';
@@ -63,6 +64,23 @@ function testFramework(serve) {
     finish.open();
     assert.equal((await response).body, 'chunk lost: false');
     await reaches(7, 0);
+  });
+
+  test('begins the release before the response is sent', async (t) => {
+    const [options, reaches] = metered(t, 'work');
+    const app = await serve(t, [options], () => 'ok');
+    let sent = false;
+    let sentFirst;
+    app.server.prependListener('request', (_, response) => response.on('finish', () => (sent = true)));
+    const release = options.client.release.bind(options.client);
+    options.client.release = async (lease) => {
+      await nextTurn();
+      sentFirst = sent;
+      return release(lease);
+    };
+    await send(app);
+    await reaches(100, 0);
+    assert.equal(sentFirst, false);
   });
 
   test('settles and releases if the handler throws', async (t) => {
@@ -138,7 +156,7 @@ function testFramework(serve) {
     const { client } = outer;
     const layers = [outer, { client, policy: 'keyed' }, { client, policy: 'absent', skip: () => true }];
     const { headers } = await send(await serve(t, layers, (request) => (report(request, 7), 'ok')));
-    assert.deepEqual(headers.ratelimit.match(/".*?"/g).sort(), ['"keyed"', '"work/slots"', '"work/tokens"']);
+    assert.deepEqual(headers.ratelimit.match(/".*?"/g).sort(), ['"keyed"', '"slots"', '"tokens"']);
     assert.match(headers['ratelimit-limit'], /^\d+$/);
     await reaches(7, 0);
   });
@@ -165,7 +183,7 @@ describe('middleware', { concurrency: 4 }, () => {
     const app = fastify({ http2: true })
       .addHook('onRequest', fastifyHook({ client: options.client, policy: 'login' }))
       .post('/', { preHandler: fastifyHook(options) }, async (request) => (report(request, 7), request.body.user));
-    const session = connectHTTP2(await app.listen({ host: '127.0.0.1' }));
+    const session = connectHTTP2(await app.listen({ host: '127.0.0.1', port: 0 }));
     t.after(() => (session.destroy(), app.close()));
     assert.equal(
       await text(session.request({ ':method': 'POST', 'content-type': 'application/json' }).end('{"user":"h2"}')),
@@ -190,7 +208,7 @@ describe('middleware', { concurrency: 4 }, () => {
   test('sends only the values that a policy reads, and remembers which', async (t) => {
     const client = connect(t, [node]);
     const admit = t.mock.method(client, 'admit');
-    const handler = fetchHandler({ client, policy: 'keyed' }, () => Response.redirect('http://127.0.0.1/'));
+    const handler = fetchHandler(() => Response.redirect('http://127.0.0.1/'), { client, policy: 'keyed' });
     const request = () => new Request('http://127.0.0.1/?secret', { headers: { 'x-api-key': 'k', cookie: 'secret' } });
     await handler(request());
     assert.equal((await handler(request())).headers.get('ratelimit-remaining'), '998');
@@ -199,14 +217,14 @@ describe('middleware', { concurrency: 4 }, () => {
   });
 
   test('charges once if an answer is lost, and repeats a settlement until close', async (t) => {
-    const failures = { '/v1/admit': 1, '/v1/settle': 3 };
+    const failures = { '/v1/admit': 1, '/v1/release': 2, '/v1/settle': 3 };
     const lossy = await proxy(t, node, (response, status, body) =>
       failures[response.req.url]-- > 0 ? response.destroy() : response.writeHead(status).end(body),
     );
     const [options, reaches] = metered(t, 'work', connect(t, [lossy, lossy]));
-    await fetchHandler(options, (request) => (report(request, 7), new Response()))(new Request('http://127.0.0.1/'));
+    await fetchHandler((request) => (report(request, 7), new Response()), options)(new Request('http://127.0.0.1/'));
     await options.client.close();
-    assert.deepEqual(failures, { '/v1/admit': -1, '/v1/settle': -1 });
+    assert.deepEqual(failures, { '/v1/admit': -1, '/v1/release': -1, '/v1/settle': -1 });
     await reaches(7, 0);
   });
 
@@ -223,7 +241,7 @@ describe('middleware', { concurrency: 4 }, () => {
     assert.throws(() => expressMiddleware({ client, key: 'a' }), /key: expected a function/);
     assert.throws(() => admissionOf({}), /add the middleware/);
     const reporting = (settle, charge) =>
-      fetchHandler({ client, policy: 'keyed', settle }, (r) => admissionOf(r).report(charge))(
+      fetchHandler((r) => admissionOf(r).report(charge), { client, policy: 'keyed', settle })(
         new Request('http://127.0.0.1/'),
       );
     await assert.rejects(reporting(false, { cost: 1 }), /settle: true/);
