@@ -4,7 +4,6 @@ import { Socket } from 'node:net';
 import { stringify, type ParsedUrlQueryInput } from 'node:querystring';
 import type { Readable } from 'node:stream';
 
-import { admissionOf, type OpenAdmission } from './admission.js';
 import type { Gate } from './gate.js';
 import { isObject } from './transport.js';
 import { isList, type Verdict } from './verdict.js';
@@ -41,8 +40,8 @@ export async function admit<R extends FrameworkRequest>(
   };
   const { verdict, admission } = await gate.enter(incoming, [request]);
   closed.addEventListener('abort', () => admission?.end(response.writableEnded));
-  if (verdict.lease && raw.httpVersionMajor === 1) {
-    holdEnd(response as ServerResponse, () => (admissionOf(request) as OpenAdmission).beforeEnd());
+  if (admission && verdict.lease && raw.httpVersionMajor === 1) {
+    holdEnd(response as ServerResponse, () => admission.beforeEnd());
   }
   return verdict;
 }
@@ -55,7 +54,8 @@ function holdEnd(response: ServerResponse, ready: () => Promise<void>): void {
   const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
   response.end = (...args: unknown[]) => {
     const { socket } = response;
-    if (socket instanceof Socket) {
+    // With nested middleware, the innermost waits for all.
+    if (socket instanceof Socket && !Object.hasOwn(socket, 'uncork')) {
       socket.cork();
       socket.uncork = () => undefined;
       void ready().then(() => {
