@@ -69,15 +69,16 @@ func (e *engine) prefetch(m *match) {
 }
 
 // decide returns each policy's decision on a request that stays in flight for duration.
-// They are valid until the next call.
+// They are valid until the next call. A cooldown that only covers the request has a part if it denies.
 func (e *engine) decide(now limiter.Instant, matches []match, duration time.Duration) (parts []part, admitted bool, err error) {
 	for len(e.parts) < len(matches) {
 		e.parts = append(e.parts, part{})
 	}
-	parts, admitted = e.parts[:len(matches)], true
+	parts, admitted = e.parts[:0], true
 	e.enforced, e.shadow = e.enforced[:0], e.shadow[:0]
-	for i := range parts {
-		p := &parts[i]
+	for i := range matches {
+		parts = parts[:len(parts)+1]
+		p := &parts[len(parts)-1]
 		p.match = &matches[i]
 		if p.Exempt || p.Unlimited || p.Blocked {
 			p.decision, _ = p.Uncounted()
@@ -85,9 +86,17 @@ func (e *engine) decide(now limiter.Instant, matches []match, duration time.Dura
 			continue
 		}
 		e.prepare(p, duration)
-		if p.Plan.Policy().Shadow {
+		switch {
+		case p.CooldownOnly:
+			if err := e.ask(now, p, false); err != nil {
+				return nil, false, err
+			}
+			if admitted = admitted && p.decision.Allowed; !p.decision.Denied() {
+				parts = parts[:len(parts)-1]
+			}
+		case p.Plan.Policy().Shadow:
 			e.shadow = append(e.shadow, p)
-		} else {
+		default:
 			e.enforced = append(e.enforced, p)
 		}
 	}
@@ -112,7 +121,7 @@ func (e *engine) prepare(p *part, duration time.Duration) {
 	n := len(p.call.Charges)
 	p.results = slices.Grow(p.results[:0], n)[:n]
 	e.unswept += n
-	if duration > 0 && p.Plan.Concurrency() {
+	if duration > 0 && p.Plan.Concurrency() && !p.CooldownOnly {
 		e.leases++
 		p.holdFor(limiter.LeaseID{Lo: e.leases}, duration)
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/murmurate/murmurate/internal/cli/limittext"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -114,36 +115,7 @@ func definition(l *limiter.Limit) string {
 	if l.Algorithm == limiter.Concurrency {
 		return number(l.Count) + " at once, concurrency"
 	}
-	text := number(l.Count)
-	if l.Unit != limiter.Requests {
-		text += " " + l.Unit.String()
-	}
-	text += "/" + period(l) + ", " + l.Algorithm.String()
-	if l.Burst > 0 {
-		text += ", burst " + number(l.Burst)
-	}
-	if l.Zone != nil && l.Zone != time.UTC {
-		text += ", " + l.Zone.String()
-	}
-	return text
-}
-
-func period(l *limiter.Limit) string {
-	if l.Calendar != 0 {
-		return [...]string{"minute", "hour", "day", "week", "month", "year"}[l.Calendar-limiter.Minute]
-	}
-	for _, unit := range []struct {
-		name   string
-		length time.Duration
-	}{{"d", 24 * time.Hour}, {"h", time.Hour}, {"min", time.Minute}, {"s", time.Second}} {
-		if l.Period == unit.length && unit.name != "d" { // "1d" is not the calendar's day
-			return unit.name
-		}
-		if l.Period%unit.length == 0 {
-			return fmt.Sprintf("%d%s", l.Period/unit.length, unit.name)
-		}
-	}
-	return l.Period.String()
+	return limittext.Describe(l, number, false)
 }
 
 // Notes lists what the policy's columns do not show, or is empty.
@@ -154,6 +126,7 @@ func (p *Policy) Notes() string {
 		what  string
 	}{
 		{p.Exempt, "exempt"}, {p.Blocked, "blocked"}, {p.Invalid, "invalid"}, {p.DeniedByOthers, "denied by other policies"},
+		{p.Covered, "denied by cooldown.covers"}, {p.OverSoftLimit, "over a soft limit"},
 		{p.Delayed, "delayed by up to " + (time.Duration(p.MaxDelayMS) * time.Millisecond).String()},
 	} {
 		if n.count > 0 {

@@ -79,9 +79,11 @@ func (m *matcher) match(record *accesslog.Record, out *matched) {
 	for i := range m.applied {
 		a := &m.applied[i]
 		one := match{Applied: *a, policy: m.indexes[a.Plan.Namespace()]}
-		if a.Key == string(policy.KeyGlobal) { // everybody shares the key, so it is no client
+		switch {
+		case a.Exempt, a.CooldownOnly: // see addCovered
+		case a.Key == string(policy.KeyGlobal): // everybody shares the key, so it is no client
 			one.client = out.addClient(m.addressKey(options))
-		} else if !a.Exempt {
+		default:
 			one.client = out.addClient(a.Key)
 		}
 		out.matches = append(out.matches, one)
@@ -108,6 +110,15 @@ func (m *matched) hash() {
 	}
 	for i := range m.clients {
 		m.clients[i] = newClientID(m.clients[i].key)
+	}
+}
+
+// addCovered gives a client to a match whose cooldown has denied a request that it does not count.
+// Until then, the policy has no part in the request.
+func (m *matched) addCovered(one *match) {
+	if one.Key != string(policy.KeyGlobal) {
+		one.client = m.addClient(one.Key)
+		m.clients[one.client] = newClientID(one.Key)
 	}
 }
 

@@ -58,7 +58,14 @@ func sourcesOf(p *policy.Policy) sources {
 	for _, c := range p.Counts {
 		all.addWritten(c.From)
 	}
+	for _, a := range p.Anchors {
+		all.addWritten(a.From)
+	}
+	all.addWritten(p.Prices.By)
 	all.addMatch(&p.Match)
+	if p.Cooldown.Covers != nil {
+		all.addMatch(p.Cooldown.Covers)
+	}
 	for i := range p.Exempt {
 		all.addMatch(&p.Exempt[i].Match)
 		all.addIf(p.Exempt[i].CIDR != "", policy.KeyIP, "")

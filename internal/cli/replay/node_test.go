@@ -80,6 +80,35 @@ policies:
     limits: [{algorithm: concurrency, count: 1}]
 `
 
+const planPolicies = `
+webhook: {url: "https://billing.invalid/hook", secret: "${WEBHOOK_SECRET}"}
+policies:
+  - name: budget
+    match: {path: /api/**}
+    cost: {named: [{name: input_tokens, default: 700}]}
+    limits: [{algorithm: quota, durable: false, rate: 0.005/day, unit: usd, starts_at: "03:50", notify_at: [80%]}]
+    prices:
+      by: header:X-Plan
+      per: 1M
+      default: small
+      sets: [{name: small, costs: {input_tokens: 0.15}}, {name: pro, costs: {input_tokens: 2.50}}]
+  - name: credits
+    limits:
+      - {name: included, algorithm: quota, durable: false, rate: 5/week, anchor: sunday, soft: true}
+      - {name: total, algorithm: quota, durable: false, rate: 100/lifetime}
+  - name: probes
+    match: {path: /healthz}
+    key: [ip]
+    cooldown: {for: [10s, 30s, 2min], forget_after: 3min, covers: {method: [GET]}}
+    limits: [{algorithm: sliding_log, rate: 1/min}]
+  - name: trial
+    shadow: true
+    match: {path: /search}
+    key: [header:X-Api-Key]
+    cooldown: {for: 20s, covers: {path: /**}}
+    limits: [{algorithm: sliding_log, rate: 3/min}]
+`
+
 // randomRecord draws a request from few enough values that limits are reached.
 func randomRecord(rng *rand.Rand) *accesslog.Record {
 	pick := func(values ...string) string { return values[rng.IntN(len(values))] }
@@ -190,6 +219,7 @@ func TestMatchesNode(t *testing.T) {
 	}{
 		{"default", "{}", askGateway, 100 * time.Millisecond},
 		{"gateway", gatewayPolicies, askGateway, 2 * time.Second},
+		{"plans", planPolicies, askGateway, 2 * time.Second},
 		{"leases", leasePolicies, askLease, 2 * time.Second},
 	} {
 		for seed := range seeds {
@@ -230,7 +260,7 @@ func compareWithNode(t *testing.T, cfg Config, newAsk asker, pace time.Duration,
 	for _, p := range testkit.Value(r.Report(0)).Policies {
 		replayed[p.Name+" allowed"], replayed[p.Name+" denied"] = p.Admitted, p.Denied-p.Invalid
 		for _, l := range p.Limits {
-			if l.Admitted == 0 || l.Denied == 0 {
+			if l.Admitted == 0 || l.Denied == 0 && !strings.HasSuffix(l.Definition, "soft") {
 				t.Errorf("the traffic does not exercise %+v", l)
 			}
 		}

@@ -50,6 +50,10 @@ type Policy struct {
 	// Blocked and Invalid are the parts of Denied that no limit decided.
 	Blocked int64 `json:"blocked"`
 	Invalid int64 `json:"invalid"`
+	// Covered is how many of Denied matched only cooldown.covers.
+	Covered int64 `json:"covered,omitempty"`
+	// OverSoftLimit is how many of Admitted left a soft limit exceeded.
+	OverSoftLimit int64 `json:"over_soft_limit,omitempty"`
 	// Delayed is how many of Admitted a leaky bucket told to wait.
 	Delayed       int64   `json:"delayed"`
 	MaxDelayMS    int64   `json:"max_delay_ms"`

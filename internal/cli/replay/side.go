@@ -75,6 +75,9 @@ func (s *side) decide(now limiter.Instant, m *matched, duration time.Duration) e
 	}
 	o.admitted = admitted
 	for i := range parts {
+		if parts[i].CooldownOnly {
+			m.addCovered(parts[i].match)
+		}
 		s.countPolicy(&parts[i])
 	}
 	s.result.Admitted += oneIf(admitted)
@@ -92,6 +95,7 @@ func (s *side) countPolicy(p *part) {
 	switch {
 	case d.Denied():
 		totals.Denied++
+		totals.Covered += oneIf(p.CooldownOnly)
 		totals.Blocked += oneIf(p.Blocked)
 		o.denials = append(o.denials, denial{p.client, p.policy, d.Shadow})
 		o.shadowDenied = o.admitted
@@ -102,9 +106,12 @@ func (s *side) countPolicy(p *part) {
 		totals.Admitted++
 		totals.Delayed += oneIf(d.Delay > 0)
 		totals.MaxDelayMS = max(totals.MaxDelayMS, d.Delay.Milliseconds())
+		over := false
 		for i := range d.Limits {
 			totals.Limits[i].Admitted++
+			over = over || d.Limits[i].Soft && d.Limits[i].Excess > 0
 		}
+		totals.OverSoftLimit += oneIf(over)
 	default:
 		totals.DeniedByOthers++
 	}

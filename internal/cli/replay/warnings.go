@@ -2,7 +2,9 @@ package replay
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -54,6 +56,10 @@ func costWarnings(set *policy.Set, p *policy.Policy) (warnings []string) {
 	plan := policy.NewPlan(p)
 	for i := range p.Limits {
 		l := &p.Limits[i]
+		if l.Unit == limiter.Money {
+			warnings = append(warnings, priceWarnings(p, plan.LimitName(i))...)
+			continue
+		}
 		takes := set.LimitCost(p.Name, l)
 		named := slices.IndexFunc(p.Cost.Named, func(c policy.NamedCost) bool { return c.Name == takes.Name })
 		if named < 0 {
@@ -72,4 +78,27 @@ func costWarnings(set *policy.Set, p *policy.Policy) (warnings []string) {
 			"log the cost, set %s to NAME, and map it with --field attr:NAME=FIELD", p.Name, plan.LimitName(i), setting))
 	}
 	return warnings
+}
+
+// priceWarnings warns if the log cannot give the price that a money limit of p is charged.
+func priceWarnings(p *policy.Policy, limit string) []string {
+	if len(p.Prices.Sets) == 0 {
+		return []string{fmt.Sprintf("policy %s: limit %s was charged nothing, because the policy has no prices and a log gives no amounts", p.Name, limit)}
+	}
+	unknown := make(map[string]policy.Amount)
+	for _, set := range p.Prices.Sets {
+		maps.Copy(unknown, set.Costs)
+	}
+	delete(unknown, limiter.Requests.String()) // a fee per call
+	for _, c := range p.Cost.Named {
+		if c.Attr != "" {
+			delete(unknown, c.Name)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("policy %s: the log does not give %s, so limit %s was charged for the default, or nothing; "+
+		"log each cost, add it to cost.named with attr: NAME, and map it with --field attr:NAME=FIELD",
+		p.Name, strings.Join(slices.Sorted(maps.Keys(unknown)), " or "), limit)}
 }
