@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -58,27 +57,27 @@ func (c *condition) appliesTo() string {
 }
 
 // countCell returns n, unless it depends on an unknown count.
-func (c *condition) countCell(n int64) string {
+func (c *condition) countCell(n string) string {
 	if c.CountFrom != "" {
 		return "unknown"
 	}
-	return strconv.FormatInt(n, 10)
+	return n
 }
 
 // usedCell is the cell under USED, which includes the excess.
-func usedCell(used *int64, excess int64) string {
+func usedCell(format func(int64) string, used *int64, excess int64) string {
 	if used == nil {
 		return "unknown"
 	}
-	return strconv.FormatInt(*used+excess, 10)
+	return format(*used + excess)
 }
 
 // excessNote returns a line about a limit that is exceeded, or nothing.
-func excessNote(name string, used *int64, excess int64) string {
+func excessNote(name string, u unit, used *int64, excess int64) string {
 	if excess == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s: %s used, %d over the limit\n", name, usedCell(used, excess), excess)
+	return fmt.Sprintf("%s: %s used, %s over the limit\n", name, usedCell(u.format, used, excess), u.format(excess))
 }
 
 // verdictFlags returns a line with the flags that give what the verdict depends on, if any.
@@ -151,16 +150,19 @@ type peekFlags struct {
 	counts countsFlag
 }
 
-// countsFlag is written like a costsFlag.
-type countsFlag struct{ costsFlag }
+// countsFlag is a list of counts, by limit. That of a money limit is an amount.
+type countsFlag map[string]any
 
-func (f *countsFlag) Type() string { return "counts" }
+func (f *countsFlag) Type() string   { return "counts" }
+func (f *countsFlag) String() string { return formatPairs(*f) }
 
 func (f *countsFlag) Set(s string) error {
-	if name, _, ok := strings.Cut(s, "="); !ok || !policy.ValidName(strings.TrimSpace(name)) {
-		return errors.New("write each count as LIMIT=N, such as month=5000")
-	}
-	return f.costsFlag.Set(s)
+	return addPairs(f, s, func(written string) (any, error) {
+		if n, err := policy.ParseSize(written); err == nil || !strings.Contains(written, ".") {
+			return n, err
+		}
+		return policy.ParseAmount(written)
+	}, "write each count as LIMIT=N, such as month=5000")
 }
 
 func (f *peekFlags) add(cmd *cobra.Command) {
@@ -184,13 +186,13 @@ func (f *peekFlags) peek(cmd *cobra.Command, args []string, c *client) (counters
 	}
 	var a answer
 	switch {
-	case t.key == "" || f.counts.costsFlag != nil:
+	case t.key == "" || f.counts != nil:
 		a, err = c.do(ctx, http.MethodPost, "/v1/peek", struct {
 			target
-			Key    string    `json:"key,omitempty"`
-			Tier   string    `json:"tier,omitempty"`
-			Counts costsFlag `json:"counts,omitempty"`
-		}{t, t.key, f.tier, f.counts.costsFlag})
+			Key    string     `json:"key,omitempty"`
+			Tier   string     `json:"tier,omitempty"`
+			Counts countsFlag `json:"counts,omitempty"`
+		}{t, t.key, f.tier, f.counts})
 	case !hasTier:
 		a, err = c.get(ctx, keyPath(t.Policy, t.key))
 	default:

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/cli/limittext"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -20,6 +20,7 @@ func newExplain(sh *shell) *cobra.Command {
 	var (
 		source config.Source
 		flags  requestFlags
+		cost   charge
 	)
 	cmd := &cobra.Command{
 		Use:   "explain METHOD URL",
@@ -30,12 +31,13 @@ or a full URL, and is used exactly as typed.
 
 The request is treated as the gateway endpoint treats it: a policy without a key
 counts it by the client's address. Gateways send no attributes and no body, so use
---attr and --data to see what the middleware would do.
+--attr and --data to see what the middleware would do, and --costs to see a price.
 
 Explain contacts no node. It counts nothing, and does not know the overrides that
 were set at run time.`,
 		Example: `  murmurate explain GET /search -H 'X-Api-Key: k1' --config murmurate.yaml
   murmurate explain POST https://example.com/login --ip 203.0.113.9 --data user=ana
+  murmurate explain POST /chat --attr team=red --attr model=small --costs input_tokens=700
   murmurate explain GET /reports --attr plan=pro -o json`,
 		Args: arguments("METHOD", "URL"),
 		RunE: action(func(cmd *cobra.Command, args []string) error {
@@ -51,7 +53,7 @@ were set at run time.`,
 				return err
 			}
 			sh.warn(cfg.Warnings())
-			e, err := explain(cfg, request)
+			e, err := explain(cfg, request, cost.named())
 			if err != nil {
 				return err
 			}
@@ -63,6 +65,7 @@ were set at run time.`,
 	cmd.Flags().StringArrayVar(&flags.attrs, "attr", nil, "add an attribute for attr:NAME, written `NAME=VALUE`; may be repeated")
 	cmd.Flags().StringVar(&flags.ip, "ip", exampleAddress, "the `ADDRESS` that the request comes from")
 	cmd.Flags().StringVarP(&flags.data, "data", "d", "", "the request's body for body:FIELD, as JSON or form `TEXT`")
+	cost.namedFlags(cmd)
 	return cmd
 }
 
@@ -87,7 +90,9 @@ type explainedPolicy struct {
 	Key         string           `json:"key,omitempty"`
 	KeyFrom     []string         `json:"key_from,omitempty"`
 	Cost        int64            `json:"cost,omitempty"`
-	Costs       costsFlag        `json:"costs,omitempty"` // by limit, instead of Cost
+	Costs       costsFlag        `json:"costs,omitempty"`   // by limit, instead of Cost
+	Amounts     amountsFlag      `json:"amounts,omitempty"` // by limit
+	PriceSet    string           `json:"price_set,omitempty"`
 	Rule        string           `json:"rule,omitempty"`
 	Exempt      bool             `json:"exempt,omitempty"`
 	Unlimited   bool             `json:"unlimited,omitempty"`
@@ -96,23 +101,34 @@ type explainedPolicy struct {
 	Tier        string           `json:"tier,omitempty"`
 	UnknownTier bool             `json:"unknown_tier,omitempty"`
 	Limits      []explainedLimit `json:"limits,omitempty"`
+	// Covered is set if the policy does not match, but denies the request during a cooldown of Key.
+	Covered bool `json:"covered,omitempty"`
+
+	cost, prices, cooldown string // for the text form
 }
 
 type explainedLimit struct {
-	Name      string `json:"name"`
-	Algorithm string `json:"algorithm"`
-	Limit     int64  `json:"limit"`
-	WindowMS  int64  `json:"window_ms"`
-	Burst     int64  `json:"burst,omitempty"`
-	Unit      string `json:"unit"`
+	Name      string    `json:"name"`
+	Algorithm string    `json:"algorithm"`
+	Limit     int64     `json:"limit"`
+	WindowMS  int64     `json:"window_ms"`
+	Burst     int64     `json:"burst,omitempty"`
+	Unit      string    `json:"unit"`
+	Soft      bool      `json:"soft,omitempty"`
+	NotifyAt  *[]string `json:"notify_at,omitempty"`
+	Anchor    int       `json:"anchor,omitempty"`
+	StartsAt  string    `json:"starts_at,omitempty"`
 
-	period string // as in a configuration; empty for a concurrency limit
+	description string
 }
 
-func explain(cfg *config.Config, r *typedRequest) (explanation, error) {
+func explain(cfg *config.Config, r *typedRequest, costs policy.Costs) (explanation, error) {
 	policies, err := cfg.PolicySet()
 	if err != nil {
 		return explanation{}, err
+	}
+	if err := policies.CheckCosts(costs, nil); err != nil {
+		return explanation{}, usagef("%v", err)
 	}
 	notes, err := r.configure(cfg)
 	if err != nil {
@@ -123,7 +139,7 @@ func explain(cfg *config.Config, r *typedRequest) (explanation, error) {
 	}
 	e := explanation{Method: r.Method(), Host: r.Host(), Path: r.Path(), IP: r.Addr().String(), Policies: []explainedPolicy{}, Notes: notes}
 	byAddress := policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: r.IPKey()})
-	for _, one := range policies.Explain(r, policy.MatchOptions{DefaultKey: byAddress}) {
+	for _, one := range policies.Explain(r, policy.MatchOptions{DefaultKey: byAddress, Costs: costs}) {
 		e.Policies = append(e.Policies, explainPolicy(&one))
 	}
 	return e, nil
@@ -132,7 +148,7 @@ func explain(cfg *config.Config, r *typedRequest) (explanation, error) {
 func explainPolicy(e *policy.Explanation) explainedPolicy {
 	switch {
 	case e.NoMatch != "":
-		return explainedPolicy{Policy: e.Policy, Because: e.NoMatch}
+		return explainedPolicy{Policy: e.Policy, Because: e.NoMatch, Covered: e.Applied.CooldownOnly, Key: e.Applied.Key}
 	case e.Err != nil:
 		return explainedPolicy{Policy: e.Policy, Because: e.Err.Error(), Invalid: true}
 	}
@@ -145,49 +161,76 @@ func explainPolicy(e *policy.Explanation) explainedPolicy {
 	if a.Exempt || a.Unlimited || a.Blocked {
 		return p
 	}
-	if costs := a.LimitCosts(); costs != nil {
-		p.Cost, p.Costs = 0, make(costsFlag)
-		for i, c := range costs {
-			p.Costs[a.Plan.Policy().Limits[i].Name] = c.Units
-		}
+	p.setCosts(a)
+	if q := a.Quote(); q != nil && q.Set != "" {
+		p.PriceSet, p.prices = q.Set, pricesText(q)
 	}
+	p.cooldown = cooldownText(a.Plan.Policy().Cooldown)
 	for i, l := range a.Plan.Policy().Limits {
-		p.Limits = append(p.Limits, explainedLimit{
-			Name: a.Plan.LimitName(i), Algorithm: l.Algorithm.String(), Limit: l.Count, WindowMS: policy.WindowOf(&l).Milliseconds(),
-			Burst: l.Burst, Unit: l.Counts().String(), period: periodText(&l),
-		})
+		p.Limits = append(p.Limits, explainLimit(a.Plan.LimitName(i), &l))
 	}
 	return p
 }
 
-// periodText returns l's period in a form that a configuration accepts.
-func periodText(l *limiter.Limit) string {
-	if l.Calendar != 0 {
-		return [...]string{"minute", "hour", "day", "week", "month", "year"}[l.Calendar-limiter.Minute]
+// setCosts sets what a charges to each limit.
+func (p *explainedPolicy) setCosts(a *policy.Applied) {
+	if a.LimitCosts() == nil {
+		p.cost = strconv.FormatInt(a.Cost, 10)
+		return
 	}
-	period := policy.WindowOf(l)
-	if period == 0 {
+	p.Cost, p.Costs, p.Amounts = 0, make(costsFlag), make(amountsFlag)
+	shown := make(map[string]string)
+	for i, c := range a.LimitCosts() {
+		l := &a.Plan.Policy().Limits[i]
+		p.Costs[l.Name], shown[cmp.Or(l.Name, p.Policy)] = c.Units, unit(l.UnitLabel()).format(c.Units)
+		if l.Unit == limiter.Money {
+			p.Amounts[l.Name] = policy.Amount(c.Units)
+		}
+	}
+	p.cost = formatPairs(shown)
+}
+
+func pricesText(q *policy.Quote) string {
+	prices := make(map[string]policy.Amount)
+	for _, item := range q.Items {
+		if item.Price != policy.NoPrice {
+			prices[item.Name] = item.Price
+		}
+	}
+	return fmt.Sprintf("%s: %s per %d", printable(q.Set), formatPairs(prices), q.Per)
+}
+
+// cooldownText lists the lengths of successive cooldowns. It returns "" if there are none.
+func cooldownText(c policy.Cooldown) string {
+	if c.For == 0 {
 		return ""
 	}
-	for _, unit := range []struct {
-		name   string
-		length time.Duration
-	}{{"d", 24 * time.Hour}, {"h", time.Hour}, {"min", time.Minute}, {"s", time.Second}} {
-		if period == unit.length {
-			return unit.name
-		}
-		if period%unit.length == 0 {
-			return fmt.Sprintf("%d%s", period/unit.length, unit.name)
-		}
+	var steps []string
+	for _, step := range c.Steps() {
+		steps = append(steps, limittext.Duration(step))
 	}
-	return period.String()
+	return strings.Join(steps, ", then ")
+}
+
+func explainLimit(name string, l *limiter.Limit) explainedLimit {
+	spec := policy.SpecOf(l)
+	e := explainedLimit{
+		Name: name, Algorithm: spec.Algorithm, Limit: l.Count, WindowMS: policy.WindowOf(l).Milliseconds(), Burst: l.Burst,
+		Unit: l.UnitLabel(), Soft: l.Soft, NotifyAt: spec.NotifyAt, Anchor: l.Anchor, StartsAt: spec.StartsAt,
+	}
+	if l.Algorithm == limiter.Concurrency {
+		e.description = fmt.Sprintf("%d concurrent requests", l.Count)
+	} else {
+		e.description = limittext.Describe(l, unit(e.Unit).number, true)
+	}
+	return e
 }
 
 func (e explanation) text(w *strings.Builder) {
 	fmt.Fprintf(w, "%s %s from %s\n", e.Method, printable(e.Host+e.Path), e.IP)
 	var others [][]string
 	for i := range e.Policies {
-		if p := &e.Policies[i]; p.Applies || p.Invalid {
+		if p := &e.Policies[i]; p.Applies || p.Invalid || p.Covered {
 			p.text(w)
 		} else {
 			others = append(others, []string{"  " + p.Policy, printable(p.Because)})
@@ -206,6 +249,10 @@ func (e explanation) text(w *strings.Builder) {
 }
 
 func (p *explainedPolicy) text(w *strings.Builder) {
+	if p.Covered {
+		fmt.Fprintf(w, "\n%s: does not count the request, but its cooldown covers it\n  key  %s\n", p.Policy, printable(p.Key))
+		return
+	}
 	fmt.Fprintf(w, "\n%s: matches%s\n", p.Policy, p.outcome())
 	if p.Invalid || p.Exempt {
 		return
@@ -221,11 +268,17 @@ func (p *explainedPolicy) text(w *strings.Builder) {
 	if p.UnknownTier {
 		rows = append(rows, []string{"  tier", "unknown, so no tier's limits apply"})
 	}
+	if p.prices != "" {
+		rows = append(rows, []string{"  prices", p.prices})
+	}
 	if len(p.Limits) > 0 {
-		rows = append(rows, []string{"  cost", cmp.Or(p.Costs.String(), strconv.FormatInt(p.Cost, 10))})
+		rows = append(rows, []string{"  cost", p.cost})
 	}
 	for i := range p.Limits {
-		rows = append(rows, []string{"  limit", p.Limits[i].String()})
+		rows = append(rows, []string{"  limit", p.Limits[i].Name + ": " + p.Limits[i].description})
+	}
+	if p.cooldown != "" {
+		rows = append(rows, []string{"  cooldown", p.cooldown})
 	}
 	table(w, rows)
 }
@@ -247,17 +300,6 @@ func (p *explainedPolicy) outcome() string {
 	}
 	if p.Shadow {
 		text += " (shadow mode: nothing is denied)"
-	}
-	return text
-}
-
-func (l *explainedLimit) String() string {
-	if l.period == "" {
-		return fmt.Sprintf("%s: %d concurrent requests", l.Name, l.Limit)
-	}
-	text := fmt.Sprintf("%s: %d %s/%s, %s", l.Name, l.Limit, l.Unit, l.period, l.Algorithm)
-	if l.Burst > 0 {
-		text += fmt.Sprintf(", burst %d", l.Burst)
 	}
 	return text
 }

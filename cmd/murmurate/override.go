@@ -65,10 +65,14 @@ Write a LIMIT as NAME=RATE, or as RATE if the policy has a single unnamed limit.
 It replaces the limit with that name; the policy's other limits still apply.
 Options follow after commas, as in minute=600/min,burst=50:
 
-  algorithm, align, timezone, anchor   default to those of the replaced limit
+  algorithm, align, timezone, anchor,  default to those of the replaced limit; write
+  starts_at, unit, soft, notify_at     them as in soft=true,notify_at=80%,100%
   burst                                is not inherited: without it, a token bucket
                                        holds the rate's count and a leaky bucket
                                        has no queue
+
+The rate and burst of a money limit are amounts in its currency. To top up a
+lifetime quota, set its new total.
 
 ` + targetHelp + `
 The command warns on standard error if no request can match KEY.
@@ -79,6 +83,8 @@ separately, not to the network as a whole.`,
 		Example: `  murmurate override set partner-1 --policy api --limit minute=600/min
   murmurate override set partner-1 --policy api --limit burst=200/s,burst=400 --limit day=1M/day --expires 7d
   murmurate override set partner-1 --policy api --limit burst=500/s --layer --expires 2h --note "product launch"
+  murmurate override set team-7 --policy llm --limit budget=499.50/month,anchor=15
+  murmurate override set customer-7 --policy credits --limit 8000/lifetime
   murmurate override set nightly-job --policy api --unlimited --expires 24h
   murmurate override set fp:9a1c0f5be2d34786a0b1c2d3e4f50617 --policy api --blocked
   murmurate override set --attr user=ana --ip 203.0.113.9 --policy login-guessing --unlimited --expires 1h

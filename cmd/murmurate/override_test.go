@@ -142,6 +142,7 @@ func TestLimitsAreReadAsWritten(t *testing.T) {
 	for _, text := range []string{
 		"600/1m", "minute=600/1m", "b=20/s,burst=40,algorithm=token_bucket",
 		"day=1000000/day,algorithm=fixed_window,align=calendar,timezone=America/Sao_Paulo,anchor=5",
+		"spend=0.25/s,burst=2.50,unit=usd", "5/week,anchor=sunday,starts_at=09:00,soft=true,notify_at=80%+150%", "8000/lifetime",
 	} {
 		spec, err := parseLimit(text)
 		if err != nil {

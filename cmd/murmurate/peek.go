@@ -38,7 +38,7 @@ In scripts, give --tier and --counts.`,
 				return err
 			}
 			if c.Source == limiter.SourceFailOpen.String() || c.Source == limiter.SourceFailClosed.String() {
-				return &unreachableError{fmt.Sprintf("the node that counts this key is unreachable (source %s); try again, or see murmurate members", c.Source)}
+				return c.unavailable("the node that counts this key is unreachable")
 			}
 			if err := sh.print(peeked{c, len(args) > 0}); err != nil || c.Allowed {
 				return err
@@ -66,10 +66,6 @@ func (p peeked) text(w *strings.Builder) {
 		p.usageText(w)
 	default:
 		p.decision.text(w)
-		for i := range p.Limits {
-			l := &p.Limits[i]
-			w.WriteString(excessNote(l.Name, l.Used, l.Excess))
-		}
 	}
 	w.WriteString(p.notes(noCounter) + p.verdictFlags(p.byKey))
 	if p.DependsOn == nil && len(p.Tiers) > 0 { // a node of an earlier release
@@ -86,7 +82,7 @@ func (p peeked) usageText(w *strings.Builder) {
 	rows := [][]string{{"LIMIT", "USED", "LEFT", "OF", "APPLIES TO"}}
 	for i := range p.InUse {
 		l := &p.InUse[i]
-		rows = append(rows, []string{l.Name, usedCell(l.Used, l.Excess), l.countCell(l.Remaining), l.countCell(l.Limit), l.appliesTo()})
+		rows = append(rows, []string{l.Name, usedCell(l.Unit.format, l.Used, l.Excess), l.countCell(l.Unit.format(l.Remaining)), l.countCell(l.Unit.format(l.Limit)), l.appliesTo()})
 	}
 	table(w, rows)
 }

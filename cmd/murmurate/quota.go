@@ -21,7 +21,8 @@ func newQuota(sh *shell) *cobra.Command {
 		Short: "Show how much of its quotas KEY has used",
 		Long: `Quota shows how much KEY has used of each quota in a policy, how much is left, and
 when the period ends in the quota's time zone. It charges nothing. The limits and
-overrides are those of the node that you ask.
+overrides are those of the node that you ask. Usage beyond a quota, which a soft
+quota allows, is shown below the table.
 Without --policy it uses the policy named "default", or the node's only policy.
 
 If the policy takes its key from requests, KEY also matches that form (for example
@@ -47,7 +48,7 @@ The exit code is 5 if the node that owns KEY is unreachable.`,
 			}
 			known := []string{limiter.SourceOwner.String(), limiter.SourceSketch.String(), limiter.SourceStandby.String(), limiter.SourceNone.String()} // a sketch counts no quota
 			if !slices.Contains(known, c.Source) {
-				return &unreachableError{fmt.Sprintf("the key's quota use is not known: the node that counts it is out of reach (source %s); try again, or see murmurate members", c.Source)}
+				return c.unavailable("the key's quota use is not known: the node that counts it is out of reach")
 			}
 			if err := sh.print(use); err != nil || sh.output == formatJSON {
 				return err
@@ -80,18 +81,24 @@ type quotaUse struct {
 }
 
 type usedQuota struct {
-	Limit  string    `json:"limit"`
-	Unit   string    `json:"unit"`
-	Used   *int64    `json:"used,omitempty"`   // nil: unknown
-	Excess int64     `json:"excess,omitempty"` // used beyond Of
-	Left   int64     `json:"left"`
-	Of     int64     `json:"of"`
-	Resets time.Time `json:"resets_at,omitzero"` // zero: the next call opens the period, or nobody knows
+	Limit    string    `json:"limit"`
+	Unit     unit      `json:"unit"`
+	Used     *int64    `json:"used,omitempty"`   // nil: unknown
+	Excess   int64     `json:"excess,omitempty"` // used beyond Of
+	Left     int64     `json:"left"`
+	Of       int64     `json:"of"`
+	Resets   time.Time `json:"resets_at,omitzero"` // zero: the next call opens the period, or nobody knows
+	Lifetime bool      `json:"lifetime,omitempty"`
+	Soft     bool      `json:"soft,omitempty"`
+	Money    *money    `json:"money,omitempty"`
 	condition
 }
 
 func newUsedQuota(l *limitOutcome, when condition) usedQuota {
-	return usedQuota{Limit: l.Name, Unit: l.Unit, Used: l.Used, Excess: l.Excess, Left: l.Remaining, Of: l.Limit, Resets: l.Resets, condition: when}
+	return usedQuota{
+		Limit: l.Name, Unit: l.Unit, Used: l.Used, Excess: l.Excess, Left: l.Remaining, Of: l.Limit, Resets: l.Resets,
+		Lifetime: l.ResetAfterMS < 0, Soft: l.Soft, Money: l.Money, condition: when,
+	}
 }
 
 // newQuotaUse is what d says of the quotas among its limits.
@@ -121,7 +128,8 @@ func newQuotaUse(d *counters) (quotaUse, error) {
 // blocks: no limit has counted it, and none lets it pass.
 func (d *decision) blocked() bool {
 	return len(d.Limits) > 0 && d.Source == limiter.SourceOwner.String() && !slices.ContainsFunc(d.Limits, func(l limitOutcome) bool {
-		return l.Used != nil || l.RetryAfterMS == 0 || l.ResetAfterMS != 0
+		mayBeSpent := l.ResetAfterMS < 0 && l.Algorithm == "" // only a lookup tells a spent lifetime quota from a block
+		return mayBeSpent || l.Used != nil || l.Cooling || l.RetryAfterMS == 0 || l.ResetAfterMS > 0
 	})
 }
 
@@ -149,7 +157,7 @@ func (u quotaUse) text(w *strings.Builder) {
 	table(w, rows)
 	for i := range u.Quotas {
 		q := &u.Quotas[i]
-		w.WriteString(excessNote(q.Limit, q.Used, q.Excess))
+		w.WriteString(excessNote(q.Limit, q.Unit, q.Used, q.Excess))
 	}
 	if u.tierUnknown {
 		w.WriteString(withoutTier(u.Tiers))
@@ -159,10 +167,13 @@ func (u quotaUse) text(w *strings.Builder) {
 func (q *usedQuota) cells() []string {
 	resets := "unknown"
 	switch {
+	case q.Lifetime:
+		resets = "never"
 	case !q.Resets.IsZero():
 		resets = q.Resets.Format(time.RFC3339)
 	case q.Used != nil:
 		resets = "with the next call"
 	}
-	return []string{q.Limit, usedCell(q.Used, q.Excess), q.countCell(q.Left), q.countCell(q.Of), q.Unit, resets}
+	number := q.Unit.number
+	return []string{q.Limit, usedCell(number, q.Used, q.Excess), q.countCell(number(q.Left)), q.countCell(number(q.Of)), q.Unit.name(), resets}
 }

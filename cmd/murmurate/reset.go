@@ -26,7 +26,7 @@ func newReset(sh *shell) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset (KEY | request flags | --all)",
 		Short: "Reset the counters of KEY, or of a whole policy",
-		Long: `Reset clears the counters and cooldowns of KEY in one policy, on whichever node
+		Long: `Reset clears the counters, cooldowns and pause of KEY in one policy, on whichever node
 holds them. This includes keys that the policy derives from requests, such as
 header:x-api-key=KEY, and the counters of tiers and overrides. It says so if there
 was no counter; the exit code is 0 then too. Without --policy it uses the policy
@@ -127,7 +127,7 @@ type resetKey struct{ counters }
 
 func (r resetKey) text(w *strings.Builder) {
 	if !r.missed() {
-		fmt.Fprintf(w, "reset: %d left of %d", r.Remaining, r.Limit)
+		w.WriteString("reset: " + r.left())
 		r.details(w)
 	}
 	w.WriteString(r.notes("no counter existed for this key, so nothing changed"))

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,7 +43,7 @@ const scriptsEnd = 2 * time.Minute
 var slowScripts = []string{"alone", "bench", "cluster", "demo", "reload", "targets", "tokens"}
 
 // TestScripts runs testdata/*.txtar. Besides testscript's own commands they
-// have exits, post, overspend, and those of node_test.go.
+// have exits, capture, post, overspend, and those of node_test.go.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -67,9 +68,23 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": exits, "node": node, "signal": signalNode, "logged": logged, "ended": ended,
-			"again": again, "begin": begin, "finish": finish, "post": post, "overspend": overspend,
+			"again": again, "begin": begin, "finish": finish, "post": post, "overspend": overspend, "capture": capture,
 		},
 	})
+}
+
+// capture sets a variable to the first group of a pattern in the last standard output:
+//
+//	capture NAME PATTERN
+func capture(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: capture NAME PATTERN")
+	}
+	found := regexp.MustCompile(args[1]).FindStringSubmatch(ts.ReadFile("stdout"))
+	if len(found) < 2 {
+		ts.Fatalf("no match for %s", args[1])
+	}
+	ts.Setenv(args[0], found[1])
 }
 
 // post sends JSON to a node, which must answer 200:

@@ -38,10 +38,14 @@ type targetFlags struct {
 	all                            bool   // likewise
 }
 
-// add adds the flags that describe a request.
+// add adds --policy and the flags that describe a request.
 func (f *targetFlags) add(cmd *cobra.Command, policyUsage string) {
+	cmd.Flags().StringVar(&f.policyName, "policy", "", policyUsage)
+	f.addRequest(cmd)
+}
+
+func (f *targetFlags) addRequest(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.policyName, "policy", "", policyUsage)
 	flags.StringVar(&f.ip, "ip", "", "the request's client `ADDRESS`")
 	flags.StringVar(&f.method, "method", "", "the request's `METHOD`")
 	flags.StringVar(&f.host, "host", "", "the request's `HOST`")

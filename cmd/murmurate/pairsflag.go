@@ -1,0 +1,43 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// addPairs adds the entries of a flag, NAME=VALUE separated by commas, to a map that may be nil.
+// usage is the error for an entry of another form.
+func addPairs[M ~map[string]V, V any](pairs *M, s string, parse func(string) (V, error), usage string) error {
+	if *pairs == nil {
+		*pairs = make(M)
+	}
+	for entry := range strings.SplitSeq(s, ",") {
+		name, written, ok := strings.Cut(entry, "=")
+		if name = strings.TrimSpace(name); !ok || !policy.ValidName(name) {
+			return errors.New(usage)
+		}
+		if _, twice := (*pairs)[name]; twice {
+			return fmt.Errorf("%s is given twice", name)
+		}
+		value, err := parse(written)
+		if err != nil {
+			return fmt.Errorf("%s %w", name, err)
+		}
+		(*pairs)[name] = value
+	}
+	return nil
+}
+
+// formatPairs writes pairs as addPairs reads them.
+func formatPairs[V any](pairs map[string]V) string {
+	var entries []string
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		entries = append(entries, fmt.Sprintf("%s=%v", name, pairs[name]))
+	}
+	return strings.Join(entries, ",")
+}
