@@ -24,7 +24,7 @@ export interface Target {
   key: string;
   label: string;
   tier?: string;
-  counts?: Record<string, number>;
+  counts?: Record<string, number | string>;
 }
 
 /** Report and its parts mirror internal/monitor/dashboard/report.go. */

@@ -7,6 +7,7 @@ import { extremeTests } from './extremes.js';
 import { formatTests } from './format.js';
 import { keyTests } from './keys.js';
 import { listenerTests } from './listeners.js';
+import { planTests } from './plans.js';
 
 const browser = await launchChromium();
 
@@ -17,4 +18,5 @@ describe('the dashboard', { concurrency: true }, () => {
   keyTests(browser);
   extremeTests(browser);
   listenerTests(browser);
+  planTests(browser);
 });

@@ -70,14 +70,52 @@ export const isFingerprint = (key) => /^fp:[0-9a-f]{32}$/.test(key);
 /** @type {Record<string, string>} */
 const singlePeriods = { '1s': 's', '1m': 'min', '1h': 'h' };
 
+/** @param {string} decimal An amount of money, such as "1249.50". It is never rounded. */
+const grouped = (decimal) => decimal.replace(/^\d+/, (digits) => whole.format(BigInt(digits)));
+
+/** @type {(millionths: number, currency: string) => string} */
+export function money(millionths, currency) {
+  const digits = String(millionths).padStart(7, '0');
+  return `${grouped(digits.slice(0, -6))}.${digits.slice(-6).replace(/0{1,4}$/, '')} ${currency.toUpperCase()}`;
+}
+
+/** @param {Limit} limit The API gives a rate for a money limit, and a count for any other. */
+export const isMoney = (limit) => limit.rate !== undefined;
+
+/**
+ * countFor converts a form's number for the API. Money stays text, so that it stays exact.
+ * @type {(limit: Limit, text: string) => string | number}
+ */
+export const countFor = (limit, text) => (isMoney(limit) ? text : Number(text));
+
+/** @param {Limit} limit Returns its count and its period, as an override accepts them. */
+function rateParts({ rate, count, period = '' }) {
+  const [amount, per] = rate?.split('/') ?? [String(count), period];
+  return [amount, singlePeriods[per] ?? per];
+}
+
 /** @param {Limit} limit Its rate as the configuration and an override accept it, such as "100/min". */
-export const rateOf = ({ count, period = '' }) => `${count}/${singlePeriods[period] ?? period}`;
+export const rateOf = (limit) => rateParts(limit).join('/');
 
 /** @param {Limit} limit */
-export function limitText({ algorithm, count: n, period = '', unit, burst }) {
-  if (algorithm === 'concurrency') return `${count(n)} at once`;
-  const amount = unit && unit !== 'requests' ? `${count(n)} ${unit}` : count(n);
-  return `${amount}/${singlePeriods[period] ?? period}${burst ? `, burst ${count(burst)}` : ''}`;
+export function limitText(limit) {
+  const { algorithm, unit = 'requests', burst, soft } = limit;
+  const [amount, per] = rateParts(limit);
+  /** @param {string | number} n */
+  const number = (n) => (isMoney(limit) ? grouped(String(n)) : count(Number(n)));
+  if (algorithm === 'concurrency') return `${number(amount)} at once`;
+  const label = unit === 'requests' ? '' : ` ${isMoney(limit) ? unit.toUpperCase() : unit}`;
+  return `${number(amount)}${label}/${per}${burst ? `, burst ${number(burst)}` : ''}${soft ? ', soft' : ''}`;
+}
+
+const weekdays = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
+
+/** @param {Limit} limit Says when its periods start, or is empty for the default. */
+export function startText(limit) {
+  const { anchor = 1, anchor_from: source, starts_at: time, timezone = 'UTC' } = limit;
+  const fixed = anchor !== 1 && (rateParts(limit)[1] === 'week' ? weekdays[Number(anchor) - 1] : `day ${anchor}`);
+  const day = source ? `the day in ${source}` : fixed;
+  return day || time ? `starts${day ? ` on ${day}` : ''}${time ? ` at ${time} ${timezone}` : ''}` : '';
 }
 
 /** @param {string} text The API's messages start in lower case and have no full stop. */

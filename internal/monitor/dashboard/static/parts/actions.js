@@ -4,7 +4,7 @@ import { call } from '../core/api.js';
 import { counters, overriddenKeys, overrides, policyNamed } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { duration, limitText, rateOf } from '../core/format.js';
+import { countFor, duration, isMoney, limitText, rateOf } from '../core/format.js';
 import { announce, FormDialog, openDialog } from './dialog.js';
 import { Choice, Field, Key, Notice, verbatim } from './widgets.js';
 
@@ -44,7 +44,7 @@ function confirmReset(target) {
   openDialog(html`
     <${FormDialog} heading="Reset this key?" verb="Reset key" danger onConfirm=${reset}>
       <${Subject} target=${target} />
-      <p>This clears its counters and cooldowns under every limit of the policy, including quotas. It cannot be undone. An override stays in force.</p>
+      <p>This clears its counters, cooldowns and pause under every limit of the policy, including quotas. It cannot be undone. An override stays in force.</p>
     <//>`);
 }
 
@@ -87,7 +87,7 @@ function LimitFields({ limit }) {
           ? html`<${Field} label="Slots"><input name="count ${name}" type="number" min="0" placeholder=${limit.count} /><//>`
           : html`<${Field} label="Rate"><input name="rate ${name}" placeholder=${rateOf(limit)} ...${verbatim} /><//>`}
         ${algorithm?.endsWith('_bucket') && html`
-          <${Field} label="Burst" hint="optional"><input name="burst ${name}" type="number" min="0" /><//>`}
+          <${Field} label="Burst" hint="optional"><input name="burst ${name}" type="number" min="0" step=${isMoney(limit) ? 'any' : 1} /><//>`}
       </div>
     </fieldset>`;
 }
@@ -102,7 +102,7 @@ function changedLimits(limits, field) {
     const [rate, count, burst] = ['rate', 'count', 'burst'].map((part) => field(`${part} ${name}`).trim());
     if (count) return [{ name, count: Number(count) }];
     if (!rate && !burst) return [];
-    return [{ name, rate: rate || rateOf(limit), burst: burst ? Number(burst) : undefined }];
+    return [{ name, rate: rate || rateOf(limit), burst: burst ? countFor(limit, burst) : undefined }];
   });
   if (changed.length === 0) throw new Error('Enter a new value for at least one limit.');
   return changed;

@@ -1,11 +1,14 @@
 /** @import { LimitResult } from '../../types.js' */
+import { policyNamed } from '../core/data.js';
 import { html } from '../core/dom.js';
-import { count, duration, none } from '../core/format.js';
+import { count, duration, exact, money, none } from '../core/format.js';
 import { Meter } from './widgets.js';
 
 /** @param {LimitResult} limit */
-function outlook({ allowed, retry_after_ms: retry, reset_after_ms: reset }) {
+function outlook({ allowed, cooling, retry_after_ms: retry, reset_after_ms: reset }) {
+  if (cooling && retry > 0) return `Paused or in a cooldown for ${duration(retry)}`;
   if (!allowed) return retry < 0 ? 'Denied until its override or limit changes' : `Admits again in ${duration(retry)}`;
+  if (reset < 0) return 'Never resets';
   return reset > 0 ? `Fully restored in ${duration(reset)}` : 'Unused';
 }
 
@@ -14,29 +17,40 @@ function conditionOf({ tiers, override }) {
   return override ? 'under an override' : tiers?.map((tier) => (tier === '-' ? 'without a tier' : `tier ${tier}`)).join(', ');
 }
 
+/** @param {LimitResult} limit Returns the thresholds that its policy has for it. */
+function thresholdsOf({ name }) {
+  const [policy, own] = name.split('/');
+  return policyNamed(policy)?.limits.find((limit) => !own || limit.name === own)?.notify_at;
+}
+
 /** @param {{limit: LimitResult, verdict: boolean}} props */
 function LimitState({ limit, verdict }) {
-  const { name, allowed, remaining, used, excess = 0, unit, count_from: source } = limit;
-  const condition = conditionOf(limit);
+  const { name, allowed, remaining, used, excess = 0, unit, soft, count_from: source } = limit;
+  const condition = [soft && 'soft', conditionOf(limit)].filter(Boolean).join(' · ');
   const title = html`<span class="name">${name}${condition && html`<span class="muted"> · ${condition}</span>`}</span>`;
-  const units = unit === 'bytes' || unit === 'tokens' ? ` ${unit}` : '';
+  const units = limit.money || unit === 'requests' || unit === 'concurrent-requests' ? '' : ` ${unit}`;
+  /** @param {number} n */
+  const number = (n) => (limit.money ? money(n, limit.money.currency) : (soft ? exact : count)(n)); // what is billed is not rounded
   if (source) {
-    return html`<li>${title}<b>${used === undefined ? none : count(used + excess)}${units} used</b><span class="note">Requests bring the count in ${source}.</span></li>`;
+    return html`<li>${title}<b>${used === undefined ? none : number(used + excess)}${units} used</b><span class="note">Requests bring the count in ${source}.</span></li>`;
   }
   // A bucket's burst can differ from its count.
   const capacity = used === undefined ? Math.max(limit.limit, remaining) : used + remaining;
   const share = allowed && limit.reset_after_ms === 0 ? 0 : capacity > 0 ? 1 - remaining / capacity : 1;
-  const spent = (used ?? 0) + excess;
+  const spent = used === undefined ? 0 : used + excess;
+  const overage = verdict && soft && excess > 0;
+  const thresholds = thresholdsOf(limit);
   const notes = [
-    spent > 0 && `${count(spent)} used`,
-    verdict && excess > 0 && `${count(excess)} over the limit`,
-    verdict ? outlook(limit) : `The limit is ${count(limit.limit)}`,
+    spent > 0 && `${number(spent)} used`,
+    verdict && !soft && excess > 0 && `${number(excess)} over the limit`,
+    verdict ? outlook(limit) : `The limit is ${number(limit.limit)}`,
+    thresholds && `The policy notifies at ${thresholds.join(', ')}`,
   ];
   return html`
     <li>
       ${title}
-      <b>${count(remaining)}${units} left</b>
-      <${Meter} share=${share} kind=${allowed || !verdict ? 'admitted' : 'denied'} />
+      <b>${number(overage ? excess : remaining)}${units} ${overage ? 'over' : 'left'}</b>
+      <${Meter} share=${share} kind=${verdict && !allowed ? 'denied' : overage ? 'warning' : 'admitted'} />
       <span class="note">${notes.filter(Boolean).join(' · ')}</span>
     </li>`;
 }

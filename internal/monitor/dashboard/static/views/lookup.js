@@ -3,7 +3,7 @@
 import { counters, overrides, policies, policyNamed, selected, selectTarget, top } from '../core/data.js';
 import { Component, html, submitted, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { sentence } from '../core/format.js';
+import { countFor, isMoney, sentence } from '../core/format.js';
 import { Loaded } from '../parts/access.js';
 import { KeyActions, OverrideFacts, overridesOf } from '../parts/actions.js';
 import { LimitStates } from '../parts/limits.js';
@@ -46,7 +46,7 @@ function Limits({ decision: { limits, depends_on: unknown = [], in_use: inUse = 
 /** @param {{target: Target, decision: Decision}} props */
 function Counters({ target, decision }) {
   const { hint, tier } = decision;
-  const caveat = caveats[decision.source];
+  const caveat = decision.detail ? sentence(decision.detail) : caveats[decision.source];
   return html`
     <dl class="facts">
       <dt>Policy</dt><dd>${target.policy}</dd>
@@ -78,16 +78,17 @@ function TierChoice({ target }) {
 /** @param {{target: Target}} props Nor does it say which counts they bring. */
 function CountFields({ target }) {
   const limits = policyNamed(target.policy)?.limits.filter((limit) => limit.count_from) ?? [];
-  return limits.map(({ name = target.policy, count_from: source }) => {
+  return limits.map((limit) => {
+    const { name = target.policy, count_from: source } = limit;
     /** @param {Event} event */
     function enter(event) {
-      const counts = { ...target.counts, [name]: Number(valueOf(event)) };
+      const counts = { ...target.counts, [name]: countFor(limit, valueOf(event)) };
       if (!valueOf(event)) delete counts[name];
       selectTarget({ ...target, counts });
     }
     return html`
       <${Field} key=${JSON.stringify([target.policy, target.key, name])} label="Count of ${name}" hint=${source}>
-        <input type="number" min="0" defaultValue=${target.counts?.[name] ?? ''} onChange=${enter} />
+        <input type="number" min="0" step=${isMoney(limit) ? 'any' : 1} defaultValue=${target.counts?.[name] ?? ''} onChange=${enter} />
       <//>`;
   });
 }

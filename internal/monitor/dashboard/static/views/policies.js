@@ -1,7 +1,7 @@
 /** @import { Match, Policy, PolicyUse, Report, Series } from '../../types.js' */
 import { describeLabel, period, policies, selectPolicy } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
-import { count, limitText, percent, plural } from '../core/format.js';
+import { count, limitText, percent, plural, startText } from '../core/format.js';
 import { firstStep, peak, resample, totals } from '../core/series.js';
 import { Loaded } from '../parts/access.js';
 import { Badge, Card, Empty, Paged, verbatim } from '../parts/widgets.js';
@@ -63,13 +63,27 @@ function Use({ use, first }) {
     </div>`;
 }
 
+/** @param {{prices: NonNullable<Policy['prices']>}} props */
+const Prices = ({ prices: { by, per, default: fallback, sets } }) => html`
+  <details>
+    <summary>${plural(sets.length, 'set')}${by && html` <span class="muted">by</span> <code>${by}</code>`} <span class="muted">per ${plural(per || 1, 'unit')}</span></summary>
+    ${sets.map(({ name, costs }) => html`
+      <div><b>${name}</b>${name === fallback && ' (default)'}: ${Object.entries(costs).map((cost) => cost.join(' ')).join(', ')}</div>`)}
+  </details>`;
+
+/** @param {NonNullable<Policy['cooldown']>} cooldown */
+function cooldownText({ for: first, then = [], forget_after: quiet, covers }) {
+  const notes = [quiet && `starts over after ${quiet}`, covers && `covers ${conditions(covers).join(' ') || 'every request'}`].filter(Boolean);
+  return `cooldown of ${[first, ...then].join(', then ')}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
+}
+
 /** @param {{policy: Policy, use?: PolicyUse}} props */
 function Rules({ policy, use }) {
   const match = conditions(policy.match ?? {});
   /** @param {string} [name] */
   const denials = (name) => use?.limits.find((l) => l.name === name)?.denied;
   const extras = [
-    policy.cooldown && `cooldown of ${policy.cooldown.for}`,
+    policy.cooldown && cooldownText(policy.cooldown),
     policy.exempt?.length && plural(policy.exempt.length, 'exemption'),
     policy.overrides && plural(policy.overrides, 'override'),
   ].filter(Boolean);
@@ -83,13 +97,20 @@ function Rules({ policy, use }) {
       <dd>
         ${policy.limits.map((limit) => {
           const denied = denials(limit.name);
+          const notes = [
+            limit.algorithm?.replace('_', ' '),
+            startText(limit),
+            limit.notify_at && `notifies at ${limit.notify_at.join(', ')}`,
+            denied && `${count(denied)} ${policy.shadow ? 'would be denied' : 'denied'}`,
+          ];
           return html`
             <div>
               ${limit.name !== policy.name && `${limit.name}: `}<b>${limitText(limit)}</b>
-              <span class="muted"> ${limit.algorithm?.replace('_', ' ')}${denied ? ` · ${count(denied)} ${policy.shadow ? 'would be denied' : 'denied'}` : ''}</span>
+              <span class="muted"> ${notes.filter(Boolean).join(' · ')}</span>
             </div>`;
         })}
       </dd>
+      ${policy.prices && html`<dt>Prices</dt><dd><${Prices} prices=${policy.prices} /></dd>`}
       ${policy.tiers && html`<dt>Tiers</dt><dd>${policy.tiers.sets.map((tier) => tier.name).join(', ')} <span class="muted">by</span> <code>${policy.tiers.by}</code></dd>`}
       ${extras.length > 0 && html`<dt>Also</dt><dd>${extras.join(', ')}</dd>`}
     </dl>`;

@@ -83,6 +83,7 @@ function Matched({ match, decision, own }) {
         <h3>${policy}</h3>
         ${policyNamed(policy)?.shadow && html`<${Badge} tone="shadow">Shadow<//>`}
         ${needsKey(match) && html`<${Badge} tone="warning">Needs a key<//>`}
+        ${match.covered && html`<${Badge}>Cooldown only<//>`}
         ${match.exempt && html`<${Badge}>Exempt<//>`}
         ${match.unlimited && html`<${Badge}>Unlimited<//>`}
         ${match.blocked && html`<${Badge} tone="critical">Blocked<//>`}
@@ -92,6 +93,8 @@ function Matched({ match, decision, own }) {
         ${from && html`<dt>From</dt><dd>${from.join(', ')}</dd>`}
         ${tier && html`<dt>Tier</dt><dd>${tier}${match.unknown_tier && ' (not defined)'}</dd>`}
         ${rule && html`<dt>Rule</dt><dd>${rule}</dd>`}
+        ${match.price_set && html`<dt>Prices</dt><dd>${match.price_set}</dd>`}
+        ${match.anchors && html`<dt>Starts on</dt><dd>${Object.entries(match.anchors).map(([name, day]) => `${name}: day ${day}`).join(', ')}</dd>`}
         ${(match.cost ?? 1) > 1 && html`<dt>Cost</dt><dd>${match.cost}</dd>`}
       </dl>
       ${limits.length > 0 && html`<${LimitStates} limits=${limits} />`}
@@ -101,7 +104,7 @@ function Matched({ match, decision, own }) {
 /** @param {{answer: Explained, own?: Map<string, Decision>}} props */
 function Answer({ answer, own }) {
   const explained = answer.explain ?? [];
-  const matched = explained.filter((policy) => policy.applies || needsKey(policy));
+  const matched = explained.filter((policy) => policy.applies || policy.covered || needsKey(policy));
   const others = explained.filter((policy) => !matched.includes(policy));
   const decision = 'error' in answer ? undefined : answer;
   return html`
