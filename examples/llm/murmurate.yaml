@@ -1,0 +1,14 @@
+node: {data_dir: data/llm}
+policies:
+  - name: llm
+    key: [attr:team]
+    require_key: true
+    limits:
+      - {name: requests, algorithm: token_bucket, rate: 500/min}
+      - {name: budget, algorithm: quota, rate: 249.50/month, unit: usd, notify_at: [80%, 100%]}
+    prices:
+      by: attr:model
+      per: 1M
+      sets:
+        - {name: small, costs: {input_tokens: 0.15, output_tokens: 0.60}}
+        - {name: large, costs: {input_tokens: 3, output_tokens: 15}}
