@@ -16,13 +16,18 @@ import (
 
 var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 
-// Every example of the page on policies can be pasted as it is.
+// Every example of the pages on policies and plans can be pasted as it is.
 func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/reference/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	plans, err := os.ReadFile("../docs/reference/plans.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = append(page, plans...)
 	blocks := yamlBlock.FindAllSubmatch(page, -1)
 	if len(blocks) < 8 {
 		t.Errorf("only %d examples", len(blocks))
@@ -44,7 +49,8 @@ func TestPolicyExamplesOfTheDocumentation(t *testing.T) {
 		if name := path[strings.LastIndexByte(path, '.')+1:]; !strings.Contains(string(page), "`"+name) {
 			t.Errorf("%s is not explained", path)
 		}
-		if limits := strings.Index(path, ".limits."); limits > len("policies") || strings.HasPrefix(path, "policies.exempt.") {
+		if limits := strings.Index(path, ".limits."); limits > len("policies") || strings.HasPrefix(path, "policies.exempt.") ||
+			strings.HasPrefix(path, "policies.cooldown.covers.") {
 			continue // are as those of a policy, and as match
 		}
 		if !written[path] {
