@@ -22,6 +22,9 @@ func TestPlansSurvive(t *testing.T) {
 	t.Parallel()
 	for name, transition := range transitions {
 		t.Run(name, func(t *testing.T) {
+			if name != "failover" && name != "backup" {
+				testkit.FullOnly(t)
+			}
 			runPlans(t, 3, billingPolicies, func(t *testing.T, c *planCluster) {
 				c.setCount("llm", 300_000_000)
 				c.setCount("weekly", 200)

@@ -37,19 +37,18 @@ func (e *Engine) Preview(ctx context.Context, r policy.Request) (d policy.Decisi
 	if r.Peek && r.Receipt { // the cost is charged at settlement, so one free unit is enough
 		r.Cost, r.Costs = 1, nil
 	}
-	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), lookup: true}
+	a := action{op: limiter.Peek, byFingerprint: acceptsFingerprint(&r), waiting: true}
 	r.Peek, r.Receipt = true, false
 	_ = e.run(ctx, a, &r, &d)
 	return d
 }
 
-// action says what a check does to the counters of its request.
+// action says what a check does to the counters of its request. A fifth field would keep the
+// compiler from holding it in registers.
 type action struct {
 	op limiter.Op
 	// byFingerprint is set if the request's key may be a fingerprint.
 	byFingerprint bool
-	// lookup is set if the request only selects counters, and so needs no price.
-	lookup bool
 	// waiting is set if the caller will retry, so a denial starts no cooldown.
 	waiting bool
 	// payLater is set if the check takes only concurrency slots. Its settlement charges the
@@ -66,7 +65,14 @@ func actionOf(r *policy.Request) action {
 }
 
 // chargesNow reports whether an admitted request is charged at once.
-func (a action) chargesNow() bool { return a.op != limiter.Peek && !a.payLater && !a.lookup }
+func (a action) chargesNow() bool {
+	return (a.op == limiter.Take || a.op == limiter.Acquire) && !a.payLater
+}
+
+// isLookup reports whether r only selects counters, and so needs no price.
+func (a action) isLookup(r *policy.Request) bool {
+	return a.op == limiter.Reset || a.op == limiter.Pause || a.waiting && a.op == limiter.Peek && !r.Receipt
+}
 
 // check is the state of one request while it is decided. The request is passed beside it,
 // because a pointer in pooled memory would move every request to the heap.
@@ -143,7 +149,9 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 		}
 	}
 	o := e.options.Overrides.MatchOptions(c.byFingerprint)
-	o.Lookup = c.lookup
+	if c.isLookup(r) {
+		o.Lookup = true
+	}
 	c.applied, err = e.policies().Apply(c.applied[:0], r, o)
 	if err != nil {
 		e.noteRefusal(r, err)

@@ -17,7 +17,7 @@ func (e *Engine) Pause(ctx context.Context, r policy.Request, length time.Durati
 	// r may be the request of a check. Only what selects its counters matters.
 	r.Peek, r.Receipt, r.ID, r.Cost, r.Costs = true, false, "", 0, nil
 	r.TTL = min(length, limiter.MaxPause)
-	err = e.run(ctx, action{op: limiter.Pause, lookup: true}, &r, &d)
+	err = e.run(ctx, action{op: limiter.Pause}, &r, &d)
 	return d, err
 }
 

@@ -133,7 +133,7 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
 		var d policy.Decision
-		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true, lookup: true}, &l.request, &d); err != nil {
+		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request, &d); err != nil {
 			return d, err
 		}
 		for _, p := range e.partsFor(limiter.Reset, l, e.otherLimits(l)) {
