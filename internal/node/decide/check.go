@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -148,11 +147,11 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 			return err
 		}
 	}
-	o := e.options.Overrides.MatchOptions(c.byFingerprint)
-	if c.isLookup(r) {
-		o.Lookup = true
+	if c.op != limiter.Take && c.isLookup(r) {
+		c.applied, err = e.lookUp(c.applied[:0], r, c.byFingerprint)
+		return err
 	}
-	c.applied, err = e.policies().Apply(c.applied[:0], r, o)
+	c.applied, err = e.policies().Apply(c.applied[:0], r, e.options.Overrides.MatchOptions(c.byFingerprint))
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
@@ -278,18 +277,17 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		*d = combine(r, each)
 	}
 	for _, p := range c.counted {
-		if p.err != nil {
-			e.publishLate(e.eventSourceOf(p), p.err)
-			err = cmp.Or(err, p.err)
-			continue
-		}
-		e.noteTimely(p)
-		if p.crossed() {
-			e.publish(e.eventSourceOf(p), p.results)
+		if p.err == nil {
+			e.noteTimely(p)
+		} else if err == nil {
+			err = p.err
 		}
 	}
-	if !d.Allowed || !c.chargesNow() {
-		clearAmounts(d)
+	if err != nil || hasDetails(d) {
+		e.publishChecked(c)
+		if !d.Allowed || !c.chargesNow() {
+			clearAmounts(d)
+		}
 	}
 	if c.receipt != nil && d.Allowed {
 		d.Receipt = e.signReceipt(c)
@@ -301,6 +299,16 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		return checkIDReuse(d, err)
 	}
 	return err
+}
+
+// hasDetails reports whether a limit of d may count money or have crossed a threshold.
+func hasDetails(d *policy.Decision) bool {
+	for i := range d.Limits {
+		if d.Limits[i].Details != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // combine merges the decisions of all policies that apply to r. Those of exempt and unlimited

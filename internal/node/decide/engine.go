@@ -92,13 +92,19 @@ func (e *Engine) policies() *policy.Set { return e.options.Policies.Load() }
 // Apply returns the policies that match r, with the run-time overrides in force. r needs no price.
 // If byFingerprint is set, r's key may be a fingerprint. The error is a policy.ErrInput.
 func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
+	applied, err := e.lookUp(nil, r, byFingerprint)
+	return withoutCovering(applied), err
+}
+
+// lookUp is like Apply, but appends to buf and includes the policies that only cover r.
+func (e *Engine) lookUp(buf []policy.Applied, r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
 	o := e.options.Overrides.MatchOptions(byFingerprint)
 	o.Lookup = true
-	applied, err := e.policies().Apply(nil, r, o)
+	applied, err := e.policies().Apply(buf, r, o)
 	if err != nil {
 		e.noteRefusal(r, err)
 	}
-	return withoutCovering(applied), err
+	return applied, err
 }
 
 // closed reports whether the node has closed.

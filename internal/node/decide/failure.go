@@ -15,8 +15,7 @@ import (
 // failClosedRetry is the RetryAfter of a denial that was not counted.
 const failClosedRetry = time.Second
 
-// failureMode returns what decides r if the owner does not. A durable limit has a share only
-// if it is not conserved, and either the mode is Share or all durable limits are soft.
+// failureMode returns what decides r if the owner does not; see also durableDefault.
 func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 	m := a.Plan.OnUnreachable()
 	if r.OnUnreachable != nil {
@@ -25,14 +24,16 @@ func failureMode(a *policy.Applied, r *policy.Request) policy.Unreachable {
 	if m == policy.Share && conserves(a, r) {
 		m = policy.Local
 	}
-	if m == policy.Local && a.Plan.Durable() {
-		hard := func(l limiter.Limit) bool { return l.Durable && !l.Soft }
-		if !conserves(a, r) && !slices.ContainsFunc(a.Plan.Policy().Limits, hard) {
-			return policy.Share
-		}
+	return m
+}
+
+// durableDefault returns the failure mode that replaces Local for a call with durable limits. They
+// get a share only if all of them are soft, and are not conserved.
+func durableDefault(call *limiter.Call) policy.Unreachable {
+	if call.Conserve || slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable && !c.Limit.Soft }) {
 		return policy.Deny
 	}
-	return m
+	return policy.Share
 }
 
 // conserves reports whether the limits of a must hold across a network split.

@@ -55,7 +55,9 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	if c.op == limiter.Pause {
 		call.TTL = r.TTL
 	}
-	p.mode = failureMode(p.applied, r)
+	if p.mode = failureMode(p.applied, r); p.mode == policy.Local && p.applied.Plan.Durable() {
+		p.mode = durableDefault(call)
+	}
 	p.results = append(p.results[:0], make([]limiter.Result, len(charges))...)
 }
 

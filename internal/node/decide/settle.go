@@ -114,7 +114,8 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		parts[i].err = asks[j].Err
 	}
 	for i := range parts { // even if another part has failed, because a repeat crosses nothing
-		e.publishSettled(&parts[i])
+		s := &parts[i]
+		e.publish(eventSource{s.plan.Policy(), s.part.Subject, s.part.Client}, s.results, s.err)
 	}
 	if err := settlementError(parts); err != nil {
 		return policy.Decision{}, err
@@ -130,16 +131,6 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		}
 	}
 	return policy.Combine(decisions[0], decisions[1:]...), nil
-}
-
-// publishSettled sends the events of the thresholds that s has crossed.
-func (e *Engine) publishSettled(s *settlement) {
-	source := eventSource{policy: s.plan.Policy(), subject: s.part.Subject, client: s.part.Client}
-	if s.err != nil {
-		e.publishLate(source, s.err)
-	} else {
-		e.publish(source, s.results)
-	}
 }
 
 // logCappedDebt warns about each bucket that a settlement has taken to the debt cap.

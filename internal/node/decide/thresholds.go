@@ -25,9 +25,13 @@ type eventSource struct {
 	client  receipt.Client // zero if the call causes no events
 }
 
-// eventSourceOf returns the source of the events of p's call.
-func (e *Engine) eventSourceOf(p *part) eventSource {
-	return eventSource{policy: p.applied.Plan.Policy(), subject: p.call.Subject, client: e.eventClient(p)}
+// publishChecked sends the events of the thresholds that the calls of c have crossed.
+func (e *Engine) publishChecked(c *check) {
+	for _, p := range c.counted {
+		if p.err != nil || p.crossed() {
+			e.publish(eventSource{p.applied.Plan.Policy(), p.call.Subject, e.eventClient(p)}, p.results, p.err)
+		}
+	}
 }
 
 // eventClient returns what events say about the key of p. It is zero if p has no thresholds.
@@ -42,9 +46,16 @@ func (e *Engine) eventClient(p *part) (c receipt.Client) {
 	return c
 }
 
-// publish sends an event for each threshold that the results report.
-func (e *Engine) publish(s eventSource, results []limiter.Result) {
+// publish sends an event for each threshold that the results report. If the call has failed with
+// err, it uses those of the owner's late answer, once that arrives.
+func (e *Engine) publish(s eventSource, results []limiter.Result, err error) {
 	if s.client == (receipt.Client{}) {
+		return
+	}
+	if err != nil {
+		if late, ok := errors.AsType[*latecall.Error](err); ok {
+			late.OnFinish(func() { e.publish(s, late.Results, nil) })
+		}
 		return
 	}
 	for i := range results {
@@ -54,13 +65,6 @@ func (e *Engine) publish(s eventSource, results []limiter.Result) {
 				e.options.Events.publish(e.newEvent(s, l, r, int(percent)))
 			}
 		}
-	}
-}
-
-// publishLate is publish for a call that has failed with err, if its owner still answers.
-func (e *Engine) publishLate(s eventSource, err error) {
-	if late, ok := errors.AsType[*latecall.Error](err); ok && s.client != (receipt.Client{}) {
-		late.OnFinish(func() { e.publish(s, late.Results) })
 	}
 }
 
