@@ -71,21 +71,13 @@ func (m *middleware) refuseInput(w http.ResponseWriter, r *http.Request, err err
 	case ok && input.MissingKey:
 		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Detail))
 	case ok && strings.HasPrefix(input.Field, "attributes."):
-		m.refuse(w, r, newProblem(http.StatusBadRequest, attributeAdvice(input)))
+		// The error's own text may quote a value that only the application knows.
+		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Field+" is not a valid number for the rate limit policy, or has no price in it"))
 	case ok && input == wire.ErrTooLarge:
 		m.refuse(w, r, newProblem(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
 	default:
 		m.reportMisuse(w, r, misuseOf(err))
 	}
-}
-
-// attributeAdvice returns what a client is told about an invalid attribute. The error's own text
-// may quote a value that only the application knows.
-func attributeAdvice(err *policy.InputError) string {
-	if strings.Contains(err.Detail, " prices ") {
-		return err.Field + " is missing, or has no price in the rate limit policy"
-	}
-	return err.Field + " is not a valid number for the rate limit policy"
 }
 
 // answerPreflight sets the CORS headers of a refusal. If they approve a

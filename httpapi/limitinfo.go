@@ -15,7 +15,7 @@ const usualLimits = 4
 // limitInfo holds what the rate limit headers need to know about one limit.
 type limitInfo struct {
 	name       string // without its policy, as long as that is unambiguous
-	isQuota    bool   // the algorithm is limiter.Quota
+	isQuota    bool   // a denial means that a quota is used up
 	unit       string // the quota unit, empty for requests
 	algorithm  limiter.Algorithm
 	quota      int64         // units per window, as configured
@@ -46,7 +46,7 @@ func appendLimitInfos(buf []limitInfo, d *policy.Decision) []limitInfo {
 		buf = append(buf, limitInfo{})
 		f := &buf[len(buf)-1] // filled in place, because a copy measurably slows a check
 		f.name, f.unit = shortName(d.Limits, i), quotaUnit(l.Unit)
-		f.algorithm, f.isQuota = l.Algorithm, l.Algorithm == limiter.Quota
+		f.algorithm, f.isQuota = l.Algorithm, l.Algorithm == limiter.Quota && !l.Paused()
 		f.quota, f.window = l.Limit, l.Window
 		f.burst, f.capacity = burstOf(l.Algorithm, l.Limit, l.Capacity), l.Capacity
 		f.remaining, f.nextUnit, f.retryAfter = l.Remaining, l.NextUnit, l.RetryAfter

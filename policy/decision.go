@@ -86,13 +86,15 @@ func (l *LimitResult) Aligned() bool {
 	return l.Algorithm.Windowed() && !l.Lifetime && l.limit != nil && l.limit.Align != limiter.AlignFirst
 }
 
+// Paused reports whether the limit has room, and denies because its key is paused.
+func (l *LimitResult) Paused() bool { return l.Cooling && (l.Remaining > 0 || l.Soft) }
+
 // Used returns the number of units in use, at most Capacity; Excess holds the rest. ok is
 // false if the usage is unknown: the key's own counter was not read, the key is counted
 // in a sketch, or it is blocked or in a cooldown.
 func (l *LimitResult) Used() (units int64, ok bool) {
 	blocked := l.Remaining == 0 && l.ResetAfter == 0 && l.Capacity > 0
-	hidden := l.Cooling && l.Remaining == 0 && !l.Soft // a pause leaves the usage visible
-	if !l.Source.Whole() || l.Source == limiter.SourceSketch || hidden || blocked {
+	if !l.Source.Whole() || l.Source == limiter.SourceSketch || l.Cooling && !l.Paused() || blocked {
 		return 0, false
 	}
 	return max(l.Capacity-l.Remaining, 0), true
@@ -171,7 +173,7 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 			d.Limits[i].Details = newDetails(l, results[i].Crossed)
 		}
 	}
-	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed {
+	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed && !closest.Paused() {
 		d.DenyStatus = QuotaDenyStatus
 	}
 }
