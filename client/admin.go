@@ -50,11 +50,11 @@ func (c *Client) SetOverride(ctx context.Context, policyName, key string, o poli
 	}
 	body := struct {
 		target
-		Limits    []policy.LimitSpec `json:"limits,omitempty"`
-		Unlimited bool               `json:"unlimited,omitempty"`
-		Blocked   bool               `json:"blocked,omitempty"`
-		ExpiresIn string             `json:"expires_in,omitempty"`
-		Note      string             `json:"note,omitempty"`
+		Limits    policy.LimitSpecs `json:"limits,omitempty"`
+		Unlimited bool              `json:"unlimited,omitempty"`
+		Blocked   bool              `json:"blocked,omitempty"`
+		ExpiresIn string            `json:"expires_in,omitempty"`
+		Note      string            `json:"note,omitempty"`
 	}{target: target{Policy: policyName, Key: key, Layer: o.Layer}, Unlimited: o.Unlimited, Blocked: o.Blocked, Note: o.Note}
 	for i := range o.Limits {
 		spec := policy.SpecOf(&o.Limits[i])
@@ -128,7 +128,7 @@ func found(err error) (bool, error) {
 // overrideJSON is an override in a response of the HTTP API.
 type overrideJSON struct {
 	Policy, Fingerprint, Network, Note string
-	Limits                             []policy.LimitSpec
+	Limits                             policy.LimitSpecs
 	Unlimited, Blocked, Layer          bool
 	ExpiresInMS                        int64     `json:"expires_in_ms"`
 	SetOn                              string    `json:"set_on"`

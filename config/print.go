@@ -132,9 +132,13 @@ func (v *validator) hiddenValues() {
 func (c *Config) Print(w io.Writer) error {
 	shown := c.Redacted()
 	shown.PoliciesDir = ""
+	doc, err := shown.yamlDocument()
+	if err != nil {
+		return err
+	}
 	e := yaml.NewEncoder(w)
 	e.SetIndent(2)
-	if err := e.Encode(shown); err != nil {
+	if err := e.Encode(doc); err != nil {
 		return err
 	}
 	return e.Close()

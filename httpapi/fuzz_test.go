@@ -30,17 +30,14 @@ type looseCheck struct {
 
 // looseLimit is a limit whose numbers may have any spelling.
 type looseLimit struct {
-	specFields
+	policy.LimitSpec
 	Count  json.RawMessage `json:"count"`
 	Burst  json.RawMessage `json:"burst"`
 	Anchor json.RawMessage `json:"anchor"`
 }
 
-// specFields is a LimitSpec without its UnmarshalJSON.
-type specFields policy.LimitSpec
-
 func (l *looseLimit) spec() *policy.LimitSpec {
-	spec := policy.LimitSpec(l.specFields)
+	spec := l.LimitSpec
 	set := func(name string, whole **int64, raw []byte) {
 		var n *looseWhole
 		if raw == nil || json.Unmarshal(raw, &n) == nil {

@@ -90,19 +90,19 @@ type RuntimeOverride = policy.RuntimeOverride
 
 // overrideJSON is the JSON form of a RuntimeOverride.
 type overrideJSON struct {
-	Policy      string             `json:"policy"`
-	Fingerprint string             `json:"fingerprint"`
-	Network     string             `json:"network,omitempty"`
-	Limits      []policy.LimitSpec `json:"limits,omitempty"`
-	Unlimited   bool               `json:"unlimited"`
-	Blocked     bool               `json:"blocked"`
-	InForce     bool               `json:"in_force"`
-	ExpiresInMS int64              `json:"expires_in_ms,omitempty"` // 0: never
-	SetOn       string             `json:"set_on"`
-	CreatedAt   time.Time          `json:"created_at,omitzero"`
-	Note        string             `json:"note,omitempty"`
-	Layer       bool               `json:"layer,omitempty"`
-	Beneath     *overrideJSON      `json:"beneath,omitempty"`
+	Policy      string            `json:"policy"`
+	Fingerprint string            `json:"fingerprint"`
+	Network     string            `json:"network,omitempty"`
+	Limits      policy.LimitSpecs `json:"limits,omitempty"`
+	Unlimited   bool              `json:"unlimited"`
+	Blocked     bool              `json:"blocked"`
+	InForce     bool              `json:"in_force"`
+	ExpiresInMS int64             `json:"expires_in_ms,omitempty"` // 0: never
+	SetOn       string            `json:"set_on"`
+	CreatedAt   time.Time         `json:"created_at,omitzero"`
+	Note        string            `json:"note,omitempty"`
+	Layer       bool              `json:"layer,omitempty"`
+	Beneath     *overrideJSON     `json:"beneath,omitempty"`
 	// The following fields appear only in the response that sets the override.
 	Replaced []overrideJSON `json:"replaced,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`

@@ -12,12 +12,12 @@ import (
 
 // policyJSON is the JSON form of a policy. It uses the names of the configuration file.
 type policyJSON struct {
-	Name       string             `json:"name"`
-	Match      policy.Match       `json:"match,omitzero"`
-	Key        []string           `json:"key,omitempty"`
-	RequireKey bool               `json:"require_key,omitempty"`
-	Limits     []policy.LimitSpec `json:"limits"`
-	Tiers      *tiersJSON         `json:"tiers,omitempty"`
+	Name       string            `json:"name"`
+	Match      policy.Match      `json:"match,omitzero"`
+	Key        []string          `json:"key,omitempty"`
+	RequireKey bool              `json:"require_key,omitempty"`
+	Limits     policy.LimitSpecs `json:"limits"`
+	Tiers      *tiersJSON        `json:"tiers,omitempty"`
 	// Overrides is only their number, because keys can be personal data.
 	Overrides     int                `json:"overrides"`
 	Exempt        []policy.Exemption `json:"exempt,omitempty"`
@@ -38,8 +38,8 @@ type tiersJSON struct {
 }
 
 type tierJSON struct {
-	Name   string             `json:"name"`
-	Limits []policy.LimitSpec `json:"limits"`
+	Name   string            `json:"name"`
+	Limits policy.LimitSpecs `json:"limits"`
 }
 
 type costJSON struct {

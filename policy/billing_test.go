@@ -26,8 +26,8 @@ func TestSpecOfGivesTheLimitAgain(t *testing.T) {
 				}
 			}
 		}
-		text, _ := json.Marshal(copied)
-		if got, err := limitFromJSON(string(text)); err != nil || !sameLimit(got, want) {
+		text, _ := json.Marshal(LimitSpecs{copied})
+		if got, err := limitFromJSON(string(text[1 : len(text)-1])); err != nil || !sameLimit(got, want) {
 			t.Errorf("%s: got %+v (%v), want %+v", text, got, err, want)
 		}
 	}
@@ -86,5 +86,26 @@ func TestSoftLimitIsNotTheClosest(t *testing.T) {
 	results[0] = limiter.Result{Cooling: true, RetryAfter: time.Second}
 	if decide(0, 2).Allowed {
 		t.Error("the pause of a soft limit is ignored")
+	}
+}
+
+// Programs embed these released types, so they must not get encoding methods.
+func TestEmbeddedTypesKeepTheirEncoding(t *testing.T) {
+	t.Parallel()
+	for _, v := range []any{new(LimitSpec), new(Cooldown)} {
+		switch v.(type) {
+		case json.Marshaler, json.Unmarshaler, interface{ MarshalYAML() (any, error) }:
+			t.Errorf("%T has an encoding method", v)
+		}
+	}
+}
+
+func TestPausedQuotaIsNotUsedUp(t *testing.T) {
+	t.Parallel()
+	plan := NewPlan(&Policy{Name: "p", Limits: []limiter.Limit{{Algorithm: limiter.Quota, Count: 5, Period: day}}})
+	for remaining, want := range map[int64]int{3: 0, 0: QuotaDenyStatus} {
+		if d := plan.Decide(1, []limiter.Result{{Cooling: true, Limit: 5, Remaining: remaining}}); d.DenyStatus != want {
+			t.Errorf("with %d left: status %d, want %d", remaining, d.DenyStatus, want)
+		}
 	}
 }

@@ -41,20 +41,6 @@ func (c Cooldown) Steps() []time.Duration {
 	return append([]time.Duration{c.For}, *c.Then...)
 }
 
-// MarshalYAML writes For and Then as one list.
-func (c Cooldown) MarshalYAML() (any, error) {
-	written := struct {
-		For         any           `yaml:"for,flow"`
-		Extend      bool          `yaml:"extend,omitempty"`
-		ForgetAfter time.Duration `yaml:"forget_after,omitempty"`
-		Covers      *Match        `yaml:"covers,omitempty"`
-	}{c.For, c.Extend, c.ForgetAfter, c.Covers}
-	if c.Then != nil {
-		written.For = c.Steps()
-	}
-	return written, nil
-}
-
 // escalation returns how c grows, or nil if it does not.
 func (c Cooldown) escalation() *limiter.Escalation {
 	if c.Then == nil || len(*c.Then) == 0 {

@@ -15,11 +15,11 @@ import (
 
 // limitFromJSON parses a limit as it is written.
 func limitFromJSON(text string) (limiter.Limit, error) {
-	var s LimitSpec
-	if err := json.Unmarshal([]byte(text), &s); err != nil {
+	var s LimitSpecs
+	if err := json.Unmarshal([]byte("["+text+"]"), &s); err != nil {
 		return limiter.Limit{}, err
 	}
-	return s.Limit()
+	return s[0].Limit()
 }
 
 func limitsFromJSON(t *testing.T, texts ...string) (limits []limiter.Limit) {

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -166,59 +165,6 @@ func (s *LimitSpec) value(name string) any {
 		if *field != nil {
 			return **field
 		}
-	}
-	return nil
-}
-
-// plainSpec is a LimitSpec without its methods.
-type plainSpec LimitSpec
-
-// encodable returns a value that has all settings of s when it is encoded.
-func (s *LimitSpec) encodable() any {
-	if s.text == (specText{}) {
-		return (*plainSpec)(s)
-	}
-	all := make(map[string]any)
-	for _, name := range specSettings {
-		if value := s.value(name); value != nil {
-			all[name] = value
-		}
-	}
-	return all
-}
-
-// MarshalYAML is like MarshalJSON, for YAML encoders.
-func (s LimitSpec) MarshalYAML() (any, error) { return s.encodable(), nil }
-
-// MarshalJSON writes the settings of s. An amount with a fraction is a string.
-func (s LimitSpec) MarshalJSON() ([]byte, error) { return json.Marshal(s.encodable()) }
-
-// UnmarshalJSON reads what MarshalJSON writes. An amount may also be a number.
-func (s *LimitSpec) UnmarshalJSON(data []byte) error {
-	written := struct {
-		*plainSpec
-		Count    json.RawMessage `json:"count"`
-		Burst    json.RawMessage `json:"burst"`
-		MaxCount json.RawMessage `json:"max_count"`
-		Anchor   json.RawMessage `json:"anchor"`
-	}{plainSpec: (*plainSpec)(s)}
-	if err := json.Unmarshal(data, &written); err != nil {
-		return err
-	}
-	return errors.Join(s.setJSON("count", written.Count), s.setJSON("burst", written.Burst),
-		s.setJSON("max_count", written.MaxCount), s.setJSON("anchor", written.Anchor))
-}
-
-// setJSON sets a numeric setting from its JSON value, if there is one.
-func (s *LimitSpec) setJSON(name string, data []byte) error {
-	text, given := jsonText(data)
-	if !given {
-		return nil
-	}
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil { // LimitSpec.Limit checks the range
-		*s.field(name).(specNumber).whole = &n
-	} else if err := s.Set(name, text); err != nil {
-		return &InputError{Field: name, Detail: err.Error()}
 	}
 	return nil
 }

@@ -36,13 +36,13 @@ loopback and has no tokens.`,
 // POST /v1/overrides/set or /remove.
 type overrideBody struct {
 	*target
-	Key       string             `json:"key,omitempty"`
-	Limits    []policy.LimitSpec `json:"limits,omitempty"`
-	Unlimited bool               `json:"unlimited,omitempty"`
-	Blocked   bool               `json:"blocked,omitempty"`
-	ExpiresIn string             `json:"expires_in,omitempty"`
-	Layer     bool               `json:"layer,omitempty"`
-	Note      string             `json:"note,omitempty"`
+	Key       string            `json:"key,omitempty"`
+	Limits    policy.LimitSpecs `json:"limits,omitempty"`
+	Unlimited bool              `json:"unlimited,omitempty"`
+	Blocked   bool              `json:"blocked,omitempty"`
+	ExpiresIn string            `json:"expires_in,omitempty"`
+	Layer     bool              `json:"layer,omitempty"`
+	Note      string            `json:"note,omitempty"`
 }
 
 func newOverrideSet(sh *shell) *cobra.Command {

@@ -14,21 +14,21 @@ import (
 // overrideStatus is one override that is set. A restored backup can put any text into its
 // fields, so its methods return only printable text.
 type overrideStatus struct {
-	Policy      string             `json:"policy"`
-	Fingerprint string             `json:"fingerprint"`
-	Network     string             `json:"network"` // its size; empty for a key
-	Limits      []policy.LimitSpec `json:"limits"`
-	Unlimited   bool               `json:"unlimited"`
-	Blocked     bool               `json:"blocked"`
-	InForce     bool               `json:"in_force"`
-	ExpiresInMS int64              `json:"expires_in_ms"` // 0: never
-	SetOn       string             `json:"set_on"`
-	CreatedAt   time.Time          `json:"created_at"` // zero: not known
-	Note        string             `json:"note"`
-	Layer       bool               `json:"layer"`
-	Beneath     *overrideStatus    `json:"beneath"`
-	Replaced    []overrideStatus   `json:"replaced"`
-	Warnings    []string           `json:"warnings"`
+	Policy      string            `json:"policy"`
+	Fingerprint string            `json:"fingerprint"`
+	Network     string            `json:"network"` // its size; empty for a key
+	Limits      policy.LimitSpecs `json:"limits"`
+	Unlimited   bool              `json:"unlimited"`
+	Blocked     bool              `json:"blocked"`
+	InForce     bool              `json:"in_force"`
+	ExpiresInMS int64             `json:"expires_in_ms"` // 0: never
+	SetOn       string            `json:"set_on"`
+	CreatedAt   time.Time         `json:"created_at"` // zero: not known
+	Note        string            `json:"note"`
+	Layer       bool              `json:"layer"`
+	Beneath     *overrideStatus   `json:"beneath"`
+	Replaced    []overrideStatus  `json:"replaced"`
+	Warnings    []string          `json:"warnings"`
 }
 
 // summary describes o in one line.
