@@ -14,8 +14,9 @@ type charge struct {
 }
 
 // flags adds the flags that fill c. The command must call read before it uses c.
-func (c *charge) flags(cmd *cobra.Command, costUsage string) {
-	c.Cost = cmd.Flags().Int64("cost", 0, costUsage)
+// shownCost is the default that the help shows for --cost.
+func (c *charge) flags(cmd *cobra.Command, shownCost int64, costUsage string) {
+	c.Cost = cmd.Flags().Int64("cost", shownCost, costUsage)
 	c.namedFlags(cmd)
 }
 

@@ -82,7 +82,7 @@ prices and the billing day, and the key unless KEY is given.`,
 	node.flags(sh, cmd)
 	cmd.Flags().StringVar(&q.Policy, "policy", policy.DefaultName, "`NAME` of the policy that applies")
 	request.addRequest(cmd)
-	q.flags(cmd, "charge `N` units instead of the policy's cost")
+	q.flags(cmd, 1, "charge `N` units instead of the policy's cost")
 	cmd.Flags().BoolVar(&q.Receipt, "receipt", false, "print a receipt, with which settle can correct the cost")
 	cmd.Flags().StringVar(&q.ID, "id", "", "count the request once, however often it is repeated with this `ID` in ten minutes")
 	cmd.Flags().BoolVar(&q.Peek, "peek", false, "check without counting the request")

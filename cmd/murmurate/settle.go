@@ -46,7 +46,7 @@ check. Only the first settlement of a receipt counts, so it is safe to repeat.`,
 		}),
 	}
 	node.flags(sh, cmd)
-	body.flags(cmd, "the real cost, `N` units")
+	body.flags(cmd, 0, "the real cost, `N` units")
 	return cmd
 }
 

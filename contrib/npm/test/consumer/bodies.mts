@@ -190,7 +190,6 @@ for (const call of [post('/v1/overrides/get'), post('/v1/overrides/remove')]) {
 declare const decision: Json<paths['/v1/check']['post']['responses'][429]>;
 declare const listed: Json<paths['/v1/policies']['get']['responses'][200]>;
 export const wait: number = decision.retry_after_ms;
-// A money limit has a rate instead of a count.
-export const counts: (number | string | undefined)[] = listed.policies.flatMap((p) => p.limits.map((l) => l.count));
+export const counts: number[] = listed.policies.flatMap((p) => p.limits.map((l) => l.count));
 // @ts-expect-error a receipt is optional
 export const receipt: string = decision.receipt;
