@@ -100,16 +100,12 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 		}
 		return p.Value
 	}
-	var algorithms, sources []any
+	var algorithms, sources, units []any
 	for _, a := range limiter.Algorithms() {
 		algorithms = append(algorithms, a.String())
 	}
-	for _, name := range limiter.UnitNames() { // any other label is a unit too
-		for _, schema := range []string{"LimitFields", "LimitResult"} {
-			if !strings.Contains(property(schema, "unit").Description, name) {
-				t.Errorf("%s does not name the unit %s", schema, name)
-			}
-		}
+	for _, name := range limiter.UnitNames() {
+		units = append(units, name)
 	}
 	for _, s := range limiter.Sources() {
 		sources = append(sources, s.String())
@@ -121,6 +117,8 @@ func TestOpenAPIListsKnownValues(t *testing.T) {
 		{"algorithm", property("LimitFields", "algorithm").Enum, algorithms},
 		{"algorithm of an answer", property("LimitResult", "algorithm").Enum, algorithms},
 		{"source", property("Decision", "source").Enum, sources},
+		{"unit", property("LimitFields", "unit").AnyOf[0].Value.Enum, units},
+		{"unit of an answer", property("LimitResult", "unit").AnyOf[0].Value.Enum, append(units, limiter.ConcurrentRequests.String())},
 		{"on_unreachable", property("Policy", "on_unreachable").Enum, []any{policy.Local.String(), policy.Share.String(), policy.Allow.String(), policy.Deny.String()}},
 		{"on_cut", property("Policy", "on_cut").Enum, []any{policy.Available.String(), policy.Conserve.String()}},
 	} {

@@ -9,10 +9,11 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// SpecOf returns the spec whose Limit method gives l again. It has Count and Period, except that a
-// money limit has a Rate such as "249.50/month".
+// SpecOf returns the spec whose Limit method gives l again. It has a count and a period, not a
+// rate. Use [LimitSpec.Get] or [LimitSpecs] to read the amounts of a money limit.
 func SpecOf(l *limiter.Limit) LimitSpec {
-	s := LimitSpec{Name: l.Name, Counter: l.Counter, Algorithm: l.Algorithm.String(), Count: new(l.Count)}
+	s := LimitSpec{Name: l.Name, Counter: l.Counter, Algorithm: l.Algorithm.String()}
+	s.Count, s.text.count = writtenCount(l, l.Count)
 	if l.Algorithm == limiter.Concurrency {
 		s.TTL = FormatPeriod(l.Period)
 		return s
@@ -38,9 +39,6 @@ func SpecOf(l *limiter.Limit) LimitSpec {
 	}
 	if l.Algorithm.Windowed() && int(l.Align) < len(alignNames) {
 		s.setWindows(l)
-	}
-	if l.Unit == limiter.Money {
-		s.Rate, s.Count, s.Period = formatCount(l, l.Count)+"/"+s.Period, nil, ""
 	}
 	return s
 }

@@ -6,15 +6,15 @@ import (
 	"strconv"
 )
 
-// LimitSpecs is a list of limits whose encoding includes what only [LimitSpec.Set] can give them:
-// amounts with a fraction, which it writes as strings, and the names of weekdays. LimitSpec itself
-// has no such methods, because they would replace the encoding of any struct that embeds it.
+// LimitSpecs is a list of limits whose encoding includes what only [LimitSpec.Set] can give
+// them: amounts with a fraction, and the names of weekdays. LimitSpec itself has no such
+// methods, because they would replace the encoding of any struct that embeds it.
 type LimitSpecs []LimitSpec
 
 // MarshalYAML is like MarshalJSON, for YAML encoders.
 func (l LimitSpecs) MarshalYAML() (any, error) { return l.encodable(), nil }
 
-// MarshalJSON writes all settings of each limit.
+// MarshalJSON writes all settings of each limit. An amount is an exact decimal number.
 func (l LimitSpecs) MarshalJSON() ([]byte, error) { return json.Marshal(l.encodable()) }
 
 // encodable returns the limits, with a map in place of each that has a setting outside its fields.
@@ -30,12 +30,18 @@ func (l LimitSpecs) encodable() []any {
 				settings[name] = value
 			}
 		}
+		for _, name := range [...]string{"count", "burst", "max_count"} {
+			text, _ := settings[name].(string)
+			if amount, err := ParseAmount(text); err == nil {
+				settings[name] = json.Number(amount.String())
+			}
+		}
 		list[i] = settings
 	}
 	return list
 }
 
-// UnmarshalJSON reads what MarshalJSON writes. An amount may also be a number.
+// UnmarshalJSON reads what MarshalJSON writes. An amount may also be a string.
 func (l *LimitSpecs) UnmarshalJSON(data []byte) error {
 	var written []struct {
 		LimitSpec

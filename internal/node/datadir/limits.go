@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/journal"
@@ -41,8 +40,8 @@ type knownLimit struct {
 // kindOf returns the Kind of a knownLimit.
 func kindOf(l *limiter.Limit) string {
 	spec := policy.SpecOf(l)
-	if _, period, isMoney := strings.Cut(spec.Rate, "/"); isMoney {
-		return fmt.Sprintf("algorithm %v, period %s, unit %s", l.Algorithm, period, spec.Unit)
+	if l.Unit == limiter.Money {
+		return fmt.Sprintf("algorithm %v, period %s, unit %s", l.Algorithm, spec.Period, spec.Unit)
 	}
 	return fmt.Sprintf("algorithm %v, period %s", l.Algorithm, spec.Period)
 }

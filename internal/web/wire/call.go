@@ -37,9 +37,9 @@ const withID Op = 0x20
 // of its inline limit.
 const withSettings Op = 0x40
 
-// laterSettings are the settings of a limit that release 0.2 lacks. A money limit has a rate in
-// place of its count, and its burst may have a fraction.
-var laterSettings = [...]string{"rate", "burst", "soft", "notify_at", "starts_at"}
+// laterSettings are the settings of a limit that release 0.2 lacks, and those that may have a
+// fraction in a money limit.
+var laterSettings = [...]string{"count", "burst", "soft", "notify_at", "starts_at"}
 
 // Call is one operation in a batch.
 type Call struct {

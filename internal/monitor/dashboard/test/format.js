@@ -20,7 +20,7 @@ export const formatTests = () => it('formats values at the edges of their units'
     [format.ago(0, 119_000), '1 min ago'],
     [format.limitText({ algorithm: 'quota', count: 5e6, period: 'month', unit: 'tokens' }), '5M tokens/month'],
     [format.limitText({ algorithm: 'token_bucket', count: 10, period: '1m', burst: 20 }), '10/min, burst 20'],
-    [format.limitText({ algorithm: 'token_bucket', rate: '1249.50/1h', unit: 'usd', burst: '0.000105' }), '1,249.50 USD/h, burst 0.000105'],
+    [format.limitText({ algorithm: 'token_bucket', count: 1249.5, period: '1h', unit: 'usd', burst: 0.000105 }), '1,249.50 USD/h, burst 0.000105'],
     [format.money(0, 'eur'), '0.00 EUR'],
     [format.money(100, 'usd'), '0.0001 USD'],
     [format.money(999_999_999_999_999, 'usd'), '999,999,999.999999 USD'],

@@ -79,33 +79,31 @@ export function money(millionths, currency) {
   return `${grouped(digits.slice(0, -6))}.${digits.slice(-6).replace(/0{1,4}$/, '')} ${currency.toUpperCase()}`;
 }
 
-/** @param {Limit} limit The API gives a rate for a money limit, and a count for any other. */
-export const isMoney = (limit) => limit.rate !== undefined;
+const currencies = new Set(Intl.supportedValuesOf('currency'));
+
+/** @param {Limit} limit */
+export const isMoney = ({ unit = '' }) => currencies.has(unit.toUpperCase());
 
 /**
- * countFor converts a form's number for the API. Money stays text, so that it stays exact.
- * @type {(limit: Limit, text: string) => string | number}
+ * numberText writes a limit's count or burst. An amount has at most 15 digits, so a number holds it exactly.
+ * @type {(limit: Limit, n: number) => string}
  */
-export const countFor = (limit, text) => (isMoney(limit) ? text : Number(text));
+const numberText = (limit, n) => (isMoney(limit) ? n.toFixed(6).replace(/0{1,4}$/, '') : String(n));
 
-/** @param {Limit} limit Returns its count and its period, as an override accepts them. */
-function rateParts({ rate, count, period = '' }) {
-  const [amount, per] = rate?.split('/') ?? [String(count), period];
-  return [amount, singlePeriods[per] ?? per];
-}
+/** @param {Limit} limit */
+const periodOf = ({ period = '' }) => singlePeriods[period] ?? period;
 
 /** @param {Limit} limit Its rate as the configuration and an override accept it, such as "100/min". */
-export const rateOf = (limit) => rateParts(limit).join('/');
+export const rateOf = (limit) => `${numberText(limit, limit.count)}/${periodOf(limit)}`;
 
 /** @param {Limit} limit */
 export function limitText(limit) {
   const { algorithm, unit = 'requests', burst, soft } = limit;
-  const [amount, per] = rateParts(limit);
-  /** @param {string | number} n */
-  const number = (n) => (isMoney(limit) ? grouped(String(n)) : count(Number(n)));
-  if (algorithm === 'concurrency') return `${number(amount)} at once`;
+  /** @param {number} n */
+  const number = (n) => (isMoney(limit) ? grouped(numberText(limit, n)) : count(n));
+  if (algorithm === 'concurrency') return `${number(limit.count)} at once`;
   const label = unit === 'requests' ? '' : ` ${isMoney(limit) ? unit.toUpperCase() : unit}`;
-  return `${number(amount)}${label}/${per}${burst ? `, burst ${number(burst)}` : ''}${soft ? ', soft' : ''}`;
+  return `${number(limit.count)}${label}/${periodOf(limit)}${burst ? `, burst ${number(burst)}` : ''}${soft ? ', soft' : ''}`;
 }
 
 const weekdays = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
@@ -113,7 +111,7 @@ const weekdays = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Satur
 /** @param {Limit} limit Says when its periods start, or is empty for the default. */
 export function startText(limit) {
   const { anchor = 1, anchor_from: source, starts_at: time, timezone = 'UTC' } = limit;
-  const fixed = anchor !== 1 && (rateParts(limit)[1] === 'week' ? weekdays[Number(anchor) - 1] : `day ${anchor}`);
+  const fixed = anchor !== 1 && (limit.period === 'week' ? weekdays[anchor - 1] : `day ${anchor}`);
   const day = source ? `the day in ${source}` : fixed;
   return day || time ? `starts${day ? ` on ${day}` : ''}${time ? ` at ${time} ${timezone}` : ''}` : '';
 }

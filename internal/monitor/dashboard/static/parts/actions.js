@@ -4,7 +4,7 @@ import { call } from '../core/api.js';
 import { counters, overriddenKeys, overrides, policyNamed } from '../core/data.js';
 import { Component, html, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { countFor, duration, isMoney, limitText, rateOf } from '../core/format.js';
+import { duration, isMoney, limitText, rateOf } from '../core/format.js';
 import { announce, FormDialog, openDialog } from './dialog.js';
 import { Choice, Field, Key, Notice, verbatim } from './widgets.js';
 
@@ -102,7 +102,7 @@ function changedLimits(limits, field) {
     const [rate, count, burst] = ['rate', 'count', 'burst'].map((part) => field(`${part} ${name}`).trim());
     if (count) return [{ name, count: Number(count) }];
     if (!rate && !burst) return [];
-    return [{ name, rate: rate || rateOf(limit), burst: burst ? countFor(limit, burst) : undefined }];
+    return [{ name, rate: rate || rateOf(limit), burst: burst ? Number(burst) : undefined }];
   });
   if (changed.length === 0) throw new Error('Enter a new value for at least one limit.');
   return changed;

@@ -3,7 +3,7 @@
 import { counters, overrides, policies, policyNamed, selected, selectTarget, top } from '../core/data.js';
 import { Component, html, submitted, valueOf } from '../core/dom.js';
 import { Watch } from '../core/feed.js';
-import { countFor, isMoney, sentence } from '../core/format.js';
+import { isMoney, sentence } from '../core/format.js';
 import { Loaded } from '../parts/access.js';
 import { KeyActions, OverrideFacts, overridesOf } from '../parts/actions.js';
 import { LimitStates } from '../parts/limits.js';
@@ -82,7 +82,7 @@ function CountFields({ target }) {
     const { name = target.policy, count_from: source } = limit;
     /** @param {Event} event */
     function enter(event) {
-      const counts = { ...target.counts, [name]: countFor(limit, valueOf(event)) };
+      const counts = { ...target.counts, [name]: Number(valueOf(event)) };
       if (!valueOf(event)) delete counts[name];
       selectTarget({ ...target, counts });
     }
