@@ -170,8 +170,12 @@ func (l *chatLoad) compare(t *testing.T, n *node, interrupted func(*chatCall) bo
 	defer func() { t.Log(strings.Join(report, "\n")) }()
 	testkit.Eventually(t, "the charges to equal the bill", func() bool {
 		billed, doubt := make(map[string]int64), make(map[string]int64)
+		unserved := make(map[string][]string)
 		l.mu.Lock()
 		for _, c := range l.calls {
+			if c.billed == 0 {
+				unserved[c.team] = append(unserved[c.team], fmt.Sprintf("%s %d %dms", c.model, c.status, c.ended.Sub(c.began).Milliseconds()))
+			}
 			if billed[c.team] += c.billed; interrupted(c) {
 				doubt[c.team] += c.price(2, 1000)
 			}
@@ -181,7 +185,8 @@ func (l *chatLoad) compare(t *testing.T, n *node, interrupted func(*chatCall) bo
 		ok := true
 		for team, bill := range billed {
 			if extra := budgetUsed(n, team) - bill; extra != 0 {
-				report = append(report, fmt.Sprintf("%s: billed %d millionths, charged %+d, in doubt %d", team, bill, extra, doubt[team]))
+				report = append(report, fmt.Sprintf("%s: billed %d millionths, charged %+d, in doubt %d; unserved calls: %q",
+					team, bill, extra, doubt[team], unserved[team]))
 				ok = ok && extra > 0 && extra <= doubt[team]
 			}
 		}
