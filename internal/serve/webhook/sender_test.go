@@ -230,7 +230,7 @@ func TestSavedEventsAreSentAfterARestart(t *testing.T) {
 			t.Errorf("the file has the key: %s", saved)
 		}
 		crashed := t.TempDir()
-		testkit.Must(t, os.WriteFile(filepath.Join(crashed, fileName), append(saved, `{"type":`...), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(crashed, fileName), []byte("damaged\n{}\n"+string(saved)+`{"type":`), 0o600))
 		s.Threshold(event(2))
 		testkit.Must(t, s.Close(t.Context()))
 

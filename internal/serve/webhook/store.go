@@ -2,6 +2,8 @@ package webhook
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,7 +24,7 @@ const (
 	saveInterval = 5 * time.Second
 )
 
-// load queues the saved events. If the file is damaged, it keeps those before the damage.
+// load queues the saved events. If the file is damaged, it keeps those that it can read.
 func (s *Sender) load() {
 	if s.dataDir == "" {
 		return
@@ -80,21 +82,20 @@ func (s *Sender) save() {
 	}
 }
 
-// readFile returns the messages in a file, up to the first error.
+// readFile returns the messages in a file, and the first error. It skips damaged lines.
 func readFile(path string) (messages []message, err error) {
-	file, err := os.Open(path) //nolint:gosec // the operator named the directory
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	for decoder := json.NewDecoder(file); decoder.More(); {
+	text, err := os.ReadFile(path) //nolint:gosec // the operator named the directory
+	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\ufeff"))) {
 		var m message
-		if err := decoder.Decode(&m); err != nil {
-			return messages, err
+		switch invalid := json.Unmarshal(line, &m); {
+		case len(bytes.TrimSpace(line)) == 0:
+		case invalid != nil || m.Data.ID == "":
+			err = cmp.Or(err, invalid, errors.New("an event has no ID"))
+		default:
+			messages = append(messages, m)
 		}
-		messages = append(messages, m)
 	}
-	return messages, nil
+	return messages, err
 }
 
 // writeFile replaces a file atomically, or removes it if nothing is pending.
