@@ -38,6 +38,15 @@ func TestPauseOnlyLengthensAndEndsWithAReset(t *testing.T) {
 	})
 }
 
+func TestResetFindsAKeyThatIsOnlyPaused(t *testing.T) {
+	runPlans(t, 1, providerPolicies, func(t *testing.T, c *planCluster) {
+		testkit.Value(c.first().Pause(t.Context(), policy.Request{Policy: "fast", Key: "k"}, time.Minute))
+		for _, want := range []bool{false, true} {
+			wantValue(t, "not found", testkit.Value(c.first().ResetTarget(t.Context(), policy.Target{Policy: "fast", Key: "k"})).NotFound, want)
+		}
+	})
+}
+
 func TestEveryNodeWaitsForAPause(t *testing.T) {
 	runPlans(t, 3, providerPolicies, func(t *testing.T, c *planCluster) {
 		began := time.Now()

@@ -148,10 +148,10 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 	return closest, nil
 }
 
-// unused reports whether the owners say that no limit has usage or a cooldown for any of
+// unused reports whether the owners say that no limit has usage, a cooldown or a pause for any of
 // the lookups.
 func (e *Engine) unused(ctx context.Context, lookups []lookup) bool {
-	mayBeUsed := func(r limiter.Result) bool { return !r.Source.Whole() || r.ResetAfter > 0 }
+	mayBeUsed := func(r limiter.Result) bool { return !r.Source.Whole() || r.ResetAfter > 0 || r.Cooling }
 	for i := range lookups {
 		l := &lookups[i]
 		for _, p := range e.partsFor(limiter.Peek, l, slices.Concat(l.applied.Plan.Policy().Limits, e.otherLimits(l))) {
