@@ -21,7 +21,7 @@ type Webhook struct {
 // The bounds that the Standard Webhooks specification gives for a signing key, in bytes.
 const minWebhookKey, maxWebhookKey = 24, 64
 
-const makeWebhookSecret = `generate one with: echo "whsec_$(openssl rand -base64 32)"` //nolint:gosec // advice, not a credential
+const generateAdvice = `generate one with: echo "whsec_$(openssl rand -base64 32)"`
 
 // Key returns the signing key in w.Secret. The error does not quote the secret.
 func (w Webhook) Key() ([]byte, error) {
@@ -42,11 +42,11 @@ func (v *validator) webhook() {
 	w := v.Webhook
 	switch _, err := w.Key(); {
 	case w.Secret == "" && w.URL != "":
-		v.report(secretPath, "is required with url; %s", makeWebhookSecret)
+		v.report(secretPath, "is required with url; %s", generateAdvice)
 	case w.Secret == Hidden, onlyPlaceholder.MatchString(w.Secret), barePlaceholder.MatchString(w.Secret):
 		v.secret(secretPath, w.Secret)
 	case w.Secret != "" && err != nil:
-		v.report(secretPath, "%v; %s", err, makeWebhookSecret)
+		v.report(secretPath, "%v; %s", err, generateAdvice)
 	case w.Secret != "" && w.URL == "":
 		v.warn(secretPath, "has no effect without webhook.url, so no events are sent: set that too")
 	}

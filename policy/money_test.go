@@ -79,7 +79,7 @@ func budgetPolicy(t *testing.T) Policy {
 func TestParseAmount(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]Amount{
-		"0": 0, "249.50": 249_500_000, " .5 ": 500_000, "0.000001": 1, "1.5k": 1500_000_000, "1.05e-4": 105,
+		"0": 0, "249.50": 249_500_000, " .5 ": 500_000, "0.000001": 1, "1.5k": 1500_000_000, "1.05e-4": 105, //nolint:gocritic // the spaces are the test
 		"0.1000000": 100_000, "1.125": 1_125_000, "999999999.999999": 1e15 - 1, "1G": 1e15,
 	} {
 		var again Amount
