@@ -7,6 +7,7 @@ import { admissionOf, Client, expressMiddleware } from 'murmurate';
 
 const MAX_TOKENS = 1000;
 const client = new Client({ addresses: '127.0.0.1:7380', failureMode: 'deny' });
+/** @type {express.RequestHandler} */
 const limit = expressMiddleware({
   client,
   attributes: (req) => ({ team: req.get('X-Team'), model: String(req.query.model ?? '') }),
@@ -14,7 +15,9 @@ const limit = expressMiddleware({
   settle: true,
 });
 
+/** @type {(req: express.Request, res: express.Response) => Promise<unknown>} */
 async function chat(req, res) {
+  /** @type {(input: number, output: number) => void} */
   const report = (input_tokens, output_tokens) => admissionOf(req).report({ costs: { input_tokens, output_tokens } });
   const lines = await complete(req.query.model, req.body);
   if (!lines) {
@@ -27,7 +30,7 @@ async function chat(req, res) {
     if (usage) report(usage.prompt_tokens, usage.completion_tokens);
     res.write(`${line}\n`);
   }
-  res.end();
+  return res.end();
 }
 
 const app = express();
@@ -35,7 +38,10 @@ app.post('/chat', express.text({ type: '*/*' }), limit, (req, res) => admissionO
 const server = app.listen(8080, '127.0.0.1', () => console.log('serving on 127.0.0.1:8080'));
 process.once('SIGTERM', () => server.close()); // exits once streams and settlements have ended
 
-/** Starts a completion and returns the lines of its stream, or undefined if that fails. */
+/**
+ * Starts a completion and returns the lines of its stream, or undefined if that fails.
+ * @type {(model: unknown, content: string) => Promise<AsyncIterable<string> | undefined>}
+ */
 async function complete(model, content) {
   const response = await fetch('http://127.0.0.1:9000/v1/chat/completions', {
     method: 'POST',
@@ -48,6 +54,7 @@ async function complete(model, content) {
       stream_options: { include_usage: true },
     }),
   }).catch(console.error);
-  if (response?.ok) return createInterface({ input: Readable.fromWeb(response.body) });
+  if (response?.ok && response.body) return createInterface({ input: Readable.fromWeb(response.body) });
   await response?.body?.cancel();
+  return undefined;
 }

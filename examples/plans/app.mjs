@@ -6,7 +6,8 @@ const accounts = new Map([
   ['key-1', { customer: 'acme', plan: 'free', billing_day: 1 }],
   ['key-2', { customer: 'globex', plan: 'pro', billing_day: 15, credits_bought: 2 }],
 ]);
-const account = (req) => accounts.get(req.get('X-Api-Key'));
+/** @param {express.Request} req */
+const account = (req) => accounts.get(req.get('X-Api-Key') ?? '');
 const client = new Client({ addresses: '127.0.0.1:7380', retryChecks: true });
 
 const app = express();

@@ -2,8 +2,10 @@
 
 from fastapi import FastAPI, Request, Response
 from murmurate import ASGIMiddleware, AsyncClient
+from starlette.middleware.base import RequestResponseEndpoint as Endpoint
+from starlette.types import Scope
 
-ACCOUNTS = {
+ACCOUNTS: dict[str | None, dict[str, str | int]] = {
     "key-1": {"customer": "acme", "plan": "free", "billing_day": 1},
     "key-2": {
         "customer": "globex",
@@ -14,7 +16,7 @@ ACCOUNTS = {
 }
 
 
-def account(scope):
+def account(scope: Scope) -> dict[str, str | int] | None:
     return ACCOUNTS.get(Request(scope).headers.get("X-Api-Key"))
 
 
@@ -24,12 +26,12 @@ app.add_middleware(ASGIMiddleware, client=client, attributes=account)
 
 
 @app.middleware("http")  # added last, so it runs first
-async def authenticate(request, call_next):
+async def authenticate(request: Request, call_next: Endpoint) -> Response:
     if not account(request.scope):
         return Response(status_code=401)
     return await call_next(request)
 
 
 @app.get("/v1/{resource}")
-async def serve():
+async def serve() -> Response:
     return Response("ok\n")
