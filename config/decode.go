@@ -89,6 +89,8 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		entry := &n.Children[i]
 		field, first := s.fields[entry.Key], d.child(n, entry.Key)
 		switch {
+		case field == nil && i > 0 && splitAtComma(&n.Children[i-1], entry):
+			d.fault(int(entry.Line), join(path, printable(n.Children[i-1].Key)), "has a number with a comma: write it like 1500, or like 1.50 for money")
 		case field == nil:
 			d.unknown(entry, s, path, top)
 		case first != entry:
@@ -102,6 +104,12 @@ func (d *document) decodeGroup(n *configfile.Node, s *schema, path string, dst r
 		}
 	}
 	return true
+}
+
+// splitAtComma reports whether YAML has read one number as two entries, as in {rate: 1,50/month}.
+func splitAtComma(before, entry *configfile.Node) bool {
+	return entry.Kind == configfile.Null && entry.Line == before.Line &&
+		bareNumber.MatchString(before.Value) && strings.IndexAny(entry.Key, "0123456789") == 0
 }
 
 // unknown reports an entry that the group at path does not have. top says that

@@ -128,9 +128,9 @@ func TestTiersInheritBillingSettings(t *testing.T) {
 func TestAmountsAreExactInEveryFormat(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
-		"a.yaml": `policies: [{name: a, limits: [{algorithm: quota, count: N, period: day, unit: usd}], prices: {sets: [{name: m, costs: {x: N}}]}}]`,
-		"a.json": `{"policies": [{"name": "a", "limits": [{"algorithm": "quota", "count": N, "period": "day", "unit": "usd"}], "prices": {"sets": [{"name": "m", "costs": {"x": N}}]}}]}`,
-		"a.toml": `policies = [{name = "a", limits = [{algorithm = "quota", count = N, period = "day", unit = "usd"}], prices = {sets = [{name = "m", costs = {x = N}}]}}]`,
+		"a.yaml": `policies: [{name: a, limits: [{algorithm: quota, count: N, period: day, unit: usd}], prices: {per: 1, sets: [{name: m, costs: {x: N}}]}}]`,
+		"a.json": `{"policies": [{"name": "a", "limits": [{"algorithm": "quota", "count": N, "period": "day", "unit": "usd"}], "prices": {"per": 1, "sets": [{"name": "m", "costs": {"x": N}}]}}]}`,
+		"a.toml": `policies = [{name = "a", limits = [{algorithm = "quota", count = N, period = "day", unit = "usd"}], prices = {per = 1, sets = [{name = "m", costs = {x = N}}]}}]`,
 	} {
 		_, set := loadPlans(t, name, strings.ReplaceAll(text, "N", "999999999.999999"))
 		if p := set.Policies()[0]; p.Limits[0].Count != 1e15-1 || p.Prices.Sets[0].Costs["x"] != 1e15-1 {
@@ -176,6 +176,9 @@ func TestMistakesInPlans(t *testing.T) {
 		{"lifetime", "lifetime, unit: token", `only a label (did you mean "tokens"?)`},
 		{"lifetime", "lifetime, unit: $", "unit:"},
 		{"lifetime", "lifetime, unit: micro-usd", "unit:"},
+		{"/lifetime", ".50/lifetime, unit: euro", `needs a currency as the unit (did you mean "eur"?)`},
+		{"/lifetime", ",50/lifetime", "rate: has a number with a comma"},
+		{"0.15", "0.00000015", "set prices.per to 1M"},
 		{"0.15", "-0.15", "costs.input_tokens: must not be negative"},
 		{"0.15", "0,15", "costs: has a number with a comma"},
 		{"0.15", "", "costs.input_tokens: is empty"},

@@ -148,16 +148,16 @@ func (r *rules) lookupHint(t *Target, dependsOn []string) string {
 		switch name, isCount := strings.CutPrefix(field, "counts."); {
 		case isCount:
 			i := slices.IndexFunc(r.counts, func(s countSource) bool { return p.Limits[s.limit].Name == name })
-			advice = append(advice, fmt.Sprintf("the count of limit %s, which requests bring in %s", name, r.counts[i].from))
+			advice = append(advice, fmt.Sprintf("the count of limit %s (checks send it as %s)", name, r.counts[i].from))
 		case field == "tier" && t.Attributes != nil:
 			advice = append(advice, fmt.Sprintf("the request's %s, or the tier %q if it has none", r.tierBy, NoTier))
 		case field == "tier":
-			advice = append(advice, fmt.Sprintf("the tier, which requests bring in %s (%s, or %q for none)", r.tierBy, strings.Join(p.TierNames(), ", "), NoTier))
+			advice = append(advice, fmt.Sprintf("this key's tier: %s, or %q for none (checks send it as %s, and nodes do not store it)", strings.Join(p.TierNames(), ", "), NoTier, r.tierBy))
 		case field == "key":
 			advice = append(advice, "the key itself, because a fingerprint does not show its prefix")
 		default:
 			advice = append(advice, "the attributes of a request with its address, because a network has other limits")
 		}
 	}
-	return "for a verdict, give " + strings.Join(advice, "; and ")
+	return "to see which limits apply, give " + strings.Join(advice, "; and ")
 }

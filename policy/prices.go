@@ -160,31 +160,3 @@ func (p *Policy) namesMoney(name string) bool {
 		return isMoney(l) && (name == l.Name && name != p.Name || name == l.UnitName || name == l.UnitLabel())
 	})
 }
-
-// priceWarnings warns of token prices without Per, and of sets that no request can select.
-func (r *rules) priceWarnings() (warnings []Warning) {
-	prices := &r.policy().Prices
-	if prices.Per == 0 && slices.ContainsFunc(prices.Sets, hasBulkTokenPrice) {
-		warnings = append(warnings, Warning{"prices", "have no per, so each price is for a single token: add per: 1M, or per: 1 if that is meant"})
-	}
-	if prices.By == "" || r.prices == nil || slices.ContainsFunc(r.prices.by, func(s source) bool { return !s.lower }) {
-		return warnings
-	}
-	for i, name := range prices.setNames() {
-		if name != lower(name) && name != prices.Default {
-			warnings = append(warnings, Warning{indexed("prices.sets", i) + ".name", "never matches, because prices.by uses lower(): write it in lower case"})
-		}
-	}
-	return warnings
-}
-
-// hasBulkTokenPrice reports whether s has a price of 0.01 or more for tokens, which is probably
-// meant for many of them.
-func hasBulkTokenPrice(s PriceSet) bool {
-	for name, price := range s.Costs {
-		if strings.Contains(name, "token") && price >= million/100 {
-			return true
-		}
-	}
-	return false
-}

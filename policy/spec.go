@@ -172,10 +172,8 @@ func (r *specParser) parseRate() Period {
 	case s.Rate != "":
 		rate, err := parseRate(s.Rate, isMoney(r.limit))
 		if err != nil {
-			if amount, _ := parseRate(s.Rate, true); r.limit.Algorithm == limiter.Quota && amount.Count%million != 0 {
-				err = fmt.Errorf("%w; an amount of money needs a currency as the unit", err)
-			}
-			r.report("rate", "%v", err)
+			amount, _ := parseRate(s.Rate, true)
+			r.report("rate", "%v%s", err, r.currencyHint(amount.Count))
 		}
 		r.limit.Count, r.limit.Period = rate.Count, rate.Length
 		return rate.Period
@@ -209,9 +207,22 @@ func (r *specParser) parseCount(field string, whole *int64, text string) (n int6
 	}
 	n, err := parseCount(text, isMoney(r.limit))
 	if err != nil {
-		r.report(field, "%v", err)
+		amount, _ := parseCount(text, true)
+		r.report(field, "%v%s", err, r.currencyHint(amount))
 	}
 	return n, true
+}
+
+// currencyHint returns a message suffix for an invalid count that is a valid amount of money, or "".
+func (r *specParser) currencyHint(amount int64) string {
+	const hint = "; an amount of money needs a currency as the unit"
+	switch meant := meantCurrency(&r.limit); {
+	case amount > 0 && meant != "":
+		return fmt.Sprintf("%s (did you mean %q?)", hint, meant)
+	case amount%million != 0 && r.limit.Algorithm == limiter.Quota:
+		return hint
+	}
+	return ""
 }
 
 func (r *specParser) parseBurst() {

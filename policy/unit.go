@@ -72,6 +72,14 @@ var currencyWords = map[string]string{
 	"euro": "eur", "pound": "gbp", "yen": "jpy", "yuan": "cny", "rmb": "cny", "rupee": "inr", "franc": "chf",
 }
 
+// meantCurrency returns the currency that the label of l probably stands for, or "".
+func meantCurrency(l *limiter.Limit) string {
+	if l.Unit != limiter.Custom {
+		return ""
+	}
+	return currencyWords[strings.TrimSuffix(l.UnitName, "s")]
+}
+
 // unitWarnings warns of labels that were probably meant as a currency or a built-in unit.
 func (p *Policy) unitWarnings() (warnings []Warning) {
 	for i := range p.Limits {
@@ -79,7 +87,7 @@ func (p *Policy) unitWarnings() (warnings []Warning) {
 		if l.Unit != limiter.Custom {
 			continue
 		}
-		if meant := cmp.Or(currencyWords[strings.TrimSuffix(l.UnitName, "s")], Nearest(l.UnitName, limiter.UnitNames())); meant != "" {
+		if meant := cmp.Or(meantCurrency(l), Nearest(l.UnitName, limiter.UnitNames())); meant != "" {
 			warnings = append(warnings, Warning{indexed("limits", i) + ".unit", fmt.Sprintf(
 				"%q is not a currency code or a built-in unit, so it is only a label (did you mean %q?)", l.UnitName, meant)})
 		}

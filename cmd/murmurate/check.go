@@ -116,6 +116,16 @@ func (c *client) keyOfRequests(ctx context.Context, policyName, value string) st
 	if value == "" {
 		return ""
 	}
+	keys, _, _ := c.keysOf(ctx, policyName, value) // none after an error
+	if len(keys) < 2 {
+		return ""
+	}
+	return keys[len(keys)-1]
+}
+
+// keysOf returns value and the keys that the policy builds from requests with that value. It also
+// returns the entries of the policy's key.
+func (c *client) keysOf(ctx context.Context, policyName, value string) (keys, entries []string, err error) {
 	var shown struct {
 		Policies []struct {
 			Name  string
@@ -127,24 +137,28 @@ func (c *client) keyOfRequests(ctx context.Context, policyName, value string) st
 			Key []string
 		}
 	}
-	if a, err := c.get(ctx, "/v1/policies"); err != nil || json.Unmarshal(a.body, &shown) != nil {
-		return ""
+	a, err := c.get(ctx, "/v1/policies")
+	if err != nil {
+		return nil, nil, err
 	}
-	var keys []string
+	if err := json.Unmarshal(a.body, &shown); err != nil {
+		return nil, nil, fmt.Errorf("the answer is not a list of policies: %w", err)
+	}
 	for _, p := range shown.Policies {
 		if p.Name != policyName || len(p.Key) == 0 {
 			continue
 		}
+		entries = p.Key
 		outline := policy.Default() // for its limit; only the key and its path captures matter
 		outline.Key, outline.Match = p.Key, policy.Match{Path: p.Match.Path, Paths: p.Match.Paths, PathRegex: p.Match.PathRegex}
 		if set, err := policy.NewSet(outline); err == nil {
 			keys, _ = set.TargetKeys(&policy.Target{Policy: outline.Name, Key: value}) // none after an error
 		}
 	}
-	if len(keys) < 2 {
-		return ""
+	if len(keys) == 0 {
+		keys = []string{value}
 	}
-	return keys[len(keys)-1]
+	return keys, entries, nil
 }
 
 // inUse reports whether the node says that key has usage.

@@ -139,7 +139,7 @@ func (e *existence) missed() bool { return e.Found != nil && !*e.Found && len(e.
 const noCounter = "no counter exists for this key"
 
 // peekHelp describes peekFlags.
-const peekHelp = `A key does not show its tier, or a count that its requests bring (count_from). If
+const peekHelp = `A key does not show its tier, or a count that its checks send (count_from). If
 its limits depend on those, the command lists the counters in use under each limit
 that may apply. Give --tier (- for none) and --counts to get the exact limits.`
 
@@ -168,7 +168,7 @@ func (f *countsFlag) Set(s string) error {
 func (f *peekFlags) add(cmd *cobra.Command) {
 	f.targetFlags.add(cmd, impliedPolicyUsage)
 	cmd.Flags().StringVar(&f.tier, "tier", "", "`NAME` of the key's tier, or - for none")
-	cmd.Flags().Var(&f.counts, "counts", "the counts that the key's requests bring, as `LIMIT=N,...`")
+	cmd.Flags().Var(&f.counts, "counts", "the counts that the key's checks send, as `LIMIT=N,...`")
 }
 
 // peek reads the counters that the command line selects.

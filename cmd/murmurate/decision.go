@@ -69,6 +69,9 @@ func (l limitOutcome) inUse() bool {
 	return l.ResetAfterMS > 0 || l.ResetAfterMS < 0 && l.Remaining < l.Limit
 }
 
+// paused is policy.LimitResult.Paused.
+func (l limitOutcome) paused() bool { return l.Cooling && (l.Remaining > 0 || l.Soft) }
+
 // notes writes a line each for the money charged, the thresholds crossed and the excess.
 func (l limitOutcome) notes(w *strings.Builder) {
 	if l.Money != nil && strings.Trim(l.Money.Charged, "0.") != "" {
@@ -106,6 +109,8 @@ func (d decision) text(w *strings.Builder) {
 	case !d.Allowed && d.blocked() && d.Limit > 0 && d.Remaining == 0: // not a limit of 0, or a cost above the limit
 		fmt.Fprintf(w, "denied: this key is blocked by an override%s (policy %s)\n", blockEnd(d.RetryAfterMS), d.Policy)
 		return
+	case !d.Allowed && slices.ContainsFunc(d.Limits, limitOutcome.paused):
+		fmt.Fprintf(w, "denied: this key is paused; retry %s", after(d.RetryAfterMS))
 	case !d.Allowed:
 		fmt.Fprintf(w, "denied by %s: retry %s", strings.Join(d.DeniedBy, ", "), after(d.RetryAfterMS))
 	case d.Shadow && len(d.DeniedBy) > 0:

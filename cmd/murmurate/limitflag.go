@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 
 // limitOptions are what may follow the rate of a limit.
 var limitOptions = []string{"burst", "algorithm", "align", "timezone", "anchor", "starts_at", "unit", "soft", "notify_at"}
+
+// decimalComma matches an amount such as 2,50.
+var decimalComma = regexp.MustCompile(`^\d+,\d\d?$`)
 
 // parseLimit reads a limit as a flag has it: [NAME=]RATE[,OPTION=VALUE...].
 func parseLimit(text string) (policy.LimitSpec, error) {
@@ -32,6 +36,12 @@ func parseLimit(text string) (policy.LimitSpec, error) {
 		}
 	}
 	if err := s.Set("rate", s.Rate); err != nil {
+		if count, _, _ := strings.Cut(s.Rate, "/"); decimalComma.MatchString(count) {
+			return s, fmt.Errorf("the count has a comma: write a whole number, or %s for money", strings.Replace(count, ",", ".", 1))
+		}
+		if strings.Count(s.Rate, "/") == 1 { // the error names the count or the period
+			return s, err
+		}
 		return s, fmt.Errorf("the rate %w", err)
 	}
 	for _, part := range parts[1:] {

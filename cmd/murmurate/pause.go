@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -25,8 +26,10 @@ Use it when a provider asks your workers to wait. It charges nothing and never
 shortens an earlier pause. To end a pause early, reset the key. Without --policy
 it uses the policy named "default", or the node's only policy.
 
-Like check, it uses KEY exactly as given. If the policy builds its key from
-requests, describe one with --attr, -H and the other request flags instead.`,
+If the policy takes its key from requests, that form of KEY is paused too (for
+example attr:account=KEY).
+
+` + targetHelp,
 		Example: `  murmurate pause openai --policy provider --for 30s
   murmurate pause --policy provider --attr account=main --for 5min`,
 		RunE: action(func(cmd *cobra.Command, args []string) error {
@@ -43,22 +46,27 @@ requests, describe one with --attr, -H and the other request flags instead.`,
 			if err := t.implyPolicy(cmd.Context(), &node); err != nil {
 				return err
 			}
-			a, err := node.do(cmd.Context(), http.MethodPost, "/v1/pause", struct {
-				target
-				Key   string `json:"key,omitempty"`
-				ForMS int64  `json:"for_ms"`
-			}{t, t.key, length.Milliseconds()})
-			if err != nil {
-				return err
+			keys := []string{t.key}
+			if t.key != "" {
+				var entries []string
+				if keys, entries, err = node.keysOf(cmd.Context(), t.Policy, t.key); err != nil {
+					return err
+				}
+				if len(entries) > 0 && len(keys) == 1 && !strings.Contains(t.key, "=") {
+					_, _ = fmt.Fprintf(sh.stderr, "warning: this pauses only checks that give KEY itself; to pause requests, describe their key (%s) with the request flags\n", escapeLine(strings.Join(entries, ", ")))
+				}
 			}
-			d, err := newDecision(a)
-			if err != nil {
-				return err
+			result := paused{length: length}
+			for _, t.key = range keys {
+				d, err := node.pause(cmd.Context(), t, length)
+				if err != nil {
+					return err
+				}
+				if len(d.Limits) > 0 || len(result.Limits) == 0 { // one form of the key may be unlimited
+					result.decision = d
+				}
 			}
-			if full := node.keyOfRequests(cmd.Context(), t.Policy, t.key); full != "" {
-				sh.warnOfOtherCounter(full)
-			}
-			return sh.print(paused{d})
+			return sh.print(result)
 		}),
 	}
 	node.flags(sh, cmd)
@@ -67,8 +75,25 @@ requests, describe one with --attr, -H and the other request flags instead.`,
 	return cmd
 }
 
-// paused is the decision that a check would get after a pause.
-type paused struct{ decision }
+// pause pauses t, whose key is literal.
+func (c *client) pause(ctx context.Context, t target, length time.Duration) (decision, error) {
+	a, err := c.do(ctx, http.MethodPost, "/v1/pause", struct {
+		target
+		Key   string `json:"key,omitempty"`
+		ForMS int64  `json:"for_ms"`
+	}{t, t.key, length.Milliseconds()})
+	if err != nil {
+		return decision{}, err
+	}
+	return newDecision(a)
+}
+
+// paused is the result of a pause. Its text omits the decision's wait and usage, which may be
+// those of another tier than the key's.
+type paused struct {
+	decision
+	length time.Duration
+}
 
 func (p paused) text(w *strings.Builder) {
 	switch {
@@ -77,7 +102,7 @@ func (p paused) text(w *strings.Builder) {
 	case p.Shadow:
 		w.WriteString("paused in shadow: nothing is denied")
 	default:
-		fmt.Fprintf(w, "paused: retry %s", after(p.RetryAfterMS))
+		fmt.Fprintf(w, "paused for at least %v", p.length) // an earlier pause may last longer
 	}
-	p.details(w)
+	fmt.Fprintf(w, " (policy %s)\n", p.Policy)
 }

@@ -101,7 +101,7 @@ func TestPeekOfLimitsThatDependOnRequests(t *testing.T) {
 			if got := describeCounters(&c); err != nil || got != test.want || c.Decision.Allowed != (c.Decision.Remaining > 0) {
 				t.Errorf("got %q (%v), want %q", got, err, test.want)
 			}
-			if strings.HasPrefix(c.Hint, "for a verdict") != (len(c.DependsOn) > 0) {
+			if strings.HasPrefix(c.Hint, "to see which limits apply") != (len(c.DependsOn) > 0) {
 				t.Errorf("the hint is %q", c.Hint)
 			}
 		})

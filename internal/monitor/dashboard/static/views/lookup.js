@@ -56,7 +56,7 @@ function Counters({ target, decision }) {
     </dl>
     ${caveat && html`<${Notice} tone="warning">${caveat}<//>`}
     <${Limits} decision=${decision} />
-    ${hint && !hint.startsWith('for a verdict') && html`<${Notice} tone="info">${hintText(hint)}<//>`}
+    ${hint && !hint.startsWith('to see which limits apply') && html`<${Notice} tone="info">${hintText(hint)}<//>`}
     ${!overrides.error?.refused && html`<${KeyActions} target=${target} />`}`;
 }
 
