@@ -71,8 +71,9 @@ func (m *middleware) refuseInput(w http.ResponseWriter, r *http.Request, err err
 	case ok && input.MissingKey:
 		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Detail))
 	case ok && strings.HasPrefix(input.Field, "attributes."):
+		m.logInvalid(r.Context(), input)
 		// The error's own text may quote a value that only the application knows.
-		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Field+" is not a valid number for the rate limit policy, or has no price in it"))
+		m.refuse(w, r, newProblem(http.StatusBadRequest, input.Field+" is missing or not valid for the rate limit policy"))
 	case ok && input == wire.ErrTooLarge:
 		m.refuse(w, r, newProblem(http.StatusRequestEntityTooLarge, "the parts of the request that rate limits depend on are too large"))
 	default:
@@ -91,9 +92,9 @@ func (m *middleware) answerPreflight(w http.ResponseWriter, r *http.Request) boo
 	return true
 }
 
-// denialProblem returns the problem for a denial. A denial by a share or a failure mode is
+// problem returns the problem for a denial. A denial by a share or a failure mode is
 // reported as reduced capacity, even if the client's own requests used up the share.
-func denialProblem(d *policy.Decision, limits []limitInfo) *problem {
+func (n *denier) problem(d *policy.Decision, limits []limitInfo) *problem {
 	p := &problem{Type: quotaExceeded, Title: "Quota Exceeded", Status: statusOf(d)}
 	for i := range limits {
 		if !limits[i].allowed {
@@ -108,6 +109,10 @@ func denialProblem(d *policy.Decision, limits []limitInfo) *problem {
 	case slices.ContainsFunc(limits, func(l limitInfo) bool { return l.cooling && !l.allowed }):
 		p.Type, p.Title = abnormalUsage, "Abnormal Usage Detected"
 		reason = "limit exceeded, and cooling down: "
+		if n.paused(d) {
+			p.Type, p.Title = reducedCapacity, "Temporarily Paused"
+			reason = "requests are paused: "
+		}
 	}
 	if d.Source >= limiter.SourceShare {
 		p.Type, p.Title = reducedCapacity, "Temporary Reduced Capacity"
@@ -121,6 +126,23 @@ func denialProblem(d *policy.Decision, limits []limitInfo) *problem {
 	}
 	p.Detail = reason + strings.Join(p.Violated, ", ") + advice + wait
 	return p
+}
+
+// paused reports whether a pause denies d. The result of a limit without room looks the same in
+// a pause and in a cooldown, so it counts only if its policy has no cooldown.
+func (n *denier) paused(d *policy.Decision) bool {
+	if slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool { return l.Paused() && !l.Shadow }) {
+		return true
+	}
+	set := n.policies()
+	return set != nil && !slices.ContainsFunc(d.Limits, func(l policy.LimitResult) bool {
+		if !l.Cooling || l.Shadow {
+			return false
+		}
+		name, _, _ := strings.Cut(l.Name, "/")
+		p, err := set.Policy(name)
+		return err != nil || p.Cooldown.For > 0
+	})
 }
 
 // quotaUsedUp reports whether the denying limit with the longest wait is a quota.

@@ -35,7 +35,7 @@ func newDenier(headers *headerWriter, cors *cors, policies func() *policy.Set) *
 func (n *denier) prepare(h http.Header, r *http.Request, request requestLine, d *policy.Decision, limits []limitInfo) denialResponse {
 	n.headers.writeRetryAfter(h, limits)
 	h["Cache-Control"] = noStore
-	response := denialResponse{problem: denialProblem(d, limits), grpcCode: grpcResourceExhausted}
+	response := denialResponse{problem: n.problem(d, limits), grpcCode: grpcResourceExhausted}
 	if undecided(d) { // a policy's own text would blame the client
 		response.grpcCode = grpcUnavailable
 		return response

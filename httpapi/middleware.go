@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -92,6 +93,8 @@ type middleware struct {
 	denier       *denier
 	misuse       string // the configuration error that fails every request, or ""
 	misuseLogged sync.Once
+
+	invalidLogged logsample.Sampler[struct{}]
 
 	leakyBuckets setCache[bool] // whether the policies have any
 

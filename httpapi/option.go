@@ -203,8 +203,9 @@ func WithJitter(fraction float64) Option {
 	return func(s *settings) { s.fields.Jitter = fraction }
 }
 
-// WithLogger logs the first occurrence of a misconfiguration to log. Keys and denials are
-// never logged, and the node logs outages itself. Nil: nothing is logged.
+// WithLogger logs the first occurrence of a misconfiguration to log, and why an attribute is
+// invalid at most every ten seconds. Keys and denials are never logged, and the node logs outages
+// itself. Nil: nothing is logged.
 func WithLogger(log *slog.Logger) Option {
 	return func(s *settings) {
 		if log != nil {

@@ -118,7 +118,11 @@ var planSteps = []planStep{
 	admitStep(`"path":"/slots","ip":"203.0.113.9","headers":[["x-forwarded-for"]]`, `{"allowed":false,"status":429`),
 	admitStep(`"path":"/queue"`, `"body":"","delay_ms":0`),
 	admitStep(`"path":"/queue"`, `"body":"","delay_ms":1000`),
-	admitStep(`"path":"/llm"`, `{"allowed":false,"status":400 ... has no price`),
+	admitStep(`"path":"/llm"`, `{"allowed":false,"status":400 ... attributes.model is missing or not valid`),
+	{"/v1/pause", `{"policy":"login","key":"header:x-api-key=k","for_ms":5000}`, 200, `"remaining":0`},
+	admitStep(`"path":"/login","headers":[["x-api-key","k"]]`, `"status":429 ... Temporarily Paused`),
+	{"/v1/pause", `{"policy":"probe","attributes":{"ip":"203.0.113.7"},"for_ms":5000}`, 200, `"remaining":1`},
+	admitStep(`"path":"/.env","ip":"203.0.113.7"`, `"status":429 ... requests are paused: probe; try again in 5`),
 	{"/v1/admit", `{"request":{"method":"GET","headers":[["a","\u0100"]]}}`, 400, `request.headers[0] ... Latin-1`},
 }
 
