@@ -22,4 +22,4 @@ policies:
     match: {path: /v1/report}
     key: [attr:customer]
     limits:
-      - {algorithm: quota, rate: 1/lifetime, count_from: attr:credits_bought, max_count: 1M}
+      - {algorithm: quota, rate: 0/lifetime, count_from: attr:credits_bought, max_count: 1M}
