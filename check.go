@@ -130,7 +130,8 @@ func (n *Node) SettleCosts(ctx context.Context, receiptText string, actual polic
 
 // SettleSoon is Settle without waiting for other nodes. Counters on this node are settled when it
 // returns, and the others before the node closes. If 256 such settlements are in progress, it waits
-// as Settle does. A settlement that fails is logged, and the estimate stays.
+// as Settle does. A settlement that fails is repeated in the background for about 8 seconds, or
+// one last time by Close. If it still fails, it is logged, and the estimate stays.
 func (n *Node) SettleSoon(receiptText string, actual int64) {
 	n.impl().Engine().SettleSoon(receiptText, decide.OneCost(actual))
 }

@@ -427,6 +427,33 @@ func TestSettleSoon(t *testing.T) {
 	}, tokens(1000))
 }
 
+// A settlement that fails is repeated until the owner answers, or one last time by Close.
+func TestSettleSoonIsRepeated(t *testing.T) {
+	t.Parallel()
+	for _, closes := range []bool{false, true} {
+		testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
+			n, owner := c.Node("n1").Node, c.Node("n2").Node
+			key := ownedBy(t, owner, "tokens")
+			receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
+			c.Reject([]string{"n1"}, []string{"n2"})
+			n.SettleSoon(receipt, 1)
+			time.Sleep(400 * time.Millisecond)
+			c.Heal()
+			if !closes {
+				time.Sleep(8 * time.Second)
+			} else {
+				time.Sleep(300 * time.Millisecond) // the nodes reconnect
+				if err := n.Close(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+			if got := left(t, owner, "tokens", key); got != 999 {
+				t.Errorf("closes %v: %d left, want 999", closes, got)
+			}
+		}, tokens(1000))
+	}
+}
+
 // What cannot be settled is counted, and in the background told to the log.
 func TestSettleSoonThatFails(t *testing.T) {
 	t.Parallel()

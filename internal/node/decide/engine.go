@@ -3,6 +3,7 @@ package decide
 import (
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -69,6 +70,9 @@ type Engine struct {
 	denials      denialLog
 	mistakes     *mistakes
 	settling     chan struct{} // holds a token for each settlement in the background
+	retrying     chan struct{} // holds a token for each failed settlement that is being repeated
+	closing      chan struct{} // closed when Close is called
+	closeOnce    sync.Once
 }
 
 // New returns an Engine. Close it while the router still works.
@@ -76,7 +80,7 @@ func New(o Options) *Engine {
 	e := &Engine{
 		options: o, started: time.Now(), receipts: receipt.NewSigner(o.Tokens),
 		warnings: warnings{log: o.Logger}, denials: denialLog{log: o.Logger}, mistakes: newMistakes(&o),
-		settling: make(chan struct{}, maxSettling),
+		settling: make(chan struct{}, maxSettling), retrying: make(chan struct{}, maxRetrying), closing: make(chan struct{}),
 	}
 	e.details, _ = o.Observer.(DetailObserver)
 	e.checks, _ = o.Observer.(CheckObserver)

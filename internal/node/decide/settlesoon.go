@@ -1,14 +1,25 @@
 package decide
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/node/receipt"
 )
 
-// maxSettling is the most settlements that run in the background. Further ones block their
-// callers.
-const maxSettling = 256
+const (
+	// maxSettling is the most first attempts that run in the background. Further ones block their
+	// callers.
+	maxSettling = 256
+	// maxRetrying is the most failed settlements that are being repeated. Further ones are lost.
+	maxRetrying = 8192
+	// settleRetries and settlePause say how a failed settlement is repeated. The pauses double,
+	// and together outlast a failover.
+	settleRetries = 5
+	settlePause   = 250 * time.Millisecond
+)
 
 // SettleSoon implements murmurate.Node.SettleSoon and SettleCostsSoon.
 func (e *Engine) SettleSoon(receiptText string, actual Actual) {
@@ -17,24 +28,61 @@ func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 		e.warnings.unsettled(err)
 		return
 	}
-	settle := func() {
-		if _, err := e.settle(context.Background(), b); err != nil {
-			e.warnings.unsettled(err)
-		}
-	}
 	if e.settlesLocally(b.receipt) {
-		settle()
+		e.settleOrRetry(b)
 		return
 	}
 	select {
 	case e.settling <- struct{}{}:
 		go func() {
 			defer func() { <-e.settling }()
-			settle()
+			e.settleOrRetry(b)
 		}()
 	default:
-		settle()
+		e.settleOrRetry(b)
 	}
+}
+
+// settleOrRetry makes one attempt to settle b, and continues in the background if that fails.
+func (e *Engine) settleOrRetry(b *bill) {
+	_, err := e.settleAll(context.Background(), b)
+	if err != nil && !errors.Is(err, ErrClosed) {
+		select {
+		case e.retrying <- struct{}{}:
+			go func() {
+				defer func() { <-e.retrying }()
+				e.reportSettlement(e.retrySettlement(b))
+			}()
+			return
+		default:
+		}
+	}
+	e.reportSettlement(err)
+}
+
+// retrySettlement repeats b a few times while it fails. Close ends the pause before one last attempt.
+func (e *Engine) retrySettlement(b *bill) error {
+	for try := 1; ; try++ {
+		last := try == settleRetries
+		select {
+		case <-time.After(settlePause << (try - 1)):
+		case <-e.closing:
+			last = true
+		}
+		if _, err := e.settleAll(context.Background(), b); err == nil || last {
+			return err
+		}
+	}
+}
+
+// reportSettlement counts the final outcome of a settlement, and logs a failure.
+func (e *Engine) reportSettlement(err error) {
+	if err == nil {
+		e.observeSettlement(outcomeSettled)
+		return
+	}
+	e.observeSettlement(outcomeFailed)
+	e.warnings.unsettled(err)
 }
 
 // settlesLocally reports whether this node needs no other to settle r.
@@ -48,16 +96,23 @@ func (e *Engine) settlesLocally(r *receipt.Receipt) bool {
 	return true
 }
 
-// Close waits for the settlements in the background. Later ones block their callers.
+// Close waits for the settlements in the background, and gives those that have failed one last
+// attempt. Later ones block their callers, and are not repeated.
 func (e *Engine) Close(ctx context.Context) error {
-	for range cap(e.settling) {
+	e.closeOnce.Do(func() { close(e.closing) })
+	return cmp.Or(fillSemaphore(ctx, e.settling), fillSemaphore(ctx, e.retrying))
+}
+
+// fillSemaphore takes all tokens of a semaphore, and so waits for their holders.
+func fillSemaphore(ctx context.Context, tokens chan<- struct{}) error {
+	for range cap(tokens) {
 		select { // an expired ctx is no error if there is nothing to wait for
-		case e.settling <- struct{}{}:
+		case tokens <- struct{}{}:
 			continue
 		default:
 		}
 		select {
-		case e.settling <- struct{}{}:
+		case tokens <- struct{}{}:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
