@@ -47,7 +47,11 @@ func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, erro
 	case errors.Is(x.err, policy.ErrInput):
 		return policy.Decision{}, x.err
 	}
-	return c.fail(&x.call.Request, x.err, errors.Is(ctx.Err(), context.Canceled))
+	d, err := c.fail(&x.call.Request, x.err, errors.Is(ctx.Err(), context.Canceled))
+	if !d.Allowed {
+		c.refundSoon(x)
+	}
+	return d, err
 }
 
 // Allow checks one request of key in the named policy, at the policy's cost. The errors are

@@ -46,6 +46,7 @@ type Client struct {
 	life       context.Context // ends when Close is called
 	end        context.CancelCauseFunc
 	background sync.WaitGroup
+	refunds    atomic.Int32                // the number of refunds in the background
 	lostLog    logsample.Sampler[struct{}] // throttles the log of lost settlements
 }
 
@@ -74,8 +75,8 @@ func New(o Options) (*Client, error) {
 }
 
 // Close ends waits and leases, and lets calls and settlements in flight finish until ctx
-// ends. Unreleased slots are freed when their TTL expires. Later checks are decided by
-// the failure mode, and return ErrClosed.
+// ends. A settlement that has failed gets one last attempt. Unreleased slots are freed when their
+// TTL expires. Later checks are decided by the failure mode, and return ErrClosed.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	c.end(ErrClosed)

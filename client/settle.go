@@ -75,17 +75,25 @@ func (c *Client) logLost(err error) {
 	}
 }
 
-// persist repeats an idempotent call a few times while it fails, unless the client is closing.
+// persist executes an idempotent call, with retries.
 func (c *Client) persist(call wire.Call) error {
-	for try := 1; ; try++ {
+	return c.retry(func() error {
 		_, err := c.do(context.Background(), call)
+		return err
+	})
+}
+
+// retry repeats attempt a few times while it fails. Close ends the pause before one last attempt.
+func (c *Client) retry(attempt func() error) error {
+	for try := 1; ; try++ {
+		err := attempt()
 		if err == nil || errors.Is(err, policy.ErrInput) || try == persistTries {
 			return err
 		}
 		select {
 		case <-time.After(persistPause << (try - 1)):
 		case <-c.life.Done():
-			return err
+			return attempt()
 		}
 	}
 }

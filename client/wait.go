@@ -85,6 +85,7 @@ func (b waitBackend) Preview(ctx context.Context, r policy.Request) policy.Decis
 func (b waitBackend) check(ctx context.Context, r *policy.Request) (policy.Decision, error) {
 	x := b.decide(ctx, wire.Check, r)
 	if ctx.Err() != nil && errors.Is(x.err, ErrUnavailable) {
+		b.refundSoon(x)
 		return b.fail(r, ctx.Err(), true)
 	}
 	return b.result(ctx, x)

@@ -34,6 +34,8 @@ const FAILURE_MODES = ['allow', 'deny', 'throw'];
 const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 /** How long a settlement or release is repeated. A failover takes about a second. */
 const REPEAT_FOR_MS = 30_000;
+/** The most refunds that run in the background. */
+const MAX_REFUNDS = 1024;
 
 const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
@@ -67,6 +69,7 @@ export class Client {
   private readonly onError: ClientOptions['onError'];
   private readonly inFlight = new Set<Promise<unknown>>();
   private readonly background = new Set<Promise<unknown>>();
+  private refunds = 0;
   private closed = false;
 
   constructor(options: ClientOptions = {}) {
@@ -192,9 +195,13 @@ export class Client {
   /** @internal Decides a request for the middleware. */
   async admit(call: Record<string, unknown>): Promise<Verdict | { needs: Needs }> {
     const idempotent = this.retryChecks || call.receipt === true;
+    const body = idempotent ? withId(call) : call;
     try {
-      return await this.post({ ...ADMIT, idempotent }, idempotent ? withId(call) : call);
+      return await this.post({ ...ADMIT, idempotent }, body);
     } catch (error) {
+      const maybeCharged = call.receipt === true && error instanceof UnavailableError && error.maybeApplied;
+      // A caller that chose the id may repeat the call.
+      if (maybeCharged && this.failureMode !== 'allow' && !call.id) void this.refund(body);
       this.tolerate(error);
       return this.failureMode === 'allow' ? UNLIMITED : UNDECIDED;
     }
@@ -221,6 +228,23 @@ export class Client {
       .finally(() => this.background.delete(done));
     this.background.add(done);
     return done;
+  }
+
+  /** Repeats the unanswered call of a refused request to get its receipt and lease, and gives both back. */
+  private async refund(call: unknown): Promise<void> {
+    if (this.refunds >= MAX_REFUNDS) return;
+    this.refunds++;
+    await this.deliver('a refund', async () => {
+      const answer = await this.post({ ...ADMIT, idempotent: true }, call);
+      if ('needs' in answer) return;
+      const { decision, lease, receipt } = answer;
+      if (decision?.source === 'fail_closed') throw new UnavailableError("the key's owner is unreachable", true);
+      await Promise.all([
+        lease && this.deliver('a release', () => this.release(lease)),
+        receipt && this.deliver('a refund', () => this.settle({ receipt, cost: 0 })),
+      ]);
+    });
+    this.refunds--;
   }
 
   private post<T>(route: Route<T>, body: unknown): Promise<T> {

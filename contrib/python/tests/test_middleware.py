@@ -168,6 +168,13 @@ def test_websocket_holds_a_slot(site, options, usage):
     eventually(lambda: usage("work"), [7, 0])
 
 
+def test_unanswered_check_is_refunded(site, options, proxy, usage):
+    site.use(use_seven, options | {"client": site.client(proxy.address, timeout=PATIENCE, failure_mode="deny")})
+    proxy.lose["/v1/admit"] = 2
+    assert send(site.address).status == 503
+    eventually(lambda: usage("work"), [0, 0])
+
+
 def test_misuse(node):
     with pytest.raises(TypeError, match="expected an AsyncClient"):
         ASGIMiddleware(None, client=Client(node))

@@ -228,6 +228,23 @@ describe('middleware', { concurrency: 4 }, () => {
     await reaches(7, 0);
   });
 
+  for (const [failureMode, status, ...usage] of [
+    ['deny', 503, 0, 0],
+    ['allow', 200, 100, 1],
+  ]) {
+    test(`refunds an unanswered check only if it refuses the request: ${failureMode}`, async (t) => {
+      let losses = 2;
+      const lossy = await proxy(t, node, (response, code, body) =>
+        response.req.method === 'POST' && losses-- > 0 ? response.writeHead(504).end() : response.writeHead(code).end(body),
+      );
+      const [options, reaches] = metered(t, 'work', connect(t, [lossy], { failureMode }));
+      const response = await fetchHandler(() => new Response(), options)(new Request('http://127.0.0.1/'));
+      assert.equal(response.status, status);
+      await options.client.close();
+      await reaches(...usage);
+    });
+  }
+
   test('passes over a node that lacks the route', async (t) => {
     const client = connect(t, [{ address: `${node.address}/old` }, node]);
     const app = await frameworks.express(t, [{ client, policy: 'keyed' }], () => 'ok');

@@ -13,8 +13,6 @@ from ._fields import JSON, Charge, validate_charge
 from ._runtime import Sleep
 
 KEY = "murmurate.admission"
-# How long a settlement or release is repeated. A failover takes about a second.
-_REPEAT_FOR = 30.0
 
 
 class Admission:
@@ -109,25 +107,12 @@ class Admission:
 
     async def _deliver(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
         """Makes a call, and repeats it in the background while no node answers. It logs a failure."""
-        deadline = time.monotonic() + _REPEAT_FOR
-
-        async def attempt() -> bool:
-            try:
-                await call()
-            except MurmurateError as error:
-                if isinstance(error, UnavailableError) and time.monotonic() < deadline:
-                    return False
-                log.error("%s failed: %s", what, error)
-            return True
-
-        async def repeat() -> None:
-            seconds = 0.1
-            while not await attempt():
-                await self._calls.runtime.sleep(seconds)
-                seconds = min(seconds * 2, 2)
-
-        if not await attempt():
-            self._spawn(repeat())
+        try:
+            await call()
+        except UnavailableError:
+            self._spawn(self._calls.persist(what, call))
+        except MurmurateError as error:
+            log.error("%s failed: %s", what, error)
 
 
 def admission_of(request: JSON) -> Admission:

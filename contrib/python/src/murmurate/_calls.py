@@ -6,11 +6,12 @@ import random
 import ssl
 import time
 import uuid
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from functools import partial
 from typing import Literal, TypedDict
 
 from ._decision import Decision, parse_decision
-from ._errors import DeniedError, RefusedError, UnavailableError
+from ._errors import DeniedError, MurmurateError, RefusedError, UnavailableError
 from ._fields import JSON, encode, positive
 from ._runtime import Runtime
 from ._transport import Transport, parse_problem
@@ -22,6 +23,10 @@ _MAX_BATCH = 1000
 _WARNING_INTERVAL = 10.0
 # A waiting caller asks at least this often, since a limit can be raised or reset.
 _MAX_SLEEP = 5.0
+# How long a settlement or release is repeated. A failover takes about a second.
+_REPEAT_FOR = 30.0
+# The most refunds that run in the background. Each may need a thread.
+_MAX_REFUNDS = 256
 
 
 class ClientOptions(TypedDict, total=False):
@@ -67,6 +72,7 @@ class Calls:
         self._retry_checks = options.get("retry_checks", False)
         self._on_error = options.get("on_error") or self._warn
         self._warn_at = 0.0
+        self._refunds: set[bytes] = set()
 
     async def post(self, path: str, call: JSON) -> Decision:
         """Sends a call that is safe to repeat and has no failure mode."""
@@ -74,6 +80,44 @@ class Calls:
 
     async def release(self, lease: str) -> bool:
         return await self.transport.post("/v1/release", encode({"lease": lease}), lambda body: bool(body["released"]))
+
+    async def persist(self, what: str, call: Callable[[], Awaitable[object]]) -> None:
+        """Repeats a call while no node answers. It logs a failure."""
+        deadline = time.monotonic() + _REPEAT_FOR
+        seconds = 0.1
+        while True:
+            try:
+                await call()
+                return
+            except MurmurateError as error:
+                if not isinstance(error, UnavailableError) or time.monotonic() >= deadline:
+                    log.error("%s failed: %s", what, error)
+                    return
+            await self.runtime.sleep(seconds)
+            seconds = min(seconds * 2, 2)
+
+    def refund_soon(self, admit: bytes) -> None:
+        """Refunds an unanswered call to /v1/admit in the background, unless the failure mode admits its request."""
+        if self._failure_mode != "allow" and len(self._refunds) < _MAX_REFUNDS:
+            self._refunds.add(admit)
+            self.runtime.spawner()(self._refund(admit))
+
+    async def _refund(self, admit: bytes) -> None:
+        """Repeats the call to get its receipt and lease, and gives both back."""
+
+        async def attempt() -> None:
+            answer = await self.transport.post("/v1/admit", admit, lambda body: {**body})
+            if answer.get("decision", {}).get("source") == "fail_closed":
+                raise UnavailableError("the key's owner is unreachable", True)
+            if lease := answer.get("lease"):
+                await self.persist("a release", partial(self.release, lease))
+            if receipt := answer.get("receipt"):
+                await self.persist("a refund", partial(self.post, "/v1/settle", {"receipt": receipt, "cost": 0}))
+
+        try:
+            await self.persist("a refund", attempt)
+        finally:
+            self._refunds.discard(admit)
 
     async def check(self, call: JSON) -> Decision:
         return await self._decide("/v1/check", self.identify(call))

@@ -113,7 +113,7 @@ class Gate(Generic[R]):
             "receipt": self._settles,
         }
         try:
-            return await self._decide(request, incoming, self._calls.identify(call))
+            return await self._decide(request, incoming, call)
         except UnavailableError as error:
             decision = self._calls.fail(call, error)
             if decision.allowed:
@@ -133,12 +133,19 @@ class Gate(Generic[R]):
         return await value if inspect.isawaitable(value) else value
 
     async def _decide(self, request: R, incoming: Incoming, call: JSON) -> Pass | Refusal:
+        refundable = self._settles and call.get("id") is None  # a caller that chose the id may repeat the call
+        call = self._calls.identify(call)
         ip = await self._option("ip", request)
         extra: dict[str, object] = {"ip": ip} if ip else {"peer": incoming.peer}
         for _ in range(len(incoming.headers) + 3):  # each round adds a header, the query or the body
             sent_at = time.monotonic()
             encoded = encode({**call, "request": self._describe(incoming) | extra})
-            answer = await self._calls.transport.post("/v1/admit", encoded, _parse_answer, idempotent="id" in call)
+            try:
+                answer = await self._calls.transport.post("/v1/admit", encoded, _parse_answer, idempotent="id" in call)
+            except UnavailableError as error:
+                if refundable and error.maybe_applied:
+                    self._calls.refund_soon(encoded)
+                raise
             if isinstance(answer, Refusal):
                 return answer
             if isinstance(answer, tuple):

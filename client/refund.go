@@ -1,0 +1,56 @@
+package client
+
+import (
+	"errors"
+
+	"github.com/murmurate/murmurate/internal/web/remote"
+	"github.com/murmurate/murmurate/internal/web/wire"
+)
+
+// maxRefunds is the most refunds that run in the background.
+const maxRefunds = 1024
+
+var errTooManyRefunds = errors.New("too many unanswered checks are waiting for a refund")
+
+// refundSoon refunds the estimate that a node may have charged for x, which the failure mode has
+// denied. It skips a call whose ID the caller chose, because the caller may repeat that call.
+func (c *Client) refundSoon(x *exchange) {
+	if r := &x.call.Request; !r.Receipt || r.ID == "" || x.named || !errors.Is(x.err, ErrUncertain) {
+		return
+	}
+	message := x.call.Encode() // the request may be reused once its caller returns
+	if !c.spawn(func() { c.logLost(c.refund(message)) }) {
+		c.logLost(ErrClosed)
+	}
+}
+
+// refund repeats an encoded check to get its receipt and lease, and gives both back.
+func (c *Client) refund(message []byte) error {
+	defer c.refunds.Add(-1)
+	if c.refunds.Add(1) > maxRefunds {
+		return errTooManyRefunds
+	}
+	var reply wire.Reply
+	err := c.retry(func() error {
+		p := &remote.Pending{Message: message}
+		c.retrier.Submit(p)
+		if <-p.Done; p.Err != nil {
+			return p.Err
+		}
+		reply = wire.Reply{}
+		if err := reply.Decode(p.Reply); err != nil || reply.Decision.Allowed {
+			return err
+		}
+		return reply.Err // set if the node could not reach the owner
+	})
+	if err != nil {
+		return err
+	}
+	if reply.Token != "" {
+		_ = c.persist(wire.Call{Op: wire.Release, Token: reply.Token}) // or the TTL frees the slots
+	}
+	if reply.Decision.Receipt == "" {
+		return nil
+	}
+	return c.persist(settlement(reply.Decision.Receipt, 0, nil))
+}

@@ -1,0 +1,75 @@
+package client_test
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/policy"
+)
+
+func TestUnansweredCheckIsRefunded(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		mode         client.FailureMode
+		id           string
+		arrives      bool
+		units, slots int64
+	}{
+		"denied":        {client.FailClosed, "", true, 0, 0},
+		"never arrived": {client.FailClosed, "", false, 0, 0},
+		"admitted":      {client.FailOpen, "", true, 1, 1},
+		"caller's ID":   {client.FailClosed, "mine", true, 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			limits := append(hourly(100), slots(5, time.Hour)...)
+			limits[0].Name, limits[1].Name = "units", "slots"
+			node, api := startAPI(t, policy.Policy{Name: "api", Limits: limits})
+			var healed atomic.Bool
+			c := connect(t, client.Options{FailureMode: test.mode}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if healed.Load() {
+					api.ServeHTTP(w, r)
+					return
+				}
+				if test.arrives {
+					api.ServeHTTP(httptest.NewRecorder(), r)
+				}
+				w.WriteHeader(http.StatusGatewayTimeout)
+			})))
+			if _, _, err := c.Admit(t.Context(), policy.Request{Policy: "api", Key: "k", Receipt: true, ID: test.id}); !errors.Is(err, client.ErrUncertain) {
+				t.Fatalf("Admit: %v", err)
+			}
+			healed.Store(true)
+			if err := c.Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			d, err := node.Peek(t.Context(), "api", "k")
+			if err != nil || d.Limits[0].Remaining != 100-test.units || d.Limits[1].Remaining != 5-test.slots {
+				t.Errorf("want %d units and %d slots used: %+v, %v", test.units, test.slots, d.Limits, err)
+			}
+		})
+	}
+}
+
+func TestCloseRepeatsFailedSettlement(t *testing.T) {
+	t.Parallel()
+	node, api := startAPI(t)
+	var failed atomic.Bool
+	c := connect(t, client.Options{}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == batchPath && failed.CompareAndSwap(false, true) {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		api.ServeHTTP(w, r)
+	})))
+	d, _ := node.Check(t.Context(), policy.Request{Policy: "api", Key: "k", Receipt: true})
+	c.SettleSoon(d.Receipt, 7)
+	if err := c.Close(t.Context()); err != nil || used(t, node, "api", "k") != 7 {
+		t.Errorf("after Close %d units are used: %v", used(t, node, "api", "k"), err)
+	}
+}
