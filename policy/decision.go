@@ -151,26 +151,21 @@ func (p *Plan) DecideInto(d *Decision, cost int64, results []limiter.Result) {
 	if cost == 0 {
 		cost = p.policy.defaultCost()
 	}
-	*d = Decision{
-		Policy:        p.policy.Name,
-		Cost:          cost,
-		Shadow:        p.policy.Shadow,
-		OnUnreachable: p.policy.OnUnreachable,
-		DenyStatus:    p.policy.DenyStatus,
-		Limits:        limits[:len(results)],
-	}
+	// The fields are set in place, because copying composite literals measurably slows a check.
+	// summarize sets d.Result.
+	d.Policy, d.Cost, d.Shadow, d.Receipt = p.policy.Name, cost, p.policy.Shadow, ""
+	d.OnUnreachable, d.DenyStatus, d.Limits = p.policy.OnUnreachable, p.policy.DenyStatus, limits[:len(results)]
 	for i := range results {
-		l := &p.policy.Limits[i]
-		d.Limits[i] = LimitResult{
-			Result: results[i], Name: p.names[i], Capacity: l.Capacity(), Window: WindowOf(l),
-			Algorithm: l.Algorithm, Unit: l.Counts(), Zone: l.Zone, Shadow: d.Shadow, limit: l,
-			Soft: l.Soft,
-		}
+		l, r := &p.policy.Limits[i], &d.Limits[i]
+		r.Result = results[i]
+		r.Name, r.Capacity, r.Window = p.names[i], l.Capacity(), WindowOf(l)
+		r.Algorithm, r.Unit, r.Zone, r.limit = l.Algorithm, l.Counts(), l.Zone, l
+		r.Shadow, r.Soft, r.Lifetime, r.Details = d.Shadow, l.Soft, false, nil
 		if l.Calendar == limiter.Lifetime {
-			d.Limits[i].setLifetime()
+			r.setLifetime()
 		}
 		if l.UnitName != "" || results[i].Crossed != 0 {
-			d.Limits[i].Details = newDetails(l, results[i].Crossed)
+			r.Details = newDetails(l, results[i].Crossed)
 		}
 	}
 	if closest := d.summarize(); d.DenyStatus == 0 && closest.Algorithm == limiter.Quota && closest.Source != limiter.SourceFailClosed && !closest.Paused() {

@@ -20,10 +20,19 @@ type Plan struct {
 // conditions, tiers and overrides. It copies the limits, so the caller may change them
 // later.
 func NewPlan(p *Policy) *Plan {
-	own := *p
-	own.Limits = append([]limiter.Limit(nil), p.Limits...)
+	// One allocation holds all of a plan with one limit, which each inline check builds.
+	memory := &struct {
+		plan   Plan
+		policy Policy
+		limit  [1]limiter.Limit
+		name   [1]string
+		charge [1]limiter.Charge
+	}{policy: *p}
+	plan, own := &memory.plan, &memory.policy
+	plan.policy, plan.names, plan.charge = own, memory.name[:0], memory.charge[:0]
+	own.Limits = append(memory.limit[:0], p.Limits...)
 	own.Cost.Named = cloneNamed(p.Cost.Named)
-	plan, escalation := &Plan{policy: &own}, own.Cooldown.escalation()
+	escalation := own.Cooldown.escalation()
 	for i := range own.Limits {
 		l := &own.Limits[i]
 		name := own.Name
