@@ -71,7 +71,7 @@ func (n *Node) close(leaving, saving context.Context, reserved reserves) error {
 			n.closed = fmt.Errorf("closing the %s: %w", r.name, err)
 		}
 	}
-	close(n.stopped)
+	n.stopped.Store(true)
 	if n.data != nil {
 		if err := n.data.Close(saving); err != nil {
 			n.closed = errors.Join(n.closed, fmt.Errorf("closing the data directory: %w", err))

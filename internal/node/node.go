@@ -65,7 +65,7 @@ type Node struct {
 	closes     atomic.Bool   // Close has been called
 	reconciled atomic.Bool   // awaitReconciled has run
 	closing    chan struct{} // closed when Close begins
-	stopped    chan struct{} // closed when calls are refused, before the counters are saved
+	stopped    atomic.Bool   // set when calls are refused, before the counters are saved
 	ended      chan struct{} // closed when Close is done
 	closed     error         // what Close returns, once ended
 	teardown   []release     // run in reverse order
@@ -82,7 +82,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{
 		options: o, clock: base.NewClockFrom(o.WallClock), calls: peercall.New(),
-		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), stopped: make(chan struct{}), ended: make(chan struct{}),
+		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
@@ -123,7 +123,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
-		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: n.stopped,
+		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		DurableShare: n.durableShare, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)

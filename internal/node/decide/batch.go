@@ -78,6 +78,7 @@ func (b *batch) run(ctx context.Context, e *Engine, rs []policy.Request, outcome
 // returns the deadline that the rest of the batch must keep, and otherwise zero.
 func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcome) time.Time {
 	var former formerKeys
+	matched := false
 	for i := range outcomes {
 		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
 		if r.Peek {
@@ -86,7 +87,11 @@ func (b *batch) resolve(ctx context.Context, e *Engine, outcomes []policy.Outcom
 		c.action = actionOf(r)
 		if o.Err = e.resolve(c, r); o.Err == nil && r.Attributes != nil {
 			former.add(e, c.applied)
+			matched = true
 		}
+	}
+	if !matched {
+		return time.Time{}
 	}
 	deadline := former.use(ctx, e)
 	var covered coveredChecks
@@ -114,7 +119,9 @@ func (b *batch) prepare(e *Engine, deadline time.Time, outcomes []policy.Outcome
 		case len(c.counted) == 1:
 			p := c.counted[0]
 			b.single = append(b.single, i)
-			b.jobs = append(b.jobs, limiter.Job{Call: &p.call, Results: p.results, Err: ErrClosed}) // the router overwrites Err
+			b.jobs = append(b.jobs, limiter.Job{})
+			job := &b.jobs[len(b.jobs)-1]                                  // filled in place, because a copy measurably slows a batch
+			job.Call, job.Results, job.Err = &p.call, p.results, ErrClosed // the router overwrites Err
 		default:
 			b.multiple = append(b.multiple, i)
 		}

@@ -151,7 +151,7 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 		c.applied, err = e.lookUp(c.applied[:0], r, c.byFingerprint)
 		return err
 	}
-	c.applied, err = e.policies().Apply(c.applied[:0], r, e.options.Overrides.MatchOptions(c.byFingerprint))
+	c.applied, err = e.policies().Apply(c.applied[:0], r, *e.options.Overrides.MatchOptions(c.byFingerprint))
 	if err != nil {
 		e.noteRefusal(r, err)
 	}

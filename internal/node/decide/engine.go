@@ -46,8 +46,8 @@ type Options struct {
 	Deadline time.Duration
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
-	// Closed is closed once the node has shut down.
-	Closed <-chan struct{}
+	// Closed is set once the node has shut down.
+	Closed *atomic.Bool
 
 	Events   *Events
 	Observer Observer
@@ -102,7 +102,7 @@ func (e *Engine) Apply(r *policy.Request, byFingerprint bool) ([]policy.Applied,
 
 // lookUp is like Apply, but appends to buf and includes the policies that only cover r.
 func (e *Engine) lookUp(buf []policy.Applied, r *policy.Request, byFingerprint bool) ([]policy.Applied, error) {
-	o := e.options.Overrides.MatchOptions(byFingerprint)
+	o := *e.options.Overrides.MatchOptions(byFingerprint)
 	o.Lookup = true
 	applied, err := e.policies().Apply(buf, r, o)
 	if err != nil {
@@ -112,11 +112,4 @@ func (e *Engine) lookUp(buf []policy.Applied, r *policy.Request, byFingerprint b
 }
 
 // closed reports whether the node has closed.
-func (e *Engine) closed() bool {
-	select {
-	case <-e.options.Closed:
-		return true
-	default:
-		return false
-	}
-}
+func (e *Engine) closed() bool { return e.options.Closed.Load() }

@@ -7,7 +7,7 @@ import (
 // Explain implements murmurate.Node.Explain.
 func (e *Engine) Explain(r policy.Request) []policy.Explanation {
 	byFingerprint := r.Peek && e.resolveFingerprint(&r) == nil // Check reports the error
-	o := e.options.Overrides.MatchOptions(byFingerprint)
+	o := *e.options.Overrides.MatchOptions(byFingerprint)
 	o.Key, o.DefaultKey, o.Cost = r.Key, r.DefaultKey, r.Cost
 	if r.Costs != nil {
 		o.Costs = *r.Costs

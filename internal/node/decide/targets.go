@@ -61,7 +61,7 @@ func (e *Engine) PeekTarget(ctx context.Context, t *policy.Target) (policy.Count
 	}
 	var failure error
 	networks := e.options.Overrides.Limits(t.Policy, limiter.Subject{})
-	c, err := e.policies().Lookup(t, requests, e.options.Overrides.MatchOptions(true), networks, func(applied []policy.Applied) (decisions []policy.Decision) {
+	c, err := e.policies().Lookup(t, requests, *e.options.Overrides.MatchOptions(true), networks, func(applied []policy.Applied) (decisions []policy.Decision) {
 		decisions, failure = e.peekEach(ctx, applied)
 		return decisions
 	})

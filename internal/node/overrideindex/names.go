@@ -177,7 +177,7 @@ func (ix *Index) Limits(policyName string, s limiter.Subject) (limits []limiter.
 	for _, r := range ix.names[overrideName{policyName, s}] {
 		limits = append(limits, r.Override.Limits...)
 	}
-	if t := ix.current.Load(); t == nil || t.networks == nil {
+	if t := ix.current.Load(); t == nil || t.byKey.NetworkOverride == nil {
 		return limits
 	}
 	for _, r := range ix.all {

@@ -2,7 +2,6 @@ package overrideindex
 
 import (
 	"maps"
-	"net/netip"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
@@ -16,11 +15,10 @@ import (
 type snapshot struct {
 	identity cluster.Identity
 	byPolicy map[string]*policyOverrides
-	// byKey and byKeyOrFingerprint are values for policy.MatchOptions.Override. Checks that charge
-	// use byKey, because a client could send a fingerprint as its key.
-	byKey, byKeyOrFingerprint func(policyName, key string) *policy.CompiledOverride
-	// networks is policy.MatchOptions.NetworkOverride. It is nil if no override is for a network.
-	networks func(policyName string, client netip.Addr) *policy.CompiledOverride
+	// byKey and byKeyOrFingerprint look overrides up in this snapshot. Checks that charge use byKey,
+	// because a client could send a fingerprint as its key. NetworkOverride is nil if no override is
+	// for a network.
+	byKey, byKeyOrFingerprint policy.MatchOptions
 }
 
 // policyOverrides holds the overrides of one policy by subject. It is sharded so that a change
@@ -76,11 +74,11 @@ func shardIndex(s limiter.Subject) uint8 { return uint8(s.Lo) }
 
 func newSnapshot(identity cluster.Identity, byPolicy map[string]*policyOverrides) *snapshot {
 	t := &snapshot{identity: identity, byPolicy: byPolicy}
-	t.byKey = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, false).compiled }
-	t.byKeyOrFingerprint = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, true).compiled }
+	t.byKey.Override = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, false).compiled }
+	t.byKeyOrFingerprint.Override = func(policyName, key string) *policy.CompiledOverride { return t.find(policyName, key, true).compiled }
 	for _, keys := range byPolicy {
 		if len(keys.sizes) > 0 {
-			t.networks = t.findByAddress
+			t.byKey.NetworkOverride, t.byKeyOrFingerprint.NetworkOverride = t.findByAddress, t.findByAddress
 			break
 		}
 	}
@@ -147,16 +145,19 @@ func (t *snapshot) find(policyName, key string, allowFingerprint bool) slot {
 
 // MatchOptions returns the options with which a check finds the run-time overrides. With
 // allowFingerprint, the check's key may be a fingerprint.
-func (ix *Index) MatchOptions(allowFingerprint bool) policy.MatchOptions {
+// The result is shared, and must not be changed.
+func (ix *Index) MatchOptions(allowFingerprint bool) *policy.MatchOptions {
 	t := ix.current.Load()
 	switch {
 	case t == nil:
-		return policy.MatchOptions{}
+		return &noOverrides
 	case allowFingerprint:
-		return policy.MatchOptions{Override: t.byKeyOrFingerprint, NetworkOverride: t.networks}
+		return &t.byKeyOrFingerprint
 	}
-	return policy.MatchOptions{Override: t.byKey, NetworkOverride: t.networks}
+	return &t.byKey
 }
+
+var noOverrides policy.MatchOptions
 
 // runtimeRule is the policy.Explanation.Rule of a run-time override.
 const runtimeRule = "override"
