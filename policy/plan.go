@@ -91,13 +91,10 @@ func isConcurrency(l limiter.Limit) bool { return l.Algorithm == limiter.Concurr
 // default. A concurrency limit is always charged one slot, and a money limit nothing;
 // [Applied.Charges] has its amount.
 func (p *Plan) Charges(buf []limiter.Charge, cost int64) []limiter.Charge {
-	start := len(buf)
-	buf = append(buf, p.charge...)
-	if cost > 0 {
-		for i := range buf[start:] {
-			if c := &buf[start+i]; c.Limit.Algorithm != limiter.Concurrency && c.Limit.Unit != limiter.Money {
-				c.Cost = cost
-			}
+	for i := range p.charge { // one by one, which is faster than a bulk copy of so few
+		buf = append(buf, p.charge[i])
+		if c := &buf[len(buf)-1]; cost > 0 && c.Limit.Algorithm != limiter.Concurrency && c.Limit.Unit != limiter.Money {
+			c.Cost = cost
 		}
 	}
 	return buf
