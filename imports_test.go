@@ -25,7 +25,7 @@ const (
 // layers is the architecture, from the bottom up. A package may import packages of its own line
 // and of earlier lines. A name covers the packages below it, unless they are listed themselves.
 const layers = `
-internal/base/codec internal/base/socket internal/base/race internal/counter internal/web/httpsyntax internal/web/denial
+internal/base/codec internal/base/socket internal/base/race internal/counter internal/keyspace internal/web/httpsyntax internal/web/denial
 limiter ring internal/counter/countercall internal/base/listenerlabel
 policy
 internal/base internal/backupfile internal/web internal/monitor/topkeys internal/serve/budget
@@ -64,6 +64,7 @@ internal/cli/accesslog < golang.org/x/text
 internal/web/jwtauth < github.com/golang-jwt/jwt/v5
 internal/serve/envoy < github.com/envoyproxy/go-control-plane/envoy google.golang.org/grpc google.golang.org/protobuf
 internal/serve/fastserve < github.com/valyala/fasthttp golang.org/x/net/http/httpguts
+internal/serve/resp/script < github.com/yuin/gopher-lua
 internal/testkit < go.uber.org/goleak
 internal/monitor/tracing < go.opentelemetry.io/otel go.opentelemetry.io/proto/otlp/trace google.golang.org/protobuf
 internal/monitor/tracing/tracingtest < go.opentelemetry.io/proto/otlp google.golang.org/protobuf

@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -22,12 +23,12 @@ type batch struct {
 	// command is being translated. It writes its reply to early if that is known at once.
 	// Otherwise it adds to ops and pending.
 	command *command
-	early   writer
+	early   protocol.Writer
 	ops     []decide.Command
 	pending []pending
 
 	// out is the replies in order.
-	out writer
+	out protocol.Writer
 	// took is how long ops ran, and reported is how many decisions came of them.
 	took     time.Duration
 	reported int
@@ -49,25 +50,25 @@ type pending struct {
 }
 
 // replyFunc writes a command's reply to b.out, or returns an error. All of ops have a result.
-type replyFunc func(b *batch, p *pending, ops []decide.Command) failure
+type replyFunc func(b *batch, p *pending, ops []decide.Command) protocol.Failure
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
 func newBatch(c *conn) *batch {
 	b := batches.Get().(*batch)
-	b.conn, b.engine, b.early.resp3 = c, c.server.options.Engine, c.resp3
+	b.conn, b.engine, b.early.RESP3 = c, c.server.options.Engine, c.resp3
 	return b
 }
 
 func (b *batch) release() {
-	if cap(b.ops) <= 4*batchOps && cap(b.pending) <= 4*batchOps && cap(b.out.buf) <= 4*batchBytes {
-		b.conn, b.engine, b.out.buf = nil, nil, b.out.buf[:0]
+	if cap(b.ops) <= 4*batchOps && cap(b.pending) <= 4*batchOps && cap(b.out.Buf) <= 4*batchBytes {
+		b.conn, b.engine, b.out.Buf = nil, nil, b.out.Buf[:0]
 		batches.Put(b)
 	}
 }
 
 func (b *batch) full() bool {
-	return len(b.ops) >= batchOps || len(b.pending) >= batchOps || len(b.early.buf)+len(b.out.buf) >= batchBytes
+	return len(b.ops) >= batchOps || len(b.pending) >= batchOps || len(b.early.Buf)+len(b.out.Buf) >= batchBytes
 }
 
 // translate runs a command's handler.
@@ -80,9 +81,9 @@ func (b *batch) translate(cmd *command, args []string) {
 }
 
 // answered counts a command that waits for nothing, and writes its error if it has one.
-func (b *batch) answered(cmd *command, f failure) {
+func (b *batch) answered(cmd *command, f protocol.Failure) {
 	if f != "" {
-		b.early.fail(f)
+		b.early.Fail(f)
 	}
 	b.count(cmd, f)
 }
@@ -97,13 +98,13 @@ func (b *batch) add(key string, op counter.Op) {
 func (b *batch) later(key string, reply replyFunc) *pending {
 	b.pending = append(b.pending, pending{
 		command: b.command, reply: reply, key: key,
-		opsEnd: len(b.ops), earlyEnd: len(b.early.buf), resp3: b.early.resp3,
+		opsEnd: len(b.ops), earlyEnd: len(b.early.Buf), resp3: b.early.RESP3,
 	})
 	return &b.pending[len(b.pending)-1]
 }
 
 // single ends a handler with one operation.
-func (b *batch) single(key string, op counter.Op, reply replyFunc) failure {
+func (b *batch) single(key string, op counter.Op, reply replyFunc) protocol.Failure {
 	b.add(key, op)
 	b.later(key, reply)
 	return ""
@@ -133,7 +134,7 @@ func (b *batch) reply() {
 	for i := range b.pending {
 		p := &b.pending[i]
 		ops := b.ops[opsEnd:p.opsEnd]
-		b.out.buf, b.out.resp3 = append(b.out.buf, b.early.buf[earlyEnd:p.earlyEnd]...), p.resp3
+		b.out.Buf, b.out.RESP3 = append(b.out.Buf, b.early.Buf[earlyEnd:p.earlyEnd]...), p.resp3
 		opsEnd, earlyEnd = p.opsEnd, p.earlyEnd
 		f := failureOf(ops)
 		if f == "" {
@@ -142,11 +143,11 @@ func (b *batch) reply() {
 			b.report(p, &ops[0], decide.Failed)
 		}
 		if f != "" {
-			b.out.fail(f)
+			b.out.Fail(f)
 		}
 		b.count(p.command, f)
 	}
-	b.out.buf = append(b.out.buf, b.early.buf[earlyEnd:]...)
+	b.out.Buf = append(b.out.Buf, b.early.Buf[earlyEnd:]...)
 	b.engine.ReportDuration(b.took, b.reported)
 	b.reported = 0
 	b.discard()
@@ -155,11 +156,11 @@ func (b *batch) reply() {
 
 // discard forgets the commands that have not been answered into out.
 func (b *batch) discard() {
-	b.ops, b.pending, b.early.buf = b.ops[:0], b.pending[:0], b.early.buf[:0]
+	b.ops, b.pending, b.early.Buf = b.ops[:0], b.pending[:0], b.early.Buf[:0]
 	b.checks.reset()
 }
 
-func failureOf(ops []decide.Command) failure {
+func failureOf(ops []decide.Command) protocol.Failure {
 	for i := range ops {
 		switch err := ops[i].Err; {
 		case err == nil:
@@ -190,7 +191,7 @@ func (b *batch) report(p *pending, op *decide.Command, outcome decide.Outcome) {
 // tally is a run of commands with one name that [Hooks.Commands] has not been told of.
 type tally struct{ name, n, failed int }
 
-func (b *batch) count(cmd *command, f failure) {
+func (b *batch) count(cmd *command, f protocol.Failure) {
 	if cmd.index != b.tally.name {
 		b.flushTally()
 		b.tally.name = cmd.index

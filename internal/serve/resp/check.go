@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -53,13 +54,13 @@ func firstGroup(rs []policy.Request) []policy.Request {
 }
 
 // check handles MURMURATE.CHECK policy key [cost].
-func check(b *batch, args []string) failure {
+func check(b *batch, args []string) protocol.Failure {
 	if len(args) > 4 {
-		return errArity(b.command.name)
+		return protocol.ErrArity(b.command.name)
 	}
 	r := policy.Request{Policy: strings.Clone(args[1]), Key: strings.Clone(args[2])}
 	if len(args) == 4 {
-		cost, ok := parseInt(args[3])
+		cost, ok := protocol.ParseInt(args[3])
 		if !ok || cost < 0 {
 			return "ERR cost: must be an integer, 0 or more"
 		}
@@ -70,12 +71,12 @@ func check(b *batch, args []string) failure {
 	return ""
 }
 
-func replyCheck(b *batch, _ *pending, _ []decide.Command) failure {
+func replyCheck(b *batch, _ *pending, _ []decide.Command) protocol.Failure {
 	r, outcome := b.checks.next(b.conn.server)
 	// After any other error, d is the decision of the policy's failure mode.
 	d, err := &outcome.Decision, outcome.Err
 	if errors.Is(err, policy.ErrInput) {
-		return failure("ERR " + err.Error())
+		return protocol.Failure("ERR " + err.Error())
 	}
 	limited, retry, delay := int64(0), int64(-1), int64(0)
 	switch {
@@ -86,7 +87,7 @@ func replyCheck(b *batch, _ *pending, _ []decide.Command) failure {
 	case !r.Peek:
 		delay = roundUp(d.Delay, time.Millisecond)
 	}
-	b.out.integers(limited, capacity(d), d.Remaining, retry, roundUp(d.ResetAfter, time.Second), delay)
+	b.out.Integers(limited, capacity(d), d.Remaining, retry, roundUp(d.ResetAfter, time.Second), delay)
 	return ""
 }
 

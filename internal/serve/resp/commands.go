@@ -1,6 +1,10 @@
 package resp
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+)
 
 // command describes a command.
 type command struct {
@@ -9,7 +13,7 @@ type command struct {
 	arity int
 	flags flags
 	// handle either writes the reply to b.early, calls b.later, or returns an error.
-	handle func(b *batch, args []string) failure
+	handle func(b *batch, args []string) protocol.Failure
 	// label is set if the command is reported as a decision.
 	label string
 	// index is the position in CommandNames.
@@ -113,7 +117,7 @@ func lookup(name string) *command {
 		return nil
 	}
 	for i := range len(name) {
-		folded[i] = lower(name[i])
+		folded[i] = protocol.Lower(name[i])
 	}
 	return byName[string(folded[:len(name)])]
 }
@@ -122,14 +126,14 @@ func lookup(name string) *command {
 func (b *batch) dispatch(args []string, text string) {
 	c, cmd := b.conn, lookup(args[0])
 	switch {
-	case cmd == nil && (is(args[0], "post") || is(args[0], "host:")):
+	case cmd == nil && (protocol.Is(args[0], "post") || protocol.Is(args[0], "host:")):
 		// A web page can make a browser send commands in the body of a request.
 		c.warn("closing a Redis connection that sent an HTTP request")
 		c.closing = true
 	case cmd == nil:
 		b.reject(&unknown, unsupported(args))
 	case len(args) != cmd.arity && (cmd.arity > 0 || len(args) < -cmd.arity):
-		b.reject(cmd, errArity(cmd.name))
+		b.reject(cmd, protocol.ErrArity(cmd.name))
 	case !c.authenticated && cmd.flags&public == 0:
 		b.reject(cmd, "NOAUTH Authentication required.")
 	case c.tx.open && cmd.flags&immediate == 0:
@@ -140,10 +144,10 @@ func (b *batch) dispatch(args []string, text string) {
 }
 
 // reject refuses a command before it runs or is queued, which fails an open transaction.
-func (b *batch) reject(cmd *command, f failure) {
+func (b *batch) reject(cmd *command, f protocol.Failure) {
 	if c := b.conn; cmd.name == "exec" {
 		c.endTransaction()
-		f = errDiscarded + failure(strings.TrimPrefix(string(f), "ERR "))
+		f = errDiscarded + protocol.Failure(strings.TrimPrefix(string(f), "ERR "))
 	} else if c.tx.open {
 		c.endTransaction()
 		c.tx.open, c.tx.failed = true, true

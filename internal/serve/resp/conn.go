@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // conn is a client's connection. Except where noted, only the goroutine in serve uses it.
@@ -139,7 +140,7 @@ func (c *conn) execute(b *batch) (more bool) {
 
 // refuse answers with a last error.
 func (c *conn) refuse(b *batch, err error) {
-	b.answered(&unknown, failure("ERR "+err.Error()))
+	b.answered(&unknown, protocol.Failure("ERR "+err.Error()))
 	c.closing = true
 }
 
@@ -173,9 +174,9 @@ func (c *conn) await() {
 }
 
 const (
-	errStalled     failure = "ERR Protocol error: timed out waiting for the rest of the request"
-	errAuthTimeout failure = "NOAUTH Timed out waiting for authentication."
-	errMemory      failure = "OOM too much memory is held for Redis clients; send smaller requests, or retry"
+	errStalled     protocol.Failure = "ERR Protocol error: timed out waiting for the rest of the request"
+	errAuthTimeout protocol.Failure = "NOAUTH Timed out waiting for authentication."
+	errMemory      protocol.Failure = "OOM too much memory is held for Redis clients; send smaller requests, or retry"
 )
 
 var errNoRoom = errors.New("no memory for a long command")

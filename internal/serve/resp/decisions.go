@@ -7,10 +7,11 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // increx reports the first of several errors in the same order as Redis.
-func increx(b *batch, args []string) failure {
+func increx(b *batch, args []string) protocol.Failure {
 	op := counter.Op{Kind: counter.Add, Value: 1, Min: math.MinInt64, Max: math.MaxInt64}
 	var (
 		by, low, high *string
@@ -19,40 +20,40 @@ func increx(b *batch, args []string) failure {
 	)
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
 		switch option, hasValue := rest[0], len(rest) > 1; {
-		case is(option, "ubound") && hasValue && high == nil:
+		case protocol.Is(option, "ubound") && hasValue && high == nil:
 			high, rest = &rest[1], rest[1:]
-		case is(option, "lbound") && hasValue && low == nil:
+		case protocol.Is(option, "lbound") && hasValue && low == nil:
 			low, rest = &rest[1], rest[1:]
-		case is(option, "byint") && hasValue && by == nil:
+		case protocol.Is(option, "byint") && hasValue && by == nil:
 			by, rest = &rest[1], rest[1:]
-			if op.Value, ok = parseInt(*by); !ok {
+			if op.Value, ok = protocol.ParseInt(*by); !ok {
 				return "ERR Increment is not an integer or out of range"
 			}
-		case is(option, "byfloat") && hasValue && by == nil:
+		case protocol.Is(option, "byfloat") && hasValue && by == nil:
 			return errUnsupported("BYFLOAT", noFloats)
-		case is(option, "saturate") && op.Flags&counter.Saturate == 0:
+		case protocol.Is(option, "saturate") && op.Flags&counter.Saturate == 0:
 			op.Flags |= counter.Saturate
-		case is(option, "enx") && op.Flags&counter.IfNoExpiry == 0:
+		case protocol.Is(option, "enx") && op.Flags&counter.IfNoExpiry == 0:
 			op.Flags |= counter.IfNoExpiry
 		case expiry.given:
-			return errSyntax
+			return protocol.ErrSyntax
 		default:
 			rest, ok = expiry.read(rest, "persist")
 			if !ok {
-				return errSyntax
+				return protocol.ErrSyntax
 			}
 		}
 		if op.Flags&counter.IfNoExpiry != 0 && expiry.given && !expiry.timed() {
-			return errSyntax
+			return protocol.ErrSyntax
 		}
 	}
 	if low != nil {
-		if op.Min, ok = parseInt(*low); !ok {
+		if op.Min, ok = protocol.ParseInt(*low); !ok {
 			return "ERR LBOUND is not an integer or out of range"
 		}
 	}
 	if high != nil {
-		if op.Max, ok = parseInt(*high); !ok {
+		if op.Max, ok = protocol.ParseInt(*high); !ok {
 			return "ERR UBOUND is not an integer or out of range"
 		}
 	}
@@ -64,14 +65,14 @@ func increx(b *batch, args []string) failure {
 	case low != nil || high != nil:
 		op.Flags |= counter.Bounded
 	}
-	var f failure
+	var f protocol.Failure
 	if op.Expiry, f = expiry.resolve(b.command, counter.Expiry{}, forever); f != "" {
 		return f
 	}
 	return b.single(args[1], op, replyIncrex)
 }
 
-func replyIncrex(b *batch, p *pending, ops []decide.Command) failure {
+func replyIncrex(b *batch, p *pending, ops []decide.Command) protocol.Failure {
 	op, r := &ops[0].Op, &ops[0].Result
 	if !r.Applied && op.Flags&counter.Saturate != 0 {
 		b.report(p, &ops[0], decide.Failed)
@@ -82,15 +83,15 @@ func replyIncrex(b *batch, p *pending, ops []decide.Command) failure {
 		outcome = decide.Denied
 	}
 	b.report(p, &ops[0], outcome)
-	b.out.integers(r.Value, applied)
+	b.out.Integers(r.Value, applied)
 	return ""
 }
 
 // errCell begins every error of redis-cell.
-const errCell failure = "Cell error: Store error: "
+const errCell protocol.Failure = "Cell error: Store error: "
 
 // throttle handles CL.THROTTLE key max_burst count period [quantity].
-func throttle(b *batch, args []string) failure {
+func throttle(b *batch, args []string) protocol.Failure {
 	if len(args) != 5 && len(args) != 6 {
 		return errCell + "Usage: cl.throttle <key> <max_burst> <count per period> <period> [<quantity>]"
 	}
@@ -98,7 +99,7 @@ func throttle(b *batch, args []string) failure {
 	for i, arg := range args[2:] {
 		var err error
 		if numbers[i], err = strconv.ParseInt(arg, 10, 64); err != nil {
-			return errCell + "Couldn't parse as integer: " + failure(clip(arg))
+			return errCell + "Couldn't parse as integer: " + protocol.Failure(protocol.Clip(arg))
 		}
 	}
 	burst, count, quantity := numbers[0], numbers[1], numbers[3]
@@ -120,7 +121,7 @@ func throttle(b *batch, args []string) failure {
 // maxRefill keeps a throttle's time within int64 as Unix ns.
 const maxRefill = int64(200 * 365 * 24 * time.Hour)
 
-func replyThrottle(b *batch, p *pending, ops []decide.Command) failure {
+func replyThrottle(b *batch, p *pending, ops []decide.Command) protocol.Failure {
 	interval, cost, tolerance, debt := p.interval, ops[0].Op.Value, ops[0].Op.Max, ops[0].Result.Value
 	limited, retry, outcome := int64(0), int64(-1), decide.Allowed
 	if !ops[0].Result.Applied {
@@ -134,7 +135,7 @@ func replyThrottle(b *batch, p *pending, ops []decide.Command) failure {
 		remaining = (tolerance - debt) / interval
 	}
 	b.report(p, &ops[0], outcome)
-	b.out.integers(limited, tolerance/interval, remaining, retry, cellSeconds(debt))
+	b.out.Integers(limited, tolerance/interval, remaining, retry, cellSeconds(debt))
 	return ""
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -239,7 +240,7 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 		commands, node := g.pipeline(), peers[1+g.IntN(len(nodes))]
 		text, unit := "", time.Second
 		for _, args := range commands {
-			if text += encode(args...); is(args[0], "pttl") {
+			if text += encode(args...); protocol.Is(args[0], "pttl") {
 				unit = time.Millisecond
 			}
 		}

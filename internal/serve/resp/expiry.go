@@ -6,6 +6,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // timeUnit says how a command means a time.
@@ -23,15 +24,15 @@ var (
 	forever = counter.Expiry{When: counter.Never}
 )
 
-func errExpireTime(cmd *command) failure {
-	return failure("ERR invalid expire time in '" + cmd.name + "' command")
+func errExpireTime(cmd *command) protocol.Failure {
+	return protocol.Failure("ERR invalid expire time in '" + cmd.name + "' command")
 }
 
 // parse reads a time, which must fit in an int64 as Unix ms.
-func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, failure) {
-	n, ok := parseInt(text)
+func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, protocol.Failure) {
+	n, ok := protocol.ParseInt(text)
 	if !ok {
-		return counter.Expiry{}, errInteger
+		return counter.Expiry{}, protocol.ErrInteger
 	}
 	ms, ok := multiply(n, u.millis)
 	if !ok || u.when == counter.After && ms > counter.MaxExpiry && ms > math.MaxInt64-time.Now().UnixMilli() {
@@ -41,7 +42,7 @@ func (u timeUnit) parse(cmd *command, text string) (counter.Expiry, failure) {
 }
 
 // positive is parse for the commands that refuse 0 and less.
-func (u timeUnit) positive(cmd *command, text string) (counter.Expiry, failure) {
+func (u timeUnit) positive(cmd *command, text string) (counter.Expiry, protocol.Failure) {
 	e, f := u.parse(cmd, text)
 	if f == "" && e.Millis <= 0 {
 		f = errExpireTime(cmd)
@@ -61,16 +62,16 @@ type expiryOption struct {
 func (o *expiryOption) read(args []string, keyword string) (rest []string, ok bool) {
 	next := expiryOption{given: true}
 	switch option := args[0]; {
-	case is(option, keyword):
+	case protocol.Is(option, keyword):
 	case len(args) == 1:
 		return args, false
-	case is(option, "ex"):
+	case protocol.Is(option, "ex"):
 		next.unit = inSeconds
-	case is(option, "px"):
+	case protocol.Is(option, "px"):
 		next.unit = inMillis
-	case is(option, "exat"):
+	case protocol.Is(option, "exat"):
 		next.unit = atSecond
-	case is(option, "pxat"):
+	case protocol.Is(option, "pxat"):
 		next.unit = atMilli
 	default:
 		return args, false
@@ -86,7 +87,7 @@ func (o *expiryOption) read(args []string, keyword string) (rest []string, ok bo
 func (o *expiryOption) timed() bool { return o.unit != timeUnit{} }
 
 // resolve returns the expiry that was chosen, given what no option and the keyword mean.
-func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (counter.Expiry, failure) {
+func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (counter.Expiry, protocol.Failure) {
 	switch {
 	case o.timed():
 		return o.unit.positive(cmd, o.time)
@@ -96,22 +97,22 @@ func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (co
 	return absent, ""
 }
 
-func expire(unit timeUnit) func(*batch, []string) failure {
-	return func(b *batch, args []string) failure {
+func expire(unit timeUnit) func(*batch, []string) protocol.Failure {
+	return func(b *batch, args []string) protocol.Failure {
 		const comparisons = counter.IfLater | counter.IfEarlier
 		var conditions counter.Flags
 		for _, option := range args[3:] {
 			switch {
-			case is(option, "nx"):
+			case protocol.Is(option, "nx"):
 				conditions |= counter.IfNoExpiry
-			case is(option, "xx"):
+			case protocol.Is(option, "xx"):
 				conditions |= counter.IfExpiry
-			case is(option, "gt"):
+			case protocol.Is(option, "gt"):
 				conditions |= counter.IfLater
-			case is(option, "lt"):
+			case protocol.Is(option, "lt"):
 				conditions |= counter.IfEarlier
 			default:
-				return failure("ERR Unsupported option " + clip(option))
+				return protocol.Failure("ERR Unsupported option " + protocol.Clip(option))
 			}
 		}
 		switch {
@@ -128,16 +129,16 @@ func expire(unit timeUnit) func(*batch, []string) failure {
 	}
 }
 
-func persist(b *batch, args []string) failure {
+func persist(b *batch, args []string) protocol.Failure {
 	return b.single(args[1], counter.Op{Kind: counter.Expire, Flags: counter.IfExpiry, Expiry: forever}, replyApplied)
 }
 
-func getex(b *batch, args []string) failure {
+func getex(b *batch, args []string) protocol.Failure {
 	var expiry expiryOption
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
 		var ok bool
 		if rest, ok = expiry.read(rest, "persist"); !ok {
-			return errSyntax
+			return protocol.ErrSyntax
 		}
 	}
 	when, f := expiry.resolve(b.command, counter.Expiry{}, forever)
@@ -145,7 +146,7 @@ func getex(b *batch, args []string) failure {
 		return b.single(args[1], counter.Op{Kind: counter.Expire, Expiry: when}, replyBefore)
 	}
 	// Redis looks at the time only if the key exists.
-	return b.single(args[1], counter.Op{}, func(b *batch, p *pending, ops []decide.Command) failure {
+	return b.single(args[1], counter.Op{}, func(b *batch, p *pending, ops []decide.Command) protocol.Failure {
 		if ops[0].Result.Existed {
 			return f
 		}
@@ -154,14 +155,14 @@ func getex(b *batch, args []string) failure {
 }
 
 // ttl handles TTL and PTTL, which round to the nearest unit of so many ms.
-func ttl(unit int64) func(*batch, []string) failure {
-	reply := func(b *batch, _ *pending, ops []decide.Command) failure {
+func ttl(unit int64) func(*batch, []string) protocol.Failure {
+	reply := func(b *batch, _ *pending, ops []decide.Command) protocol.Failure {
 		left := ops[0].Result.TTL
 		if left > 0 {
 			left = (left + unit/2) / unit
 		}
-		b.out.integer(left)
+		b.out.Integer(left)
 		return ""
 	}
-	return func(b *batch, args []string) failure { return b.single(args[1], counter.Op{}, reply) }
+	return func(b *batch, args []string) protocol.Failure { return b.single(args[1], counter.Op{}, reply) }
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 func addSeeds(f *testing.F) {
@@ -30,7 +31,7 @@ func FuzzParse(f *testing.F) {
 	limits := &clientLimits{args: 8, bytes: 128}
 	f.Fuzz(func(t *testing.T, in string) {
 		want, err := strconv.ParseInt(in, 10, 64)
-		if got, ok := parseInt(in); ok != (err == nil && strconv.FormatInt(want, 10) == in) || ok && got != want {
+		if got, ok := protocol.ParseInt(in); ok != (err == nil && strconv.FormatInt(want, 10) == in) || ok && got != want {
 			t.Fatalf("parseInt returned %d, %t", got, ok)
 		}
 		args, size, err := parse(in, nil, limits)
@@ -72,7 +73,7 @@ func FuzzCommands(f *testing.F) {
 		for more := true; more; {
 			b := newBatch(c)
 			more = c.execute(b)
-			out = append(out, b.out.buf...)
+			out = append(out, b.out.Buf...)
 			b.release()
 		}
 		var commands, replies int

@@ -7,26 +7,28 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
-func clock(b *batch, _ []string) failure {
+func clock(b *batch, _ []string) protocol.Failure {
 	now := time.Now()
-	b.early.array(2)
-	b.early.decimal(now.Unix())
-	b.early.decimal(int64(now.Nanosecond() / 1000))
+	b.early.Array(2)
+	b.early.Decimal(now.Unix())
+	b.early.Decimal(int64(now.Nanosecond() / 1000))
 	return ""
 }
 
-func role(b *batch, _ []string) failure {
-	b.early.array(3)
-	b.early.bulk("master")
-	b.early.integer(0)
-	b.early.array(0)
+func role(b *batch, _ []string) protocol.Failure {
+	b.early.Array(3)
+	b.early.Bulk("master")
+	b.early.Integer(0)
+	b.early.Array(0)
 	return ""
 }
 
 // info gives the fields that clients and health checks read.
-func info(b *batch, args []string) failure {
+func info(b *batch, args []string) protocol.Failure {
 	s := b.conn.server
 	s.mu.Lock()
 	clients := len(s.conns)
@@ -42,59 +44,59 @@ func info(b *batch, args []string) failure {
 	} {
 		name := strings.ToLower(section[0])
 		if len(args) == 1 || slices.ContainsFunc(args[1:], func(arg string) bool {
-			return is(arg, name) || is(arg, "default") || is(arg, "all") || is(arg, "everything")
+			return protocol.Is(arg, name) || protocol.Is(arg, "default") || protocol.Is(arg, "all") || protocol.Is(arg, "everything")
 		}) {
 			text = append(text, "# "+section[0]+"\r\n"+section[1]+"\r\n")
 		}
 	}
-	b.early.verbatim(strings.Join(text, "\r\n"))
+	b.early.Verbatim(strings.Join(text, "\r\n"))
 	return ""
 }
 
 // settings are those that tools ask for with CONFIG GET.
 var settings = [][2]string{{"appendonly", "no"}, {"databases", strconv.Itoa(len(databases))}, {"save", ""}, {"timeout", "0"}}
 
-func config(b *batch, args []string) failure {
+func config(b *batch, args []string) protocol.Failure {
 	switch sub := args[1]; {
-	case is(sub, "help"):
-		b.early.help("CONFIG", "GET")
+	case protocol.Is(sub, "help"):
+		help(&b.early, "CONFIG", "GET")
 		return ""
-	case is(sub, "set"), is(sub, "rewrite"), is(sub, "resetstat"):
+	case protocol.Is(sub, "set"), protocol.Is(sub, "rewrite"), protocol.Is(sub, "resetstat"):
 		return errUnsupported("CONFIG "+strings.ToUpper(sub), "change Murmurate's configuration file")
-	case !is(sub, "get"):
+	case !protocol.Is(sub, "get"):
 		return errSubcommand(args)
 	case len(args) == 2:
-		return errArity("config|get")
+		return protocol.ErrArity("config|get")
 	}
 	var found []string
 	for _, setting := range settings {
 		if slices.ContainsFunc(args[2:], func(pattern string) bool {
-			matched, _ := path.Match(strings.ToLower(clip(pattern)), setting[0])
+			matched, _ := path.Match(strings.ToLower(protocol.Clip(pattern)), setting[0])
 			return matched
 		}) {
 			found = append(found, setting[:]...)
 		}
 	}
-	b.early.pairs(len(found) / 2)
-	b.early.bulk(found...)
+	b.early.Pairs(len(found) / 2)
+	b.early.Bulk(found...)
 	return ""
 }
 
 // describeCommands handles COMMAND.
-func describeCommands(b *batch, args []string) failure {
+func describeCommands(b *batch, args []string) protocol.Failure {
 	w, all := &b.early, CommandNames()[1:]
 	switch {
-	case len(args) == 1, is(args[1], "info") && len(args) == 2:
-		w.describe(all)
-	case is(args[1], "info"):
-		w.describe(args[2:])
-	case is(args[1], "count"):
-		w.integer(int64(len(all)))
-	case is(args[1], "list") && len(args) == 2:
-		w.array(len(all))
-		w.bulk(all...)
-	case is(args[1], "help"):
-		w.help("COMMAND", "COUNT", "INFO", "LIST")
+	case len(args) == 1, protocol.Is(args[1], "info") && len(args) == 2:
+		describe(w, all)
+	case protocol.Is(args[1], "info"):
+		describe(w, args[2:])
+	case protocol.Is(args[1], "count"):
+		w.Integer(int64(len(all)))
+	case protocol.Is(args[1], "list") && len(args) == 2:
+		w.Array(len(all))
+		w.Bulk(all...)
+	case protocol.Is(args[1], "help"):
+		help(w, "COMMAND", "COUNT", "INFO", "LIST")
 	default: // given an error for DOCS, redis-cli uses its built-in help
 		return errSubcommand(args)
 	}
@@ -102,39 +104,39 @@ func describeCommands(b *batch, args []string) failure {
 }
 
 // describe writes each command's name, arity, flags and key positions, and four empty lists.
-func (w *writer) describe(names []string) {
-	w.array(len(names))
+func describe(w *protocol.Writer, names []string) {
+	w.Array(len(names))
 	for _, name := range names {
 		cmd := lookup(name)
 		if cmd == nil {
-			w.null()
+			w.Null()
 			continue
 		}
-		w.array(10)
-		w.bulk(cmd.name)
-		w.integer(int64(cmd.arity))
+		w.Array(10)
+		w.Bulk(cmd.name)
+		w.Integer(int64(cmd.arity))
 		firstKey := int64(1)
 		switch {
 		case cmd.flags&reads != 0:
-			w.raw("*1\r\n+readonly\r\n")
+			w.Raw("*1\r\n+readonly\r\n")
 		case cmd.flags&writes != 0:
-			w.raw("*1\r\n+write\r\n")
+			w.Raw("*1\r\n+write\r\n")
 		default:
-			w.array(0)
+			w.Array(0)
 			firstKey = 0
 		}
 		lastKey, step := firstKey, firstKey
 		if cmd.flags&manyKeys != 0 {
 			lastKey = -1
 		}
-		w.integer(firstKey)
-		w.integer(lastKey)
-		w.integer(step)
-		w.raw("*0\r\n*0\r\n*0\r\n*0\r\n")
+		w.Integer(firstKey)
+		w.Integer(lastKey)
+		w.Integer(step)
+		w.Raw("*0\r\n*0\r\n*0\r\n*0\r\n")
 	}
 }
 
-func (w *writer) help(name string, subcommands ...string) {
-	w.array(1)
-	w.raw("+" + name + " supports " + strings.Join(subcommands, ", ") + ".\r\n")
+func help(w *protocol.Writer, name string, subcommands ...string) {
+	w.Array(1)
+	w.Raw("+" + name + " supports " + strings.Join(subcommands, ", ") + ".\r\n")
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // output sends a connection's replies.
@@ -28,19 +30,19 @@ type output struct {
 	unread   int // bytes in queue
 }
 
-const errUnread failure = "ERR too many unread replies; read them, or send shorter pipelines"
+const errUnread protocol.Failure = "ERR too many unread replies; read them, or send shorter pipelines"
 
 // send writes or queues replies. If it reports true, another goroutine has taken over, and the
 // caller must not use the connection again.
 func (c *conn) send(b *batch) (relieved bool) {
-	replies := b.out.buf
+	replies := b.out.Buf
 	if len(replies) == 0 || c.enqueue(replies) {
 		return false
 	}
 	c.memory.Served(time.Now())
 	size := 0 // of the batch, which a blocked write keeps
 	if len(replies) > readSize {
-		size = cap(replies) + cap(b.early.buf) + cap(b.ops)*queuedOpBytes/2
+		size = cap(replies) + cap(b.early.Buf) + cap(b.ops)*queuedOpBytes/2
 	}
 	c.hold(size)
 	write := c.output.writes.Add(1)
@@ -55,12 +57,12 @@ func (c *conn) send(b *batch) (relieved bool) {
 }
 
 // closeWith closes the connection with an error that answers no command.
-func (c *conn) closeWith(f failure) {
+func (c *conn) closeWith(f protocol.Failure) {
 	c.closing = true
-	var w writer
-	if w.fail(f); !c.enqueue(w.buf) {
+	var w protocol.Writer
+	if w.Fail(f); !c.enqueue(w.Buf) {
 		_ = c.socket.SetWriteDeadline(time.Now().Add(overflowTimeout))
-		_, _ = c.socket.Write(w.buf)
+		_, _ = c.socket.Write(w.Buf)
 	}
 }
 

@@ -2,9 +2,10 @@ package resp
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // protocolError is input after which the start of the next command is unknown.
@@ -91,31 +92,11 @@ func parseHeader(in string) (n int64, size int, ok bool) {
 			if in[i-1] != '\r' {
 				return 0, 0, false
 			}
-			n, ok = parseInt(in[1 : i-1])
+			n, ok = protocol.ParseInt(in[1 : i-1])
 			return n, i + 1, ok
 		}
 	}
 	return 0, 0, len(in) < maxHeader
-}
-
-// parseInt accepts what Redis does: only the text that formatting an int64 gives.
-func parseInt(s string) (int64, bool) {
-	digits, negative := strings.CutPrefix(s, "-")
-	if digits == "" || len(digits) > 19 || digits[0] == '0' {
-		return 0, s == "0"
-	}
-	var n uint64
-	for i := range len(digits) {
-		digit := digits[i] - '0'
-		if digit > 9 {
-			return 0, false
-		}
-		n = n*10 + uint64(digit)
-	}
-	if negative {
-		return -int64(n), n <= -math.MinInt64
-	}
-	return int64(n), n <= math.MaxInt64
 }
 
 // parseInline reads a line of words, as typed into telnet.
@@ -184,24 +165,4 @@ func unescape(s string) (char byte, size int) {
 		return "\n\r\t\b\a"[i], 1
 	}
 	return s[0], 1
-}
-
-// is reports whether arg is the given lower-case keyword, in any ASCII case.
-func is(arg, keyword string) bool {
-	if len(arg) != len(keyword) {
-		return false
-	}
-	for i := range len(arg) {
-		if lower(arg[i]) != keyword[i] {
-			return false
-		}
-	}
-	return true
-}
-
-func lower(char byte) byte {
-	if 'A' <= char && char <= 'Z' {
-		return char + 'a' - 'A'
-	}
-	return char
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // redisVersion is the version whose replies the server gives. Clients choose features by it.
@@ -51,7 +52,7 @@ func (c *conn) limits() *clientLimits {
 }
 
 // logIn checks a password. Tokens have no user names, so any name will do.
-func (c *conn) logIn(password string) failure {
+func (c *conn) logIn(password string) protocol.Failure {
 	given := token.Hash(password)
 	if !c.tokens.admits(&given) {
 		c.warn("rejected a Redis client's password: it must be one of http.check_tokens or http.auth_tokens")
@@ -61,23 +62,23 @@ func (c *conn) logIn(password string) failure {
 	return ""
 }
 
-func auth(b *batch, args []string) failure {
+func auth(b *batch, args []string) protocol.Failure {
 	switch {
 	case len(args) > 3:
-		return errSyntax
+		return protocol.ErrSyntax
 	case len(args) == 2 && len(b.conn.tokens.accepted) == 0:
 		return "ERR AUTH <password> called without any password configured for the default user. " +
 			"Are you sure your configuration is correct?"
 	}
 	f := b.conn.logIn(args[len(args)-1])
 	if f == "" {
-		b.early.ok()
+		b.early.OK()
 	}
 	return f
 }
 
 // hello handles HELLO [version [AUTH user password] [SETNAME name]].
-func hello(b *batch, args []string) failure {
+func hello(b *batch, args []string) protocol.Failure {
 	c := b.conn
 	version, name := int64(2), c.name
 	if c.resp3 {
@@ -85,7 +86,7 @@ func hello(b *batch, args []string) failure {
 	}
 	if len(args) > 1 {
 		var ok bool
-		if version, ok = parseInt(args[1]); !ok {
+		if version, ok = protocol.ParseInt(args[1]); !ok {
 			return "ERR Protocol version is not an integer or out of range"
 		}
 		if version != 2 && version != 3 {
@@ -95,15 +96,15 @@ func hello(b *batch, args []string) failure {
 	var password *string
 	for rest := args[min(2, len(args)):]; len(rest) > 0; {
 		switch {
-		case is(rest[0], "auth") && len(rest) >= 3:
+		case protocol.Is(rest[0], "auth") && len(rest) >= 3:
 			password, rest = &rest[2], rest[3:]
-		case is(rest[0], "setname") && len(rest) >= 2:
+		case protocol.Is(rest[0], "setname") && len(rest) >= 2:
 			if f := setName(&name, "Client names", rest[1]); f != "" {
 				return f
 			}
 			rest = rest[2:]
 		default:
-			return failure("ERR Syntax error in HELLO option '" + clip(rest[0]) + "'")
+			return protocol.Failure("ERR Syntax error in HELLO option '" + protocol.Clip(rest[0]) + "'")
 		}
 	}
 	if password != nil {
@@ -116,48 +117,48 @@ func hello(b *batch, args []string) failure {
 			"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	}
 	w := &b.early
-	c.name, c.resp3, w.resp3 = name, version == 3, version == 3
-	w.pairs(7)
-	w.bulk("server", "redis", "version", redisVersion, "proto")
-	w.integer(version)
-	w.bulk("id")
-	w.integer(c.id)
-	w.bulk("mode", "standalone", "role", "master", "modules")
-	w.array(0)
+	c.name, c.resp3, w.RESP3 = name, version == 3, version == 3
+	w.Pairs(7)
+	w.Bulk("server", "redis", "version", redisVersion, "proto")
+	w.Integer(version)
+	w.Bulk("id")
+	w.Integer(c.id)
+	w.Bulk("mode", "standalone", "role", "master", "modules")
+	w.Array(0)
 	return ""
 }
 
 // setName stores a name that a client gives itself. what describes it in an error.
-func setName(field *string, what, name string) failure {
+func setName(field *string, what, name string) protocol.Failure {
 	switch {
 	case strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' }):
-		return failure("ERR " + what + " cannot contain spaces, newlines or special characters.")
+		return protocol.Failure("ERR " + what + " cannot contain spaces, newlines or special characters.")
 	case len(name) > maxName:
-		return failure(fmt.Sprintf("ERR %s cannot be longer than %d bytes.", what, maxName))
+		return protocol.Failure(fmt.Sprintf("ERR %s cannot be longer than %d bytes.", what, maxName))
 	}
 	*field = strings.Clone(name)
 	return ""
 }
 
-func quit(b *batch, _ []string) failure {
+func quit(b *batch, _ []string) protocol.Failure {
 	b.conn.closing = true
-	b.early.ok()
+	b.early.OK()
 	return ""
 }
 
-func reset(b *batch, _ []string) failure {
+func reset(b *batch, _ []string) protocol.Failure {
 	c := b.conn
 	c.endTransaction()
-	c.session, b.early.resp3 = session{libName: c.libName, libVersion: c.libVersion}, false
+	c.session, b.early.RESP3 = session{libName: c.libName, libVersion: c.libVersion}, false
 	c.checkToken()
-	b.early.raw("+RESET\r\n")
+	b.early.Raw("+RESET\r\n")
 	return ""
 }
 
-func selectDatabase(b *batch, args []string) failure {
-	switch n, ok := parseInt(args[1]); {
+func selectDatabase(b *batch, args []string) protocol.Failure {
+	switch n, ok := protocol.ParseInt(args[1]); {
 	case !ok:
-		return errInteger
+		return protocol.ErrInteger
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return "ERR value is out of range, value must between -2147483648 and 2147483647"
 	case n < 0 || n >= int64(len(databases)):
@@ -165,23 +166,23 @@ func selectDatabase(b *batch, args []string) failure {
 	default:
 		b.conn.database = int(n)
 	}
-	b.early.ok()
+	b.early.OK()
 	return ""
 }
 
-func ping(b *batch, args []string) failure {
+func ping(b *batch, args []string) protocol.Failure {
 	switch len(args) {
 	case 1:
-		b.early.raw("+PONG\r\n")
+		b.early.Raw("+PONG\r\n")
 		return ""
 	case 2:
 		return echo(b, args)
 	}
-	return errArity("ping")
+	return protocol.ErrArity("ping")
 }
 
-func echo(b *batch, args []string) failure {
-	b.early.bulk(args[1])
+func echo(b *batch, args []string) protocol.Failure {
+	b.early.Bulk(args[1])
 	return ""
 }
 
@@ -191,56 +192,56 @@ var clientArity = map[string]int{
 	"id": 2, "getname": 2, "info": 2, "help": 2, "setname": 3, "no-evict": 3, "no-touch": 3, "setinfo": 4,
 }
 
-func client(b *batch, args []string) failure {
-	c, w, sub := b.conn, &b.early, strings.ToLower(clip(args[1]))
+func client(b *batch, args []string) protocol.Failure {
+	c, w, sub := b.conn, &b.early, strings.ToLower(protocol.Clip(args[1]))
 	switch arity, known := clientArity[sub]; {
 	case sub == "tracking" || sub == "caching":
 		return errUnsupported("CLIENT "+strings.ToUpper(sub), "turn off client-side caching")
 	case !known:
 		return errSubcommand(args)
 	case len(args) != arity:
-		return errArity("client|" + sub)
+		return protocol.ErrArity("client|" + sub)
 	}
 	switch sub {
 	case "id":
-		w.integer(c.id)
+		w.Integer(c.id)
 	case "getname":
 		if c.name == "" {
-			w.null()
+			w.Null()
 		} else {
-			w.bulk(c.name)
+			w.Bulk(c.name)
 		}
 	case "info":
 		version := 2
 		if c.resp3 {
 			version = 3
 		}
-		w.verbatim(fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=%d user=default resp=%d lib-name=%s lib-ver=%s\n",
+		w.Verbatim(fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=%d user=default resp=%d lib-name=%s lib-ver=%s\n",
 			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, c.database, version, c.libName, c.libVersion))
 	case "help":
-		w.help("CLIENT", "GETNAME", "ID", "INFO", "NO-EVICT", "NO-TOUCH", "SETINFO", "SETNAME")
+		help(w, "CLIENT", "GETNAME", "ID", "INFO", "NO-EVICT", "NO-TOUCH", "SETINFO", "SETNAME")
 	default:
 		if f := c.setClient(sub, args[2:]); f != "" {
 			return f
 		}
-		w.ok()
+		w.OK()
 	}
 	return ""
 }
 
-func (c *conn) setClient(sub string, args []string) failure {
+func (c *conn) setClient(sub string, args []string) protocol.Failure {
 	switch {
 	case sub == "setname":
 		return setName(&c.name, "Client names", args[0])
 	case sub != "setinfo": // NO-EVICT and NO-TOUCH have nothing to change
-		if !is(args[0], "on") && !is(args[0], "off") {
-			return errSyntax
+		if !protocol.Is(args[0], "on") && !protocol.Is(args[0], "off") {
+			return protocol.ErrSyntax
 		}
 		return ""
-	case is(args[0], "lib-name"):
+	case protocol.Is(args[0], "lib-name"):
 		return setName(&c.libName, args[0], args[1])
-	case is(args[0], "lib-ver"):
+	case protocol.Is(args[0], "lib-ver"):
 		return setName(&c.libVersion, args[0], args[1])
 	}
-	return failure("ERR Unrecognized option '" + clip(args[0]) + "'")
+	return protocol.Failure("ERR Unrecognized option '" + protocol.Clip(args[0]) + "'")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
 // transaction is the state between MULTI and EXEC.
@@ -19,11 +20,11 @@ type transaction struct {
 	held int
 }
 
-const errDiscarded failure = "EXECABORT Transaction discarded because of: "
+const errDiscarded protocol.Failure = "EXECABORT Transaction discarded because of: "
 
 var (
-	errQueueFull = failure(fmt.Sprintf("ERR a transaction may have %d operations; split it, or use a pipeline without MULTI", maxQueued))
-	errNotAtomic = errDiscarded + failure(fmt.Sprintf(
+	errQueueFull = protocol.Failure(fmt.Sprintf("ERR a transaction may have %d operations; split it, or use a pipeline without MULTI", maxQueued))
+	errNotAtomic = errDiscarded + protocol.Failure(fmt.Sprintf(
 		"more than %d commands on one key cannot be atomic; split it, or use a pipeline without MULTI", decide.MaxAtomic))
 )
 
@@ -32,27 +33,27 @@ func (c *conn) endTransaction() {
 	c.tx = transaction{}
 }
 
-func multi(b *batch, _ []string) failure {
+func multi(b *batch, _ []string) protocol.Failure {
 	if b.conn.tx.open {
 		return "ERR MULTI calls can not be nested"
 	}
 	b.conn.tx.open = true
-	b.early.ok()
+	b.early.OK()
 	return ""
 }
 
-func discard(b *batch, _ []string) failure {
+func discard(b *batch, _ []string) protocol.Failure {
 	if !b.conn.tx.open {
 		return "ERR DISCARD without MULTI"
 	}
 	b.conn.endTransaction()
-	b.early.ok()
+	b.early.OK()
 	return ""
 }
 
 // unwatch has nothing to do. Connection pools send it to clean a connection.
-func unwatch(b *batch, _ []string) failure {
-	b.early.ok()
+func unwatch(b *batch, _ []string) protocol.Failure {
+	b.early.OK()
 	return ""
 }
 
@@ -77,10 +78,10 @@ func (b *batch) queue(cmd *command, args []string, text string) {
 		}
 		tx.text = append(tx.text, text...)
 	}
-	b.early.raw("+QUEUED\r\n")
+	b.early.Raw("+QUEUED\r\n")
 }
 
-func exec(b *batch, _ []string) failure {
+func exec(b *batch, _ []string) protocol.Failure {
 	c := b.conn
 	defer c.endTransaction()
 	switch {
@@ -97,7 +98,7 @@ func exec(b *batch, _ []string) failure {
 	}
 	b.run() // earlier commands must not use up a part of the transaction's step
 	before := c.session
-	b.early.array(c.tx.commands)
+	b.early.Array(c.tx.commands)
 	for text := string(c.tx.text); text != ""; {
 		var size int
 		b.args, size, _ = parse(text, b.args[:0], &trusted)
@@ -106,7 +107,7 @@ func exec(b *batch, _ []string) failure {
 	}
 	if !b.sendAtomically() {
 		b.discard()
-		c.session, b.early.resp3 = before, before.resp3
+		c.session, b.early.RESP3 = before, before.resp3
 		return errNotAtomic
 	}
 	b.reply()

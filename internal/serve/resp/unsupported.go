@@ -1,13 +1,17 @@
 package resp
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+)
 
 const (
 	useDecisions = "use INCREX, CL.THROTTLE or MURMURATE.CHECK"
 	noFloats     = "counters are integers; count in a smaller unit with INCRBY or INCREX BYINT"
 	noStorage    = "Murmurate stores only integer counters; for rate limits " + useDecisions + ", and keep other data in Redis"
 
-	errNotInteger failure = errInteger + ": " + noStorage
+	errNotInteger protocol.Failure = protocol.ErrInteger + ": " + noStorage
 )
 
 // alternatives says, for the Redis commands that are out of scope, what to do instead.
@@ -50,13 +54,13 @@ var alternatives = func() map[string]string {
 	return byCommand
 }()
 
-func errUnsupported(what, advice string) failure {
-	return failure("ERR " + what + " is not supported: " + advice)
+func errUnsupported(what, advice string) protocol.Failure {
+	return protocol.Failure("ERR " + what + " is not supported: " + advice)
 }
 
 // unsupported returns the error for a command that lookup does not find.
-func unsupported(args []string) failure {
-	name := clip(args[0])
+func unsupported(args []string) protocol.Failure {
+	name := protocol.Clip(args[0])
 	if advice, ok := alternatives[strings.ToLower(name)]; ok {
 		return errUnsupported(strings.ToUpper(name), advice)
 	}
@@ -70,9 +74,9 @@ func unsupported(args []string) failure {
 		}
 		message += ", with args beginning with: " + shown
 	}
-	return failure(message)
+	return protocol.Failure(message)
 }
 
-func errSubcommand(args []string) failure {
-	return failure("ERR unknown subcommand '" + clip(args[1]) + "'. Try " + strings.ToUpper(args[0]) + " HELP.")
+func errSubcommand(args []string) protocol.Failure {
+	return protocol.Failure("ERR unknown subcommand '" + protocol.Clip(args[1]) + "'. Try " + strings.ToUpper(args[0]) + " HELP.")
 }

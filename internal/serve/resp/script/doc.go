@@ -1,0 +1,2 @@
+// Package script runs Lua scripts as Redis does.
+package script
