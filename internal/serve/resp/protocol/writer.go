@@ -81,6 +81,15 @@ func (w *Writer) Null() {
 	}
 }
 
+// NullArray writes a missing array.
+func (w *Writer) NullArray() {
+	if w.RESP3 {
+		w.Null()
+	} else {
+		w.Array(-1)
+	}
+}
+
 // Bulk writes each text as a string.
 func (w *Writer) Bulk(texts ...string) {
 	for _, s := range texts {

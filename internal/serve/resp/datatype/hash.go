@@ -1,0 +1,207 @@
+package datatype
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+)
+
+func hget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	s.writeValue(out, s.find(args[2]))
+	return ""
+}
+
+func hmget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	start := len(out.Buf)
+	out.Array(len(args) - 2)
+	for _, m := range s.findAll(make([]match, 0, few), args[2:], 1) {
+		// The size of the hash is no bound, since a field can be named many times.
+		if s.writeValue(out, m.at); len(out.Buf)-start > keyspace.MaxReplyBytes {
+			out.Buf = out.Buf[:start]
+			return errReplyTooLarge
+		}
+	}
+	return ""
+}
+
+// writeValue writes the value of the field at an index, or null for -1.
+func (s sequence) writeValue(out *protocol.Writer, at int) {
+	if at < 0 {
+		out.Null()
+	} else {
+		out.Bulk(s.text(at + 1))
+	}
+}
+
+func hexists(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	out.Flag(s.find(args[2]) >= 0)
+	return ""
+}
+
+func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
+	s, fail := open(v, keyspace.Hash)
+	if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
+		return fail
+	}
+	out.Pairs(s.n / 2)
+	for i := range s.n {
+		out.Bulk(s.text(i))
+	}
+	return ""
+}
+
+// hashColumn returns HKEYS for column 0, and HVALS for column 1.
+func hashColumn(column int) handler {
+	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
+		s, fail := open(v, keyspace.Hash)
+		if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
+			return fail
+		}
+		out.Array(s.n / 2)
+		for i := column; i < s.n; i += 2 {
+			out.Bulk(s.text(i))
+		}
+		return ""
+	}
+}
+
+func hset(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	added, fail := setFields(v, args)
+	if fail != "" {
+		return fail
+	}
+	out.Integer(added)
+	return ""
+}
+
+func hmset(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	if _, fail := setFields(v, args); fail != "" {
+		return fail
+	}
+	out.OK()
+	return ""
+}
+
+func setFields(v *keyspace.Value, args []string) (added int64, fail protocol.Failure) {
+	pairs := args[2:]
+	if len(pairs)%2 != 0 {
+		return 0, errArity(args)
+	}
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return 0, fail
+	}
+	edits := slices.Grow(make([]edit, 0, 2*few), len(pairs))
+	for i, m := range s.findAll(make([]match, 0, few), pairs, 2) {
+		if m.first != i {
+			continue
+		}
+		if value := pairs[2*m.last+1]; m.at >= 0 {
+			edits = append(edits, replace(m.at+1, value))
+		} else {
+			edits = append(edits, insert(s.n, pairs[2*i]), insert(s.n, value))
+			added++
+		}
+	}
+	return added, s.store(v, edits...)
+}
+
+// setField stores the value of the field at an index, or adds the field for -1.
+func (s sequence) setField(v *keyspace.Value, at int, field, value string) protocol.Failure {
+	if at < 0 {
+		return s.store(v, insert(s.n, field), insert(s.n, value))
+	}
+	return s.store(v, replace(at+1, value))
+}
+
+func hsetnx(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	at := s.find(args[2])
+	if at < 0 {
+		if fail := s.setField(v, at, args[2], args[3]); fail != "" {
+			return fail
+		}
+	}
+	out.Flag(at < 0)
+	return ""
+}
+
+// findNumber returns the index and the value of a field, or -1 and "0".
+func (s sequence) findNumber(field string) (at int, value string) {
+	if at = s.find(field); at < 0 {
+		return at, "0"
+	}
+	return at, s.text(at + 1)
+}
+
+func hincrby(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	by, ok := protocol.ParseInt(args[3])
+	if !ok {
+		return protocol.ErrInteger
+	}
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	at, value := s.findNumber(args[2])
+	old, ok := protocol.ParseInt(value)
+	if !ok {
+		return "ERR hash value is not an integer"
+	}
+	sum := old + by
+	if (sum < old) != (by < 0) {
+		return "ERR increment or decrement would overflow"
+	}
+	if fail := s.setField(v, at, args[2], strconv.FormatInt(sum, 10)); fail != "" {
+		return fail
+	}
+	out.Integer(sum)
+	return ""
+}
+
+func hincrbyfloat(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	by, ok := ParseLongDouble(args[3])
+	if !ok {
+		return ErrFloat
+	}
+	if by.IsInf() {
+		return "ERR value is NaN or Infinity"
+	}
+	s, fail := open(v, keyspace.Hash)
+	if fail != "" {
+		return fail
+	}
+	at, value := s.findNumber(args[2])
+	old, ok := ParseLongDouble(value)
+	if !ok {
+		return "ERR hash value is not a float"
+	}
+	sum, fail := AddLongDoubles(old, by)
+	if fail != "" {
+		return fail
+	}
+	value = FormatLongDouble(sum)
+	if fail := s.setField(v, at, args[2], value); fail != "" {
+		return fail
+	}
+	out.Bulk(value)
+	return ""
+}
