@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
 // Instant is a clock reading in nanoseconds. A counter always uses the clock of the node
@@ -71,6 +72,9 @@ const (
 	// The denials are Cooling and start no cooldown. Their Remaining and ResetAfter still
 	// describe the counters.
 	Pause
+	// Execute runs the call's Program. It is for the daemon's Redis listener, and cannot be used
+	// outside this module.
+	Execute
 )
 
 // OfHold reports whether op requires [Call.Hold].
@@ -174,6 +178,8 @@ type Call struct {
 	// Counter holds the operations of an Update, which run in order and as one step on the
 	// subject's plain counter. Charges has a placeholder for each. Other calls have none.
 	Counter []counter.Op
+	// Program is what an Execute runs, and receives its outcome. Charges has one placeholder.
+	Program *keyspace.Program
 }
 
 // isLate reports whether c completes an earlier call, so that its limits may be out of date.

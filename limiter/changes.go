@@ -24,6 +24,7 @@ type changes struct {
 	settled  []settledCharge
 	batches  map[batchKey]struct{}
 	ids      []slotKey
+	values   map[Subject]struct{}
 }
 
 // maxReusedChanges is the largest capacity of changes.counters that is reused after a flush.
@@ -101,6 +102,14 @@ func (c *changes) addID(key slotKey) {
 	}
 }
 
+// addValue records that a value was written or removed.
+func (c *changes) addValue(key Subject) {
+	if c != nil {
+		addToSet(&c.values, key)
+		c.notify()
+	}
+}
+
 // addToSet adds key to *set, allocating the map if necessary.
 func addToSet[K comparable](set *map[K]struct{}, key K) {
 	if *set == nil {
@@ -139,6 +148,7 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 	})
 	maps.DeleteFunc(c.lists, func(id counterKey, _ struct{}) bool { return match(id.lo) })
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return match(on.Lo) })
+	maps.DeleteFunc(c.values, func(key Subject, _ struct{}) bool { return match(key.Lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return match(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return match(s.lo) })
 	c.ids = slices.DeleteFunc(c.ids, func(key slotKey) bool { return match(key.lo) })
@@ -198,7 +208,10 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 		p := snapshotOf(key.lo)
 		p.ids = append(p.ids, *r)
 	}
-	c.ids = nil
+	for key := range c.values {
+		s.packValue(key, snapshotOf(key.Lo))
+	}
+	c.ids, c.values = nil, nil
 	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
 		c.counters = c.initial[:]
 	}

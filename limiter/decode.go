@@ -73,10 +73,12 @@ func readList[T any](r *reader, element func() T) (all []T) {
 // ErrState if the state is malformed or has a subject that match rejects.
 func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot, error) {
 	r := reader{now: now.Mono, match: match, Reader: codec.Reader{Rest: encoded}}
+	values := r.values()
 	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
 	p := snapshotPool.Get().(*snapshot)
+	p.values = values
 	for len(r.Rest) > 0 {
 		switch kind := r.Uint8(); kind {
 		case recordHolds:

@@ -36,6 +36,11 @@ func (s *shard) discard(match func(lo uint64) bool) {
 			s.receipts = nil
 		}
 	}
+	for key := range s.allValues() {
+		if match(key.Lo) {
+			s.setValue(key, storedValue{})
+		}
+	}
 	s.discardIDs(match)
 	s.dropBatches(func(b batchRecord) bool { return match(b.lo) })
 }

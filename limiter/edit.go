@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
 // EditCounters appends to dst an edited copy of a state that [Table.Copy] returned. It appends
 // nothing if the result is empty. The error is [ErrState] if a counter cannot be read.
 //
 // It calls edit for each counter and cooldown, and omits those that edit does not keep. Holds,
-// concurrency leases, receipts and other records are copied unchanged. The arguments of edit are:
+// concurrency leases, receipts, values and other records are copied unchanged. The arguments of edit are:
 //
 //   - id, the [CounterID.Untagged] ID. A cooldown's Algorithm is none of the named ones.
 //   - life, the time from the copy until the counter can be dropped. It must not become negative.
@@ -21,12 +22,13 @@ import (
 // edit may change life and wall, but must not keep the pointers. Encoding a life again can
 // shorten it by up to 2.1 ms.
 func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Duration, wall *int64) (keep bool)) ([]byte, error) {
+	values, encoded := keyspace.CutSection(encoded)
 	// At the end of the clock's range, the reader shortens no age.
 	r := reader{now: maxClock, match: func(uint64) bool { return true }, Reader: codec.Reader{Rest: encoded}}
 	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}
-	w := writer{now: r.now, buf: append(dst, stateVersion)}
+	w := writer{now: r.now, buf: append(append(dst, values...), stateVersion)}
 	var c editedCounter
 	for len(r.Rest) > 0 && isCounterRecord(r.Rest[0]) {
 		if c.read(&r); r.Bad {

@@ -10,6 +10,8 @@ import (
 // any order. Numbers are varints; hashes and IDs are 8 or 16 bytes. Instant.Mono times are
 // relative to the time of encoding, and Instant.Wall times are absolute.
 //
+// Redis values, if there are any, are in a section before the version byte.
+//
 // The remaining lifetime of a counter may carry extras, which earlier releases read as a
 // part of the duration: see [codec.AppendWithExtras].
 //
@@ -64,6 +66,9 @@ func (p *snapshot) encode(now Instant) []byte {
 // append appends the encoding of p to b.
 func (p *snapshot) append(b []byte, now Instant) []byte {
 	w := writer{now: now.Mono, buf: b}
+	if len(p.values) > 0 {
+		w.values(p.values)
+	}
 	w.byte(stateVersion)
 	if p.incremental {
 		w.byte(recordChanges)

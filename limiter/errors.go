@@ -41,6 +41,8 @@ func (c *Call) validate(results int) error {
 	switch {
 	case c.Op == Update && len(c.Counter) > 0:
 		return c.validateUpdate(results)
+	case c.Op == Execute && c.Program != nil && results == 1:
+		return nil
 	case c.Op > Pause || c.Op == Update:
 		return &CallError{"op", fmt.Sprintf("must be take, peek, reset, hold, confirm, cancel, acquire, renew, release, occupy, settle, refund or pause, got %d", c.Op)}
 	case c.Op.OfLease() && c.Lease == LeaseID{}:

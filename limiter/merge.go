@@ -37,6 +37,9 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 		s.mergeBatch(partition, b)
 	}
 	s.mergeIDs(now, p)
+	for i := range p.values {
+		s.mergeValue(now, &p.values[i], p.incremental)
+	}
 }
 
 // mergeSlot copies e, a slot of p, into the shard. It replaces a live counter only if e

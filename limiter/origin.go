@@ -97,6 +97,9 @@ func (s *shard) purge(o Origin) (counters int) {
 	if s.receipts != nil && o == OriginInline {
 		s.budget.release(s.receipts.purgeInline())
 	}
+	if o == OriginRedis {
+		counters += s.purgeValues()
+	}
 	if s.sketches != nil {
 		s.sketches.purge(o)
 	}

@@ -112,7 +112,7 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 		r.partitions = append(r.partitions, new(partitionChanges))
 	}
 	p := r.partitions[r.used]
-	*p = partitionChanges{partition, open, snapshot{incremental: true, slots: p.slots[:0]}}
+	*p = partitionChanges{partition, open, snapshot{incremental: true, slots: p.slots[:0], values: p.values[:0]}}
 	r.used++
 	return &p.snapshot
 }
@@ -207,6 +207,10 @@ func (t *Table) Look(now Instant, call *Call, results []Result) error {
 	s.clock = now
 	if call.Op == Update {
 		s.readCounter(now, call.Subject, results)
+		return nil
+	}
+	if call.Op == Execute {
+		s.readValues(now, call, results)
 		return nil
 	}
 	s.expireLoans(call.Subject, now)

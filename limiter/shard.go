@@ -32,6 +32,7 @@ type shardFields struct {
 
 	logs    *logSlab               // nil until the first log
 	batches map[uint][]batchRecord // by partition
+	values  *valueStore            // nil while there are none
 	ids     *idStore               // nil while there are none
 }
 

@@ -21,6 +21,7 @@ type snapshot struct {
 	batches     []batchRecord
 	ids         []idRecord
 	annexes     []annex
+	values      []keyedValue
 }
 
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
@@ -102,6 +103,11 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	}
 	s.packBatches(now, match, p)
 	p.ids = s.liveIDs(now, match)
+	for key, v := range s.allValues() {
+		if match(key.Lo) && !v.ended(now) {
+			p.values = append(p.values, keyedValue{key, *v})
+		}
+	}
 	return p
 }
 

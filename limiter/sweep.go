@@ -92,6 +92,7 @@ func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next in
 	s.sweepHolds(s.clock)
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
+	dropped += s.sweepValues(s.clock)
 	s.sweepSketches(s.clock)
 	s.sweepIDs(s.clock)
 	s.dropBatches(func(b batchRecord) bool { return b.expires <= s.clock.Mono })

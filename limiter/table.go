@@ -22,6 +22,7 @@ type TableOptions struct {
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
 	//   - a settled receipt, for about an hour
+	//   - every 64 bytes of a Redis value, which takes two entries besides
 	//
 	// From a few hundred thousand entries on, a counter takes 60 to 75 bytes, and a log
 	// another 64 to 128 per six calls. A full table also keeps up to eight sketches: one
@@ -197,6 +198,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 	}
 	if call.Op == Update {
 		return s.update(now, partition, call, results)
+	}
+	if call.Op == Execute {
+		return s.execute(now, call, results)
 	}
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
 // A plain counter has the slot of a sliding window, under a tag of its own. So a node that does
@@ -81,21 +82,37 @@ func (s *shard) loadCounter(now Instant, id slotKey) (c counter.State, at int) {
 func (s *shard) readCounter(now Instant, subject Subject, results []Result) {
 	c, _ := s.loadCounter(now, slotKeyOf(subject, counter.Tag))
 	_, r := new(counter.Op).Apply(c, now.Wall)
+	if s.liveValue(now, subject).Kind != keyspace.Missing {
+		r = counter.Result{NeedsProgram: true}
+	}
+	setCounters(results, r)
+}
+
+func setCounters(results []Result, r counter.Result) {
 	for i := range results {
 		results[i].setCounter(r)
 	}
 }
 
-// updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
-func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
-	id := slotKeyOf(call.Subject, counter.Tag)
-	before, at := s.loadCounter(now, id)
-	after := before
+// applyOps runs the operations of call on c, and returns what they leave.
+func applyOps(now Instant, call *Call, results []Result, c counter.State) counter.State {
 	for i := range call.Counter {
 		var r counter.Result
-		after, r = call.Counter[i].Apply(after, now.Wall)
+		c, r = call.Counter[i].Apply(c, now.Wall)
 		results[i].setCounter(r)
 	}
+	return c
+}
+
+// updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
+func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
+	if v := s.findValue(call.Subject); v != nil && v.At(now.Wall).Kind != keyspace.Missing {
+		s.updateValue(now, call, results, v.Value)
+		return nil
+	}
+	id := slotKeyOf(call.Subject, counter.Tag)
+	before, at := s.loadCounter(now, id)
+	after := applyOps(now, call, results, before)
 	switch {
 	case after == before:
 		return nil
@@ -123,7 +140,7 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 // setCounter stores the answer to a counter operation in the fields of r, as
 // internal/counter/countercall reads them.
 func (r *Result) setCounter(c counter.Result) {
-	*r = Result{Allowed: c.Applied, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
+	*r = Result{Allowed: c.Applied, Contended: c.NeedsProgram, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
 	if c.Existed {
 		r.NextUnit = 1
 	}

@@ -127,4 +127,7 @@ type Result struct {
 	Value int64
 	// TTL is the time until the counter expires after the Op, in ms, or [NoExpiry] or [Missing].
 	TTL int64
+	// NeedsProgram is set if the key is no plain counter, so that only a keyspace.Program can use it.
+	// No Op of the call was applied, and the other fields are zero.
+	NeedsProgram bool
 }

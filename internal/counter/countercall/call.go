@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,6 +32,11 @@ func New(o limiter.Origin, subject limiter.Subject, ops []counter.Op) limiter.Ca
 	return limiter.Call{Op: limiter.Update, Subject: subject, Counter: ops, Charges: placeholders[max(o, limiter.OriginRedis)][:n:n]}
 }
 
+// Execute returns the call that runs p on keys with the given limiter.Subject.Lo. It has one result.
+func Execute(tag uint64, p *keyspace.Program) limiter.Call {
+	return limiter.Call{Op: limiter.Execute, Subject: limiter.Subject{Lo: tag}, Program: p, Charges: placeholders[limiter.OriginRedis][:1:1]}
+}
+
 var get = []counter.Op{{Kind: counter.Get}}
 
 // Get returns the call that reads the counter of subject.
@@ -42,12 +48,12 @@ func Get(subject limiter.Subject, purpose limiter.Purpose) *limiter.Call {
 
 // Result unpacks the result of an operation.
 func Result(r *limiter.Result) counter.Result {
-	return counter.Result{Applied: r.Allowed, Existed: r.NextUnit != 0, Before: r.Limit, Value: r.Remaining, TTL: int64(r.ResetAfter)}
+	return counter.Result{Applied: r.Allowed, Existed: r.NextUnit != 0, Before: r.Limit, Value: r.Remaining, TTL: int64(r.ResetAfter), NeedsProgram: r.Contended}
 }
 
 // Answer packs the result of an operation, as a limiter.Table does.
 func Answer(c counter.Result, source limiter.Source) limiter.Result {
-	r := limiter.Result{Allowed: c.Applied, Source: source, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
+	r := limiter.Result{Allowed: c.Applied, Contended: c.NeedsProgram, Source: source, Limit: c.Before, Remaining: c.Value, ResetAfter: time.Duration(c.TTL)}
 	if c.Existed {
 		r.NextUnit = 1
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -187,6 +189,7 @@ func TestRecordedSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := beginDefault(t, current)
 		spendRecorded(r)
+		r.swapValues(recordedValues)
 		r.stop()
 	})
 	if *record != "" {
@@ -208,8 +211,33 @@ func TestRecordedSnapshots(t *testing.T) {
 			r := beginDefault(t, dir)
 			defer r.stop()
 			checkRecorded(r)
+			want := append(recordedValues[:2:2], keyspace.Value{})
+			if got := r.swapValues(nil); filepath.Base(file) != "v1.snapshot" && !slices.Equal(got, want) {
+				t.Errorf("%s has the values %+v, want %+v", file, got, want)
+			}
 		})
 	}
+}
+
+// recordedValues end two days, an hour and a minute after the start of virtual time.
+var recordedValues = []keyspace.Value{
+	{Kind: keyspace.String, Data: "a\x00\xff", End: 946_857_600_000},
+	{Kind: keyspace.Integer, Int: -7, Expires: true, End: 946_688_400_000},
+	{Kind: keyspace.String, Data: "brief", Expires: true, End: 946_684_860_000},
+}
+
+type overwrite []keyspace.Value
+
+func (o overwrite) Run(p *keyspace.Program, _ time.Duration) bool {
+	copy(p.Values, o)
+	return true
+}
+
+// swapValues stores the values of three keys, and returns the former ones.
+func (r *run) swapValues(values overwrite) []keyspace.Value {
+	p := &keyspace.Program{Keys: []uint64{1, 2, 3}, Runner: values}
+	r.do(new(countercall.Execute(callOf(limiter.Peek, 1, bucket, 1).Subject.Lo, p)))
+	return p.Loaded
 }
 
 // saved returns a directory in which key 1 has 20 left of bucket and 50 of durable, and its snapshot.
@@ -255,7 +283,7 @@ func TestUnusableSnapshotIsSkipped(t *testing.T) {
 			return binary.LittleEndian.AppendUint32(content, sum.Sum32())
 		}
 		first := binary.Size(header{})
-		try(with(8, 2), "format version 2")
+		try(with(8, 3), "format version 3")
 		try(with(12, 0), "another identity key")
 		try(with(first+3, 0x7f), limiter.ErrState.Error()) // partition
 		try(with(first+7, 0x7f), "damaged")                // length

@@ -13,14 +13,14 @@ import (
 )
 
 // A snapshot file is a header, one record for each partition that has any state, and
-// the CRC-32C of all that. A record is a recordHeader and a state of version 1 as
-// limiter.Table.Copy returns it. Integers are little-endian.
+// the CRC-32C of all that. A record is a recordHeader and a state as limiter.Table.Copy
+// returns it. Integers are little-endian. Version 2 added Redis values to the states.
 //
 // Every later release must read this format. A change to it, to the encoding of a
 // state or to ring.Partitions needs a new version and a new file in testdata.
 const (
 	snapshotMagic   = "MURMSNAP"
-	snapshotVersion = 1
+	snapshotVersion = 2
 	bufferBytes     = 256 << 10
 )
 
@@ -105,8 +105,8 @@ func verifySnapshot(file *os.File) (*snapshotReader, error) {
 		return nil, err
 	case string(r.Magic[:]) != snapshotMagic:
 		return nil, errDamaged
-	case r.Version != snapshotVersion:
-		return nil, fmt.Errorf("the file has format version %d, and this release reads version %d", r.Version, snapshotVersion)
+	case r.Version < 1 || r.Version > snapshotVersion:
+		return nil, fmt.Errorf("the file has format version %d, and this release reads versions 1 to %d", r.Version, snapshotVersion)
 	}
 	sum, stored := newChecksum(), make([]byte, crc32.Size)
 	if _, err := io.Copy(sum, io.NewSectionReader(file, 0, size)); err != nil {

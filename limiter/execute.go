@@ -1,0 +1,72 @@
+package limiter
+
+import (
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
+)
+
+// execute runs an Execute. It changes nothing if it returns ErrFull.
+func (s *shard) execute(now Instant, call *Call, results []Result) error {
+	if call.Purpose == ForEstimate {
+		s.readValues(now, call, results)
+		return nil
+	}
+	p, tag := call.Program, call.Subject.Lo
+	results[0] = Result{Allowed: true}
+	p.Step(now.Wall, func(key uint64) keyspace.Value { return s.loadKey(now, Subject{Hi: key, Lo: tag}) })
+	if p.Status != keyspace.Done {
+		return nil
+	}
+	growth := 0
+	for i := range p.Values {
+		v := p.Values[i].Used(now.Wall, p.MaxLife)
+		growth += entriesOf(&v) - entriesOf(&p.Loaded[i])
+	}
+	if growth > 0 {
+		if !s.budget.reserveFor(OriginRedis, growth) {
+			return ErrFull
+		}
+		defer s.budget.release(growth) // writeValue takes what it needs
+	}
+	for i, key := range p.Keys {
+		if v := p.Values[i].Used(now.Wall, p.MaxLife); v != p.Loaded[i] {
+			s.writeValue(now, Subject{Hi: key, Lo: tag}, v, p.Values[i] == p.Loaded[i])
+		}
+	}
+	return nil
+}
+
+// loadKey returns the value or plain counter of key.
+func (s *shard) loadKey(now Instant, key Subject) keyspace.Value {
+	if v := s.liveValue(now, key); v.Kind != keyspace.Missing {
+		return v
+	}
+	c, _ := s.loadCounter(now, slotKeyOf(key, counter.Tag))
+	return keyspace.FromCounter(c).At(now.Wall)
+}
+
+// readValues answers an Execute with the encoded values of its keys, as far as they fit in a reply.
+func (s *shard) readValues(now Instant, call *Call, results []Result) {
+	p := call.Program
+	results[0], p.Status, p.Reply = Result{Allowed: true}, keyspace.Done, p.Reply[:0]
+	for _, key := range p.Keys {
+		longer := s.loadKey(now, Subject{Hi: key, Lo: call.Subject.Lo}).Append(p.Reply)
+		if len(longer) > keyspace.MaxReplyBytes {
+			return
+		}
+		p.Reply = longer
+	}
+}
+
+// updateValue runs an Update on a key that holds the value before. Only an integer takes one, and
+// not as an estimate: a node without its owner must use the copy that its scripts use.
+func (s *shard) updateValue(now Instant, call *Call, results []Result, before keyspace.Value) {
+	if before.Kind != keyspace.Integer || call.Purpose == ForEstimate {
+		setCounters(results, counter.Result{NeedsProgram: true})
+		return
+	}
+	after := applyOps(now, call, results, before.Counter())
+	if v := keyspace.FromCounter(after).Used(now.Wall, call.Counter[0].MaxLife); v != before {
+		s.writeValue(now, call.Subject, v, after == before.Counter())
+	}
+}
