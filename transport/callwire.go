@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -94,6 +95,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	if call.Op == limiter.Update {
 		return appendUpdate(b, call), nil
 	}
+	if call.Op == limiter.Execute {
+		return appendProgram(b, call.Program)
+	}
 	if call.Op.OfHold() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
@@ -132,6 +136,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // requiredProtocol returns the lowest protocol version that can express call, ignoring the
 // optional fields that encodeCall can omit, and what callFeature finds.
 func requiredProtocol(call *limiter.Call) uint8 {
+	if call.Op == limiter.Execute {
+		return protocolV9
+	}
 	if call.Op == limiter.Refund {
 		return protocolV7
 	}
@@ -160,6 +167,8 @@ type callBuffer struct {
 	ops     [limiter.MaxCharges]counter.Op
 	// escalations keep the capacity of their lists between calls.
 	escalations [limiter.MaxCharges]limiter.Escalation
+	// program is nil before the first Execute, and once a deferred call has taken it.
+	program *keyspace.Program
 }
 
 // decode parses body into s.call and reports whether it is valid. The next decode overwrites the
@@ -173,7 +182,10 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	if op == byte(limiter.Update) {
 		return s.decodeUpdate(&d, s.call.Subject)
 	}
-	s.call.Hold, s.call.Lapse, s.call.Counter = limiter.HoldID{}, 0, nil
+	if op == byte(limiter.Execute) {
+		return s.decodeProgram(&d, s.call.Subject)
+	}
+	s.call.Hold, s.call.Lapse, s.call.Counter, s.call.Program = limiter.HoldID{}, 0, nil, nil
 	s.call.Receipt, s.call.Charged = limiter.ReceiptID{}, 0
 	if s.call.Op.OfHold() || s.call.Op == limiter.Refund {
 		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}

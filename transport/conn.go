@@ -141,18 +141,21 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 			return fmt.Errorf("%w: more than %d calls", errMalformed, maxCallsPerFrame)
 		}
 		verdict := c.decide(&e, arrived)
-		results := c.results[:len(c.decoded.call.Charges)]
+		results, program := c.results[:len(c.decoded.call.Charges)], c.decoded.call.Program
 		if verdict.Later != nil {
-			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results) {
-				c.results = c.results[len(results):]
+			if c.deferReply(e.slot, e.left-(s.clock.now()-arrived), verdict.Later, results, program) {
+				c.results, c.decoded.program = c.results[len(results):], nil
 				continue
 			}
 			verdict = verdict.Later(0)
 		}
 		if len(c.replies) >= frameBytes {
 			c.finishReplies()
+			if err := c.flush(); err != nil { // the replies of programs can be much larger than their calls
+				return err
+			}
 		}
-		c.replies = appendReply(c.replies, e.slot, c.downgrade(verdict, results), results)
+		c.replies = appendOutcome(appendReply(c.replies, e.slot, c.downgrade(verdict, results), results), verdict, program)
 	}
 	if d.Bad {
 		return errMalformed
@@ -209,7 +212,7 @@ func (c *conn) finishReplies() {
 	c.buf = openFrame(c.buf, frameReplies)
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, digest)
 	c.buf = closeFrame(append(c.buf, c.replies...), start)
-	c.replies = c.replies[:0]
+	c.replies = reuse(c.replies)
 }
 
 // syncPeer buffers the new records of the feed, and the placement if the peer's digest differs.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -25,7 +26,7 @@ const maxDeferred = 8192
 
 // deferReply starts a goroutine that calls later(left) and writes the reply. It reports false,
 // and does nothing, if too many calls are waiting.
-func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result) bool {
+func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results []limiter.Result, program *keyspace.Program) bool {
 	l := &c.deferred
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,7 +35,8 @@ func (c *conn) deferReply(slot uint64, left time.Duration, later Later, results 
 	}
 	l.unresolved++
 	l.waiting.Go(func() {
-		reply := appendReply(nil, slot, c.downgrade(later(left), results), results)
+		verdict := c.downgrade(later(left), results)
+		reply := appendOutcome(appendReply(nil, slot, verdict, results), verdict, program)
 		l.mu.Lock()
 		l.unresolved--
 		l.ready = append(l.ready, reply)

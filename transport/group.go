@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -33,7 +34,7 @@ var errResults = errors.New("transport: one result for each charge is needed")
 func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol uint8) {
 	g.calls = append(g.calls, pending{})
 	p := &g.calls[len(g.calls)-1]
-	p.group, p.results = g, results
+	p.group, p.results, p.program = g, results, call.Program
 	encoded, err := encodeCall(g.encoded, call, protocol)
 	switch {
 	case len(results) != len(call.Charges):
@@ -134,13 +135,17 @@ func (s *session) abandon(g *callGroup, err error) int {
 	defer s.mu.Unlock()
 	unsent := notSent(err)
 	for i := range g.calls {
-		switch p := &g.calls[i]; {
+		p := &g.calls[i]
+		if p.program != nil {
+			p.program = new(keyspace.Program)
+		}
+		switch {
 		case p.progress == done:
 		case p.progress == queued && !errors.Is(err, latecall.ErrSilent):
 			s.queue.remove(p)
 			p.progress, p.err = abandoned, unsent
 		case s.health.patience > 0:
-			p.late = &latecall.Error{Cause: err, Done: make(chan struct{})}
+			p.late = &latecall.Error{Cause: err, Done: make(chan struct{}), Program: p.program}
 			p.err = p.late
 		default:
 			p.progress, p.err = abandoned, err

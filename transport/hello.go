@@ -17,9 +17,9 @@ import (
 // quotas, durable counters, cooldowns and the feed. Version 4 added parcels, CodeElsewhere,
 // Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
 // counter, and version 7 Refund, call IDs and origins. Version 8 added what callFeature
-// lists, and a result's Excess and Crossed.
+// lists, and a result's Excess and Crossed. Version 9 added Execute.
 const (
-	minProtocol, maxProtocol = 1, 8
+	minProtocol, maxProtocol = 1, 9
 
 	protocolV2 = 2
 	protocolV3 = 3
@@ -28,6 +28,7 @@ const (
 	protocolV6 = 6
 	protocolV7 = 7
 	protocolV8 = 8
+	protocolV9 = 9
 )
 
 // magic starts every hello. It distinguishes a stray connection from a peer of another version.

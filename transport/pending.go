@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -31,7 +32,9 @@ type pending struct {
 	call       []byte // encoded
 	sentAt     time.Duration
 	results    []limiter.Result // the caller's; must not be written once the call is abandoned
-	err        error
+	// program receives the outcome of an Execute. It is replaced when the caller leaves.
+	program *keyspace.Program
+	err     error
 	// late receives the outcome in place of results and err, once the caller has left.
 	late *latecall.Error
 }

@@ -61,7 +61,7 @@ func (s *session) deliverReplies(d *codec.Reader, r *reply) error {
 		if err := r.next(d); err != nil {
 			return err
 		}
-		if err := s.deliverReply(r, now); err != nil {
+		if err := s.deliverReply(d, r, now); err != nil {
 			return err
 		}
 	}
@@ -71,14 +71,21 @@ func (s *session) deliverReplies(d *codec.Reader, r *reply) error {
 	return nil
 }
 
-// deliverReply frees the reply's slot and finishes its call. The caller must hold the lock.
-func (s *session) deliverReply(r *reply, now time.Duration) error {
+// deliverReply frees the reply's slot and finishes its call. It reads the outcome of an Execute
+// from d. The caller must hold the lock.
+func (s *session) deliverReply(d *codec.Reader, r *reply, now time.Duration) error {
 	p := s.slots.take(r.slot)
 	if p == nil {
 		return fmt.Errorf("%w: an answer to nothing", errMalformed)
 	}
 	s.recordAnswer(now, p.sentAt)
+	if p.program != nil && r.code == CodeOK {
+		readOutcome(d, p.program)
+	}
 	switch charges := len(p.results); {
+	case d.Bad:
+		p.finish(nil, ErrBroken)
+		return errMalformed
 	case r.code != CodeOK:
 		p.finish(nil, &RefusedError{Code: r.code, Holder: r.holder})
 	case len(r.results) != charges:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/waiter"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/backup"
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -59,6 +60,7 @@ type Node struct {
 	backups backup.Service
 
 	engine *decide.Engine
+	runner keyspace.Runner // nil unless the Redis listener is linked
 	leases *lease.Keeper
 	waits  *waiter.Scheduler
 
@@ -86,6 +88,12 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.policies.Store(o.Policies)
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
+	if keyspace.NewRunner != nil {
+		n.runner = keyspace.NewRunner()
+	}
+	if service, is := n.runner.(interface{ Serve(*peercall.Exchange) }); is {
+		service.Serve(n.calls)
+	}
 	if err := n.start(ctx); err != nil {
 		// The start may have consumed saved counters. They are saved again even if ctx has ended.
 		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
@@ -124,7 +132,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
-		DurableShare: n.durableShare, Events: events, Observer: o.Observer, Logger: o.Logger,
+		DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
 	n.leases = lease.Start(o.Name, n.engine, n.share, tokens)
 	n.waits = &waiter.Scheduler{Checker: n.engine, Leases: n.leases, Closing: n.closing, Closed: decide.ErrClosed}

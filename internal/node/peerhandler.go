@@ -9,6 +9,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 	"github.com/murmurate/murmurate/transport"
@@ -30,16 +31,21 @@ type peerHandler struct {
 	Owner *driver.Owner
 	// Table holds the Owner's counters.
 	Table *limiter.Table
+	// Runner runs programs. It may be nil.
+	Runner keyspace.Runner
 }
 
 // Handle implements transport.Handler.
 func (h peerHandler) Handle(call *limiter.Call, results []limiter.Result) transport.Verdict {
+	if call.Program != nil {
+		call.Program.Runner = h.Runner
+	}
 	kept, err := h.Owner.Do(call, results)
 	verdict := verdictOf(err)
 	switch {
 	case kept != nil:
-		durable := isDurable(call)
-		verdict.Later = func(within time.Duration) transport.Verdict { return awaitKept(kept, durable, within) }
+		late := chargesLate(call)
+		verdict.Later = func(within time.Duration) transport.Verdict { return awaitKept(kept, late, within) }
 	case h.awaitsLease(call, verdict):
 		call := latecall.Clone(call)
 		verdict.Later = func(within time.Duration) transport.Verdict { return h.hold(call, results, within) }
@@ -62,23 +68,24 @@ func (h peerHandler) hold(call *limiter.Call, results []limiter.Result, within t
 		time.Sleep(holdPoll)
 		kept, err := h.Owner.Do(call, results)
 		if kept != nil {
-			return awaitKept(kept, isDurable(call), within-time.Since(began))
+			return awaitKept(kept, chargesLate(call), within-time.Since(began))
 		}
 		verdict = verdictOf(err)
 	}
 	return verdict
 }
 
-// awaitKept waits for the disk or the standby.
-func awaitKept(kept base.Kept, durable bool, within time.Duration) transport.Verdict {
-	if durable {
+// awaitKept waits for the disk, the standby or a slow program.
+func awaitKept(kept base.Kept, late bool, within time.Duration) transport.Verdict {
+	if late {
 		within -= within / replyShare
 	}
 	return verdictOf(kept(within))
 }
 
-func isDurable(call *limiter.Call) bool {
-	return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
+// chargesLate reports whether call takes effect only after its wait.
+func chargesLate(call *limiter.Call) bool {
+	return call.Op == limiter.Execute || slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Durable })
 }
 
 func verdictOf(err error) transport.Verdict {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -34,6 +35,8 @@ type Error struct {
 	Done chan struct{}
 	// Results is the peer's decision, or nil if there is none.
 	Results []limiter.Result
+	// Program has the outcome of an Execute, if there are Results.
+	Program *keyspace.Program
 	// Refused is set if the peer has certainly not charged the call.
 	Refused bool
 

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -44,6 +45,7 @@ type Owner struct {
 	share   *fallback.Share
 	hot     *hotkey.Cache // nil: there are no hot keys
 	ledgers *ledgers      // the driver's, if there is one
+	turns   keyspace.Turns
 }
 
 // NewOwner returns an Owner.
@@ -103,12 +105,34 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	//
 	// An estimate charges nothing and may read a stale copy, so it needs no authority. Nor does
 	// a node without a driver, which owns every partition.
+	if call.Op == limiter.Execute {
+		return o.execute(call, results)
+	}
 	if base.Durable(call) {
 		if call.Purpose == limiter.ForEstimate && o.driver != nil {
 			return nil, o.driver.estimateDurable(call, results)
 		}
 		return o.doDurable(call, results)
 	}
+	return o.doInMemory(call, results)
+}
+
+// execute runs a program. One that is too slow for the table's lock finishes in kept.
+func (o *Owner) execute(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+	if _, err = o.doInMemory(call, results); err != nil || call.Program.Status != keyspace.Busy {
+		return nil, err
+	}
+	again := *call
+	return func(within time.Duration) error {
+		return o.turns.Finish(again.Program, again.Subject.Lo, within, func() error {
+			_, err := o.doInMemory(&again, results)
+			return err
+		})
+	}, nil
+}
+
+// doInMemory is Do for a call without durable limits.
+func (o *Owner) doInMemory(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
 	now, d := o.clock.Now(), o.driver
 	if d == nil {
 		return nil, o.count(o.table, now, call, results)
@@ -192,7 +216,7 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 	switch {
 	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
 		return o.driver.cannotDecide() // a merge keeps only the higher count
-	case d.UsesShare && o.share == nil:
+	case d.UsesShare && (o.share == nil || call.Op == limiter.Execute):
 		return o.driver.cannotDecide()
 	case d.UsesShare && o.driver.shouldRetry(call):
 		return o.driver.tryAgain()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -142,7 +143,7 @@ func (m *messageItem) code(c *coder) {
 	codeMessage(c, &m.Message)
 	optional(c, &m.Attached, func(c *coder, p *payload) {
 		codePartition(c, &p.Partition)
-		c.bytes(&p.State)
+		codeCounters(c, &p.State)
 		list(c, &p.Durable, codeMark)
 		if c.appended() {
 			optional(c, &p.Listed, func(c *coder, l *listedMarks) {
@@ -150,10 +151,29 @@ func (m *messageItem) code(c *coder) {
 				c.bytes(&l.Bits)
 			})
 		}
+		if c.appended() {
+			codeValues(c, &p.State)
+		}
 	})
 	partition, carries := carriesCounters(m.Body)
 	_, transfer := m.Body.(ownership.Transfer)
 	c.require(m.Attached == nil && (transfer || !carries) || m.Attached != nil && carries && m.Attached.Partition == partition)
+}
+
+// codeCounters codes a table's state without its Redis values, which release 0.2 would reject.
+// codeValues puts them at the end of the record, where that release skips them.
+func codeCounters(c *coder, state *[]byte) {
+	_, counters := keyspace.CutSection(*state)
+	if c.bytes(&counters); c.reading {
+		*state = counters
+	}
+}
+
+func codeValues(c *coder, state *[]byte) {
+	values, _ := keyspace.CutSection(*state)
+	if c.bytes(&values); c.reading && len(values) > 0 {
+		*state = slices.Concat(values, *state)
+	}
 }
 
 // carriesCounters returns the partition whose counters a message can carry.
@@ -223,13 +243,18 @@ func (w *changesItem) code(c *coder) {
 	list(c, &w.Changes, func(c *coder, ch *change) {
 		codePartition(c, &ch.Partition)
 		number(c, &ch.Term)
-		c.bytes(&ch.State)
+		codeCounters(c, &ch.State)
 	})
+	if c.appended() {
+		for i := range w.Changes {
+			codeValues(c, &w.Changes[i].State)
+		}
+	}
 }
 
 // usualSize estimates the bytes that code writes.
 func (w *changesItem) usualSize() int {
-	const perItem, perChange = 32, 6
+	const perItem, perChange = 32, 7
 	size := perItem
 	for i := range w.Changes {
 		size += perChange + len(w.Changes[i].State)

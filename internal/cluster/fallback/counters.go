@@ -13,6 +13,12 @@ import (
 
 // update decides an Update from this node's copy of the counter. unsure is as for [Share.Do].
 func (s *Share) update(call *limiter.Call, results []limiter.Result, unsure bool) {
+	if s.isValue(call.Subject) {
+		for i := range results {
+			results[i] = countercall.Answer(counter.Result{NeedsProgram: true}, limiter.SourceShare)
+		}
+		return
+	}
 	s.noteUse(limiter.Take)
 	s.editCounter(call, func(local *counter.Local, now int64) {
 		for i := range call.Counter {
@@ -54,6 +60,10 @@ func (s *Share) editCounter(call *limiter.Call, edit func(local *counter.Local, 
 
 // learnCounter updates this node's copy of a plain counter from an owner's or replica's answer.
 func (s *Share) learnCounter(subject limiter.Subject, answer *limiter.Result) {
+	if countercall.Result(answer).NeedsProgram {
+		s.noteValue(subject)
+		return
+	}
 	l := s.pending
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,10 +99,14 @@ func (s *Share) storeCopy(now limiter.Instant, o limiter.Origin, subject limiter
 
 // Updated is called after an Update is decided. If an Expire found no counter, the additions that
 // create it may still be pending or in flight, so Updated records the expiry to follow them.
+// After an Execute, it drops the copies that an outage has left.
 func (s *Share) Updated(j *limiter.Job) {
+	if j.Call.Op == limiter.Execute {
+		s.dropCopies(j.Call.Subject)
+	}
 	for i := range j.Call.Counter {
 		op, r := &j.Call.Counter[i], &j.Results[i]
-		if op.Kind != counter.Expire || countercall.Result(r).Existed || j.Call.Purpose != limiter.ForCheck {
+		if op.Kind != counter.Expire || countercall.Result(r).Existed || countercall.Result(r).NeedsProgram || j.Call.Purpose != limiter.ForCheck {
 			continue
 		}
 		if status := s.Status(); status.InUse || status.Pending > 0 {

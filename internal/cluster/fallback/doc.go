@@ -11,6 +11,7 @@
 // although its caller was told otherwise.
 //
 // A plain counter has no share: the node counts on a copy, and reconciles that in the same way.
+// Redis scripts also run on copies, but those are never reconciled.
 //
 // Pending usage is kept in memory and is bounded: a crash or an overflow loses it. A call
 // is not sent again once its usage has expired, nor after 24 hours unless it is conserved.

@@ -28,10 +28,14 @@ type estimate struct {
 	at   int64 // Instant.Mono
 }
 
-// Learn records a replica's answer to a peek of call, for the [Share.Do] that follows.
+// Learn records a replica's answer to a peek, for the [Share.Do] that follows.
 func (s *Share) Learn(call *limiter.Call, left []limiter.Result) {
 	if call.Op == limiter.Update {
 		s.learnCounter(call.Subject, &left[0])
+		return
+	}
+	if call.Op == limiter.Execute {
+		s.learnValues(call)
 		return
 	}
 	e := estimate{left: left, at: s.clock.Now().Mono}

@@ -37,6 +37,7 @@ type Share struct {
 	// core is nil until Follow is called.
 	core      atomic.Pointer[Core]
 	estimates estimates
+	copies    valueCopies
 	// decideMu serializes the decisions that read two counters.
 	decideMu sync.Mutex
 	// inUseUntil is the Instant.Mono until which Status reports the share as in use.
@@ -60,6 +61,8 @@ func (s *Share) Do(call *limiter.Call, results []limiter.Result, unsure bool) er
 	case call.Op == limiter.Update:
 		s.update(call, results, unsure)
 		return nil
+	case call.Op == limiter.Execute:
+		return s.execute(call, results)
 	case f.N == 0:
 		return base.ErrNoOwner
 	case call.Conserve && call.Op != limiter.Settle && slices.ContainsFunc(call.Charges, needsRoom):

@@ -46,7 +46,7 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 	}
 	b.wg.Wait()
 	for i := range jobs {
-		if j := &jobs[i]; j.Call.Op == limiter.Update && j.Err == nil && r.share != nil {
+		if j := &jobs[i]; (j.Call.Op == limiter.Update || j.Call.Op == limiter.Execute) && j.Err == nil && r.share != nil {
 			r.share.Updated(j)
 		}
 	}
@@ -167,7 +167,7 @@ func (b *batch) send(m *memberCalls) {
 
 // forward makes the first attempt for all of m's calls, hedged if a member has been slow.
 func (b *batch) forward(m *memberCalls) {
-	if r := b.router; r.hedging(b.now.Mono) && r.sharable(m.jobs[0].Call) {
+	if r := b.router; r.hedging(b.now.Mono) && r.sharable(m.jobs[0].Call) && m.jobs[0].Call.Op != limiter.Execute {
 		calls := make([]*limiter.Call, len(m.jobs))
 		for i, j := range m.jobs {
 			calls[i] = j.Call

@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -20,12 +21,13 @@ const hedgeFor = 10 * time.Second
 type Share interface {
 	// DoFrom decides call from the share, admitting no more than what remains in left.
 	DoFrom(call *limiter.Call, results, left []limiter.Result) error
-	// Learn limits the share to left, for a call that the failure mode is about to decide.
-	Learn(call *limiter.Call, left []limiter.Result)
+	// Learn limits the share to left, a replica's answer to the peek of a call that the failure mode
+	// is about to decide.
+	Learn(peek *limiter.Call, left []limiter.Result)
 	// Undo refunds a charge that the caller was not told about. The call was made at asked.
 	// Undo can run with a session locked, so it must not block or use a session.
 	Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant)
-	// Updated is called for each Update that succeeds in DoEach.
+	// Updated is called for each Update or Execute that succeeds in DoEach.
 	Updated(j *limiter.Job)
 }
 
@@ -34,13 +36,21 @@ func (r *Router) sharable(call *limiter.Call) bool {
 	return r.share != nil && call.Purpose == limiter.ForCheck && !call.Conserve && !base.Durable(call)
 }
 
+// peekOf returns the call that reads a replica's copy of call's counters.
+func peekOf(call *limiter.Call) *limiter.Call {
+	if call.Op == limiter.Update {
+		return countercall.Get(call.Subject, limiter.ForEstimate)
+	}
+	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
+	if call.Op == limiter.Execute {
+		peek.Op, peek.Program = limiter.Execute, &keyspace.Program{Keys: call.Program.Keys}
+	}
+	return peek
+}
+
 // estimate asks a member what its copy of the counters has left. It returns nil if
 // the member has no copy or does not answer.
-func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string, call *limiter.Call) []limiter.Result {
-	peek := &limiter.Call{Op: limiter.Peek, Purpose: limiter.ForEstimate, Subject: call.Subject, Charges: call.Charges}
-	if call.Op == limiter.Update {
-		peek = countercall.Get(call.Subject, limiter.ForEstimate)
-	}
+func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string, peek *limiter.Call) []limiter.Result {
 	left, v := make([]limiter.Result, len(peek.Charges)), r.view()
 	err := base.ErrNoSession
 	if holder == v.Self {
@@ -58,22 +68,29 @@ func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string
 // counters. It is used when the holder may not decide; refusal is the holder's answer.
 func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
 	if r.sharable(j.Call) {
-		if left := r.estimate(ctx, deadline, holder, j.Call); left != nil {
+		if left := r.estimate(ctx, deadline, holder, peekOf(j.Call)); left != nil {
 			return r.share.DoFrom(j.Call, j.Results, left)
 		}
 	}
 	return r.export(&base.UnreachableError{Member: holder, Err: refusal})
 }
 
-// consultStandby asks the standby how much of call's limits remains, and caps this node's share
-// at that.
-func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *limiter.Call) {
+// consult asks a member how much of call's limits remains, and caps this node's share at that. It
+// reports whether the member has answered.
+func (r *Router) consult(ctx context.Context, deadline time.Time, holder string, call *limiter.Call) bool {
 	if !r.sharable(call) {
-		return
+		return false
 	}
-	if left := r.estimate(ctx, deadline, r.locator.Standby(call.Subject), call); left != nil {
-		r.share.Learn(call, left)
+	peek := peekOf(call)
+	left := r.estimate(ctx, deadline, holder, peek)
+	if left != nil {
+		r.share.Learn(peek, left)
 	}
+	return left != nil
+}
+
+func (r *Router) consultStandby(ctx context.Context, deadline time.Time, call *limiter.Call) {
+	r.consult(ctx, deadline, r.locator.Standby(call.Subject), call)
 }
 
 // prepareFallback prepares the share for a call that has failed with err, if its owner was

@@ -48,6 +48,9 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 		return nil
 	}
 	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
+	if j.Call.Op == limiter.Execute {
+		return rt.finishProgram()
+	}
 	err := rt.run(j.Err)
 	for _, a := range rt.late {
 		if err != nil || !rt.coversLateAttempts() {

@@ -90,6 +90,8 @@ type Router struct {
 	export   func(*base.UnreachableError) error
 	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
 	hedgeUntil atomic.Int64
+	// outageUntil is the time (Instant.Mono) until which programs do not wait for a failover.
+	outageUntil atomic.Int64
 }
 
 // New returns a Router.

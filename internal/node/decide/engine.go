@@ -12,6 +12,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -46,6 +47,8 @@ type Options struct {
 	Deadline time.Duration
 	// MaxDebt must equal the tables' limiter.TableOptions.MaxDebt.
 	MaxDebt time.Duration
+	// Runner runs the programs of the Redis listener. It may be nil.
+	Runner keyspace.Runner
 	// Closed is set once the node has shut down.
 	Closed *atomic.Bool
 

@@ -118,14 +118,7 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 		r.calls[k] = countercall.New(o, key, r.ops[from:])
 		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
 	}
-	if !e.closed() {
-		// time.Now would read the wall clock too.
-		latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), MinCountWait))
-		if deadline.IsZero() || latest.Before(deadline) {
-			deadline = latest
-		}
-		e.options.Router.DoEachBy(ctx, deadline, jobs)
-	}
+	e.sendRound(ctx, deadline, jobs)
 	for k := range jobs {
 		j := &jobs[k]
 		if j.Err != nil {
@@ -136,6 +129,19 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 			c.Result, c.Source, c.Err = countercall.Result(&j.Results[n]), j.Results[n].Source, j.Err
 		}
 	}
+}
+
+// sendRound routes jobs, unless the node has closed.
+func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limiter.Job) {
+	if e.closed() {
+		return
+	}
+	// time.Now would read the wall clock too.
+	latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), MinCountWait))
+	if deadline.IsZero() || latest.Before(deadline) {
+		deadline = latest
+	}
+	e.options.Router.DoEachBy(ctx, deadline, jobs)
 }
 
 // countLocally decides a job that its owner did not.

@@ -1,0 +1,119 @@
+package fallback
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// valueCopies holds the values on which programs run while their owner is unreachable. A copy starts
+// from a replica's value, if one answers. Nothing can be reconciled, so the copies of a partition are
+// dropped as soon as an owner runs a program of that partition again.
+type valueCopies struct {
+	mu    sync.Mutex
+	table *limiter.Table // nil until the first outage
+	inUse [ring.Partitions]atomic.Bool
+	turns keyspace.Turns
+}
+
+// A key has notes under other keys, which differ from it by these bits.
+const (
+	// copiedNote lives as long as the replica's value that was copied, so that a key which is deleted
+	// here is not copied again.
+	copiedNote = 0x636f70696564
+	// valueNote says that a replica has a value, and not a plain counter.
+	valueNote = 0x76616c7565
+)
+
+// execute runs an Execute on the copies. It may block for a slow program.
+func (s *Share) execute(call *limiter.Call, results []limiter.Result) error {
+	s.noteUse(limiter.Take)
+	defer markShare(results)
+	step := func() error { return s.stepOnCopies(call, results) }
+	if err := step(); err != nil || call.Program.Status != keyspace.Busy {
+		return err
+	}
+	return s.copies.turns.Finish(call.Program, call.Subject.Lo, latecall.Wait, step)
+}
+
+func (s *Share) stepOnCopies(call *limiter.Call, results []limiter.Result) error {
+	c, now := &s.copies, s.clock.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.table == nil {
+		c.table = limiter.NewTable(limiter.TableOptions{MaxKeys: (s.table.Options().MaxKeys + 1) / 2, Partitions: ring.Partitions})
+	}
+	c.inUse[ring.Partition(call.Subject.Point())].Store(true)
+	c.table.Sweep(now, 1) // nothing else sweeps this table
+	return c.table.Do(now, call, results)
+}
+
+// dropCopies forgets the copies in the partition of subject.
+func (s *Share) dropCopies(subject limiter.Subject) {
+	c, p := &s.copies, ring.Partition(subject.Point())
+	if !c.inUse[p].Load() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.table.Withdraw(s.clock.Now(), p)
+	c.table.Open(p)
+	c.inUse[p].Store(false)
+}
+
+// editor is a keyspace.Runner that changes a copy and its note.
+type editor func(value, note *keyspace.Value)
+
+// Run implements keyspace.Runner.
+func (edit editor) Run(p *keyspace.Program, _ time.Duration) bool {
+	edit(&p.Values[0], &p.Values[1])
+	return true
+}
+
+func (s *Share) editCopy(key limiter.Subject, note uint64, edit editor) {
+	call := countercall.Execute(key.Lo, &keyspace.Program{Keys: []uint64{key.Hi, key.Hi ^ note}, Runner: edit})
+	_ = s.stepOnCopies(&call, make([]limiter.Result, 1)) // without room, the key starts empty
+}
+
+func noteUntil(end int64) keyspace.Value {
+	return keyspace.Value{Kind: keyspace.Integer, Expires: true, End: end}
+}
+
+// learnValues copies the values that a replica has answered peek with, for the keys that have no copy.
+func (s *Share) learnValues(peek *limiter.Call) {
+	answer := codec.Reader{Rest: peek.Program.Reply}
+	for _, key := range peek.Program.Keys {
+		theirs := keyspace.ReadValue(&answer)
+		if answer.Bad || theirs.Kind == keyspace.Missing {
+			continue
+		}
+		s.editCopy(limiter.Subject{Hi: key, Lo: peek.Subject.Lo}, copiedNote, func(value, note *keyspace.Value) {
+			if value.Kind == keyspace.Missing && note.Kind == keyspace.Missing {
+				*value, *note = theirs, noteUntil(theirs.End)
+			}
+		})
+	}
+}
+
+// noteValue records that key is no plain counter, for the Update that has asked a replica.
+func (s *Share) noteValue(key limiter.Subject) {
+	end := (time.Duration(s.clock.Now().Wall) + 2*latecall.Wait).Milliseconds()
+	s.editCopy(key, valueNote, func(_, note *keyspace.Value) { *note = noteUntil(end) })
+}
+
+// isValue reports whether key is known to be no plain counter.
+func (s *Share) isValue(key limiter.Subject) (is bool) {
+	if s.copies.inUse[ring.Partition(key.Point())].Load() {
+		s.editCopy(key, valueNote, func(value, note *keyspace.Value) {
+			is = value.Kind != keyspace.Missing || note.Kind != keyspace.Missing
+		})
+	}
+	return is
+}

@@ -1,0 +1,52 @@
+package decide
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Execution is a program, with the place for its outcome.
+type Execution struct {
+	// Tag is the limiter.Subject.Lo of the program's keys.
+	Tag     uint64
+	Program keyspace.Program
+
+	// Source is SourceOwner, SourceStandby, or SourceShare if the program ran on a local copy.
+	Source limiter.Source
+	// Err is like [Command.Err], or errors.ErrUnsupported if the owner's release has no programs.
+	Err error
+}
+
+// Runner returns what runs programs on this node, or nil if the Redis listener is not linked.
+func (e *Engine) Runner() keyspace.Runner { return e.options.Runner }
+
+// Execute runs programs at their keys' owners, in any order. It waits as [Engine.Count] does. If an
+// owner does not answer, the program runs on this node's copy of the values.
+func (e *Engine) Execute(ctx context.Context, all []Execution) {
+	r := roundPool.Get().(*round)
+	defer roundPool.Put(r)
+	for chunk := range slices.Chunk(all, chunkSize) {
+		r.results = slices.Grow(r.results[:0], len(chunk))[:len(chunk)]
+		jobs := r.jobs[:len(chunk)]
+		for i := range chunk {
+			x, j := &chunk[i], &jobs[i]
+			x.Program.Runner = e.options.Runner
+			r.calls[i] = countercall.Execute(x.Tag, &x.Program)
+			j.Call, j.Results, j.Err = &r.calls[i], r.results[i:i+1], ErrClosed
+		}
+		e.sendRound(ctx, time.Time{}, jobs)
+		for i := range chunk {
+			x, j := &chunk[i], &jobs[i]
+			if x.Err = j.Err; x.Err != nil && !errors.Is(x.Err, errors.ErrUnsupported) {
+				x.Err = e.countLocally(ctx, j)
+			}
+			x.Source, j.Call.Program = j.Results[0].Source, nil
+		}
+	}
+}
