@@ -15,7 +15,7 @@ func (c *Config) yamlDocument() (*yaml.Node, error) {
 	if err := doc.Encode(c); err != nil {
 		return nil, err
 	}
-	var errs []error
+	errs := []error{valueAt(valueAt(doc, "redis"), "single_owner_databases").Encode(c.Redis.SingleOwner())} // [] for nil
 	setLimits := func(parent *yaml.Node, limits policy.LimitSpecs) {
 		errs = append(errs, valueAt(parent, "limits").Encode(limits))
 	}

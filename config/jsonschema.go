@@ -175,8 +175,11 @@ func defaults() map[string]any {
 	of := reflect.ValueOf(Default()).Elem()
 	for _, s := range settings() {
 		value := of.FieldByIndex(s.index).Interface()
-		if d, ok := value.(time.Duration); ok {
-			value = d.String()
+		switch v := value.(type) {
+		case time.Duration:
+			value = v.String()
+		case *[]int:
+			value = cmp.Or(v, &[]int{})
 		}
 		all[s.path] = value
 	}

@@ -11,8 +11,20 @@ import (
 type Redis struct {
 	// Listen is the address, as HOST:PORT. Empty: off.
 	Listen string `yaml:"listen"`
-	// MaxLife is how long a counter without an expiry is kept.
+	// MaxLife is how long a counter without an expiry is kept, and how long any other key
+	// without one may be unused.
 	MaxLife time.Duration `yaml:"max_life"`
+	// SingleOwnerDatabases lists the databases, 0 to 15, in which all keys have the same owner.
+	// Nil: none. It is a pointer so that Redis is comparable.
+	SingleOwnerDatabases *[]int `yaml:"single_owner_databases"`
+}
+
+// SingleOwner returns the elements of SingleOwnerDatabases.
+func (r Redis) SingleOwner() []int {
+	if r.SingleOwnerDatabases == nil {
+		return nil
+	}
+	return *r.SingleOwnerDatabases
 }
 
 // GRPC configures Envoy's rate limit service. A program that uses package server must import
@@ -93,9 +105,16 @@ const (
 	maxMaxLife = 366 * 24 * time.Hour
 )
 
+const lastRedisDatabase = 15
+
 func (v *validator) redis() {
 	if d := v.Redis.MaxLife; d < minMaxLife || d > maxMaxLife {
 		v.report("redis.max_life", "must be 1s to 366d, got %v", d)
+	}
+	for i, n := range v.Redis.SingleOwner() {
+		if n < 0 || n > lastRedisDatabase {
+			v.report(indexed("redis.single_owner_databases", i), "must be a database number from 0 to %d, got %d", lastRedisDatabase, n)
+		}
 	}
 }
 

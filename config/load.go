@@ -110,5 +110,8 @@ func merge(file *Config, set []assignment) (*Config, error) {
 		dc.WeaklyTypedInput = false
 		dc.DecodeHook = nil
 	})
+	if len(c.Redis.SingleOwner()) == 0 {
+		c.Redis.SingleOwnerDatabases = nil // so that it equals the default
+	}
 	return c, err
 }

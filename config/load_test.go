@@ -125,7 +125,7 @@ func TestEverySetting(t *testing.T) {
 
 			SecondarySecret: "the secret that is rotated out",
 		},
-		Redis: Redis{Listen: ":6379", MaxLife: 48 * time.Hour},
+		Redis: Redis{Listen: ":6379", MaxLife: 48 * time.Hour, SingleOwnerDatabases: &[]int{0, 15}},
 		GRPC: GRPC{
 			Listen: ":8082", MergeDomains: true, HideValues: true, RetryAfter: true, MaxConnectionAge: time.Hour, ShadowMode: true, QuotaMode: true,
 			AllOrNothing: true, CalendarMonths: true, DynamicMetadata: true, HealthRequiresRules: true,

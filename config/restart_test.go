@@ -49,6 +49,8 @@ func change(t *testing.T, v reflect.Value) {
 		v.SetInt(int64(current + 1))
 	case []string:
 		v.Set(reflect.ValueOf([]string{"x"}))
+	case *[]int:
+		v.Set(reflect.ValueOf(&[]int{0}))
 	default:
 		t.Fatalf("no change for a %T", current)
 	}

@@ -32,7 +32,7 @@ cluster:
   token_leases: false
   denied_cache: false
   evict_after: 1h
-redis: {listen: ":6379", max_life: 2d}
+redis: {listen: ":6379", max_life: 2d, single_owner_databases: [0, 15]}
 grpc:
   listen: ":8082"
   merge_domains: true
