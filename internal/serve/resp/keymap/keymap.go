@@ -1,0 +1,90 @@
+// Package keymap maps Redis keys to subjects, and thereby to owners.
+//
+// The high half of a subject comes from the whole key. The low half chooses the owner, and comes
+// from the key's hash tag, as in Redis Cluster. Release 0.2 took both halves from the whole key;
+// package keylayout says when its counters are moved.
+package keymap
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/keylayout"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Databases is how many databases SELECT chooses from.
+const Databases = 16
+
+// Options configure a [Map].
+type Options struct {
+	Engine *decide.Engine
+	// OneOwner lists the databases in which all keys have the same owner.
+	OneOwner []int
+	// MaxLife returns counter.Op.MaxLife for a counter that is moved. Required.
+	MaxLife func() int64
+}
+
+// Map maps the keys of one listener. It is safe for concurrent use.
+type Map struct {
+	engine     *decide.Engine
+	layout     *keylayout.Tracker
+	maxLife    func() int64
+	oneOwner   uint16 // a bit for each database
+	namespaces [Databases]string
+}
+
+// New returns a Map.
+func New(o Options) *Map {
+	m := &Map{engine: o.Engine, layout: new(keylayout.Tracker), maxLife: o.MaxLife}
+	for i := range m.namespaces {
+		m.namespaces[i] = "redis/" + strconv.Itoa(i)
+	}
+	for _, database := range o.OneOwner {
+		m.oneOwner |= 1 << database
+	}
+	m.layout.SetSingleOwner(m.oneOwner)
+	return m
+}
+
+// Subject returns the subject of a key that is about to be used. After an upgrade from release
+// 0.2, it first moves the key's counter there, which waits for other nodes.
+func (m *Map) Subject(ctx context.Context, database int, key string) limiter.Subject {
+	whole := m.engine.Key(m.namespaces[database], key)
+	tag := m.tag(database, key)
+	if len(tag) == len(key) {
+		return whole
+	}
+	phase := m.layout.Phase(ctx)
+	if phase == keylayout.Mixed {
+		return whole
+	}
+	tagged := limiter.Subject{Hi: whole.Hi, Lo: m.engine.Key(m.namespaces[database], tag).Lo}
+	if phase == keylayout.Moving {
+		m.move(ctx, whole, tagged)
+	}
+	return tagged
+}
+
+// Upgrading reports whether the key's subject will change when the last member of release 0.2 has
+// gone. Only plain counters are moved, so programs on such a key must be refused. Call it before
+// [Map.Subject].
+func (m *Map) Upgrading(database int, key string) bool {
+	return m.layout.Mixed() && len(m.tag(database, key)) != len(key)
+}
+
+// tag returns the part of key that chooses its owner: the text between the first { and the next },
+// or the whole key if there is no such text.
+func (m *Map) tag(database int, key string) string {
+	if m.oneOwner&(1<<database) != 0 {
+		return ""
+	}
+	if start := strings.IndexByte(key, '{') + 1; start > 0 {
+		if n := strings.IndexByte(key[start:], '}'); n > 0 {
+			return key[start : start+n]
+		}
+	}
+	return key
+}
