@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -64,6 +65,9 @@ func (x *Exchange) Call(ctx context.Context, member, service string, request []b
 	}
 	return call(ctx, peer, service, request)
 }
+
+// Owners returns the sorted names of the other live owners.
+func (x *Exchange) Owners() []string { return slices.Sorted(maps.Keys(x.cluster.Sessions())) }
 
 // Session reports whether the session to an owner is up at this moment, and whether its host
 // refuses connections, which means that the process is gone.

@@ -77,6 +77,15 @@ func (x *Exchange) register(name string, s service) {
 	x.services[name] = s
 }
 
+// Go runs a service's background work in a goroutine. Close ends ctx and waits for it.
+func (x *Exchange) Go(work func(ctx context.Context)) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.ctx.Err() == nil {
+		x.running.Go(func() { work(x.ctx) })
+	}
+}
+
 // Close refuses further jobs, closes the sessions that x opened, and waits for the running
 // handlers until ctx ends.
 func (x *Exchange) Close(ctx context.Context) error {
