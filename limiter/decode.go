@@ -12,6 +12,8 @@ type reader struct {
 	codec.Reader
 	now   int64 // Instant.Mono
 	match func(lo uint64) bool
+	// earlierCounters is set once a plain counter of release 0.2 has been read.
+	earlierCounters bool
 }
 
 // number reads a varint from 0 to limit.
@@ -110,6 +112,7 @@ func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot,
 	if r.Bad {
 		return nil, ErrState
 	}
+	p.earlierCounters = r.earlierCounters
 	return p, nil
 }
 
@@ -136,6 +139,7 @@ func (r *reader) slot(a Algorithm, logs *logSlab) slot {
 	}
 	if a == counterAlgorithm && isCounter(&e.state) && e.origin() == OriginPolicy { // from an earlier release
 		e.flags |= slotFlags(OriginRedis)
+		r.earlierCounters = true
 	}
 	if a&cooldownBit != 0 {
 		e.state.c = int64(uint16(extras))

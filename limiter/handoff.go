@@ -72,6 +72,9 @@ func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Ins
 	now = t.advance(s, now.clamp())
 	s.mu.Unlock()
 	p, err := decode(now, state, t.partitions.matcher(partition))
+	if err == nil && p.earlierCounters {
+		t.earlierCounters.Store(true)
+	}
 	return p, now, err
 }
 

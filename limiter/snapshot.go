@@ -22,6 +22,8 @@ type snapshot struct {
 	ids         []idRecord
 	annexes     []annex
 	values      []keyedValue
+
+	earlierCounters bool // see reader.earlierCounters
 }
 
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.

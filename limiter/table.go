@@ -69,6 +69,7 @@ type Table struct {
 		shard, slot int // where the next sweep resumes
 		sweepProgress
 	}
+	earlierCounters atomic.Bool // see HadEarlierCounters
 }
 
 // NewTable returns an empty table.

@@ -79,6 +79,7 @@ func (n *Node) startClustered(ctx context.Context) error {
 		GossipKey:     gossipKey,
 		Shared:        self.Cluster,
 		ConfigDigest:  policyDigest(o.Policies),
+		Notes:         n.layout.Exchange,
 		Connect:       n.connect(self, placement, tlsConfig, &sessions, o.Role == base.RoleClient),
 		Follow:        n.driver.Follow,
 		Settled:       n.driver.Settled,

@@ -21,6 +21,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -38,6 +39,7 @@ type Node struct {
 	clock    *base.Clock
 	data     *datadir.Dir
 	tables   *tables
+	layout   *keylayout.Tracker
 
 	view    func() *base.View
 	driver  *driver.Driver // runs the ownership protocol; nil when Alone
@@ -91,9 +93,6 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()
 	}
-	if service, is := n.runner.(interface{ Serve(*peercall.Exchange) }); is {
-		service.Serve(n.calls)
-	}
 	if err := n.start(ctx); err != nil {
 		// The start may have consumed saved counters. They are saved again even if ctx has ended.
 		saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), resaveWithin)
@@ -130,7 +129,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	n.engine = decide.New(decide.Options{
-		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens,
+		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
 		View: n.view, Clock: n.clock, Router: n.router, Share: n.share, Deadline: o.Deadline, MaxDebt: o.MaxDebt, Closed: &n.stopped,
 		DurableShare: n.durableShare, Runner: n.runner, Events: events, Observer: o.Observer, Logger: o.Logger,
 	})
@@ -189,7 +188,7 @@ func (n *Node) startCounters() (err error) {
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
 	n.onClose("sweeper", n.tables.Sweep(n.clock))
-	return nil
+	return n.startKeyLayout()
 }
 
 // newRouter returns a router for the node's owner. observer may be nil.
@@ -234,4 +233,7 @@ func (n *Node) startCalls(connect base.Connect) {
 		Sessions: func() map[string]base.Peer { return n.view().Sessions },
 	})
 	n.onClose("peer calls", n.calls.Close)
+	if service, is := n.runner.(interface{ Serve(*peercall.Exchange) }); is {
+		service.Serve(n.calls)
+	}
 }

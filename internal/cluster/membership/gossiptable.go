@@ -19,6 +19,8 @@ type boot struct {
 	gossip string
 	// config is its Options.ConfigDigest, or 0.
 	config uint64
+	// note is from its Options.Notes.
+	note string
 	base.Member
 }
 
@@ -84,7 +86,7 @@ func (t *gossipTable) put(n *memberlist.Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.lost, n.Name)
-	t.live[n.Name] = boot{name: strings.Clone(n.Name), gossip: n.Address(), config: m.config, Member: m.Member}
+	t.live[n.Name] = boot{name: strings.Clone(n.Name), gossip: n.Address(), config: m.config, note: m.note, Member: m.Member}
 	base.Signal(t.changed)
 }
 

@@ -88,8 +88,10 @@ func (m *Membership) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.table.changed:
+			m.exchangeNotes()
 			m.refresh(ctx)
 		case now := <-ticker.C:
+			m.exchangeNotes()
 			if next := m.tick(ctx, now); next != interval {
 				interval = next
 				ticker.Reset(interval)

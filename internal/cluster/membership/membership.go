@@ -70,6 +70,7 @@ type Membership struct {
 	absences  absences
 	outages   outages
 	config    uint64 // see Options.ConfigDigest
+	note      string // see Options.Notes
 	// searches holds the running searches, by gossip address.
 	searches map[string]search
 	// built holds the inputs of the current View.
@@ -172,6 +173,7 @@ func newMembership(o *Options, a addresses, cancel context.CancelFunc) (*Members
 		},
 		ring:     empty,
 		config:   o.ConfigDigest,
+		note:     o.Notes(nil),
 		outages:  outages{byID: make(map[string]*contact)},
 		sessions: sessions{connect: o.Connect, byID: make(map[string]*session)},
 		progress: progress{started: time.Now()},
@@ -246,6 +248,6 @@ func (m *Membership) Merge(state []byte) error {
 func (m *Membership) meta() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	self := meta{protocols: [2]uint8{protocolMin, protocolMax}, shared: m.o.Shared, config: m.config, Member: m.self}
+	self := meta{protocols: [2]uint8{protocolMin, protocolMax}, shared: m.o.Shared, config: m.config, note: m.note, Member: m.self}
 	return self.encode()
 }

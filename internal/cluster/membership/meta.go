@@ -23,8 +23,10 @@ const (
 	metaFormat      = 1
 	maxAddressBytes = 255
 	maxVersionBytes = 64
-	// configTag introduces the optional config field.
+	maxNoteBytes    = 24
+	// The tags introduce the optional fields.
 	configTag = 1
+	noteTag   = 2
 )
 
 // otherShared is the reason for refusing a node whose Options.Shared differs.
@@ -39,6 +41,7 @@ const otherShared = "has another identity key (cluster.identity_key) or an incom
 //	incarnation  8 bytes
 //	id, address, version  each a uvarint length and bytes
 //	config       optional: 1 byte, configTag, and 8 bytes
+//	note         optional: 1 byte, noteTag, a uvarint length and bytes
 //
 // Integers are big-endian. Bytes after the end belong to later versions and
 // are ignored.
@@ -46,6 +49,7 @@ type meta struct {
 	protocols [2]uint8
 	shared    uint64
 	config    uint64 // Options.ConfigDigest; 0 if the node does not send one
+	note      string // see Options.Notes
 	base.Member
 }
 
@@ -62,6 +66,9 @@ func (m *meta) encode() []byte {
 	}
 	if m.config != 0 {
 		b = binary.BigEndian.AppendUint64(append(b, configTag), m.config)
+	}
+	if m.note != "" {
+		b = append(append(b, noteTag, byte(len(m.note))), m.note...)
 	}
 	return b
 }
@@ -83,8 +90,12 @@ func decodeMeta(b []byte) (meta, error) {
 	m.ID = string(d.Bytes(base.MaxIDBytes))
 	m.Address = string(d.Bytes(maxAddressBytes))
 	m.Version = string(d.Bytes(maxVersionBytes))
-	if len(d.Rest) >= 1+8 && d.Uint8() == configTag {
+	if len(d.Rest) >= 1+8 && d.Rest[0] == configTag {
+		d.Uint8()
 		m.config = d.BigUint64()
+	}
+	if rest := d; rest.Uint8() == noteTag {
+		m.note = string(rest.Bytes(maxNoteBytes))
 	}
 	for r, n := range roleNumbers {
 		if n == role {

@@ -19,7 +19,7 @@ func TestMetaFits(t *testing.T) {
 	t.Parallel()
 	m := testMeta()
 	m.ID, m.Address, m.Version = strings.Repeat("i", base.MaxIDBytes), strings.Repeat("a", maxAddressBytes-2)+":1", strings.Repeat("v", maxVersionBytes)
-	m.config = 1 << 63
+	m.config, m.note = 1<<63, strings.Repeat("n", maxNoteBytes)
 	b := m.encode()
 	if len(b) > memberlist.MetaMaxSize {
 		t.Errorf("the longest meta has %d bytes, gossip carries %d", len(b), memberlist.MetaMaxSize)
@@ -66,6 +66,19 @@ func TestConfigIsOnlyAppendedToMeta(t *testing.T) {
 	m.config = 0x0102030405060708
 	if got, want := string(m.encode()), string(old)+"\x01\x01\x02\x03\x04\x05\x06\x07\x08"; got != want {
 		t.Errorf("encoded as %q, want %q", got, want)
+	}
+}
+
+func TestNoteIsOnlyAppendedToMeta(t *testing.T) {
+	t.Parallel()
+	for config := range uint64(2) {
+		m := testMeta()
+		m.config = config
+		want := string(m.encode()) + "\x02\x09some text"
+		m.note = "some text"
+		if got, err := decodeMeta([]byte(want)); err != nil || got != m || string(m.encode()) != want {
+			t.Errorf("decoded as %+v (%v), encoded as %q", got, err, m.encode())
+		}
 	}
 }
 

@@ -56,6 +56,10 @@ type Options struct {
 	// ConfigDigest is a hash of the settings that should match on all members but need not.
 	// Status counts mismatches. 0 disables the comparison.
 	ConfigDigest uint64
+	// Notes, if not nil, returns a note of at most 24 bytes for this node to gossip. It is given
+	// those of the other live members by ID, which are empty for members that have none. It is
+	// called at the start, before each change from gossip is applied, and about once a second.
+	Notes func(others map[string]string) string
 	// Connect opens the session to a member. It must not call the Membership
 	// before it returns. Required.
 	Connect base.Connect
@@ -123,6 +127,9 @@ func (o *Options) withDefaults() Options {
 	}
 	if d.Role == "" {
 		d.Role = base.RoleOwner
+	}
+	if d.Notes == nil {
+		d.Notes = func(map[string]string) string { return "" }
 	}
 	if d.Follow == nil {
 		d.Follow = func(*base.View) {}

@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/policy"
@@ -49,6 +50,8 @@ type Options struct {
 	MaxDebt time.Duration
 	// Runner runs the programs of the Redis listener. It may be nil.
 	Runner keyspace.Runner
+	// KeyLayout is for the Redis listener.
+	KeyLayout *keylayout.Tracker
 	// Closed is set once the node has shut down.
 	Closed *atomic.Bool
 

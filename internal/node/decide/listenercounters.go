@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -42,6 +43,9 @@ type Command struct {
 func (e *Engine) Key(listener, key string) limiter.Subject {
 	return e.options.Identity.Subject("\x00"+listener, key)
 }
+
+// KeyLayout returns what the cluster has agreed about the subjects of Redis keys.
+func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
 
 // Count runs a listener's commands on their keys' owners. If an owner does not answer in time, this node
 // counts by itself and reconciles later.

@@ -38,7 +38,7 @@ type Map struct {
 
 // New returns a Map.
 func New(o Options) *Map {
-	m := &Map{engine: o.Engine, layout: new(keylayout.Tracker), maxLife: o.MaxLife}
+	m := &Map{engine: o.Engine, layout: o.Engine.KeyLayout(), maxLife: o.MaxLife}
 	for i := range m.namespaces {
 		m.namespaces[i] = "redis/" + strconv.Itoa(i)
 	}

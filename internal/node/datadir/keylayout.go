@@ -1,0 +1,37 @@
+package datadir
+
+import (
+	"encoding/binary"
+
+	"github.com/murmurate/murmurate/journal"
+)
+
+// layoutBucket has the record untilKey, a big-endian int64, during an upgrade from release 0.2.
+const (
+	layoutBucket journal.Bucket = "keylayout"
+	untilKey     string         = "until"
+)
+
+// OldLayoutUntil returns the time that [Dir.SaveOldLayoutUntil] stored last, or 0.
+func (d *Dir) OldLayoutUntil() (int64, error) {
+	if d.journal == nil {
+		return 0, nil
+	}
+	records, err := d.journal.Bucket(layoutBucket).All()
+	if len(records[untilKey]) < 8 {
+		return 0, err
+	}
+	return int64(binary.BigEndian.Uint64(records[untilKey])), err
+}
+
+// SaveOldLayoutUntil implements keylayout.Options.Save.
+func (d *Dir) SaveOldLayoutUntil(until int64) {
+	if d.journal == nil {
+		return
+	}
+	var value []byte
+	if until != 0 {
+		value = binary.BigEndian.AppendUint64(nil, uint64(until))
+	}
+	d.journal.Bucket(layoutBucket).PutSoon(map[string][]byte{untilKey: value})
+}

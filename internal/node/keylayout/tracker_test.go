@@ -1,0 +1,139 @@
+package keylayout
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+// member is a Tracker with its node's state.
+type member struct {
+	*Tracker
+	note         string
+	saved        int64
+	saves, scans int
+}
+
+// start starts a member whose last counter ends after life, or that has none if life is 0.
+func start(until int64, life time.Duration) *member {
+	m, end := &member{saved: until}, time.Now().Add(life).UnixMilli()
+	if life == 0 {
+		end = 0
+	}
+	m.Tracker = New(Options{
+		Until: until, Logger: slog.New(slog.DiscardHandler),
+		Save:       func(until int64) { m.saved = until; m.saves++ },
+		LastExpiry: func() int64 { m.scans++; return end },
+		Now:        func() int64 { return time.Now().UnixMilli() },
+	})
+	m.sees()
+	return m
+}
+
+// old is a member of release 0.2.
+var old = new(member)
+
+func (m *member) sees(others ...*member) {
+	notes := make(map[string]string)
+	for i, other := range others {
+		notes[string(rune('a'+i))] = other.note
+	}
+	m.note = m.Exchange(notes)
+}
+
+func (m *member) expect(t *testing.T, want Phase, wait time.Duration) {
+	t.Helper()
+	began := time.Now()
+	if got := m.Phase(t.Context()); got != want || time.Since(began) != wait {
+		t.Errorf("phase %d after %v, want %d after %v", got, time.Since(began), want, wait)
+	}
+}
+
+func TestNewClusterDoesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := start(0, time.Hour), start(0, time.Hour)
+		a.SetSingleOwner(0)
+		a.sees(b)
+		a.expect(t, Settled, 0)
+		if a.scans != 0 || a.saves != 0 || a.note != b.note {
+			t.Errorf("%d scans, %d saves, note %q", a.scans, a.saves, a.note)
+		}
+	})
+}
+
+func TestMovingLastsUntilTheLastCounterEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := start(0, time.Minute), start(0, time.Hour)
+		a.sees(b, old)
+		b.sees(a, old)
+		a.expect(t, Mixed, 0)
+
+		a.sees(b)
+		time.AfterFunc(195*time.Millisecond, func() { b.sees(a); a.sees(b) })
+		a.expect(t, Moving, 200*time.Millisecond)
+		synctest.Wait()
+
+		restarted, joined := start(a.saved, 0), start(0, 0)
+		joined.sees(a)
+		time.Sleep(time.Hour)
+		for _, m := range []*member{a, restarted, joined} {
+			m.sees()
+			m.expect(t, Moving, 0)
+		}
+		time.Sleep(time.Minute)
+		a.expect(t, Settled, 0)
+		if a.sees(b); a.saved != 0 || a.scans != 1 {
+			t.Errorf("saved %d, after %d scans", a.saved, a.scans)
+		}
+	})
+}
+
+func TestHungMemberCausesOnePause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, hung := start(0, 0), start(0, 0)
+		hung.sees(a, old)
+		a.sees(hung, old)
+		a.sees(hung)
+		a.expect(t, Moving, time.Second)
+		a.sees(hung)
+		a.expect(t, Moving, 0)
+		a.sees()
+		a.expect(t, Settled, 0)
+	})
+}
+
+func TestStopDuringUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := start(0, 0)
+		a.sees(old)
+		start(a.saved, time.Hour).expect(t, Moving, 0)
+		start(a.saved, 0).expect(t, Settled, 0)
+	})
+}
+
+func TestNoteEncoding(t *testing.T) {
+	const text = "\x00\x00\x00\x00\x00\x00\x01\x02\x80\x01\x01"
+	want := note{until: 258, singleOwner: 1<<15 | 1, listens: true}
+	if got, ok := decodeNote(text + "later fields"); !ok || got != want || want.encode() != text {
+		t.Errorf("decoded %+v, encoded %q", got, want.encode())
+	}
+}
+
+func TestDifferentSettingsAreLoggedOnce(t *testing.T) {
+	var log testkit.Log
+	a, b, noListener := start(0, 0), start(0, 0), start(0, 0)
+	a.SetSingleOwner(1 << 3)
+	b.SetSingleOwner(0)
+	for range 3 {
+		for _, m := range []*member{a, b, noListener} {
+			m.options.Logger = log.Logger()
+			m.sees(a, b, noListener)
+		}
+	}
+	if len(log.Lines("redis.single_owner_databases")) != 2 || !log.Contains("members=[a]") || !log.Contains("members=[b]") {
+		t.Errorf("want a and b to name each other:\n%s", &log)
+	}
+}

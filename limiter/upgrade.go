@@ -1,0 +1,25 @@
+package limiter
+
+// HadEarlierCounters reports whether the table has received a plain counter that release 0.2 encoded.
+func (t *Table) HadEarlierCounters() bool { return t.earlierCounters.Load() }
+
+// LastCounterEnd returns when the last plain counter of an origin ends, in Unix ms, or 0 if it
+// has none. It reads the whole table, and locks one shard at a time.
+func (t *Table) LastCounterEnd(o Origin) (end int64) {
+	for i := range t.shards {
+		end = max(end, t.shards[i].lastCounterEnd(o))
+	}
+	return end
+}
+
+// lastCounterEnd implements [Table.LastCounterEnd] for one shard. It acquires s.mu.
+func (s *shard) lastCounterEnd(o Origin) (end int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.slots.len() {
+		if e := s.slots.at(i); s.slots.full(i) && e.origin() == o && e.algorithm == counterAlgorithm && isCounter(&e.state) {
+			end = max(end, unpackCounter(e.state).End)
+		}
+	}
+	return end
+}
