@@ -246,7 +246,7 @@ func TestEmbeddingLinksFewModules(t *testing.T) {
 // Only programs that import server/redis or server/envoy link those listeners.
 func TestListenersAreLinkedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/serve/resp|redis`
+	const envoy, redis = `google\.golang\.org/grpc|envoy`, `internal/serve/resp|redis|lua`
 	for packages, forbidden := range map[string]string{
 		". ./httpapi ./client ./server": envoy + "|" + redis,
 		"./server/redis":                envoy,
