@@ -46,7 +46,7 @@ func topQuery(values url.Values) (topkeys.Query, error) {
 		}
 	}
 	if q.Policy != "" && !policy.ValidName(q.Policy) && !listenerlabel.Is(q.Policy) {
-		return q, inputError("policy", policy.NameRule+", or redis:counter, redis:throttle or envoy:DOMAIN")
+		return q, inputError("policy", policy.NameRule+", or redis:counter, redis:script, redis:throttle or envoy:DOMAIN")
 	}
 	if text := values.Get("limit"); text != "" {
 		var err error

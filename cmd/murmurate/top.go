@@ -32,7 +32,7 @@ To see the keys too, set top.reveal_keys on the nodes. A range such as 950-962 m
 that the true count lies within it. Members that could not be counted are named on
 standard error.
 
-Keys of the Redis and Envoy listeners appear under redis:counter, redis:throttle and
+Keys of the Redis and Envoy listeners appear under redis:counter, redis:script, redis:throttle and
 envoy:DOMAIN. They belong to no policy, so peek, reset and override do not apply.
 
 This command needs an admin token (--token-file), unless the node listens on loopback

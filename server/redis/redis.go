@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/node"
@@ -40,7 +42,8 @@ func (s *service) Start(h listeners.Host) {
 	s.server = resp.New(resp.Options{
 		Engine: (*node.Node)(h.Node).Engine(), CheckAll: h.Node.CheckAllInto, Version: murmurate.Version(), Logger: s.log,
 		Tokens: s.cfg.HTTP.AuthTokens, CheckTokens: s.cfg.HTTP.CheckTokens, MaxLife: s.cfg.Redis.MaxLife,
-		Budget: h.Budget, Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
+		SingleOwnerDatabases: s.cfg.Redis.SingleOwnerDatabases,
+		Budget:               h.Budget, Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
 	})
 }
 
@@ -83,6 +86,13 @@ func (s *service) Samples() (samples []metrics.Sample) {
 		}, metrics.Sample{
 			Name: "murmurate_redis_errors_total", Help: "Redis commands answered with an error, by name.",
 			Counter: true, Label: "command", LabelValue: name, Value: float64(failed),
+		})
+	}
+	unsupported := s.server.Unsupported()
+	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
+		samples = append(samples, metrics.Sample{
+			Name: "murmurate_redis_unsupported_commands_total", Help: "Unsupported Redis commands of clients and scripts, by name.",
+			Counter: true, Label: "command", LabelValue: name, Value: float64(unsupported[name]),
 		})
 	}
 	return samples

@@ -12,6 +12,8 @@ const (
 	RedisCounter = redisPrefix + "counter"
 	// RedisThrottle labels CL.THROTTLE.
 	RedisThrottle = redisPrefix + "throttle"
+	// RedisScript labels EVAL and its relatives.
+	RedisScript = redisPrefix + "script"
 	// EnvoyUnknown labels requests for a domain that has no rules. A domain is never empty.
 	EnvoyUnknown = envoyPrefix
 )
@@ -21,5 +23,5 @@ func Envoy(domain string) string { return envoyPrefix + strings.ToValidUTF8(doma
 
 // Is reports whether name is a listener's label.
 func Is(name string) bool {
-	return name == RedisCounter || name == RedisThrottle || strings.HasPrefix(name, envoyPrefix)
+	return name == RedisCounter || name == RedisThrottle || name == RedisScript || strings.HasPrefix(name, envoyPrefix)
 }

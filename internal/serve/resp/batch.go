@@ -1,16 +1,12 @@
 package resp
 
 import (
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/listenerlabel"
-	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // batch is the commands of one connection that are counted and answered together. Connections
@@ -20,62 +16,108 @@ type batch struct {
 	engine *decide.Engine
 	args   []string
 
-	// command is being translated. It writes its reply to early if that is known at once.
-	// Otherwise it adds to ops and pending.
+	// command is being translated from text. It writes its reply to early if that is known at
+	// once. Otherwise it becomes pending, with an element of ops, tasks or checks.
 	command *command
+	text    string
+	call    call
 	early   protocol.Writer
-	ops     []decide.Command
 	pending []pending
+	ops     []decide.Command
+	tasks   tasks
+	checks  checks
 
-	// out is the replies in order.
-	out protocol.Writer
-	// took is how long ops ran, and reported is how many decisions came of them.
+	// atomic is set while the pending commands are those of a transaction.
+	atomic bool
+	round  round
+	// held is the memory that is counted for the replies of programs. starved is set once the
+	// budget has refused more.
+	held    int
+	starved bool
+
+	// out is the replies in order, up to pending[written] and early.Buf[copied].
+	out             protocol.Writer
+	written, copied int
+	// took is how long the owners took, and reported is how many decisions came of that.
 	took     time.Duration
 	reported int
 	tally    tally
-
-	checks checks
 }
 
-// pending is a command that waits for its operations.
+// pending is a command that waits for an owner. A command with a join has one for each key.
 type pending struct {
 	command *command
-	reply   replyFunc
 	key     string
-	// interval is that of CL.THROTTLE, in ns.
+	// text is the command as it was sent, or with a join the last argument for this key.
+	text string
+	// index is the position in the batch's ops or tasks.
+	index int
+	// reply and interval are those of the command's call.
+	reply    replyFunc
 	interval int64
-	// opsEnd and earlyEnd are the lengths of the batch's ops and early after this command.
-	opsEnd, earlyEnd int
-	resp3            bool
+	// earlyEnd is the length of the batch's early before this command.
+	earlyEnd int
+	route    route
+	resp3    bool
+	// continued is set if the next pending belongs to the same command.
+	continued bool
 }
 
-// replyFunc writes a command's reply to b.out, or returns an error. All of ops have a result.
-type replyFunc func(b *batch, p *pending, ops []decide.Command) protocol.Failure
+// route says how a pending command gets its answer.
+type route uint8
+
+const (
+	byCounter route = iota
+	byProgram
+	byPolicy
+)
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
+// newBatch returns the connection's suspended batch, or else an empty one.
 func newBatch(c *conn) *batch {
+	if b := c.suspended; b != nil {
+		c.suspended = nil
+		return b
+	}
 	b := batches.Get().(*batch)
 	b.conn, b.engine, b.early.RESP3 = c, c.server.options.Engine, c.resp3
 	return b
 }
 
 func (b *batch) release() {
-	if cap(b.ops) <= 4*batchOps && cap(b.pending) <= 4*batchOps && cap(b.out.Buf) <= 4*batchBytes {
+	if max(cap(b.ops), cap(b.pending), cap(b.tasks.keys)) <= 4*batchOps && cap(b.out.Buf) <= 4*batchBytes {
 		b.conn, b.engine, b.out.Buf = nil, nil, b.out.Buf[:0]
 		batches.Put(b)
 	}
 }
 
 func (b *batch) full() bool {
-	return len(b.ops) >= batchOps || len(b.pending) >= batchOps || len(b.early.Buf)+len(b.out.Buf) >= batchBytes
+	return len(b.pending) >= batchOps || len(b.early.Buf)+len(b.out.Buf) >= batchBytes
 }
 
-// translate runs a command's handler.
-func (b *batch) translate(cmd *command, args []string) {
-	b.command = cmd
+// suspend moves the unanswered commands to the connection's next batch. b keeps its replies.
+func (b *batch) suspend() {
+	rest := newBatch(b.conn)
+	*rest, *b = *b, *rest
+	rest.out, b.out = b.out, rest.out
+	b.conn.suspended = rest
+}
+
+// translate answers a command, or makes it pending.
+func (b *batch) translate(cmd *command, args []string, text string) {
+	b.command, b.text = cmd, text
 	waiting := len(b.pending)
-	if f := cmd.handle(b, args); len(b.pending) <= waiting { // EXEC empties pending
+	var f protocol.Failure
+	switch {
+	case cmd.handle != nil:
+		f = cmd.handle(b, args)
+	case cmd.join != nil:
+		f = b.addEach(args)
+	default:
+		f = b.add(args)
+	}
+	if len(b.pending) == waiting {
 		b.answered(cmd, f)
 	}
 }
@@ -85,35 +127,70 @@ func (b *batch) answered(cmd *command, f protocol.Failure) {
 	if f != "" {
 		b.early.Fail(f)
 	}
-	b.count(cmd, f)
+	b.count(cmd, f != "")
 }
 
-// add gives the current command an operation.
-func (b *batch) add(key string, op counter.Op) {
-	op.MaxLife = b.conn.server.maxLife.Load()
-	b.ops = append(b.ops, decide.Command{Key: b.engine.Key(databases[b.conn.database], key), Op: op})
-}
-
-// later makes reply answer the current command, once the operations added for it have run.
-func (b *batch) later(key string, reply replyFunc) *pending {
-	b.pending = append(b.pending, pending{
-		command: b.command, reply: reply, key: key,
-		opsEnd: len(b.ops), earlyEnd: len(b.early.Buf), resp3: b.early.RESP3,
-	})
-	return &b.pending[len(b.pending)-1]
-}
-
-// single ends a handler with one operation.
-func (b *batch) single(key string, op counter.Op, reply replyFunc) protocol.Failure {
-	b.add(key, op)
-	b.later(key, reply)
+// add makes the current command an operation if it can be one, and otherwise a task.
+func (b *batch) add(args []string) protocol.Failure {
+	cmd, c := b.command, &b.call
+	keys, _ := cmd.keys(args) // only those of scripts can be invalid
+	switch c.command = cmd; {
+	case len(keys) == 0:
+		c.out, c.now = &b.early, time.Now().UnixNano()
+		return cmd.run(c, args)
+	case cmd.flags&inProgram != 0:
+		return b.addTask(keys, task{})
+	}
+	n := len(b.ops)
+	b.ops = append(b.ops, decide.Command{})
+	c.Command = &b.ops[n]
+	f := cmd.run(c, args)
+	if f == "" {
+		c.Key, c.Op.MaxLife = b.conn.subject(keys[0]), b.conn.server.maxLife.Load()
+		if len(b.tasks.list) > 0 && b.tasks.use(c.Key) {
+			f = needsValue // an operation would overtake that task
+		}
+	}
+	if f != "" {
+		if b.ops = b.ops[:n]; f == needsValue {
+			return b.addTask(keys, task{})
+		}
+		return f
+	}
+	p := b.later(byCounter)
+	p.key, p.index, p.reply, p.interval = keys[0], n, c.reply, c.interval
 	return ""
 }
 
-// run counts, and appends all outstanding replies to out.
-func (b *batch) run() {
+// addEach adds the current command once for each of its keys.
+func (b *batch) addEach(args []string) protocol.Failure {
+	width := b.command.keyStep()
+	if (len(args)-1)%width != 0 {
+		return protocol.ErrArity(b.command.name)
+	}
+	for ; len(args) > 1; args = args[width:] {
+		b.text = args[width]
+		if f := b.add(args[:1+width]); f != "" { // these handlers ignore args[0]
+			b.tasks.assign(b.later(byProgram), task{done: true, failure: f}, 0)
+		}
+		b.pending[len(b.pending)-1].continued = len(args) > 1+width
+	}
+	return ""
+}
+
+// later makes the current command pending.
+func (b *batch) later(r route) *pending {
+	b.pending = append(b.pending, pending{})
+	p := &b.pending[len(b.pending)-1]
+	p.command, p.text, p.route, p.earlyEnd, p.resp3 = b.command, b.text, r, len(b.early.Buf), b.early.RESP3
+	return p
+}
+
+// run runs the pending commands, and appends all outstanding replies to out. If those are too
+// large, it reports false; see [batch.reply].
+func (b *batch) run() (finished bool) {
 	b.send(b.ops)
-	b.reply()
+	return b.reply()
 }
 
 // send runs ops on their owners.
@@ -124,86 +201,37 @@ func (b *batch) send(ops []decide.Command) {
 	if hook := b.conn.server.options.Hooks.Request; hook != nil {
 		hook()
 	}
-	began := b.engine.Stopwatch()
-	b.engine.Count(b.conn.server.ctx, limiter.OriginRedis, time.Time{}, ops)
-	b.took = b.engine.Stopwatch() - began
-}
-
-func (b *batch) reply() {
-	var opsEnd, earlyEnd int
-	for i := range b.pending {
-		p := &b.pending[i]
-		ops := b.ops[opsEnd:p.opsEnd]
-		b.out.Buf, b.out.RESP3 = append(b.out.Buf, b.early.Buf[earlyEnd:p.earlyEnd]...), p.resp3
-		opsEnd, earlyEnd = p.opsEnd, p.earlyEnd
-		f := failureOf(ops)
-		if f == "" {
-			f = p.reply(b, p, ops)
-		} else if p.command.label != "" {
-			b.report(p, &ops[0], decide.Failed)
-		}
-		if f != "" {
-			b.out.Fail(f)
-		}
-		b.count(p.command, f)
+	if len(ops) > 0 {
+		began := b.engine.Stopwatch()
+		b.engine.Count(b.conn.server.ctx, limiter.OriginRedis, time.Time{}, ops)
+		b.took = b.engine.Stopwatch() - began
 	}
-	b.out.Buf = append(b.out.Buf, b.early.Buf[earlyEnd:]...)
-	b.engine.ReportDuration(b.took, b.reported)
-	b.reported = 0
-	b.discard()
-	b.flushTally()
 }
 
 // discard forgets the commands that have not been answered into out.
 func (b *batch) discard() {
 	b.ops, b.pending, b.early.Buf = b.ops[:0], b.pending[:0], b.early.Buf[:0]
 	b.checks.reset()
+	if len(b.tasks.list) > 0 {
+		b.tasks.reset()
+		b.hold(0)
+	}
+	b.written, b.copied, b.took, b.reported, b.atomic, b.starved = 0, 0, 0, 0, false, false
 }
 
-func failureOf(ops []decide.Command) protocol.Failure {
-	for i := range ops {
-		switch err := ops[i].Err; {
-		case err == nil:
-		case errors.Is(err, limiter.ErrFull):
-			return "OOM no room for a new counter; raise the node's limit on keys, or add nodes"
-		default:
-			return "ERR the node is shutting down; retry on another node"
-		}
+// hold sets the memory that is counted for the replies of programs.
+func (b *batch) hold(size int) {
+	if size <= readSize {
+		size = 0
 	}
-	return ""
+	if size != b.held && !b.conn.hold(size-b.held) {
+		b.starved = true
+	}
+	b.held = size
 }
 
-// The labels of commands that are reported as decisions.
-const (
-	counterLabel  = listenerlabel.RedisCounter
-	throttleLabel = listenerlabel.RedisThrottle
-)
-
-// report adds a command to the decision metrics, the dashboard and the top keys.
-func (b *batch) report(p *pending, op *decide.Command, outcome decide.Outcome) {
-	b.reported++
-	b.engine.ReportOutcome(outcome, decide.Decision{
-		Label: p.command.label, Limit: p.command.name, Outcome: outcome, Source: op.Source,
-		Fingerprint: op.Key, Key: p.key[:min(len(p.key), policy.MaxKeyBytes)],
-	})
-}
-
-// tally is a run of commands with one name that [Hooks.Commands] has not been told of.
-type tally struct{ name, n, failed int }
-
-func (b *batch) count(cmd *command, f protocol.Failure) {
-	if cmd.index != b.tally.name {
-		b.flushTally()
-		b.tally.name = cmd.index
-	}
-	if b.tally.n++; f != "" {
-		b.tally.failed++
-	}
-}
-
-func (b *batch) flushTally() {
-	if hook := b.conn.server.options.Hooks.Commands; hook != nil && b.tally.n > 0 {
-		hook(b.tally.name, b.tally.n, b.tally.failed)
-	}
-	b.tally = tally{}
+// emptied returns s without its elements, and drops their references.
+func emptied[T any](s []T) []T {
+	clear(s)
+	return s[:0]
 }

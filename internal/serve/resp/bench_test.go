@@ -60,6 +60,23 @@ func BenchmarkIncrex(b *testing.B) {
 	}
 }
 
+// BenchmarkEvalsha measures a script for a fixed window in the same way.
+func BenchmarkEvalsha(b *testing.B) {
+	for _, depth := range []int{1, 32} {
+		b.Run(fmt.Sprint("pipeline=", depth), func(b *testing.B) {
+			node, l, left := testnode.Start(b, murmurate.Options{}), newPipes(), b.N
+			serve(b, node, l, Options{})
+			sha, input := l.dial(b).load(fixedWindow), ""
+			for i := range depth {
+				input += encode("EVALSHA", sha, "1", fmt.Sprintf("customer:%012d", i), "60000")
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			serveReplay(node, &replay{input: input, again: func() bool { left -= depth; return left > -depth }})
+		})
+	}
+}
+
 func TestPipelineTakesOneWriteAndNoAllocation(t *testing.T) {
 	const pipelines = 200
 	node, input := testnode.Start(t, murmurate.Options{}), increxPipeline(32)

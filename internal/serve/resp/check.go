@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -67,11 +66,11 @@ func check(b *batch, args []string) protocol.Failure {
 		r.Cost, r.Peek = max(cost, 1), cost == 0
 	}
 	b.checks.requests = append(b.checks.requests, r)
-	b.later("", replyCheck)
+	b.later(byPolicy)
 	return ""
 }
 
-func replyCheck(b *batch, _ *pending, _ []decide.Command) protocol.Failure {
+func (b *batch) writeCheck() protocol.Failure {
 	r, outcome := b.checks.next(b.conn.server)
 	// After any other error, d is the decision of the policy's failure mode.
 	d, err := &outcome.Decision, outcome.Err

@@ -1,8 +1,10 @@
 package resp
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
@@ -12,21 +14,35 @@ type command struct {
 	// arity is the number of arguments, including the name. -n means at least n.
 	arity int
 	flags flags
-	// handle either writes the reply to b.early, calls b.later, or returns an error.
+	// run is set for the commands that scripts can call too, and handle for the others. handle
+	// writes the reply to b.early, makes the command pending, or returns an error.
+	run    handler
 	handle func(b *batch, args []string) protocol.Failure
+	// join is set if the command takes any number of keys. run is then called for each.
+	join joinFunc
 	// label is set if the command is reported as a decision.
 	label string
 	// index is the position in CommandNames.
 	index int
 }
 
-type flags uint8
+type flags uint16
 
 const (
-	// reads and writes mean that the first argument is a key, and manyKeys that all are.
+	// reads and writes mean that the first argument is a key, except in a script.
 	reads flags = 1 << iota
 	writes
-	manyKeys
+	// twoKeys means that the second argument is a key too, and pairs that a value follows each key.
+	twoKeys
+	pairs
+	// scripted commands run a script.
+	scripted
+	// inProgram commands always need the values of their keys.
+	inProgram
+	// scans means that the work of a command grows with its key's value.
+	scans
+	// stringsOnly commands refuse a key that holds a collection.
+	stringsOnly
 	// public commands work before AUTH.
 	public
 	// immediate commands are not queued in a transaction.
@@ -44,35 +60,47 @@ var (
 
 func init() {
 	commands = []command{
-		{name: "incr", arity: 2, flags: writes, handle: increment(1), label: counterLabel},
-		{name: "incrby", arity: 3, flags: writes, handle: increment(1), label: counterLabel},
-		{name: "decr", arity: 2, flags: writes, handle: increment(-1), label: counterLabel},
-		{name: "decrby", arity: 3, flags: writes, handle: increment(-1), label: counterLabel},
-		{name: "increx", arity: -2, flags: writes, handle: increx, label: counterLabel},
-		{name: "cl.throttle", arity: -1, flags: writes, handle: throttle, label: throttleLabel},
+		{name: "incr", arity: 2, flags: writes, run: increment(1), label: counterLabel},
+		{name: "incrby", arity: 3, flags: writes, run: increment(1), label: counterLabel},
+		{name: "decr", arity: 2, flags: writes, run: increment(-1), label: counterLabel},
+		{name: "decrby", arity: 3, flags: writes, run: increment(-1), label: counterLabel},
+		{name: "increx", arity: -2, flags: writes, run: increx, label: counterLabel},
+		{name: "cl.throttle", arity: -1, flags: writes, run: throttle, label: throttleLabel},
 		{name: "murmurate.check", arity: -3, handle: check},
 
-		{name: "get", arity: 2, flags: reads, handle: get},
-		{name: "mget", arity: -2, flags: reads | manyKeys, handle: mget},
-		{name: "exists", arity: -2, flags: reads | manyKeys, handle: exists},
-		{name: "type", arity: 2, flags: reads, handle: typeOf},
-		{name: "del", arity: -2, flags: writes | manyKeys, handle: del},
-		{name: "unlink", arity: -2, flags: writes | manyKeys, handle: del},
-		{name: "getdel", arity: 2, flags: writes, handle: getdel},
-		{name: "set", arity: -3, flags: writes, handle: set},
-		{name: "setnx", arity: 3, flags: writes, handle: setnx},
-		{name: "setex", arity: 4, flags: writes, handle: setex(inSeconds)},
-		{name: "psetex", arity: 4, flags: writes, handle: setex(inMillis)},
-		{name: "getset", arity: 3, flags: writes, handle: getset},
+		{name: "get", arity: 2, flags: reads | stringsOnly, run: get},
+		{name: "mget", arity: -2, flags: reads, run: get, join: joinArray},
+		{name: "exists", arity: -2, flags: reads, run: exists, join: joinCount},
+		{name: "type", arity: 2, flags: reads, run: typeOf},
+		{name: "del", arity: -2, flags: writes, run: del, join: joinCount},
+		{name: "unlink", arity: -2, flags: writes, run: del, join: joinCount},
+		{name: "getdel", arity: 2, flags: writes | stringsOnly, run: getdel},
+		{name: "set", arity: -3, flags: writes, run: set},
+		{name: "setnx", arity: 3, flags: writes, run: setnx},
+		{name: "setex", arity: 4, flags: writes, run: setex(inSeconds)},
+		{name: "psetex", arity: 4, flags: writes, run: setex(inMillis)},
+		{name: "getset", arity: 3, flags: writes | stringsOnly, run: getset},
+		{name: "mset", arity: -3, flags: writes | pairs, run: set, join: joinOK},
+		{name: "delex", arity: -2, flags: writes, run: delex},
+		{name: "rename", arity: 3, flags: writes | twoKeys | inProgram, run: rename},
+		{name: "renamenx", arity: 3, flags: writes | twoKeys | inProgram, run: renamenx},
 
-		{name: "expire", arity: -3, flags: writes, handle: expire(inSeconds)},
-		{name: "pexpire", arity: -3, flags: writes, handle: expire(inMillis)},
-		{name: "expireat", arity: -3, flags: writes, handle: expire(atSecond)},
-		{name: "pexpireat", arity: -3, flags: writes, handle: expire(atMilli)},
-		{name: "persist", arity: 2, flags: writes, handle: persist},
-		{name: "getex", arity: -2, flags: writes, handle: getex},
-		{name: "ttl", arity: 2, flags: reads, handle: ttl(1000)},
-		{name: "pttl", arity: 2, flags: reads, handle: ttl(1)},
+		{name: "expire", arity: -3, flags: writes, run: expire(inSeconds)},
+		{name: "pexpire", arity: -3, flags: writes, run: expire(inMillis)},
+		{name: "expireat", arity: -3, flags: writes, run: expire(atSecond)},
+		{name: "pexpireat", arity: -3, flags: writes, run: expire(atMilli)},
+		{name: "persist", arity: 2, flags: writes, run: persist},
+		{name: "getex", arity: -2, flags: writes | stringsOnly, run: getex},
+		{name: "ttl", arity: 2, flags: reads, run: ttl(1000)},
+		{name: "pttl", arity: 2, flags: reads, run: ttl(1)},
+		{name: "expiretime", arity: 2, flags: reads | inProgram, run: expiretime(1000)},
+		{name: "pexpiretime", arity: 2, flags: reads | inProgram, run: expiretime(1)},
+
+		{name: "eval", arity: -3, flags: scripted | writes, handle: eval, label: scriptLabel},
+		{name: "evalsha", arity: -3, flags: scripted | writes, handle: evalsha, label: scriptLabel},
+		{name: "eval_ro", arity: -3, flags: scripted | reads, handle: eval, label: scriptLabel},
+		{name: "evalsha_ro", arity: -3, flags: scripted | reads, handle: evalsha, label: scriptLabel},
+		{name: "script", arity: -2, handle: manageScripts},
 
 		{name: "multi", arity: 1, flags: immediate, handle: multi},
 		{name: "exec", arity: 1, flags: immediate, handle: exec},
@@ -84,20 +112,68 @@ func init() {
 		{name: "quit", arity: -1, flags: public | immediate, handle: quit},
 		{name: "reset", arity: 1, flags: public | immediate, handle: reset},
 		{name: "select", arity: 2, handle: selectDatabase},
-		{name: "ping", arity: -1, handle: ping},
-		{name: "echo", arity: 2, handle: echo},
+		{name: "ping", arity: -1, run: ping},
+		{name: "echo", arity: 2, run: echo},
 		{name: "client", arity: -2, flags: verbose, handle: client},
 
-		{name: "time", arity: 1, handle: clock},
+		{name: "time", arity: 1, run: clock},
 		{name: "role", arity: 1, handle: role},
 		{name: "info", arity: -1, flags: verbose, handle: info},
 		{name: "config", arity: -2, flags: verbose, handle: config},
 		{name: "command", arity: -1, flags: verbose, handle: describeCommands},
 	}
+	for _, d := range datatype.Commands {
+		commands = append(commands, fromDatatype(d))
+	}
 	for i := range commands {
 		commands[i].index = i + 1
 		byName[commands[i].name] = &commands[i]
 	}
+}
+
+// indexed are the commands of package datatype that read little more than they reply.
+var indexed = []string{
+	"getrange", "strlen", "hlen", "lindex", "llen", "lrange",
+	"zcard", "zcount", "zrange", "zrangebyscore", "zrevrange", "zrevrangebyscore",
+}
+
+func fromDatatype(d datatype.Command) command {
+	access := reads | scans
+	if d.Writes {
+		access = writes | scans
+	} else if slices.Contains(indexed, d.Name) {
+		access = reads
+	}
+	return command{
+		name: d.Name, arity: d.Arity, flags: access | inProgram,
+		run: func(c *call, args []string) protocol.Failure { return d.Run(c.value, args, c.out) },
+	}
+}
+
+// accepts reports whether the number of args fits the command's arity.
+func (cmd *command) accepts(args []string) bool {
+	return len(args) == cmd.arity || cmd.arity < 0 && len(args) >= -cmd.arity
+}
+
+// keys returns the keys among args, or the first if the command has a join.
+func (cmd *command) keys(args []string) ([]string, protocol.Failure) {
+	switch {
+	case cmd.flags&scripted != 0:
+		return scriptKeys(args)
+	case cmd.flags&twoKeys != 0:
+		return args[1:3], ""
+	case cmd.flags&(reads|writes) != 0 && len(args) > 1:
+		return args[1:2], ""
+	}
+	return nil, ""
+}
+
+// keyStep returns how many arguments a command with a join has for each key.
+func (cmd *command) keyStep() int {
+	if cmd.flags&pairs != 0 {
+		return 2
+	}
+	return 1
 }
 
 // CommandNames returns the names by which [Hooks.Commands] counts, in lower case. The list is
@@ -112,7 +188,7 @@ func CommandNames() []string {
 
 // lookup returns nil for a command that is not supported.
 func lookup(name string) *command {
-	var folded [len("murmurate.check")]byte
+	var folded [maxNameLength]byte
 	if len(name) > len(folded) {
 		return nil
 	}
@@ -131,15 +207,18 @@ func (b *batch) dispatch(args []string, text string) {
 		c.warn("closing a Redis connection that sent an HTTP request")
 		c.closing = true
 	case cmd == nil:
+		if c.authenticated {
+			c.noteUnsupported(args[0])
+		}
 		b.reject(&unknown, unsupported(args))
-	case len(args) != cmd.arity && (cmd.arity > 0 || len(args) < -cmd.arity):
+	case !cmd.accepts(args):
 		b.reject(cmd, protocol.ErrArity(cmd.name))
 	case !c.authenticated && cmd.flags&public == 0:
 		b.reject(cmd, "NOAUTH Authentication required.")
 	case c.tx.open && cmd.flags&immediate == 0:
 		b.queue(cmd, args, text)
 	default:
-		b.translate(cmd, args)
+		b.translate(cmd, args, text)
 	}
 }
 

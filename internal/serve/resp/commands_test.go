@@ -55,9 +55,8 @@ func TestReplies(t *testing.T) {
 func TestErrorsNameTheAlternative(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, _ *Server, _ *pipes, p *peer) {
 		for command, want := range map[string]string{
-			"EVAL x 0": "INCREX", "evalsha x 0": "INCREX", "script load x": "Lua", "watch k": "INCREX", "zadd k 1 a": "CL.THROTTLE",
-			"set k text": "only integer", "set k 1.5": "only integer", "incrbyfloat k 1": "INCRBY", "increx k byfloat 1": "BYINT",
-			"keys *": "murmurate top", "cluster slots": "single Redis", "config set a b": "configuration file", "set k 1 ifeq 0": "INCREX",
+			"FCALL x 0": "EVAL", "watch k": "INCREX", "xadd k * a b": "XADD is not supported", "rename k other": "redis.single_owner_databases",
+			"keys *": "murmurate top", "cluster slots": "single Redis", "config set a b": "configuration file", "set k 1 ifdeq 0": "IFEQ",
 			"cl.throttle k": "Usage", "cl.throttle k 9223372036854775807 1 1": "200 years", "cl.throttle k 1 1 9999999999": "200 years",
 		} {
 			if got := p.do(command); got[0] != '-' || !strings.Contains(got, want) {
@@ -280,7 +279,7 @@ func TestReports(t *testing.T) {
 		}})
 		p := l.dial(t)
 		p.do("ping")
-		p.do("incr a; incr a; incr; increx a ubound 2; get a; cl.throttle t 0 1 1; cl.throttle t 0 1 1; eval; multi; incr a; exec")
+		p.do("incr a; incr a; incr; increx a ubound 2; get a; cl.throttle t 0 1 1; cl.throttle t 0 1 1; fcall; multi; incr a; exec")
 		want := map[string]int{
 			"requests": 2, "ping": 1, "incr": 4, "incr failed": 1, "increx": 1, "get": 1, "cl.throttle": 2, "multi": 1, "exec": 1,
 			"unknown": 1, "unknown failed": 1, "denied by increx": 1, "denied by cl.throttle": 1,

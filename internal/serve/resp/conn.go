@@ -30,7 +30,9 @@ type conn struct {
 	in         []byte
 	parsed     int
 	blankLines int
-	// closing means that no more commands are executed.
+	// suspended has commands from in[:parsed] that wait until earlier replies have been sent.
+	suspended *batch
+	// closing means that no more commands are parsed.
 	closing bool
 
 	// The times by which the client must have authenticated and completed its command, and after
@@ -88,10 +90,10 @@ func (c *conn) start() {
 
 // serve answers commands until the connection closes or another goroutine has taken over.
 func (c *conn) serve() {
-	for !c.closing {
+	for !c.closing || c.suspended != nil {
 		b := newBatch(c)
 		more := c.execute(b)
-		if c.draining.Load() && !c.closing {
+		if c.draining.Load() && !c.closing && c.suspended == nil {
 			more = c.closeIfAtRest() || more
 		}
 		relieved := c.send(b)
@@ -109,11 +111,18 @@ func (c *conn) serve() {
 // execute answers the buffered commands into b.out. It reports whether it stopped early because
 // the batch was full.
 func (c *conn) execute(b *batch) (more bool) {
+	if len(b.pending) > 0 && !b.reply() {
+		return true
+	}
 	c.checkToken()
 	// The arguments of commands share the buffer's memory, which stays as it is until the batch
 	// has run. Whatever outlives the batch must be cloned.
 	in := unsafe.String(unsafe.SliceData(c.in), len(c.in)) //nolint:gosec // see above
 	for !c.closing && c.parsed < len(in) {
+		// Earlier commands must not become a part of a transaction.
+		if c.tx.open && len(b.pending) > 0 && !b.run() {
+			return true
+		}
 		if more = b.full(); more {
 			break
 		}
@@ -134,8 +143,16 @@ func (c *conn) execute(b *batch) (more bool) {
 			c.refuse(b, protocolError("too many empty requests"))
 		}
 	}
-	b.run()
-	return more
+	return !b.run() || more
+}
+
+// abandon closes the connection without running the commands that wait.
+func (c *conn) abandon() {
+	if c.suspended != nil {
+		c.suspended.flushTally()
+		c.suspended.discard()
+	}
+	c.closing, c.suspended = true, nil
 }
 
 // refuse answers with a last error.
@@ -278,8 +295,4 @@ func (c *conn) close() {
 	abort(c.socket)
 	c.release()
 	c.server.forget(c)
-}
-
-func (c *conn) warn(message string, args ...any) {
-	c.server.warn(message, append(args, "client", c.socket.RemoteAddr().String())...)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
@@ -259,8 +260,9 @@ func (l *failingListener) Accept() (net.Conn, error) {
 
 func TestServeRetriesOnlyTemporaryErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		engine := (*node.Node)(testnode.Start(t, murmurate.Options{})).Engine()
 		l := &failingListener{newPipes(), []error{&net.DNSError{IsTemporary: true}, io.ErrClosedPipe}}
-		if err := New(Options{}).Serve(l); !errors.Is(err, io.ErrClosedPipe) {
+		if err := New(Options{Engine: engine}).Serve(l); !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("Serve returned %v", err)
 		}
 	})

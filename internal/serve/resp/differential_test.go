@@ -18,13 +18,12 @@ import (
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/testcluster"
 )
 
 var (
-	seeds     = flag.Int("seeds", 10, "how many random command sequences to compare with Redis")
+	seeds     = flag.Int("seeds", 15, "how many random command sequences to compare with Redis")
 	firstSeed = flag.Int("seed", 1, "the first of them")
 )
 
@@ -73,10 +72,14 @@ type generator struct {
 	prefix string
 	hours  int64
 	epoch  int64 // Unix s
+	// values adds scripts and values other than integers. tagged says that all keys have one tag.
+	values, tagged bool
 }
 
+var keyNames = []string{"a", "a", "b", "c", "\x00\xff\r\n"}
+
 func (g *generator) pick(list ...string) string { return list[g.IntN(len(list))] }
-func (g *generator) key() string                { return g.prefix + g.pick("a", "a", "b", "c", "\x00\xff\r\n") }
+func (g *generator) key() string                { return g.prefix + g.pick(keyNames...) }
 
 func (g *generator) integer() string {
 	if g.IntN(6) == 0 {
@@ -129,6 +132,12 @@ func (g *generator) options(most int, names ...string) (args []string) {
 
 func (g *generator) command() []string {
 	args := g.wellFormed()
+	if g.values && g.IntN(5) == 0 {
+		return g.script()
+	}
+	if g.values && g.IntN(2) == 0 {
+		args = g.onValue()
+	}
 	switch g.IntN(40) {
 	case 0:
 		args = args[:max(len(args)-1, 1)]
@@ -198,6 +207,10 @@ func (g *generator) pipeline() (commands [][]string) {
 // serverDetails are the parts of HELLO's reply that differ between two Redis servers too.
 var serverDetails = regexp.MustCompile(`\$id :\d+|\$modules (\*0|\*1 .*?\$args \*0)`)
 
+func repliesInMilliseconds(name string) bool {
+	return strings.EqualFold(name, "pttl") || strings.EqualFold(name, "pexpiretime")
+}
+
 // sameReply allows the integers of a reply to differ by tolerance if they are times to live. The
 // generator's counters are below 1,000 or far beyond its expiries, which are over an hour.
 func sameReply(got, want string, tolerance int64) bool {
@@ -223,6 +236,9 @@ func TestSameRepliesAsRedis(t *testing.T) {
 func compare(t *testing.T, seed int, redis string, nodes []string) {
 	began := time.Now()
 	g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), prefix: fmt.Sprint(seed, ":"), epoch: began.Unix()}
+	if g.values, g.tagged = seed%3 != 0, seed%3 == 1; g.tagged {
+		g.prefix = "{" + g.prefix + "}"
+	}
 	var peers []*peer // Redis is the first
 	for _, address := range append([]string{redis}, nodes...) {
 		peers = append(peers, dial(t, address))
@@ -240,7 +256,7 @@ func compare(t *testing.T, seed int, redis string, nodes []string) {
 		commands, node := g.pipeline(), peers[1+g.IntN(len(nodes))]
 		text, unit := "", time.Second
 		for _, args := range commands {
-			if text += encode(args...); protocol.Is(args[0], "pttl") {
+			if text += encode(args...); slices.ContainsFunc(args, repliesInMilliseconds) {
 				unit = time.Millisecond
 			}
 		}

@@ -1,10 +1,13 @@
-// Package resp serves plain counters over the Redis protocol, RESP2 and RESP3.
+// Package resp serves counters, values and scripts over the Redis protocol, RESP2 and RESP3.
 //
 // Each connection has one goroutine. It reads what the client has sent, parses the complete
-// commands (parse.go) and translates them into counter operations (counters.go, expiry.go,
-// decisions.go). The operations of all those commands go to [decide.Engine.Count] in one call
-// (batch.go), and their replies to the client in one write (conn.go).
+// commands (parse.go) and collects them in a batch (batch.go). A command that a plain counter can
+// serve becomes an operation (call.go), and all of those go to [decide.Engine.Count] in one call.
+// Any other command becomes a task (tasks.go), as does an operation whose key holds no integer.
+// The tasks go to their owners in programs (programs.go), where a machine runs them (machine.go)
+// and the commands that their scripts call (host.go). The replies go to the client in order
+// (replies.go), normally in one write (conn.go).
 //
-// Replies and error texts are those of Redis 8.8. Only integers can be stored, and a transaction
-// is atomic for each of its keys, not across them. docs/reference/redis.md is the reference.
+// Replies and error texts are those of Redis 8.8. Nothing is atomic across keys with different
+// hash tags. docs/reference/redis.md is the reference.
 package resp

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
-	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
@@ -97,8 +97,8 @@ func (o *expiryOption) resolve(cmd *command, absent, keyword counter.Expiry) (co
 	return absent, ""
 }
 
-func expire(unit timeUnit) func(*batch, []string) protocol.Failure {
-	return func(b *batch, args []string) protocol.Failure {
+func expire(unit timeUnit) handler {
+	return func(c *call, args []string) protocol.Failure {
 		const comparisons = counter.IfLater | counter.IfEarlier
 		var conditions counter.Flags
 		for _, option := range args[3:] {
@@ -121,19 +121,19 @@ func expire(unit timeUnit) func(*batch, []string) protocol.Failure {
 		case conditions&comparisons == comparisons:
 			return "ERR GT and LT options at the same time are not compatible"
 		}
-		when, f := unit.parse(b.command, args[2])
+		when, f := unit.parse(c.command, args[2])
 		if f != "" {
 			return f
 		}
-		return b.single(args[1], counter.Op{Kind: counter.Expire, Flags: conditions, Expiry: when}, replyApplied)
+		return c.apply(counter.Op{Kind: counter.Expire, Flags: conditions, Expiry: when}, replyApplied)
 	}
 }
 
-func persist(b *batch, args []string) protocol.Failure {
-	return b.single(args[1], counter.Op{Kind: counter.Expire, Flags: counter.IfExpiry, Expiry: forever}, replyApplied)
+func persist(c *call, _ []string) protocol.Failure {
+	return c.apply(counter.Op{Kind: counter.Expire, Flags: counter.IfExpiry, Expiry: forever}, replyApplied)
 }
 
-func getex(b *batch, args []string) protocol.Failure {
+func getex(c *call, args []string) protocol.Failure {
 	var expiry expiryOption
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
 		var ok bool
@@ -141,28 +141,43 @@ func getex(b *batch, args []string) protocol.Failure {
 			return protocol.ErrSyntax
 		}
 	}
-	when, f := expiry.resolve(b.command, counter.Expiry{}, forever)
+	when, f := expiry.resolve(c.command, counter.Expiry{}, forever)
 	if f == "" {
-		return b.single(args[1], counter.Op{Kind: counter.Expire, Expiry: when}, replyBefore)
+		return c.apply(counter.Op{Kind: counter.Expire, Expiry: when}, replyBefore)
 	}
 	// Redis looks at the time only if the key exists.
-	return b.single(args[1], counter.Op{}, func(b *batch, p *pending, ops []decide.Command) protocol.Failure {
-		if ops[0].Result.Existed {
+	return c.apply(counter.Op{}, func(c *call) protocol.Failure {
+		if c.Result.Existed {
 			return f
 		}
-		return replyBefore(b, p, ops)
+		return replyBefore(c)
 	})
 }
 
 // ttl handles TTL and PTTL, which round to the nearest unit of so many ms.
-func ttl(unit int64) func(*batch, []string) protocol.Failure {
-	reply := func(b *batch, _ *pending, ops []decide.Command) protocol.Failure {
-		left := ops[0].Result.TTL
+func ttl(unit int64) handler {
+	reply := func(c *call) protocol.Failure {
+		left := c.Result.TTL
 		if left > 0 {
 			left = (left + unit/2) / unit
 		}
-		b.out.Integer(left)
+		c.out.Integer(left)
 		return ""
 	}
-	return func(b *batch, args []string) protocol.Failure { return b.single(args[1], counter.Op{}, reply) }
+	return func(c *call, _ []string) protocol.Failure { return c.apply(counter.Op{}, reply) }
+}
+
+// expiretime handles EXPIRETIME and PEXPIRETIME, which round as ttl does.
+func expiretime(unit int64) handler {
+	return func(c *call, _ []string) protocol.Failure {
+		switch v := c.value; {
+		case v.Kind == keyspace.Missing:
+			c.out.Integer(counter.Missing)
+		case !v.Expires:
+			c.out.Integer(counter.NoExpiry)
+		default:
+			c.out.Integer((v.End + unit/2) / unit)
+		}
+		return ""
+	}
 }

@@ -7,11 +7,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/node"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
@@ -20,6 +22,8 @@ func addSeeds(f *testing.F) {
 		encode("incr", "k"), "*-1\r\n", "*2\r\n$0\r\n\r\n$1\r\n", "-9223372036854775808", `set "a\x41" 'b\''` + "\r\n",
 		"multi\nincrex k byint 2 lbound 0 ubound 5 saturate px 9 enx\nhello 3 setname a\nmget a b\nexec\n",
 		"cl.throttle k 1 -1 1 -5\nmurmurate.check default k 2\nset k 1 nx get exat 5\ngetex k persist\nexpire k 1 gt\n",
+		"mset a x b 1\nhset h f 1\nmget a h\nrename a a\nincrex b byfloat .5\nmulti\nzadd z 1 m\nzscore z m\nexec\n",
+		"eval 'return redis.call(unpack(ARGV))' 1 k incr k\nscript load return\nscript flush\n",
 		"client setinfo lib-name a\nclient info\nconfig get *\ncommand info get\ninfo all\nauth a b\nselect 2\nreset\n",
 	} {
 		f.Add(seed)
@@ -86,13 +90,32 @@ func FuzzCommands(f *testing.F) {
 			if reply == "EOF" {
 				break
 			}
-			if !strings.ContainsAny(reply[:1], "+-:$*%=_") && reply != "nil" {
+			if !strings.ContainsAny(reply[:1], "+-:$*%=_,#~(") && reply != "nil" {
 				t.Fatalf("malformed reply %q", reply)
 			}
 		}
 		// The last reply is missing after an HTTP request, and extra after a protocol error.
 		if extra := replies - commands; extra != 0 && (!c.closing || extra*extra > 1) {
 			t.Fatalf("%d commands got %d replies: %q", commands, replies, out)
+		}
+	})
+}
+
+// A damaged program from another node gets a well-formed reply.
+func FuzzProgram(f *testing.F) {
+	f.Add([]byte("\x01\x7f\x00" + "\x00\x02\x04incr\x00\x01\x00" + "\x01\x03\x06rename\x00\x00\x02\x00\x01"))
+	f.Add([]byte("\x00\x7f\x01\x01x\x08return 1" + "\x00\x03\x04eval\x28e0e1f9fabfc9d4800c877a703b823ac0578ff8db\x010\x00"))
+	r := keyspace.NewRunner()
+	f.Fuzz(func(t *testing.T, body []byte) {
+		p := keyspace.Program{Body: body, Values: make([]keyspace.Value, 2)}
+		if !r.Run(&p, 0) {
+			r.Run(&p, time.Second)
+		}
+		for rest := p.Reply; len(rest) > 0; {
+			var ok bool
+			if _, _, rest, ok = cutRecord(rest); !ok {
+				t.Fatalf("malformed reply %q", p.Reply)
+			}
 		}
 	})
 }

@@ -150,7 +150,7 @@ func readReply(in *bufio.Reader) string {
 			return kind + strings.TrimSuffix(string(text), "\r\n")
 		}
 		return "nil"
-	case "*", "%":
+	case "*", "%", "~":
 		parts := []string{line}
 		if kind == "%" {
 			n *= 2
@@ -177,6 +177,23 @@ func (p *peer) do(commands string) string {
 	text, n := pipeline(commands)
 	p.write(text)
 	return strings.Join(p.replies(n), "; ")
+}
+
+// call sends one command, whose arguments may have spaces.
+func (p *peer) call(args ...string) string {
+	p.t.Helper()
+	p.write(encode(args...))
+	return p.read()
+}
+
+// load returns the SHA of a script.
+func (p *peer) load(source string) string {
+	p.t.Helper()
+	sha, ok := strings.CutPrefix(p.call("script", "load", source), "$")
+	if !ok {
+		p.t.Fatal(sha)
+	}
+	return sha
 }
 
 func (p *peer) expect(commands, want string) {

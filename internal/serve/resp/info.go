@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
-func clock(b *batch, _ []string) protocol.Failure {
-	now := time.Now()
-	b.early.Array(2)
-	b.early.Decimal(now.Unix())
-	b.early.Decimal(int64(now.Nanosecond() / 1000))
+func clock(c *call, _ []string) protocol.Failure {
+	c.out.Array(2)
+	c.out.Decimal(c.now / int64(time.Second))
+	c.out.Decimal(c.now % int64(time.Second) / int64(time.Microsecond))
 	return ""
 }
 
@@ -54,7 +54,7 @@ func info(b *batch, args []string) protocol.Failure {
 }
 
 // settings are those that tools ask for with CONFIG GET.
-var settings = [][2]string{{"appendonly", "no"}, {"databases", strconv.Itoa(len(databases))}, {"save", ""}, {"timeout", "0"}}
+var settings = [][2]string{{"appendonly", "no"}, {"databases", strconv.Itoa(keymap.Databases)}, {"save", ""}, {"timeout", "0"}}
 
 func config(b *batch, args []string) protocol.Failure {
 	switch sub := args[1]; {
@@ -117,6 +117,9 @@ func describe(w *protocol.Writer, names []string) {
 		w.Integer(int64(cmd.arity))
 		firstKey := int64(1)
 		switch {
+		case cmd.flags&scripted != 0:
+			w.Raw("*1\r\n+movablekeys\r\n")
+			firstKey = 0
 		case cmd.flags&reads != 0:
 			w.Raw("*1\r\n+readonly\r\n")
 		case cmd.flags&writes != 0:
@@ -126,8 +129,10 @@ func describe(w *protocol.Writer, names []string) {
 			firstKey = 0
 		}
 		lastKey, step := firstKey, firstKey
-		if cmd.flags&manyKeys != 0 {
-			lastKey = -1
+		if cmd.join != nil {
+			lastKey, step = -1, int64(cmd.keyStep())
+		} else if cmd.flags&twoKeys != 0 {
+			lastKey = 2
 		}
 		w.Integer(firstKey)
 		w.Integer(lastKey)

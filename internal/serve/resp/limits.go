@@ -13,6 +13,17 @@ const (
 	batchOps   = 512
 	batchBytes = 32 << 10
 
+	// A round of programs is chosen from roundTasks commands. Its bodies take about roundBytes at
+	// most, and so do its replies, besides replyBytes for each command.
+	roundTasks = 128
+	roundBytes = 64 << 10
+	replyBytes = 128
+	// Outside a transaction, a program of several commands has at most so many, of so many bytes.
+	programTasks = 16
+	programBytes = 2 << 10
+	// maxGrowth bounds the bytes that a program adds to its values.
+	maxGrowth = 16 << 20
+
 	// maxBlankLines is how many empty commands may follow each other.
 	maxBlankLines = 1024
 	// maxName bounds what a client says about itself.

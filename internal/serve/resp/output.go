@@ -52,7 +52,9 @@ func (c *conn) send(b *batch) (relieved bool) {
 		c.flush(err)
 		return true
 	}
-	c.closing = c.closing || err != nil
+	if err != nil {
+		c.abandon()
+	}
 	return false
 }
 
@@ -74,9 +76,9 @@ func (c *conn) enqueue(replies []byte) bool {
 	if !o.queueing {
 		return false
 	}
-	if allowed := c.push(replies); (!allowed || o.unread > c.limits().unread) && !c.closing {
+	if allowed := c.push(replies); (!allowed || o.unread > c.limits().unread) && (!c.closing || c.suspended != nil) {
 		c.warn("closing a Redis connection that does not read its replies")
-		c.closing = true
+		c.abandon()
 		c.push([]byte("-" + errUnread + "\r\n"))
 		_ = c.socket.SetWriteDeadline(time.Now().Add(overflowTimeout))
 	}

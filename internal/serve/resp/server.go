@@ -15,6 +15,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
+	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -31,6 +32,8 @@ type Options struct {
 	Tokens, CheckTokens []string
 	// MaxLife is the first argument of [Server.SetMaxLife].
 	MaxLife time.Duration
+	// SingleOwnerDatabases lists the databases in which all keys have the same owner.
+	SingleOwnerDatabases []int
 	// Version is Murmurate's version, for INFO.
 	Version string
 	// Budget bounds the memory of connections. Nil: that of a process without a limit.
@@ -54,6 +57,7 @@ type Hooks struct {
 // Server answers Redis clients. Its methods are safe for concurrent use.
 type Server struct {
 	options Options
+	keys    *keymap.Map
 	tokens  atomic.Pointer[tokenSet]
 	maxLife atomic.Int64 // ms
 
@@ -64,6 +68,7 @@ type Server struct {
 	started  time.Time
 	lastID   atomic.Int64
 	warnings logsample.Sampler[string]
+	refused  refusals
 
 	mu        sync.Mutex
 	closed    bool
@@ -81,13 +86,17 @@ func New(o Options) *Server {
 	o.Budget = budget.OrDefault(o.Budget)
 	s := &Server{options: o, started: time.Now(), listeners: map[net.Listener]struct{}{}, conns: map[*conn]struct{}{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.keys = keymap.New(keymap.Options{Engine: o.Engine, OneOwner: o.SingleOwnerDatabases, MaxLife: s.maxLife.Load})
+	s.refused.counts = map[string]int64{}
 	s.SetTokens(o.Tokens, o.CheckTokens)
 	s.SetMaxLife(o.MaxLife)
 	return s
 }
 
-// SetMaxLife sets how long a counter without an expiry lives, for counters created from now on.
-// 0 is 24 hours.
+func (s *Server) runner() *runner { return s.options.Engine.Runner().(*runner) }
+
+// SetMaxLife sets how long a new counter without an expiry lives, and how long such a value may
+// be unused. 0 is 24 hours.
 func (s *Server) SetMaxLife(d time.Duration) {
 	s.maxLife.Store(int64((max(d, 0) + time.Millisecond - 1) / time.Millisecond))
 }

@@ -3,12 +3,13 @@ package resp
 import (
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // redisVersion is the version whose replies the server gives. Clients choose features by it.
@@ -26,13 +27,10 @@ type session struct {
 	tokens        *tokenSet
 }
 
-// databases are the key namespaces that SELECT chooses from.
-var databases = func() (names [16]string) {
-	for i := range names {
-		names[i] = "redis/" + strconv.Itoa(i)
-	}
-	return names
-}()
+// subject returns the fingerprint of a key that is about to be used.
+func (c *conn) subject(key string) limiter.Subject {
+	return c.server.keys.Subject(c.server.ctx, c.database, key)
+}
 
 // checkToken applies a change of the server's tokens.
 func (c *conn) checkToken() {
@@ -161,7 +159,7 @@ func selectDatabase(b *batch, args []string) protocol.Failure {
 		return protocol.ErrInteger
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return "ERR value is out of range, value must between -2147483648 and 2147483647"
-	case n < 0 || n >= int64(len(databases)):
+	case n < 0 || n >= keymap.Databases:
 		return "ERR DB index is out of range"
 	default:
 		b.conn.database = int(n)
@@ -170,19 +168,19 @@ func selectDatabase(b *batch, args []string) protocol.Failure {
 	return ""
 }
 
-func ping(b *batch, args []string) protocol.Failure {
+func ping(c *call, args []string) protocol.Failure {
 	switch len(args) {
 	case 1:
-		b.early.Raw("+PONG\r\n")
+		c.out.Raw("+PONG\r\n")
 		return ""
 	case 2:
-		return echo(b, args)
+		return echo(c, args)
 	}
 	return protocol.ErrArity("ping")
 }
 
-func echo(b *batch, args []string) protocol.Failure {
-	b.early.Bulk(args[1])
+func echo(c *call, args []string) protocol.Failure {
+	c.out.Bulk(args[1])
 	return ""
 }
 

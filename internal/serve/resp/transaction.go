@@ -61,8 +61,10 @@ func (b *batch) queue(cmd *command, args []string, text string) {
 	if tx := &b.conn.tx; !tx.failed {
 		ops := 1
 		switch {
-		case cmd.flags&manyKeys != 0:
-			ops = len(args) - 1
+		case cmd.join != nil:
+			ops = (len(args) - 1) / cmd.keyStep()
+		case cmd.flags&scripted != 0:
+			ops += len(args) / 16 // for the memory of the keys
 		case cmd.flags&verbose != 0:
 			ops = 16 * len(args) // for the memory of the reply
 		}
@@ -96,14 +98,19 @@ func exec(b *batch, _ []string) protocol.Failure {
 		}
 		defer c.transfer.Await()
 	}
-	b.run() // earlier commands must not use up a part of the transaction's step
+	b.reply() // nothing is pending, but discard must not drop earlier replies
+	b.atomic = true
 	before := c.session
 	b.early.Array(c.tx.commands)
 	for text := string(c.tx.text); text != ""; {
 		var size int
 		b.args, size, _ = parse(text, b.args[:0], &trusted)
+		b.translate(lookup(b.args[0]), b.args, text[:size])
 		text = text[size:]
-		b.translate(lookup(b.args[0]), b.args)
+	}
+	if len(b.tasks.list) > 0 {
+		b.reroute(true)
+		b.ops = b.ops[:0]
 	}
 	if !b.sendAtomically() {
 		b.discard()

@@ -6,46 +6,30 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
-const (
-	useDecisions = "use INCREX, CL.THROTTLE or MURMURATE.CHECK"
-	noFloats     = "counters are integers; count in a smaller unit with INCRBY or INCREX BYINT"
-	noStorage    = "Murmurate stores only integer counters; for rate limits " + useDecisions + ", and keep other data in Redis"
-
-	errNotInteger protocol.Failure = protocol.ErrInteger + ": " + noStorage
-)
-
 // alternatives says, for the Redis commands that are out of scope, what to do instead.
 var alternatives = func() map[string]string {
 	byCommand := map[string]string{}
 	for advice, names := range map[string]string{
-		"Murmurate does not run Lua scripts; " + useDecisions + ", or INCR and EXPIRE in MULTI": `
-			eval eval_ro evalsha evalsha_ro fcall fcall_ro function script`,
-		"to check and count in one step, " + useDecisions: `watch`,
-		noFloats: `incrbyfloat`,
+		"use EVAL or EVALSHA": `fcall fcall_ro function`,
+		"to check and change a key in one step, use a script, INCREX or SET IFEQ": `watch`,
 		"keys are stored as hashes and cannot be listed; use `murmurate top` to see the busiest, and DEL to remove one": `
 			dbsize flushall flushdb keys randomkey scan`,
-		"use SET for each key, in a pipeline": `mset msetex msetnx`,
-		"use TTL or PTTL":                     `expiretime pexpiretime`,
+		"use SET for each key, in a script or a pipeline": `msetex msetnx`,
 		"every node serves every key; connect as to a single Redis server": `
 			asking cluster failover psync readonly readwrite replconf replicaof sentinel slaveof sync wait waitaof`,
 		"use Murmurate's configuration, metrics and command line": `
 			acl bgrewriteaof bgsave debug lastsave latency memory module monitor save shutdown slowlog`,
-		noStorage: `
-			append bitcount bitfield bitfield_ro bitop bitpos copy delex digest dump getbit getrange lcs migrate move
-			object rename renamenx restore setbit setrange sort sort_ro strlen substr swapdb touch
-			hdel hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby hincrbyfloat hkeys hlen hmget
-			hmset hpersist hpexpire hpexpireat hpexpiretime hpttl hrandfield hscan hset hsetex hsetnx hstrlen httl hvals
-			blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset
-			ltrim rpop rpoplpush rpush rpushx
-			sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop
-			srandmember srem sscan sunion sunionstore
-			bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount
-			zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
-			zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan
-			zscore zunion zunionstore
-			xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
-			geoadd geodist geohash geopos georadius georadiusbymember geosearch geosearchstore pfadd pfcount pfmerge
-			psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe`,
+		"Murmurate has only the commands that rate limiters use; keep other data in Redis": `
+			bitcount bitfield bitfield_ro bitop bitpos copy digest dump getbit lcs migrate move object restore setbit
+			setrange sort sort_ro substr swapdb touch hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
+			hpexpireat hpexpiretime hpttl hrandfield hscan hsetex hstrlen httl blmove blmpop blpop brpop brpoplpush
+			linsert lmove lmpop lpos rpoplpush sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember
+			smembers smismember smove spop srandmember srem sscan sunion sunionstore bzmpop bzpopmax bzpopmin zdiff
+			zdiffstore zinter zintercard zinterstore zlexcount zmpop zmscore zrandmember zrangebylex zrangestore
+			zremrangebylex zrevrangebylex zscan zunion zunionstore xack xadd xautoclaim xclaim xdel xgroup xinfo xlen
+			xpending xrange xread xreadgroup xrevrange xsetid xtrim geoadd geodist geohash geopos georadius
+			georadiusbymember geosearch geosearchstore pfadd pfcount pfmerge psubscribe publish pubsub punsubscribe
+			spublish ssubscribe subscribe sunsubscribe unsubscribe`,
 	} {
 		for name := range strings.FieldsSeq(names) {
 			byCommand[name] = advice

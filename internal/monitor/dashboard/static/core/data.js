@@ -58,6 +58,7 @@ export const policyNamed = (name) => policies.data?.policies.find((policy) => po
 export function describeLabel(name) {
   if (name === 'inline') return 'Limits that callers send with their checks.';
   if (name === 'redis:counter') return 'Counters of Redis clients. After INCR, the client decides, so only INCREX shows denials.';
+  if (name === 'redis:script') return 'Lua scripts of Redis clients. A script that ran counts as allowed, whatever it replied.';
   if (name === 'redis:throttle') return 'CL.THROTTLE commands of Redis clients.';
   if (name === 'envoy:') return 'Requests from Envoy for a domain that has no rules. All are allowed.';
   return name.startsWith('envoy:') ? 'Requests from Envoy for this domain.' : '';

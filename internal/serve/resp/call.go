@@ -1,0 +1,86 @@
+package resp
+
+import (
+	"math"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+)
+
+// call is the context of a command that both clients and scripts can send.
+//
+// The node that receives the command calls its handler without a value. If the handler ends in
+// [call.apply], the operation goes to the key's owner, and the reply is written from its result.
+// If it returns needsValue, the command goes there in a program, which calls the handler again.
+type call struct {
+	command *command
+	out     *protocol.Writer
+	// value is that of the key, and target that of the second key of RENAME. Both are nil
+	// outside a program.
+	value, target *keyspace.Value
+	// now is in Unix ns. Outside a program, only commands without a key have it.
+	now int64
+
+	// Command holds the operation and its result.
+	*decide.Command
+	reply replyFunc
+	// interval is that of CL.THROTTLE, in ns.
+	interval int64
+	// before is the value that the operation found in a program.
+	before keyspace.Value
+	// denied is set by a command that is reported as a decision.
+	denied bool
+}
+
+type (
+	// handler writes a command's reply to c.out, calls c.apply, or returns an error.
+	handler func(c *call, args []string) protocol.Failure
+	// replyFunc writes the reply for c.Result to c.out, or returns an error.
+	replyFunc func(c *call) protocol.Failure
+)
+
+// needsValue is returned by a handler that can only run in a program. No client sees it.
+const needsValue protocol.Failure = "needs a value"
+
+// apply ends a handler with an operation on its key.
+func (c *call) apply(op counter.Op, reply replyFunc) protocol.Failure {
+	c.Op, c.reply = op, reply
+	if c.value == nil {
+		return ""
+	}
+	return c.applyToValue()
+}
+
+func (c *call) applyToValue() protocol.Failure {
+	v := c.value
+	adds := c.Op.Kind == counter.Add || c.Op.Kind == counter.Throttle
+	switch {
+	case isCollection(v) && (adds || c.command.flags&stringsOnly != 0):
+		return protocol.ErrWrongType
+	case v.Kind == keyspace.String && adds:
+		return protocol.ErrInteger
+	}
+	state := v.Counter()
+	if v.Kind != keyspace.Missing && !v.Expires {
+		state.End = math.MaxInt64 // the table decides when such a value ends
+	}
+	c.before = *v
+	switch state, c.Result = c.Op.Apply(state, c.now); {
+	case !c.Result.Applied || c.Op.Kind == counter.Get:
+		return c.reply(c)
+	case c.Op.Kind == counter.Expire && c.Result.TTL != counter.Missing:
+		v.Expires, v.End = state.Expires, state.End
+	default:
+		*v = keyspace.FromCounter(state)
+	}
+	if v.Kind != keyspace.Missing && !v.Expires {
+		if v.End = c.before.End; c.before.Expires {
+			v.End = 0
+		}
+	}
+	return c.reply(c)
+}
+
+func isCollection(v *keyspace.Value) bool { return v.Kind > keyspace.String }

@@ -1,0 +1,160 @@
+package resp
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// task is a pending command that runs in a program.
+type task struct {
+	// keys have one tag. Only a script can have none.
+	keys []limiter.Subject
+	// sha and source are set for a script.
+	sha, source string
+
+	// next is the position in batch.pending of the next task with the same tag, or 0.
+	next int
+	// blocked is set until the previous task with the same tag is done.
+	blocked bool
+	// These say how to send the program that begins with this task, after an attempt that changed
+	// nothing: with the sources of its scripts, with all the room for its reply, or without
+	// other tasks.
+	needsSource, needsRoom, alone bool
+
+	// A task that is done has a reply or a failure.
+	done, denied bool
+	decidedBy    limiter.Source
+	reply        []byte
+	failure      protocol.Failure
+}
+
+// tasks are the tasks of a batch.
+type tasks struct {
+	list []task
+	// keys and replies are the memory for the tasks' keys and short replies.
+	keys    []limiter.Subject
+	replies []byte
+	// unwritten is the size of the replies that wait for those of earlier commands.
+	unwritten int
+
+	// used holds keys[:indexed].
+	used    map[limiter.Subject]struct{}
+	indexed int
+	// latest is the memory of linkTasks.
+	latest map[uint64]*task
+}
+
+func (ts *tasks) reset() {
+	ts.list, ts.keys, ts.replies, ts.unwritten, ts.indexed = emptied(ts.list), ts.keys[:0], ts.replies[:0], 0, 0
+	clear(ts.used)
+}
+
+// use reports whether a task has the key.
+func (ts *tasks) use(key limiter.Subject) bool {
+	if ts.used == nil {
+		ts.used = map[limiter.Subject]struct{}{}
+	}
+	for ; ts.indexed < len(ts.keys); ts.indexed++ {
+		ts.used[ts.keys[ts.indexed]] = struct{}{}
+	}
+	_, found := ts.used[key]
+	return found
+}
+
+// assign makes t the task of p. Its keys are the last n of ts.keys.
+func (ts *tasks) assign(p *pending, t task, n int) {
+	t.keys = ts.keys[len(ts.keys)-n:]
+	p.route, p.index = byProgram, len(ts.list)
+	ts.list = append(ts.list, t)
+}
+
+// keep returns a copy of a reply.
+func (ts *tasks) keep(reply []byte) []byte {
+	if ts.unwritten += len(reply); len(ts.replies)+len(reply) > readSize {
+		return slices.Clone(reply)
+	}
+	ts.replies = append(ts.replies, reply...)
+	return ts.replies[len(ts.replies)-len(reply):]
+}
+
+const (
+	adviceOneOwner = "give the keys the same {hash tag}, or list their database in redis.single_owner_databases"
+
+	errCrossSlot protocol.Failure = "CROSSSLOT Keys in request don't hash to the same slot; " + adviceOneOwner
+	errUpgrading protocol.Failure = "ERR a node of release 0.2 cannot serve scripts or values other than counters; finish the upgrade"
+)
+
+// addTask makes the current command a task.
+func (b *batch) addTask(keys []string, t task) protocol.Failure {
+	c, subjects := b.conn, b.tasks.keys
+	for _, key := range keys {
+		if c.server.keys.Upgrading(c.database, key) {
+			return c.logged(errUpgrading)
+		}
+		subject := c.subject(key)
+		if subjects = append(subjects, subject); subject.Lo != subjects[len(b.tasks.keys)].Lo {
+			return c.logged(errCrossSlot)
+		}
+	}
+	p := b.later(byProgram)
+	if len(keys) > 0 {
+		p.key = keys[0]
+	}
+	b.tasks.keys = subjects
+	b.tasks.assign(p, t, len(keys))
+	return ""
+}
+
+// reroute makes a task of each operation that its owner could not apply, or of all operations.
+func (b *batch) reroute(all bool) {
+	for i := range b.pending {
+		p := &b.pending[i]
+		if p.route != byCounter {
+			continue
+		}
+		if op := &b.ops[p.index]; all || op.Result.NeedsProgram && op.Err == nil {
+			b.tasks.keys = append(b.tasks.keys, op.Key)
+			b.tasks.assign(p, task{}, 1)
+		}
+	}
+}
+
+// linkTasks puts the tasks of each tag in a queue.
+func (b *batch) linkTasks() {
+	ts := &b.tasks
+	if len(ts.list) < 2 {
+		return
+	}
+	if ts.latest == nil {
+		ts.latest = map[uint64]*task{}
+	}
+	for i := range b.pending {
+		if t := b.task(i); t != nil && len(t.keys) > 0 {
+			if previous := ts.latest[t.keys[0].Lo]; previous != nil {
+				previous.next, t.blocked = i, true
+			}
+			ts.latest[t.keys[0].Lo] = t
+		}
+	}
+	clear(ts.latest)
+}
+
+// task returns the task of b.pending[i], or nil.
+func (b *batch) task(i int) *task {
+	if p := &b.pending[i]; p.route == byProgram {
+		return &b.tasks.list[p.index]
+	}
+	return nil
+}
+
+// complete marks t as done, and returns the next task with its tag, or nil.
+func (b *batch) complete(t *task) *task {
+	if t.done = true; t.next == 0 {
+		return nil
+	}
+	next := b.task(t.next)
+	next.blocked = false
+	return next
+}
