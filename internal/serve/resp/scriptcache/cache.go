@@ -6,7 +6,6 @@
 package scriptcache
 
 import (
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -78,7 +77,7 @@ func (c *Cache) add(source string) (*entry, protocol.Failure) {
 	if e := c.lookUp(c.bySource, source); e != nil {
 		return e, ""
 	}
-	s, f := script.Compile(strings.Clone(source))
+	s, f := script.Compile(source)
 	if f != "" {
 		return nil, f
 	}
