@@ -81,7 +81,7 @@ func stringChar(m *machine) value {
 	m.allocate(m.argCount())
 	b := make([]byte, m.argCount())
 	for i := range b {
-		code := m.intArg(i + 1)
+		code := int32(truncate(m.numberArg(i + 1)))
 		m.checkArg(0 <= code && code <= math.MaxUint8, i+1, "invalid value")
 		b[i] = byte(code)
 	}

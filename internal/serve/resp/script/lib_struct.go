@@ -101,8 +101,10 @@ func (f structField) decode(data string) lua.LNumber {
 	case 'd':
 		return lua.LNumber(math.Float64frombits(word))
 	case 'b', 'h', 'i', 'l':
-		unused := max(64-8*f.size, 0)
-		return lua.LNumber(int64(word) << unused >> unused)
+		if sign := ^uint64(0) << ((8*f.size - 1) & 63); word&sign != 0 {
+			word |= sign
+		}
+		return lua.LNumber(int64(word))
 	}
 	return lua.LNumber(word)
 }
@@ -138,14 +140,15 @@ func structUnpack(m *machine) int {
 	for f := range m.structFields(format) {
 		offset += f.padding(offset)
 		if f.kind == 'c' && f.size == 0 { // the previous value is the size
-			if _, ok := m.toNumber(m.arg(-1)); !ok || count == 0 {
+			size, ok := m.toNumber(m.arg(-1))
+			if !ok || count == 0 {
 				m.fail("format 'c0' needs a previous size")
 			}
-			f.size = m.intArg(-1)
+			f.size = int(min(truncateUnsigned(size), math.MaxInt32))
 			m.state.Pop(1)
 			count--
 		}
-		m.checkArg(offset >= 0 && f.size >= 0 && f.size <= len(data)-offset, 2, "data string too short")
+		m.checkArg(offset >= 0 && f.size <= len(data)-offset, 2, "data string too short")
 		switch rest := data[offset:]; f.kind {
 		case 'x':
 		case 'c':
