@@ -15,6 +15,7 @@ import (
 type edit struct {
 	span
 	inserts bool
+	order   int32   // set by store, since a stable sort is slower
 	score   float64 // only in a sorted set
 	text    string
 }
@@ -28,11 +29,19 @@ func replace(at int, text string) edit {
 // store sets v to s with the edits, which must not overlap. Their indexes are those of s.
 // Insertions at the same index keep their order, except in a sorted set.
 func (s sequence) store(v *keyspace.Value, edits ...edit) protocol.Failure {
-	slices.SortStableFunc(edits, func(a, b edit) int {
-		if a.span == b.span && s.kind == keyspace.SortedSet {
-			return cmp.Or(cmp.Compare(a.score, b.score), strings.Compare(a.text, b.text))
+	for i := range edits {
+		edits[i].order = int32(i)
+	}
+	slices.SortFunc(edits, func(a, b edit) int {
+		switch {
+		case a.span != b.span:
+			return cmp.Or(a.from-b.from, a.to-b.to)
+		case s.kind != keyspace.SortedSet:
+			return int(a.order - b.order)
+		case a.score != b.score:
+			return cmp.Compare(a.score, b.score)
 		}
-		return cmp.Or(a.from-b.from, a.to-b.to)
+		return strings.Compare(a.text, b.text)
 	})
 	n, size, end, changed := s.n, len(s.data), s.offset(0), false
 	for _, e := range edits {

@@ -66,8 +66,8 @@ func zadd(preset addOptions) handler {
 			return fail
 		}
 		additions := slices.Grow(make([]addition, 0, few), len(pairs)/2)
-		for pair := range slices.Chunk(pairs, 2) {
-			score, ok := parseScore(pair[0])
+		for i := 0; i < len(pairs); i += 2 {
+			score, ok := parseScore(pairs[i])
 			if !ok {
 				return ErrFloat
 			}
