@@ -54,6 +54,7 @@ var Commands = []Command{
 	{"lpushx", -3, writes, ifExists(push(forward))},
 	{"lrange", 4, reads, lrange},
 	{"lrem", 4, writes, lrem},
+	{"lset", 4, writes, lset},
 	{"ltrim", 4, writes, ltrim},
 	{"rpop", -2, writes, pop(backward)},
 	{"rpush", -3, writes, push(backward)},

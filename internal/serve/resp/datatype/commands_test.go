@@ -66,6 +66,7 @@ func TestReplies(t *testing.T) {
 		{"hset a 9223372036854775807; hincrby a 1", ":1; -ERR increment or decrement would overflow"},
 		{"rpushx a; lpop 1; lpush a b c; ltrim 0 1; lindex -1; rpop 5", ":0; *-1; :3; +OK; b; *2 b c"},
 		{"rpush a b a c a; lrem -2 a; lrange 0 -1", ":5; :2; *3 a b c"},
+		{"rpush a b; lset -1 x; lset 9223372036854775807 y; lrange 0 -1", ":2; +OK; -ERR index out of range; *2 a x"},
 		{"zadd 2 b 2 a 1 c; zadd gt ch 1 a 3 c; zrange 0 -1 withscores", ":3; :1; *6 a 2 b 2 c 3"},
 		{"zadd 1 a 2 b 3 c; zcount (1 +inf; zrange 3 1 byscore rev limit 1 1; zremrangebyscore -inf (3; zrank c", ":3; :2; *1 b; :2; :0"},
 		{"zadd 0 a 0 b 0 c; zrange (a [c bylex; zpopmax; zadd xx incr 1 c", ":3; *2 b c; *2 c 0; $-1"},

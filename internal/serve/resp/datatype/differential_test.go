@@ -29,6 +29,7 @@ var forms = map[keyspace.Kind][]string{
 	keyspace.List: {
 		"lpush|rpush NAME 1...", "lpushx|rpushx NAME 1...", "lpop|rpop|llen", "lpop|rpop|lindex INT",
 		"lrange|ltrim INT INT", "lrem INT NAME",
+		"lset -9|-2|-1|0|1|5|x NAME", // Redis wraps an index beyond 32 bits; TestReplies has that case
 	},
 	keyspace.SortedSet: {
 		"zadd FLOAT NAME 2...", "zadd ADD FLOAT NAME 2...", "zadd ADD ADD FLOAT NAME 2...", "zincrby FLOAT NAME",

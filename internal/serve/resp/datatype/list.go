@@ -68,20 +68,48 @@ func pop(d direction) handler {
 	}
 }
 
+// openItem returns the items of v, and the index that arg names, or -1.
+func openItem(v *keyspace.Value, arg string) (s sequence, at int, fail protocol.Failure) {
+	if s, fail = open(v, keyspace.List); s.n == 0 {
+		return s, -1, fail
+	}
+	i, ok := protocol.ParseInt(arg)
+	if !ok {
+		return s, -1, protocol.ErrInteger
+	}
+	if i = absolute(i, s.n); i < 0 || i >= int64(s.n) {
+		return s, -1, ""
+	}
+	return s, int(i), ""
+}
+
 func lindex(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.List)
+	s, at, fail := openItem(v, args[2])
 	if fail != "" {
 		return fail
 	}
-	i, ok := protocol.ParseInt(args[2])
-	if !ok && s.n > 0 {
-		return protocol.ErrInteger
-	}
-	if i = absolute(i, s.n); i < 0 || i >= int64(s.n) {
+	if at < 0 {
 		out.Null()
 	} else {
-		out.Bulk(s.text(int(i)))
+		out.Bulk(s.text(at))
 	}
+	return ""
+}
+
+func lset(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	s, at, fail := openItem(v, args[2])
+	switch {
+	case fail != "":
+		return fail
+	case s.n == 0:
+		return "ERR no such key"
+	case at < 0:
+		return "ERR index out of range"
+	}
+	if fail := s.store(v, replace(at, args[3])); fail != "" {
+		return fail
+	}
+	out.OK()
 	return ""
 }
 
