@@ -158,11 +158,11 @@ func (m *machine) pairs(t *table, skip int) iter.Seq2[value, value] {
 	return func(yield func(key, v value) bool) {
 		for i := skip; i < len(t.array)+len(t.entries); i++ {
 			m.spend(1)
-			var e entry
-			if i < len(t.array) {
-				e = entry{lua.LNumber(i + 1), t.array[i]}
-			} else {
+			e := entry{value: lua.LNil}
+			if i >= len(t.array) {
 				e = t.entries[i-len(t.array)]
+			} else if t.array[i] != lua.LNil {
+				e = entry{lua.LNumber(i + 1), t.array[i]}
 			}
 			if e.value != lua.LNil && !yield(e.key, e.value) {
 				return
