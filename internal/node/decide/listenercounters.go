@@ -51,7 +51,8 @@ func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
 // counts by itself and reconciles later.
 //
 // Commands on one key run in order. Up to [MaxAtomic] of them run as one step, which no other
-// caller can interleave with. Commands on different keys run in any order.
+// caller can interleave with. Commands on different keys run in any order. Once a command
+// gets counter.Result.NeedsProgram, so do the later ones on its key.
 //
 // It waits for other nodes until deadline, unless that is zero, and in each round for as
 // long as a check would, but at least half a second.
@@ -59,9 +60,20 @@ func (e *Engine) KeyLayout() *keylayout.Tracker { return e.options.KeyLayout }
 func (e *Engine) Count(ctx context.Context, o limiter.Origin, deadline time.Time, commands []Command) {
 	r := roundPool.Get().(*round)
 	defer roundPool.Put(r)
+	var refused map[limiter.Subject]bool
 	for len(commands) > 0 {
-		n := r.group(commands)
-		e.runRound(ctx, o, deadline, r, commands[:n])
+		n := r.group(commands, refused)
+		if e.runRound(ctx, o, deadline, r, commands[:n]); n == len(commands) {
+			return
+		}
+		for i := range commands[:n] {
+			if c := &commands[i]; c.Result.NeedsProgram && c.Err == nil {
+				if refused == nil {
+					refused = map[limiter.Subject]bool{}
+				}
+				refused[c.Key] = true
+			}
+		}
 		commands = commands[n:]
 	}
 }
@@ -83,11 +95,16 @@ type round struct {
 var roundPool = sync.Pool{New: func() any { return new(round) }}
 
 // group groups the leading commands by key in r, and returns how many fit in the round.
-func (r *round) group(commands []Command) int {
+// It answers those whose keys are refused.
+func (r *round) group(commands []Command, refused map[limiter.Subject]bool) int {
 	r.keys = r.keys[:0]
 	clear(r.slots[:])
 	for i := range commands {
 		key := commands[i].Key
+		if refused != nil && refused[key] {
+			commands[i].Result, commands[i].Err = counter.Result{NeedsProgram: true}, nil
+			continue
+		}
 		slot := uint8(key.Hi)
 		for r.slots[slot] != 0 && r.keys[r.slots[slot]-1] != key {
 			slot++

@@ -59,6 +59,7 @@ type pending struct {
 	earlyEnd int
 	route    route
 	resp3    bool
+	database uint8
 	// continued is set if the next pending belongs to the same command.
 	continued bool
 }
@@ -171,7 +172,7 @@ func (b *batch) addEach(args []string) protocol.Failure {
 	for ; len(args) > 1; args = args[width:] {
 		b.text = args[width]
 		if f := b.add(args[:1+width]); f != "" { // these handlers ignore args[0]
-			b.tasks.assign(b.later(byProgram), task{done: true, failure: f}, 0)
+			b.tasks.refuse(b.later(byProgram), f)
 		}
 		b.pending[len(b.pending)-1].continued = len(args) > 1+width
 	}
@@ -182,7 +183,8 @@ func (b *batch) addEach(args []string) protocol.Failure {
 func (b *batch) later(r route) *pending {
 	b.pending = append(b.pending, pending{})
 	p := &b.pending[len(b.pending)-1]
-	p.command, p.text, p.route, p.earlyEnd, p.resp3 = b.command, b.text, r, len(b.early.Buf), b.early.RESP3
+	p.command, p.text, p.route, p.earlyEnd = b.command, b.text, r, len(b.early.Buf)
+	p.resp3, p.database = b.early.RESP3, uint8(b.conn.database)
 	return p
 }
 

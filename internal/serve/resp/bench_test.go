@@ -93,3 +93,16 @@ func TestPipelineTakesOneWriteAndNoAllocation(t *testing.T) {
 		t.Errorf("%d pipelines took %.0f allocations", pipelines, allocations)
 	}
 }
+
+func TestProgramsTakeNoAllocation(t *testing.T) {
+	const pipelines = 500
+	node := testnode.Start(t, murmurate.Options{})
+	input, _ := pipeline(numbered("hsetnx k# f 1; hget k# f;", 8) + "ttl k1")
+	allocations := testing.AllocsPerRun(1, func() {
+		left := pipelines
+		serveReplay(node, &replay{input: input, again: func() bool { left--; return left >= 0 }})
+	})
+	if allocations >= pipelines && !race.Enabled {
+		t.Errorf("%d pipelines took %.0f allocations", pipelines, allocations)
+	}
+}

@@ -76,6 +76,8 @@ func (b *batch) runPrograms(spare int) {
 		n, first := len(r.executions), b.task(i)
 		e := &r.executions[:n+1][n]
 		switch e.Err, e.Source = nil, limiter.SourceOwner; {
+		case b.conn.ctx.Err() != nil: // slow scripts must not delay Close
+			b.fail(first, failureOf(b.conn.ctx.Err()))
 		case !b.build(&e.Program, i, spare):
 			b.fail(first, errTooLarge)
 		case len(first.keys) == 0:

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/testkit/testnode"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 // exec returns the reply to a transaction. Each of commands ends in a semicolon.
@@ -134,5 +136,23 @@ func TestValuesLiveWhileTheyAreUsed(t *testing.T) {
 			p.expect("hget used f; ttl used", "$1; :-1")
 		}
 		p.expect("mget idle long", "*2 nil $x")
+	})
+}
+
+func TestOwnerWithoutARunner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, l, newRunner := testcluster.New(t, testcluster.Options{}), newPipes(), keyspace.NewRunner
+		serve(t, c.Start("server", testcluster.NodeOptions{}).Node, l, Options{})
+		keyspace.NewRunner = nil
+		defer func() { keyspace.NewRunner = newRunner }()
+		c.Start("embedded", testcluster.NodeOptions{})
+		c.Await(patience, "the nodes agree", func() bool { return c.Agree() && c.Connected() })
+		time.Sleep(10 * time.Second) // for the handoff
+		p := l.dial(t)
+		p.expect(numbered("incr n#;", 40)+"ping", strings.Repeat(":1; ", 40)+"+PONG")
+		got := p.do(numbered("set k# x;", 40) + "ping")
+		if stored, refused := strings.Count(got, "+OK"), strings.Count(got, "server/redis"); min(stored, refused) == 0 || stored+refused != 40 {
+			t.Errorf("got %s", got)
+		}
 	})
 }

@@ -70,6 +70,11 @@ func (ts *tasks) assign(p *pending, t task, n int) {
 	ts.list = append(ts.list, t)
 }
 
+// refuse answers p with an error.
+func (ts *tasks) refuse(p *pending, f protocol.Failure) {
+	ts.assign(p, task{done: true, failure: f}, 0)
+}
+
 // keep returns a copy of a reply.
 func (ts *tasks) keep(reply []byte) []byte {
 	if ts.unwritten += len(reply); len(ts.replies)+len(reply) > readSize {
@@ -114,7 +119,10 @@ func (b *batch) reroute(all bool) {
 		if p.route != byCounter {
 			continue
 		}
-		if op := &b.ops[p.index]; all || op.Result.NeedsProgram && op.Err == nil {
+		switch op := &b.ops[p.index]; {
+		case all && b.conn.server.keys.Upgrading(int(p.database), p.key):
+			b.tasks.refuse(p, b.conn.logged(errUpgrading))
+		case all || op.Result.NeedsProgram && op.Err == nil:
 			b.tasks.keys = append(b.tasks.keys, op.Key)
 			b.tasks.assign(p, task{}, 1)
 		}
