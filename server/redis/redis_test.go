@@ -108,12 +108,15 @@ func TestMetricsAndTopKeys(t *testing.T) {
 	c := dial(t, s, nil)
 	c.expect("INCR user:1", ":1\r")
 	c.expect("INCR", "-ERR")
+	c.expect(`EVAL "redis.pcall('XADD') return 1" 1 user:2`, ":1\r")
 	c.expect("INCREX user:1 UBOUND 1", "*2")
 	s.Expect("/metrics",
 		`murmurate_redis_commands_total{command="incr"} 2`, `murmurate_redis_errors_total{command="incr"} 1`, "murmurate_redis_connections 1",
 		`murmurate_decisions_total{policy="redis:counter",result="allowed",source="owner"} 1`,
 		`murmurate_decisions_total{policy="redis:counter",result="denied",source="owner"} 1`)
 	s.Expect("/v1/top?policy=redis:counter", `"key":"user:1","count":2`)
+	s.Expect("/metrics", `murmurate_redis_unsupported_commands_total{command="xadd"} 1`)
+	s.Expect("/v1/top?policy=redis:script", `"key":"user:2","count":1`)
 	s.Expect("/v1/top?policy=redis:throttle", `"keys":[]`)
 	s.Expect("/ui/api/activity", `"listeners":["redis"]`)
 	s.ExpectDocumentedMetrics("redis")
