@@ -200,7 +200,10 @@ func lookup(name string) *command {
 
 // dispatch handles one command. text is the command as it was sent.
 func (b *batch) dispatch(args []string, text string) {
-	c, cmd := b.conn, lookup(args[0])
+	c, cmd := b.conn, b.command
+	if cmd == nil || !protocol.Is(args[0], cmd.name) { // most clients repeat one command
+		cmd = lookup(args[0])
+	}
 	switch {
 	case cmd == nil && (protocol.Is(args[0], "post") || protocol.Is(args[0], "host:")):
 		// A web page can make a browser send commands in the body of a request.

@@ -34,6 +34,10 @@ type Writer struct {
 func (w *Writer) Raw(s string) { w.Buf = append(w.Buf, s...) }
 
 func (w *Writer) header(kind byte, n int64) {
+	if 0 <= n && n <= 9 {
+		w.Buf = append(w.Buf, kind, '0'+byte(n), '\r', '\n')
+		return
+	}
 	w.Buf = append(strconv.AppendInt(append(w.Buf, kind), n, 10), '\r', '\n')
 }
 
