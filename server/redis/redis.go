@@ -39,15 +39,11 @@ type commandCounts struct{ answered, failed atomic.Int64 }
 
 func (s *service) Start(h listeners.Host) {
 	s.tls = h.TLS
-	var singleOwner []int
-	if list := s.cfg.Redis.SingleOwnerDatabases; list != nil {
-		singleOwner = *list
-	}
 	s.server = resp.New(resp.Options{
 		Engine: (*node.Node)(h.Node).Engine(), CheckAll: h.Node.CheckAllInto, Version: murmurate.Version(), Logger: s.log,
 		Tokens: s.cfg.HTTP.AuthTokens, CheckTokens: s.cfg.HTTP.CheckTokens, MaxLife: s.cfg.Redis.MaxLife,
-		SingleOwnerDatabases: singleOwner,
-		Budget:               h.Budget, Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
+		SingleOwnerDatabases: s.cfg.Redis.SingleOwner(), Budget: h.Budget,
+		Hooks: resp.Hooks{Commands: s.count, Request: h.Request},
 	})
 }
 
