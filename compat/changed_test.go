@@ -7,4 +7,8 @@ var changedFacts = map[string]string{
 	`policies.yaml: .cluster.deadline = "50ms"`:  `policies.yaml: .cluster.deadline = "0s"`,
 	`policies2.yaml: .cluster.deadline = "50ms"`: `policies2.yaml: .cluster.deadline = "0s"`,
 	`environment2: .cluster.deadline = "50ms"`:   `environment2: .cluster.deadline = "0s"`,
+
+	// Rate limiting libraries store strings, which 0.2 refused.
+	"RESP2 SET m text #1: -ERR": "RESP2 SET m text #1: +OK",
+	"RESP3 SET m text #1: -ERR": "RESP3 SET m text #1: +OK",
 }
