@@ -52,6 +52,8 @@ func addDefaults(flags map[string]any, prefix string, section reflect.Value) {
 		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		switch path := prefix + name; {
 		case name == "" || isUsed(path):
+		case value.Kind() == reflect.Pointer: // a list that is empty by default
+			flags[path] = ""
 		case value.Kind() == reflect.Struct:
 			addDefaults(flags, path+".", value)
 		default:
