@@ -18,7 +18,6 @@ const (
 	Hash
 	List
 	SortedSet
-	Set
 )
 
 // MaxValueBytes bounds [Value.Data].

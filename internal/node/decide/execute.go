@@ -50,3 +50,9 @@ func (e *Engine) Execute(ctx context.Context, all []Execution) {
 		}
 	}
 }
+
+// ExecuteOnCopy runs a program on this node's copy of the values, without asking their owner.
+func (e *Engine) ExecuteOnCopy(x *Execution) {
+	x.Program.Runner, x.Source = e.options.Runner, limiter.SourceShare
+	x.Err = e.options.Share.Do(new(countercall.Execute(x.Tag, &x.Program)), make([]limiter.Result, 1), false)
+}

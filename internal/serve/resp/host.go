@@ -58,7 +58,7 @@ func (h *host) call(out *protocol.Writer, args []string) protocol.Failure {
 	if !h.resolve(keys, 1) {
 		return errUndeclared
 	}
-	if cmd.flags&scans != 0 {
+	if h.scanned += arithmeticWork(cmd, args); cmd.flags&scans != 0 {
 		h.scanned += len(h.machine.program.Values[h.slots[0]].Data)
 	}
 	return h.machine.invoke(out, cmd, args, h.slots)

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -17,6 +18,8 @@ const (
 	quickWork = 256 << 10
 	// argumentWork is charged for each argument of a command.
 	argumentWork = 256
+	// floatWork is charged for long double arithmetic, which is slow with large exponents.
+	floatWork = 16 << 10
 	// scriptWork is charged for a script, which has a budget of its own.
 	scriptWork = quickWork / 5
 )
@@ -181,7 +184,7 @@ func (m *machine) read(body *bodyReader) (cmd *command, keys []string) {
 
 // estimate returns the work of the current command, without that of its reply.
 func (m *machine) estimate(cmd *command) int {
-	work := len(m.args) * argumentWork
+	work := len(m.args)*argumentWork + arithmeticWork(cmd, m.args)
 	switch {
 	case cmd.flags&scripted != 0:
 		work += scriptWork
@@ -189,6 +192,14 @@ func (m *machine) estimate(cmd *command) int {
 		work += len(m.saved[0].Data)
 	}
 	return work
+}
+
+func arithmeticWork(cmd *command, args []string) int {
+	if strings.HasSuffix(cmd.name, "byfloat") ||
+		cmd.name == "increx" && slices.ContainsFunc(args, func(arg string) bool { return protocol.Is(arg, "byfloat") }) {
+		return floatWork
+	}
+	return 0
 }
 
 // undo restores the keys of the current command.

@@ -31,8 +31,8 @@ type round struct {
 	// ready has the position in batch.pending of each task that can begin a program.
 	ready      []int
 	executions []decide.Execution
-	// firsts has the first task of each execution.
-	firsts []*task
+	// firsts has the position of the first task of each execution.
+	firsts []int
 	// members has the positions of the tasks of the program that is being built.
 	members []int
 }
@@ -83,9 +83,13 @@ func (b *batch) runPrograms(spare int) {
 		case len(first.keys) == 0:
 			s.runHere(&e.Program)
 			b.receive(first, e)
+		case first.local:
+			e.Tag = first.keys[0].Lo
+			b.engine.ExecuteOnCopy(e)
+			b.receive(first, e)
 		default:
 			e.Tag = first.keys[0].Lo
-			r.executions, r.firsts = r.executions[:n+1], append(r.firsts, first)
+			r.executions, r.firsts = r.executions[:n+1], append(r.firsts, i)
 		}
 		if size += len(e.Program.Body); size > roundBytes {
 			break
@@ -93,7 +97,10 @@ func (b *batch) runPrograms(spare int) {
 	}
 	b.engine.Execute(s.ctx, r.executions)
 	for i, first := range r.firsts {
-		b.receive(first, &r.executions[i])
+		if r.executions[i].Source == limiter.SourceShare {
+			b.keepLocal(first)
+		}
+		b.receive(b.task(first), &r.executions[i])
 	}
 	for i := range r.ready {
 		if p := &r.executions[:i+1][i].Program; cap(p.Body)+cap(p.Reply) > readSize {
@@ -101,6 +108,14 @@ func (b *batch) runPrograms(spare int) {
 		}
 	}
 	b.took += b.engine.Stopwatch() - began
+}
+
+// keepLocal keeps the tasks of an unanswered program from being sent again. Its owner may have run
+// more of them than this node has on its copy.
+func (b *batch) keepLocal(first int) {
+	for _, i := range b.members(first) {
+		b.task(i).local = true
+	}
 }
 
 // runHere runs a program that has no keys, and so no owner.
@@ -137,7 +152,7 @@ func (b *batch) members(first int) []int {
 	size, alone := len(b.pending[first].text), t.alone || t.needsRoom || t.needsSource
 	for ; t.next != 0; t = b.task(t.next) {
 		size += len(b.pending[t.next].text)
-		if !b.atomic && (alone || len(r.members) == programTasks || size > programBytes) {
+		if !b.atomic && (alone || t.local != b.task(t.next).local || len(r.members) == programTasks || size > programBytes) {
 			break
 		}
 		r.members = append(r.members, t.next)

@@ -156,3 +156,29 @@ func TestOwnerWithoutARunner(t *testing.T) {
 		}
 	})
 }
+
+// The copy shows the script's own write, so there the reply needs more room than the first attempt has.
+func TestUnansweredScriptIsNotSentAgain(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		const keys = 30
+		l := newPipes()
+		serve(t, c.Node("n1").Node, l, Options{})
+		p := l.dial(t)
+		sha := p.load(`if redis.call("INCR", KEYS[1]) > 1 then return string.rep("x", 200000) end`)
+		c.Slow("n3", 20*time.Millisecond)
+		time.Sleep(5 * time.Second)
+		text, n := pipeline(numbered("evalsha "+sha+" 1 k#;", keys) + "ping")
+		p.write(text)
+		c.CutOneWay([]string{"n3"}, []string{"n1"})
+		time.Sleep(200 * time.Millisecond)
+		c.Kill("n3")
+		if got := strings.Join(p.replies(n), " "); !strings.Contains(got, "xxx") || strings.Contains(got, "-") {
+			t.Fatalf("no script saw its own write, or one failed: %.300s", got)
+		}
+		time.Sleep(time.Second)
+		if got := p.do("mget" + numbered(" k#", keys)); strings.Contains(got, "$2") {
+			t.Errorf("a script was stored twice: %s", got)
+		}
+	})
+}

@@ -22,6 +22,8 @@ type task struct {
 	// nothing: with the sources of its scripts, with all the room for its reply, or without
 	// other tasks.
 	needsSource, needsRoom, alone bool
+	// local is set if the task was in a program that its owner did not answer, and may have run.
+	local bool
 
 	// A task that is done has a reply or a failure.
 	done, denied bool
