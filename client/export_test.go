@@ -1,5 +1,15 @@
 package client
 
+import (
+	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// RefundUnanswered acts as if the client had generated the ID of r, got no answer and denied it.
+func (c *Client) RefundUnanswered(r policy.Request) {
+	c.refundSoon(&exchange{call: wire.Call{Op: wire.Check, Request: r}, err: ErrUncertain})
+}
+
 // AwaitBackground waits for settlements and releases. It must not be used after Policies or
 // while a lease is held.
 func (c *Client) AwaitBackground() { c.background.Wait() }

@@ -1,14 +1,17 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -53,6 +56,34 @@ func TestUnansweredCheckIsRefunded(t *testing.T) {
 				t.Errorf("want %d units and %d slots used: %+v, %v", test.units, test.slots, d.Limits, err)
 			}
 		})
+	}
+}
+
+func TestRefundsBeyondTheLimitAreDroppedAndLogged(t *testing.T) {
+	t.Parallel()
+	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(2000)})
+	stalled, heal := context.WithCancel(t.Context())
+	defer heal()
+	var log testkit.Log
+	c := connect(t, client.Options{Logger: log.Logger()}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		<-stalled.Done()
+		api.ServeHTTP(w, r)
+	})))
+	loseAnswer := func(id int) {
+		r := policy.Request{Policy: "api", Key: "k", Receipt: true, ID: strconv.Itoa(id)}
+		testkit.Value(node.Check(t.Context(), r))
+		c.RefundUnanswered(r)
+	}
+	for id := range 1024 + 1 {
+		loseAnswer(id)
+	}
+	testkit.Eventually(t, "a warning", func() bool { return log.Contains("too many unanswered checks") })
+	heal()
+	c.AwaitBackground()
+	loseAnswer(1025) // there is room again
+	c.AwaitBackground()
+	if got := used(t, node, "api", "k"); got != 1 {
+		t.Errorf("%d estimates stay charged, want 1", got)
 	}
 }
 
