@@ -22,8 +22,8 @@ func parseLimit(text string) (policy.LimitSpec, error) {
 	var parts []string
 	for part := range strings.SplitSeq(text, ",") {
 		// A digit continues a value: "notify_at=80%,100%", or "1,000/min", which Set explains.
-		if len(parts) > 0 && strings.IndexAny(part, "0123456789") == 0 {
-			parts[len(parts)-1] += "," + part
+		if rest := strings.TrimSpace(part); len(parts) > 0 && strings.IndexAny(rest, "0123456789") == 0 {
+			parts[len(parts)-1] += "," + rest
 		} else {
 			parts = append(parts, part)
 		}

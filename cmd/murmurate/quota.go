@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -157,7 +158,7 @@ func (u quotaUse) text(w *strings.Builder) {
 	table(w, rows)
 	for i := range u.Quotas {
 		q := &u.Quotas[i]
-		w.WriteString(excessNote(q.Limit, q.Unit, q.Used, q.Excess))
+		w.WriteString(excessNote(q.Limit, q.Unit, cmp.Or(q.Used, &q.Of), q.Excess))
 	}
 	if u.tierUnknown {
 		w.WriteString(withoutTier(u.Tiers))
