@@ -10,6 +10,7 @@ import (
 // The Python package passes its tests when it is built as a wheel and installed.
 func TestDeployPythonPackage(t *testing.T) {
 	deployment(t)
+	find(t, "openssl")
 	python := filepath.Join(filepath.Dir(find(t, "pytest")), "python3")
 	if exec.CommandContext(t.Context(), python, "-c", "import aiohttp, fastapi, flask, flit_core, pip, urllib3, uvicorn, wsproto").Run() != nil {
 		notInstalled(t, "one of the Python packages in .ci/install")

@@ -13,6 +13,7 @@ TOKENS = hourly(1000, name="tokens", unit="tokens")
 SLOT = {"name": "slots", "algorithm": "concurrency", "count": 1}
 POLICIES = [
     {"name": "api", "key": ["header:X-Api-Key"], "limits": [hourly(100)]},
+    {"name": "tokens", "limits": [TOKENS]},
     {"name": "work", "limits": [TOKENS, {**SLOT, "ttl": "1h"}]},
     {"name": "brief", "limits": [TOKENS, {**SLOT, "ttl": "3s"}]},
     {"name": "paced", "limits": [TOKENS, {"name": "pace", "algorithm": "leaky_bucket", "rate": "1/h", "burst": 5}]},

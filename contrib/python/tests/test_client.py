@@ -3,6 +3,8 @@ import inspect
 import math
 import multiprocessing
 import pickle
+import ssl
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from importlib.metadata import files
@@ -196,6 +198,29 @@ def test_token(connect, tmp_path):
             connect(node, failure_mode="allow").check("api", "k")
 
 
+def test_tls(connect, tmp_path):
+    cert, secret = str(tmp_path / "cert.pem"), str(tmp_path / "key.pem")
+    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node"
+    names = "subjectAltName=IP:127.0.0.1"
+    subprocess.run([*command.split(), "-addext", names, "-keyout", secret, "-out", cert], check=True)
+    anonymous, mutual = ssl.create_default_context(cafile=cert), ssl.create_default_context(cafile=cert)
+    mutual.load_cert_chain(cert, secret)
+    http = {"tls": {"cert": cert, "key": secret, "client_ca": cert}}
+    policies = [{"name": "api", "limits": [{"algorithm": "sliding_log", "rate": "5/h"}]}]
+    with start_node(tmp_path, {"http": http, "policies": policies}) as node:
+        untrusted, misnamed = connect(f"https://{node}"), connect(node.replace("127.0.0.1", "localhost"), tls=mutual)
+        for client in (untrusted, misnamed):
+            with pytest.raises(UnavailableError, match="CERTIFICATE_VERIFY_FAILED") as caught:
+                client.check("api", "k")
+            assert not caught.value.maybe_applied
+        with pytest.raises(MurmurateError):
+            connect(node, tls=anonymous).check("api", "k")
+        with pytest.raises(ValueError, match="not encrypted"):
+            connect(f"http://{node}", tls=mutual)
+        assert connect(f"https://{node}", tls=mutual).check("api", "k").remaining == 4
+        assert connect(node, tls=mutual).check("api", "k").remaining == 3
+
+
 def test_threads(node, key):
     for client in (Client(node, **STRICT), Blocking(AsyncClient(node, **STRICT), asyncio.run)):
         with ThreadPoolExecutor(8) as pool:
@@ -227,6 +252,7 @@ def test_forked_child_has_its_own_connection(connect, proxy, key):
         ("failure_mode", "open"),
         ("token", "a\nb"),
         ("timeout_ms", 5),
+        ("tls", "ca.pem"),
     ],
 )
 def test_bad_option(name, value):

@@ -9,7 +9,7 @@ import pytest
 from frameworks import FastAPISite
 from harness import PATIENCE, STRICT, begin, eventually, finish, send
 
-from murmurate import ASGIMiddleware, Client, MurmurateError, WSGIMiddleware, admission_of
+from murmurate import ASGIMiddleware, Client, MurmurateError, UnavailableError, WSGIMiddleware, admission_of
 
 only_asgi = pytest.mark.parametrize("site", [FastAPISite], indirect=True)
 
@@ -137,6 +137,12 @@ def test_nesting(site, options, usage):
     eventually(lambda: usage("work"), [7, 0])
 
 
+def test_skipped_middleware_keeps_the_outer_decision(site, options):
+    inner = options | {"skip": lambda _: True}
+    site.use(lambda request, _: admission_of(request).decision.policy.encode(), options, inner)
+    assert send(site.address).body == "work"
+
+
 @only_asgi
 def test_caller_leaves_during_its_delay(site, options, usage):
     site.use(lambda *_: b"ok", options | {"policy": "paced"})
@@ -173,6 +179,32 @@ def test_unanswered_check_is_refunded(site, options, proxy, usage):
     proxy.lose["/v1/admit"] = 2
     assert send(site.address).status == 503
     eventually(lambda: usage("work"), [0, 0])
+
+
+def test_refunds_beyond_256_are_dropped_and_logged(site, options, node, usage, caplog):
+    client = site.client(node, timeout=PATIENCE, failure_mode="deny")
+    runtime, seen, healed = client._calls.runtime, set(), threading.Event()
+    forward = runtime.send
+
+    async def lose_first_answers(url, body, *timeouts):
+        if url.endswith("/v1/admit") and body not in seen:
+            seen.add(body)
+            await forward(url, body, *timeouts)
+            raise UnavailableError("lost", True)
+        while not healed.is_set():
+            await runtime.sleep(0.5)
+        return await forward(url, body, *timeouts)
+
+    runtime.send = lose_first_answers
+    site.use(use_seven, options | {"client": client, "policy": "tokens", "charge": None})
+    for requests in (256 + 3, 1):  # the last one finds room again
+        try:
+            assert {send(site.address).status for _ in range(requests)} == {503}
+        finally:
+            healed.set()
+        eventually(lambda: client._calls._refunds, set())
+        assert usage("tokens") == [3]
+    assert caplog.text.count("256 refunds are waiting") == 1
 
 
 def test_misuse(node):

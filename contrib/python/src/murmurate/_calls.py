@@ -18,9 +18,9 @@ from ._transport import Transport, parse_problem
 
 log = logging.getLogger("murmurate")
 
-DEFAULT_ADDRESS = "http://127.0.0.1:7380"
+DEFAULT_ADDRESS = "127.0.0.1:7380"
 _MAX_BATCH = 1000
-_WARNING_INTERVAL = 10.0
+_LOG_INTERVAL = 10.0
 # A waiting caller asks at least this often, since a limit can be raised or reset.
 _MAX_SLEEP = 5.0
 # How long a settlement or release is repeated. A failover takes about a second.
@@ -41,7 +41,7 @@ class ClientOptions(TypedDict, total=False):
     on_error: Callable[[UnavailableError], object] | None
     """Called with each error that the failure mode turns into a decision. Default: log a warning."""
     tls: ssl.SSLContext | None
-    """For https addresses."""
+    """For https addresses. If it is set, HOST:PORT means https."""
 
 
 def with_id(call: JSON) -> JSON:
@@ -67,11 +67,15 @@ class Calls:
             if not (token.isascii() and token.isprintable()):
                 raise ValueError("token: expected printable ASCII characters")
             headers["Authorization"] = f"Bearer {token}"
-        self.runtime = runtime(headers, options.get("tls"))
-        self.transport = Transport(self.runtime, addresses, positive("timeout", options.get("timeout", 2)))
+        tls = options.get("tls")
+        if tls is not None and not hasattr(tls, "wrap_socket"):  # truststore and gevent replace ssl.SSLContext
+            raise TypeError("tls: expected an ssl.SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
+        timeout = positive("timeout", options.get("timeout", 2))
+        self.runtime = runtime(headers, tls)
+        self.transport = Transport(self.runtime, addresses, timeout, secure=tls is not None)
         self._retry_checks = options.get("retry_checks", False)
         self._on_error = options.get("on_error") or self._warn
-        self._warn_at = 0.0
+        self._log_at: dict[str, float] = {}
         self._refunds: set[bytes] = set()
 
     async def post(self, path: str, call: JSON) -> Decision:
@@ -98,9 +102,13 @@ class Calls:
 
     def refund_soon(self, admit: bytes) -> None:
         """Refunds an unanswered call to /v1/admit in the background, unless the failure mode admits its request."""
-        if self._failure_mode != "allow" and len(self._refunds) < _MAX_REFUNDS:
+        if self._failure_mode == "allow":
+            return
+        if len(self._refunds) < _MAX_REFUNDS:
             self._refunds.add(admit)
             self.runtime.spawner()(self._refund(admit))
+        elif self._log_due("refund"):
+            log.error("%d refunds are waiting for a node; further estimates may stay charged", _MAX_REFUNDS)
 
     async def _refund(self, admit: bytes) -> None:
         """Repeats the call to get its receipt and lease, and gives both back."""
@@ -189,9 +197,15 @@ class Calls:
         return Decision(allowed=False, source="fail_closed", policy=policy, retry_after=1, error=error)
 
     def _warn(self, error: UnavailableError) -> None:
-        if time.monotonic() >= self._warn_at:
-            self._warn_at = time.monotonic() + _WARNING_INTERVAL
+        if self._log_due("failure"):
             log.warning("%s; the failure mode is %s", error, self._failure_mode)
+
+    def _log_due(self, topic: str) -> bool:
+        """Limits each topic to one message in an interval, since an outage affects every request."""
+        now = time.monotonic()
+        if due := now >= self._log_at.get(topic, now):
+            self._log_at[topic] = now + _LOG_INTERVAL
+        return due
 
 
 def _repeatable(call: JSON) -> bool:

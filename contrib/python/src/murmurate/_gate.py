@@ -170,7 +170,10 @@ class Gate(Generic[R]):
         }
 
     def _admit(self, request: R, decision: Decision, headers: Headers, sent_at: float = 0) -> Pass:
-        request[KEY] = Admission(self._calls, decision, sent_at, self._settles, request.get(KEY))
+        outer = request.get(KEY)
+        if outer and decision.source == "none":  # show the handler the limits that did apply
+            decision = replace(outer.decision, delay=0, receipt=None, lease=None, expires_in=0)
+        request[KEY] = Admission(self._calls, decision, sent_at, self._settles, outer)
         return Pass(request[KEY], headers)
 
 

@@ -33,11 +33,11 @@ class _Node:
 class Transport:
     """It has no lock that a fork could inherit. A race between threads costs at most an extra probe."""
 
-    def __init__(self, runtime: Runtime, addresses: str | Sequence[str], timeout: float) -> None:
+    def __init__(self, runtime: Runtime, addresses: str | Sequence[str], timeout: float, *, secure: bool) -> None:
         if not addresses:
             raise ValueError("addresses: expected at least one address")
         listed = addresses.split(",") if isinstance(addresses, str) else addresses
-        self._nodes = [_Node(_parse_address(address.strip())) for address in listed]
+        self._nodes = [_Node(_parse_address(address.strip(), secure)) for address in listed]
         self._runtime = runtime
         self._timeout = timeout
         self._turns = itertools.count(random.randrange(len(listed)))
@@ -106,9 +106,13 @@ def _interpret(path: str, status: int, answer: bytes, parse: Callable[[JSON], T]
     raise UnavailableError(str(problem), not str(problem).endswith(_NOT_CHARGED))
 
 
-def _parse_address(address: str) -> str:
+def _parse_address(address: str, secure: bool) -> str:
+    if "://" not in address:
+        address = f"{'https' if secure else 'http'}://{address}"
+    elif secure and address.lower().startswith("http:"):
+        raise ValueError("addresses: an http URL is not encrypted although tls is set; write https")
     with suppress(ValueError):
-        url = urlsplit(address if "://" in address else f"http://{address}")
+        url = urlsplit(address)
         if url.scheme in ("http", "https") and url.hostname and url.port != 0 and not set(address) & set("@?# "):
             return url.geturl().rstrip("/")
     # The address is left out of the message because it may hold a password.
