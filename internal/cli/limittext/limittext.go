@@ -1,4 +1,3 @@
-// Package limittext describes limits in the reports of explain and replay.
 package limittext
 
 import (

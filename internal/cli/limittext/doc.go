@@ -1,0 +1,2 @@
+// Package limittext describes limits in the reports of explain and replay.
+package limittext

@@ -1,0 +1,2 @@
+// Package testnode starts a single node for a test. Package testcluster starts several.
+package testnode
