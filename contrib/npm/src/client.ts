@@ -36,6 +36,8 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1; // of setTimeout
 const REPEAT_FOR_MS = 30_000;
 /** The most refunds that run in the background. */
 const MAX_REFUNDS = 1024;
+/** The shortest time between two messages about dropped refunds. */
+const DROP_LOG_INTERVAL_MS = 10_000;
 
 const ACQUIRE: Route<Decision> = { path: '/v1/acquire', idempotent: true, isResult: isDecision };
 const RENEW: Route<Decision> = { path: '/v1/renew', idempotent: true, isResult: isDecision };
@@ -70,6 +72,7 @@ export class Client {
   private readonly inFlight = new Set<Promise<unknown>>();
   private readonly background = new Set<Promise<unknown>>();
   private refunds = 0;
+  private logDropAt = 0;
   private closed = false;
 
   constructor(options: ClientOptions = {}) {
@@ -232,7 +235,12 @@ export class Client {
 
   /** Repeats the unanswered call of a refused request to get its receipt and lease, and gives both back. */
   private async refund(call: unknown): Promise<void> {
-    if (this.refunds >= MAX_REFUNDS) return;
+    if (this.refunds >= MAX_REFUNDS) {
+      if (performance.now() < this.logDropAt) return;
+      this.logDropAt = performance.now() + DROP_LOG_INTERVAL_MS;
+      console.error(`murmurate: ${MAX_REFUNDS} refunds are waiting for a node; further estimates may stay charged`);
+      return;
+    }
     this.refunds++;
     await this.deliver('a refund', async () => {
       const answer = await this.post({ ...ADMIT, idempotent: true }, call);

@@ -219,7 +219,9 @@ describe('middleware', { concurrency: 4 }, () => {
   test('charges once if an answer is lost, and repeats a settlement until close', async (t) => {
     const failures = { '/v1/admit': 1, '/v1/release': 2, '/v1/settle': 3 };
     const lossy = await proxy(t, node, (response, status, body) =>
-      failures[response.req.url]-- > 0 ? response.destroy() : response.writeHead(status).end(body),
+      response.req.method === 'POST' && failures[response.req.url]-- > 0
+        ? response.destroy()
+        : response.writeHead(status).end(body),
     );
     const [options, reaches] = metered(t, 'work', connect(t, [lossy, lossy]));
     await fetchHandler((request) => (report(request, 7), new Response()), options)(new Request('http://127.0.0.1/'));
