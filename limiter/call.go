@@ -34,7 +34,8 @@ const (
 	Hold
 	// Confirm charges the units of a hold without checking the limits again. Its results
 	// are allowed and have no Delay, which the Hold has already reported. It charges even
-	// if the hold is unknown or has expired, so a counter may exceed its limit.
+	// if the hold is unknown or has expired, so a counter may exceed its limit; but see
+	// [Call.Recheck].
 	Confirm
 	// Cancel releases the units of a hold and then acts like Peek.
 	Cancel
@@ -153,6 +154,9 @@ type Call struct {
 	// Quiet is set if nobody will read [Result.Crossed], so thresholds are left for a later call
 	// to report. It is not sent to peers; any Purpose but ForCheck implies it.
 	Quiet bool
+	// Recheck makes a Confirm or Occupy check the limits again if its hold is unknown or has
+	// expired. A denial charges nothing and starts no cooldown. It is not sent to peers.
+	Recheck bool
 	// Purpose marks the calls that a cluster makes for itself. A Table treats them
 	// like any other, except as [ForReconcile] describes.
 	Purpose Purpose

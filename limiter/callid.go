@@ -73,7 +73,7 @@ func (s *shard) runFirstAttempt(now Instant, partition uint, until int64, call *
 	if err := s.run(now, partition, until, call, results, useSketch); err != nil {
 		return err
 	}
-	if confirms || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
+	if confirms && !call.Recheck || !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
 		record.recordDelay(results)
 		s.putID(record)
 	}

@@ -112,6 +112,15 @@ func newHold(now Instant, call *Call) hold {
 	return h
 }
 
+// lostHold reports whether call is the first confirmation of units that no hold reserves.
+func (s *shard) lostHold(now Instant, call *Call) bool {
+	if call.Op != Confirm && call.Op != Occupy || holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0 {
+		return false
+	}
+	repeated := s.holds != nil && s.holds.hasEnded(call.Hold) || s.leaseSlotCount(now, call) > 0
+	return !repeated && slices.ContainsFunc(call.Charges, func(c Charge) bool { return c.Cost > 0 })
+}
+
 // confirm ends the call's hold and charges its costs, even if they exceed the limits. If
 // the hold has already ended, it only peeks.
 func (s *shard) confirm(now Instant, call *Call, results []Result) error {

@@ -223,6 +223,9 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 	if now.Wall >= until && len(s.preview(nil, now, call, results)) > 0 {
 		return ErrNotReserved
 	}
+	if call.Recheck && s.lostHold(now, call) && !s.peek(now, call, results) {
+		return nil
+	}
 	switch call.Op {
 	case Take:
 		var err error

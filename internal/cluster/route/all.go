@@ -39,7 +39,8 @@ const (
 // Each subject is charged at most once, and none is charged if a hold is denied. If the last
 // Take or a confirmation gets no answer, instead is called with a Take. If it denies, the
 // charges of the other calls are refunded in the background, provided that the router has a
-// Share. Ask.Taken marks the calls that may occupy slots, which the caller should release.
+// Share. So are they if a hold on this node has expired and its limits have no room left.
+// Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
 		return
@@ -130,7 +131,7 @@ func (t *transaction) holdAndTake(order []*Ask) {
 	}
 }
 
-// undo refunds the charges of a request that was denied because a confirmation failed.
+// undo refunds the charges of a request that was denied at a confirmation.
 func (t *transaction) undo(asks []*Ask) {
 	for _, a := range asks {
 		if t.router.share != nil && a.Results[0].Source <= limiter.SourceShare {
@@ -184,6 +185,9 @@ func (t *transaction) pause(took time.Duration, deadline time.Time) bool {
 
 // confirm turns the holds into charges or occupied slots. It ignores cancellation of the
 // context, because the last call is already charged.
+//
+// A call to this node is decided however late it is. After a stall its hold may have expired and
+// other requests may have taken the units, so the confirmation can be denied.
 func (t *transaction) confirm(held []*Ask) {
 	op := limiter.Confirm
 	if t.op == limiter.Acquire {
@@ -195,10 +199,14 @@ func (t *transaction) confirm(held []*Ask) {
 	owners, modes := splitByDecider(held)
 	t.fallBack(op, modes...)
 	heldDelays := delays(owners)
+	for _, a := range owners {
+		a.Call.Recheck = true
+	}
 	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op)
 	t.fallBack(t.op, failed...) // the owner may or may not have charged these
 	for i, a := range owners {
-		if a.Err == nil {
+		a.Call.Recheck = false
+		if a.Err == nil && a.Admitted() {
 			for j := range a.Results {
 				a.Results[j].Delay = heldDelays[i][j]
 			}
