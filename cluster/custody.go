@@ -77,7 +77,8 @@ func NewCustody(o CustodyOptions) *Custody {
 }
 
 // Timeout is how long a session may be silent before calls should stop waiting for it. It
-// depends on the deadline and the size of the cluster, and suits transport.ClientOptions.Timeout.
+// depends on the deadline, the size of the cluster and its round trips, and suits
+// transport.ClientOptions.Timeout.
 func (c *Custody) Timeout() time.Duration { return c.impl().Timeout() }
 
 // Remains declares that the table has counters of these partitions from the node's last run.

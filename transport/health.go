@@ -105,10 +105,12 @@ func (h *health) age(now time.Duration) time.Duration {
 	return 0
 }
 
-// wasStalled reports whether this process has sent nothing, not even a ping, for downAfter. It
+// wasStalled reports whether this process has sent nothing, not even a ping, for too long:
+// half of a long timeout, so that a stall is noticed before it has used up the patience. It
 // is always false unless ClientOptions.Patience is set.
 func (h *health) wasStalled(now time.Duration) bool {
-	return h.patience > 0 && now-h.lastSent >= h.downAfter()
+	timeout := h.downAfter()
+	return h.patience > 0 && now-h.lastSent >= max(min(timeout, downAfter), timeout/2)
 }
 
 // silentFor is like age, but excludes the time up to the end of this process's last stall.

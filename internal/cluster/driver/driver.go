@@ -133,7 +133,8 @@ func (d *Driver) Remains(partitions []int) {
 }
 
 // Timeout returns how long a session may be silent before it is down, and calls look for a
-// member that replaces its peer. Unlike the lease it does not grow with the round trip.
+// member that replaces its peer. It grows with the lease, because heartbeats slow down with that,
+// but only as far as calls would wait for a silent peer anyway.
 func (d *Driver) Timeout() time.Duration { return time.Duration(d.timeout.Load()) }
 
 // Follow applies a new membership view. A node with no known peers and no stored state owns all
@@ -317,6 +318,7 @@ func (d *Driver) reconfigured(r *routing) {
 		}
 	}
 	d.forgetPeers(r)
+	d.noteTimeout()
 	base.Signal(d.chores)
 }
 
@@ -325,7 +327,12 @@ func (d *Driver) noteTimeout() {
 	if v := d.view.Load(); v != nil {
 		owners += len(v.Sessions)
 	}
-	d.timeout.Store(int64(d.timing.Lease(owners)))
+	timeout := d.timing.Lease(owners)
+	if r := d.published.Load(); r != nil {
+		patience := time.Duration(d.turbulence.wait.Load())
+		timeout = max(timeout, min(r.Config(ownership.Primary).Lease, patience))
+	}
+	d.timeout.Store(int64(timeout))
 }
 
 // pollInterval spaces the attempts to greet a peer, to start a cluster, and to find the
