@@ -26,6 +26,9 @@ type Counters struct {
 	// troubleLog limits the log lines about disk failures.
 	troubleLog logsample.Sampler[struct{}]
 
+	// groups is read-locked by each open group, and locked before mu to start a commit.
+	groups sync.RWMutex
+
 	mu      sync.Mutex
 	marks   marks
 	refunds map[limiter.CounterID]refund // refunds that are not written yet
@@ -99,6 +102,13 @@ func (c *Counters) Keep(id limiter.CounterID, w limiter.Window, count int64) (ke
 	}
 	return c.next.waitFunc
 }
+
+// BeginGroup makes the changes until [Counters.EndGroup] part of one commit, so that a crash keeps
+// all of them or none. Meanwhile the caller must not wait for a write or begin another group.
+func (c *Counters) BeginGroup() { c.groups.RLock() }
+
+// EndGroup lets the changes since [Counters.BeginGroup] be written.
+func (c *Counters) EndGroup() { c.groups.RUnlock() }
 
 // recordUsage records a counter's usage. It schedules the next chunk if the stored mark covers
 // the usage with less than half a chunk to spare.

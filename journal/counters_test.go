@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -367,4 +368,21 @@ func TestRefundOfAMovedCounter(t *testing.T) {
 		t.Errorf("%d are on disk, want 300", disk.mark)
 	}
 	closed(t, j)
+}
+
+func TestGroupIsOneCommit(t *testing.T) {
+	t.Parallel()
+	j, c := openCounters(t, t.TempDir())
+	defer closeCounters(t, j, c)
+	var kept func(time.Duration) error
+	c.BeginGroup()
+	for i := range uint64(1000) {
+		kept = c.Keep(idOf(i), limiter.Window{Used: 1, End: far}, 0)
+		runtime.Gosched()
+	}
+	c.EndGroup()
+	mustKeep(t, kept)
+	if got := c.Stats(); got != (Stats{Syncs: 1, Records: 1000}) {
+		t.Errorf("got %+v, want one commit of 1000 records", got)
+	}
 }

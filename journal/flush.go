@@ -78,9 +78,14 @@ func (c *Counters) writeNext() {
 
 // startBatch marks the next batch as being written, and returns it with its records.
 func (c *Counters) startBatch() (*batch, []counter) {
+	c.groups.Lock()
+	defer c.groups.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.next
+	if len(b.counters) > 0 {
+		c.scheduleRetries() // b may lower a count whose call record a failed commit was to delete
+	}
 	c.writing, c.next = b, newBatch(b.journal)
 	records := make([]counter, 0, len(b.counters))
 	for _, id := range b.counters {
@@ -123,6 +128,11 @@ func (c *Counters) finishBatch(b *batch, records int) {
 func (c *Counters) retryStale() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.scheduleRetries()
+}
+
+// scheduleRetries is retryStale for a caller that holds mu.
+func (c *Counters) scheduleRetries() {
 	for id := range c.retries {
 		if m := c.marks.get(id); m != nil && m.stale && m.pending == noTarget {
 			c.lower(id, m, m.counted)

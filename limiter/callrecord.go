@@ -1,5 +1,7 @@
 package limiter
 
+import "time"
+
 // A call record encodes a call's ID or receipt as a CounterID and a Window, so that the
 // code that stores and replicates durable counters can handle it too. It has the Subject.Lo
 // of its call, and thus the same partition. It never has a slot in a table.
@@ -76,7 +78,7 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	switch known := s.findID(now, call); {
 	case known == nil && call.Op == Refund && call.ID != (CallID{}):
 		add(call.idRecordID(), 0, 0)
-	case known != nil && len(s.ids.records) < maxShardIDs && s.budget.ids.used.Load() < s.budget.ids.limit:
+	case known != nil && s.hasRoomForIDs():
 		records = append(records, WindowCount{ID: call.idRecordID(), Window: known.window(now)})
 	}
 	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
@@ -100,6 +102,36 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 		}
 	}
 	return records
+}
+
+// PreviewRecords returns the records that [Table.CallRecords] will add once call is charged, or
+// its hold is confirmed. needs is the result of [Table.Preview]. A caller that stores them
+// with the reservations must hide them from [Table.Recall] until then.
+func (t *Table) PreviewRecords(now Instant, call *Call, needs []Reservation) (records []WindowCount) {
+	if call.Op == Settle {
+		return []WindowCount{{ID: call.receiptRecordID(recordOfSettlement, 0), Window: Window{Used: 1, End: now.Wall + settledRetention}}}
+	}
+	s := t.shardOf(call.Subject)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if call.ID != (CallID{}) && s.hasRoomForIDs() {
+		id := newIDRecord(now, call)
+		records = append(records, WindowCount{ID: call.idRecordID(), Window: id.window(now)})
+	}
+	if call.Receipt == (ReceiptID{}) {
+		return records
+	}
+	for _, need := range needs {
+		id, end := call.receiptRecordID(recordOfCharge, call.Charges[need.Charge].Tag), need.Window.End
+		end = min(end, now.Wall+refundableFor(time.Duration(end-now.Wall)))
+		records = append(records, WindowCount{ID: id, Window: Window{Used: need.Units, End: end}})
+	}
+	return records
+}
+
+// hasRoomForIDs reports whether the shard and the table are below their bounds on IDs.
+func (s *shard) hasRoomForIDs() bool {
+	return (s.ids == nil || len(s.ids.records) < maxShardIDs) && s.budget.ids.used.Load() < s.budget.ids.limit
 }
 
 // Recall puts the call records that call needs back into a table that may have lost them. stored

@@ -33,13 +33,18 @@ func (o *Owner) keepsRecordsOf(call *limiter.Call) bool {
 }
 
 // recall gives the table what only the journal remembers of call, as after a crash.
-func (o *Owner) recall(now limiter.Instant, call *limiter.Call) {
-	if o.keepsRecordsOf(call) {
-		o.table.Recall(now, call, o.journal.(readableJournal).Counted)
+func (m markWriter) recall(now limiter.Instant, call *limiter.Call) {
+	if o := m.owner; o.keepsRecordsOf(call) {
+		o.table.Recall(now, call, func(id limiter.CounterID) limiter.Window {
+			if m.ledger.isTentative(id) {
+				return limiter.Window{}
+			}
+			return storedRecord(o.journal, id)
+		})
 	}
 }
 
-// storeRecords writes the records of a decided call.
+// storeRecords writes the records of a decided call. Those that were tentative are on disk already.
 func (m markWriter) storeRecords(call *limiter.Call) base.Kept {
 	o := m.owner
 	if !o.keepsRecordsOf(call) {
@@ -48,8 +53,11 @@ func (m markWriter) storeRecords(call *limiter.Call) base.Kept {
 	var writes []base.Kept
 	now := o.clock.Now()
 	for _, r := range o.table.CallRecords(now, call) {
+		delete(m.ledger.tentative, r.ID)
 		switch old := storedRecord(o.journal, r.ID); {
 		case r.Used == 0 && old.Used == 0:
+		case r.Used == 0 && call.Op == limiter.Settle:
+			m.lower(r.ID, r.Window, 0) // no wait: the settlement's record overrides that of the charge
 		case r.Used == 0:
 			writes = append(writes, m.lower(r.ID, r.Window, 0))
 		case r.Used == old.Used && old.End > now.Wall:

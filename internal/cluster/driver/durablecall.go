@@ -29,6 +29,8 @@ type durableCall struct {
 	results []limiter.Result
 
 	reserved []reservation
+	// tentative are the call records that were stored with the reservations.
+	tentative []limiter.CounterID
 	// inLedger is set while the reservations are in the ledger's accounts.
 	inLedger bool
 	// term is the partition's term when the reservations were made. A new term invalidates them.
@@ -158,6 +160,9 @@ func (c *durableCall) wait(deadline time.Time) (stored base.Kept, err error) {
 // earlier calls are waiting. After an error the call has no reservations.
 func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err error) {
 	o := c.owner
+	if o.keepsRecordsOf(c.call) && c.beginGroup() {
+		defer c.endGroup()
+	}
 	for {
 		now := o.clock.Now()
 		var decision ownership.Decision
@@ -166,7 +171,7 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 			return nil, false, err
 		}
 		o.resume(now, c.call)
-		o.recall(now, c.call)
+		c.recall(now, c.call)
 		if c.term != decision.Write.Term || now.Wall >= c.until() {
 			c.release()
 			if c.term = decision.Write.Term; !c.reserve(now, queued) {
@@ -176,10 +181,13 @@ func (c *durableCall) step(queued bool) (stored base.Kept, decided bool, err err
 		}
 		err = o.table.DoReserved(now, c.until(), c.call, c.results)
 		markActing(&decision, c.results)
+		if err == nil {
+			stored = c.storeRecords(c.call) // first, or afterDecision would withdraw them
+		}
 		c.afterDecision(err == nil && !slices.ContainsFunc(c.results, base.Denied))
 		switch {
 		case err == nil:
-			return joinWrites(c.storeRecords(c.call), c.lowerMarks(now)), true, nil
+			return joinWrites(stored, c.lowerMarks(now)), true, nil
 		case errors.Is(err, limiter.ErrElsewhere):
 			return nil, false, o.handedOffError()
 		case !errors.Is(err, limiter.ErrNotReserved):
@@ -204,7 +212,8 @@ func (c *durableCall) until() int64 {
 func (c *durableCall) reserve(now limiter.Instant, queued bool) (covered bool) {
 	c.writes = nil
 	needs := c.owner.table.Preview(now, c.call, c.results)
-	if queued && slices.ContainsFunc(needs, c.blockedByReservations) {
+	records := c.previewRecords(now, needs)
+	if queued && (slices.ContainsFunc(needs, c.blockedByReservations) || c.repeatsUndecided(records)) {
 		return false
 	}
 	simple := c.call.Op == limiter.Take
@@ -218,6 +227,9 @@ func (c *durableCall) reserve(now limiter.Instant, queued bool) (covered bool) {
 		r.mark.Used += a.reserved + r.units
 		c.reserved, c.writes = append(c.reserved, r), c.raise(c.writes, r.id, r.mark, r.count)
 		simple = simple && need.Window.Used > 0 && a.reserved == 0
+	}
+	if len(c.writes) > 0 { // otherwise the call is decided within this group
+		c.storeTentative(now, records)
 	}
 	if !simple {
 		c.addToLedger()
@@ -261,8 +273,14 @@ func (c *durableCall) afterDecision(admitted bool) {
 }
 
 // release ends the call's reservations, and lowers the marks by the units that were not charged. It
-// does not wait for those writes.
+// withdraws the records that are still tentative, and does not wait for any of those writes.
 func (c *durableCall) release() {
+	if len(c.tentative) > 0 && c.beginGroup() {
+		defer c.endGroup()
+	}
+	for _, id := range c.tentative {
+		c.withdraw(id)
+	}
 	if len(c.reserved) > 0 {
 		c.addToLedger()
 	}
@@ -280,7 +298,7 @@ func (c *durableCall) release() {
 		}
 		c.ledger.set(r.id, a)
 	}
-	c.reserved, c.inLedger = c.reserved[:0], false
+	c.reserved, c.tentative, c.inLedger = c.reserved[:0], nil, false
 }
 
 // lowerMarks tells the disks what a reset, a settlement or a refund took off the counters.
@@ -315,8 +333,8 @@ func (c *durableCall) lowerMarks(now limiter.Instant) base.Kept {
 // openHold keeps the reservations until the hold ends or lapses.
 func (c *durableCall) openHold() {
 	l, key := c.ledger, holdKey{c.call.Subject, c.call.Hold}
-	hold := &durableCall{markWriter: c.markWriter, reserved: slices.Clone(c.reserved), inLedger: true, term: c.term}
-	l.holds[key], c.reserved, c.inLedger = hold, c.reserved[:0], false
+	hold := &durableCall{markWriter: c.markWriter, reserved: slices.Clone(c.reserved), tentative: c.tentative, inLedger: true, term: c.term}
+	l.holds[key], c.reserved, c.tentative, c.inLedger = hold, c.reserved[:0], nil, false
 	hold.lapse = time.AfterFunc(c.call.Lapse, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -337,6 +355,7 @@ func (c *durableCall) endHold() {
 		hold.lapse.Stop()
 		delete(c.ledger.holds, key)
 		c.reserved, c.inLedger, c.term, hold.reserved = hold.reserved, true, hold.term, nil
+		c.tentative, hold.tentative = hold.tentative, nil
 	}
 }
 

@@ -3,7 +3,6 @@ package driver
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -42,23 +41,24 @@ func (d *Driver) awaitsSnapshot(s *stream, partition int) bool {
 	})
 }
 
-// storeEarly stores a mark although this node has no copy of its term. It reports false if it cannot.
-func (d *Driver) storeEarly(it *requestItem) (stored base.Kept, ok bool) {
+// acceptEarly is acceptMark for a node that has no copy of the mark's term. It returns nil if the
+// node cannot store the mark.
+func (d *Driver) acceptEarly(it *requestItem) *markChange {
 	p, m, t := it.Partition, it.Mark, d.scopes[ownership.Primary]
 	h := &t.partitions[p]
 	switch {
 	case m == nil || m.Lower || it.Scope != ownership.Primary || d.o.Journal == nil || h.copy.Role == ownership.Owner:
-		return nil, false
+		return nil
 	case h.copy.Role == ownership.Replica:
 		h.markTerm = max(h.markTerm, it.Term)
-		return d.storeMark(p, m), true
+		return d.acceptMark(p, m)
 	case h.stray == nil:
 		d.post(ownership.Strayed{Partition: p, Term: it.Term})
 		d.run()
 	}
 	d.catchUp(p)
 	if h.stray == nil {
-		return nil, false
+		return nil
 	}
 	t.spare(&t.strays)
 	h.hasStray = true
@@ -69,5 +69,5 @@ func (d *Driver) storeEarly(it *requestItem) (stored base.Kept, ok bool) {
 	if old := h.early.marks[m.ID]; !m.ID.IsCallRecord() && (m.End > old.End || m.End == old.End && m.Used > old.Used) {
 		h.early.marks[m.ID] = m.Window
 	}
-	return d.o.Journal.Keep(m.ID, m.Window, 0), true
+	return m
 }

@@ -23,6 +23,11 @@ type ledger struct {
 	last map[limiter.Subject]*durableCall
 	// advances are, for each partition, the marks that its replicas were sent ahead of need.
 	advances [ring.Partitions/ledgerStripes + 1]map[limiter.CounterID]advance
+	// tentative are the call records in the journal whose calls have not been charged yet.
+	tentative map[limiter.CounterID]struct{}
+	// grouping is set while a group is open, and group has its changes for the replicas.
+	grouping bool
+	group    []*confirmation
 	// scratch is a reusable buffer for a call's reservations. A call that must wait copies them.
 	scratch []reservation
 }
@@ -38,6 +43,7 @@ func (ls *ledgers) lock(p int) *ledger {
 	if l.accounts == nil {
 		l.accounts = make(map[limiter.CounterID]account)
 		l.holds = make(map[holdKey]*durableCall)
+		l.tentative = make(map[limiter.CounterID]struct{})
 		l.last = make(map[limiter.Subject]*durableCall)
 	}
 	return l

@@ -3,7 +3,6 @@ package driver
 import (
 	"maps"
 
-	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -11,21 +10,17 @@ import (
 // lone reports whether the node is the only member.
 func (d *Driver) lone() bool { return d.authority().Config(ownership.Primary).Lone() }
 
-// storeMark applies an owner's change of a mark at a replica.
-func (d *Driver) storeMark(p int, m *markChange) base.Kept {
+// acceptMark applies an owner's change of a mark at a replica, and returns the change for its journal.
+func (d *Driver) acceptMark(p int, m *markChange) *markChange {
 	d.catchUp(p)
 	h := &d.scopes[ownership.Primary].partitions[p]
 	if old := h.marks[m.ID]; !m.ID.IsCallRecord() && (m.Lower || old.End != m.End || old.Used < m.Used) {
 		h.setMark(m.mark)
 	}
-	switch j := d.o.Journal; {
-	case j == nil:
-		return nil
-	case m.Lower && h.stray == nil:
-		return j.Lower(m.ID, m.window, 0)
-	default:
-		return j.Keep(m.ID, m.Window, 0)
+	if h.stray != nil && !m.ID.IsCallRecord() {
+		return &markChange{mark: m.mark} // the stray may need the higher count
 	}
+	return m
 }
 
 func (m mark) window() limiter.Window { return m.Window }
@@ -73,6 +68,9 @@ func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []ma
 
 // persist brings the journal up to date with an operation on the primary tables.
 func (d *Driver) persist(op ownership.Op, counters *payload, transferred bool) {
+	if op.Kind == ownership.OpInstall {
+		d.dropStaleRecords(op, counters)
+	}
 	if counters != nil {
 		d.adopt(op, counters)
 	}

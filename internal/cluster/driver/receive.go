@@ -56,7 +56,7 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 		d.tellPeers()
 		d.probeSoon()
 	}
-	var waiting []storing
+	var replies []storing
 	for it, ok := range decodeItems(items) {
 		if piece, is := it.(*pieceItem); is && ok {
 			it, ok = in.join(piece)
@@ -67,19 +67,18 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 		}
 		switch it := it.(type) {
 		case *messageItem:
-			it.From = from
+			d.storeAndConfirm(from, replies) // the message may read or trim the journal
+			it.From, replies = from, nil
 			d.receiveMessage(in, it)
 		case *changesItem:
 			d.receiveChanges(from, it)
 		case *requestItem:
-			d.receiveRequest(from, it, &waiting)
+			replies = append(replies, d.receiveRequest(from, it))
 		case *confirmItem:
 			d.receiveConfirm(from, it)
 		}
 	}
-	if waiting != nil {
-		d.running.Go(func() { d.confirmStored(from, waiting) })
-	}
+	d.storeAndConfirm(from, replies)
 }
 
 func (d *Driver) receiveMessage(in *inbox, it *messageItem) {

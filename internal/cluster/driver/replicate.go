@@ -28,10 +28,11 @@ func (d *Driver) closePartition(scope ownership.Scope, p int) {
 		return
 	}
 	d.ledgers.with(p, func() {
-		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
 		if scope == ownership.Primary {
+			d.withdrawTentative(p)
 			*d.ledgers.of(p).advancesOf(p) = nil
 		}
+		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
 	})
 }
 
@@ -107,6 +108,9 @@ type confirmation struct {
 	// needsCopy is set if the replicas must have the whole partition. Otherwise one that waits
 	// for its snapshot only stores a raised mark.
 	needsCopy bool
+	// tentative is set if the mark is a tentative call record. A replica without a copy does not get
+	// it, because it would miss the withdrawal.
+	tentative bool
 	// missing counts the replies that are still needed.
 	missing int
 	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
@@ -199,7 +203,7 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 	}
 	if request.Early = !c.needsCopy && d.awaitsSnapshot(s, request.Partition); !request.Early {
 		d.expedite(s, request.Scope, request.Partition)
-	} else if request.Mark == nil || request.Mark.Lower {
+	} else if request.Mark == nil || request.Mark.Lower || c.tentative {
 		c.answer(true) // the snapshot will have it
 		return
 	}
@@ -207,33 +211,45 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 	d.enqueue(s, request)
 }
 
-// storing is a reply that waits for this node's disk.
+// storing is a reply that may have to wait for this node's disk.
 type storing struct {
 	confirmItem
-	stored base.Kept
+	change *markChange // what to write first, or nil
+	stored base.Kept   // set by writeMarks
 }
 
-// receiveRequest answers a request, or adds it to waiting.
-func (d *Driver) receiveRequest(from ownership.Process, it *requestItem, waiting *[]storing) {
+// receiveRequest applies a request in memory, and returns its reply.
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) storing {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
 	r := storing{confirmItem: confirmItem{it.Number, reply}}
 	switch s := d.streams[from.ID]; {
 	case reply == ownership.Behind && it.Early:
-		var ok bool
-		if r.stored, ok = d.storeEarly(it); ok {
+		if r.change = d.acceptEarly(it); r.change != nil {
 			r.Reply = ownership.Confirm
 		}
 	case reply == ownership.Behind && s != nil:
 		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
 	case !apply || it.Mark == nil || it.Scope != ownership.Primary:
 	case it.Term >= d.scopes[ownership.Primary].partitions[it.Partition].markTerm: // or it could undo the next owner's
-		r.stored = d.storeMark(it.Partition, it.Mark)
+		r.change = d.acceptMark(it.Partition, it.Mark)
 	}
-	if r.stored != nil {
-		*waiting = append(*waiting, r)
-	} else if s := d.streamTo(from); s != nil {
-		d.enqueue(s, new(r.confirmItem))
+	return r
+}
+
+// storeAndConfirm writes the marks of replies, and sends each reply once its mark is on disk.
+func (d *Driver) storeAndConfirm(to ownership.Process, replies []storing) {
+	d.writeMarks(replies)
+	waiting := replies[:0]
+	for _, r := range replies {
+		if r.stored != nil {
+			waiting = append(waiting, r)
+		} else if s := d.streamTo(to); s != nil {
+			d.enqueue(s, new(r.confirmItem))
+		}
+	}
+	if len(waiting) > 0 {
+		d.running.Go(func() { d.confirmStored(to, waiting) })
 	}
 }
 
@@ -283,7 +299,7 @@ func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
 	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
 		c.answer(true) // a handoff or a Drop waits until the other replicas are in sync
 	default:
-		if request.Mark != nil && request.Mark.Lower {
+		if request.Mark != nil && (request.Mark.Lower || c.tentative) {
 			request.Mark = nil // it could undo a later one
 		}
 		c.needsCopy = true

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -128,7 +129,13 @@ func (m markWriter) send(change markChange) *confirmation {
 	c := newConfirmation(w)
 	c.mark, c.request.Mark = change, &c.mark
 	c.needsCopy = m.forReset
-	d.outbox.add(c)
+	if l := m.ledger; l.grouping {
+		c.tentative = l.isTentative(change.ID)
+		c.request.joined = len(l.group) > 0
+		l.group = append(l.group, c)
+	} else {
+		d.outbox.add(c)
+	}
 	return c
 }
 
@@ -140,10 +147,10 @@ type outbox struct {
 	due   chan struct{} // has room for one signal to the sender
 }
 
-func (b *outbox) add(c *confirmation) {
+func (b *outbox) add(changes ...*confirmation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.queue = append(b.queue, c); len(b.queue) == 1 {
+	if b.queue = append(b.queue, changes...); len(b.queue) == len(changes) {
 		base.Signal(b.due)
 	}
 }
@@ -153,6 +160,18 @@ func (b *outbox) take() (queue []*confirmation) {
 	defer b.mu.Unlock()
 	queue, b.queue = b.queue, nil
 	return queue
+}
+
+// deletedRecords returns the queued deletions of a partition's call records.
+func (b *outbox) deletedRecords(p int) (deletions []markChange) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, c := range b.queue {
+		if c.request.Partition == p && c.mark.Lower && c.mark.ID.IsCallRecord() {
+			deletions = append(deletions, c.mark)
+		}
+	}
+	return deletions
 }
 
 // markSender sends the queued marks whenever the outbox has any, until Close.
@@ -170,14 +189,15 @@ func (d *Driver) markSender() {
 
 // sendMarks puts the outbox on the streams.
 func (d *Driver) sendMarks() {
-	for _, c := range d.outbox.take() {
+	queue := d.outbox.take()
+	if slices.ContainsFunc(queue, func(c *confirmation) bool { return c.mark.Lower }) {
+		d.flush(ownership.Primary) // the replicas' copies must have the reset or refund too
+	}
+	for _, c := range queue {
 		w, replicas, owns := d.authority().Header(ownership.Primary, c.request.Partition, ownership.Durable)
 		if !owns || w.Term != c.request.Term || len(replicas) == 0 {
 			c.finish(nil) // the next owner stores the counts that it is handed
 			continue
-		}
-		if c.mark.Lower {
-			d.flush(ownership.Primary) // their copies must have the reset or refund too
 		}
 		c.request.Write = w
 		d.askAll(replicas, c)

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// parcelBytes is where a parcel of a stream is closed.
+	// parcelBytes is where a parcel of a stream is closed, unless that would split a group of marks.
 	parcelBytes = 32 << 10
 	// window bounds the parcels that are sent and not acknowledged, and windowBytes their
 	// size. A heartbeat or a handoff can wait behind that much.
@@ -93,7 +93,11 @@ func (s *stream) abandon() {
 
 // enqueue appends an item to a stream. One that is larger than the window goes in pieces.
 func (d *Driver) enqueue(s *stream, it item) {
-	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= parcelBytes {
+	full := parcelBytes
+	if request, is := it.(*requestItem); is && request.joined {
+		full = windowBytes
+	}
+	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= full {
 		s.queue = append(s.queue, &parcel{number: s.next, queued: d.now()})
 		s.next++
 	}

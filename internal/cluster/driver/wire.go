@@ -244,6 +244,9 @@ type requestItem struct {
 	Mark *markChange
 	// Early says that the partition's snapshot has yet to be sent, and that Mark suffices.
 	Early bool
+
+	// joined is set if Mark is in a group with that of the previous request. It is not sent.
+	joined bool
 }
 
 // markChange raises a mark, or with Lower sets it.

@@ -1,0 +1,73 @@
+package driver
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// attempt starts a step of one job, whose estimate is 30, and gives its marks time to reach the
+// replica. A call that has to wait is decided only by finish.
+func (n *meshNode) attempt(c counter, op limiter.Op, cost int64) (finish func() error) {
+	call, results := c.call(cost)
+	call.Op, call.ID, call.Receipt = op, limiter.CallID{Lo: 1}, limiter.ReceiptID{Lo: 2}
+	if op == limiter.Settle {
+		call.ID, call.Charged = limiter.CallID{}, 30
+	}
+	if op.OfHold() {
+		call.Hold = limiter.HoldID{Lo: 3}
+	}
+	if op == limiter.Hold {
+		call.Lapse = time.Second
+	}
+	kept, err := n.owner.Do(call, results)
+	time.Sleep(10 * diskDelay)
+	return func() error {
+		if kept == nil {
+			return err
+		}
+		return kept(defaultDeadline)
+	}
+}
+
+func TestFailoverChargesAnInterruptedJobOnce(t *testing.T) {
+	t.Parallel()
+	for name, interrupt := range map[string]func(*meshNode, counter){
+		"check":         func(n *meshNode, c counter) { n.attempt(c, limiter.Take, 30) },
+		"two attempts":  func(n *meshNode, c counter) { n.attempt(c, limiter.Take, 30); n.attempt(c, limiter.Take, 30) },
+		"extra cost":    func(n *meshNode, c counter) { n.attempt(c, limiter.Take, 30)(); n.attempt(c, limiter.Settle, 45) },
+		"hold":          func(n *meshNode, c counter) { n.attempt(c, limiter.Hold, 30)() },
+		"canceled hold": func(n *meshNode, c counter) { n.attempt(c, limiter.Hold, 30)(); n.attempt(c, limiter.Cancel, 30)() },
+		"failed write": func(n *meshNode, c counter) {
+			n.disk.stalled.Store(true)
+			n.attempt(c, limiter.Take, 30)()
+			time.Sleep(10 * diskDelay)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inPair(t, func(m *mesh, a, b *meshNode) {
+				c := b.counter(m.t, ownership.Durable)
+				interrupt(b, c)
+				m.cut.Store(true)
+				time.Sleep(failover)
+				testkit.Must(m.t, a.attempt(c, limiter.Take, 30)())
+				testkit.Must(m.t, a.attempt(c, limiter.Settle, 45)())
+				a.wantLeft(m.t, c, 55)
+			})
+		})
+	}
+}
+
+// A handoff drops the reservation of a waiting call, so the next owner must not take it for a repeat.
+func TestHandoffWithdrawsTentativeRecords(t *testing.T) {
+	inPair(t, func(m *mesh, a, b *meshNode) {
+		c := b.counter(m.t, ownership.Durable)
+		b.attempt(c, limiter.Take, 30)
+		testkit.Must(m.t, b.Drain(m.t.Context()))
+		testkit.Must(m.t, a.attempt(c, limiter.Take, 30)())
+		a.wantLeft(m.t, c, 70)
+	})
+}
