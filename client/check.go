@@ -43,6 +43,9 @@ func (c *Client) decide(ctx context.Context, op wire.Op, r *policy.Request) *exc
 func (c *Client) result(ctx context.Context, x *exchange) (policy.Decision, error) {
 	switch {
 	case x.err == nil:
+		if x.reply.Err != nil && !x.reply.Decision.Allowed {
+			c.refundSoon(x)
+		}
 		return x.reply.Decision, x.reply.Err
 	case errors.Is(x.err, policy.ErrInput):
 		return policy.Decision{}, x.err

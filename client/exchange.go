@@ -179,6 +179,7 @@ func (c *Client) sendBatch(calls [][]byte, withIDs bool) ([][]byte, error) {
 		if first.Decode(answer.Replies[0]) == nil && first.Unsupported() {
 			return nil, &unavailableError{errNoIDs, true}
 		}
+		markResent(answer.Replies)
 	}
 	if failure, ok := errors.AsType[*remote.Error](err); ok && len(calls) == 1 && !failure.Uncertain &&
 		failure.Response != nil && failure.Response.Status == http.StatusRequestEntityTooLarge {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // maxRefunds is the most refunds that run in the background.
@@ -12,15 +13,34 @@ const maxRefunds = 1024
 
 var errTooManyRefunds = errors.New("too many unanswered checks are waiting for a refund")
 
-// refundSoon refunds the estimate that a node may have charged for x, which the failure mode has
+// refundSoon refunds the estimate that a node may have charged for x, which a failure mode has
 // denied. It skips a call whose ID the caller chose, because the caller may repeat that call.
 func (c *Client) refundSoon(x *exchange) {
-	if r := &x.call.Request; !r.Receipt || r.ID == "" || x.named || !errors.Is(x.err, ErrUncertain) {
+	if r := &x.call.Request; !r.Receipt || r.ID == "" || x.named || !x.maybeCharged() {
 		return
 	}
 	message := x.call.Encode() // the request may be reused once its caller returns
 	if !c.spawn(func() { c.logLost(c.refund(message)) }) {
 		c.logLost(ErrClosed)
+	}
+}
+
+// maybeCharged reports whether an attempt of x was lost on its way to a node or to the key's owner.
+func (x *exchange) maybeCharged() bool {
+	if x.err != nil {
+		return errors.Is(x.err, ErrUncertain)
+	}
+	return (x.resent || x.reply.MaybeCharged) && !errors.Is(x.reply.Err, policy.ErrInput)
+}
+
+// markResent sets MaybeCharged in the failed replies to a batch that another node may have executed.
+func markResent(replies [][]byte) {
+	for i, encoded := range replies {
+		var r wire.Reply
+		if r.Decode(encoded) == nil && r.Err != nil {
+			r.MaybeCharged = true
+			replies[i] = r.Append(nil)
+		}
 	}
 }
 

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -102,5 +104,48 @@ func TestCloseRepeatsFailedSettlement(t *testing.T) {
 	c.SettleSoon(d.Receipt, 7)
 	if err := c.Close(t.Context()); err != nil || used(t, node, "api", "k") != 7 {
 		t.Errorf("after Close %d units are used: %v", used(t, node, "api", "k"), err)
+	}
+}
+
+// A node charges the check, and the client then hears that the key's owner is unreachable.
+func TestCheckLostWithItsOwnerIsRefunded(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		resent bool
+		err    error
+		units  int64
+	}{
+		"lost between nodes": {false, latecall.ErrMaybeCharged, 0},
+		"lost by the client": {true, errors.New("not connected"), 0},
+		"no sign of a loss":  {false, errors.New("not connected"), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			node, api := startAPI(t)
+			var lost, denied atomic.Bool
+			handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != batchPath || denied.Load() {
+					api.ServeHTTP(w, r)
+					return
+				}
+				api.ServeHTTP(httptest.NewRecorder(), r)
+				if test.resent && !lost.Swap(true) {
+					w.WriteHeader(http.StatusGatewayTimeout)
+					return
+				}
+				denied.Store(true)
+				reply := wire.Reply{Err: test.err}
+				answer := wire.Answer{Replies: [][]byte{reply.Append(nil)}}
+				w.Header().Set("Content-Type", wire.MediaType)
+				w.Write(answer.Append(nil))
+			})
+			c := connect(t, client.Options{}, serve(t, handler), serve(t, handler))
+			if _, d, err := c.Admit(t.Context(), policy.Request{Policy: "api", Key: "k", Receipt: true}); d.Allowed || err == nil {
+				t.Fatalf("Admit: %+v, %v", d, err)
+			}
+			if err := c.Close(t.Context()); err != nil || used(t, node, "api", "k") != test.units {
+				t.Errorf("%d units are used, want %d: %v", used(t, node, "api", "k"), test.units, err)
+			}
+		})
 	}
 }

@@ -10,6 +10,10 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
+// ErrMaybeCharged accompanies the error of a denied check whose estimate the owner may have
+// charged. Repeating the check with its ID recovers the receipt.
+var ErrMaybeCharged = errors.New("the estimate may have been charged")
+
 // Wait is how long a call waits for a live owner, standby or disk if no deadline is set. It
 // leaves a throttled node time to answer before its clients give up after a second.
 const Wait = 800 * time.Millisecond

@@ -3,10 +3,12 @@ package decide
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -80,6 +82,9 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
 	} else {
 		p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
+		if p.call.Receipt != (limiter.ReceiptID{}) && !NotCharged(p.err) && !errors.Is(p.err, cluster.ErrNotKept) {
+			p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -15,6 +16,9 @@ type Reply struct {
 	// Err is the error of the node's method. A policy.ErrInput and policy.ErrLapsed keep
 	// their identity, other errors only their text.
 	Err error
+	// MaybeCharged is set if the call may have been charged despite Err. A decoded reply also has it
+	// if the node's error was a latecall.ErrMaybeCharged.
+	MaybeCharged bool
 	// Grant holds the decision, and the lease if there is one.
 	policy.Grant
 }
@@ -43,7 +47,8 @@ func (r *Reply) code(c *coder) {
 	for i := range list(c, &r.Missing, maxItems) {
 		r.Missing[i].code(c)
 	}
-	c.failure(&r.Err)
+	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latecall.ErrMaybeCharged)
+	c.failure(&r.Err, &r.MaybeCharged)
 	c.texts(&r.Token)
 	number(c, &r.TTL)
 	c.decision(&r.Decision)
@@ -52,10 +57,10 @@ func (r *Reply) code(c *coder) {
 	}
 }
 
-func (c *coder) failure(err *error) {
+func (c *coder) failure(err *error, maybeCharged *bool) {
 	failed, lapsed := *err != nil, errors.Is(*err, policy.ErrLapsed)
 	input, invalid := errors.AsType[*policy.InputError](*err)
-	switch c.flags(&failed, &lapsed, &invalid); {
+	switch c.flags(&failed, &lapsed, &invalid, maybeCharged); {
 	case invalid:
 		if c.reading {
 			input = new(policy.InputError)
