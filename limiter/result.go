@@ -83,8 +83,8 @@ type Result struct {
 	// Contended is then false.
 	Cooling bool
 	// Repeated is set on an admission that charged nothing, because an earlier call
-	// with the same [CallID] was admitted. On a denial it means that the earlier call
-	// was a different one.
+	// with the same [CallID] was admitted, or because the receipt was already settled.
+	// On a denial it means that the earlier call was a different one.
 	Repeated bool
 	// Source says where the answer came from.
 	Source Source

@@ -62,6 +62,9 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	s.peek(now, call, results) // trims the logs, as makeRoom requires
 	if s.receipts != nil && s.receipts.isSettled(id) {
 		admitAll(results)
+		for i := range results {
+			results[i].Repeated = true
+		}
 		return nil
 	}
 	if s.receipts == nil {

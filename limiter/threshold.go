@@ -133,7 +133,7 @@ func (s *shard) armThresholds(now Instant, call *Call) {
 func (s *shard) reportThresholds(now Instant, call *Call, results []Result) {
 	// The results of an admitted hold, or of a contended call, are replaced by those of the next step.
 	quiet := call.Quiet || call.Purpose != ForCheck ||
-		slices.ContainsFunc(results, func(r Result) bool { return r.Repeated || r.Contended }) ||
+		slices.ContainsFunc(results, func(r Result) bool { return r.Repeated && call.Op != Settle || r.Contended }) ||
 		call.Op == Hold && !slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed })
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]

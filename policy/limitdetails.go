@@ -51,5 +51,6 @@ func (l *LimitResult) Currency() string {
 // Thresholds returns the percentages that this call crossed, in ascending order.
 func (l *LimitResult) Thresholds() []int { return l.details().Thresholds }
 
-// Charged returns the amount that this call cost in a money limit.
+// Charged returns the amount that this call cost in a money limit. If Repeated is set, the amount
+// was not charged again.
 func (l *LimitResult) Charged() Amount { return l.details().Charged }

@@ -190,6 +190,7 @@ func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
 	if v.Code == CodeOK && c.protocol < protocolV8 {
 		for i := range results {
 			results[i].Crossed, results[i].Excess = 0, 0
+			results[i].Repeated = results[i].Repeated && c.protocol >= protocolV7
 		}
 	}
 	if v.Code == CodeElsewhere && c.protocol < protocolV4 {

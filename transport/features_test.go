@@ -77,6 +77,17 @@ func TestOldPeerIsSentNoExcess(t *testing.T) {
 	}
 }
 
+func TestOldPeerIsSentNoRepeatedSettlement(t *testing.T) {
+	t.Parallel()
+	for protocol, want := range map[uint8]byte{protocolV6: flagAllowed, protocolV7: flagRepeated} {
+		results := []limiter.Result{{Allowed: true, Repeated: true}}
+		(&conn{protocol: protocol}).downgrade(Verdict{}, results)
+		if got := appendResult(nil, &results[0])[0]; got != want {
+			t.Errorf("protocol %d: flags %d, want %d", protocol, got, want)
+		}
+	}
+}
+
 func TestOldPeerIsSentNoPriority(t *testing.T) {
 	t.Parallel()
 	var space callBuffer

@@ -136,6 +136,7 @@ func (o *Oracle) settle(call *limiter.Call, results []limiter.Result) {
 		}
 		results[i] = o.evaluate(call, c)
 		admit(&results[i], 0)
+		results[i].Repeated = o.settled[part]
 	}
 	o.settled[part] = true
 }

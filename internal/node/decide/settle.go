@@ -130,7 +130,22 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 			e.observeQuotas(parts[i].plan, &decisions[i])
 		}
 	}
-	return policy.Combine(decisions[0], decisions[1:]...), nil
+	d := policy.Combine(decisions[0], decisions[1:]...)
+	d.Repeated = allRepeated(parts)
+	return d, nil
+}
+
+// allRepeated reports whether the parts that were charged had all been settled before.
+func allRepeated(parts []settlement) (repeated bool) {
+	for i := range parts {
+		for _, r := range parts[i].results {
+			if !r.Repeated && r.Source != limiter.SourceFailOpen {
+				return false
+			}
+			repeated = repeated || r.Repeated
+		}
+	}
+	return repeated
 }
 
 // logCappedDebt warns about each bucket that a settlement has taken to the debt cap.

@@ -294,8 +294,10 @@ func (s *Share) finish(id entryID, keep bool) {
 func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.Call, results []limiter.Result, mine bool) (err error) {
 	durable, rest := split(call)
 	defer join(call, results, durable, rest)
-	if s != nil && s.settlePending(&durable.call) {
-		s.fillAdmitted(durable, s.peekLocal(durable))
+	if pending, repeated := s.settlePending(&durable.call); pending {
+		if s.fillAdmitted(durable, s.peekLocal(durable)); repeated {
+			durable.repeat(true)
+		}
 		err = s.sync(ctx)
 	} else {
 		err = router.Do(ctx, &durable.call, durable.results)
@@ -309,13 +311,16 @@ func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.
 	return err
 }
 
-// settlePending records a settlement, once, and reports whether its charge is pending.
-func (s *Share) settlePending(call *limiter.Call) bool {
+// settlePending records a settlement, once, and reports whether its charge is pending. s may be nil.
+func (s *Share) settlePending(call *limiter.Call) (pending, repeated bool) {
+	if s == nil {
+		return false, false
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.pending[idOf(call)]
 	if e == nil || e.settled {
-		return e != nil
+		return e != nil, e != nil
 	}
 	for i := range min(len(e.charges), len(call.Charges)) {
 		c := &e.charges[i]
@@ -324,7 +329,7 @@ func (s *Share) settlePending(call *limiter.Call) bool {
 	}
 	e.settled = true
 	s.save(e)
-	return true
+	return true, false
 }
 
 // idOf returns the ID of the entry that a call makes or refers to.
