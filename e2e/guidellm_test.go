@@ -21,8 +21,8 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// The LLM guide's service charges what its provider bills, while callers abort and nodes restart.
-// A kill may add the estimates of the calls that it interrupts, and loses nothing.
+// The LLM guide's service charges what its provider bills, while callers abort, nodes restart
+// and one is killed.
 func TestLLMGuideChargesExactly(t *testing.T) {
 	testkit.FullOnly(t)
 	dir, addresses := t.TempDir(), make(map[string]string)
@@ -40,7 +40,7 @@ func TestLLMGuideChargesExactly(t *testing.T) {
 	load.service = sh.local("http://127.0.0.1:8080")
 
 	load.during(t, func() { f.roll(func(*node) { load.progress(t) }) })
-	load.compare(t, f.nodes[0], func(*chatCall) bool { return false })
+	load.compare(t, f.nodes[0])
 	for _, c := range load.calls {
 		if c.status != 0 && c.status != http.StatusOK {
 			t.Errorf("a call of %s got %d during the rolling restart", c.team, c.status)
@@ -48,22 +48,17 @@ func TestLLMGuideChargesExactly(t *testing.T) {
 	}
 
 	f.agree()
-	var killed, dead time.Time
 	victim := f.nodes[1]
 	load.during(t, func() {
-		killed = time.Now()
 		victim.signal(syscall.SIGKILL)
 		victim.end()
-		dead = time.Now()
 		f.nodes = slices.Delete(f.nodes, 1, 2)
 		load.progress(t)
 	})
-	// A settlement follows its stream, and takes at most the client's timeout.
-	interrupted := func(c *chatCall) bool { return c.began.Before(dead) && c.ended.Add(time.Second).After(killed) }
-	load.compare(t, f.nodes[0], interrupted)
+	load.compare(t, f.nodes[0])
 
 	load.during(t, func() { f.begin(victim.name) })
-	load.compare(t, f.nodes[2], interrupted)
+	load.compare(t, f.nodes[2])
 }
 
 // chatLoad is both the callers and the provider of examples/llm.
@@ -162,32 +157,29 @@ func (l *chatLoad) provide(w http.ResponseWriter, r *http.Request) {
 	c.billed, c.ended = c.billed+c.price(input, output), time.Now()
 }
 
-// compare waits until each team is charged its bill, plus at most the estimates of its
-// interrupted calls. No call here costs twice its estimate, so that also bounds a repeated extra cost.
-func (l *chatLoad) compare(t *testing.T, n *node, interrupted func(*chatCall) bool) {
+// compare waits until each team is charged its bill.
+func (l *chatLoad) compare(t *testing.T, n *node) {
 	t.Helper()
 	var report []string
 	defer func() { t.Log(strings.Join(report, "\n")) }()
 	testkit.Eventually(t, "the charges to equal the bill", func() bool {
-		billed, doubt := make(map[string]int64), make(map[string]int64)
+		billed := make(map[string]int64)
 		unserved := make(map[string][]string)
 		l.mu.Lock()
 		for _, c := range l.calls {
 			if c.billed == 0 {
 				unserved[c.team] = append(unserved[c.team], fmt.Sprintf("%s %d %dms", c.model, c.status, c.ended.Sub(c.began).Milliseconds()))
 			}
-			if billed[c.team] += c.billed; interrupted(c) {
-				doubt[c.team] += c.price(2, 1000)
-			}
+			billed[c.team] += c.billed
 		}
 		report = []string{fmt.Sprintf("%d calls of %d teams", len(l.calls), len(billed))}
 		l.mu.Unlock()
 		ok := true
 		for team, bill := range billed {
 			if extra := budgetUsed(n, team) - bill; extra != 0 {
-				report = append(report, fmt.Sprintf("%s: billed %d millionths, charged %+d, in doubt %d; unserved calls: %q",
-					team, bill, extra, doubt[team], unserved[team]))
-				ok = ok && extra > 0 && extra <= doubt[team]
+				report = append(report, fmt.Sprintf("%s: billed %d millionths, charged %+d; unserved calls: %q",
+					team, bill, extra, unserved[team]))
+				ok = false
 			}
 		}
 		return ok
