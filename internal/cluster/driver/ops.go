@@ -226,6 +226,7 @@ func (d *Driver) gather() {
 		if d.o.Journal == nil {
 			continue
 		}
+		d.ledgers.with(p, func() { d.withdrawTentative(p) }) // a merge may drop their reservations
 		now, h := d.o.Clock.Now(), &primary.partitions[p]
 		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
 			provisional.export(now, p, primary)

@@ -53,9 +53,8 @@ func (m markWriter) withdraw(id limiter.CounterID) {
 		return
 	}
 	m.lower(id, limiter.Window{}, 0)
-	if storedRecord(m.owner.journal, id).Used == 0 { // a closed driver writes nothing
-		delete(m.ledger.tentative, id)
-	}
+	m.owner.journal.Lower(id, mark{}.window, 0) // even if the driver has closed
+	delete(m.ledger.tentative, id)
 }
 
 // withdrawTentative deletes the tentative records of a partition that is about to close, because
