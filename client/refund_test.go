@@ -1,14 +1,19 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/murmurate/murmurate/client"
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -56,6 +61,34 @@ func TestUnansweredCheckIsRefunded(t *testing.T) {
 	}
 }
 
+func TestRefundsBeyondTheLimitAreDroppedAndLogged(t *testing.T) {
+	t.Parallel()
+	node, api := startAPI(t, policy.Policy{Name: "api", Limits: hourly(2000)})
+	stalled, heal := context.WithCancel(t.Context())
+	defer heal()
+	var log testkit.Log
+	c := connect(t, client.Options{Logger: log.Logger()}, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		<-stalled.Done()
+		api.ServeHTTP(w, r)
+	})))
+	loseAnswer := func(id int) {
+		r := policy.Request{Policy: "api", Key: "k", Receipt: true, ID: strconv.Itoa(id)}
+		testkit.Value(node.Check(t.Context(), r))
+		c.RefundUnanswered(r)
+	}
+	for id := range 1024 + 1 {
+		loseAnswer(id)
+	}
+	testkit.Eventually(t, "a warning", func() bool { return log.Contains("too many unanswered checks") })
+	heal()
+	c.AwaitBackground()
+	loseAnswer(1025) // there is room again
+	c.AwaitBackground()
+	if got := used(t, node, "api", "k"); got != 1 {
+		t.Errorf("%d estimates stay charged, want 1", got)
+	}
+}
+
 func TestCloseRepeatsFailedSettlement(t *testing.T) {
 	t.Parallel()
 	node, api := startAPI(t)
@@ -71,5 +104,48 @@ func TestCloseRepeatsFailedSettlement(t *testing.T) {
 	c.SettleSoon(d.Receipt, 7)
 	if err := c.Close(t.Context()); err != nil || used(t, node, "api", "k") != 7 {
 		t.Errorf("after Close %d units are used: %v", used(t, node, "api", "k"), err)
+	}
+}
+
+// A node charges the check, and the client then hears that the key's owner is unreachable.
+func TestCheckLostWithItsOwnerIsRefunded(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		resent bool
+		err    error
+		units  int64
+	}{
+		"lost between nodes": {false, latecall.ErrMaybeCharged, 0},
+		"lost by the client": {true, errors.New("not connected"), 0},
+		"no sign of a loss":  {false, errors.New("not connected"), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			node, api := startAPI(t)
+			var lost, denied atomic.Bool
+			handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != batchPath || denied.Load() {
+					api.ServeHTTP(w, r)
+					return
+				}
+				api.ServeHTTP(httptest.NewRecorder(), r)
+				if test.resent && !lost.Swap(true) {
+					w.WriteHeader(http.StatusGatewayTimeout)
+					return
+				}
+				denied.Store(true)
+				reply := wire.Reply{Err: test.err}
+				answer := wire.Answer{Replies: [][]byte{reply.Append(nil)}}
+				w.Header().Set("Content-Type", wire.MediaType)
+				w.Write(answer.Append(nil))
+			})
+			c := connect(t, client.Options{}, serve(t, handler), serve(t, handler))
+			if _, d, err := c.Admit(t.Context(), policy.Request{Policy: "api", Key: "k", Receipt: true}); d.Allowed || err == nil {
+				t.Fatalf("Admit: %+v, %v", d, err)
+			}
+			if err := c.Close(t.Context()); err != nil || used(t, node, "api", "k") != test.units {
+				t.Errorf("%d units are used, want %d: %v", used(t, node, "api", "k"), test.units, err)
+			}
+		})
 	}
 }
