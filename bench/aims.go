@@ -18,6 +18,8 @@ var aims = []aim{
 	{figure: checkVsRedisRate.name, side: atLeast, bound: 4.5},
 	{figure: increxVsRedis.name, side: atLeast, bound: 0.9},
 	{figure: pipelineVsRedis.name, side: atLeast, bound: 1},
+	{figure: expressScriptVsRedis.name, side: atLeast, bound: 0.7},
+	{figure: gcraScriptVsRedis.name, side: atLeast, bound: 0.7},
 	{figure: envoyVsEmpty.name, side: atLeast, bound: 0.8},
 	{figure: clusterBatchVsGuber.name, side: atLeast, bound: 18},
 	{figure: clientVsRequests.name, side: atLeast, bound: 5},

@@ -25,6 +25,7 @@ type lab struct {
 	length   time.Duration
 	only     regexp.Regexp
 	profiles string // a directory; if set, profiles are taken instead of figures
+	against  string // a commit; if set, it is the baseline, and no group is measured
 
 	figures  figures       // of the current group
 	building time.Duration // the time that it has spent on builds

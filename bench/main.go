@@ -1,11 +1,13 @@
 // Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
-// from page.md. It needs Linux, two processors, user namespaces, taskset and redis-server 8.8
-// or later. It builds the other programs into .bin. From this directory:
+// from page.md. It needs Linux, two processors, user namespaces, taskset, redis-server 8.8
+// or later, and npm ci in e2e/testdata/redis. It builds the other programs into .bin.
+// From this directory:
 //
 //	go run .                          # everything, in about ten minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures
 //	go run . -groups hot -rounds 2    # fewer than six rounds are printed, not written
 //	go run . -groups ''               # only write the page, after a change to page.md
+//	go run . -against 069f779         # INCR and INCREX as ratios to an earlier commit
 //	go run . -groups http -only gateway -profile /tmp/profiles
 package main
 
@@ -36,6 +38,7 @@ var groups = []group{
 	{"tls", comparing(tlsVsPlain)},
 	{"client", comparing(clientVsRequests)},
 	{"redis", comparing(increxVsRedis, pipelineVsRedis)},
+	{"scripts", comparing(expressScriptVsRedis, gcraScriptVsRedis)},
 	{"envoy", comparing(envoyVsEmpty)},
 	{"quotas", (*lab).quotas},
 	{"latency", (*lab).latency},
@@ -57,6 +60,7 @@ func main() {
 	flag.DurationVar(&l.length, "length", 250*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
 	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
+	flag.StringVar(&l.against, "against", "", "instead of the groups, compare INCR and INCREX with those of this `commit`, and write nothing")
 	flag.Parse()
 	if err := l.run(strings.FieldsFunc(*names, func(r rune) bool { return r == ',' })); err != nil {
 		log.Fatal(err)
@@ -72,6 +76,9 @@ func (l *lab) run(names []string) error {
 			return fmt.Errorf("-groups: unknown group %q; -help lists them", name)
 		}
 		chosen = append(chosen, groups[i])
+	}
+	if l.against != "" {
+		chosen = []group{{"against", (*lab).againstCommit}}
 	}
 	if l.rounds < 1 || l.length <= 0 {
 		return errors.New("-rounds and -length must be more than 0")
@@ -105,7 +112,7 @@ func (l *lab) runGroup(g group) error {
 	l.stopAll()
 	log.Printf("%s took %v, and %v to build", g.name, (time.Since(began) - l.building).Round(time.Second), l.building.Round(time.Second))
 	fmt.Print(l.figures)
-	if err != nil || l.rounds < minRounds || l.only.String() != "" || l.profiles != "" {
+	if err != nil || l.rounds < minRounds || l.only.String() != "" || l.profiles != "" || l.against != "" {
 		return err
 	}
 	return publish(map[string]record{g.name: {l.setup(), l.figures}})

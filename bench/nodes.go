@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -30,6 +31,7 @@ type nodes struct {
 	tls      bool   // for HTTP and between the nodes
 	disks    bool   // each node has a data directory
 	env      []string
+	program  string // if it is not the one built from this tree
 }
 
 // start starts the nodes n0, n1 and so on, and waits until their partitions have settled.
@@ -38,7 +40,7 @@ func (n nodes) start(l *lab) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, command := &system{murmurate: true}, []string{program, "serve"}
+	s, command := &system{murmurate: true}, []string{cmp.Or(n.program, program), "serve"}
 	if n.config != "" {
 		file, err := l.writeFile("murmurate.yaml", n.config)
 		if err != nil {

@@ -24,6 +24,7 @@ func TestOnlyAdmissionsCount(t *testing.T) {
 	from := func(source string) string { return strings.Replace(admittedByOwner, "owner", source, 1) }
 	const denial = `{"allowed":false,"source":"owner","shadow":false,"denied_by":["default"]}`
 	const incremented, bounded = "*2\r\n:7\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n"
+	script := &evalsha{admitted: []string{"*2\r", ":", ":1\r"}}
 	pair := *batch
 	pair.size = 2
 	for _, c := range []struct {
@@ -50,6 +51,9 @@ func TestOnlyAdmissionsCount(t *testing.T) {
 		{increx{2}, incremented + bounded, tally{}},
 		{increx{2}, incremented, tally{}},
 		{increx{2}, "-ERR unknown command\r\n", tally{}},
+		{script, incremented, tally{admitted: 1}},
+		{script, bounded, tally{}},
+		{script, "-NOSCRIPT No matching script\r\n", tally{}},
 	} {
 		got, err := c.protocol.readAnswer(bufio.NewReader(iotest.OneByteReader(strings.NewReader(c.answer))))
 		if (err != nil) != (c.want == tally{}) || err == nil && got != c.want {

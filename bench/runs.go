@@ -77,6 +77,6 @@ var (
 // comparisons is the order of the page's tables.
 var comparisons = []comparison{
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
-	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis, envoyVsEmpty,
-	quotaVsRedis, quotaVsOrdinary,
+	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis,
+	expressScriptVsRedis, gcraScriptVsRedis, envoyVsEmpty, quotaVsRedis, quotaVsOrdinary,
 }
