@@ -93,37 +93,31 @@ func startBalancer(t *testing.T, haproxy string, nodes map[string]string) balanc
 		t.Fatal(err)
 	}
 	b := balancer{lastingAddr(t), lastingAddr(t)}
-	for from, to := range map[string]string{
+	b.start(t, haproxy, text, map[string]string{
 		"127.0.0.1:7379": b.addr, "retries 2": "retries 0",
 		"10.0.0.1:7380": nodes["n1"], "10.0.0.2:7380": nodes["n2"], "10.0.0.3:7380": nodes["n3"],
-	} {
+	})
+	return b
+}
+
+// start runs HAProxy in front of n1, n2 and n3, after replacing parts of its configuration.
+func (b balancer) start(t *testing.T, haproxy string, text []byte, changes map[string]string) {
+	t.Helper()
+	for from, to := range changes {
 		if !bytes.Contains(text, []byte(from)) {
 			t.Fatalf("haproxy.cfg does not contain %q", from)
 		}
 		text = bytes.ReplaceAll(text, []byte(from), []byte(to))
 	}
-	text = fmt.Appendf(text, "\nfrontend stats\n    bind %s\n    stats uri /\nglobal\n    maxconn 1000\n", b.stats)
+	text = fmt.Appendf(text, "\nfrontend stats\n    mode http\n    bind %s\n    stats uri /\nglobal\n    maxconn 1000\n", b.stats)
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
-	cmd := exec.Command(haproxy, "-db", "-f", file)
-	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if t.Failed() {
-			t.Logf("haproxy said:\n%s", &said)
-		}
-	})
-	for name := range nodes {
+	runUntilCleanup(t, exec.Command(haproxy, "-db", "-f", file))
+	for _, name := range []string{"n1", "n2", "n3"} {
 		b.awaitUp(t, name)
 	}
-	return b
 }
 
 // awaitUp waits until HAProxy sends requests to the named node.

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -145,18 +144,7 @@ func (g *gateway) start(t *testing.T, program, app, limiter string, change *stri
 	if g.token != "" {
 		cmd.Env = append(cmd.Env, "CHECK_TOKEN="+g.token)
 	}
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if t.Failed() {
-			t.Logf("%s said:\n%s", g.name, &said)
-		}
-	})
+	runUntilCleanup(t, cmd)
 	testkit.Eventually(t, g.name+" to listen", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {

@@ -130,6 +130,24 @@ func spawn(t *testing.T, s setup) *node {
 	return n
 }
 
+// runUntilCleanup starts a program other than a node. If the test fails, it logs the program's output.
+func runUntilCleanup(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	var said bytes.Buffer
+	cmd.Stderr = &said
+	if cmd.Stdout == nil {
+		cmd.Stdout = &said
+	}
+	testkit.Must(t, cmd.Start())
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		if t.Failed() && said.Len() > 0 {
+			t.Logf("%s said:\n%s", filepath.Base(cmd.Path), &said)
+		}
+	})
+}
+
 var listener = regexp.MustCompile(`^(http|gossip|peer)\s.*?((?:\d+\.\d+\.\d+\.\d+|\[::\]):\d+)`)
 
 // follow reads the addresses and the word "ready" from the node's output.

@@ -1,0 +1,205 @@
+//go:build full
+
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/redistest"
+)
+
+// Unchanged rate limiting libraries and Traefik work through HAProxy and three nodes as they do on
+// Redis. All libraries share the cluster and its restarts.
+func TestRedisLibraries(t *testing.T) {
+	testkit.FullOnly(t)
+	t.Parallel()
+	commands := driverCommands(t)
+	onAnyServer := func(t *testing.T, apps map[string][]appInstance) {
+		t.Run("in turn", func(t *testing.T) { librariesAdmitTheFirstCalls(t, apps) })
+		t.Run("in parallel", func(t *testing.T) { librariesAreExactInParallel(t, apps) })
+		t.Run("next window", func(t *testing.T) { librariesAdmitAgain(t, apps) })
+	}
+	t.Run("Redis", func(t *testing.T) { onAnyServer(t, startApps(t, commands, redistest.Start(t))) })
+	t.Run("Murmurate", func(t *testing.T) {
+		f, b := balancedRedisFleet(t)
+		apps, first := startApps(t, commands, b.addr), slices.Clone(f.nodes)
+		onAnyServer(t, apps)
+		librariesAreExactInARollingRestart(t, apps, f, b)
+		librariesSurviveAKill(t, apps, f)
+
+		// Some libraries hide errors. The last command shows that the logs would have them.
+		for _, n := range append(first, f.nodes...) {
+			if line := redisWarning.FindString(n.said()); line != "" {
+				t.Errorf("%s logged: %s", n.name, line)
+			}
+		}
+		f.redisClients()[0].Publish(t.Context(), "channel", "message")
+		f.nodes[0].eventually("log PUBLISH", func() bool { return redisWarning.MatchString(f.nodes[0].said()) })
+	})
+}
+
+// redisWarning matches the log lines about unsupported commands, failed commands and stopped scripts.
+var redisWarning = regexp.MustCompile(`.*a Redis (client|command|script) .*`)
+
+func librariesAdmitTheFirstCalls(t *testing.T, apps map[string][]appInstance) {
+	newLibraryKeys(t, apps, tenADay, "turns").each(func(k *libraryKey) {
+		for i := 1; i <= 25; i++ {
+			if k.call(1); k.admitted != min(i, 10) || k.broken > 0 {
+				t.Errorf("%s admitted %d of the first %d calls, and lost %d", k.name, k.admitted, i, k.broken)
+				return
+			}
+		}
+	})
+}
+
+func librariesAreExactInParallel(t *testing.T, apps map[string][]appInstance) {
+	newLibraryKeys(t, apps, hundredADay, "parallel").each(func(k *libraryKey) {
+		if k.library.racy {
+			return
+		}
+		if k.call(1000); k.admitted != 100 || k.broken > 0 {
+			t.Errorf("%s admitted %d of %d calls, and lost %d", k.name, k.admitted, k.decided, k.broken)
+		}
+	})
+}
+
+// Calls in two windows in a row reach the code that shifts and trims windows. After two idle
+// windows, every strategy admits again.
+func librariesAdmitAgain(t *testing.T, apps map[string][]appInstance) {
+	keys := newLibraryKeys(t, apps, twoASecond, "short")
+	for _, idle := range []time.Duration{time.Second, 2100 * time.Millisecond} {
+		keys.each(func(k *libraryKey) {
+			for range 3 {
+				k.call(1)
+			}
+		})
+		time.Sleep(idle)
+	}
+	keys.each(func(k *libraryKey) {
+		before := k.admitted
+		if k.call(1); k.admitted == before {
+			t.Errorf("%s still denies", k.name)
+		}
+	})
+}
+
+// One key of each library spends a part of its limit before each stop and start, so any lost state
+// shows. Another key is in use during each of them.
+func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInstance, f *fleet, b balancer) {
+	finish := func(k *libraryKey, calls int) {
+		if k.library.racy {
+			calls = 110 // they are made in turn
+		}
+		if k.call(calls - k.decided); k.admitted != 100 {
+			t.Errorf("%s admitted %d of %d calls, and repeated %d", k.name, k.admitted, k.decided, k.broken)
+		}
+	}
+	spread := newLibraryKeys(t, apps, hundredADay, "rolling")
+	step := func(name string, length time.Duration, event func()) {
+		spread.each(func(k *libraryKey) { k.call(15) })
+		busy := newLibraryKeys(t, apps, hundredADay, name)
+		busy.callDuring(99, length, event)
+		busy.each(func(k *libraryKey) {
+			if k.decided > 0 {
+				finish(k, 110)
+			}
+		})
+	}
+	for _, n := range slices.Clone(f.nodes) {
+		step("stop-"+n.name, 3*time.Second, func() { f.end(n) })
+		step("start-"+n.name, time.Second, func() { f.begin(n.name) })
+		b.awaitUp(t, n.name)
+	}
+	spread.each(func(k *libraryKey) { finish(k, 1000) })
+}
+
+// A kill may lose the calls that were not yet replicated or were in flight, and those that a node
+// answered from its local copy. Only a call in flight may count twice, when its client repeats it.
+func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *fleet) {
+	f.agree()
+	keys, victim := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b"), f.nodes[2]
+	owned := victim.keys()
+	keys.each(func(k *libraryKey) { k.call(40) })
+	if victim.keys() <= owned {
+		t.Fatalf("%s owns none of the keys", victim.name)
+	}
+	var killed, dead time.Time
+	var lag time.Duration // how late the machine runs the nodes
+	keys.callDuring(57, 200*time.Millisecond, func() {
+		for range 5 {
+			began := time.Now()
+			agreed(f.nodes)
+			lag = max(lag, time.Since(began))
+		}
+		killed = time.Now()
+		victim.signal(syscall.SIGKILL)
+		victim.end()
+		dead = time.Now()
+		for _, n := range f.nodes[:2] {
+			n.eventually("notice the kill", func() bool { return n.active() == 2 })
+		}
+	})
+	keys.each(func(k *libraryKey) {
+		for k.admitted == k.decided && k.decided < 400 && !k.failed {
+			k.call(max(110-k.decided, 10))
+		}
+	})
+
+	local := f.nodes[0].localAnswers() + f.nodes[1].localAnswers()
+	var excess, unexplained int
+	for _, own := range keys {
+		for _, k := range own {
+			if inFlight := k.callsBetween(killed.Add(-lag), dead.Add(lag)); k.admitted < 100-inFlight {
+				t.Errorf("%s admitted only %d, with %d calls in flight", k.name, k.admitted, inFlight)
+			}
+			if k.admitted > 100 {
+				recent := k.callsBetween(killed.Add(-20*time.Millisecond-lag), dead)
+				t.Logf("%s admitted %d, with %d calls around the kill", k.name, k.admitted, recent)
+				excess += k.admitted - 100
+				unexplained += max(k.admitted-100-recent, 0)
+			}
+		}
+	}
+	t.Logf("the kill cost %d extra admissions, with a lag of %v and %d answers from local copies", excess, lag, local)
+	if unexplained > local {
+		t.Errorf("%d admissions exceed the bound", unexplained-local)
+	}
+}
+
+// localAnswers counts the calls that the node answered without their owner or its standby.
+func (n *node) localAnswers() (total int) {
+	for _, found := range regexp.MustCompile(`murmurate_decisions_total\{.*source="share".*\} (\d+)`).FindAllSubmatch(n.get("/metrics"), -1) {
+		total += testkit.Value(strconv.Atoi(string(found[1])))
+	}
+	return total
+}
+
+// balancedRedisFleet starts three nodes behind the HAProxy configuration of the migration guide.
+// Their settings are the defaults, except for the database that only Laravel's funnel uses.
+func balancedRedisFleet(t *testing.T) (*fleet, balancer) {
+	_, config, _ := strings.Cut(string(testkit.Value(os.ReadFile("../docs/guides/migrate-redis.md"))), "```haproxy\n")
+	config, _, _ = strings.Cut(config, "```")
+	b, setups := balancer{lastingAddr(t), lastingAddr(t)}, map[string]setup{}
+	changes := map[string]string{"127.0.0.1:6379": b.addr}
+	for i := 1; i <= 3; i++ {
+		redisAddr, httpAddr := lastingAddr(t), lastingAddr(t)
+		_, port, _ := net.SplitHostPort(httpAddr)
+		changes[fmt.Sprintf("10.0.0.%d:6379 port 7380", i)] = redisAddr + " port " + port
+		s := configured(t, "redis: {single_owner_databases: [1]}")
+		s.args = append(s.args, "--redis", redisAddr, "--http", httpAddr)
+		setups[fmt.Sprint("n", i)] = s
+	}
+	f := newFleet(t, 3, func(name string) setup { return setups[name] })
+	b.start(t, find(t, "haproxy"), []byte(config), changes)
+	return f, b
+}
