@@ -211,7 +211,7 @@ func TestRecordedSnapshots(t *testing.T) {
 			r := beginDefault(t, dir)
 			defer r.stop()
 			checkRecorded(r)
-			want := append(recordedValues[:2:2], keyspace.Value{})
+			want := []keyspace.Value{recordedValues[0], recordedValues[1], {}}
 			if got := r.swapValues(nil); filepath.Base(file) != "v1.snapshot" && !slices.Equal(got, want) {
 				t.Errorf("%s has the values %+v, want %+v", file, got, want)
 			}

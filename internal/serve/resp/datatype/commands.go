@@ -94,7 +94,7 @@ func errArity(args []string) protocol.Failure { return protocol.ErrArity(strings
 
 // length returns HLEN, LLEN or ZCARD.
 func length(kind keyspace.Kind) handler {
-	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
 		s, fail := open(v, kind)
 		if fail != "" {
 			return fail

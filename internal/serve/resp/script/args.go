@@ -41,9 +41,10 @@ func (m *machine) anyArg(i int) value {
 	return m.arg(i)
 }
 
-func (m *machine) tableArg(i int) *table {
-	t, ok := m.arg(i).(*table)
-	m.checkType(ok, i, "table")
+// tableArg returns the first argument, which must be a table.
+func (m *machine) tableArg() *table {
+	t, ok := m.arg(1).(*table)
+	m.checkType(ok, 1, "table")
 	return t
 }
 

@@ -15,9 +15,9 @@ func baseLibrary() library {
 		"assert":       builtin(baseAssert),
 		"error":        function(baseError),
 		"getmetatable": function(baseGetMetatable),
-		"ipairs":       builtin(func(m *machine) int { return m.push(nextItem, m.tableArg(1), lua.LNumber(0)) }),
+		"ipairs":       builtin(func(m *machine) int { return m.push(nextItem, m.tableArg(), lua.LNumber(0)) }),
 		"next":         next,
-		"pairs":        builtin(func(m *machine) int { return m.push(next, m.tableArg(1), lua.LNil) }),
+		"pairs":        builtin(func(m *machine) int { return m.push(next, m.tableArg(), lua.LNil) }),
 		"pcall":        builtin(basePcall),
 		"rawequal": function(func(m *machine) value {
 			m.scan(m.arg(1))
@@ -25,10 +25,10 @@ func baseLibrary() library {
 		}),
 		"rawget": function(func(m *machine) value {
 			m.scan(m.arg(2))
-			return m.tableArg(1).get(m.anyArg(2))
+			return m.tableArg().get(m.anyArg(2))
 		}),
 		"rawset": function(func(m *machine) value {
-			m.set(m.tableArg(1), m.anyArg(2), m.anyArg(3))
+			m.set(m.tableArg(), m.anyArg(2), m.anyArg(3))
 			return m.arg(1)
 		}),
 		"select":       builtin(baseSelect),
@@ -118,7 +118,7 @@ func baseGetMetatable(m *machine) value {
 }
 
 func baseSetMetatable(m *machine) value {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	meta, ok := m.arg(2).(*table)
 	m.checkArg(ok || m.argCount() > 1 && m.arg(2) == lua.LNil, 2, "nil or table expected")
 	if metamethod("__metatable", t) != nil {
@@ -130,7 +130,7 @@ func baseSetMetatable(m *machine) value {
 }
 
 func baseNext(m *machine) int {
-	t, previous := m.tableArg(1), m.arg(2)
+	t, previous := m.tableArg(), m.arg(2)
 	m.spend(4)
 	m.scan(previous)
 	position := arrayIndex(previous, len(t.array))
@@ -149,7 +149,7 @@ func baseNext(m *machine) int {
 func baseNextItem(m *machine) int {
 	m.spend(4)
 	i := m.intArg(2) + 1
-	if v := m.tableArg(1).at(i); v != lua.LNil {
+	if v := m.tableArg().at(i); v != lua.LNil {
 		return m.push(lua.LNumber(i), v)
 	}
 	return 0
@@ -203,7 +203,7 @@ func baseToString(m *machine) value {
 }
 
 func baseUnpack(m *machine) int {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	first, last := m.intArgOr(2, 1), m.intArgOr(3, t.length())
 	count := max(last-first+1, 0)
 	if count > maxResults-m.argCount() {

@@ -12,7 +12,7 @@ func tableLibrary() library {
 		"concat":   function(tableConcat),
 		"foreach":  builtin(tableForEach),
 		"foreachi": builtin(tableForEachItem),
-		"getn":     function(func(m *machine) value { return lua.LNumber(m.tableArg(1).length()) }),
+		"getn":     function(func(m *machine) value { return lua.LNumber(m.tableArg().length()) }),
 		"insert":   builtin(tableInsert),
 		"maxn":     function(tableMaxN),
 		"remove":   builtin(tableRemove),
@@ -25,7 +25,7 @@ func tableConcat(m *machine) value {
 	if m.arg(2) != lua.LNil {
 		separator = m.textArg(2)
 	}
-	t := m.tableArg(1)
+	t := m.tableArg()
 	var b strings.Builder
 	for i, last := m.intArgOr(3, 1), m.intArgOr(4, t.length()); i <= last; i++ {
 		s, ok := m.toText(t.at(i))
@@ -41,7 +41,7 @@ func tableConcat(m *machine) value {
 }
 
 func tableForEach(m *machine) int {
-	t, visit := m.tableArg(1), m.functionArg(2)
+	t, visit := m.tableArg(), m.functionArg(2)
 	for key, v := range m.pairs(t, 0) {
 		if result := m.call(visit, key, v); result != lua.LNil {
 			return m.push(result)
@@ -51,7 +51,7 @@ func tableForEach(m *machine) int {
 }
 
 func tableForEachItem(m *machine) int {
-	t, visit := m.tableArg(1), m.functionArg(2)
+	t, visit := m.tableArg(), m.functionArg(2)
 	for i := range t.length() {
 		if result := m.call(visit, lua.LNumber(i+1), t.at(i+1)); result != lua.LNil {
 			return m.push(result)
@@ -61,7 +61,7 @@ func tableForEachItem(m *machine) int {
 }
 
 func tableInsert(m *machine) int {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	end := t.length() + 1
 	position := end
 	if m.argCount() == 3 {
@@ -78,7 +78,7 @@ func tableInsert(m *machine) int {
 
 func tableMaxN(m *machine) value {
 	var highest lua.LNumber
-	for key := range m.pairs(m.tableArg(1), 0) {
+	for key := range m.pairs(m.tableArg(), 0) {
 		if n, ok := key.(lua.LNumber); ok {
 			highest = max(highest, n)
 		}
@@ -87,7 +87,7 @@ func tableMaxN(m *machine) value {
 }
 
 func tableRemove(m *machine) int {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	end := t.length()
 	position := m.intArgOr(2, end)
 	if position < 1 || position > end {
@@ -102,7 +102,7 @@ func tableRemove(m *machine) int {
 }
 
 func tableSort(m *machine) int {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	items := t.array[:t.length()] // empty in every read-only table
 	less := func(i, j int) bool {
 		m.spend(2)

@@ -262,7 +262,7 @@ func tableOf(m *machine) value {
 
 // setItems continues a constructor. It takes the table, the number of items so far, and more items.
 func setItems(m *machine) value {
-	t, done := m.tableArg(1), m.intArg(2)
+	t, done := m.tableArg(), m.intArg(2)
 	for i := range m.argCount() - 2 {
 		if v := m.arg(i + 3); done+i < len(t.array) {
 			t.array[done+i] = v
@@ -275,7 +275,7 @@ func setItems(m *machine) value {
 
 // setPairs continues a constructor. It takes the table, and keys that alternate with values.
 func setPairs(m *machine) value {
-	t := m.tableArg(1)
+	t := m.tableArg()
 	for i := 2; i < m.argCount(); i += 2 {
 		m.set(t, m.arg(i), m.arg(i+1))
 	}

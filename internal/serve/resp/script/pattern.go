@@ -92,7 +92,7 @@ func (p *matcher) match(at int, pattern string, depth int) bool {
 			at, pattern = p.backReference(at, int(pattern[1])-'1'), pattern[2:]
 		default:
 			class, rest := p.cutClass(pattern)
-			if rest != "" && strings.Contains("?*+-", rest[:1]) {
+			if rest != "" && strings.ContainsAny(rest[:1], "?*+-") {
 				return p.repeat(at, class, rest[0], rest[1:], depth+1)
 			}
 			if !p.accepts(at, class) {
