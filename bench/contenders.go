@@ -65,7 +65,7 @@ func (l *lab) redisWith(options ...string) (*system, error) {
 	if err := s.add(l, nil, append([]string{"redis-server", "--bind", host, "--port", port, "--save", ""}, options...)...); err != nil {
 		return nil, err
 	}
-	return s, s.awaitPort(l)
+	return s, l.awaitPort(s.other)
 }
 
 // redisRate starts Redis, and redis_rate behind net/http in front of it.
@@ -106,5 +106,5 @@ func (l *lab) emptyService() (*system, error) {
 	if err := s.add(l, nil, program, "-listen", s.other); err != nil {
 		return nil, err
 	}
-	return s, s.awaitPort(l)
+	return s, l.awaitPort(s.other)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"fmt"
 	"math"
 	"slices"
@@ -73,6 +74,33 @@ func (l *lab) latencyOf(r run) error {
 	l.figures.add(name+p50, percentile(all, 50))
 	l.figures.add(name+p99, percentile(all, 99))
 	l.figures.add(name+p999, percentile(all, 99.9))
+	return nil
+}
+
+// latencyAt sends requests at a fixed rate, and records the percentiles of their times.
+func (l *lab) latencyAt(name string, rate float64, p protocol, addrs []string, config *tls.Config) error {
+	g, err := l.newGenerator(p, addrs, config, latencyConnections)
+	if err != nil {
+		return err
+	}
+	if _, err := g.run(schedule{length: patience, requests: latencyConnections, rate: rate}); err != nil { // uses each connection once
+		return err
+	}
+	requests := int(math.Ceil(rate * float64(l.rounds) * l.length.Seconds()))
+	times := make([]time.Duration, 0, requests)
+	// Every arrival is sent, however late, or a stall would hide the requests that it delayed.
+	t, err := g.run(schedule{length: math.MaxInt64, requests: requests, rate: rate, observe: func(d time.Duration) { times = append(times, d) }})
+	if err != nil {
+		return err
+	}
+	if t.refused > 0 {
+		return fmt.Errorf("%d checks were refused at %.0f a second", t.refused, rate)
+	}
+	l.figures.add(name+arrivals, rate)
+	l.figures.add(name+p50, percentile(times, 50))
+	l.figures.add(name+p99, percentile(times, 99))
+	l.figures.add(name+p999, percentile(times, 99.9))
+	l.figures.addTally(name, t)
 	return nil
 }
 

@@ -33,6 +33,8 @@ type group struct {
 }
 
 var groups = []group{
+	{"embedded", (*lab).embedded},
+	{"cluster", comparing(oneVsThree, batchOneVsThree)},
 	{"http", comparing(checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC)},
 	{"batches", comparing(batchVsGuber, clusterBatchVsGuber)},
 	{"tls", comparing(tlsVsPlain)},

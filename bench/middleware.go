@@ -20,6 +20,7 @@ const (
 	middlewareByAddress = "Middleware, key from the address"
 	httprateByHeader    = "go-chi/httprate, key from a header"
 	httprateByAddress   = "go-chi/httprate, key from the address"
+	middlewareRatio     = "Middleware time / go-chi/httprate"
 
 	allocations = ": allocations"
 	nanos       = ": ns"
@@ -62,7 +63,7 @@ func (l *lab) middleware() error {
 		})(app),
 	}
 	w := headerWriter{}
-	for range l.rounds {
+	for round := range l.rounds {
 		for name, handler := range handlers {
 			sent := 0
 			serve := func() {
@@ -81,6 +82,8 @@ func (l *lab) middleware() error {
 				return fmt.Errorf("%s: %d of %d requests were admitted", name, served, sent)
 			}
 		}
+		both := func(a, b string) float64 { return l.figures[a+nanos][round] + l.figures[b+nanos][round] }
+		l.figures.add(middlewareRatio, both(middlewareByHeader, middlewareByAddress)/both(httprateByHeader, httprateByAddress))
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -12,6 +11,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,7 +20,8 @@ import (
 var (
 	limitYAML     = fmt.Sprintf("limits: [{algorithm: token_bucket, rate: %d/%.0fh}]", limitCount, limitPeriod.Hours())
 	checkConfig   = "policies: [{name: default, " + limitYAML + "}]\n"
-	gatewayConfig = "http: {trusted_proxies: [127.0.0.1]}\npolicies: [{name: default, key: ['header:X-Api-Key'], " + limitYAML + "}]\n"
+	apiKeyConfig  = "policies: [{name: default, key: ['header:X-Api-Key'], " + limitYAML + "}]\n"
+	gatewayConfig = "http: {trusted_proxies: [127.0.0.1]}\n" + apiKeyConfig
 	envoyRules    = fmt.Sprintf("domain: bench\ndescriptors: [{key: user, rate_limit: {unit: month, requests_per_unit: %d}}]\n", limitCount)
 )
 
@@ -30,17 +32,18 @@ type nodes struct {
 	listener string // the flag of a further listener, whose address becomes system.other
 	tls      bool   // for HTTP and between the nodes
 	disks    bool   // each node has a data directory
+	embedded bool   // each node is part of an instance of ./app
 	env      []string
 	program  string // if it is not the one built from this tree
 }
 
 // start starts the nodes n0, n1 and so on, and waits until their partitions have settled.
 func (n nodes) start(l *lab) (*system, error) {
-	program, err := l.program("..", "./cmd/murmurate")
+	command, err := n.command(l)
 	if err != nil {
 		return nil, err
 	}
-	s, command := &system{murmurate: true}, []string{cmp.Or(n.program, program), "serve"}
+	s := &system{murmurate: true}
 	if n.config != "" {
 		file, err := l.writeFile("murmurate.yaml", n.config)
 		if err != nil {
@@ -56,12 +59,19 @@ func (n nodes) start(l *lab) (*system, error) {
 		// With a secret, the nodes derive certificates and use TLS between them.
 		n.env = append(n.env, "MURMURATE_HTTP_TLS_CERT="+cert, "MURMURATE_HTTP_TLS_KEY="+key, "MURMURATE_CLUSTER_SECRET="+rand.Text()+rand.Text())
 	}
+	var seeds []string
 	for i := range n.count {
 		at, err := l.addresses(1, 4)
 		if err != nil {
 			return nil, err
 		}
-		own := []string{"--name", fmt.Sprint("n", i), "--http", at[0], "--gossip", at[1], "--peer", at[2]}
+		own, env := slices.Clone(command), slices.Concat(n.env, []string{
+			fmt.Sprint("MURMURATE_NODE_NAME=n", i), "MURMURATE_HTTP_LISTEN=" + at[0],
+			"MURMURATE_CLUSTER_GOSSIP=" + at[1], "MURMURATE_CLUSTER_PEER=" + at[2], "MURMURATE_CLUSTER_JOIN=" + strings.Join(seeds, ","),
+		})
+		if n.embedded {
+			own, s.apps = append(own, "--listen", at[3]), append(s.apps, at[3])
+		}
 		if n.disks {
 			dir, err := os.MkdirTemp(l.dir, "")
 			if err != nil {
@@ -72,10 +82,10 @@ func (n nodes) start(l *lab) (*system, error) {
 		if i == 0 && n.listener != "" {
 			own, s.other = append(own, n.listener, at[3]), at[3]
 		}
-		if err := s.add(l, n.env, append(command, own...)...); err != nil {
+		if err := s.add(l, env, own...); err != nil {
 			return nil, err
 		}
-		s.http, command = append(s.http, at[0]), append(command, "--join", at[1])
+		s.http, seeds = append(s.http, at[0]), append(seeds, at[1])
 		if err := s.awaitPage(l, "/readyz", ""); err != nil {
 			return nil, err
 		}
@@ -87,6 +97,20 @@ func (n nodes) start(l *lab) (*system, error) {
 		}
 		return err
 	})
+}
+
+// command builds the nodes' program, and returns the start of their command line.
+func (n nodes) command(l *lab) ([]string, error) {
+	switch {
+	case n.embedded:
+		program, err := l.program(".", "./app")
+		return []string{program}, err
+	case n.program != "":
+		return []string{n.program, "serve"}, nil
+	default:
+		program, err := l.program("..", "./cmd/murmurate")
+		return []string{program, "serve"}, err
+	}
 }
 
 func (l *lab) envoyNode() (*system, error) {

@@ -51,6 +51,17 @@ var (
 		run{"Murmurate, three nodes, batches", threeNodes, overHTTP(batch)},
 		run{"gubernator, three nodes, batches", threeGubers, guberGRPC(batchSize)},
 	}
+	// Per CPU time, these two are the cost of a check on three nodes as a multiple of that on one.
+	oneVsThree = comparison{
+		"One node / three nodes",
+		run{"Murmurate, cluster of one", oneNode, overHTTP(single)},
+		run{"Murmurate, cluster of three", threeNodes, overHTTP(single)},
+	}
+	batchOneVsThree = comparison{
+		"One node / three nodes, batches",
+		run{"Murmurate, cluster of one, batches", oneNode, overHTTP(batch)},
+		run{"Murmurate, cluster of three, batches", threeNodes, overHTTP(batch)},
+	}
 	tlsVsPlain       = comparison{"Three nodes, TLS / plain text", tlsRun, clusterRun}
 	clientVsRequests = comparison{
 		"Go client with 256 callers / one request per check",

@@ -18,6 +18,7 @@ type contender struct{ start func(*lab) (*system, error) }
 type system struct {
 	processes []process
 	http      []string    // by node
+	apps      []string    // by instance of an application
 	other     string      // where its first node speaks gRPC or the Redis protocol
 	tls       *tls.Config // for http; nil is plain text
 	murmurate bool
@@ -56,10 +57,10 @@ func (s *system) awaitPage(l *lab, path, pattern string) error {
 	})
 }
 
-// awaitPort waits until s accepts connections for gRPC or Redis.
-func (s *system) awaitPort(l *lab) error {
-	return l.await(s.other, func() error {
-		conn, err := new(net.Dialer).DialContext(l.ctx, "tcp", s.other)
+// awaitPort waits until addr accepts connections.
+func (l *lab) awaitPort(addr string) error {
+	return l.await(addr, func() error {
+		conn, err := new(net.Dialer).DialContext(l.ctx, "tcp", addr)
 		if err != nil {
 			return err
 		}
