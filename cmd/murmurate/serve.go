@@ -22,7 +22,7 @@ var serveFlags = []struct{ flag, setting, usage string }{
 	{"grpc", "grpc.listen", "serve Envoy's rate limit service on `ADDR`, host:port (default off)"},
 	{domainsDirFlag, domainsDirSetting, "read the rule files for --grpc from `DIR`"},
 	{"name", "node.name", "`NAME` of this node, unique in the cluster (default HOSTNAME-GOSSIPPORT)"},
-	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR` (default memory only)"},
+	{"data-dir", "node.data_dir", "store quotas, run-time overrides and membership in `DIR`, and other counts at a stop (default memory only)"},
 	{"zone", "node.zone", "failure domain of this node; a key's owner and standby avoid sharing a `ZONE`"},
 }
 

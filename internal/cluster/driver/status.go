@@ -144,9 +144,13 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		}
 	}
 	for _, m := range before.Members {
-		arrived := m.Instance == 0 && slices.ContainsFunc(after.Members, func(o ownership.Member) bool { return o.Name == m.Name })
-		if m.Status == ownership.Down && after.Member(m.ID) == nil && !arrived && !earlierRun(m) {
+		returned := slices.ContainsFunc(after.Members, func(o ownership.Member) bool { return o.Name == m.Name })
+		switch {
+		case m.Status != ownership.Down || after.Member(m.ID) != nil || earlierRun(m):
+		case !returned:
 			d.log.Warn("member evicted; counters that only it had start from zero", "member", m.Name)
+		case m.Instance != 0:
+			d.log.Warn("member returned without its data; counters that only it had start from zero", "member", m.Name)
 		}
 	}
 }

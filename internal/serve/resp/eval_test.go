@@ -147,7 +147,7 @@ func TestHiddenErrorsAreLoggedAndCounted(t *testing.T) {
 		if got := s.Unsupported(); !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
-		for text, n := range map[string]int{"command=watch": 1, "command=publish": 1, "CROSSSLOT": 1, "not in KEYS": 1, "stopped": 1, "secret": 0} {
+		for text, n := range map[string]int{"command=watch": 1, "command=publish": 1, "CROSSSLOT": 1, "not in KEYS": 1, "stopped": 1, "MiB of memory": 1, "returned an error": 1, "secret": 0} {
 			if strings.Count(log.String(), text) != n {
 				t.Errorf("want %q %d times in:\n%s", text, n, &log)
 			}

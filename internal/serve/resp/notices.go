@@ -15,7 +15,7 @@ import (
 
 // logged logs an error that has none of the client's text, and returns it.
 func (c *conn) logged(f protocol.Failure) protocol.Failure {
-	c.warnAbout(string(f), "a Redis command failed", "error", string(f))
+	c.warnAbout(string(f), "a Redis command failed", "error", string(f), "database", c.database)
 	return f
 }
 
@@ -26,10 +26,15 @@ func (c *conn) notice(t *task, kind record, content string) {
 		c.noteUnsupported(content, "script", t.sha)
 	case recordUndeclared:
 		c.warn("a Redis script used a key that is not in KEYS", "script", t.sha)
-	case recordStopped:
-		c.warn("a Redis script exceeded a limit and was stopped", "script", t.sha)
+	case recordStopped: // its reply names the limit, and has none of the client's text
+		c.warn("a Redis script was stopped", "script", t.sha, "error", strings.Trim(string(t.reply), "-\r\n"))
 	default:
 	}
+}
+
+// noteScriptError logs that a script has ended with an error. It omits the error, which can quote keys.
+func (c *conn) noteScriptError(t *task) {
+	c.warn("a Redis script returned an error to its client", "script", t.sha)
 }
 
 // probes are commands with which clients find out, when they connect, what kind of server this is.

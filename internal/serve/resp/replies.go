@@ -83,6 +83,9 @@ func (b *batch) writeTask(p *pending, t *task) protocol.Failure {
 		key = t.keys[0]
 	}
 	b.report(p, key, t.decidedBy, outcomeOf(t.failure != "" || t.reply[0] == '-', t.denied))
+	if t.sha != "" && t.failure == "" && t.reply[0] == '-' {
+		b.conn.noteScriptError(t)
+	}
 	b.tasks.unwritten -= len(t.reply)
 	b.out.Buf, t.reply = append(b.out.Buf, t.reply...), nil
 	return t.failure

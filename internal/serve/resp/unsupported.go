@@ -12,14 +12,14 @@ var alternatives = func() map[string]string {
 	for advice, names := range map[string]string{
 		"use EVAL or EVALSHA": `fcall fcall_ro function`,
 		"to check and change a key in one step, use a script, INCREX or SET IFEQ": `watch`,
-		"keys are stored as hashes and cannot be listed; use `murmurate top` to see the busiest, and DEL to remove one": `
+		"nodes store only fingerprints of keys, and cannot list them; use `murmurate top` to see the busiest, and DEL to remove one": `
 			dbsize flushall flushdb keys randomkey scan`,
 		"use SET for each key, in a script or a pipeline": `msetex msetnx`,
 		"every node serves every key; connect as to a single Redis server": `
 			asking cluster failover psync readonly readwrite replconf replicaof sentinel slaveof sync wait waitaof`,
 		"use Murmurate's configuration, metrics and command line": `
 			acl bgrewriteaof bgsave debug lastsave latency memory module monitor save shutdown slowlog`,
-		"Murmurate has only the commands that rate limiters use; keep other data in Redis": `
+		"Murmurate is not a general database; keep this data in Redis, or use a library that its migration guide lists": `
 			bitcount bitfield bitfield_ro bitop bitpos copy digest dump getbit lcs migrate move object restore setbit
 			setrange sort sort_ro substr swapdb touch hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
 			hpexpireat hpexpiretime hpttl hrandfield hscan hsetex hstrlen httl blmove blmpop blpop brpop brpoplpush
