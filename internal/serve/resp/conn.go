@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"runtime"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -34,6 +35,8 @@ type conn struct {
 	suspended *batch
 	// closing means that no more commands are parsed.
 	closing bool
+	// ranProgram is set if a program has run since the last write.
+	ranProgram bool
 
 	// The times by which the client must have authenticated and completed its command, and after
 	// which draining no longer waits for a pause. Each is zero while it does not apply.
@@ -95,6 +98,12 @@ func (c *conn) serve() {
 		more := c.execute(b)
 		if c.draining.Load() && !c.closing && c.suspended == nil {
 			more = c.closeIfAtRest() || more
+		}
+		if c.ranProgram {
+			// Let the other ready connections run theirs first. A write pushes the interpreter out of
+			// the processor's caches, which would cost each script a fifth of its time.
+			c.ranProgram = false
+			runtime.Gosched()
 		}
 		relieved := c.send(b)
 		b.release()
