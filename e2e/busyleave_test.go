@@ -60,7 +60,7 @@ func TestBusyRestartGivesNoEvictionAdvice(t *testing.T) {
 				readiness.Write(n.get("/readyz"))
 				return strings.Contains(n.said(), "\nready") && agreed(c.nodes)
 			})
-			for _, unwanted := range []string{"members evict", "member evicted", "member is down"} {
+			for _, unwanted := range []string{"members evict", "member evicted", "member returned without", "member is down"} {
 				for line := range strings.Lines(n.said() + readiness.String()) {
 					if strings.Contains(line, unwanted) {
 						t.Errorf("the restarted node says %q", line)

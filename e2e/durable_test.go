@@ -192,7 +192,7 @@ func TestFirstStartReportsNoLoss(t *testing.T) {
 	}
 	testkit.Eventually(t, "all nodes to agree", func() bool { return agreed(nodes) })
 	for _, n := range nodes {
-		if strings.Contains(n.said(), "member evicted") {
+		if strings.Contains(n.said(), "member evicted") || strings.Contains(n.said(), "member returned without") {
 			t.Errorf("%s reports an eviction", n.name)
 		}
 	}
