@@ -19,10 +19,10 @@ import (
 )
 
 // Unchanged rate limiting libraries and Traefik work through HAProxy and three nodes as they do on
-// Redis. All libraries share the cluster and its restarts.
+// Redis. All libraries share the cluster and its restarts. The test is not parallel: it keeps two
+// cores busy, and nodes that are starved past their deadline admit more.
 func TestRedisLibraries(t *testing.T) {
 	testkit.FullOnly(t)
-	t.Parallel()
 	commands := driverCommands(t)
 	onAnyServer := func(t *testing.T, apps map[string][]appInstance) {
 		t.Run("in turn", func(t *testing.T) { librariesAdmitTheFirstCalls(t, apps) })
