@@ -123,8 +123,8 @@ func librariesAreExactInARollingRestart(t *testing.T, apps map[string][]appInsta
 	spread.each(func(k *libraryKey) { finish(k, 1000) })
 }
 
-// A kill may lose the calls that were not yet replicated or were in flight, and those that a node
-// answered from its local copy. Only a call in flight may count twice, when its client repeats it.
+// A kill may lose the calls that were not yet replicated or were in flight. Plain counters are also
+// counted locally until the failover. Only a call in flight may count twice, when its client repeats it.
 func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *fleet) {
 	f.agree()
 	keys, victim := newLibraryKeys(t, apps, hundredADay, "kill-a", "kill-b"), f.nodes[2]
@@ -167,6 +167,9 @@ func librariesSurviveAKill(t *testing.T, apps map[string][]appInstance, f *fleet
 				t.Logf("%s admitted %d, with %d calls around the kill", k.name, k.admitted, recent)
 				excess += k.admitted - 100
 				unexplained += max(k.admitted-100-recent, 0)
+				if !k.library.plain && k.admitted > 100+recent {
+					t.Errorf("%s exceeds the bound for scripts and values", k.name)
+				}
 			}
 		}
 	}

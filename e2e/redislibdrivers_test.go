@@ -31,6 +31,8 @@ type redisLibrary struct {
 	firstAlone bool
 	// aligned is set if its windows start at multiples of their length since 1970.
 	aligned bool
+	// plain is set if it uses only plain counters.
+	plain bool
 }
 
 // redisLibraries lists the libraries by the program that runs them.
@@ -40,7 +42,7 @@ var redisLibraries = map[string][]redisLibrary{
 		{name: "rate-limit-redis/node-redis"},
 		{name: "rate-limiter-flexible/ioredis"},
 		{name: "rate-limiter-flexible/node-redis"},
-		{name: "rate-limiter-flexible/non-atomic", racy: true},
+		{name: "rate-limiter-flexible/non-atomic", racy: true, plain: true},
 		{name: "rolling-rate-limiter/ioredis"},
 		{name: "rolling-rate-limiter/node-redis"},
 		{name: "fastify"},
@@ -67,7 +69,7 @@ var redisLibraries = map[string][]redisLibrary{
 		{name: "symfony/token_bucket/phpredis", locks: true},
 		{name: "symfony/fixed_window/unlocked", racy: true},
 	},
-	"ruby":    {{name: "rack-attack", aligned: true}},
+	"ruby":    {{name: "rack-attack", aligned: true, plain: true}},
 	"traefik": {{name: "traefik"}},
 }
 

@@ -136,6 +136,27 @@ func TestProgramsUnderFaults(t *testing.T) {
 	}
 }
 
+// An outage that has ended must not keep programs from waiting for a later failover.
+func TestProgramsWaitForAFailoverAfterAStall(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		own, theirs := counterOf(n, "n1"), counterOf(n, "n3")
+		c.Pause("n2")
+		c.Pause("n3")
+		time.Sleep(330 * time.Millisecond) // the lease has lapsed
+		appendWord(t, n, own, "a")
+		c.Resume("n2")
+		c.Resume("n3")
+		time.Sleep(3 * time.Second)
+		c.Kill("n3")
+		time.Sleep(20 * time.Millisecond)
+		if _, source := appendWord(t, n, theirs, "b"); !source.Whole() {
+			t.Errorf("the program ran at the %v", source)
+		}
+	})
+}
+
 // A node that is cut off counts on from its replicas, and does not take their values for counters.
 func TestProgramsWithoutAMajority(t *testing.T) {
 	t.Parallel()

@@ -216,10 +216,12 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 	switch {
 	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
 		return o.driver.cannotDecide() // a merge keeps only the higher count
-	case d.UsesShare && (o.share == nil || call.Op == limiter.Execute):
+	case d.UsesShare && o.share == nil:
 		return o.driver.cannotDecide()
 	case d.UsesShare && o.driver.shouldRetry(call):
 		return o.driver.tryAgain()
+	case d.UsesShare && call.Op == limiter.Execute:
+		return o.driver.cannotDecide() // the calling node uses its own copy
 	case d.UsesShare:
 		left := make([]limiter.Result, len(results))
 		if err = table.Look(now, call, left); err == nil {

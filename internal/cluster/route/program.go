@@ -12,8 +12,9 @@ import (
 // program waits out a failover, and is sent again only if it has certainly not run.
 
 const (
-	// outageFor is how long programs stop waiting for a failover after one has found no owner.
-	outageFor = 10 * time.Second
+	// outageFor is how long programs stop waiting for a failover after one has found no owner. Each
+	// further one renews it, so it ends soon after the outage.
+	outageFor = 2 * time.Second
 	// replicaWait is the time for reading a replica, after a program's own time has passed.
 	replicaWait = 100 * time.Millisecond
 )
@@ -45,9 +46,11 @@ func (rt *retrier) runProgram(err error) error {
 		if redirected && elsewhere.Holder != "" && elsewhere.Holder != rt.to {
 			next = elsewhere.Holder
 		}
-		settling := redirected && elsewhere.Holder != rt.to || next != rt.to && asked <= eagerRedirects
-		if !settling && r.clock.Now().Mono < r.outageUntil.Load() || !rt.backOff(next, asked) {
-			if rt.ctx.Err() == nil {
+		// A member that is only slow, or expects an owner soon, is no sign of an outage.
+		outage := redirected && elsewhere.Holder == rt.to || !redirected && !r.view().Awaits(rt.to)
+		untried := next != rt.to && asked <= eagerRedirects
+		if outage && !untried && r.clock.Now().Mono < r.outageUntil.Load() || !rt.backOff(next, asked) {
+			if outage && rt.ctx.Err() == nil {
 				r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
 			}
 			if redirected {
