@@ -16,15 +16,20 @@ type changes struct {
 	bit         uint64
 	news        chan<- struct{} // Table.news
 
-	counters []counterKey            // their slots, if any, are flagged dirty
-	initial  [5]counterKey           // initial backing array of counters
-	lists    map[counterKey]struct{} // counters whose holders or open charges changed
-	holds    map[Subject]struct{}    // subjects whose open holds changed
-	ended    []endedHold
-	settled  []settledCharge
-	batches  map[batchKey]struct{}
-	ids      []slotKey
-	values   map[Subject]struct{}
+	others   *otherChanges // nil while there are none
+	counters []counterKey  // their slots, if any, are flagged dirty
+	initial  [5]counterKey // initial backing array of counters
+}
+
+// otherChanges lists the changes to everything but slots. Most shards have none.
+type otherChanges struct {
+	lists   map[counterKey]struct{} // counters whose holders or open charges changed
+	holds   map[Subject]struct{}    // subjects whose open holds changed
+	ended   []endedHold
+	settled []settledCharge
+	batches map[batchKey]struct{}
+	ids     []slotKey
+	values  map[Subject]struct{}
 }
 
 // maxReusedChanges is the largest capacity of changes.counters that is reused after a flush.
@@ -54,59 +59,64 @@ func (c *changes) addCounter(e *slot) {
 	c.notify()
 }
 
+// other marks the shard as changed and returns c.others, allocating it if necessary.
+func (c *changes) other() *otherChanges {
+	if c.others == nil {
+		c.others = new(otherChanges)
+	}
+	c.notify()
+	return c.others
+}
+
 // addList records a change to a counter's holders or open charges.
 func (c *changes) addList(of counterKey) {
 	if c != nil {
-		addToSet(&c.lists, of)
-		c.notify()
+		addToSet(&c.other().lists, of)
 	}
 }
 
 // addHolds records a change to a subject's open holds.
 func (c *changes) addHolds(on Subject) {
 	if c != nil {
-		addToSet(&c.holds, on)
-		c.notify()
+		addToSet(&c.other().holds, on)
 	}
 }
 
 // addEnded records that a hold has ended.
 func (c *changes) addEnded(h endedHold) {
 	if c != nil {
-		c.ended = append(c.ended, h)
-		c.notify()
+		o := c.other()
+		o.ended = append(o.ended, h)
 	}
 }
 
 // addSettled records that a receipt was settled.
 func (c *changes) addSettled(s settledCharge) {
 	if c != nil {
-		c.settled = append(c.settled, s)
-		c.notify()
+		o := c.other()
+		o.settled = append(o.settled, s)
 	}
 }
 
 // addBatch records a change to a batch record.
 func (c *changes) addBatch(key batchKey) {
 	if c != nil {
-		addToSet(&c.batches, key)
-		c.notify()
+		addToSet(&c.other().batches, key)
 	}
 }
 
 // addID records a change to an ID record.
 func (c *changes) addID(key slotKey) {
 	if c != nil {
-		c.ids = append(c.ids, key)
-		c.notify()
+		o := c.other()
+		o.ids = append(o.ids, key)
 	}
 }
 
 // addValue records that a value was written or removed.
 func (c *changes) addValue(key Subject) {
 	if c != nil {
-		addToSet(&c.values, key)
-		c.notify()
+		addToSet(&c.other().values, key)
 	}
 }
 
@@ -146,6 +156,13 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 		}
 		return true
 	})
+	if c.others != nil {
+		s.forgetOthers(c.others, match)
+	}
+}
+
+// forgetOthers removes the subjects that match selects from c.
+func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 	maps.DeleteFunc(c.lists, func(id counterKey, _ struct{}) bool { return match(id.lo) })
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return match(on.Lo) })
 	maps.DeleteFunc(c.values, func(key Subject, _ struct{}) bool { return match(key.Lo) })
@@ -158,15 +175,6 @@ func (s *shard) forgetChanges(match func(lo uint64) bool) {
 	})
 }
 
-// prefetchChanged prefetches the first counters that packChanges will read.
-func (s *shard) prefetchChanged() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, id := range s.changes.counters[:min(len(s.changes.counters), maxReusedChanges)] {
-		s.addresses.prefetch(id.hash())
-	}
-}
-
 // packChanges adds each pending change to the snapshot that snapshotOf returns for its
 // subject, and clears the list.
 func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
@@ -174,6 +182,17 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	for _, id := range c.counters {
 		s.packChanged(now, id, snapshotOf(id.lo))
 	}
+	if c.others != nil {
+		s.packOthers(now, c.others, snapshotOf)
+	}
+	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
+		c.counters = c.initial[:]
+	}
+	c.counters, c.others = c.counters[:0], nil
+}
+
+// packOthers adds each change in c to the snapshot that snapshotOf returns for its subject.
+func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint64) *snapshot) {
 	for id := range c.lists {
 		if p := snapshotOf(id.lo); id.algorithm == Concurrency {
 			s.packHolders(now, id, p)
@@ -211,11 +230,6 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	for key := range c.values {
 		s.packValue(key, snapshotOf(key.Lo))
 	}
-	c.ids, c.values = nil, nil
-	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
-		c.counters = c.initial[:]
-	}
-	c.counters, c.lists, c.holds, c.ended, c.settled, c.batches = c.counters[:0], nil, nil, nil, nil, nil
 }
 
 // packChanged adds a counter's current state, or its deletion, to p. A counter that was

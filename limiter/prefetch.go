@@ -1,10 +1,9 @@
 package limiter
 
 import (
+	"encoding/binary"
 	"sync/atomic"
 	"unsafe"
-
-	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
 // In a large table a call spends most of its time on three cache misses: the shard, a
@@ -25,16 +24,37 @@ func (t *Table) Prefetch(subject Subject, tag uint64) {
 // PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
 // [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
-	r := reader{Reader: codec.Reader{Rest: state}}
-	version, first, second := r.Uint8(), r.Uint8(), r.Uint8()
-	if version == stateVersion && first == recordChanges && Algorithm(second).known() {
-		t.Prefetch(Subject{Lo: r.Uint64(), Hi: r.Uint64()}, 0) // the encoded key already includes the tag
+	if len(state) >= 3+16 && state[0] == stateVersion && state[1] == recordChanges && Algorithm(state[2]).known() {
+		key := state[3:] // already includes the tag
+		t.Prefetch(Subject{Lo: binary.LittleEndian.Uint64(key), Hi: binary.LittleEndian.Uint64(key[8:])}, 0)
+	}
+}
+
+// shardsPerPrefetch is how many shards [Table.Changed] passes to prefetchChanged at a time.
+const shardsPerPrefetch = 16
+
+// prefetchChanged prefetches the first counters that packChanges will read in the given shards.
+// It collects their addresses first, because taking a lock waits for earlier prefetches.
+func prefetchChanged(shards []*shard) {
+	var counters [128]struct{ control, half uintptr }
+	n := 0
+	for _, s := range shards {
+		s.mu.Lock()
+		for _, id := range s.changes.counters[:min(len(s.changes.counters), len(counters)-n)] {
+			counters[n].control, counters[n].half = s.addresses.of(id.hash())
+			n++
+		}
+		s.mu.Unlock()
+	}
+	for _, c := range counters[:n] {
+		prefetch(c.half, halfBytes)
+		prefetch(c.control, controlBytes)
 	}
 }
 
 // prefetchShard prefetches the i-th shard and its change list.
 func (t *Table) prefetchShard(i int) {
-	prefetch(addressOf(&t.shards[i]), unsafe.Sizeof(shardFields{}))
+	prefetch(addressOf(&t.shards[i]), unsafe.Offsetof(shardFields{}.receipts))
 	if t.changes != nil {
 		prefetch(addressOf(&t.changes[i]), unsafe.Sizeof(changes{}))
 	}

@@ -41,11 +41,11 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 			t.prefetchShard(at)
 			shards = append(shards, &t.shards[at])
 		}
-		for _, s := range shards {
-			s.prefetchChanged()
-		}
-		for _, s := range shards {
-			t.flushChanges(now.clamp(), s, -1, &buffers, visit)
+		for group := range slices.Chunk(shards, shardsPerPrefetch) {
+			prefetchChanged(group)
+			for _, s := range group {
+				t.flushChanges(now.clamp(), s, -1, &buffers, visit)
+			}
 		}
 	}
 }
@@ -112,7 +112,8 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 		r.partitions = append(r.partitions, new(partitionChanges))
 	}
 	p := r.partitions[r.used]
-	*p = partitionChanges{partition, open, snapshot{incremental: true, slots: p.slots[:0], values: p.values[:0]}}
+	p.reset()
+	p.partition, p.open, p.incremental = partition, open, true
 	r.used++
 	return &p.snapshot
 }

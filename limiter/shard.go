@@ -6,8 +6,8 @@ import (
 )
 
 // shard is an independently locked part of a table. All counters of a subject are in one
-// shard, so one lock covers a call. Its methods require mu to be held, except for sweep,
-// purge and prefetchChanged, which acquire it.
+// shard, so one lock covers a call. Its methods require mu to be held, except for sweep
+// and purge, which acquire it.
 type shard struct {
 	shardFields
 	// Padding keeps adjacent shards from sharing cache lines, which processors fetch in pairs.
@@ -24,16 +24,18 @@ type shardFields struct {
 	pausedUntil int64
 
 	holds     *holdStore     // nil while there are no holds
-	receipts  *receiptStore  // nil while there are none
-	holders   *holderStore   // nil while there are no concurrency leases
 	changes   *changes       // nil if the table does not track them
 	sketches  *sketchStore   // nil while there are none
 	addresses *slotAddresses // for prefetching slots
 
-	logs    *logSlab               // nil until the first log
-	batches map[uint][]batchRecord // by partition
-	values  *valueStore            // nil while there are none
-	ids     *idStore               // nil while there are none
+	// A simple take of a known key reads none of the following fields, so they are not prefetched.
+
+	receipts *receiptStore          // nil while there are none
+	holders  *holderStore           // nil while there are no concurrency leases
+	logs     *logSlab               // nil until the first log
+	batches  map[uint][]batchRecord // by partition
+	values   *valueStore            // nil while there are none
+	ids      *idStore               // nil while there are none
 }
 
 // peek evaluates every limit of call without charging it, and reports whether all admit it.

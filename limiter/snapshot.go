@@ -29,9 +29,17 @@ type snapshot struct {
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
 var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
-// recycle returns p to the pool, keeping only the capacity of p.slots.
+// reset empties p, keeping only the capacity of p.slots and p.values.
+func (p *snapshot) reset() {
+	slots, values := p.slots[:0], p.values[:0]
+	*p = snapshot{} // in place; a literal with fields would be built and then copied
+	p.slots, p.values = slots, values
+}
+
+// recycle returns p to the pool.
 func (p *snapshot) recycle() {
-	*p = snapshot{slots: p.slots[:0]}
+	p.values = nil // the pool must not keep their contents alive
+	p.reset()
 	snapshotPool.Put(p)
 }
 

@@ -36,6 +36,9 @@ func (h *holding) setMark(m mark) {
 
 // pruneMarks forgets the reservations that have expired, or that a replica's copy shows as charged.
 func (t *tables) pruneMarks(now limiter.Instant, p int) {
+	if len(t.partitions[p].marks) == 0 {
+		return
+	}
 	maps.DeleteFunc(t.partitions[p].marks, func(id limiter.CounterID, reserved limiter.Window) bool {
 		w := t.copyTable(p).Window(id)
 		return reserved.End <= now.Wall || w.End > reserved.End || w.End == reserved.End && w.Used >= reserved.Used

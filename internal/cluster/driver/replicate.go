@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", base.ErrNotKept)
@@ -44,7 +43,18 @@ type changeBatch struct {
 
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
+// changesPerPass is how many changes go through one step of replication before the next step
+// begins. Nearly every change has its own partition, whose route and counters are not in the CPU
+// cache. In a short loop the processor overlaps those misses.
+const changesPerPass = 32
+
+// sendChanges queues the states that changed visits for the replicas of their partitions.
 func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
+	config := r.Config(scope)
+	if config == nil {
+		changed(nil)
+		return
+	}
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {
 		if s := d.replicaStream(r, scope, id); s != nil {
@@ -55,20 +65,33 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 		b.Changes, b.bytes = b.Changes[:0], 0
 		changeBatches.Put(b)
 	}
-	changed(func(p int, state []byte) {
-		w, replicas, _ := r.Header(scope, p, ownership.Available)
-		for _, id := range replicas {
-			b := batches[id]
-			if b == nil {
-				b = changeBatches.Get().(*changeBatch)
-				b.Scope, b.Version, batches[id] = scope, w.Version, b
-			}
-			b.Changes = append(b.Changes, change{p, w.Term, state})
-			if b.bytes += len(state); b.bytes >= parcelBytes {
-				enqueue(id, b)
+	pending := make([]change, 0, changesPerPass)
+	distribute := func() {
+		var replicas [changesPerPass][]ownership.ID
+		for i := range pending {
+			pending[i].Term, replicas[i] = r.Replicas(scope, pending[i].Partition)
+		}
+		for i, c := range pending {
+			for _, id := range replicas[i] {
+				b := batches[id]
+				if b == nil {
+					b = changeBatches.Get().(*changeBatch)
+					b.Scope, b.Version, batches[id] = scope, config.Version, b
+				}
+				b.Changes = append(b.Changes, c)
+				if b.bytes += len(c.State); b.bytes >= parcelBytes {
+					enqueue(id, b)
+				}
 			}
 		}
+		pending = pending[:0]
+	}
+	changed(func(p int, state []byte) {
+		if pending = append(pending, change{Partition: p, State: state}); len(pending) == changesPerPass {
+			distribute()
+		}
 	})
+	distribute()
 	for id, b := range batches {
 		enqueue(id, b)
 	}
@@ -83,21 +106,32 @@ func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.I
 	return nil
 }
 
+// receiveChanges applies the changes of the partitions that this node replicates for their sender.
 func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	r, t, now := d.authority(), d.scopes[it.Scope], d.o.Clock.Now()
-	for i, c := range it.Changes {
-		w := ownership.Write{From: from, Scope: it.Scope, Version: it.Version, Partition: c.Partition, Term: c.Term}
-		if apply, _ := r.Replicate(w, false); !apply {
-			continue
+	if !r.Continues(ownership.Write{From: from, Scope: it.Scope, Version: it.Version}, d.self) {
+		return
+	}
+	current := it.Changes[:0]
+	for _, c := range it.Changes {
+		if r.Follows(it.Scope, c.Partition, c.Term) {
+			current = append(current, c)
 		}
-		d.catchUp(c.Partition)
-		if ahead := i + limiter.PrefetchDistance; ahead < len(it.Changes) {
-			t.spare(&t.replicas).PrefetchChanges(it.Changes[ahead].State)
+	}
+	for changes := range slices.Chunk(current, changesPerPass) {
+		for _, c := range changes {
+			d.catchUp(c.Partition)
+			t.move(now, c.Partition, inReplicas)
 		}
-		if err := t.store(now, c.Partition, inReplicas, c.State); err != nil {
-			d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
+		for _, c := range changes {
+			t.replicas.PrefetchChanges(c.State)
 		}
-		t.pruneMarks(now, c.Partition)
+		for _, c := range changes {
+			if err := t.replicas.Update(now, c.Partition, c.State); err != nil {
+				d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
+			}
+			t.pruneMarks(now, c.Partition)
+		}
 	}
 }
 

@@ -211,6 +211,15 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
+// Replicas returns the term and the receivers that [Authority.Header] would, at less cost. The
+// node must be in the scope.
+func (a *Authority) Replicas(s Scope, partition int) (term uint64, replicas []ID) {
+	if r := a.view(s).routes.at(partition); r.Role == Owner {
+		return r.Term, r.replicas
+	}
+	return 0, nil
+}
+
 // Replicated reports whether the node owns a partition of the primary scope that has replicas.
 func (a *Authority) Replicated(partition int) bool {
 	return len(a.primary.routes.at(partition).replicas) > 0
@@ -230,6 +239,13 @@ func (a *Authority) Continues(w Write, to Process) bool {
 		}
 	}
 	return true
+}
+
+// Follows reports whether the node is a replica of a partition in the given term. It applies a
+// write for which both this and [Authority.Continues] hold. The node must be in the scope.
+func (a *Authority) Follows(s Scope, partition int, term uint64) bool {
+	r := a.view(s).routes.at(partition)
+	return r.Role == Replica && r.Term == term
 }
 
 // Reply is what a replica says to a write.
@@ -254,10 +270,10 @@ func (a *Authority) Replicate(w Write, spent bool) (apply bool, reply Reply) {
 	// A later term came by a handoff from the sender, which included the write.
 	switch r := v.routes.at(w.Partition); {
 	case w.Class == Conserved && spent && a.escrow.blocks():
-		return r.Role == Replica && r.Term == w.Term, Refuse
+		return a.Follows(w.Scope, w.Partition, w.Term), Refuse
 	case r.Role == None || r.Term < w.Term:
 		return false, Behind
 	default:
-		return r.Role == Replica && r.Term == w.Term, Confirm
+		return a.Follows(w.Scope, w.Partition, w.Term), Confirm
 	}
 }
