@@ -10,8 +10,10 @@ import (
 // cannot cause an overflow later. After an error it returns zeros.
 type reader struct {
 	codec.Reader
-	now   int64 // Instant.Mono
-	match func(lo uint64) bool
+	now int64 // Instant.Mono
+	// Every subject must be in this partition, unless partitions is nil.
+	partitions *partitions
+	partition  uint
 	// earlierCounters is set once a plain counter of release 0.2 has been read.
 	earlierCounters bool
 }
@@ -48,7 +50,7 @@ func (r *reader) durationWithExtras(limit int64) (ns int64, extras uint32) {
 // lo reads a Subject.Lo, which must belong to the partition.
 func (r *reader) lo() uint64 {
 	lo := r.Uint64()
-	if !r.match(lo) {
+	if r.partitions != nil && r.partitions.of(lo) != r.partition {
 		r.Fail()
 	}
 	return lo
@@ -72,9 +74,9 @@ func readList[T any](r *reader, element func() T) (all []T) {
 }
 
 // decode parses an encoded state, resolving its relative times against now. It returns
-// ErrState if the state is malformed or has a subject that match rejects.
-func decode(now Instant, encoded []byte, match func(lo uint64) bool) (*snapshot, error) {
-	r := reader{now: now.Mono, match: match, Reader: codec.Reader{Rest: encoded}}
+// ErrState if the state is malformed or has a subject of another partition.
+func decode(now Instant, encoded []byte, partitions *partitions, partition uint) (*snapshot, error) {
+	r := reader{now: now.Mono, partitions: partitions, partition: partition, Reader: codec.Reader{Rest: encoded}}
 	values := r.values()
 	if r.Uint8() != stateVersion {
 		return nil, ErrState

@@ -24,7 +24,7 @@ import (
 func EditCounters(dst, encoded []byte, edit func(id CounterID, life *time.Duration, wall *int64) (keep bool)) ([]byte, error) {
 	values, encoded := keyspace.CutSection(encoded)
 	// At the end of the clock's range, the reader shortens no age.
-	r := reader{now: maxClock, match: func(uint64) bool { return true }, Reader: codec.Reader{Rest: encoded}}
+	r := reader{now: maxClock, Reader: codec.Reader{Rest: encoded}}
 	if r.Uint8() != stateVersion {
 		return nil, ErrState
 	}

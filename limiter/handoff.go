@@ -71,7 +71,7 @@ func (t *Table) decode(now Instant, partition int, state []byte) (*snapshot, Ins
 	s.mu.Lock()
 	now = t.advance(s, now.clamp())
 	s.mu.Unlock()
-	p, err := decode(now, state, t.partitions.matcher(partition))
+	p, err := decode(now, state, &t.partitions, uint(partition))
 	if err == nil && p.earlierCounters {
 		t.earlierCounters.Store(true)
 	}

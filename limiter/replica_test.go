@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/race"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -185,5 +186,23 @@ func TestUpdateWithOmittedCounters(t *testing.T) {
 				t.Errorf("with %d counters: %+v, want %+v", given, got, c.Window)
 			}
 		}
+	}
+}
+
+func TestUpdatingAKnownCounterDoesNotAllocate(t *testing.T) {
+	owner, replica := limiter.NewTable(limiter.TableOptions{Track: true}), limiter.NewTable(limiter.TableOptions{Closed: true})
+	now, limit := limiter.At(epoch), limiter.PerMinute(10)
+	testkit.Must(t, owner.Do(now, &limiter.Call{Op: limiter.Take, Charges: []limiter.Charge{{Limit: &limit, Cost: 1}}}, make([]limiter.Result, 1)))
+	owner.Changed(now, func(p int, state []byte) {
+		for n := range state {
+			replica.PrefetchChanges(state[:n]) // a truncated state must not panic
+		}
+		// The race detector makes sync.Pool drop items.
+		if n := testing.AllocsPerRun(100, func() { testkit.Must(t, replica.Update(now, p, state)) }); n > 0 && !race.Enabled {
+			t.Errorf("Update makes %v allocations, want 0", n)
+		}
+	})
+	if replica.Len() != 1 {
+		t.Errorf("the replica has %d counters, want 1", replica.Len())
 	}
 }

@@ -146,7 +146,7 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	}
 	d.catchUp(p)
 	h := &t.partitions[p]
-	if h.in == nowhere && !h.hasStray {
+	if t.in[p] == nowhere && !h.hasStray {
 		return d.cannotDecide()
 	}
 	if err := t.copyTable(p).Look(now, call, results); err != nil {
@@ -154,7 +154,7 @@ func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) e
 	}
 	for i := range call.Charges {
 		c, r := &call.Charges[i], &results[i]
-		known := [3]limiter.Window{h.marks[c.ID(call.Subject)]}
+		known := [3]limiter.Window{t.marks[p][c.ID(call.Subject)]}
 		if h.hasStray {
 			known[1] = t.strays.Window(c.ID(call.Subject))
 		}

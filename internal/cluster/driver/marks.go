@@ -13,11 +13,11 @@ func (d *Driver) lone() bool { return d.authority().Config(ownership.Primary).Lo
 // acceptMark applies an owner's change of a mark at a replica, and returns the change for its journal.
 func (d *Driver) acceptMark(p int, m *markChange) *markChange {
 	d.catchUp(p)
-	h := &d.scopes[ownership.Primary].partitions[p]
-	if old := h.marks[m.ID]; !m.ID.IsCallRecord() && (m.Lower || old.End != m.End || old.Used < m.Used) {
-		h.setMark(m.mark)
+	t := d.scopes[ownership.Primary]
+	if old := t.marks[p][m.ID]; !m.ID.IsCallRecord() && (m.Lower || old.End != m.End || old.Used < m.Used) {
+		t.setMark(p, m.mark)
 	}
-	if h.stray != nil && !m.ID.IsCallRecord() {
+	if t.partitions[p].stray != nil && !m.ID.IsCallRecord() {
 		return &markChange{mark: m.mark} // the stray may need the higher count
 	}
 	return m
@@ -25,21 +25,24 @@ func (d *Driver) acceptMark(p int, m *markChange) *markChange {
 
 func (m mark) window() limiter.Window { return m.Window }
 
-func (h *holding) setMark(m mark) {
-	if h.marks == nil {
-		h.marks = make(map[limiter.CounterID]limiter.Window)
+func (t *tables) setMark(p int, m mark) {
+	if t.marks == nil {
+		t.marks = make(map[int]map[limiter.CounterID]limiter.Window)
 	}
-	if h.marks[m.ID] = m.Window; m.Used == 0 {
-		delete(h.marks, m.ID)
+	if t.marks[p] == nil {
+		t.marks[p] = make(map[limiter.CounterID]limiter.Window)
+	}
+	if t.marks[p][m.ID] = m.Window; m.Used == 0 {
+		delete(t.marks[p], m.ID)
 	}
 }
 
 // pruneMarks forgets the reservations that have expired, or that a replica's copy shows as charged.
 func (t *tables) pruneMarks(now limiter.Instant, p int) {
-	if len(t.partitions[p].marks) == 0 {
+	if len(t.marks[p]) == 0 {
 		return
 	}
-	maps.DeleteFunc(t.partitions[p].marks, func(id limiter.CounterID, reserved limiter.Window) bool {
+	maps.DeleteFunc(t.marks[p], func(id limiter.CounterID, reserved limiter.Window) bool {
 		w := t.copyTable(p).Window(id)
 		return reserved.End <= now.Wall || w.End > reserved.End || w.End == reserved.End && w.Used >= reserved.Used
 	})
@@ -99,7 +102,7 @@ func (d *Driver) adopt(op ownership.Op, counters *payload) {
 		if w := table.Window(m.ID); op.Kind != ownership.OpInstall || w.Used > 0 && (w.End != m.End || w.Used > m.Used) {
 			m.Window = w
 		} else if w != m.Window {
-			t.partitions[p].setMark(m)
+			t.setMark(p, m)
 		}
 		if d.o.Journal != nil && m.Used > 0 {
 			d.awaitWrite(p, d.o.Journal.Keep(m.ID, m.Window, 0))
@@ -113,9 +116,9 @@ func (d *Driver) markOf(p int, id limiter.CounterID) limiter.Window {
 	switch h := &t.partitions[p]; {
 	case id.IsCallRecord() && h.copy.Role != ownership.None:
 		return storedRecord(d.o.Journal, id)
-	case h.marks[id].Used > 0:
-		return h.marks[id]
-	case h.in == inOwned:
+	case t.marks[p][id].Used > 0:
+		return t.marks[p][id]
+	case t.in[p] == inOwned:
 		return d.ledgers.of(p).markOf(t.owned, id, d.o.Clock.Now())
 	default:
 		return t.copyTable(p).Window(id)

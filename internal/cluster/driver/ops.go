@@ -28,10 +28,10 @@ func (d *Driver) later(p int, work func(limiter.Instant)) {
 
 // catchUp brings a partition's tables up to date with its headers.
 func (d *Driver) catchUp(p int) {
-	work := d.backlog.work[p]
-	if len(work) == 0 {
+	if len(d.backlog.queue) == 0 || len(d.backlog.work[p]) == 0 { // the first test avoids a cache miss
 		return
 	}
+	work := d.backlog.work[p]
 	d.backlog.work[p] = nil
 	d.ledgers.with(p, func() {
 		now := d.o.Clock.Now()
@@ -62,9 +62,8 @@ func (d *Driver) batchSize() int {
 func (d *Driver) runBacklogBatch() {
 	b := &d.backlog
 	for n := d.batchSize(); n > 0 && len(b.queue) > 0; n-- {
-		p := b.queue[0]
+		d.catchUp(b.queue[0])
 		b.queue = b.queue[1:]
-		d.catchUp(p)
 	}
 	if len(b.queue) == 0 {
 		b.imported = 0
@@ -137,11 +136,11 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	h := &t.partitions[p]
 	switch op.Kind {
 	case ownership.OpOpen:
-		if h.in = inOwned; h.hasStray {
+		if t.in[p] = inOwned; h.hasStray {
 			return t.store(now, p, inOwned, t.strayState(now, p))
 		}
 	case ownership.OpInstall:
-		h.marks = nil
+		delete(t.marks, p)
 		if h.early != nil && h.early.term == op.Copy.Term {
 			h.early = nil
 		}
@@ -155,7 +154,7 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	case ownership.OpLabel:
 		return t.relabel(now, op, counters, transferred)
 	case ownership.OpDrop:
-		h.marks = nil
+		delete(t.marks, p)
 		t.withdraw(now, p)
 	case ownership.OpDemote:
 		t.applyMarks(now, p)
@@ -178,7 +177,7 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 		return nil
 	}
 	if transferred { // calls that had only reserved units are redirected here, and reserve them again
-		t.partitions[p].marks = nil
+		delete(t.marks, p)
 	}
 	if transferred && counters != nil {
 		return t.store(now, p, inOwned, counters.State)
@@ -231,7 +230,7 @@ func (d *Driver) gather() {
 		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
 			provisional.export(now, p, primary)
 		}
-		if h.in == nowhere && !h.hasStray {
+		if primary.in[p] == nowhere && !h.hasStray {
 			continue
 		}
 		if primary.move(now, p, inOwned); h.hasStray {

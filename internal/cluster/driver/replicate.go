@@ -43,18 +43,7 @@ type changeBatch struct {
 
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
-// changesPerPass is how many changes go through one step of replication before the next step
-// begins. Nearly every change has its own partition, whose route and counters are not in the CPU
-// cache. In a short loop the processor overlaps those misses.
-const changesPerPass = 32
-
-// sendChanges queues the states that changed visits for the replicas of their partitions.
 func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
-	config := r.Config(scope)
-	if config == nil {
-		changed(nil)
-		return
-	}
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {
 		if s := d.replicaStream(r, scope, id); s != nil {
@@ -65,33 +54,20 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 		b.Changes, b.bytes = b.Changes[:0], 0
 		changeBatches.Put(b)
 	}
-	pending := make([]change, 0, changesPerPass)
-	distribute := func() {
-		var replicas [changesPerPass][]ownership.ID
-		for i := range pending {
-			pending[i].Term, replicas[i] = r.Replicas(scope, pending[i].Partition)
-		}
-		for i, c := range pending {
-			for _, id := range replicas[i] {
-				b := batches[id]
-				if b == nil {
-					b = changeBatches.Get().(*changeBatch)
-					b.Scope, b.Version, batches[id] = scope, config.Version, b
-				}
-				b.Changes = append(b.Changes, c)
-				if b.bytes += len(c.State); b.bytes >= parcelBytes {
-					enqueue(id, b)
-				}
+	changed(func(p int, state []byte) {
+		w, replicas, _ := r.Header(scope, p, ownership.Available)
+		for _, id := range replicas {
+			b := batches[id]
+			if b == nil {
+				b = changeBatches.Get().(*changeBatch)
+				b.Scope, b.Version, batches[id] = scope, w.Version, b
+			}
+			b.Changes = append(b.Changes, change{p, w.Term, state})
+			if b.bytes += len(state); b.bytes >= parcelBytes {
+				enqueue(id, b)
 			}
 		}
-		pending = pending[:0]
-	}
-	changed(func(p int, state []byte) {
-		if pending = append(pending, change{Partition: p, State: state}); len(pending) == changesPerPass {
-			distribute()
-		}
 	})
-	distribute()
 	for id, b := range batches {
 		enqueue(id, b)
 	}
@@ -106,6 +82,10 @@ func (d *Driver) replicaStream(r *routing, scope ownership.Scope, id ownership.I
 	return nil
 }
 
+// changesPerPrefetch is how many changes a replica prefetches in one loop. Nearly every change
+// misses the CPU cache, and in a short loop the processor overlaps those misses.
+const changesPerPrefetch = 32
+
 // receiveChanges applies the changes of the partitions that this node replicates for their sender.
 func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	r, t, now := d.authority(), d.scopes[it.Scope], d.o.Clock.Now()
@@ -115,14 +95,12 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 	current := it.Changes[:0]
 	for _, c := range it.Changes {
 		if r.Follows(it.Scope, c.Partition, c.Term) {
+			d.catchUp(c.Partition)
+			t.move(now, c.Partition, inReplicas)
 			current = append(current, c)
 		}
 	}
-	for changes := range slices.Chunk(current, changesPerPass) {
-		for _, c := range changes {
-			d.catchUp(c.Partition)
-			t.move(now, c.Partition, inReplicas)
-		}
+	for changes := range slices.Chunk(current, changesPerPrefetch) {
 		for _, c := range changes {
 			t.replicas.PrefetchChanges(c.State)
 		}

@@ -16,6 +16,12 @@ type tables struct {
 	replicas, strays *limiter.Table
 	tracking         bool
 	partitions       [ring.Partitions]holding
+
+	// in and marks are by partition, and lag while it has a backlog. They are apart from holding
+	// so that they stay in the CPU cache: a replica reads them for every change.
+	in [ring.Partitions]location
+	// marks are a replica's durable reservations that its copy does not show yet.
+	marks map[int]map[limiter.CounterID]limiter.Window
 }
 
 // holding is what a node has of one partition.
@@ -27,10 +33,7 @@ type holding struct {
 	markTerm uint64
 
 	// The other fields describe the tables, which lag while the partition has a backlog.
-	in       location
 	hasStray bool
-	// marks are a replica's durable reservations that its copy does not show yet.
-	marks map[limiter.CounterID]limiter.Window
 	// early is nil unless the stray has early marks.
 	early *earlyMarks
 }
@@ -62,7 +65,7 @@ func (t *tables) spare(table **limiter.Table) *limiter.Table {
 // copyTable returns the table that has the copy of a partition. Without a copy, the
 // partition is empty there.
 func (t *tables) copyTable(p int) *limiter.Table {
-	if t.partitions[p].in == inReplicas {
+	if t.in[p] == inReplicas {
 		return t.replicas
 	}
 	return t.owned
@@ -75,7 +78,7 @@ func (t *tables) ownedPerBatch() int {
 		return ring.Partitions
 	}
 	for p := range t.partitions {
-		if t.partitions[p].in == inOwned {
+		if t.in[p] == inOwned {
 			partitions++
 		}
 	}
@@ -94,13 +97,13 @@ func (t *tables) track(on bool) {
 func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int) (strays []ownership.Stray) {
 	for _, c := range stored.Copies {
 		c.Role = ownership.Replica
-		t.partitions[c.Partition] = holding{copy: c, in: inOwned}
+		t.partitions[c.Partition], t.in[c.Partition] = holding{copy: c}, inOwned
 	}
 	for i, s := range stored.Strays {
 		t.partitions[s.Partition].stray = &stored.Strays[i]
 	}
 	for _, p := range remains {
-		if p >= 0 && p < ring.Partitions && t.partitions[p].stray == nil && t.partitions[p].in == nowhere {
+		if p >= 0 && p < ring.Partitions && t.partitions[p].stray == nil && t.in[p] == nowhere {
 			t.partitions[p].stray = &ownership.Stray{Partition: p, Foreign: true}
 		}
 	}
@@ -110,7 +113,7 @@ func (t *tables) restore(now limiter.Instant, stored *storedState, remains []int
 			continue
 		}
 		strays = append(strays, *h.stray)
-		if h.in == inOwned {
+		if t.in[p] == inOwned {
 			t.addStray(now, p, t.owned.State(now, p))
 		} else {
 			t.addStray(now, p, t.owned.Withdraw(now, p))
@@ -132,17 +135,16 @@ func (t *tables) strayState(now limiter.Instant, p int) []byte {
 
 // applyMarks adds a replica's reservations to its copy. The owner may have charged them.
 func (t *tables) applyMarks(now limiter.Instant, p int) {
-	h := &t.partitions[p]
-	for id, w := range h.marks {
+	for id, w := range t.marks[p] {
 		_ = t.copyTable(p).Restore(now, id, w) // the mark stays on disk even if the table is full
 	}
-	h.marks = nil
+	delete(t.marks, p)
 }
 
 // withdraw removes the copy of a partition and returns it.
 func (t *tables) withdraw(now limiter.Instant, p int) []byte {
 	state := t.copyTable(p).Withdraw(now, p)
-	t.partitions[p].in = nowhere
+	t.in[p] = nowhere
 	return state
 }
 
@@ -158,12 +160,11 @@ func (t *tables) store(now limiter.Instant, p int, at location, state []byte) er
 
 // move brings the copy of a closed partition into a table.
 func (t *tables) move(now limiter.Instant, p int, to location) {
-	h := &t.partitions[p]
 	if to == inReplicas {
 		t.spare(&t.replicas)
 	}
-	if h.in == nowhere || h.in == to {
-		h.in = to
+	if t.in[p] == nowhere || t.in[p] == to {
+		t.in[p] = to
 		return
 	}
 	_ = t.store(now, p, to, t.withdraw(now, p))
@@ -172,7 +173,7 @@ func (t *tables) move(now limiter.Instant, p int, to location) {
 // export adds the copy and the stray of a partition to another scope's stray.
 func (t *tables) export(now limiter.Instant, p int, to *tables) {
 	h := &t.partitions[p]
-	if h.in != nowhere {
+	if t.in[p] != nowhere {
 		to.addStray(now, p, t.copyTable(p).State(now, p))
 	}
 	if h.hasStray {

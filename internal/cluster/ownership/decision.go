@@ -211,15 +211,6 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
-// Replicas returns the term and the receivers that [Authority.Header] would, at less cost. The
-// node must be in the scope.
-func (a *Authority) Replicas(s Scope, partition int) (term uint64, replicas []ID) {
-	if r := a.view(s).routes.at(partition); r.Role == Owner {
-		return r.Term, r.replicas
-	}
-	return 0, nil
-}
-
 // Replicated reports whether the node owns a partition of the primary scope that has replicas.
 func (a *Authority) Replicated(partition int) bool {
 	return len(a.primary.routes.at(partition).replicas) > 0

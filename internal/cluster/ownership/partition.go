@@ -90,6 +90,8 @@ type holdings struct {
 	batchFull bool
 	// routes caches the partitions for the Authority. A change sets its chunk to nil.
 	routes routeTable
+	// sharedRoutes holds the latest route with each key.
+	sharedRoutes map[routeKey]*route
 	// hasGaps says whether one of the routes has a gap.
 	hasGaps bool
 }
