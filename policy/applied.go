@@ -81,6 +81,11 @@ func (s *Set) Match(buf []Applied, a Attributes, o MatchOptions) ([]Applied, err
 	if err := o.validate(); err != nil {
 		return buf, err
 	}
+	return s.match(buf, a, &o)
+}
+
+// match is Match for options that are known to be valid.
+func (s *Set) match(buf []Applied, a Attributes, o *MatchOptions) ([]Applied, error) {
 	v := newView(a)
 	found := buf
 	var err error
@@ -88,14 +93,14 @@ func (s *Set) Match(buf []Applied, a Attributes, o MatchOptions) ([]Applied, err
 		r := s.rules[i]
 		if r.match.mismatch(&v) != "" {
 			if r.covers != nil {
-				if covered, ok := r.applyCovered(&v, &o); ok {
+				if covered, ok := r.applyCovered(&v, o); ok {
 					found = append(found, covered)
 				}
 			}
 			return true
 		}
 		var applied Applied
-		if applied, err = r.apply(&v, &o); err == nil {
+		if applied, err = r.apply(&v, o); err == nil {
 			found = append(found, applied)
 		}
 		return err == nil
@@ -152,7 +157,7 @@ func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
 	var tier int
 	tier, a.Tier, a.UnknownTier = r.tierOf(v)
 	a.Plan = r.plans[tier]
-	overridden := r.applyOverrides(&a, tier, o, v.addr)
+	overridden := r.applyOverrides(&a, tier, o, r.overrideAddress(v, o))
 	if v.ambiguous && o.Key == "" {
 		r.blockIfAnyReadingBlocked(&a, *v, o)
 	}

@@ -29,7 +29,7 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 	case r.Limit != nil:
 		return applyInline(buf, r, &o)
 	case r.Policy == "" && r.Attributes != nil:
-		return s.Match(buf, r.Attributes, o)
+		return s.match(buf, r.Attributes, &o)
 	}
 	rules, known := s.byName[r.Policy]
 	if !known {

@@ -30,7 +30,7 @@ func (r *rules) applyCovered(v *view, o *MatchOptions) (a Applied, ok bool) {
 	var tier int
 	tier, a.Tier, _ = r.tierOf(v)
 	a.Plan = r.plans[tier]
-	overridden := r.applyOverrides(&a, tier, o, v.addr)
+	overridden := r.applyOverrides(&a, tier, o, r.overrideAddress(v, o))
 	if a.Blocked || a.Unlimited {
 		return Applied{}, false
 	}

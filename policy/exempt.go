@@ -62,13 +62,13 @@ func parseNetwork(written string) (netip.Prefix, error) {
 	return network, nil
 }
 
-// matches reports whether e exempts v. A request that newView has rewritten must match
+// matches reports whether e exempts v. A request that the view has rewritten must match
 // both as sent and as normalized.
 func (e *exemption) matches(v *view) bool {
 	if e.matcher.mismatch(v) != "" {
 		return false
 	}
-	return !v.respelled || e.matcher.mismatch(new(v.asSent())) == ""
+	return !v.respelled() || e.matcher.mismatch(new(v.asSent())) == ""
 }
 
 // isAmbiguousPath reports whether servers may split a normalized path into different

@@ -55,7 +55,7 @@ func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 	if e.Applied, e.Err = r.apply(v, o); e.Err != nil || e.Applied.Exempt {
 		return e
 	}
-	if found := r.findOverrides(nil, o, &e.Applied, v.addr); len(found) > 0 {
+	if found := r.findOverrides(nil, o, &e.Applied, v.address()); len(found) > 0 {
 		e.Rule = found[0].rule
 	} else if e.Applied.Blocked {
 		e.Rule = "the override of one of the request's differing values"

@@ -6,6 +6,7 @@ import "math/bits"
 // leading path segment and commonly tested field value to a bitset of policies. Only the
 // policies in the intersection need a full match.
 type index struct {
+	policies     int
 	method, host dimension
 	segments     [indexedSegments]dimension
 	fields       []fieldDimension
@@ -17,6 +18,8 @@ const (
 	// minPoliciesPerField is how many policies must test a field's value before the field
 	// is indexed.
 	minPoliciesPerField = 4
+	// minIndexed is the number of policies from which the index is faster than trying each.
+	minIndexed = 4
 )
 
 // fieldDimension indexes policies by the value that they require of a field.
@@ -81,7 +84,7 @@ func (d *dimension) lookupFolded(value string) bitset {
 }
 
 func newIndex(all []*rules) index {
-	x := index{method: newDimension(len(all)), host: newDimension(len(all))}
+	x := index{policies: len(all), method: newDimension(len(all)), host: newDimension(len(all))}
 	for i := range x.segments {
 		x.segments[i] = newDimension(len(all))
 	}
@@ -155,17 +158,25 @@ func (x *index) addFields(all []*rules) {
 // eachCandidate calls f with every policy that v may match, in order, until f returns
 // false.
 func (x *index) eachCandidate(v *view, f func(policy int) bool) {
+	if x.policies < minIndexed {
+		for i := range x.policies {
+			if !f(i) {
+				break
+			}
+		}
+		return
+	}
 	var room [2 + indexedFields]bitset
-	sets := append(room[:0], x.method.lookup(v.method), x.host.lookup(v.host))
+	sets := append(room[:0], x.method.lookup(v.method), x.host.lookup(v.url().host))
 	for i := range x.fields {
 		s := &x.fields[i].source
 		if value, others := v.values(s); len(others) == 0 { // any value of a repeated field may match
 			sets = append(sets, x.fields[i].lookup(s.normalize(s.trim(value))))
 		}
 	}
-	first := x.lookupPath(v.paths.all()[0])
+	first := x.lookupPath(v.url().paths.all()[0])
 	var others [][indexedSegments]bitset
-	for _, path := range v.paths.all()[1:] {
+	for _, path := range v.url().paths.all()[1:] {
 		others = append(others, x.lookupPath(path))
 	}
 	for word := range sets[0] {

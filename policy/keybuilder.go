@@ -74,7 +74,7 @@ func (k keyBuilder) build(v *view, lenient bool) (key, former string, err error)
 		case err != nil:
 			return "", "", &InputError{Field: "token", Detail: err.Error(), Token: true}
 		}
-		if v.missing == 0 && (part.Value == "" && s.kind != KeyGlobal || s.kind == KeyIP && !v.addr.IsValid()) {
+		if v.missing == 0 && (part.Value == "" && s.kind != KeyGlobal || s.kind == KeyIP && !v.address().IsValid()) {
 			v.missing = int32(i + 1)
 		}
 		if formerParts == nil && formerValue != part.Value {

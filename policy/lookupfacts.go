@@ -36,7 +36,7 @@ func (r *rules) factsOf(t *Target, key string) (targetFacts, error) {
 	} else {
 		v := newView(t.Attributes)
 		_, tier, _ = r.tierBy.firstValue(&v)
-		f.hasTier, f.addr, f.request = tier != "", v.addr, &v
+		f.hasTier, f.addr, f.request = tier != "", v.address(), &v
 		for i := range r.counts {
 			if count, given, _ := r.counts[i].forRequest(&v); given { // Apply has reported an error
 				f.counts[r.counts[i].limit] = count

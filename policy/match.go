@@ -166,11 +166,11 @@ func (c *matcher) mismatch(v *view) string {
 	switch {
 	case len(c.methods) > 0 && !slices.Contains(c.methods, v.method):
 		return c.notMethod
-	case len(c.hosts) > 0 && !slices.ContainsFunc(c.hosts, func(h hostPattern) bool { return h.match(v.host) }):
+	case len(c.hosts) > 0 && !slices.ContainsFunc(c.hosts, func(h hostPattern) bool { return h.match(v.url().host) }):
 		return c.notHost
 	case !c.path.matchesAll() && !c.matchesPath(v):
 		return c.notPath
-	case len(c.networks) > 0 && !slices.ContainsFunc(c.networks, func(n netip.Prefix) bool { return n.Contains(v.addr) }):
+	case len(c.networks) > 0 && !slices.ContainsFunc(c.networks, func(n netip.Prefix) bool { return n.Contains(v.address()) }):
 		return c.notNetwork
 	}
 	for i := range c.fields {
@@ -184,13 +184,13 @@ func (c *matcher) mismatch(v *view) string {
 // matchesPath reports whether any reading of v's path matches, or if c is strict, all.
 func (c *matcher) matchesPath(v *view) bool {
 	if !c.strict {
-		if v.routed = c.path.find(&v.paths, &v.captures); v.routed != "" {
+		if v.routed = c.path.find(&v.url().paths, &v.captures); v.routed != "" {
 			v.route = &c.path
-			v.ambiguous = v.paths.dotted && c.path.dropConflicts(&v.paths, &v.captures)
+			v.ambiguous = v.url().paths.dotted && c.path.dropConflicts(&v.url().paths, &v.captures)
 		}
 		return v.routed != ""
 	}
-	for _, path := range v.paths.unsplit() {
+	for _, path := range v.url().paths.unsplit() {
 		if !c.path.isLiteral() && isAmbiguousPath(path) && !hasDotSegment(path) || !c.path.match(path, new(captures)) {
 			return false
 		}

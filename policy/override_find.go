@@ -26,6 +26,14 @@ func (r *rules) applyOverrides(a *Applied, tier int, o *MatchOptions, client net
 	return c.effect.Limits
 }
 
+// overrideAddress returns the client's address, or the zero Addr if no override can depend on it.
+func (r *rules) overrideAddress(v *view, o *MatchOptions) netip.Addr {
+	if o.Override == nil && o.NetworkOverride == nil && len(r.overrides.bits) == 0 {
+		return netip.Addr{}
+	}
+	return v.address()
+}
+
 // findOverrides appends the overrides of a request to found in order of precedence, up to
 // the first that is neither temporary nor a layer.
 func (r *rules) findOverrides(found []*CompiledOverride, o *MatchOptions, a *Applied, client netip.Addr) []*CompiledOverride {
@@ -117,7 +125,7 @@ func (s *Set) ConfiguredOverride(t *Target) (o Override, ok bool) {
 	var found *configuredOverride
 	var client netip.Addr
 	if t.Attributes != nil {
-		client = newView(t.Attributes).addr
+		client = new(newView(t.Attributes)).address()
 	}
 	for _, key := range keys {
 		found, client = cmp.Or(r.overrides.exact[key], found), cmp.Or(client, r.addressIn(key))
@@ -145,14 +153,14 @@ func (r *rules) addressIn(key string) netip.Addr {
 // of a blocked key. Servers use the first or the last value of a repeated field. Of
 // several blocks, the longest applies.
 func (r *rules) blockIfAnyReadingBlocked(a *Applied, v view, o *MatchOptions) {
-	for _, path := range v.paths.all() {
+	for _, path := range v.url().paths.all() {
 		if v.route != nil && !v.route.matchWithSlash(path, &v.captures) {
 			continue
 		}
 		for _, v.choice = range []choice{chooseFirst, chooseLast} {
 			var reading Applied
 			if reading.Key, reading.FormerKey, _ = r.key.build(&v, true); reading.Key != "" {
-				r.applyOverrides(&reading, 0, o, v.addr)
+				r.applyOverrides(&reading, 0, o, v.address())
 			}
 			longer := reading.expiring == nil || a.expiring != nil && reading.expiring.expires.After(a.expiring.expires)
 			if reading.Blocked && (!a.Blocked || longer) {

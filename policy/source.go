@@ -164,8 +164,8 @@ func (s *source) isCredential() bool {
 // network returns the client's network for an ip source: its address masked to the prefix length
 // of s, or v's address key if s sets none.
 func (s *source) network(v *view) string {
-	if bits := s.bits.forAddr(v.addr); bits > 0 && v.addr.IsValid() {
-		return netip.PrefixFrom(v.addr, bits).Masked().String()
+	if bits := s.bits.forAddr(v.address()); bits > 0 && v.address().IsValid() {
+		return netip.PrefixFrom(v.address(), bits).Masked().String()
 	}
 	return v.IPKey()
 }

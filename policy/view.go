@@ -19,13 +19,11 @@ const (
 // match.
 type view struct {
 	Attributes
-	method, host string
-	paths        pathReadings
-	query        string // the query, if Path included one
-	addr         netip.Addr
-	// respelled is set if the method was not in upper case, the path was a URL, or the host
-	// had several ports.
-	respelled bool
+	method string
+	// Many policies need neither the URL nor the address, so url and address fill these on first use.
+	cachedURL       requestURL
+	cachedAddr      netip.Addr
+	hasURL, hasAddr bool
 
 	// The result of the latest path match, from which keys are built.
 	route    *pathMatcher // nil: it has no path condition, or that failed
@@ -49,36 +47,66 @@ const (
 	chooseLast
 )
 
-// newView normalizes the method, host, path and address of a, which may be nil. Other
-// values are read on demand.
+// requestURL is the normalized host and path of a request.
+type requestURL struct {
+	host  string
+	paths pathReadings
+	query string // the query, if Path included one
+	// respelled is set if the path was a URL, or the host had several ports.
+	respelled bool
+}
+
+// newView normalizes the method of a, which may be nil. Other values are read on demand.
 func newView(a Attributes) view {
 	if a == nil {
 		a = emptyAttributes{}
 	}
-	sent, host, path := a.Method(), a.Host(), a.Path()
-	v := view{Attributes: a, method: strings.ToUpper(strings.TrimSpace(sent)), addr: a.Addr().Unmap().WithZone("")}
-	v.respelled = v.method != sent
-	if !strings.HasPrefix(path, "/") {
-		if urlHost, urlPath, query, ok := httpsyntax.SplitURL(path); ok {
-			host, path, v.query, v.respelled = cmp.Or(host, urlHost), urlPath, query, true
-		}
-	}
-	v.host = normalHost(host)
-	if name, _, ports := strings.Cut(v.host, ":"); ports && !isIPv6(v.host) { // Express reads a:80:80 as a
-		v.host, v.respelled = normalHost(name), true
-	}
-	if v.paths.parse(path) && v.query == "" {
-		path, _, _ = strings.Cut(path, "#")
-		_, v.query, _ = strings.Cut(path, "?")
-	}
-	return v
+	return view{Attributes: a, method: strings.ToUpper(strings.TrimSpace(a.Method()))}
 }
 
+// address returns the client's address, which has no zone and is not IPv4-mapped.
+func (v *view) address() netip.Addr {
+	if !v.hasAddr {
+		v.cachedAddr, v.hasAddr = v.Addr().Unmap().WithZone(""), true
+	}
+	return v.cachedAddr
+}
+
+// url returns the request's host and path.
+func (v *view) url() *requestURL {
+	if !v.hasURL {
+		v.parseURL()
+	}
+	return &v.cachedURL
+}
+
+// parseURL fills v.cachedURL.
+func (v *view) parseURL() {
+	v.hasURL = true
+	u, host, path := &v.cachedURL, v.Host(), v.Path()
+	if !strings.HasPrefix(path, "/") {
+		if urlHost, urlPath, query, ok := httpsyntax.SplitURL(path); ok {
+			host, path, u.query, u.respelled = cmp.Or(host, urlHost), urlPath, query, true
+		}
+	}
+	u.host = normalHost(host)
+	if name, _, ports := strings.Cut(u.host, ":"); ports && !isIPv6(u.host) { // Express reads a:80:80 as a
+		u.host, u.respelled = normalHost(name), true
+	}
+	if u.paths.parse(path) && u.query == "" {
+		path, _, _ = strings.Cut(path, "#")
+		_, u.query, _ = strings.Cut(path, "?")
+	}
+}
+
+// respelled reports whether v may differ from v.asSent.
+func (v *view) respelled() bool { return v.method != v.Method() || v.url().respelled }
+
 // asSent returns a view with the method, host and path as the client sent them. It normalizes
-// the host and path, but skips the other rewriting of newView.
+// the host and path, but skips the other rewriting of newView and parseURL.
 func (v *view) asSent() view {
-	l := view{Attributes: v.Attributes, method: v.Method(), host: normalHost(v.Host()), addr: v.addr}
-	l.paths.parse(v.Path())
+	l := view{Attributes: v.Attributes, method: v.Method(), cachedURL: requestURL{host: normalHost(v.Host())}, hasURL: true}
+	l.cachedURL.paths.parse(v.Path())
 	return l
 }
 
@@ -117,7 +145,7 @@ func (v *view) values(s *source) (first string, others []string) {
 		}
 		return v.method, nil
 	case KeyHost:
-		return v.host, nil
+		return v.url().host, nil
 	case KeyPath:
 		switch {
 		case s.name != "":
@@ -125,7 +153,7 @@ func (v *view) values(s *source) (first string, others []string) {
 		case v.route != nil:
 			return v.route.keySpelling(v.routed), nil
 		}
-		return v.paths.normal(), nil
+		return v.url().paths.normal(), nil
 	default: // global has no value
 	}
 	return "", nil
@@ -146,7 +174,7 @@ func (v *view) lenientValues(s *source) (first string, others []string) {
 	switch parser, parses := v.Attributes.(lenientParser); {
 	case parses:
 		if all = parser.LenientValues(s.kind, s.name); len(all) == 0 && s.kind == KeyQuery {
-			all = httpsyntax.AppendParameters(room[:0], v.query, s.name)
+			all = httpsyntax.AppendParameters(room[:0], v.url().query, s.name)
 		}
 	case s.kind == KeyCookie:
 		all = httpsyntax.AppendCookies(all, v.Header("Cookie"), s.name)
@@ -154,7 +182,7 @@ func (v *view) lenientValues(s *source) (first string, others []string) {
 			all = httpsyntax.AppendCookies(all, line, s.name)
 		}
 	default:
-		query := v.query
+		query := v.url().query
 		if raw, ok := v.Attributes.(interface{ RawQuery() string }); ok {
 			query = cmp.Or(raw.RawQuery(), query)
 		}
@@ -223,10 +251,10 @@ func (v *view) formerValue(s *source, value string) string {
 		switch {
 		case s.name != "":
 			return v.captures[s.capture]
-		case v.respelled:
+		case v.respelled():
 			return NormalPath(v.Path())
 		}
-		return v.paths.normal()
+		return v.url().paths.normal()
 	default:
 		return value
 	}
