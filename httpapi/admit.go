@@ -49,7 +49,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if peer, _ := parseNode(described.request.RemoteAddr); !described.ip.IsValid() && (peer.IsPrivate() || peer.IsLoopback()) {
-		a.reportIgnoredAddress(described.request) // a public peer is a client, not a proxy
+		a.reportIgnoredAddress(described.request, peer) // a public peer is a client, not a proxy
 	}
 	var grant policy.Grant
 	var err error

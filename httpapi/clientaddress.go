@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 	"sync/atomic"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 // unknownKey is the key of requests without an address.
@@ -38,41 +40,56 @@ type ClientAddress struct {
 // proxy.
 func (c *ClientAddress) Of(r *http.Request) (addr netip.Addr, ok bool) {
 	peer, ok := parseNode(r.RemoteAddr)
-	if !ok || !c.trusts(peer) {
-		return peer, ok
+	return c.behind(peer, r.Header), ok
+}
+
+// behind returns the client's address for a request that peer sent with the headers h.
+func (c *ClientAddress) behind(peer netip.Addr, h http.Header) netip.Addr {
+	if !c.trusts(peer) {
+		return peer
 	}
-	return c.forwardedClient(r.Header[c.header.name], peer), true
+	return c.forwardedClient(h[c.header.name], peer)
 }
 
 // Key returns the client's rate limit key: the prefix of its address, such as "203.0.113.9/32"
 // or "2001:db8:1:2::/64". It uses a prefix because an IPv6 client controls its whole network.
 // Requests without an address share the key "unknown".
 func (c *ClientAddress) Key(r *http.Request) string {
-	_, key := c.identify(r)
-	return key
+	addr, _ := c.Of(r)
+	return c.identify(addr).value()
 }
 
-// identify returns the results of Of and Key. Without an address, addr is the zero Addr.
-func (c *ClientAddress) identify(r *http.Request) (addr netip.Addr, key string) {
-	addr, ok := c.Of(r)
-	if !ok {
+// identify returns the key of a client's address, and counts the zero Addr as unknown.
+func (c *ClientAddress) identify(addr netip.Addr) addressKey {
+	if !addr.IsValid() {
 		c.unknown.Add(1)
-		return netip.Addr{}, unknownKey
 	}
-	return addr, c.prefixes.key(addr)
+	return c.prefixes.joinedKey(addr)
 }
+
+// addressKey is what policy.JoinKey makes of an address, such as "ip=203.0.113.9/32". Requests
+// need it with and without the label, and both share one allocation.
+type addressKey string
+
+const addressLabel = addressKey(policy.KeyIP + "=")
+
+// value returns k without its label.
+func (k addressKey) value() string { return string(k[len(addressLabel):]) }
 
 // key returns the key of an address, which must not be IPv4-mapped.
-func (p prefixBits) key(addr netip.Addr) string {
+func (p prefixBits) key(addr netip.Addr) string { return p.joinedKey(addr).value() }
+
+// joinedKey is key with the label. A prefix has no character that needs escaping.
+func (p prefixBits) joinedKey(addr netip.Addr) addressKey {
 	bits := p.ipv6
 	switch {
 	case !addr.IsValid():
-		return unknownKey
+		return addressLabel + unknownKey
 	case addr.Is4():
 		bits = p.ipv4
 	}
-	var room [len("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128")]byte // String would allocate twice
-	return string(netip.PrefixFrom(addr, bits).Masked().AppendTo(room[:0]))
+	var room [len(addressLabel + "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/128")]byte
+	return addressKey(netip.PrefixFrom(addr, bits).Masked().AppendTo(append(room[:0], addressLabel...)))
 }
 
 // Unknown returns how many times Key has returned "unknown". It is a counter for metrics.

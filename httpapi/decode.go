@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -92,20 +93,24 @@ func decodeCheck(data []byte) (checkRequest, error) {
 }
 
 // check reads a check that may have the given fields.
-func (r *reader) check(names []string) (checkRequest, error) {
-	var c checkRequest
-	err := r.object(names, func(name string) error { return r.checkField(&c, name) })
-	if err == nil {
-		err = c.finish()
-	}
+func (r *reader) check(names []string) (c checkRequest, err error) {
+	err = r.checkInto(&c, names)
 	return c, err
+}
+
+// checkInto is like check, but fills the zero c, which spares a batch two copies of each check.
+func (r *reader) checkInto(c *checkRequest, names []string) error {
+	if err := r.object(names, func(name string) error { return r.checkField(c, name) }); err != nil {
+		return err
+	}
+	return c.finish()
 }
 
 // checkField reads the value of the named field into c.
 func (r *reader) checkField(c *checkRequest, name string) (err error) {
 	switch name {
 	case "policy":
-		c.Policy, err = r.text(name)
+		c.Policy, err = r.policyName(name)
 	case "key":
 		c.Key, err = r.text(name)
 	case "attributes":
@@ -129,6 +134,20 @@ func (r *reader) checkField(c *checkRequest, name string) (err error) {
 		}
 	}
 	return err
+}
+
+// policyName is like text, but reuses the previous name, which the checks of a batch often repeat.
+func (r *reader) policyName(field string) (name string, err error) {
+	r.next()
+	start := r.pos
+	if len(r.quotedPolicy) > 0 && bytes.HasPrefix(r.data[start:], r.quotedPolicy) {
+		r.pos += len(r.quotedPolicy)
+		return r.policy, nil
+	}
+	if name, err = r.text(field); err == nil {
+		r.policy, r.quotedPolicy = name, r.data[start:r.pos]
+	}
+	return name, err
 }
 
 // finish checks the fields of c against each other, and turns a cost of 0 into a peek.
@@ -309,8 +328,9 @@ func decodeBatch(items []batchItem, data []byte) ([]batchItem, error) {
 				return errTooMany
 			}
 			start := r.pos
-			c, err := r.check(checkNames)
-			if items = append(items, batchItem{c, err}); err != nil { // r's position is undefined after an error
+			items = append(items, batchItem{})
+			item := &items[i]
+			if item.err = r.checkInto(&item.checkRequest, checkNames); item.err != nil { // r's position is undefined after an error
 				r.pos = start
 				r.value()
 			}

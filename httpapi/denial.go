@@ -23,6 +23,9 @@ const (
 // the limits of a denied decision count as violated. A limit that was checked under several
 // keys appears once, with the result that is closest to denying.
 func mergeLimits(buf []limitInfo, decisions ...*policy.Decision) []limitInfo {
+	if len(decisions) == 1 && len(decisions[0].Limits) == 1 && decisions[0].Limits[0].Allowed { // nothing to merge
+		return appendLimitInfos(buf, decisions[0])
+	}
 	var room [usualLimits]policy.LimitResult
 	all := room[:0]
 	for _, d := range decisions {

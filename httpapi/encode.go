@@ -106,17 +106,30 @@ func appendBool(b []byte, label string, v bool) []byte {
 	return strconv.AppendBool(append(b, label...), v)
 }
 
+// appendInt and appendMillis are small enough to inline, so their labels are copied without a call.
 func appendInt(b []byte, label string, v int64) []byte {
-	return strconv.AppendInt(append(b, label...), v, 10)
+	return appendDecimal(append(b, label...), v)
 }
 
-// appendMillis appends d in milliseconds, or -1 for limiter.Never. It rounds up, so that a
-// client that waits that long has waited enough.
 func appendMillis(b []byte, label string, d time.Duration) []byte {
-	if d == limiter.Never {
-		return appendInt(b, label, -1)
+	return appendWait(append(b, label...), d)
+}
+
+// appendDecimal appends v. Many numbers of a decision are 0 or 1.
+func appendDecimal(b []byte, v int64) []byte {
+	if 0 <= v && v <= 9 {
+		return append(b, '0'+byte(v))
 	}
-	return appendInt(b, label, ceil(d, time.Millisecond))
+	return strconv.AppendInt(b, v, 10)
+}
+
+// appendWait appends d in milliseconds, or -1 for limiter.Never. It rounds up, so that a
+// client that waits that long has waited enough.
+func appendWait(b []byte, d time.Duration) []byte {
+	if d == limiter.Never {
+		return append(b, "-1"...)
+	}
+	return appendDecimal(b, ceil(d, time.Millisecond))
 }
 
 // ceil returns d in whole units, rounded up.

@@ -52,7 +52,12 @@ func cutLastAddress(list string) (rest, entry string, more bool) {
 }
 
 // trimSpace trims optional whitespace (RFC 9110, section 5.6.3).
-func trimSpace(s string) string { return strings.Trim(s, " \t") }
+func trimSpace(s string) string {
+	if s == "" || s[0] > ' ' && s[len(s)-1] > ' ' { // Trim builds a set on every call
+		return s
+	}
+	return strings.Trim(s, " \t")
+}
 
 // parseNode parses an address as proxies and RemoteAddr write it: IPv4 or bracketed IPv6 with
 // an optional port, or bare IPv6. The result has no zone and is not IPv4-mapped.

@@ -66,7 +66,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 		refuse(w, r, problemOf(err))
 		return
 	}
-	a.reportIgnoredAddress(r)
+	a.reportIgnoredAddress(r, original.peer)
 	// Leave most of the time for the counters, even if a token's key must be fetched.
 	original.jwt, original.keyWait = a.jwt, min(u.wait/3, maxKeyWait)
 	ctx := withLazyTimeout(r.Context(), u.wait)
@@ -74,10 +74,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	if u.wait == defaultGatewayWait {
 		ctx.ownExtra = defaultGatewayOwnerWait - defaultGatewayWait
 	}
-	d, err := a.node.Check(ctx, policy.Request{
-		Attributes: original,
-		DefaultKey: policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: original.ipKey}),
-	})
+	d, err := a.node.Check(ctx, policy.Request{Attributes: original, DefaultKey: string(original.ipKey)})
 	if errors.Is(err, policy.ErrInput) {
 		a.cors.refuse(w.Header(), original.method, r.Header)
 		if input, ok := errors.AsType[*policy.InputError](err); ok && input.Token {

@@ -8,8 +8,8 @@ import (
 
 // reportIgnoredAddress counts and logs a gateway's request whose forwarded client address is
 // ignored. All clients of that gateway share its address, which is otherwise hard to notice.
-func (a *API) reportIgnoredAddress(r *http.Request) {
-	reason, peer := a.client.whyIgnored(r)
+func (a *API) reportIgnoredAddress(r *http.Request, peer netip.Addr) {
+	reason := a.client.whyIgnored(r, peer)
 	if reason == "" {
 		return
 	}
@@ -25,25 +25,24 @@ func (a *API) reportIgnoredAddress(r *http.Request) {
 	a.log.WarnContext(r.Context(), reason, attrs...)
 }
 
-// whyIgnored returns why the client address in r's forwarding headers is ignored, and r's
-// peer. The reason is empty if r has no such address or it is used.
-func (c *ClientAddress) whyIgnored(r *http.Request) (reason string, peer netip.Addr) {
+// whyIgnored returns why the client address in r's forwarding headers is ignored when peer sends
+// it. The reason is empty if r has no such address or it is used.
+func (c *ClientAddress) whyIgnored(r *http.Request, peer netip.Addr) string {
 	other := xForwardedFor.name
 	if c.header.name == other || len(r.Header[other]) == 0 {
 		other = forwarded.name
 	}
 	named, elsewhere := len(r.Header[c.header.name]) > 0, len(r.Header[other]) > 0
 	if !named && !elsewhere {
-		return "", peer
+		return ""
 	}
-	peer, ok := parseNode(r.RemoteAddr)
 	switch {
-	case !ok:
-		return "", peer // such requests are counted as those without an address
+	case !peer.IsValid():
+		return "" // such requests are counted as those without an address
 	case !c.trusts(peer):
-		return "the gateway is not in http.trusted_proxies, so all its clients share its address", peer
+		return "the gateway is not in http.trusted_proxies, so all its clients share its address"
 	case !named:
-		return "the gateway sends client addresses in " + other + ", which is not http.client_ip_header, so all its clients share its address", peer
+		return "the gateway sends client addresses in " + other + ", which is not http.client_ip_header, so all its clients share its address"
 	}
-	return "", peer
+	return ""
 }

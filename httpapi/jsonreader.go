@@ -24,6 +24,9 @@ import (
 type reader struct {
 	data []byte
 	pos  int
+	// policy is the last result of policyName, and quotedPolicy is its text in data.
+	policy       string
+	quotedPolicy []byte
 }
 
 // newReader returns a reader if data is valid JSON. The error gives the offset of a syntax

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"reflect"
 	"sync"
@@ -189,7 +190,8 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		m.reportMisuse(w, r, misuse)
 		return
 	}
-	lease, d, err := m.decide(r.Context(), check)
+	var d policy.Decision
+	lease, err := m.decide(r.Context(), &check, &d)
 	if lease != nil {
 		defer func() { _ = lease.Release(r.Context()) }() // the node retries after a failure
 	}
@@ -197,7 +199,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		m.reportMisuse(w, r, misuse)
 		return
 	}
-	if err != nil {
+	if errors.Is(err, policy.ErrInput) {
 		m.refuseInput(w, r, err)
 		return
 	}
@@ -209,12 +211,13 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next http.Handler, d *policy.Decision) {
 	r := state.attributes.request
 	ctx := &decisionContext{r.Context(), *d}
-	outer, nested := DecisionFrom(r.Context())
-	if nested {
-		ctx.decision = combineNested(&outer, d)
-	}
 	var room [usualLimits]limitInfo
-	limits := mergeLimits(room[:0], &outer, d)
+	var limits []limitInfo
+	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
+		ctx.decision, limits = combineNested(outer, d), mergeLimits(room[:0], outer, d)
+	} else {
+		limits = mergeLimits(room[:0], d)
+	}
 	m.headers.writeLimits(w.Header(), d.Policy, limits)
 	state.request = *r.WithContext(m.costs.withReport(ctx))
 	r = &state.request

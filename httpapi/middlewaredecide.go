@@ -10,33 +10,33 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// decide asks the node for a decision, which charges all applicable policies or none. A request
+// decide sets d to the node's decision, which charges all applicable policies or none. A request
 // that a leaky bucket would delay beyond its deadline is not charged, so it takes no place in
-// the queue. An admitted request gets a lease if a concurrency limit applies. An error means
-// that nothing was decided.
-func (m *middleware) decide(ctx context.Context, check policy.Request) (policy.Lease, policy.Decision, error) {
+// the queue. An admitted request gets a lease if a concurrency limit applies. After a
+// policy.ErrInput nothing was decided. After any other error the failure mode has decided.
+func (m *middleware) decide(ctx context.Context, check *policy.Request, d *policy.Decision) (lease policy.Lease, err error) {
 	set := m.policies()
 	if !m.hasPolicy && len(set.Policies()) == 0 {
-		return nil, policy.Decision{}, &policy.InputError{Field: "policy", Detail: "the node has none, so nothing would be limited"}
+		return nil, &policy.InputError{Field: "policy", Detail: "the node has none, so nothing would be limited"}
 	}
-	peekFirst, needsLease := m.chooseCalls(ctx, set, &check)
+	peekFirst, needsLease := m.chooseCalls(ctx, set, check)
 	if peekFirst {
-		peek := check
+		peek := *check
 		peek.Peek, peek.Receipt = true, false
-		d, err := m.checkNode(ctx, peek)
-		if err != nil || d.Allowed && pastDeadline(ctx, d.Delay) > 0 {
-			return nil, d, err
+		*d, err = m.node.Check(ctx, peek)
+		if errors.Is(err, policy.ErrInput) || d.Allowed && pastDeadline(ctx, d.Delay) > 0 {
+			return nil, err
 		}
 	}
-	if needsLease {
-		return m.acquire(ctx, check)
+	switch {
+	case needsLease:
+		lease, *d, err = m.acquire(ctx, *check)
+	case m.admitter != nil:
+		lease, *d, err = m.admitter.Admit(m.chargeContext(ctx), *check)
+	default:
+		*d, err = m.node.Check(m.chargeContext(ctx), *check)
 	}
-	ctx = m.chargeContext(ctx)
-	if m.admitter != nil {
-		return keepInputError(m.admitter.Admit(ctx, check))
-	}
-	d, err := m.checkNode(ctx, check)
-	return nil, d, err
+	return lease, err
 }
 
 // chargeContext returns the context of the call that charges a request. With reported costs, that
@@ -47,15 +47,6 @@ func (m *middleware) chargeContext(ctx context.Context) context.Context {
 		return context.WithoutCancel(ctx)
 	}
 	return ctx
-}
-
-// keepInputError passes on the result of an acquisition, and drops its error unless it is a
-// policy.ErrInput. After any other error, the failure mode has made the decision.
-func keepInputError(lease policy.Lease, d policy.Decision, err error) (policy.Lease, policy.Decision, error) {
-	if !errors.Is(err, policy.ErrInput) {
-		err = nil
-	}
-	return lease, d, err
 }
 
 // chooseCalls reports which node calls check needs: a peek first if the request has a deadline
@@ -108,18 +99,8 @@ func (m *middleware) acquire(ctx context.Context, check policy.Request) (lease p
 		defer cancel()
 		lease, d, err = m.acquirer.WaitAcquire(bounded, check)
 		if lease != nil || errors.Is(err, policy.ErrInput) || errors.Is(err, wire.ErrUncertain) {
-			return keepInputError(lease, d, err)
+			return lease, d, err
 		}
 	}
-	return keepInputError(m.acquirer.Acquire(m.chargeContext(ctx), check))
-}
-
-// checkNode calls the node's Check. It returns only a policy.ErrInput, because after any other
-// error the failure mode has made the decision.
-func (m *middleware) checkNode(ctx context.Context, check policy.Request) (policy.Decision, error) {
-	d, err := m.node.Check(ctx, check)
-	if errors.Is(err, policy.ErrInput) {
-		return d, err
-	}
-	return d, nil
+	return m.acquirer.Acquire(m.chargeContext(ctx), check)
 }

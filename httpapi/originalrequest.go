@@ -21,7 +21,8 @@ type originalRequest struct {
 	method, host, path string
 	rawQuery           string
 	addr               netip.Addr // the zero Addr: there is none
-	ipKey              string
+	peer               netip.Addr // the gateway's own address
+	ipKey              addressKey
 	gateway            *http.Request // has the client's headers and cookies
 	jwt                *tokenSource
 	keyWait            time.Duration // how long jwt may wait for the token's key
@@ -38,8 +39,8 @@ func (o *originalRequest) Method() string            { return o.method }
 func (o *originalRequest) Host() string              { return o.host }
 func (o *originalRequest) Path() string              { return o.path }
 func (o *originalRequest) Addr() netip.Addr          { return o.addr }
-func (o *originalRequest) IPKey() string             { return o.ipKey }
-func (o *originalRequest) Header(name string) string { return o.gateway.Header.Get(name) }
+func (o *originalRequest) IPKey() string             { return o.ipKey.value() }
+func (o *originalRequest) Header(name string) string { return firstValue(o.gateway.Header, name) }
 func (o *originalRequest) Cookie(name string) string { return cookieOf(o.gateway, name) }
 func (o *originalRequest) Attr(string) string        { return "" } // gateways cannot send attributes
 
@@ -73,7 +74,9 @@ func (o *originalRequest) Claim(name string) (value string, verified bool, err e
 // newOriginalRequest reconstructs the client's request from the gateway's request r.
 func newOriginalRequest(r *http.Request, client *ClientAddress) *originalRequest {
 	o := &originalRequest{gateway: r, method: r.Method, host: r.Host}
-	o.addr, o.ipKey = client.identify(r)
+	o.peer, _ = parseNode(r.RemoteAddr)
+	o.addr = client.behind(o.peer, r.Header)
+	o.ipKey = client.identify(o.addr)
 	if method := lastHeaderValue(r.Header, "X-Forwarded-Method", "X-Original-Method"); method != "" {
 		o.method = method
 	}

@@ -15,7 +15,7 @@ type requestAttributes struct {
 	address *ClientAddress                            // nil: the request has no address
 	attr    func(r *http.Request, name string) string // nil: there are none
 	readers requestReaders
-	ipKey   string        // empty: not computed yet
+	ipKey   addressKey    // empty: not computed yet
 	query   url.Values    // nil: not parsed yet
 	token   *requestToken // nil: not verified yet
 	body    *requestBody  // nil: not read yet
@@ -30,7 +30,7 @@ var (
 func (a *requestAttributes) Method() string            { return a.request.Method }
 func (a *requestAttributes) Host() string              { return a.request.Host }
 func (a *requestAttributes) Path() string              { return a.request.URL.EscapedPath() }
-func (a *requestAttributes) Header(name string) string { return a.request.Header.Get(name) }
+func (a *requestAttributes) Header(name string) string { return firstValue(a.request.Header, name) }
 func (a *requestAttributes) Cookie(name string) string { return cookieOf(a.request, name) }
 
 func (a *requestAttributes) Addr() netip.Addr {
@@ -45,8 +45,13 @@ func (a *requestAttributes) IPKey() string {
 	if a.address == nil {
 		return unknownKey
 	}
+	return a.addressKey().value()
+}
+
+// addressKey returns the key of the client's address. a.address must not be nil.
+func (a *requestAttributes) addressKey() addressKey {
 	if a.ipKey == "" {
-		a.ipKey = a.address.Key(a.request)
+		a.ipKey = a.address.identify(a.Addr())
 	}
 	return a.ipKey
 }
@@ -79,6 +84,14 @@ func (a *requestAttributes) Repeats(kind policy.KeyKind, name string) []string {
 		return afterFirst(a.parameters()[name])
 	}
 	return repeatedValues(a.request, kind, name)
+}
+
+// firstValue is h.Get, but faster for a name that is canonical already, as those of policies are.
+func firstValue(h http.Header, name string) string {
+	if values := h[name]; len(values) > 0 {
+		return values[0]
+	}
+	return h.Get(name)
 }
 
 // repeatedValues returns the values of a header or cookie of r after the first.

@@ -59,6 +59,9 @@ func (k *Key) spellings(a *requestAttributes) (key, former string) {
 	if k.kind == policy.KeyFunc {
 		return policy.PlainKey(k.value(a.request)), ""
 	}
+	if k.address != nil && k.address == a.address {
+		return string(a.addressKey()), ""
+	}
 	var room [4]policy.KeyPart
 	parts := k.appendParts(room[:0], a)
 	for i := range parts {

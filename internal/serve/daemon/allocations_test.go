@@ -61,16 +61,16 @@ func hotRequests(tb testing.TB) []hotRequest {
 		calls[i] = call
 	}
 	return []hotRequest{
-		{"middleware by header", byHeader, "/orders", "", "", 200, 8},
-		{"middleware by address", byAddress, "/orders", "", "", 200, 8},
+		{"middleware by header", byHeader, "/orders", "", "", 200, 6},
+		{"middleware by address", byAddress, "/orders", "", "", 200, 6},
 		{"middleware, policy by address", byAddress, "/ip", "", "", 200, 8},
 		{"middleware, policy by header", byAddress, "/header", "", "", 200, 8},
 		{"middleware, denied", byAddress, "/once", "", "", 429, 17},
-		{"gateway", api, "/gateway/orders", "", "", 200, 7},
-		{"gateway without a path", api, "/gateway", "", "", 200, 7},
+		{"gateway", api, "/gateway/orders", "", "", 200, 6},
+		{"gateway without a path", api, "/gateway", "", "", 200, 6},
 		{"gateway, denied", api, "/gateway/once", "", "", 429, 17},
 		{"check", api, "/v1/check", "application/json", check, 200, 6},
-		{"batch of 100", api, "/v1/check/batch", "application/json", `{"checks":[` + strings.Repeat(check+",", 99) + check + "]}", 200, 204},
+		{"batch of 100", api, "/v1/check/batch", "application/json", `{"checks":[` + strings.Repeat(check+",", 99) + check + "]}", 200, 105},
 		{"client batch of 100", api, "/v1/check/batch", wire.MediaType, string(wire.EncodeBatch(calls)), 200, 209},
 	}
 }
