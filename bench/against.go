@@ -1,25 +1,43 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
 )
 
-// againstCommit compares the Redis counter commands of this tree with those of l.against.
-func (l *lab) againstCommit() error {
-	source := filepath.Join(l.dir, "earlier")
-	if err := os.Mkdir(source, 0o700); err != nil {
-		return err
+// programAt builds the daemon of a commit unless an earlier run has, and returns its path.
+func (l *lab) programAt(commit string) (string, error) {
+	defer func(began time.Time) { l.building += time.Since(began) }(time.Now())
+	hash, err := l.output("git", "rev-parse", "--verify", commit+"^{commit}")
+	if err != nil {
+		return "", fmt.Errorf("commit %s is needed; in a shallow clone, run git fetch --unshallow: %w", commit, err)
 	}
-	archive, program := source+".tar", filepath.Join(source, "murmurate")
+	name := "murmurate-" + strings.TrimSpace(hash) + "-" + runtime.Version()
+	program, source := filepath.Join(l.bin, name), filepath.Join(l.dir, name)
+	if _, err := os.Stat(program); err == nil {
+		return program, nil
+	}
 	for _, command := range [][]string{
-		{"git", "-C", "..", "archive", "--output", archive, l.against},
-		{"tar", "-xf", archive, "-C", source},
+		{"git", "-C", "..", "archive", "--prefix", name + "/", "--output", source + ".tar", commit},
+		{"tar", "-xf", source + ".tar", "-C", l.dir},
 		{"go", "-C", source, "build", "-o", program, "./cmd/murmurate"},
 	} {
 		if _, err := l.output(command...); err != nil {
-			return err
+			return "", err
 		}
+	}
+	return program, nil
+}
+
+// againstCommit compares the Redis counter commands of this tree with those of l.against.
+func (l *lab) againstCommit() error {
+	program, err := l.programAt(l.against)
+	if err != nil {
+		return err
 	}
 	earlier := &contender{nodes{count: 1, listener: "--redis", program: program}.start}
 	compare := func(name string, p protocol) comparison {

@@ -12,16 +12,22 @@ type aim struct {
 }
 
 var aims = []aim{
-	{figure: checkVsEmpty.name, side: atLeast, bound: 1.3},
-	{figure: gatewayVsEmpty.name, side: atLeast, bound: 1.3},
+	{figure: oneVsThree.name + perCPU, side: atMost, bound: 1.5},
+	{figure: batchOneVsThree.name + perCPU, side: atMost, bound: 2.2},
+	{figure: clusterBatchVsGuber.name, side: atLeast, bound: 18},
+	{figure: embeddedVsRedis.name + perCPU, side: atLeast, bound: 2},
+	{figure: embeddedP99, side: atMost, bound: 1},
+	{figure: middlewareRatio, side: atMost, bound: 1},
+	{figure: gatewayVsEmpty.name, side: atLeast, bound: 1.4},
+	{figure: checkVsEmpty.name, side: atLeast, bound: 1.6},
+	{figure: increxVsRedis.name, side: atLeast, bound: 0.95},
+	{figure: idleRatio, side: atMost, bound: 0.4},
 	{figure: checkVsGuberHTTP.name, side: atLeast, bound: 10},
 	{figure: checkVsRedisRate.name, side: atLeast, bound: 4.5},
-	{figure: increxVsRedis.name, side: atLeast, bound: 0.9},
 	{figure: pipelineVsRedis.name, side: atLeast, bound: 1},
 	{figure: expressScriptVsRedis.name, side: atLeast, bound: 0.7},
 	{figure: gcraScriptVsRedis.name, side: atLeast, bound: 0.7},
 	{figure: envoyVsEmpty.name, side: atLeast, bound: 0.8},
-	{figure: clusterBatchVsGuber.name, side: atLeast, bound: 18},
 	{figure: clientVsRequests.name, side: atLeast, bound: 5},
 	{figure: quotaVsRedis.name, side: atLeast, bound: 1},
 	{figure: quotaVsRedis.ours.name + written, side: atMost, bound: 1000},
@@ -40,7 +46,7 @@ var aims = []aim{
 
 // verdict says on which side of the bound the whole confidence interval of s lies.
 func (a aim) verdict(s series) string {
-	if len(s) == 0 || len(s) < minRounds && !a.total {
+	if len(s) == 0 || len(s) < minStarts && !a.total {
 		return "unknown"
 	}
 	switch low, high := s.interval(); {

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -69,14 +70,26 @@ func TestPageIsCurrentAndComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := render(records)
+	pages, err := render(records)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(pageFile); err != nil || string(got) != want {
-		t.Errorf("%s is out of date (%v): run go run . -groups ''", pageFile, err)
+	for file, want := range pages {
+		if got, err := os.ReadFile(file); err != nil || string(got) != want {
+			t.Errorf("%s is out of date (%v): run go run . -groups ''", file, err)
+		}
+		if strings.Contains(want, "not measured") {
+			t.Errorf("%s lacks figures: run go run .", file)
+		}
 	}
-	if strings.Contains(want, "not measured") {
-		t.Error("the page lacks figures: run go run .")
+}
+
+func TestEachStartGivesOneValueAndNoFailureIsLost(t *testing.T) {
+	got := make(figures)
+	got.addStart(figures{"a" + rate: {1, 2, 9}, overloadLost: {1}, overloadRefused: {2}})
+	got.addStart(figures{"a" + rate: {7, 5}, overloadLost: {0}, overloadRefused: {3}, overloadRates: {3, 1, 2}})
+	want := figures{"a" + rate: {2, 6}, overloadLost: {1}, overloadRefused: {5}, overloadRates: {3, 1, 2}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %#v, want %#v", got, want)
 	}
 }

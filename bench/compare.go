@@ -120,7 +120,7 @@ func (l *lab) prepare(r run) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = drive(4 * l.length)
+	_, err = drive(3 * l.length)
 	return &session{r.name, s, drive}, err
 }
 
@@ -128,6 +128,7 @@ func (l *lab) prepare(r run) (*session, error) {
 type sample struct {
 	tally
 	took, serverCPU, loadCPU time.Duration
+	lateCPU                  time.Duration // the servers', in the pause after the run
 	written                  int64
 }
 
@@ -136,7 +137,9 @@ func (s sample) rate() float64 { return float64(s.admitted) / s.took.Seconds() }
 // exactRate leaves out the checks from a share.
 func (s sample) exactRate() float64 { return float64(s.admitted-s.shares) / s.took.Seconds() }
 
-func (s sample) microsPerCheck() float64 { return s.serverCPU.Seconds() * 1e6 / float64(s.admitted) }
+func (s sample) microsPerCheck() float64 {
+	return (s.serverCPU + s.lateCPU).Seconds() * 1e6 / float64(s.admitted)
+}
 
 func (s sample) bytesPerCheck() float64 { return float64(s.written) / float64(s.admitted) }
 
@@ -144,7 +147,6 @@ func (l *lab) measure(s *session, length time.Duration) (got sample, err error) 
 	if err := l.ctx.Err(); err != nil {
 		return got, err
 	}
-	defer time.Sleep(settle)
 	server, err := during(s.system.processes, func() error {
 		own, err := during([]process{process(os.Getpid())}, func() (err error) {
 			began := time.Now()
@@ -162,7 +164,9 @@ func (l *lab) measure(s *session, length time.Duration) (got sample, err error) 
 	if got.admitted == 0 {
 		return got, fmt.Errorf("%s: no check was admitted, and %d were refused", s.name, got.refused)
 	}
-	return got, nil
+	late, err := during(s.system.processes, sleeping(settle))
+	got.lateCPU = late.cpu
+	return got, err
 }
 
 func (f figures) addRun(name string, s sample) {

@@ -5,7 +5,7 @@ import "fmt"
 const (
 	instances = 3
 	// embeddedRate is the requests per second at which latency is compared. Both sides must sustain it.
-	embeddedRate = 2500
+	embeddedRate = 2000
 	fixedLoad    = ", fixed rate"
 	embeddedP99  = "Three instances, p99 of embedded middleware / redis_rate and Redis"
 )

@@ -11,8 +11,8 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// minRounds is the size of the smallest sample whose median has a 95% confidence interval.
-const minRounds = 6
+// minStarts is the size of the smallest sample whose median has a 95% confidence interval.
+const minStarts = 6
 
 // figures are the measurements, by name.
 type figures map[string]series
@@ -28,7 +28,7 @@ func (f figures) String() string {
 	return b.String()
 }
 
-// series holds a figure's value in each round. It is empty if the figure was not measured.
+// series holds a figure's value in each round, or in each start. It is empty if the figure was not measured.
 type series []float64
 
 func (s series) median() float64 {
@@ -47,7 +47,7 @@ func (s series) sum() (sum float64) {
 }
 
 // interval returns the 95% confidence interval of the median, or the range of fewer than
-// minRounds values. The number of values below the true median is binomial, whatever their
+// minStarts values. The number of values below the true median is binomial, whatever their
 // distribution, so the bounds are order statistics.
 func (s series) interval() (low, high float64) {
 	below, skip := distuv.Binomial{N: float64(len(s)), P: 0.5}, 0

@@ -37,10 +37,8 @@ func (l *lab) hotKeys() error {
 	if err != nil {
 		return err
 	}
-	for round := range int64(min(l.rounds, 8)) {
-		if err := errors.Join(l.tenfold(s, round), l.hammer(s), l.ctx.Err()); err != nil {
-			return err
-		}
+	if err := errors.Join(l.tenfold(s, 0), l.hammer(s)); err != nil || !l.lastStart {
+		return err
 	}
 	return l.moving(s, -1)
 }
@@ -129,10 +127,7 @@ func (l *lab) hammer(s *system) error {
 	if err != nil {
 		return err
 	}
-	idle, err := during(s.processes[:1], func() error {
-		time.Sleep(took)
-		return nil
-	})
+	idle, err := during(s.processes[:1], sleeping(took))
 	if err != nil {
 		return err
 	}

@@ -21,14 +21,17 @@ import (
 // lab is where everything is built, runs and is measured. All servers share one processor,
 // and the load has another.
 type lab struct {
-	rounds   int
+	starts   int
+	rounds   int // in each start
 	length   time.Duration
 	only     regexp.Regexp
 	profiles string // a directory; if set, profiles are taken instead of figures
 	against  string // a commit; if set, it is the baseline, and no group is measured
+	pgo      bool   // if set, the release profile is written, and no group is measured
 
-	figures  figures       // of the current group
-	building time.Duration // the time that it has spent on builds
+	figures   figures       // of the current start
+	lastStart bool          // long runs are made only in a group's last start
+	building  time.Duration // the time that the group has spent on builds
 
 	ctx      context.Context
 	bin      string          // for programs; kept, so that the next run need not link them

@@ -17,7 +17,6 @@ const (
 	p50      = ": p50 ms"
 	p99      = ": p99 ms"
 	p999     = ": p99.9 ms"
-	roundP99 = ": p99 ms of a round"
 	halfLoad = ", half load"
 )
 
@@ -35,46 +34,17 @@ func (l *lab) latency() error {
 	return nil
 }
 
-// latencyOf measures the peak in each round, and then sends half of it at a fixed rate.
+// latencyOf measures the peak, and then sends half of it at a fixed rate.
 func (l *lab) latencyOf(r run) error {
 	peak, err := l.prepare(r)
 	if err != nil {
 		return err
 	}
-	g, err := l.newGenerator(single, peak.system.http[:1], peak.system.tls, latencyConnections)
+	got, err := l.measure(peak, l.length)
 	if err != nil {
 		return err
 	}
-	if _, err := g.saturate(l.length); err != nil {
-		return err
-	}
-	var all []time.Duration
-	name := r.name + halfLoad
-	for range max(l.rounds/3, min(l.rounds, minRounds)) {
-		got, err := l.measure(peak, l.length)
-		if err != nil {
-			return err
-		}
-		half := got.rate() / 2
-		requests := int(math.Ceil(half * 3 * l.length.Seconds()))
-		times := make([]time.Duration, 0, requests)
-		// Every arrival is sent, however late, or a stall would hide the requests that it delayed.
-		t, err := g.run(schedule{length: math.MaxInt64, requests: requests, rate: half, observe: func(d time.Duration) { times = append(times, d) }})
-		if err != nil {
-			return err
-		}
-		if t.refused > 0 {
-			return fmt.Errorf("%d checks were refused at half the peak", t.refused)
-		}
-		l.figures.add(name+arrivals, half)
-		l.figures.add(name+roundP99, percentile(times, 99))
-		l.figures.addTally(name, t)
-		all = append(all, times...)
-	}
-	l.figures.add(name+p50, percentile(all, 50))
-	l.figures.add(name+p99, percentile(all, 99))
-	l.figures.add(name+p999, percentile(all, 99.9))
-	return nil
+	return l.latencyAt(r.name+halfLoad, got.rate()/2, single, peak.system.http[:1], peak.system.tls)
 }
 
 // latencyAt sends requests at a fixed rate, and records the percentiles of their times.

@@ -1,13 +1,14 @@
 // Bench measures Murmurate beside other servers, on loopback, and writes docs/reference/performance.md
-// from page.md. It needs Linux, two processors, user namespaces, taskset, redis-server 8.8
-// or later, and npm ci in e2e/testdata/redis. It builds the other programs into .bin.
-// From this directory:
+// and the README's figures from page.md. It needs Linux, two processors, user namespaces, taskset,
+// redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. It builds the other
+// programs into .bin. From this directory:
 //
 //	go run .                          # everything, in about ten minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures
-//	go run . -groups hot -rounds 2    # fewer than six rounds are printed, not written
+//	go run . -groups hot -rounds 4    # one start; fewer than six are printed, not written
 //	go run . -groups ''               # only write the page, after a change to page.md
 //	go run . -against 069f779         # INCR and INCREX as ratios to an earlier commit
+//	go run . -pgo                     # write the profile for release builds
 //	go run . -groups http -only gateway -profile /tmp/profiles
 package main
 
@@ -49,6 +50,7 @@ var groups = []group{
 	{"memory", (*lab).memory},
 	{"take", (*lab).take},
 	{"middleware", (*lab).middleware},
+	{"idle", (*lab).idle},
 }
 
 func main() {
@@ -58,12 +60,17 @@ func main() {
 	}
 	l := new(lab)
 	names := flag.String("groups", strings.Join(all, ","), "what to measure; the page keeps its other figures")
-	flag.IntVar(&l.rounds, "rounds", 40, "how often each ratio is measured")
-	flag.DurationVar(&l.length, "length", 250*time.Millisecond, "the length of one run")
+	rounds := flag.Int("rounds", minStarts*roundsPerStart, fmt.Sprint("how often each ratio is measured; the servers are started once for every ", roundsPerStart))
+	flag.DurationVar(&l.length, "length", 150*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
 	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
 	flag.StringVar(&l.against, "against", "", "instead of the groups, compare INCR and INCREX with those of this `commit`, and write nothing")
+	flag.BoolVar(&l.pgo, "pgo", false, "instead of measuring, write "+releaseProfile+", the profile for release builds")
 	flag.Parse()
+	if l.starts = max(1, *rounds/roundsPerStart); l.profiles != "" {
+		l.starts = 1
+	}
+	l.rounds = *rounds / l.starts
 	if err := l.run(strings.FieldsFunc(*names, func(r rune) bool { return r == ',' })); err != nil {
 		log.Fatal(err)
 	}
@@ -94,6 +101,10 @@ func (l *lab) run(names []string) error {
 	if err := l.open(ctx); err != nil {
 		return err
 	}
+	if l.pgo {
+		l.figures = make(figures)
+		return l.writeReleaseProfile()
+	}
 	var failures []error
 	for _, g := range chosen {
 		if err := l.runGroup(g); err != nil {
@@ -108,14 +119,13 @@ func (l *lab) run(names []string) error {
 }
 
 func (l *lab) runGroup(g group) error {
-	l.figures, l.building = make(figures), 0
+	l.building = 0
 	began := time.Now()
-	err := errors.Join(g.measure(l), l.ctx.Err())
-	l.stopAll()
+	measured, err := l.overStarts(g)
 	log.Printf("%s took %v, and %v to build", g.name, (time.Since(began) - l.building).Round(time.Second), l.building.Round(time.Second))
-	fmt.Print(l.figures)
-	if err != nil || l.rounds < minRounds || l.only.String() != "" || l.profiles != "" || l.against != "" {
+	fmt.Print(measured)
+	if err != nil || l.starts < minStarts || l.only.String() != "" || l.against != "" {
 		return err
 	}
-	return publish(map[string]record{g.name: {l.setup(), l.figures}})
+	return publish(map[string]record{g.name: {l.setup(), measured}})
 }

@@ -10,21 +10,15 @@ const (
 	bytesPerKey = "Bytes per key"
 )
 
-// memory fills a new node in each round, and measures how much its resident memory grows.
+// memory fills a new node, and measures how much its resident memory grows.
 func (l *lab) memory() error {
-	for range min(l.rounds, minRounds) {
-		s, err := l.system(oneNode)
-		if err != nil {
-			return err
-		}
-		filled, err := during(s.processes, func() error { return l.fill(s, manyKeys) })
-		if err != nil {
-			return err
-		}
-		l.figures.add(bytesPerKey, float64(filled.resident)/manyKeys)
-		l.stopAll()
+	s, err := l.system(oneNode)
+	if err != nil {
+		return err
 	}
-	return nil
+	filled, err := during(s.processes, func() error { return l.fill(s, manyKeys) })
+	l.figures.add(bytesPerKey, float64(filled.resident)/manyKeys)
+	return err
 }
 
 // fill checks each of the first n keys once.

@@ -77,8 +77,10 @@ func (l *lab) overload() error {
 		l.figures.add(overloadByOwner, got.exactRate()/before.rate())
 	}
 	offered = 2 * l.figures[peakRun+rate].median()
-	if err := l.sustain(flood, g, max(3, l.rounds*2/3)); err != nil {
-		return err
+	if l.lastStart {
+		if err := l.sustain(flood, g, max(3, l.starts*l.rounds)); err != nil {
+			return err
+		}
 	}
 	lost, err1 := s.metric("murmurate_cluster_members_lost_total", "")
 	standby, err2 := s.metric("murmurate_decisions_total", `source="standby"`)
@@ -100,7 +102,7 @@ func (l *lab) findPeak(s *system) (*session, float64, error) {
 		}
 		sessions[i] = &session{peakRun, s, g.saturate}
 	}
-	for range min(l.rounds, 5) {
+	for range min(l.rounds, 2) {
 		for i := range sessions {
 			got, err := l.measure(sessions[i], l.length)
 			if err != nil {

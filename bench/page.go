@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	pageFile = "../docs/reference/performance.md"
-	// dataDir has the plots, and the figures of every round.
+	pageFile   = "../docs/reference/performance.md"
+	readmeFile = "../README.md"
+	// dataDir has the plots, and the figures of every start.
 	dataDir  = "../docs/benchmarks/"
 	dataFile = dataDir + "figures.json"
 )
@@ -32,7 +33,7 @@ type record struct {
 	Figures figures `json:"figures"`
 }
 
-// publish stores the records of the groups that were measured, prints the aims, and writes the page and its plots.
+// publish stores the records of the groups that were measured, prints the aims, and writes the pages and the plots.
 func publish(measured map[string]record) error {
 	if err := os.MkdirAll(dataDir, 0o750); err != nil {
 		return err
@@ -41,13 +42,16 @@ func publish(measured map[string]record) error {
 	if err != nil {
 		return err
 	}
-	page, err := render(records)
+	pages, err := render(records)
 	if err != nil {
 		return err
 	}
 	all := merge(records)
 	fmt.Println(all.aimsTable())
-	return errors.Join(os.WriteFile(pageFile, []byte(page), 0o600), all.plots())
+	for file, text := range pages {
+		err = errors.Join(err, os.WriteFile(file, []byte(text), 0o600))
+	}
+	return errors.Join(err, all.plots())
 }
 
 func readRecords(file string) (map[string]record, error) {
@@ -84,9 +88,31 @@ func merge(records map[string]record) figures {
 	return all
 }
 
-// render fills in the page. It fails if the template names a figure that no group has,
+// headline captures the generated part of the README.
+var headline = regexp.MustCompile(`(?s)<!-- Generated from bench/page.md -->(.*)<!-- End of the generated part -->`)
+
+// render returns the performance page and the README, by their files.
+func render(records map[string]record) (map[string]string, error) {
+	t, err := parsePage(records)
+	if err != nil {
+		return nil, err
+	}
+	readme, err := os.ReadFile(readmeFile)
+	if err != nil {
+		return nil, err
+	}
+	at := headline.FindSubmatchIndex(readme)
+	if at == nil {
+		return nil, fmt.Errorf("%s needs a part that matches %v", readmeFile, headline)
+	}
+	var page, part strings.Builder
+	err = errors.Join(t.Execute(&page, nil), t.ExecuteTemplate(&part, "readme", nil))
+	return map[string]string{pageFile: page.String(), readmeFile: string(readme[:at[2]]) + part.String() + string(readme[at[3]:])}, err
+}
+
+// parsePage binds page.md to the records. The template fails if it names a figure that no group has,
 // unless a group has not been measured yet.
-func render(records map[string]record) (string, error) {
+func parsePage(records map[string]record) (*template.Template, error) {
 	f := merge(records)
 	lookup := func(format func(series) string) func(string) (string, error) {
 		return func(name string) (string, error) {
@@ -99,7 +125,7 @@ func render(records map[string]record) (string, error) {
 			return "", fmt.Errorf("no figure is named %q", name)
 		}
 	}
-	t, err := template.New("page.md").Funcs(template.FuncMap{
+	return template.New("page.md").Funcs(template.FuncMap{
 		"figure":     lookup(series.String),
 		"median":     lookup(func(s series) string { return digits(s.median()) }),
 		"min":        lookup(func(s series) string { return digits(slices.Min(s)) }),
@@ -107,17 +133,12 @@ func render(records map[string]record) (string, error) {
 		"shares":     f.shareCell,
 		"results":    f.resultsTable,
 		"throughput": f.throughputTable,
-		"latency":    f.latencyTable,
+		"latency":    func() *table { return f.latencyTable(halfLoad, latencyRuns...) },
+		"embedded":   func() *table { return f.latencyTable(fixedLoad, embeddedVsRedis.ours, embeddedVsRedis.baseline) },
 		"overload":   f.overloadTable,
 		"middleware": f.middlewareTable,
 		"setups":     func() string { return listSetups(records) },
 	}).Parse(pageTemplate)
-	if err != nil {
-		return "", err
-	}
-	var page strings.Builder
-	err = t.Execute(&page, nil)
-	return page.String(), err
 }
 
 // listSetups has one line for the groups that share a setup.
@@ -143,7 +164,7 @@ func (l *lab) setup() string {
 	}
 	cpus, _ := os.ReadFile("/proc/cpuinfo")
 	redis, _ := l.output("redis-server", "--version")
-	return fmt.Sprintf("%s: %d cores (%s), %s, gubernator %s, Redis %s; %d rounds, runs of %v",
+	return fmt.Sprintf("%s: %d cores (%s), %s, gubernator %s, Redis %s; %d starts of %d rounds, runs of %v",
 		time.Now().Format(time.DateOnly), runtime.NumCPU(), find(`model name\s*: (.*)`, string(cpus)),
-		runtime.Version(), gubernatorVersion, find(`v=(\S+)`, redis), l.rounds, l.length)
+		runtime.Version(), gubernatorVersion, find(`v=(\S+)`, redis), l.starts, l.rounds, l.length)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -33,13 +34,8 @@ func usageOf(processes ...process) (u usage, err error) {
 		if _, err := fmt.Sscan(string(statm), &size, &pages); err != nil {
 			return u, err
 		}
-		io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p))
+		written, err := procField(fmt.Sprintf("/proc/%d/io", p), "write_bytes")
 		if err != nil {
-			return u, err
-		}
-		var written int64
-		_, rest, _ := strings.Cut(string(io), "\nwrite_bytes:")
-		if _, err := fmt.Sscan(rest, &written); err != nil {
 			return u, err
 		}
 		u.written += written
@@ -47,6 +43,35 @@ func usageOf(processes ...process) (u usage, err error) {
 		u.resident += pages * int64(os.Getpagesize())
 	}
 	return u, nil
+}
+
+// wakeUps counts how often the threads of processes have gone to sleep.
+func wakeUps(processes []process) (total int64, err error) {
+	for _, p := range processes {
+		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", p))
+		if err != nil {
+			return 0, err
+		}
+		for _, thread := range threads {
+			n, err := procField(fmt.Sprintf("/proc/%d/task/%s/status", p, thread.Name()), "voluntary_ctxt_switches")
+			if err != nil {
+				return 0, err
+			}
+			total += n
+		}
+	}
+	return total, nil
+}
+
+// procField reads a number from a file that has lines of the form "name: value".
+func procField(file, name string) (value int64, err error) {
+	text, err := os.ReadFile(filepath.Clean(file))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(text), "\n"+name+":")
+	_, err = fmt.Sscan(rest, &value)
+	return value, err
 }
 
 // during is what processes take more while do runs.
@@ -60,4 +85,12 @@ func during(processes []process, do func() error) (usage, error) {
 	}
 	after, err := usageOf(processes...)
 	return usage{after.cpu - before.cpu, after.resident - before.resident, after.written - before.written}, err
+}
+
+// sleeping returns an argument for during that only waits.
+func sleeping(d time.Duration) func() error {
+	return func() error {
+		time.Sleep(d)
+		return nil
+	}
 }

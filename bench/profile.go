@@ -23,22 +23,31 @@ func (l *lab) profile(s *session) error {
 		return err
 	}
 	name := regexp.MustCompile(`\W+`).ReplaceAllString(strings.ToLower(s.name), "-")
-	errs := make([]error, len(s.system.http))
+	byNode, err := l.takeProfiles(s, profileSeconds)
+	if err != nil {
+		return err
+	}
+	for i, data := range byNode {
+		file := filepath.Join(l.profiles, fmt.Sprintf("%s-n%d.pprof", name, i))
+		if err := os.WriteFile(file, data, 0o600); err != nil {
+			return err
+		}
+		log.Println("profile:", file)
+	}
+	return nil
+}
+
+// takeProfiles puts s under its load, and returns a CPU profile of each node.
+func (l *lab) takeProfiles(s *session, seconds int) ([][]byte, error) {
+	byNode, errs := make([][]byte, len(s.system.http)), make([]error, len(s.system.http))
 	var fetches sync.WaitGroup
 	for i, addr := range s.system.http {
-		fetches.Go(func() {
-			var data []byte
-			if data, errs[i] = s.system.get(addr, fmt.Sprint("/debug/pprof/profile?seconds=", profileSeconds)); errs[i] == nil {
-				file := filepath.Join(l.profiles, fmt.Sprintf("%s-n%d.pprof", name, i))
-				errs[i] = os.WriteFile(file, data, 0o600)
-				log.Println("profile:", file)
-			}
-		})
+		fetches.Go(func() { byNode[i], errs[i] = s.system.get(addr, fmt.Sprint("/debug/pprof/profile?seconds=", seconds)) })
 	}
-	got, err := l.measure(s, profileSeconds*time.Second)
+	got, err := l.measure(s, time.Duration(seconds)*time.Second)
 	fetches.Wait()
 	if err == nil {
 		l.figures.addRun(s.name, got)
 	}
-	return errors.Join(append(errs, err)...)
+	return byNode, errors.Join(append(errs, err)...)
 }

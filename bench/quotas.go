@@ -34,10 +34,10 @@ const (
 
 func (l *lab) quotas() error {
 	for _, c := range []comparison{quotaVsRedis, quotaVsOrdinary} {
+		l.stopAll()
 		if err := comparing(c)(l); err != nil {
 			return err
 		}
-		l.stopAll()
 	}
 	if !l.only.MatchString(lightCPU) {
 		return nil
@@ -53,14 +53,12 @@ func (l *lab) quotas() error {
 	light := &session{lightCPU, warm.system, func(length time.Duration) (tally, error) {
 		return g.run(schedule{length: length, rate: lightRate})
 	}}
-	for range max(l.rounds/4, min(l.rounds, minRounds)) {
-		got, err := l.measure(light, 8*l.length)
-		if err != nil {
-			return err
-		}
-		l.figures.add(lightWritten, got.bytesPerCheck())
-		l.figures.add(lightCPU, got.microsPerCheck())
+	got, err := l.measure(light, 8*l.length)
+	if err != nil {
+		return err
 	}
+	l.figures.add(lightWritten, got.bytesPerCheck())
+	l.figures.add(lightCPU, got.microsPerCheck())
 	return nil
 }
 

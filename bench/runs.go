@@ -87,6 +87,7 @@ var (
 
 // comparisons is the order of the page's tables.
 var comparisons = []comparison{
+	embeddedVsRedis, oneVsThree, batchOneVsThree,
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
 	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis,
 	expressScriptVsRedis, gcraScriptVsRedis, envoyVsEmpty, quotaVsRedis, quotaVsOrdinary,

@@ -78,12 +78,12 @@ func (f figures) overloadTable() *table {
 	return f.runsTable([]string{peakRun, overloadRun, sustainedRun})
 }
 
-func (f figures) latencyTable() *table {
-	t := newTable("Run", "Requests/s", "p50, ms", "p99, ms", "p99.9, ms", "p99 of the median round, ms", "From a share")
-	for _, r := range latencyRuns {
-		name := r.name + halfLoad
-		t.row(r.name, f.medianCell(name+arrivals), f.medianCell(name+p50), f.medianCell(name+p99), f.medianCell(name+p999),
-			f[name+roundP99].String(), f.shareCell(name))
+// latencyTable has a row for each run under a load, which is halfLoad or fixedLoad.
+func (f figures) latencyTable(load string, runs ...run) *table {
+	t := newTable("Run", "Requests/s", "p50, ms", "p99, ms", "p99.9, ms", "From a share")
+	for _, r := range runs {
+		name := r.name + load
+		t.row(r.name, f.medianCell(name+arrivals), f.medianCell(name+p50), f[name+p99].String(), f.medianCell(name+p999), f.shareCell(name))
 	}
 	return t
 }
