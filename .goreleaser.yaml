@@ -15,7 +15,7 @@ before:
 builds:
   - main: ./cmd/murmurate
     env: [CGO_ENABLED=0]
-    flags: [-trimpath]
+    flags: [-trimpath, -pgo=deploy/release.pgo]
     ldflags: ["-s -w -X github.com/murmurate/murmurate.linkedVersion=v{{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
     goos: [linux, darwin, windows]

@@ -21,15 +21,16 @@ type releaseBuild struct {
 }
 
 // releaseSnapshot returns the snapshot in E2E_DIST, or else builds one for this machine's
-// platform. All tests share it.
+// platform, without the profile, which would compile every package again. All tests share it.
 func releaseSnapshot(t *testing.T) releaseBuild {
 	t.Helper()
 	r := releaseBuild{dir: os.Getenv("E2E_DIST")}
 	if r.dir == "" {
 		r.dir = filepath.Join(filepath.Dir(program), "dist")
 		if _, err := os.Stat(filepath.Join(r.dir, "checksums.txt")); err != nil {
-			config := strings.NewReplacer("[linux, darwin, windows]", "[linux]", "[amd64, arm64]", "["+runtime.GOARCH+"]").
-				Replace(fileText(t, "../.goreleaser.yaml"))
+			config := strings.NewReplacer(
+				"[linux, darwin, windows]", "[linux]", "[amd64, arm64]", "["+runtime.GOARCH+"]", "-pgo=deploy/release.pgo", "-pgo=off",
+			).Replace(fileText(t, "../.goreleaser.yaml"))
 			cmd := exec.Command(find(t, "goreleaser"), "release", "--snapshot", "--clean", "--config", written(t, config+"dist: "+r.dir))
 			cmd.Dir = ".."
 			stdoutOf(t, cmd)
