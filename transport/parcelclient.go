@@ -31,14 +31,15 @@ func (c *Client) Post(ctx context.Context, deadline time.Time, parcel []byte) (a
 	if err != nil {
 		return nil, err
 	}
-	waiting, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
+	timer := time.NewTimer(time.Until(deadline))
+	defer timer.Stop()
 	select {
 	case <-p.finished:
 		return p.answer, p.err
-	case <-waiting.Done():
-		return s.abandonParcel(p, cmp.Or(ctx.Err(), ErrDeadline))
+	case <-ctx.Done():
+	case <-timer.C:
 	}
+	return s.abandonParcel(p, cmp.Or(ctx.Err(), ErrDeadline))
 }
 
 // enqueueParcel queues a parcel, or returns the reason why it cannot be sent.
@@ -103,7 +104,9 @@ func (s *session) collectAnswer(next *part) (err error) {
 	}
 	if next.rest == 0 {
 		s.parcels.shift()
-		s.wakeWriter() // the window has room, or the last answer was awaited
+		if len(s.parcels.waiting) > 0 || s.leaving {
+			s.wakeWriter() // the window has room, or the last answer was awaited
+		}
 	}
 	s.recordAnswer(s.client.clock.now(), p.sentAt)
 	code := Code(min(next.status, 255))

@@ -11,7 +11,6 @@ import (
 func (s *session) write() error {
 	timer := time.NewTimer(pingEvery)
 	defer timer.Stop()
-	armed := true
 	var buf []byte
 	for {
 		frames, wait, err := s.nextFrames(buf)
@@ -25,9 +24,8 @@ func (s *session) write() error {
 			buf = reuse(frames)
 			continue
 		}
-		if wait > 0 && !armed {
+		if wait > 0 {
 			timer.Reset(wait)
-			armed = true
 		}
 		select {
 		case <-s.ending:
@@ -37,7 +35,6 @@ func (s *session) write() error {
 			// them woke this writer: let the others add their next calls.
 			runtime.Gosched()
 		case <-timer.C:
-			armed = false
 		}
 	}
 }
