@@ -18,20 +18,30 @@ var embeddedVsRedis = comparison{
 
 // embedded compares two ways to limit an application that has several instances.
 func (l *lab) embedded() error {
+	sides := []run{embeddedVsRedis.ours, embeddedVsRedis.baseline}
+	for _, r := range sides {
+		s, err := l.prepare(r)
+		if err != nil {
+			return err
+		}
+		// An instance gets few requests a second, so it needs a longer warm-up than a daemon.
+		if _, err := s.drive(18 * l.length); err != nil {
+			return err
+		}
+	}
 	if err := comparing(embeddedVsRedis)(l); err != nil || l.profiles != "" || !l.only.MatchString(embeddedP99) {
 		return err
 	}
 	var tails [2]float64
-	for i, r := range []run{embeddedVsRedis.ours, embeddedVsRedis.baseline} {
-		warm, err := l.prepare(r)
-		if err != nil {
-			return err
-		}
-		if err := l.latencyAt(r.name+fixedLoad, embeddedRate, appRequest{}, warm.system.apps, nil); err != nil {
+	for i, r := range sides {
+		s := l.systems[r.contender]
+		if err := l.latencyAt(r.name+fixedLoad, embeddedRate, appRequest{}, s.apps, nil); err != nil {
 			return err
 		}
 		tails[i] = l.figures[r.name+fixedLoad+p99].median()
-		l.stopAll() // or the nodes' heartbeats would delay the baseline
+		if err := s.kill(); err != nil { // or the nodes' heartbeats would delay the baseline
+			return err
+		}
 	}
 	l.figures.add(embeddedP99, tails[0]/tails[1])
 	return nil

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // contender is a server, or a cluster of them, that can be started.
@@ -41,6 +42,16 @@ func (s *system) add(l *lab, env []string, command ...string) error {
 	p, err := l.start(env, command...)
 	s.processes = append(s.processes, p)
 	return err
+}
+
+// kill ends the processes of s before lab.stopAll does.
+func (s *system) kill() error {
+	for _, p := range s.processes {
+		if err := syscall.Kill(int(p), syscall.SIGKILL); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // awaitPage waits until each node of s answers a GET with a page that matches.
