@@ -24,6 +24,7 @@ type shardFields struct {
 	pausedUntil int64
 
 	holds     *holdStore     // nil while there are no holds
+	values    *valueStore    // nil while there are none
 	changes   *changes       // nil if the table does not track them
 	sketches  *sketchStore   // nil while there are none
 	addresses *slotAddresses // for prefetching slots
@@ -34,7 +35,6 @@ type shardFields struct {
 	holders  *holderStore           // nil while there are no concurrency leases
 	logs     *logSlab               // nil until the first log
 	batches  map[uint][]batchRecord // by partition
-	values   *valueStore            // nil while there are none
 	ids      *idStore               // nil while there are none
 }
 
