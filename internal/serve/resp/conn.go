@@ -1,13 +1,13 @@
 package resp
 
 import (
-	"runtime"
 	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"time"
 	"unsafe"
