@@ -10,6 +10,9 @@ const (
 	maxVisit = 1024
 )
 
+// slotsPerValue is how many slots a sweep scans in the time that it takes for a Redis value.
+const slotsPerValue = 4
+
 // reclaimBudget is the number of slots that a call sweeps when it finds the table full.
 const reclaimBudget = 512
 
@@ -92,6 +95,7 @@ func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next in
 	s.sweepHolds(s.clock)
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
+	next += slotsPerValue * min(len(s.allValues()), valueSample) // so that they count toward the budget
 	dropped += s.sweepValues(s.clock)
 	s.sweepSketches(s.clock)
 	s.sweepIDs(s.clock)
