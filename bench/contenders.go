@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"time"
 )
@@ -60,9 +61,13 @@ func (l *lab) redisWith(options ...string) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
+	dir, err := os.MkdirTemp(l.dir, "") // or it would load what an earlier start has written
+	if err != nil {
+		return nil, err
+	}
 	s := &system{other: at[0]}
 	host, port, _ := net.SplitHostPort(at[0])
-	if err := s.add(l, nil, append([]string{"redis-server", "--bind", host, "--port", port, "--save", ""}, options...)...); err != nil {
+	if err := s.add(l, nil, append([]string{"redis-server", "--bind", host, "--port", port, "--dir", dir, "--save", ""}, options...)...); err != nil {
 		return nil, err
 	}
 	return s, l.awaitPort(s.other)
