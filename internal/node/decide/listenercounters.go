@@ -137,7 +137,8 @@ func (e *Engine) runRound(ctx context.Context, o limiter.Origin, deadline time.T
 			r.ops = append(r.ops, commands[i].Op)
 		}
 		r.calls[k] = countercall.New(o, key, r.ops[from:])
-		jobs[k] = limiter.Job{Call: &r.calls[k], Results: r.results[from:len(r.ops)], Err: ErrClosed}
+		j := &jobs[k]
+		j.Call, j.Results, j.Err = &r.calls[k], r.results[from:len(r.ops)], ErrClosed
 	}
 	e.sendRound(ctx, deadline, jobs)
 	for k := range jobs {
@@ -157,10 +158,12 @@ func (e *Engine) sendRound(ctx context.Context, deadline time.Time, jobs []limit
 	if e.closed() {
 		return
 	}
-	// time.Now would read the wall clock too.
-	latest := e.started.Add(time.Since(e.started) + max(cmp.Or(e.options.Deadline, latecall.Wait), MinCountWait))
-	if deadline.IsZero() || latest.Before(deadline) {
-		deadline = latest
+	// With default settings the router's own deadline is the right one, which saves reading the clock.
+	if wait := cmp.Or(e.options.Deadline, latecall.Wait); wait < MinCountWait || !deadline.IsZero() {
+		latest := e.started.Add(time.Since(e.started) + max(wait, MinCountWait)) // time.Now would read the wall clock too
+		if deadline.IsZero() || latest.Before(deadline) {
+			deadline = latest
+		}
 	}
 	e.options.Router.DoEachBy(ctx, deadline, jobs)
 }

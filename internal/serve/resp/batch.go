@@ -204,9 +204,10 @@ func (b *batch) send(ops []decide.Command) {
 		hook()
 	}
 	if len(ops) > 0 {
-		began := b.engine.Stopwatch()
+		began := time.Since(b.conn.server.started)
 		b.engine.Count(b.conn.server.ctx, limiter.OriginRedis, time.Time{}, ops)
-		b.took = b.engine.Stopwatch() - began
+		b.conn.countedAt = time.Since(b.conn.server.started)
+		b.took = b.conn.countedAt - began
 	}
 }
 

@@ -35,6 +35,9 @@ type conn struct {
 	suspended *batch
 	// closing means that no more commands are parsed.
 	closing bool
+	// countedAt is when operations last ran, since server.started, or 0 if none have since the last
+	// write. It saves that write a reading of the clock.
+	countedAt time.Duration
 	// ranProgram is set if a program has run since the last write.
 	ranProgram bool
 

@@ -39,7 +39,11 @@ func (c *conn) send(b *batch) (relieved bool) {
 	if len(replies) == 0 || c.enqueue(replies) {
 		return false
 	}
-	c.memory.Served(time.Now())
+	if c.countedAt == 0 {
+		c.countedAt = time.Since(c.server.started)
+	}
+	c.memory.Served(c.server.started.Add(c.countedAt))
+	c.countedAt = 0
 	size := 0 // of the batch, which a blocked write keeps
 	if len(replies) > readSize {
 		size = cap(replies) + cap(b.early.Buf) + cap(b.ops)*queuedOpBytes/2
