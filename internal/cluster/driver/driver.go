@@ -47,7 +47,6 @@ type Driver struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	chores  chan struct{} // has room for one signal to the background goroutine
-	jobs    chan func()   // to the workers that are waiting
 
 	// Checks read these without the lock.
 	view       atomic.Pointer[base.View]
@@ -72,7 +71,6 @@ type Driver struct {
 	wake    ownership.Time
 	timer   *time.Timer
 	timerAt ownership.Time
-	workers int // goroutines that spawn has kept
 	// activeSince is when the membership first gave this node a place, or 0.
 	activeSince ownership.Time
 	// reconcile is the serial number of the machine's open request to reconcile, or 0.
@@ -117,7 +115,7 @@ func New(o Options) *Driver {
 		o.Export = func(e *base.ElsewhereError) error { return e }
 	}
 	d := &Driver{
-		o: o, log: o.Logger, chores: make(chan struct{}, 1), jobs: make(chan func()), changed: make(chan struct{}),
+		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),
 		timing: ownership.NewTiming(defaultDeadline, defaultEvictAfter), peers: newPeers(),
 		probes: probes{byID: make(map[ownership.ID]base.Peer)}, outbox: outbox{due: make(chan struct{}, 1)},
 	}
@@ -183,25 +181,12 @@ func (d *Driver) start(v *base.View) {
 		d.log.Error("this node cannot own keys", "error", err)
 		return
 	}
-	d.timer = time.NewTimer(time.Hour)
-	d.running.Go(d.runTimer)
+	d.timer = time.AfterFunc(time.Hour, func() { d.update(d.tick) })
 	d.post(ownership.Tick{})
 	d.running.Go(d.background)
 	d.running.Go(d.markSender)
 	if d.o.Journal != nil {
 		d.running.Go(d.saver)
-	}
-}
-
-// runTimer calls tick whenever the timer fires, until Close. Unlike time.AfterFunc, it keeps its stack.
-func (d *Driver) runTimer() {
-	for {
-		select {
-		case <-d.timer.C:
-			d.update(d.tick)
-		case <-d.ctx.Done():
-			return
-		}
 	}
 }
 

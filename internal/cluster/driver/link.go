@@ -210,7 +210,7 @@ const parcelTimeout = 10 * time.Second
 func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within time.Duration, done func(*answer)) {
 	h.From = d.self
 	deadline := time.Now().Add(within)
-	d.spawn(func() {
+	d.running.Go(func() {
 		parcel, a := encode(nil, h.code), new(answer)
 		if items != nil {
 			parcel = append(parcel, items()...)
