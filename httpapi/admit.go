@@ -69,7 +69,7 @@ func (a *API) admissionOf(r *http.Request, grant *policy.Grant, err error) *admi
 		return w.admission(false)
 	}
 	limits := mergeLimits(nil, d)
-	a.headers.writeLimits(w.header, d.Policy, limits)
+	a.headers.writeLimits(w.header, limits)
 	if !d.Allowed {
 		a.middleware.deny(w, r, d, limits)
 	} else if len(limits) > 0 {

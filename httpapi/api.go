@@ -150,7 +150,7 @@ func New(o Options) *API {
 		metrics:   o.Metrics,
 		profiler:  o.Profiler,
 		dashboard: o.Dashboard,
-		headers:   newHeaderWriter(o.Fields, o.Node.Policies),
+		headers:   newHeaderWriter(o.Fields),
 		openAdmin: o.OpenAdmin,
 		log:       o.Logger,
 	}

@@ -106,10 +106,10 @@ func BenchmarkAppendDecision(b *testing.B) {
 
 func BenchmarkFields(b *testing.B) {
 	n := newQuick(b, benchBody)
-	f, h, limits := newHeaderWriter(bothDialects, n.Policies), make(http.Header), appendLimitInfos(nil, &n.decision)
+	f, h, limits := newHeaderWriter(bothDialects), make(http.Header), appendLimitInfos(nil, &n.decision)
 	b.ReportAllocs()
 	for b.Loop() {
-		f.writeLimits(h, "default", limits)
+		f.writeLimits(h, limits)
 	}
 }
 

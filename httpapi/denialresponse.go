@@ -70,7 +70,7 @@ type requestLine struct{ method, path string }
 // numbers from the headers, so that the two cannot disagree.
 func (n *denier) templateValues(h http.Header, request requestLine, d *policy.Decision, limits []limitInfo) *denial.Values {
 	legacy := make(http.Header)
-	(&headerWriter{legacy: true}).writeLimits(legacy, d.Policy, limits)
+	(&headerWriter{legacy: true}).writeLimits(legacy, limits)
 	v := &denial.Values{
 		Limit:     legacy.Get("Ratelimit-Limit"),
 		Remaining: legacy.Get("Ratelimit-Remaining"),

@@ -48,10 +48,10 @@ func TestDialectsTogether(t *testing.T) {
 					want.Add(name, value)
 				}
 			}
-			f := newHeaderWriter(Fields{Dialects: tt.dialects}, emptySet)
+			f := newHeaderWriter(Fields{Dialects: tt.dialects})
 			got, limits := make(http.Header), slices.Clone(limits) // writeLimits sets their paces
 			for range 2 {                                          // with parameters that are new, and used again
-				f.writeLimits(got, "p", limits)
+				f.writeLimits(got, limits)
 				if !maps.EqualFunc(got, want, slices.Equal) {
 					t.Errorf("\n got %q\nwant %q", got, want)
 				}
@@ -62,7 +62,7 @@ func TestDialectsTogether(t *testing.T) {
 
 func TestXResetsAtAWholeSecond(t *testing.T) {
 	t.Parallel()
-	f := newHeaderWriter(Fields{Dialects: []Dialect{X}}, emptySet)
+	f := newHeaderWriter(Fields{Dialects: []Dialect{X}})
 	for _, tt := range []struct {
 		now  time.Time
 		wait time.Duration
@@ -77,7 +77,7 @@ func TestXResetsAtAWholeSecond(t *testing.T) {
 	} {
 		f.now = func() time.Time { return tt.now }
 		h := make(http.Header)
-		f.writeLimits(h, "p", []limitInfo{{name: "a", nextUnit: tt.wait, allowed: true}})
+		f.writeLimits(h, []limitInfo{{name: "a", nextUnit: tt.wait, allowed: true}})
 		if got := h.Get("X-RateLimit-Reset"); got != tt.want {
 			t.Errorf("%v and %v: reset %s, want %s", tt.now.UTC(), tt.wait, got, tt.want)
 		}

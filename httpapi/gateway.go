@@ -86,7 +86,7 @@ func (a *API) decideForGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	var room [usualLimits]limitInfo
 	limits := mergeLimits(room[:0], &d)
-	a.headers.writeLimits(w.Header(), d.Policy, limits)
+	a.headers.writeLimits(w.Header(), limits)
 	if d.Allowed {
 		a.admitForGateway(w, r, &d, limits)
 	} else {

@@ -15,25 +15,21 @@ const maxInteger = 999_999_999_999_999
 
 // headerWriter writes the rate limit headers of decisions. It is safe for concurrent use.
 type headerWriter struct {
-	ietf, legacy, x bool
-	policy          policyHeader
-	state           stateHeader
-	retryAfterDate  bool
-	jitter          float64
+	ietf, ietf12, legacy, x bool
+	retryAfterDate          bool
+	jitter                  float64
 	// now is used only to convert a wait to an absolute time, never for a decision.
 	now func() time.Time
 }
 
-// newHeaderWriter returns a writer of the headers that fields selects. policies returns the
-// current policies.
-func newHeaderWriter(fields Fields, policies func() *policy.Set) *headerWriter {
+// newHeaderWriter returns a writer of the headers that fields selects.
+func newHeaderWriter(fields Fields) *headerWriter {
 	on := func(d Dialect) bool { return slices.Contains(fields.Dialects, d) }
 	f := &headerWriter{
 		ietf:           on(IETF) || on(IETF12),
+		ietf12:         on(IETF12),
 		legacy:         on(Legacy),
 		x:              on(X),
-		policy:         policyHeader{policies: policies},
-		state:          stateHeader{ietf12: on(IETF12)},
 		retryAfterDate: fields.RetryAfterDate,
 		now:            time.Now,
 	}
@@ -48,7 +44,7 @@ func newHeaderWriter(fields Fields, policies func() *policy.Set) *headerWriter {
 func (f *headerWriter) write(h http.Header, d *policy.Decision, denies bool) {
 	var room [usualLimits]limitInfo
 	limits := appendLimitInfos(room[:0], d)
-	f.writeLimits(h, d.Policy, limits)
+	f.writeLimits(h, limits)
 	if denies {
 		f.writeRetryAfter(h, limits)
 	}
@@ -57,17 +53,17 @@ func (f *headerWriter) write(h http.Header, d *policy.Decision, denies bool) {
 // writeLimits sets the headers of the enabled dialects. A limit that was not counted appears
 // only in RateLimit-Policy, because its remaining units are unknown. A limit that a share
 // decided appears with the share's numbers. At most maxShown limits are reported.
-func (f *headerWriter) writeLimits(to http.Header, policyName string, limits []limitInfo) {
+func (f *headerWriter) writeLimits(to http.Header, limits []limitInfo) {
 	var room [256]byte
 	var values headerValues
-	h, text := &headerSetter{header: to}, room[:0]
+	text := room[:0]
 	if f.ietf || f.legacy {
 		setPaces(limits, 0)
 	}
 	if f.ietf {
 		limits := limitsToShow(limits)
-		h.set("Ratelimit-Policy", f.policy.format(policyName, limits))
-		text = values.add("Ratelimit", f.state.write(text, limits))
+		text = values.add("Ratelimit-Policy", appendPolicyHeader(text, limits))
+		text = values.add("Ratelimit", appendStateHeader(text, limits, f.ietf12))
 	}
 	if f.legacy {
 		if quota, p, ok := tightest(limits, 0); ok {
@@ -82,7 +78,7 @@ func (f *headerWriter) writeLimits(to http.Header, policyName string, limits []l
 			text = values.addNumbers(text, &xNames, quota, p, now.Add(p.span).Add(time.Second-1).Unix())
 		}
 	}
-	values.setIn(h, string(text))
+	values.setIn(to, string(text))
 }
 
 var (
@@ -94,8 +90,8 @@ var (
 // one allocation.
 type headerValues struct {
 	count int
-	names [1 + len(legacyNames) + len(xNames)]string
-	ends  [1 + len(legacyNames) + len(xNames)]int
+	names [2 + len(legacyNames) + len(xNames)]string
+	ends  [2 + len(legacyNames) + len(xNames)]int
 }
 
 // add records that the bytes appended to text since the last add are the value of the named
@@ -116,32 +112,19 @@ func (v *headerValues) addNumbers(text []byte, names *[3]string, quota int64, p 
 	return text
 }
 
-// setIn sets each listed header to its part of text.
-func (v *headerValues) setIn(h *headerSetter, text string) {
-	start := 0
-	for i, end := range v.ends[:v.count] {
-		h.set(v.names[i], text[start:end])
-		start = end
-	}
-}
-
-// headerSetter sets several headers, whose value slices share one allocation.
-type headerSetter struct {
-	header http.Header
-	spare  []string
-}
-
-// set sets a header, whose name must be canonical. It skips an empty value, because an empty
+// setIn sets each listed header to its part of text. It skips an empty value, because an empty
 // list is not sent (RFC 9651, section 3.1).
-func (h *headerSetter) set(name, value string) {
-	if value == "" {
+func (v *headerValues) setIn(h http.Header, text string) {
+	if text == "" {
 		return
 	}
-	if len(h.spare) == 0 {
-		h.spare = make([]string, 5) // as many as the usual dialects have
+	values, start := make([]string, v.count), 0
+	for i, end := range v.ends[:v.count] {
+		if values[i] = text[start:end]; end > start {
+			h[v.names[i]] = values[i : i+1 : i+1]
+		}
+		start = end
 	}
-	h.spare[0] = value
-	h.header[name], h.spare = h.spare[:1:1], h.spare[1:]
 }
 
 // unixAfter returns the Unix time that is the given seconds from now, rounded up.
@@ -158,5 +141,7 @@ func clamp(n int64) int64 { return min(max(n, 0), maxInteger) }
 
 // setHeader sets a header, whose name must be canonical, unless value is empty.
 func setHeader(h http.Header, name, value string) {
-	(&headerSetter{h, make([]string, 1)}).set(name, value)
+	if value != "" {
+		h[name] = []string{value}
+	}
 }

@@ -58,8 +58,6 @@ func (c *fieldCase) limits() (limits []limitInfo, denied bool) {
 	return limits, denied
 }
 
-func emptySet() *policy.Set { return new(policy.Set) }
-
 func TestHeadersTestdata(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/headers.json")
@@ -74,9 +72,9 @@ func TestHeadersTestdata(t *testing.T) {
 			t.Parallel()
 			limits, denied := c.limits()
 			h := make(http.Header)
-			f := newHeaderWriter(Fields{Dialects: c.Dialects}, emptySet)
+			f := newHeaderWriter(Fields{Dialects: c.Dialects})
 			f.now = func() time.Time { return time.UnixMilli(c.NowMS) }
-			f.writeLimits(h, "p", limits)
+			f.writeLimits(h, limits)
 			if denied {
 				f.writeRetryAfter(h, limits)
 			}
@@ -158,7 +156,7 @@ func TestHeadersOfDecisions(t *testing.T) {
 			t.Parallel()
 			d := policy.Decision{Policy: "api", Limits: tt.limits}
 			h := make(http.Header)
-			newHeaderWriter(bothDialects, emptySet).write(h, &d, d.Denied())
+			newHeaderWriter(bothDialects).write(h, &d, d.Denied())
 			for name, want := range map[string]string{
 				"RateLimit-Policy": tt.policy, "RateLimit": tt.state, "RateLimit-Reset": tt.reset, "Retry-After": tt.retry,
 			} {
@@ -175,28 +173,26 @@ func TestHeadersOfDecisions(t *testing.T) {
 	}
 }
 
-// The cached header must equal the one formatted from the policy's limits, and be used only
-// for those limits.
-func TestCachedPolicyHeader(t *testing.T) {
+func TestPolicyHeader(t *testing.T) {
 	t.Parallel()
-	node := newFake(t, api())
-	f := policyHeader{policies: node.Policies}
-	d, err := node.Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
+	d, err := newFake(t, api()).Check(t.Context(), policy.Request{Policy: "api", Key: "k"})
 	testkit.Must(t, err)
-	limits := appendLimitInfos(nil, &d)
-	const want = `"burst";q=20;w=1, "minute";q=600;w=60`
-	if got := f.format("api", limits); got != want || f.all()["api"].value != want {
-		t.Errorf("got %s, made %s, want %s", got, f.all()["api"].value, want)
-	}
-	limits[0].quota = 6
-	if got := f.format("api", limits); got != `"burst";q=6;w=1, "minute";q=600;w=60` {
-		t.Errorf("the numbers of a share: got %s", got)
-	}
-	changed := api()
-	changed.Limits = changed.Limits[:1]
-	changed.Limits[0].Count = 50
-	node.set = newFake(t, changed).set
-	if got := f.all()["api"].value; got != `"burst";q=50;w=1` {
-		t.Errorf("after the policies changed: got %s", got)
+	for _, c := range []struct {
+		name   string
+		change func(first *limitInfo)
+		want   string
+	}{
+		{"as configured", func(*limitInfo) {}, `"burst";q=20;w=1, "minute";q=600;w=60`},
+		{"a share", func(l *limitInfo) { l.quota = 6 }, `"burst";q=6;w=1, "minute";q=600;w=60`},
+		{"unknown", func(l *limitInfo) { *l = limitInfo{uncounted: true} }, `"minute";q=600;w=60`},
+		{"escapes", func(l *limitInfo) { l.name, l.unit = `a"b`, `c\` }, `"a\"b";q=20;qu="c\\";w=1, "minute";q=600;w=60`},
+		{"invalid name", func(l *limitInfo) { l.name, l.unit = "a\r\nb", "c" }, ""},
+		{"invalid unit", func(l *limitInfo) { l.unit = "\u20ac" }, ""},
+	} {
+		limits := appendLimitInfos(nil, &d)
+		c.change(&limits[0])
+		if got := string(appendPolicyHeader([]byte("before "), limits)); got != "before "+c.want {
+			t.Errorf("%s: got %s, want before %s", c.name, got, c.want)
+		}
 	}
 }

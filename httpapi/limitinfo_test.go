@@ -31,7 +31,7 @@ func TestHeadersAreBounded(t *testing.T) {
 		change(&limits[i])
 	}
 	h := make(http.Header)
-	newHeaderWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}, emptySet).writeLimits(h, "", limits)
+	newHeaderWriter(Fields{Dialects: []Dialect{IETF12, Legacy, X}}).writeLimits(h, limits)
 	size := 0
 	for name, values := range h {
 		size += len(name) + len(": \r\n") + len(values[0])

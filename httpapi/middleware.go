@@ -129,7 +129,7 @@ func newMiddleware(node Checker, key Key, opts []Option) *middleware {
 	if m.misuse == "" && m.address == nil && m.policies().Uses(policy.KeyIP) {
 		m.log.Warn("a policy uses the client's address, but this middleware has no WithClientAddress: all clients share one ip key, and no cidr matches")
 	}
-	m.headers = newHeaderWriter(m.fields, m.policies)
+	m.headers = newHeaderWriter(m.fields)
 	m.denier = newDenier(m.headers, m.cors, m.policies)
 	return m
 }
@@ -218,7 +218,7 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 	} else {
 		limits = mergeLimits(room[:0], d)
 	}
-	m.headers.writeLimits(w.Header(), d.Policy, limits)
+	m.headers.writeLimits(w.Header(), limits)
 	state.request = *r.WithContext(m.costs.withReport(ctx))
 	r = &state.request
 	tooLate := pastDeadline(r.Context(), d.Delay)

@@ -36,7 +36,7 @@ func newPacedServer(t *testing.T, d Dialect, start time.Time, limits ...limiter.
 	}
 	s := &pacedServer{
 		t: t, plan: policy.NewPlan(&policy.Policy{Name: "p", Limits: limits}), dialect: d, now: start,
-		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: newHeaderWriter(Fields{Dialects: []Dialect{d}}, emptySet),
+		table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1024}), writer: newHeaderWriter(Fields{Dialects: []Dialect{d}}),
 	}
 	s.writer.now = func() time.Time { return s.now }
 	return s

@@ -140,9 +140,8 @@ func (p *problem) encode() []byte {
 // writeErrorHead sends the status and headers of an error whose body has length bytes.
 func writeErrorHead(w http.ResponseWriter, status int, contentType string, length int) {
 	h := w.Header()
-	out := headerSetter{header: h}
-	out.set("Content-Type", contentType)
-	out.set("Content-Length", strconv.Itoa(length))
+	setHeader(h, "Content-Type", contentType)
+	setHeader(h, "Content-Length", strconv.Itoa(length))
 	h["Cache-Control"] = noStore
 	w.WriteHeader(status)
 }

@@ -40,7 +40,7 @@ func TestRetryAfterAsDate(t *testing.T) {
 		{"never", onTheSecond, limiter.Never, ""},
 		{"as long as can be", onTheSecond, math.MaxInt64, "Sat, 13 Apr 2318 12:47:17 GMT"},
 	} {
-		f := newHeaderWriter(Fields{RetryAfterDate: true}, emptySet)
+		f := newHeaderWriter(Fields{RetryAfterDate: true})
 		f.now = func() time.Time { return tt.now }
 		got := sent(f, deniedFor(tt.wait))
 		if got != tt.want {
@@ -68,7 +68,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 		{-1, 1000 * time.Second, 1000, 1000},
 		{math.NaN(), 1000 * time.Second, 1000, 1000},
 	} {
-		f := newHeaderWriter(Fields{Jitter: tt.jitter}, emptySet)
+		f := newHeaderWriter(Fields{Jitter: tt.jitter})
 		seen := make(map[int64]bool)
 		for range 1000 {
 			seconds, err := strconv.ParseInt(sent(f, deniedFor(tt.wait)), 10, 64)
@@ -81,7 +81,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 			t.Errorf("jitter %v on %v: only %v", tt.jitter, tt.wait, seen)
 		}
 	}
-	f := newHeaderWriter(Fields{Jitter: MaxJitter}, emptySet)
+	f := newHeaderWriter(Fields{Jitter: MaxJitter})
 	if got := sent(f, deniedFor(limiter.Never)); got != "" {
 		t.Errorf("never became %q", got)
 	}
@@ -89,7 +89,7 @@ func TestJitterOnlyLengthensTheWait(t *testing.T) {
 
 func TestJitterOfADate(t *testing.T) {
 	t.Parallel()
-	f := newHeaderWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter}, emptySet)
+	f := newHeaderWriter(Fields{RetryAfterDate: true, Jitter: MaxJitter})
 	f.now = func() time.Time { return time.Unix(0, 0) }
 	seen := make(map[string]bool)
 	for range 1000 {
