@@ -32,8 +32,8 @@ func newMistakes(o *Options) *mistakes {
 }
 
 // noteMistakes warns if a counted check lacks a part of its key or a cost, or if its key is also
-// in use in another spelling.
-func (e *Engine) noteMistakes(r *policy.Request, a *policy.Applied) {
+// in use in another spelling. A busy caller's spellings are only sampled.
+func (e *Engine) noteMistakes(c *check, r *policy.Request, a *policy.Applied) {
 	if source := a.MissingKey(); source != "" {
 		e.mistakes.missingKey(a.Plan.Namespace(), source, "requests without a value for a part of the key share one counter: "+
 			"check the source's name, add an alternative such as | ip, or set require_key")
@@ -41,7 +41,7 @@ func (e *Engine) noteMistakes(r *policy.Request, a *policy.Applied) {
 	if limit := a.MissingCost(); limit != "" && !r.Receipt {
 		e.mistakes.missingCost(a.Plan.Namespace(), limit)
 	}
-	if e.mistakes.spellings.watches(r, a.Plan.Policy()) {
+	if !c.unsampled && e.mistakes.spellings.watches(r, a.Plan.Policy()) {
 		e.noteSpelling(a.Plan.Namespace(), a.Key, true)
 	}
 }

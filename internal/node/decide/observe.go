@@ -54,7 +54,7 @@ func (e *Engine) observePolicy(c *check, r *policy.Request, p *part, d *policy.D
 		}
 	}
 	if r.Limit == nil && len(d.Limits) > 0 && !p.applied.CooldownOnly {
-		e.noteMistakes(r, p.applied)
+		e.noteMistakes(c, r, p.applied)
 	}
 	if d.Source == limiter.SourceSketch {
 		e.warnings.sketchInUse(func() string { return e.options.View().OwnerID(p.call.Subject) })
