@@ -201,6 +201,9 @@ func (c *conn) callHandler() {
 // awaitRequest waits until the next request begins, and reports whether it has.
 func (c *conn) awaitRequest() bool {
 	if len(c.in.bytes()) < minRequest {
+		if c.response.unsent() <= budget.Small { // the budget counts a longer one only while it is written
+			c.server.lockstep.Yield()
+		}
 		if !c.flush() {
 			return false
 		}
@@ -212,6 +215,7 @@ func (c *conn) awaitRequest() bool {
 		if c.server.closing.Load() || c.in.fillTo(minRequest) != nil || !c.idle.Swap(false) {
 			return false
 		}
+		c.server.lockstep.Yield()
 	} else if c.response.unsent() >= maxUnsent && !c.flush() {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/base/socket"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/connlimit"
@@ -45,6 +46,7 @@ type Server struct {
 	listener net.Listener
 	loans    *loanListener
 	turns    *turns
+	lockstep sched.Lockstep
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	closing  atomic.Bool

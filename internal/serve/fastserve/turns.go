@@ -1,11 +1,12 @@
 package fastserve
 
 import (
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/sched"
 )
 
 const (
@@ -42,8 +43,7 @@ type turns struct {
 	queue   []waiter
 	running bool // run is active
 
-	// The pipe marks a place among the ready sockets. Its ends are nil if it could not be opened.
-	reader, writer *os.File
+	poller sched.Poller
 }
 
 type waiter struct {
@@ -52,16 +52,11 @@ type waiter struct {
 }
 
 func newTurns(deadline time.Duration) *turns {
-	t := &turns{maxActive: max(int64(deadline/activeCost), minActive)}
-	t.reader, t.writer, _ = os.Pipe()
-	return t
+	return &turns{maxActive: max(int64(deadline/activeCost), minActive), poller: sched.NewPoller()}
 }
 
-// close releases the pipe. Later turns follow each other without a pause.
-func (t *turns) close() {
-	_ = t.writer.Close()
-	_ = t.reader.Close()
-}
+// close releases the poller. Later turns follow each other without a pause.
+func (t *turns) close() { t.poller.Close() }
 
 // wait returns when a request of size bytes may be served. ready must be an empty channel of
 // capacity 1. The caller must call done when it has served the request.
@@ -87,9 +82,9 @@ func costOf(size int) int64 { return int64(1 + size/bytesPerRequest) }
 
 // run starts turns until no request waits.
 func (t *turns) run() {
-	t.awaitPoll()
+	t.poller.Wait()
 	for t.next(t.awaitRoom()) {
-		t.awaitPoll()
+		t.poller.Wait()
 	}
 }
 
@@ -116,23 +111,4 @@ func (t *turns) next(left int64) bool {
 		t.left.Store(left)
 	}
 	return t.running
-}
-
-// awaitPoll returns when the runtime has noticed all sockets that are ready now. It makes the pipe
-// ready too, and waits to be told. Where pipes cannot be polled, it returns at once.
-func (t *turns) awaitPoll() {
-	raw, err := t.reader.SyscallConn()
-	if err != nil {
-		return
-	}
-	var mark [1]byte
-	written := 0
-	_ = raw.Read(func(uintptr) (done bool) {
-		if written > 0 {
-			return true
-		}
-		written, _ = t.writer.Write(mark[:])
-		return written == 0
-	})
-	_, _ = t.reader.Read(mark[:written])
 }

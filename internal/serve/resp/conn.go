@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -38,8 +37,6 @@ type conn struct {
 	// countedAt is when operations last ran, since server.started, or 0 if none have since the last
 	// write. It saves that write a reading of the clock.
 	countedAt time.Duration
-	// ranProgram is set if a program has run since the last write.
-	ranProgram bool
 
 	// The times by which the client must have authenticated and completed its command, and after
 	// which draining no longer waits for a pause. Each is zero while it does not apply.
@@ -102,11 +99,8 @@ func (c *conn) serve() {
 		if c.draining.Load() && !c.closing && c.suspended == nil {
 			more = c.closeIfAtRest() || more
 		}
-		if c.ranProgram {
-			// Let the other ready connections run theirs first. A write pushes the interpreter out of
-			// the processor's caches, which would cost each script a fifth of its time.
-			c.ranProgram = false
-			runtime.Gosched()
+		if len(b.out.Buf) <= readSize { // the budget counts more only while it is written
+			c.server.lockstep.Yield()
 		}
 		relieved := c.send(b)
 		b.release()
@@ -115,6 +109,7 @@ func (c *conn) serve() {
 		}
 		if !more && !c.closing {
 			c.await()
+			c.server.lockstep.Yield()
 		}
 	}
 	c.close()

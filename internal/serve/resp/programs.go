@@ -44,7 +44,7 @@ type round struct {
 // of room, and one that needs more changes nothing. It runs again when it is the first in line.
 func (b *batch) runRound() {
 	c, r := b.conn, &b.round
-	r.ready, c.ranProgram = append(r.ready[:0], b.written), true
+	r.ready = append(r.ready[:0], b.written)
 	if first := b.task(b.written); first.needsRoom {
 		b.starved = b.starved || b.held > trusted.unread || !c.transfer.Take(c.ctx, keyspace.MaxReplyBytes)
 		if b.starved {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/base/sched"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
@@ -60,6 +61,8 @@ type Server struct {
 	keys    *keymap.Map
 	tokens  atomic.Pointer[tokenSet]
 	maxLife atomic.Int64 // ms
+
+	lockstep sched.Lockstep
 
 	// ctx ends at Close.
 	ctx    context.Context
