@@ -96,7 +96,8 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 // Takes are held one after another, the smallest capacity first. The last is taken, and then the
 // others are confirmed together; Acquires work the same way. The first denial cancels all holds, and
 // the results show the counters after that. A denial that is caused only by other callers' open
-// holds is retried once. A single Take needs no hold. Shadow asks are decided last.
+// holds is retried once. A single Take needs no hold. Shadow asks are decided last. If the owners
+// are slow, the remaining holds are made together.
 //
 // If an owner does not decide a call, Err is set, and instead(i) must apply the policy's failure
 // mode: it fills the Results of asks[i] according to the call's Op, or denies. If it admits a hold,

@@ -3,7 +3,6 @@ package route
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
@@ -14,6 +13,8 @@ import (
 const (
 	// confirmDivisor reserves a quarter of the time until the deadline for confirmations.
 	confirmDivisor = 4
+	// serialDivisor limits the holds that are made one by one to the first sixteenth of that time.
+	serialDivisor = 16
 	// lapseSlack is how long a hold outlives the check's deadline. A table's clock can be a
 	// millisecond ahead, and a confirmation that is on time must still find the hold.
 	lapseSlack = 5 * time.Millisecond
@@ -30,6 +31,9 @@ const (
 // as the confirmation. The first denial cancels all holds, and the results show the counters
 // after the cancellation. A call that is denied only because of other requests' holds is
 // retried once. A single call needs no hold. Shadow calls come last.
+//
+// If the owners are slow, the remaining holds are made concurrently, so that the wait does not
+// grow with the number of asks.
 //
 // If an owner does not decide a call, for any reason, DoAll sets Err and calls instead(i),
 // which applies the policy's failure mode. It must fill the Results of asks[i] for the call's
@@ -58,13 +62,13 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 		}
 	}
 	if t.op != limiter.Take && t.op != limiter.Acquire {
-		t.decideEach(append(enforced, shadow...), t.op)
+		t.decideEach(append(enforced, shadow...), t.op, t.deadline)
 		return
 	}
 	if t.takeAll(enforced) {
-		t.decideEach(shadow, t.op)
+		t.decideEach(shadow, t.op, t.deadline)
 	} else {
-		t.decideEach(shadow, limiter.Peek)
+		t.decideEach(shadow, limiter.Peek, t.deadline)
 	}
 	for i := range asks {
 		c := asks[i].Call
@@ -99,25 +103,33 @@ func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 // takeAll charges all asks or none, and reports whether all were admitted.
 func (t *transaction) takeAll(asks []*Ask) bool {
 	if len(asks) < 2 {
-		t.decideEach(asks, t.op)
+		t.decideEach(asks, t.op, t.deadline)
 	} else {
 		t.holdAndTake(slices.SortedFunc(slices.Values(asks), narrowestFirst))
 	}
-	return !slices.ContainsFunc(asks, func(a *Ask) bool { return !a.Admitted() })
+	return !slices.ContainsFunc(asks, denied)
 }
 
 // holdAndTake holds every ask but the last in the given order, charges the last, and then
 // confirms the holds. It cancels them at the first denial.
 func (t *transaction) holdAndTake(order []*Ask) {
 	last := len(order) - 1
-	holdBy := t.deadline.Add(-time.Until(t.deadline) / confirmDivisor)
-	for i, a := range order {
-		op := limiter.Hold
+	now := time.Now()
+	left := t.deadline.Sub(now)
+	serialUntil, holdBy := now.Add(left/serialDivisor), t.deadline.Add(-left/confirmDivisor)
+	for i := 0; i <= last; {
+		step, op := order[i:i+1], limiter.Hold
 		if i == last {
 			op = t.op
+		} else if i > 0 && time.Now().After(serialUntil) {
+			// Only slow requests overlap their holds, because a hold that follows a denied one
+			// keeps units from other requests until it is canceled.
+			step = untilCooldown(order[i:last])
 		}
-		if !t.reserve(a, op, holdBy) {
-			t.cancel(order[:i], order[i+1:])
+		step = t.reserve(step, op, holdBy)
+		if i += len(step); slices.ContainsFunc(step, denied) {
+			t.cancel(order[:i])
+			t.decideEach(order[i:], limiter.Peek, t.deadline)
 			return
 		}
 	}
@@ -126,7 +138,7 @@ func (t *transaction) holdAndTake(order []*Ask) {
 		a.Call.Receipt = first
 	}
 	t.confirm(order[:last])
-	if slices.ContainsFunc(order, func(a *Ask) bool { return !a.Admitted() }) {
+	if slices.ContainsFunc(order, denied) {
 		t.undo(order)
 	}
 }
@@ -140,29 +152,36 @@ func (t *transaction) undo(asks []*Ask) {
 	}
 }
 
-// reserve makes a hold or a charge, and reports whether it was admitted. It retries once if
-// only other requests' holds denied it.
-func (t *transaction) reserve(a *Ask, op limiter.Op, deadline time.Time) bool {
+// reserve makes holds or a charge, and returns the prefix of asks that it has decided.
+//
+// If only other requests' holds cause denials, it retries the first denied ask once. It cancels
+// the holds after that ask beforehand, so that two requests never wait for each other. There
+// is no retry if the failure mode decided one of those, because its decision is final.
+func (t *transaction) reserve(asks []*Ask, op limiter.Op, deadline time.Time) []*Ask {
 	began := time.Now()
-	t.reserveOnce(a, op, deadline)
-	if a.contended() && t.pause(time.Since(began), deadline) {
-		t.reserveOnce(a, op, deadline)
+	t.reserveOnce(asks, op, deadline)
+	i := slices.IndexFunc(asks, denied)
+	if i < 0 || slices.ContainsFunc(asks[i:], func(a *Ask) bool { return a.Err != nil || denied(a) && !a.contended() }) {
+		return asks
 	}
-	return a.Admitted()
+	took := time.Since(began)
+	t.cancel(asks[i+1:])
+	if t.pause(took, deadline) {
+		t.reserveOnce(asks[i:i+1], op, deadline)
+	}
+	return asks[:i+1]
 }
 
-// reserveOnce makes one attempt at a hold or a charge, and applies the failure mode if the
+// reserveOnce makes one attempt at each hold or charge, and applies the failure mode if an
 // owner does not decide.
-func (t *transaction) reserveOnce(a *Ask, op limiter.Op, deadline time.Time) {
-	a.Call.Op = op
+func (t *transaction) reserveOnce(asks []*Ask, op limiter.Op, deadline time.Time) {
 	if op == limiter.Hold {
-		a.Call.Hold = token.RandomID[limiter.HoldID]()
-		a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
+		for _, a := range asks {
+			a.Call.Hold = token.RandomID[limiter.HoldID]()
+			a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
+		}
 	}
-	if a.Err = t.router.DoBy(t.ctx, deadline, a.Call, a.Results); a.Err != nil {
-		t.fallBack(op, a)
-	}
-	a.Taken = op == t.op && (a.Err != nil || a.Admitted())
+	t.decideEach(asks, op, deadline)
 }
 
 // pause waits as long as the last attempt took, so that other requests can finish their holds.
@@ -202,7 +221,7 @@ func (t *transaction) confirm(held []*Ask) {
 	for _, a := range owners {
 		a.Call.Recheck = true
 	}
-	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op)
+	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op, t.deadline)
 	t.fallBack(t.op, failed...) // the owner may or may not have charged these
 	for i, a := range owners {
 		a.Call.Recheck = false
@@ -214,11 +233,12 @@ func (t *transaction) confirm(held []*Ask) {
 	}
 }
 
-// cancel releases the holds, and peeks at the rest of the asks to fill their results.
-func (t *transaction) cancel(held, rest []*Ask) {
+// cancel releases the holds of the asks that were admitted.
+func (t *transaction) cancel(asks []*Ask) {
+	held := slices.DeleteFunc(slices.Clone(asks), denied)
 	owners, modes := splitByDecider(held)
 	t.fallBack(limiter.Cancel, modes...)
-	t.sendAll(context.WithoutCancel(t.ctx), owners, limiter.Cancel)
+	t.sendAll(context.WithoutCancel(t.ctx), owners, limiter.Cancel, t.deadline)
 	for _, a := range held {
 		for i := range a.Results { // the hold was admitted, whatever others have spent since
 			r := &a.Results[i]
@@ -228,12 +248,11 @@ func (t *transaction) cancel(held, rest []*Ask) {
 			a.Err = nil // the owner did decide; the hold lapses
 		}
 	}
-	t.decideEach(rest, limiter.Peek)
 }
 
 // decideEach decides op for each ask independently, with the failure mode as the fallback.
-func (t *transaction) decideEach(asks []*Ask, op limiter.Op) {
-	t.fallBack(op, t.sendAll(t.ctx, asks, op)...)
+func (t *transaction) decideEach(asks []*Ask, op limiter.Op, deadline time.Time) {
+	t.fallBack(op, t.sendAll(t.ctx, asks, op, deadline)...)
 	for _, a := range asks {
 		a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 	}
@@ -241,22 +260,24 @@ func (t *transaction) decideEach(asks []*Ask, op limiter.Op) {
 
 // sendAll routes op for all asks concurrently. It returns the asks that failed, which have Err
 // set and Results unchanged.
-func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op) (failed []*Ask) {
-	var wg sync.WaitGroup
-	do := func(a *Ask) {
-		if err := t.router.DoBy(ctx, t.deadline, a.Call, a.Results); err != nil {
-			a.Err = err
-		}
-	}
+func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, deadline time.Time) (failed []*Ask) {
+	var running []chan struct{}
 	for i, a := range asks {
 		a.Call.Op = op
-		if i == len(asks)-1 || t.router.local.Has(a.Call.Subject) {
-			do(a)
-		} else {
-			wg.Go(func() { do(a) })
+		if i == len(asks)-1 || t.router.immediate(a.Call) && op != limiter.Acquire && op != limiter.Occupy {
+			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
+			continue
 		}
+		done := make(chan struct{})
+		running = append(running, done)
+		go func() {
+			defer close(done)
+			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
+		}()
 	}
-	wg.Wait()
+	for _, done := range running {
+		<-done
+	}
 	for _, a := range asks {
 		if a.Err != nil {
 			failed = append(failed, a)
@@ -268,7 +289,10 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op) (
 // Immediate reports whether DoAll could currently decide asks without waiting for another member
 // or a disk. It does not account for an Acquire, which also waits for the standby.
 func (r *Router) Immediate(asks []Ask) bool {
-	return !slices.ContainsFunc(asks, func(a Ask) bool {
-		return !r.local.Has(a.Call.Subject) || a.Call.Conserve || base.Durable(a.Call)
-	})
+	return !slices.ContainsFunc(asks, func(a Ask) bool { return !r.immediate(a.Call) })
+}
+
+// immediate is Immediate for one call.
+func (r *Router) immediate(call *limiter.Call) bool {
+	return r.local.Has(call.Subject) && !call.Conserve && !base.Durable(call)
 }

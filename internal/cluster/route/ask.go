@@ -31,6 +31,8 @@ func (a *Ask) Admitted() bool {
 	return !slices.ContainsFunc(a.Results, base.Denied)
 }
 
+func denied(a *Ask) bool { return !a.Admitted() }
+
 // contended reports whether only the open holds of others denied the call.
 func (a *Ask) contended() bool {
 	return a.Err == nil && !a.Admitted() &&
@@ -44,6 +46,16 @@ func narrowestFirst(a, b *Ask) int {
 		cmp.Compare(minCapacity(a.Call), minCapacity(b.Call)),
 		cmp.Compare(a.Call.Subject.Hi, b.Call.Subject.Hi),
 		cmp.Compare(a.Call.Subject.Lo, b.Call.Subject.Lo))
+}
+
+// untilCooldown returns the first ask and those that follow it, up to the next with a cooldown.
+// That one must wait for the others, because only a request's first denial may start a cooldown.
+func untilCooldown(asks []*Ask) []*Ask {
+	n := 1
+	for n < len(asks) && !asks[n].Call.HasCooldowns() {
+		n++
+	}
+	return asks[:n]
 }
 
 // minCapacity returns the smallest capacity among call's limits.
