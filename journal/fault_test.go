@@ -86,7 +86,9 @@ func runWithFaults(t *testing.T, start string, first, length int, checked map[st
 	diskfault.Set(r.intercept)
 	r.work("new", 2)
 	diskfault.Set(nil)
+	r.mu.Lock() // the race detector cannot see that the kernel has waited for intercept
 	r.noteCrashes()
+	r.mu.Unlock()
 	for _, c := range r.crashes {
 		if id := fmt.Sprint(c.digest(), len(c.records), c.used); !checked[id] {
 			checked[id] = true
