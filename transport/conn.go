@@ -130,9 +130,10 @@ func (c *conn) handleCalls(body []byte, arrived time.Duration) error {
 	s.stalls.noteCall(s.clock.now())
 	c.peerDigest = d.Uint64()
 	ahead := lookahead{d, s.options.Prefetch}
-	ahead.advance(limiter.PrefetchDistance)
 	for n := 0; len(d.Rest) > 0; n++ {
-		ahead.advance(1)
+		if n%callsPerPrefetch == 0 {
+			ahead.advance(callsPerPrefetch)
+		}
 		e, err := nextEntry(&d)
 		if err != nil {
 			return err

@@ -5,6 +5,10 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
+// callsPerPrefetch is how many calls are prefetched in one loop. Their cache misses overlap only
+// if no lock is taken between them.
+const callsPerPrefetch = 32
+
 // lookahead scans a frameCalls ahead of the handler to prefetch counters. It does not validate
 // the calls.
 type lookahead struct {
