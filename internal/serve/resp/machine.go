@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
@@ -58,7 +59,7 @@ type machine struct {
 
 // load reads the header of p.
 func (m *machine) load(p *keyspace.Program, scripts *scriptcache.Cache) {
-	m.program, m.scripts, m.body = p, scripts, bodyReader{rest: p.Body}
+	m.program, m.scripts, m.body = p, scripts, bodyReader{codec.Reader{Rest: p.Body}}
 	m.atomic, m.room = m.body.flag(), m.body.number(keyspace.MaxReplyBytes)
 	for range m.body.count() {
 		if s, source := scripts.Get(m.body.text()), m.body.text(); s != nil {
@@ -102,11 +103,11 @@ func (m *machine) run(deadline time.Time) (finished bool) {
 		m.initial = append(m.initial[:0], p.Values...)
 	}
 	end, kept := completed, len(p.Reply)
-	for end == completed && len(body.rest) > 0 {
+	for end == completed && len(body.Rest) > 0 {
 		if end = m.step(&body); end == completed && !m.atomic {
 			kept = len(m.out.Buf)
 		}
-		if end == completed && !m.quick && len(body.rest) > 0 && (!m.atomic || time.Now().After(deadline)) {
+		if end == completed && !m.quick && len(body.Rest) > 0 && (!m.atomic || time.Now().After(deadline)) {
 			end = outOfTime
 		}
 	}
@@ -166,11 +167,11 @@ func (m *machine) read(body *bodyReader) (cmd *command, keys []string) {
 		m.args = append(m.args, body.text())
 	}
 	for range body.count() {
-		if slot := body.number(len(m.program.Values) - 1); !body.invalid {
+		if slot := body.number(len(m.program.Values) - 1); !body.Bad {
 			m.slots, m.saved = append(m.slots, slot), append(m.saved, m.program.Values[slot])
 		}
 	}
-	if body.invalid || len(m.args) == 0 {
+	if body.Bad || len(m.args) == 0 {
 		return nil, nil
 	}
 	if cmd = byName[m.args[0]]; cmd == nil || cmd.run == nil && cmd.flags&scripted == 0 || !cmd.accepts(m.args) {

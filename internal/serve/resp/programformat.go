@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"unsafe"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
 )
 
 // The body of a program travels between nodes. A number is a uvarint, a flag is the number 0 or 1,
@@ -27,37 +29,26 @@ func appendFlag(b []byte, set bool) []byte {
 }
 
 // bodyReader reads a body. Its texts share the body's memory.
-type bodyReader struct {
-	rest []byte
-	// invalid is set once a read has failed. Later reads return zero values.
-	invalid bool
-}
+type bodyReader struct{ codec.Reader }
 
 // number reads a number up to most.
 func (r *bodyReader) number(most int) int {
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 || n > math.MaxInt32 || int(n) > most {
-		*r = bodyReader{invalid: true}
+	n := r.Uvarint()
+	if n > math.MaxInt32 || int(n) > most {
+		r.Fail()
 		return 0
 	}
-	r.rest = r.rest[size:]
 	return int(n)
 }
 
 func (r *bodyReader) flag() bool { return r.number(1) == 1 }
 
 // count reads the number of items that follow.
-func (r *bodyReader) count() int { return r.number(len(r.rest)) }
+func (r *bodyReader) count() int { return r.number(len(r.Rest)) }
 
 func (r *bodyReader) text() string {
-	n := r.count()
-	if n > len(r.rest) {
-		*r = bodyReader{invalid: true}
-		return ""
-	}
-	s := unsafe.String(unsafe.SliceData(r.rest), n) //nolint:gosec // a body does not change during a run
-	r.rest = r.rest[n:]
-	return s
+	b := r.Take(r.Uvarint())
+	return unsafe.String(unsafe.SliceData(b), len(b)) //nolint:gosec // a body does not change during a run
 }
 
 // record is the kind of a part of a program's reply. Each part is that byte, a little-endian
