@@ -39,7 +39,7 @@ func (f figures) loadBound(name string) bool {
 
 // resultsTable has a row for each comparison.
 func (f figures) resultsTable() *table {
-	t := newTable("Figure", "Measured", "Per server CPU time")
+	t := newTable("A / B", "Ratio of checks per second", "Ratio of checks per CPU-second")
 	for _, c := range comparisons {
 		byCPU := f[c.name+perCPU].String()
 		if f.loadBound(c.name) {
@@ -51,7 +51,7 @@ func (f figures) resultsTable() *table {
 }
 
 func (f figures) runsTable(runs []string) *table {
-	t := newTable("Run", "Checks/s", "CPU µs per check", "Server busy, %", "Load busy, %", "From a share")
+	t := newTable("Run", "Checks/s", "CPU µs per check", "Server busy, %", "Generator busy, %", "From a share")
 	for _, name := range runs {
 		fromShare := ""
 		if strings.HasPrefix(name, "Murmurate") {
