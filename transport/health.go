@@ -86,8 +86,8 @@ func (h *health) sent(now time.Duration) {
 	}
 }
 
-// answered records an answer to a message sent at sentAt. more is set if other messages still
-// await answers.
+// answered records an answer to a message sent at sentAt. more is set if calls or parcels
+// still await answers.
 func (h *health) answered(now, sentAt time.Duration, more bool) {
 	if h.age(now) >= h.downAfter() {
 		h.upFrom = now + h.probation()

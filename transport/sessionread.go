@@ -120,7 +120,10 @@ func (s *session) handlePong(body []byte) error {
 // recordAnswer records that a message sent at sentAt has been answered. The caller must hold the
 // lock.
 func (s *session) recordAnswer(now, sentAt time.Duration) {
-	s.health.answered(now, sentAt, s.slots.used > 0 || s.parcels.hasOpen() || s.pings.outstanding())
+	// Pings in flight do not count. If a round trip takes longer than their interval, there is
+	// always one, and an on-demand session would never become idle again.
+	callsWait := s.slots.used > 0 || s.parcels.hasOpen()
+	s.health.answered(now, sentAt, callsWait)
 }
 
 // compareDigest makes the writer send the placement if the peer's digest differs from ours.

@@ -25,8 +25,8 @@ type turn struct {
 	release func()
 }
 
-// awaitTurn waits until the client may try to connect. A peer that has closed, refused or ignored the
-// last connection is dialed at once: that is cheap if it fails again, and it shows an exit.
+// awaitTurn waits until the client may try to connect. It does not wait if the last connection was
+// closed or could not be opened: another attempt is cheap if it fails, and a refusal shows an exit.
 func (c *Client) awaitTurn(ctx context.Context) turn {
 	places := c.options.Handshakes
 	if places == nil || c.options.TLS == nil {

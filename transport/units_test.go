@@ -140,9 +140,6 @@ func TestPingLog(t *testing.T) {
 			t.Errorf("answer(%d) = %v, %v", test.seq, at, ok)
 		}
 	}
-	if l.outstanding() {
-		t.Error("the newest ping was answered")
-	}
 }
 
 func TestZonesAreCached(t *testing.T) {

@@ -204,6 +204,30 @@ func TestOnDemandIsQuietWhenIdle(t *testing.T) {
 	})
 }
 
+func TestOnDemandBecomesIdleAfterSlowAnswers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c, peer := dialed(t, ClientOptions{OnDemand: true})
+		failed := asking(c, time.Second)
+		slots, _ := peer.entries()
+		peer.expect(framePing) // its answer takes longer than the interval between pings
+		peer.answer(0, slots...)
+		if err := <-failed; err != nil {
+			t.Fatal(err)
+		}
+
+		sent := make(chan struct{})
+		go func() {
+			peer.in.next()
+			close(sent)
+		}()
+		select {
+		case <-sent:
+			t.Error("the client still pings, although no call waits")
+		case <-time.After(time.Minute):
+		}
+	})
+}
+
 func TestOnDemandFindsADeadPeerByTheFirstCall(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c, peer := dialed(t, ClientOptions{OnDemand: true})
