@@ -84,6 +84,11 @@ func (m *Membership) thinSeeds(seeds []target) []target {
 			others = append(others, t)
 		}
 	}
+	// A hundred clients that kept asking the same three owners could overload them.
+	skipsRound := rand.N(m.slowdown()) != 0 //nolint:gosec // spreads load in time, protects nothing
+	if skipsRound {
+		return others
+	}
 	return append(others, sample(connected, maxConnectedSeeds)...)
 }
 
@@ -114,9 +119,11 @@ func (m *Membership) pauseRejoin(ctx context.Context, began time.Time) {
 	case <-time.After(m.rejoinPause()):
 	case <-m.table.losses:
 		// The lost member may be back at another address of a seed's name. Start a
-		// round early, but at most one per aloneInterval.
+		// round early, but at most one per aloneInterval. It may also be overloaded, so the
+		// nodes of a large cluster wait longer.
+		pause := min(time.Duration(m.slowdown())*aloneInterval, rejoinInterval)
 		select {
-		case <-time.After(time.Until(began.Add(aloneInterval))):
+		case <-time.After(time.Until(began.Add(pause))):
 		case <-ctx.Done():
 		}
 	case <-ctx.Done():

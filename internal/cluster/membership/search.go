@@ -59,9 +59,12 @@ func (m *Membership) startSearch(ctx context.Context, b boot, now time.Time) {
 
 // searchPause returns how long to wait before the next attempt.
 func (m *Membership) searchPause() time.Duration {
-	turns := max(1, len(m.table.boots())/searchers)
-	return time.Duration(turns) * (searchInterval + jitter(searchJitter))
+	return time.Duration(m.slowdown()) * (searchInterval + jitter(searchJitter))
 }
+
+// slowdown is by how much a node of a large cluster stretches the intervals between its exchanges
+// with addresses that all other nodes contact too.
+func (m *Membership) slowdown() int { return max(1, len(m.table.boots())/searchers) }
 
 // search tries to exchange state with addr, one attempt at a time, until continueSearch
 // returns false or ctx ends.

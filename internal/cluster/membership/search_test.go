@@ -175,3 +175,33 @@ func TestSearchRateIsSharedAmongNodes(t *testing.T) {
 		}
 	})
 }
+
+func TestManyClientsDoNotFloodTheirSeed(t *testing.T) {
+	testkit.FullOnly(t)
+	inBubble(t, func(c *testCluster) {
+		const clients = 32
+		c.start("n1", 1, nil)
+		counters := make([]dialCounter, clients)
+		for i := range counters {
+			c.start(fmt.Sprint("client", i), 2+i, seedsOn(1), func(o *Options) {
+				counters[i].addr = gossipAt(host(1)).String()
+				counters[i].Transport = o.Transport
+				o.Transport = &counters[i]
+				o.Role = base.RoleClient
+			})
+		}
+		dials := func() (total int64) {
+			for i := range counters {
+				total += counters[i].dials.Load()
+			}
+			return total
+		}
+		time.Sleep(15 * time.Second)
+		before := dials()
+		time.Sleep(time.Minute)
+		// About 120 are expected. With an exchange in each round there would be 360.
+		if n := dials() - before; n > 200 {
+			t.Errorf("the seed was dialed %d times in a minute, want at most 200", n)
+		}
+	})
+}
