@@ -11,6 +11,8 @@ import (
 func rowOneSilent(f *podFleet) {
 	const deadline = 800 * time.Millisecond
 	victim := f.start(16, podSpec{})[7]
+	// The start saturates a small machine, and overload lengthens leases for a few seconds.
+	time.Sleep(5 * time.Second)
 	users := f.usersOwnedBy(victim, "hundred", 50)
 	f.silence(victim)
 	silenced := time.Now()
