@@ -152,6 +152,9 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 		list(c, &h.Fenced, number)
 		list(c, &h.Slow, number)
 	}
+	if c.appended() {
+		c.flag(&b.GraceOver)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

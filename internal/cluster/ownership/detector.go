@@ -114,7 +114,7 @@ func (g *group) sendHeartbeats() {
 }
 
 func (g *group) sendHeartbeat(p *peer) {
-	beat := Heartbeat{Sent: g.now, Health: g.health}
+	beat := Heartbeat{Sent: g.now, GraceOver: g.now >= g.graceEnd, Health: g.health}
 	if g.hears(p) {
 		beat.Echo = p.beat.Sent
 		beat.Held = g.now - p.heard
@@ -151,7 +151,10 @@ func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	if beat.Echo > 0 {
 		roundTrip := max(g.now-beat.Echo-beat.Held, 0)
 		p.lastRoundTrip = roundTrip
-		p.sample(roundTrip, sinceLast)
+		// A peer that was frozen may answer before it reads what has arrived meanwhile. If it echoes
+		// a heartbeat that is two intervals old, the later ones are waiting there, and so are checks.
+		unread := max(beat.Held-2*g.lease().heartbeat(), 0)
+		p.sample(roundTrip+unread, sinceLast)
 		// The estimate falls at once and rises slowly, so that a stall does not count,
 		// nor the heartbeats that arrive together after it.
 		p.roundTrip = min(roundTrip, p.roundTrip+min(p.roundTrip/4+g.lease().roundTripStep(), sinceLast))
@@ -169,7 +172,7 @@ func (g *group) detect() {
 		}
 		before := p.serving
 		if p.serving = p.reachable && p.beat.Health.is(HasLease); p.serving && !before {
-			g.replicateAll()
+			g.fillBatch()
 		}
 	}
 	if has := g.config.quorum(g.reachesVoter); has != g.hasQuorum {

@@ -104,7 +104,7 @@ func (m *Machine) handle(e Event) {
 	case Congested:
 		relieved := slices.ContainsFunc(m.congested, func(id ID) bool { return !slices.Contains(e, id) })
 		if m.congested = e; relieved {
-			m.eachGroup((*group).replicateAll)
+			m.eachGroup((*group).fillBatch)
 		}
 	case MaxTransfers:
 		m.maxTransfers = int(e)

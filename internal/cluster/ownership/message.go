@@ -53,8 +53,10 @@ type Heartbeat struct {
 	// Grant gives the receiver a lease that starts at Echo.
 	Grant bool
 	// Watch, if it is not 0, gives the receiver a short lease of that duration, from Echo.
-	Watch  time.Duration
-	Health *Health
+	Watch time.Duration
+	// GraceOver says that the sender needs short leases for the rest of this epoch.
+	GraceOver bool
+	Health    *Health
 }
 
 // Health is a node's input to the next configuration.

@@ -88,6 +88,19 @@ func (g *group) copying() bool {
 	return !g.recovered
 }
 
+// awaitsPartitions reports whether this voter has yet to receive a partition or a replica in this epoch.
+func (g *group) awaitsPartitions() bool {
+	for i := range g.partitions {
+		p := &g.partitions[i]
+		awaitsTransfer := p.target == g.self.ID && p.Role != Owner
+		awaitsSnapshot := p.standby == g.self.ID && p.Role == None
+		if awaitsTransfer || awaitsSnapshot {
+			return true
+		}
+	}
+	return false
+}
+
 func (g *group) stream(to ID, b Body) { g.send(g.config.Member(to).Process, b) }
 
 func (g *group) replicateAll() {
@@ -174,7 +187,17 @@ func (g *group) pauseTransfers() {
 func (g *group) resumeTransfers() {
 	for g.batchFull && g.passed(g.lastTransfer+g.lease().transferPause()) {
 		g.transfers, g.batchFull = 0, false
-		g.replicateAll()
+		g.fillBatch()
+	}
+}
+
+// fillBatch transfers the partitions that have been waiting for a pause to end, or for their target.
+func (g *group) fillBatch() {
+	for i := 0; i < len(g.partitions) && !g.batchFull; i++ {
+		p := &g.partitions[i]
+		if p.Role == Owner && p.target != g.self.ID && p.inSync() {
+			g.replicate(i)
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ type watching struct {
 	// watches has an entry for each neighbor. Neighbors watch each other.
 	watches []watch
 	// graceEnd is until when this node needs no short lease. The start of an epoch is its busiest
-	// time, and the grants of the former watchers do not count any more.
+	// time, and the grants of the former watchers do not count any more. See endGraceIfSettled.
 	graceEnd      Time
 	nextWatchBeat Time
 }
@@ -35,6 +35,8 @@ type watch struct {
 	// received is the end of the neighbor's grant. given is the end of this node's, or 0 until
 	// the neighbor is known to obey its watchers in this epoch.
 	received, given Time
+	// graceEnd is when the neighbor's grace period has certainly ended.
+	graceEnd Time
 	// grant is the duration granted for the neighbor's latest heartbeat.
 	grant time.Duration
 	// revoked is set once this node has accepted the neighbor's removal. It then grants no more.
@@ -99,8 +101,12 @@ func (g *group) noteWatch(p *peer) {
 	}
 	w.received = max(w.received, p.beat.Echo+lease(p.beat.Watch).usable())
 	if w.given == 0 {
+		w.given = g.now
 		// The neighbor's grace period began before it sent this heartbeat.
-		w.given = g.now + g.lease().granted()
+		w.graceEnd = g.now + g.lease().granted()
+	}
+	if p.beat.GraceOver {
+		w.graceEnd = 0
 	}
 	if !w.revoked {
 		w.grant = g.timing.shortLease(g.lease(), p.delay)
@@ -108,17 +114,33 @@ func (g *group) noteWatch(p *peer) {
 	}
 }
 
-// watchedUntil is the end of this node's short lease.
+// watchedUntil is the end of this node's grace period or short lease, whichever is later.
 func (g *group) watchedUntil() Time {
 	if len(g.watches) == 0 {
 		return Never
 	}
+	return max(g.graceEnd, g.shortLeaseEnd())
+}
+
+func (g *group) shortLeaseEnd() Time {
 	var ends [watchersEach]Time
 	for i := range g.watches {
 		ends[i] = g.watches[i].received
 	}
 	slices.Sort(ends[:])
-	return max(g.graceEnd, ends[watchersEach-watchersToHold])
+	return ends[watchersEach-watchersToHold]
+}
+
+// endGraceIfSettled gives up the rest of the grace period once this node has done the work of the
+// new epoch. In a rollout, one grace period would otherwise follow another, and delay every failover.
+func (g *group) endGraceIfSettled() {
+	if g.now >= g.graceEnd {
+		return
+	}
+	renewsInTime := g.shortLeaseEnd() > g.now+g.lease().watchBeat()
+	if renewsInTime && !g.copying() && !g.awaitsPartitions() {
+		g.graceEnd = g.now
+	}
 }
 
 // revokeWatches ends the grants to the neighbors that next removes, for the rest of the epoch.
@@ -136,10 +158,11 @@ func (g *group) watchReport() (suspects, fenced []ID) {
 		if w.given == 0 {
 			continue
 		}
-		if g.passed(w.given - g.lease().watchBeat()) {
+		end := max(w.given, w.graceEnd)
+		if g.passed(end - g.lease().watchBeat()) {
 			suspects = append(suspects, w.neighbor.ID)
 		}
-		if w.revoked && g.passed(w.given) {
+		if w.revoked && g.passed(end) {
 			fenced = append(fenced, w.neighbor.ID)
 		}
 	}
@@ -177,6 +200,7 @@ func (g *group) sendWatchBeats() {
 	if len(g.watches) == 0 || !g.passed(g.nextWatchBeat) {
 		return
 	}
+	g.endGraceIfSettled()
 	for _, w := range g.watches {
 		if p := g.peer(w.neighbor.ID); p != nil {
 			g.sendHeartbeat(p)

@@ -201,6 +201,19 @@ func TestWatchersFenceAMember(t *testing.T) {
 	}
 }
 
+func TestFailoverIsFastSoonAfterAJoin(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 16, nil)
+	w.Start("", "")
+	w.Await(time.Second, w.Healed)
+	w.Run(400 * time.Millisecond)
+	hosts[7].Kill(false)
+	w.Run(600 * time.Millisecond)
+	if m := w.latest.Member(hosts[7].ID); m.Status != ownership.Down {
+		t.Errorf("n8 was not removed: %+v", m)
+	}
+}
+
 func TestTwoSilentMembersAreReplacedTogether(t *testing.T) {
 	t.Parallel()
 	for _, second := range []int{1, 7} {
@@ -279,5 +292,18 @@ func TestNothingMovesToOwnersThatAreBusyToo(t *testing.T) {
 	throttle(w, 10*time.Second, hosts[0])
 	if !hasCopies(hosts[0]) {
 		t.Error("the slowest owner has handed off its partitions")
+	}
+}
+
+func TestASaturatedOwnerRestsAlthoughTheOthersAreBusy(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 5, nil)
+	w.Latency = 6 * time.Millisecond
+	for range 40 {
+		hosts[0].Stall(240 * time.Millisecond)
+		w.Run(250 * time.Millisecond)
+	}
+	if hasCopies(hosts[0]) {
+		t.Error("the saturated owner still has partitions")
 	}
 }
