@@ -205,3 +205,28 @@ func TestManyClientsDoNotFloodTheirSeed(t *testing.T) {
 		}
 	})
 }
+
+func TestNoSearchForAMemberThatWasOnlySlow(t *testing.T) {
+	inBubble(t, func(c *testCluster) {
+		counter := &dialCounter{addr: gossipAt(host(2)).String()}
+		n1 := c.start("n1", 1, nil, func(o *Options) {
+			counter.Transport = o.Transport
+			o.Transport = counter
+		})
+		n2 := c.start("n2", 2, seedsOn(1))
+		c.await(10*time.Second, "two nodes form a cluster", formed("n1 n2", n1, n2))
+
+		const outages = 20
+		before := counter.dials.Load()
+		for range outages {
+			n1.mu.Lock()
+			n1.startSearch(c.t.Context(), n1.table.boots()[0], time.Now())
+			n1.mu.Unlock()
+			c.await(time.Second, "the search ends", func() bool { return n1.searchCount() == 0 })
+		}
+		// memberlist makes an exchange of its own every 10 s.
+		if n := counter.dials.Load() - before; n > 3 {
+			t.Errorf("%d exchanges after %d short outages, want at most 3", n, outages)
+		}
+	})
+}
