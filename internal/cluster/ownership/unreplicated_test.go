@@ -65,3 +65,33 @@ func TestAnUnreplicatedNodeDecidesForNoOther(t *testing.T) {
 		}
 	}
 }
+
+// Its copies lack the returning member's counts, so it would admit their limits again.
+func TestAnUnreplicatedNodeRedirectsWhileItHandsBack(t *testing.T) {
+	t.Parallel()
+	o := options()
+	o.Unreplicated = true
+	d := newDriver(t, o)
+	d.do(t, Bootstrap{Wall: 1, Absent: []string{"n2"}})
+
+	returned := configOf(Active, Active)
+	returned.Version = d.primary.config.Version
+	returned.Epoch++
+	returned.Member(2).Since = returned.Epoch
+	d.learn(t, returned)
+
+	a := d.Authority()
+	held := 0
+	for p := range ring.Partitions {
+		if a.Role(Primary, p) != Owner || a.primary.routes.at(p).target != 2 {
+			continue
+		}
+		held++
+		if got := a.Decide(p, Available, d.clock); got.Mode != Redirect {
+			t.Fatalf("partition %d: %+v, want a redirect", p, got)
+		}
+	}
+	if held == 0 {
+		t.Fatal("the node holds none of n2's partitions")
+	}
+}
