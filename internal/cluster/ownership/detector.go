@@ -154,7 +154,7 @@ func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 		// A peer that was frozen may answer before it reads what has arrived meanwhile. If it echoes
 		// a heartbeat that is two intervals old, the later ones are waiting there, and so are checks.
 		unread := max(beat.Held-2*g.lease().heartbeat(), 0)
-		p.sample(roundTrip+unread, sinceLast)
+		p.sample(roundTrip+unread, maxDrift(beat.Held), sinceLast)
 		// The estimate falls at once and rises slowly, so that a stall does not count,
 		// nor the heartbeats that arrive together after it.
 		p.roundTrip = min(roundTrip, p.roundTrip+min(p.roundTrip/4+g.lease().roundTripStep(), sinceLast))

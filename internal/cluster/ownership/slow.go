@@ -30,20 +30,23 @@ const (
 type pace struct {
 	// delay is the mean round trip, and fastest the shortest.
 	delay, fastest time.Duration
+	// drift is the part of delay that a difference between the clocks could explain.
+	drift time.Duration
 	// lagging has had its value since lagChanged.
 	lagging    bool
 	lagChanged Time
 	slow       bool
 }
 
-// sample adds a round trip, measured sinceLast after the previous one.
-func (p *pace) sample(roundTrip, sinceLast time.Duration) {
+// sample adds a round trip, measured sinceLast after the previous one. It may be too long by drift.
+func (p *pace) sample(roundTrip, drift, sinceLast time.Duration) {
 	roundTrip = min(max(roundTrip, 1), maxSample)
 	if p.fastest == 0 || roundTrip < p.fastest {
 		p.fastest = roundTrip
 	}
 	weight := min(float64(sinceLast)/float64(meanOver), 0.5)
 	p.delay += time.Duration(weight * float64(roundTrip-p.delay))
+	p.drift += time.Duration(weight * float64(min(drift, roundTrip)-p.drift))
 }
 
 // queueing is the part of the mean round trip that distance does not explain.
@@ -83,6 +86,7 @@ func (g *group) judgePace() {
 		if p.beat.Health.Zone != g.self.Zone {
 			delay = p.queueing() // the distance to another zone is intended
 		}
+		delay -= p.drift // or a peer with a slow clock could rest for ever
 		if p.lagging {
 			delay *= 2 // so that a few quick answers do not restart the wait
 		}

@@ -90,9 +90,11 @@ type lease time.Duration
 // granted is how long a voter honours a grant, and how long a peer may be silent.
 func (l lease) granted() time.Duration { return time.Duration(l) }
 
-// usable is how long the holder relies on a grant. The margin covers clocks whose
-// rates differ by up to 6%.
-func (l lease) usable() time.Duration { return time.Duration(l - l/16) }
+// usable is how long the holder relies on a grant.
+func (l lease) usable() time.Duration { return l.granted() - maxDrift(l.granted()) }
+
+// maxDrift is how far two clocks can diverge in d, if their rates differ by up to 6%.
+func maxDrift(d time.Duration) time.Duration { return d / 16 }
 
 // heartbeat is the interval between heartbeats. A renewal takes up to two. A long lease
 // still leaves a second for stalls with fewer heartbeats, which saves large clusters CPU.

@@ -20,6 +20,14 @@ func TestRandomFleets(t *testing.T) {
 	}
 }
 
+// In this run, the clock of one member is slower than most others by several percent.
+func TestASlowClockMakesNoOwnerSlow(t *testing.T) {
+	t.Parallel()
+	if err := Fleet(362, tracer()).Err(); err != nil {
+		t.Error(err)
+	}
+}
+
 func exitAll(hosts []*Host) {
 	for _, h := range hosts {
 		h.Kill(true)
