@@ -301,6 +301,15 @@ func TestNothingMovesToOwnersThatAreBusyToo(t *testing.T) {
 	if !hasCopies(hosts[0]) {
 		t.Error("the slowest owner has handed off its partitions")
 	}
+
+	// Now it is clearly more than four times as slow as the others.
+	for range 60 {
+		hosts[0].Stall(160 * time.Millisecond)
+		w.Run(171 * time.Millisecond)
+		if !hasCopies(hosts[0]) {
+			t.Fatal("it has handed off its partitions during longer stalls")
+		}
+	}
 }
 
 func TestASaturatedOwnerRestsAlthoughTheOthersAreBusy(t *testing.T) {
