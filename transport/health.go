@@ -26,7 +26,8 @@ type health struct {
 	proof time.Duration
 	// strictProof is like proof, but starts with the time before the hello was sent.
 	strictProof time.Duration
-	// waiting is set while any message awaits its answer, and since is when that began.
+	// waiting is set from the sending of a message until an answer leaves no call or parcel open.
+	// since is when that began.
 	waiting bool
 	since   time.Duration
 	// upFrom is the time from which the session is up, if it stays healthy.

@@ -119,8 +119,8 @@ func (m *Membership) pauseRejoin(ctx context.Context, began time.Time) {
 	case <-time.After(m.rejoinPause()):
 	case <-m.table.losses:
 		// The lost member may be back at another address of a seed's name. Start a
-		// round early, but at most one per aloneInterval. It may also be overloaded, so the
-		// nodes of a large cluster wait longer.
+		// round early, but at most one per aloneInterval. The member may only be overloaded,
+		// so the nodes of a large cluster wait longer.
 		pause := min(time.Duration(m.slowdown())*aloneInterval, rejoinInterval)
 		select {
 		case <-time.After(time.Until(began.Add(pause))):

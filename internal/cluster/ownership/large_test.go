@@ -58,6 +58,8 @@ func TestAnOverloadedClusterSpreadsNewsMoreSlowly(t *testing.T) {
 	}
 	normal := rounds(largeClusterLease)
 	overloaded := rounds(maxLease)
+	// With 39 peers, a round may leave every 435 ms, or every 870 ms with twice the lease.
+	// That makes 23 and 12 rounds, and a few quick ones at first.
 	if normal > 30 || overloaded > 16 {
 		t.Errorf("%d rounds, and %d with twice the lease; want at most 30 and 16", normal, overloaded)
 	}

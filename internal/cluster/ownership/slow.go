@@ -86,7 +86,7 @@ func (g *group) judgePace() {
 		if p.beat.Health.Zone != g.self.Zone {
 			delay = p.queueing() // the distance to another zone is intended
 		}
-		delay -= p.drift // or a peer with a slow clock could rest for ever
+		delay -= p.drift // otherwise a peer with a slow clock could rest forever
 		if p.lagging {
 			delay *= 2 // so that a few quick answers do not restart the wait
 		}
