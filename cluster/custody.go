@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -67,12 +68,13 @@ func (c *Custody) impl() *driver.Driver { return (*driver.Driver)(c) }
 // Deprecated: Use murmurate.Start. Every node runs the ownership protocol.
 func NewCustody(o CustodyOptions) *Custody {
 	options := driver.Options{
-		Table: o.Table, Clock: o.Clock.impl(), Journal: o.Journal, Zone: o.Zone, Logger: o.Logger,
+		Table: o.Table, Clock: o.Clock.impl(), Zone: o.Zone, Logger: o.Logger,
 		Export: func(e *base.ElsewhereError) error { return (*ElsewhereError)(e) },
 	}
 	if o.Standby != nil {
 		options.Replicas = o.Standby.Copies
 	}
+	options.Ledger = startLedger(ledger.Options{Table: o.Table, Replicas: options.Replicas}, o.Journal, o.Clock)
 	return (*Custody)(driver.New(options))
 }
 
@@ -124,4 +126,7 @@ func (c *Custody) Repay(ctx context.Context) { c.impl().Repay(ctx) }
 func (c *Custody) Drain(ctx context.Context) error { return c.impl().Drain(ctx) }
 
 // Close stops the background work. It hands nothing off.
-func (c *Custody) Close() { c.impl().Close() }
+func (c *Custody) Close() {
+	c.impl().Close()
+	c.impl().Ledger().Close()
+}

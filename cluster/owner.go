@@ -6,6 +6,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -85,9 +86,11 @@ type Owner struct {
 // Deprecated: Use murmurate.Start, and the node's Check and CheckAll.
 func NewOwner(o OwnerOptions) *Owner {
 	clock, hot := o.Clock.impl(), o.HotKeys.cache()
-	impl := driver.NewOwner(driver.OwnerOptions{
-		Table: o.Table, Clock: clock, Driver: o.Custody.impl(), Journal: o.Journal, Share: o.Share.impl(), Hot: hot,
-	})
+	options := driver.OwnerOptions{Table: o.Table, Clock: clock, Driver: o.Custody.impl(), Share: o.Share.impl(), Hot: hot}
+	if o.Custody == nil {
+		options.Ledger = startLedger(ledger.Options{Table: o.Table, Alone: true}, o.Journal, o.Clock)
+	}
+	impl := driver.NewOwner(options)
 	return &Owner{impl: impl, clock: clock, hot: hot, share: o.Share}
 }
 

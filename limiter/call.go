@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/keyspace"
 )
 
@@ -187,6 +188,8 @@ type Call struct {
 	Counter []counter.Op
 	// Program is what an Execute runs, and receives its outcome. Charges has one placeholder.
 	Program *keyspace.Program
+	// Stamp is what a node adds to a call with a durable limit. It may be nil. A Table ignores it.
+	Stamp *durable.Stamp
 }
 
 // isLate reports whether c completes an earlier call, so that its limits may be out of date.

@@ -39,6 +39,15 @@ func (c *Call) receiptRecordID(kind Algorithm, tag uint64) CounterID {
 	return CounterID{Subject: Subject{Hi: hi, Lo: c.Subject.Lo}, Tag: tag, Algorithm: kind}
 }
 
+// IDRecord returns the call record for the ID of c, if c is admitted at now.
+func (c *Call) IDRecord(now Instant) WindowCount {
+	r := newIDRecord(now, c)
+	return WindowCount{ID: c.idRecordID(), Window: r.window(now)}
+}
+
+// ReceiptSubject returns the subject of the call records for c's receipt.
+func (c *Call) ReceiptSubject() Subject { return c.receiptRecordID(recordOfSettlement, 0).Subject }
+
 // An ID needs 66 bits. So the lowest byte of its record's End, which is in ns, has its flags and
 // the top bits of its costs. Used has a leading 1, the other bits of the costs, and the receipt.
 const costBitsInUsed = 28

@@ -44,6 +44,7 @@ func newChanges(t *Table, i int) *changes {
 
 // markDirty records for replication that the counter at e has changed or is about to be removed.
 func (s *shard) markDirty(e *slot) {
+	e.flags &^= pinned
 	if s.changes != nil && e.flags&dirty == 0 { // inlined fast path
 		s.changes.addCounter(e)
 	}

@@ -27,7 +27,7 @@ type slot struct {
 
 type slotFlags uint8
 
-// All flags except dirty are stored and replicated, and must not change.
+// All flags except dirty and pinned are stored and replicated, and must not change.
 const (
 	// originFlags hold the slot's Origin.
 	originFlags slotFlags = 3
@@ -37,6 +37,8 @@ const (
 	raised slotFlags = 1 << 3
 	// dirty is set while the slot is among the shard's changes.
 	dirty slotFlags = 1 << 4
+	// pinned is set if the ledger stores and replicates the counter; see pinned.go.
+	pinned slotFlags = 1 << 5
 )
 
 // counter returns the key of the counter in e.

@@ -121,9 +121,9 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	return p
 }
 
-// packSlot adds the counter at e to p, unless it is unused or expired. It reports whether it did.
+// packSlot adds the counter at e to p, unless it is unused, pinned or expired. It reports whether it did.
 func (s *shard) packSlot(now Instant, e *slot, p *snapshot) bool {
-	if e.unused() || e.expires.passed(now.Mono) {
+	if e.unused() || e.flags&pinned != 0 || e.expires.passed(now.Mono) {
 		return false
 	}
 	p.slots = append(p.slots, *e)

@@ -6,16 +6,16 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/backup"
 	"github.com/murmurate/murmurate/internal/node/datadir"
@@ -39,6 +39,7 @@ type Node struct {
 	clock    *base.Clock
 	data     *datadir.Dir
 	tables   *tables
+	ledger   *ledger.Runner
 	layout   *keylayout.Tracker
 
 	view    func() *base.View
@@ -162,20 +163,19 @@ func (n *Node) startCounters() (err error) {
 	sizes := tableOptions{
 		MaxKeys: o.MaxKeys, MaxDebt: o.MaxDebt, Clustered: !o.Alone, Replicated: !o.Alone && !o.NoStandby, Logger: o.Logger,
 	}
-	if stored := n.data.Counters(); stored != nil {
-		sizes.DataDir, sizes.Stored = true, stored.Len()
-	}
+	sizes.DataDir = o.DataDir != ""
+	sizes.Stored = n.data.Stored()
 	n.tables = newTables(sizes)
 	n.tables.ReserveFor(n.Policies())
 	n.calls.Handle(purgeService, n.servePurge)
-	restored, err := n.data.Restore(n.tables.Owned)
+	n.ledger, err = n.data.StartLedger(ledger.Options{Table: n.tables.Owned, Replicas: n.tables.Replicas, Alone: o.Alone}, n.clock)
 	if err != nil {
 		return err
 	}
-	restored = append(restored, n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())...)
+	restored := n.data.LoadSnapshot(n.tables.Owned, n.tables.MaxKeys, n.identity.Check())
 	if !o.Alone {
 		n.driver = driver.New(driver.Options{
-			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Journal: n.data.Journal(), Zone: o.Zone, Logger: o.Logger,
+			Table: n.tables.Owned, Replicas: n.tables.Replicas, Clock: n.clock, Ledger: n.ledger, Zone: o.Zone, Logger: o.Logger,
 			Export: func(e *base.ElsewhereError) error { return (*cluster.ElsewhereError)(e) },
 		})
 		n.driver.Remains(restored)
@@ -186,11 +186,11 @@ func (n *Node) startCounters() (err error) {
 		n.hotKeys = hotkey.New(hotkey.Options{NoLeases: o.NoTokenLeases, NoDenials: o.NoDeniedCache})
 	}
 	n.owner = driver.NewOwner(driver.OwnerOptions{
-		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Journal: n.data.Journal(), Share: n.share, Hot: n.hotKeys,
+		Table: n.tables.Owned, Clock: n.clock, Driver: n.driver, Ledger: n.ledger, Share: n.share, Hot: n.hotKeys,
 	})
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
-	n.onClose("sweeper", n.tables.Sweep(n.clock))
+	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger))
 	return n.startKeyLayout()
 }
 

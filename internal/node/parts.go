@@ -3,18 +3,18 @@ package node
 import (
 	"net"
 
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/membership"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/cluster/route"
-	"github.com/murmurate/murmurate/journal"
-
-	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/base/waiter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -60,13 +60,14 @@ type Parts struct {
 	Router    *route.Router
 	Overrides *overrides.Overrides
 	Peers     *transport.Server
-	Counters  *journal.Counters
+	Entries   *journal.Entries
+	Ledger    *ledger.Runner
 }
 
 // Parts returns the node's components, for tests.
 func (n *Node) Parts() Parts {
 	return Parts{
 		Identity: n.identity, Members: n.members, Driver: n.driver, Router: n.router,
-		Overrides: n.overrides, Peers: n.peers, Counters: n.data.Counters(),
+		Overrides: n.overrides, Peers: n.peers, Entries: n.data.Entries(), Ledger: n.ledger,
 	}
 }

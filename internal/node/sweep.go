@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 )
 
 // Sweep drops expired counters in the background until the returned function is called.
-func (t *tables) Sweep(clock *base.Clock) func(context.Context) error {
+func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner) func(context.Context) error {
 	stop, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -35,6 +36,7 @@ func (t *tables) Sweep(clock *base.Clock) func(context.Context) error {
 				if t.Replicas != nil {
 					t.Replicas.Sweep(now, sweepBudget)
 				}
+				durable.Step((*ledger.Machine).Sweep)
 				timer.Reset(t.sweepPause())
 			}
 		}

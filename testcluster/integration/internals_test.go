@@ -47,4 +47,4 @@ func sayOverride(n *murmurate.Node, policyName, key, value string) error {
 }
 
 // syncsOf is how often the durable counters have waited for the disk.
-func syncsOf(n *murmurate.Node) int64 { return (*node.Node)(n).Parts().Counters.Stats().Syncs }
+func syncsOf(n *murmurate.Node) int64 { return (*node.Node)(n).Parts().Entries.Syncs() }

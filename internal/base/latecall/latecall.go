@@ -90,5 +90,9 @@ func Clone(call *limiter.Call) *limiter.Call {
 			clone.Charges[i].Escalation = &limiter.Escalation{Then: slices.Clone(e.Then), ForgetAfter: e.ForgetAfter}
 		}
 	}
+	if call.Stamp != nil {
+		clone.Stamp = new(*call.Stamp)
+		clone.Stamp.Estimates = slices.Clone(call.Stamp.Estimates)
+	}
 	return &clone
 }

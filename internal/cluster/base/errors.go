@@ -67,8 +67,11 @@ func IsElsewhere(err error) bool {
 
 // ErrNotKept means that a charge could not be stored, or not in time, where it must be to
 // outlive its owner: on disk for a durable limit, or on the standby for a conserved one. A call
-// with a durable limit was not charged; any other may have been.
+// with a durable limit was not applied, unless the error is also ErrInDoubt. Any other may have been.
 var ErrNotKept = errors.New("the counter cannot be updated safely")
+
+// ErrInDoubt is the ErrNotKept of a call with a durable limit that may have been applied.
+var ErrInDoubt = fmt.Errorf("%w, and the call may have been applied", ErrNotKept)
 
 // Kept waits, for at most within, until a write is on disk or confirmed by the replicas. It
 // returns an error if that does not happen.

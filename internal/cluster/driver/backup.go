@@ -1,12 +1,14 @@
 package driver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -78,7 +80,7 @@ func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 }
 
 // Quotas lists the quota counters and durable counters of a partition that are in use.
-// Only those that the journal knows have a Tag.
+// Only those that the ledger has have a Tag.
 func (o *Owner) Quotas(p int) ([]limiter.WindowCount, error) {
 	term, err := o.open(p)
 	if err != nil {
@@ -89,23 +91,18 @@ func (o *Owner) Quotas(p int) ([]limiter.WindowCount, error) {
 	if err != nil {
 		return nil, errMoving
 	}
-	if o.journal != nil {
-		stored := o.journal.In(p)
-		tagged := make(map[limiter.CounterID]limiter.CounterID, len(stored))
-		for _, id := range stored {
-			if id.Algorithm != limiter.Quota {
-				if w := o.table.Window(id); w.Used > 0 && w.End > now.Wall {
-					counts = append(counts, limiter.WindowCount{ID: id, Window: w})
-				}
-			} else if id.Tag != 0 {
+	tagged := make(map[limiter.CounterID]limiter.CounterID)
+	o.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+		for id, value := range m.Entries(p) {
+			if id.Algorithm == limiter.Quota {
 				tagged[id.Untagged()] = id
+			} else if id.Algorithm.Windowed() && value.Units > 0 && value.End > now.Wall {
+				counts = append(counts, limiter.WindowCount{ID: id, Window: limiter.Window{Used: value.Units, End: value.End}})
 			}
 		}
-		for i := range counts {
-			if id, ok := tagged[counts[i].ID]; ok {
-				counts[i].ID = id
-			}
-		}
+	})
+	for i := range counts {
+		counts[i].ID = cmp.Or(tagged[counts[i].ID], counts[i].ID)
 	}
 	if !o.table.Has(p) { // a handoff closes the partition before it publishes that
 		return nil, errMoving
@@ -120,7 +117,7 @@ const raiseChunk = 256
 // the result. With store it also waits for the disks. raised says which counts changed a
 // counter, also after an error. The call can be repeated.
 func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline time.Time) (raised []bool, err error) {
-	store = store && o.journal != nil
+	store = store && o.ledger.Store() != nil
 	terms := make(map[int]uint64)
 	var writes []base.Kept
 	for chunk := range slices.Chunk(counts, raiseChunk) {
@@ -141,7 +138,10 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 			return raised, errClosed
 		}
 	}
-	if wait := joinWrites(writes...); wait != nil {
+	for _, wait := range writes {
+		if wait == nil {
+			continue
+		}
 		if err := wait(time.Until(deadline)); err != nil {
 			return raised, err
 		}
@@ -157,16 +157,20 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 // raise raises one counter in the table, and with store on the disks. It does that also if the
 // counter has not changed, because an earlier attempt may have reached only the table.
 func (o *Owner) raise(c limiter.WindowCount, store bool) (raised bool, write base.Kept, err error) {
-	m, now := o.lockMarks(ring.Partition(c.ID.Subject.Point())), o.clock.Now()
-	defer m.ledger.mu.Unlock()
-	switch raised, err = o.table.Raise(now, c.ID, c.Window); {
+	write, err = o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (_ *ledger.Pending, err error) {
+		raised, err = o.table.Raise(now, c.ID, c.Window)
+		w := o.table.Window(c.ID)
+		if err != nil || !store || w.Used == 0 {
+			return nil, err
+		}
+		entry := ledger.Entry{Key: c.ID, Value: ledger.Value{End: w.End, Units: w.Used}}
+		return m.Edit(now, ring.Partition(c.ID.Subject.Point()), []ledger.Entry{entry})
+	})
+	switch {
 	case errors.Is(err, limiter.ErrElsewhere):
 		return false, nil, errMoving
 	case err != nil:
 		return false, nil, fmt.Errorf("restoring a quota: %w", err)
-	}
-	if w := m.ledger.markOf(o.table, c.ID, now); store && w.Used > 0 {
-		write = joinWrites(m.raise(nil, c.ID, w, 0)...)
 	}
 	return raised, write, nil
 }
@@ -177,18 +181,8 @@ func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCoun
 	asked := -1
 	for _, c := range counts {
 		if p := ring.Partition(c.ID.Subject.Point()); p != asked {
-			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable, true).kept())
+			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
 		}
 	}
 	return writes
-}
-
-// lowerUntagged follows a reset or a refund of a counter that was restored without its tag.
-// The journal has that one under another ID, which would bring the count back at a restart.
-func (m markWriter) lowerUntagged(id limiter.CounterID, w limiter.Window) base.Kept {
-	journal, ok := m.owner.journal.(interface{ Has(limiter.CounterID) bool })
-	if !ok || !journal.Has(id.Untagged()) {
-		return nil
-	}
-	return m.lower(id.Untagged(), w, 0)
 }

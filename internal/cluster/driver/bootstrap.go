@@ -43,7 +43,7 @@ func (d *Driver) bootstrap() {
 		}
 	}
 	e := ownership.Bootstrap{Wall: now.Wall}
-	if d.o.Journal != nil && !d.hadState {
+	if d.store != nil && !d.hadState {
 		e.Absent = v.Holders
 	}
 	d.post(e)

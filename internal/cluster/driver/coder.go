@@ -46,6 +46,13 @@ func (c *coder) require(ok bool) {
 // appended reports whether to code the next fields, which an earlier version does not write.
 func (c *coder) appended() bool { return !c.reading || len(c.in.Rest) > 0 }
 
+// retired keeps the place of a field that release 0.3 has appended. It is empty on a link to this release.
+func (c *coder) retired() {
+	if c.appended() {
+		upTo(c, new(uint8), 0)
+	}
+}
+
 type integer interface {
 	~int | ~int64 | ~uint8 | ~uint32 | ~uint64
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -18,13 +19,6 @@ const (
 	// saveRetry is the pause after a failed write.
 	saveRetry = time.Second
 )
-
-// stateStore is a Journal that can also keep the driver's state, as journal.Counters
-// can. Without one, each process is a new member and finds its counters as strays.
-type stateStore interface {
-	LoadState(key string) ([]byte, error)
-	SaveState(key string, state []byte) error
-}
 
 // storedState is what a data directory remembers: which member it belongs to, that
 // member's vote, and the headers of its partitions.
@@ -52,7 +46,7 @@ func (s *storedState) code(c *coder) {
 
 // disk is the driver's state for the data directory.
 type disk struct {
-	store    stateStore // nil: there is none
+	store    ledger.Store // nil: there is none
 	stateKey string
 	hadState bool            // whether an earlier run had stored a configuration
 	state    ownership.State // the machine's latest
@@ -63,13 +57,11 @@ type disk struct {
 	dropping [ring.Partitions]int32
 }
 
-// pendingSave is what the next write of the state depends on, and what depends on it.
+// pendingSave is what waits for the next write of the state.
 type pendingSave struct {
-	// counters must be on disk before the headers that describe them.
-	counters map[int][]base.Kept
 	// acks are sent after the write.
 	acks []*ownership.Message
-	// dropped partitions leave the journal after their headers have.
+	// dropped partitions leave the ledger after their headers have.
 	dropped []int
 }
 
@@ -78,7 +70,8 @@ type pendingSave struct {
 func (d *Driver) load(shared, newID uint64) *storedState {
 	s := new(storedState)
 	d.dirty, d.stateKey = make(chan struct{}, 1), fmt.Sprintf("member-%016x", shared)
-	if d.store, _ = d.o.Journal.(stateStore); d.store != nil {
+	d.store = d.o.Ledger.Store()
+	if d.store != nil {
 		b, err := d.store.LoadState(d.stateKey)
 		if err != nil || b != nil && !decode(b, s.code) {
 			s = new(storedState)
@@ -90,7 +83,7 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 		s.ID = ownership.ID(rand.Uint64()) //nolint:gosec // an ID is no secret
 	}
 	s.Instance = max(s.Instance+1, uint64(time.Now().UnixNano()))
-	if d.o.Journal == nil {
+	if d.store == nil {
 		s.Instance = ownership.OnlyInstance
 	}
 	d.state, d.hadState = s.State, s.State.Config != nil
@@ -100,20 +93,12 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 
 func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
-// awaitWrite makes the next save of the state wait for write, which may be nil.
-func (d *Driver) awaitWrite(p int, write base.Kept) {
-	if write == nil {
-		return
-	}
-	if d.unsaved.counters == nil {
-		d.unsaved.counters = make(map[int][]base.Kept)
-	}
-	d.unsaved.counters[p] = append(d.unsaved.counters[p], write)
-}
-
 // saveHeader schedules a write of the partition header that op changed.
 func (d *Driver) saveHeader(op ownership.Op) {
-	if d.o.Journal != nil && (op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard) {
+	removes := op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard
+	if removes && d.store == nil {
+		d.later(op.Partition, func(limiter.Instant) { d.releaseBooks(op.Partition) })
+	} else if removes {
 		d.unsaved.dropped = append(d.unsaved.dropped, op.Partition)
 		d.dropping[op.Partition]++
 	}
@@ -122,7 +107,7 @@ func (d *Driver) saveHeader(op ownership.Op) {
 
 // acknowledge sends an Ack once the change that it answers is on disk.
 func (d *Driver) acknowledge(ack *ownership.Message) {
-	if d.o.Journal != nil && ack.Scope == ownership.Primary {
+	if d.store != nil && ack.Scope == ownership.Primary {
 		d.unsaved.acks = append(d.unsaved.acks, ack)
 		d.saveSoon()
 	} else if s := d.streamTo(ack.To); s != nil {
@@ -170,11 +155,8 @@ func (d *Driver) save() (err error) {
 	d.copies = stored.Copies
 	d.mu.Unlock()
 
-	deadline := time.Now().Add(diskTimeout)
-	for _, writes := range pending.counters {
-		err = cmp.Or(err, waitAll(writes, deadline))
-	}
-	if err == nil && d.store != nil {
+	err = d.o.Ledger.Sync()(diskTimeout) // the books must be on disk before the headers that describe them
+	if err == nil {
 		err = d.store.SaveState(d.stateKey, encode(nil, stored.code))
 	}
 	if !d.update(func() { d.saved(&pending, &stored.State, err) }) && err == nil {
@@ -182,7 +164,7 @@ func (d *Driver) save() (err error) {
 		defer d.mu.Unlock()
 		for _, p := range pending.dropped {
 			d.dropping[p]--
-			d.ledgers.with(p, func() { d.trim(p) })
+			d.releaseBooks(p)
 		}
 	}
 	return err
@@ -200,7 +182,7 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 		if ack.Version != d.authority().Config(ownership.Primary).Version {
 			continue
 		}
-		if err != nil && len(d.o.Journal.In(p)) > 0 {
+		if err != nil && d.hasEntries(p) {
 			d.unsaved.acks = append(d.unsaved.acks, ack)
 		} else if s := d.streamTo(ack.To); s != nil {
 			s.deferred = append(s.deferred, ack)
@@ -209,16 +191,9 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	if err == nil {
 		for _, p := range pending.dropped {
 			d.dropping[p]--
-			d.later(p, func(limiter.Instant) { d.trim(p) })
+			d.later(p, func(limiter.Instant) { d.releaseBooks(p) })
 		}
 		return
 	}
 	d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
-	for p := range pending.counters { // the journal does not repeat a failed write
-		d.ledgers.with(p, func() {
-			for _, id := range d.o.Journal.In(p) {
-				d.awaitWrite(p, d.o.Journal.Keep(id, d.markOf(p, id), 0))
-			}
-		})
-	}
 }

@@ -6,11 +6,11 @@
 // compares the time with one atomic value and calls the table. Otherwise the published
 // authority says whether to decide, redirect or refuse (Owner.authorize). Within 20 ms the
 // change goes to the partition's replicas (replicate.go) on a sequenced stream
-// (stream.go). Conserved calls wait for the replicas to confirm it. Durable calls first
-// reserve their units on the disks of the owner and the replicas (durablecall.go, reserve.go).
+// (stream.go). Conserved calls wait for the replicas to confirm it. Package ledger decides
+// durable calls (durable.go), and its records travel on the same stream (records.go).
 //
 // One mutex serializes the machine and everything that it changes. Durable calls are decided
-// without it, under the lock of their partition's ledger. Nothing waits for the network or the
+// without it, under the ledger's lock, which is taken second. Nothing waits for the network or the
 // disk while holding either.
 //
 // # Terms
@@ -21,7 +21,7 @@
 //   - A stray is a leftover set of a partition's counters, such as the copy of a member that was
 //     down. It is kept until it is merged into the owner's copy or discarded.
 //   - A partition has a gap if it was recovered without a complete replica, so counts may be missing.
-//   - A mark is a durable counter's usage as stored on disk, including reserved units.
+//   - A mark is a durable count in the form of release 0.3 (marks.go).
 //   - Escrow is the fraction of a conserved limit that a member may spend without the owner.
 //   - A parcel is one network message between drivers: a header and any number of items.
 package driver

@@ -3,11 +3,13 @@ package driver
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -22,8 +24,8 @@ type Options struct {
 	Replicas *limiter.Table
 	// Clock must be the same as OwnerOptions.Clock. Required.
 	Clock *base.Clock
-	// Journal must be the same as OwnerOptions.Journal. It may be nil.
-	Journal Journal
+	// Ledger keeps the durable counters. It has the same tables and clock. Required.
+	Ledger *ledger.Runner
 	// Zone is the node's failure domain, if known.
 	Zone string
 	// Logger receives changes of the cluster and errors. Nil discards them.
@@ -51,9 +53,6 @@ type Driver struct {
 	exactUntil atomic.Int64            // Authority.ExactUntil
 	timeout    atomic.Int64            // see Timeout
 	turbulence turbulence
-	// Durable checks change these, which have their own locks.
-	ledgers ledgers
-	outbox  outbox
 	// tickWaits is set while a tick waits for mu.
 	tickWaits atomic.Bool
 
@@ -88,6 +87,7 @@ type Driver struct {
 	probes  probes
 	exits   exits
 	peers
+	markPeers
 	disk
 	reporter
 	skew     skew
@@ -117,7 +117,8 @@ func New(o Options) *Driver {
 	d := &Driver{
 		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),
 		timing: ownership.NewTiming(defaultDeadline, 0), peers: newPeers(), exits: newExits(),
-		probes: probes{byID: make(map[ownership.ID]base.Peer)}, outbox: outbox{due: make(chan struct{}, 1)},
+		probes: probes{byID: make(map[ownership.ID]base.Peer)}, remains: slices.Clone(o.Ledger.Restored()),
+		markPeers: markPeers{make(map[ownership.Process]bool), make(map[ownership.Process][]markedRecord)},
 	}
 	d.skew.warnings.Interval = skewLogInterval
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}
@@ -125,6 +126,9 @@ func New(o Options) *Driver {
 	d.noteTimeout()
 	return d
 }
+
+// Ledger returns Options.Ledger.
+func (d *Driver) Ledger() *ledger.Runner { return d.o.Ledger }
 
 // Remains says that the table has counters of these partitions from the last run. It
 // is called before the first Follow.
@@ -184,8 +188,8 @@ func (d *Driver) start(v *base.View) {
 	d.timer = time.AfterFunc(time.Hour, d.timerFired)
 	d.post(ownership.Tick{})
 	d.running.Go(d.background)
-	d.running.Go(d.markSender)
-	if d.o.Journal != nil {
+	d.running.Go(d.recordSender)
+	if d.store != nil {
 		d.running.Go(d.saver)
 	}
 }
@@ -221,7 +225,7 @@ func (d *Driver) update(change func()) bool {
 	if d.closed {
 		return false
 	}
-	d.sendMarks()
+	d.sendRecords()
 	change()
 	if d.machine == nil {
 		return true
@@ -245,6 +249,8 @@ func (d *Driver) update(change func()) bool {
 	} else if n > 0 {
 		base.Signal(d.chores)
 	}
+	d.collectMarkAcks()
+	d.sendRecords()
 	d.send()
 	d.setTimer()
 	if d.handedOff+d.reopened > 0 && d.now() >= d.progressAt+reportAfter {
@@ -308,6 +314,11 @@ func (d *Driver) publish() {
 	}
 	next.owned[ownership.Primary] = d.o.Table
 	d.noteTurbulence(d.published.Load(), next)
+	keepMarks := d.reviewProtocols(next)
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		m.KeepMarks(keepMarks)
+		m.Follow(now, next.Authority)
+	})
 	previous := d.published.Swap(next)
 	d.exactUntil.Store(int64(next.ExactUntil()))
 	if previous == nil {

@@ -3,84 +3,128 @@ package driver
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
-// Journal stores the durable counters of an [Owner] across restarts. It is safe for concurrent use.
-type Journal interface {
-	// Keep raises the counter's stored usage to at least w.Used. It returns a function that waits for
-	// the write, or nil if none is needed. count is the limit's Count, which determines how much may be
-	// reserved in advance.
-	Keep(id limiter.CounterID, w limiter.Window, count int64) (kept base.Kept)
-	// Lower sets the stored usage to the result of read, after a reset or an unused reservation. No
-	// Keep runs between the read and the update.
-	Lower(id limiter.CounterID, read func() limiter.Window, count int64) (kept base.Kept)
-	// In lists the counters of a partition that are on disk.
-	In(partition int) []limiter.CounterID
-	// Forget eventually deletes counters that another node now stores.
-	Forget(ids []limiter.CounterID)
-}
-
-// errNoJournal is returned for a durable call if the owner has no journal.
-var errNoJournal = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
-
-// appendWrites appends the waits that are not nil.
-func appendWrites(writes []base.Kept, more ...base.Kept) []base.Kept {
-	for _, write := range more {
-		if write != nil {
-			writes = append(writes, write)
+// doDurable is Do for a call with a durable limit. The ledger decides it.
+func (o *Owner) doDurable(call *limiter.Call, results []limiter.Result) (base.Kept, error) {
+	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !ledger.IsDurable(c) })
+	p := ring.Partition(call.Subject.Point())
+	acting := false
+	if d := o.driver; d != nil {
+		decision, err := o.authorize(d.published.Load(), p, ownership.Durable, o.clock.Now(), call)
+		if err != nil {
+			return nil, err
 		}
+		acting = decision.Acting
+		d.ensureOpen(o.table, p)
 	}
-	return writes
-}
-
-// joinWrites returns a function that waits for all non-nil writes, or nil if there are none.
-func joinWrites(writes ...base.Kept) base.Kept {
-	pending := appendWrites(nil, writes...)
-	if len(pending) == 0 {
-		return nil
+	conclude := func(err error) error {
+		if errors.Is(err, limiter.ErrElsewhere) {
+			return o.handedOffError()
+		}
+		markActing(acting, results)
+		return err
 	}
-	return func(within time.Duration) error { return waitAll(pending, time.Now().Add(within)) }
+	stored, err := o.ledger.Do(call, results)
+	if stored == nil {
+		return nil, conclude(err)
+	}
+	if !mixed || call.Op != limiter.Settle && !needsConfirmation(call) {
+		return func(within time.Duration) error { return conclude(stored(within)) }, nil
+	}
+	own := latecall.Clone(call)
+	return func(within time.Duration) error {
+		deadline := time.Now().Add(within)
+		if err := stored(within); err != nil {
+			return conclude(err)
+		}
+		if own.Op == limiter.Settle {
+			return conclude(o.settleRest(own, results))
+		}
+		return conclude(o.confirmRest(p, own, results, deadline))
+	}, nil
 }
 
-// waitAll waits until all writes are on disk. Its error is an ErrNotKept or a redirect.
-func waitAll(writes []base.Kept, deadline time.Time) error {
-	for _, kept := range writes {
-		err := kept(time.Until(deadline))
-		if err == nil {
-			continue
+// settleRest settles the limits of call that are not durable. It follows the durable ones, because it
+// cannot be rolled back. If it fails, a repeat of the settlement completes it.
+func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
+	rest := *call
+	rest.Charges = slices.DeleteFunc(slices.Clone(call.Charges), ledger.IsDurable)
+	restResults := make([]limiter.Result, len(rest.Charges))
+	if err := o.table.Do(o.clock.Now(), &rest, restResults); err != nil {
+		return err
+	}
+	for i, c := range call.Charges {
+		if !ledger.IsDurable(c) {
+			restResults[0].Repeated = results[i].Repeated // the table may have lost its record in a crash
+			results[i] = restResults[0]
+			restResults = restResults[1:]
 		}
-		if _, redirect := errors.AsType[*base.ElsewhereError](err); redirect || errors.Is(err, base.ErrNotKept) {
-			return err
-		}
-		return fmt.Errorf("%w: %w", base.ErrNotKept, err)
 	}
 	return nil
 }
 
-// history is a Journal that remembers windows from before the clock went back.
-// See journal.Counters for its methods.
-type history interface {
-	WentBack() bool
-	Rewind(id limiter.CounterID, table *limiter.Table)
-	Resume(id limiter.CounterID, now int64, open func(limiter.Window) bool)
+// confirmRest waits until the replicas have the slots and conserved units that a durable call has taken.
+func (o *Owner) confirmRest(p int, call *limiter.Call, results []limiter.Result, deadline time.Time) error {
+	d := o.driver
+	if d == nil || !charged(call, results) {
+		return nil
+	}
+	var confirmed base.Kept
+	err := errClosed
+	d.update(func() {
+		err = nil
+		if !d.authority().IsVoter() {
+			err = errNoQuorum
+		}
+		d.flush(ownership.Primary)
+		confirmed = d.request(ownership.Primary, p, ownership.Durable).kept()
+	})
+	if err == nil && confirmed != nil {
+		err = confirmed(time.Until(deadline))
+	}
+	if err != nil && call.Conserve {
+		return fmt.Errorf("%w: the standby has not confirmed the conserved limits", base.ErrInDoubt)
+	}
+	return nil // a slot that a crash may forget is better than none
 }
 
-// resume puts the remembered windows of call's counters back into the table once
-// the clock has reached them again.
-func (o *Owner) resume(now limiter.Instant, call *limiter.Call) {
-	journal := o.history
-	for i := 0; journal != nil && i < len(call.Charges); i++ {
-		if c := &call.Charges[i]; c.Limit.Durable {
-			id := c.ID(call.Subject)
-			journal.Rewind(id, o.table)
-			journal.Resume(id, now.Wall, func(w limiter.Window) bool {
-				return o.Has(id.Subject) && o.table.Window(id).End <= now.Wall &&
-					time.Duration(w.End-now.Wall) <= c.Limit.WindowEnd(now) && o.table.Restore(now, id, w) == nil
-			})
-		}
+// estimateDurable answers a peek of durable limits with the highest counts that this node knows.
+func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := ring.Partition(call.Subject.Point())
+	if d.published.Load() == nil {
+		return d.elsewhere(nil, p, call, ownership.Decision{})
 	}
+	d.catchUp(p)
+	t := d.scopes[ownership.Primary]
+	if t.in[p] == nowhere && !t.partitions[p].hasStray {
+		return d.cannotDecide()
+	}
+	if err := t.copyTable(p).Look(d.o.Clock.Now(), call, results); err != nil {
+		return err
+	}
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		for i, c := range call.Charges {
+			r := &results[i]
+			w := m.Estimate(now, c.ID(call.Subject))
+			if w.Used == 0 {
+				continue
+			}
+			r.Remaining = min(r.Remaining, max(c.Limit.Count-w.Used, 0))
+			r.Excess = max(r.Excess, w.Used-c.Limit.Count)
+			r.ResetAfter = time.Duration(w.End - now.Wall)
+		}
+	})
+	return nil
 }

@@ -25,7 +25,6 @@ type handoff struct {
 	deferred []*ownership.Message
 	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
 	lastBatch, lastTransfer *parcel
-	inventory               peerInventory
 }
 
 // pending reports whether p, which may be nil, has yet to be acknowledged.
@@ -37,24 +36,24 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 		return
 	}
 	room := batchMessages * int(1+l.roundTrip/batchRoundTrip)
-	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes && !d.awaitsInventory(s, l, room) {
+	for room > 0 && len(s.deferred) > 0 && s.bytes < batchBytes {
 		m := s.deferred[0]
 		s.deferred = s.deferred[1:]
-		if d.enqueueDeferred(s, m, &s.inventory) {
+		if d.enqueueDeferred(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}
 	}
 }
 
-// enqueueDeferred queues a message with its counters, less those in the inventory. It reports
+// enqueueDeferred queues a message with its counters. It reports
 // false if their epoch is over.
-func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message, inventory *peerInventory) bool {
+func (d *Driver) enqueueDeferred(s *stream, m *ownership.Message) bool {
 	c := d.authority().Config(m.Scope)
 	if c == nil || c.Version != m.Version {
 		return false
 	}
-	d.enqueueMessage(s, m, d.attachment(m, inventory))
+	d.enqueueMessage(s, m, d.attachment(m))
 	return true
 }
 
@@ -67,7 +66,7 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 		}
 		due := needed && m.Scope == scope && p == partition
 		if due {
-			d.enqueueDeferred(s, m, new(peerInventory))
+			d.enqueueDeferred(s, m)
 		}
 		return due
 	})
@@ -75,9 +74,13 @@ func (d *Driver) expedite(s *stream, scope ownership.Scope, partition int) {
 
 // enqueueTransfer queues a Transfer. It cannot wait, because nobody decides its partition meanwhile.
 func (d *Driver) enqueueTransfer(s *stream, m *ownership.Message) {
+	d.sendLastRecords()
+	if d.speaksMarks(m.To) && m.Scope == ownership.Primary {
+		d.handOverToMarks(m.Body.(ownership.Transfer).Partition)
+	}
 	d.handedOff++
 	d.handoffs.sent++
-	d.enqueueMessage(s, m, d.attachment(m, new(peerInventory)))
+	d.enqueueMessage(s, m, d.attachment(m))
 	s.lastTransfer = s.queue[len(s.queue)-1]
 }
 

@@ -90,10 +90,11 @@ func (d *Driver) drained() (bool, error) {
 		return true, nil
 	}
 	now := d.now()
+	durable, _ := d.ledgerSize()
 	switch {
 	case now < d.progressAt+reconnectWait, now < d.progressAt+stallWait && !d.cutOff():
 		return false, nil
-	case slices.ContainsFunc(d.allTables(), hasCounters):
+	case durable > 0, slices.ContainsFunc(d.allTables(), hasCounters):
 		return true, errNotHandedOff
 	}
 	return true, nil
@@ -172,7 +173,7 @@ func (d *Driver) Keeps() bool {
 	}
 	for p := range ring.Partitions {
 		h := &d.scopes[ownership.Primary].partitions[p]
-		if d.o.Journal != nil && (h.copy.Role != ownership.None || h.stray != nil) && len(d.o.Journal.In(p)) > 0 {
+		if d.store != nil && (h.copy.Role != ownership.None || h.stray != nil) && d.hasEntries(p) {
 			return true
 		}
 	}

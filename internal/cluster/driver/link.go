@@ -312,6 +312,7 @@ func (d *Driver) answered(l *link, a *answer) {
 		d.reportClone(l.address)
 		return
 	}
+	defer d.noteProtocol(a)
 	if a.Process == l.process || a.Process.ID == 0 {
 		return
 	}

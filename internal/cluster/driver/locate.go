@@ -137,41 +137,6 @@ func (d *Driver) estimate(p int, call *limiter.Call, results []limiter.Result) e
 	return d.scopes[decision.Scope].copyTable(p).Look(d.o.Clock.Now(), call, results)
 }
 
-// estimateDurable answers a peek of durable limits with the highest count that this node knows:
-// from its copy, its unmerged counters (a stray), or the marks that the owner has sent.
-func (d *Driver) estimateDurable(call *limiter.Call, results []limiter.Result) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	p, t, now := ring.Partition(call.Subject.Point()), d.scopes[ownership.Primary], d.o.Clock.Now()
-	if d.published.Load() == nil {
-		return d.elsewhere(nil, p, call, ownership.Decision{})
-	}
-	d.catchUp(p)
-	h := &t.partitions[p]
-	if t.in[p] == nowhere && !h.hasStray {
-		return d.cannotDecide()
-	}
-	if err := t.copyTable(p).Look(now, call, results); err != nil {
-		return err
-	}
-	for i := range call.Charges {
-		c, r := &call.Charges[i], &results[i]
-		known := [3]limiter.Window{t.marks[p][c.ID(call.Subject)]}
-		if h.hasStray {
-			known[1] = t.strays.Window(c.ID(call.Subject))
-		}
-		if h.early != nil {
-			known[2] = h.early.marks[c.ID(call.Subject)]
-		}
-		for _, w := range known {
-			if left := max(c.Limit.Count-w.Used, 0); w.End > now.Wall && left < r.Remaining {
-				r.Remaining, r.ResetAfter = left, time.Duration(w.End-now.Wall)
-			}
-		}
-	}
-	return nil
-}
-
 // ensureOpen runs a partition's backlog now if the partition is still closed, so that a call for a
 // newly owned partition need not wait for the background goroutine.
 func (d *Driver) ensureOpen(owned *limiter.Table, p int) {

@@ -1,146 +1,155 @@
 package driver
 
 import (
-	"maps"
+	"slices"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// lone reports whether the node is the only member.
-func (d *Driver) lone() bool { return d.authority().Config(ownership.Primary).Lone() }
+// Release 0.3 replicates durable counts as marks, each in a request of its own, beside the changes of its
+// table. This file translates between those and the ledger's records. It is idle once all voters are upgraded.
 
-// acceptMark applies an owner's change of a mark at a replica, and returns the change for its journal.
-func (d *Driver) acceptMark(p int, m *markChange) *markChange {
-	d.catchUp(p)
-	t := d.scopes[ownership.Primary]
-	if old := t.marks[p][m.ID]; !m.ID.IsCallRecord() && (m.Lower || old.End != m.End || old.Used < m.Used) {
-		t.setMark(p, m.mark)
-	}
-	if t.partitions[p].stray != nil && !m.ID.IsCallRecord() {
-		return &markChange{mark: m.mark} // the stray may need the higher count
-	}
-	return m
+// markPeers is the driver's state for that translation.
+type markPeers struct {
+	// protocols says, of each process that has answered, whether it understands records.
+	protocols map[ownership.Process]bool
+	// unconfirmedMarks has, for each replica, the records whose marks it has yet to confirm, in order.
+	unconfirmedMarks map[ownership.Process][]markedRecord
 }
 
-func (m mark) window() limiter.Window { return m.Window }
+type markedRecord struct {
+	ack      ledger.Ack
+	requests []*confirmation
+}
 
-func (t *tables) setMark(p int, m mark) {
-	if t.marks == nil {
-		t.marks = make(map[int]map[limiter.CounterID]limiter.Window)
-	}
-	if t.marks[p] == nil {
-		t.marks[p] = make(map[limiter.CounterID]limiter.Window)
-	}
-	if t.marks[p][m.ID] = m.Window; m.Used == 0 {
-		delete(t.marks[p], m.ID)
+func (d *Driver) speaksRecords(p ownership.Process) bool { return d.protocols[p] }
+
+// speaksMarks and speaksRecords are both false for a process that has not answered yet.
+func (d *Driver) speaksMarks(p ownership.Process) bool {
+	records, known := d.protocols[p]
+	return known && !records
+}
+
+// noteProtocol records what a process has said about itself.
+func (d *Driver) noteProtocol(a *answer) {
+	if _, known := d.protocols[a.Process]; !known && a.Process.ID != 0 {
+		d.protocols[a.Process] = a.Capabilities&canStoreRecords != 0
+		d.stale = true // so that the ledger is told
 	}
 }
 
-// pruneMarks forgets the reservations that have expired, or that a replica's copy shows as charged.
-func (t *tables) pruneMarks(now limiter.Instant, p int) {
-	if len(t.marks[p]) == 0 {
+// reviewProtocols forgets the processes that are gone, and reports whether one of the others needs marks.
+func (d *Driver) reviewProtocols(r *routing) (needed bool) {
+	for p, records := range d.protocols {
+		l := d.byID[p.ID]
+		if linked := l != nil && l.process == p; !linked && !r.Votes(p) {
+			delete(d.protocols, p)
+		} else if !records {
+			needed = true
+		}
+	}
+	return needed
+}
+
+// attachMarks adds a book to counters in the form that release 0.3 reads.
+func (p *payload) attachMarks(now limiter.Instant, book *ledger.Book) {
+	for e := range book.Marks {
+		if e.Units > 0 && e.End > now.Wall {
+			p.State = e.AppendToState(p.State, now)
+			p.Marks = append(p.Marks, markOf(e))
+		}
+	}
+}
+
+func markOf(e ledger.Entry) limiter.WindowCount {
+	return limiter.WindowCount{ID: e.Key, Window: limiter.Window{Used: e.Units, End: e.End}}
+}
+
+// sendMarks sends the records of a message to a replica of release 0.3.
+func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
+	now := d.o.Clock.Now()
+	for _, r := range m.Records {
+		write := ownership.Write{From: d.self, Version: m.Version, Partition: r.Partition, Term: r.Position.Term, Class: ownership.Durable}
+		sent := markedRecord{ack: ledger.Ack{Partition: r.Partition, Term: write.Term, Sequence: r.Position.Sequence}}
+		request := func(change *markChange) {
+			d.requests++
+			c := newConfirmation(write)
+			c.request.Number = d.requests
+			c.request.Mark = change
+			c.request.joined = len(sent.requests) > 0
+			c.missing = 1
+			s.waiting[d.requests] = c
+			d.enqueue(s, &c.request)
+			sent.requests = append(sent.requests, c)
+		}
+		changes := &changesItem{Version: m.Version}
+		for _, e := range r.Changes {
+			if !ledger.IsMark(e.Key) {
+				continue
+			}
+			// The replica either raises a mark, or lowers one that it has. It takes both to set one.
+			if e.Units > 0 {
+				request(&markChange{WindowCount: markOf(e)})
+			}
+			request(&markChange{WindowCount: markOf(e), Lower: true})
+			if state := e.AppendToState(nil, now); state != nil {
+				changes.Changes = append(changes.Changes, change{r.Partition, write.Term, state})
+			}
+		}
+		d.enqueue(s, changes)
+		request(nil) // its copy must have a refund too, because a takeover keeps the higher count
+		d.unconfirmedMarks[m.To] = append(d.unconfirmedMarks[m.To], sent)
+	}
+}
+
+// collectMarkAcks tells the ledger of the records whose marks have been answered.
+func (d *Driver) collectMarkAcks() {
+	isOpen := func(c *confirmation) bool { return !c.ended() }
+	for from, records := range d.unconfirmedMarks {
+		var acks ledger.Message
+		for len(records) > 0 && !slices.ContainsFunc(records[0].requests, isOpen) {
+			ack := records[0].ack
+			ack.Failed = slices.ContainsFunc(records[0].requests, (*confirmation).failed)
+			acks.Acks = append(acks.Acks, ack)
+			records = records[1:]
+		}
+		d.unconfirmedMarks[from] = records
+		if len(records) == 0 {
+			delete(d.unconfirmedMarks, from)
+		}
+		d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Receive(now, from, &acks) })
+	}
+}
+
+// storeMarks stores the marks that an owner has sent in one parcel, all or none, and then confirms them.
+func (d *Driver) storeMarks(owner ownership.Process, requests []*requestItem) {
+	if len(requests) == 0 {
 		return
 	}
-	maps.DeleteFunc(t.marks[p], func(id limiter.CounterID, reserved limiter.Window) bool {
-		w := t.copyTable(p).Window(id)
-		return reserved.End <= now.Wall || w.End > reserved.End || w.End == reserved.End && w.Used >= reserved.Used
+	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+		for _, it := range requests {
+			m.ReceiveMark(it.Partition, it.Mark.WindowCount, it.Mark.Lower)
+		}
+	})
+	stored := d.o.Ledger.Sync()
+	d.running.Go(func() {
+		reply := ownership.Confirm
+		if stored(diskTimeout) != nil {
+			reply = ownership.Refuse
+		}
+		d.update(func() {
+			for _, it := range requests {
+				d.reply(owner, it, reply)
+			}
+		})
 	})
 }
 
-// marksOf lists a partition's durable counters with their counts in table. If reserved is set, it
-// includes the units that this node has reserved as their owner. It needs the ledger's lock.
-func (d *Driver) marksOf(p int, table *limiter.Table, reserved bool) (marks []mark) {
-	if d.o.Journal == nil {
-		return nil
-	}
-	l, now := d.ledgers.of(p), d.o.Clock.Now()
-	for _, id := range d.o.Journal.In(p) {
-		m := mark{id, table.Window(id)}
-		if id.IsCallRecord() {
-			m.Window = storedRecord(d.o.Journal, id)
-		} else if reserved {
-			m.Window = l.accounts[id].coveringMark(m.Window, now)
-			if a := (*l.advancesOf(p))[id]; a.End >= m.End && a.Used > m.Used {
-				m.Window = a.Window
-			}
-		}
-		if m.Used > 0 {
-			marks = append(marks, m)
-		}
-	}
-	return marks
-}
-
-// persist brings the journal up to date with an operation on the primary tables.
-func (d *Driver) persist(op ownership.Op, counters *payload, transferred bool) {
-	if op.Kind == ownership.OpInstall {
-		d.dropStaleRecords(op, counters)
-	}
-	if counters != nil {
-		d.adopt(op, counters)
-	}
-	if op.Kind == ownership.OpInstall || transferred {
-		d.trim(op.Partition)
-	}
-}
-
-// adopt writes the durable counters that a peer has sent to the journal.
-func (d *Driver) adopt(op ownership.Op, counters *payload) {
-	t, p := d.scopes[ownership.Primary], op.Partition
-	table := t.copyTable(p)
-	for _, m := range counters.Durable {
-		if m.ID.IsCallRecord() {
-			if d.o.Journal != nil && m.End >= storedRecord(d.o.Journal, m.ID).End {
-				d.awaitWrite(p, d.o.Journal.Keep(m.ID, m.Window, 0))
-			}
-			continue
-		}
-		if journal, ok := d.o.Journal.(history); ok {
-			journal.Rewind(m.ID, table)
-		}
-		if w := table.Window(m.ID); op.Kind != ownership.OpInstall || w.Used > 0 && (w.End != m.End || w.Used > m.Used) {
-			m.Window = w
-		} else if w != m.Window {
-			t.setMark(p, m)
-		}
-		if d.o.Journal != nil && m.Used > 0 {
-			d.awaitWrite(p, d.o.Journal.Keep(m.ID, m.Window, 0))
-		}
-	}
-}
-
-// markOf returns what the journal must have of a counter for the node's copy. It needs the ledger's lock.
-func (d *Driver) markOf(p int, id limiter.CounterID) limiter.Window {
-	t := d.scopes[ownership.Primary]
-	switch h := &t.partitions[p]; {
-	case id.IsCallRecord() && h.copy.Role != ownership.None:
-		return storedRecord(d.o.Journal, id)
-	case t.marks[p][id].Used > 0:
-		return t.marks[p][id]
-	case t.in[p] == inOwned:
-		return d.ledgers.of(p).markOf(t.owned, id, d.o.Clock.Now())
-	default:
-		return t.copyTable(p).Window(id)
-	}
-}
-
-// trim lowers the journal's marks of a partition to those of its copy, unless a stray or
-// the stored headers may need them. It needs the ledger's lock.
-func (d *Driver) trim(p int) {
-	h, j := &d.scopes[ownership.Primary].partitions[p], d.o.Journal
-	if j == nil || h.stray != nil || h.hasStray || d.dropping[p] > 0 {
-		return
-	}
-	var gone []limiter.CounterID
-	for _, id := range j.In(p) {
-		if w := d.markOf(p, id); w.Used > 0 {
-			j.Lower(id, mark{id, w}.window, 0)
-		} else {
-			gone = append(gone, id)
-		}
-	}
-	if len(gone) > 0 {
-		j.Forget(gone)
-	}
+// handOverToMarks prepares this node to be the replica of a partition that it hands to release 0.3.
+func (d *Driver) handOverToMarks(p int) {
+	d.catchUp(p)
+	table := d.scopes[ownership.Primary].copyTable(p)
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.ShareCounts(now, p, table) })
 }

@@ -33,12 +33,10 @@ func (d *Driver) catchUp(p int) {
 	}
 	work := d.backlog.work[p]
 	d.backlog.work[p] = nil
-	d.ledgers.with(p, func() {
-		now := d.o.Clock.Now()
-		for _, do := range work {
-			do(now)
-		}
-	})
+	now := d.o.Clock.Now()
+	for _, do := range work {
+		do(now)
+	}
 	for _, t := range d.scopes {
 		if t != nil && t.partitions[p].copy.Role == ownership.Owner {
 			t.owned.Open(p)
@@ -51,7 +49,8 @@ const batchCounters = 2048
 
 // batchSize returns how many partitions have about that many.
 func (d *Driver) batchSize() int {
-	counters := 1 + d.backlog.imported
+	_, entries := d.ledgerSize()
+	counters := 1 + d.backlog.imported + entries/2 // the table has the owned ones too
 	for _, table := range d.allTables() {
 		counters += table.Len()
 	}
@@ -84,11 +83,10 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	if transferred {
 		d.handoffs.received++
 	}
-	if h.copy = op.Copy; op.Kind != ownership.OpDiscard {
-		h.markTerm = 0
-	}
+	byMarks := transferred && d.speaksMarks(in.event.(*ownership.Message).From)
+	h.copy = op.Copy
 	switch op.Kind {
-	case ownership.OpDemote, ownership.OpImport, ownership.OpStray:
+	case ownership.OpDemote, ownership.OpImport:
 		h.stray = &op.Stray
 	case ownership.OpDiscard:
 		h.stray = nil
@@ -106,7 +104,7 @@ func (d *Driver) apply(op ownership.Op, in input) {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
-			d.persist(op, counters, transferred)
+			d.applyToLedger(op, counters, byMarks)
 		}
 	})
 	// The counters alias the parcel. And the sender of a Transfer takes the answer as a sign that
@@ -140,12 +138,8 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 			return t.store(now, p, inOwned, t.strayState(now, p))
 		}
 	case ownership.OpInstall:
-		delete(t.marks, p)
-		if h.early != nil && h.early.term == op.Copy.Term {
-			h.early = nil
-		}
 		t.move(now, p, inReplicas)
-		return t.replicas.UpdateWith(now, p, counters.State, counters.omitted)
+		return t.replicas.Update(now, p, counters.State)
 	case ownership.OpMerge:
 		if counters != nil {
 			return t.merge(now, p, counters.State)
@@ -154,17 +148,14 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 	case ownership.OpLabel:
 		return t.relabel(now, op, counters, transferred)
 	case ownership.OpDrop:
-		delete(t.marks, p)
 		t.withdraw(now, p)
 	case ownership.OpDemote:
-		t.applyMarks(now, p)
 		t.addStray(now, p, t.withdraw(now, p))
 	case ownership.OpDiscard:
-		h.hasStray, h.early = false, nil
+		h.hasStray = false
 		t.spare(&t.strays).Withdraw(now, p)
 	case ownership.OpImport:
 		other.export(now, p, t)
-	case ownership.OpStray:
 	}
 	return nil
 }
@@ -176,56 +167,41 @@ func (t *tables) relabel(now limiter.Instant, op ownership.Op, counters *payload
 		t.move(now, p, inReplicas)
 		return nil
 	}
-	if transferred { // calls that had only reserved units are redirected here, and reserve them again
-		delete(t.marks, p)
-	}
 	if transferred && counters != nil {
 		return t.store(now, p, inOwned, counters.State)
 	}
-	t.applyMarks(now, p)
 	t.move(now, p, inOwned)
 	return nil
 }
 
-// attachment returns the counters for a message that carries some, or nil. A snapshot lacks
-// those that are in the receiver's inventory.
-func (d *Driver) attachment(m *ownership.Message, inventory *peerInventory) *payload {
+// attachment returns the counters for a message that carries some, or nil.
+func (d *Driver) attachment(m *ownership.Message) *payload {
 	p, carries := carriesCounters(m.Body)
 	t := d.tables(m.Scope)
 	if _, transfer := m.Body.(ownership.Transfer); !carries || transfer && t.tracking {
 		return nil // the receiver is a replica, and has had the last changes
 	}
 	d.catchUp(p)
-	table, reserved := t.copyTable(p), t.partitions[p].copy.Role == ownership.Owner
+	table := t.copyTable(p)
 	if _, stray := m.Body.(ownership.Merge); stray {
-		table, reserved = t.spare(&t.strays), false
-		if early := t.partitions[p].early; early != nil && early.owner != m.To {
-			t.countEarlyMarks(d.o.Clock.Now(), p)
-		}
+		table = t.spare(&t.strays)
 	}
-	counters := &payload{Partition: p}
-	d.ledgers.with(p, func() {
-		var omitted []limiter.CounterID
-		if m.Scope == ownership.Primary {
-			counters.Durable = d.marksOf(p, table, reserved)
-		}
-		if _, is := snapshotOf(m); is {
-			omitted = inventory.omit(counters, table)
-		}
-		counters.State = table.StateWithout(d.o.Clock.Now(), p, omitted)
-	})
+	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p)}
+	if m.Scope == ownership.Primary {
+		d.attachBook(m, counters)
+	}
 	return counters
 }
 
 // gather moves all counters into the primary table, from which the data directory saves them.
 func (d *Driver) gather() {
-	primary, alone := d.scopes[ownership.Primary], d.lone()
+	primary := d.scopes[ownership.Primary]
+	alone := d.authority().Config(ownership.Primary).Lone()
 	for p := range primary.partitions {
 		d.catchUp(p)
-		if d.o.Journal == nil {
+		if d.store == nil {
 			continue
 		}
-		d.ledgers.with(p, func() { d.withdrawTentative(p) }) // a merge may drop their reservations
 		now, h := d.o.Clock.Now(), &primary.partitions[p]
 		if provisional := d.scopes[ownership.Provisional]; provisional != nil {
 			provisional.export(now, p, primary)

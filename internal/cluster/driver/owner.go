@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
@@ -25,8 +26,8 @@ type OwnerOptions struct {
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
 	Driver *Driver
-	// Journal stores durable counters. If it is nil, calls with a durable limit fail.
-	Journal Journal
+	// Ledger keeps the durable counters. It is required without a Driver, and otherwise the Driver's is used.
+	Ledger *ledger.Runner
 	// Share decides calls while this node may spend only a fraction of each limit. If it is nil, those
 	// calls fail.
 	Share *fallback.Share
@@ -37,30 +38,23 @@ type OwnerOptions struct {
 // Owner decides the calls whose counters this node has. It knows no router: a
 // call that reaches an Owner is never forwarded.
 type Owner struct {
-	table   *limiter.Table
-	clock   *base.Clock
-	driver  *Driver
-	journal Journal
-	history history // journal, if it has windows from before the clock went back
-	share   *fallback.Share
-	hot     *hotkey.Cache // nil: there are no hot keys
-	ledgers *ledgers      // the driver's, if there is one
-	turns   keyspace.Turns
+	table  *limiter.Table
+	clock  *base.Clock
+	driver *Driver
+	ledger *ledger.Runner
+	share  *fallback.Share
+	hot    *hotkey.Cache // nil: there are no hot keys
+	turns  keyspace.Turns
 }
 
 // NewOwner returns an Owner.
 func NewOwner(o OwnerOptions) *Owner {
 	owner := &Owner{
-		table: o.Table, clock: o.Clock, driver: o.Driver, journal: o.Journal, share: o.Share,
+		table: o.Table, clock: o.Clock, driver: o.Driver, ledger: o.Ledger, share: o.Share,
 		hot: o.Hot,
 	}
-	if h, ok := o.Journal.(history); ok && h.WentBack() {
-		owner.history = h
-	}
-	if d := o.Driver; d == nil {
-		owner.ledgers = new(ledgers)
-	} else {
-		owner.ledgers = &d.ledgers
+	if d := o.Driver; d != nil {
+		owner.ledger = d.o.Ledger
 		d.update(func() { d.owner = owner })
 		if o.Share != nil {
 			o.Share.Follow(d)
@@ -92,16 +86,15 @@ func (o *Owner) SetDeadline(deadline time.Duration) {
 // safely; nothing is charged then.
 //
 // Do does not wait. If kept is not nil, the caller must call it and leave results
-// alone until it returns; they are the answer if it returns nil. A call with a
-// durable limit is charged only then, so kept can also return the errors of Do.
+// alone until it returns; they are the answer if it returns nil. kept can also return
+// the errors of Do, and [base.ErrInDoubt].
 func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
 	// Every call that charges a counter passes authorize, or the fast path below, which is its
 	// answer computed in advance. The paths differ only in what must not change meanwhile:
 	//
 	//   - A plain call holds no lock. The table refuses it if its partition has just been closed.
 	//   - A confirmed call holds the driver's lock, to keep the replicas and the escrow fixed.
-	//   - A durable call holds its ledger's lock. It releases that to wait for the disks, so it
-	//     is authorized again after each wait.
+	//   - A durable call holds the ledger's lock, under which the ledger checks the authority again.
 	//
 	// An estimate charges nothing and may read a stale copy, so it needs no authority. Nor does
 	// a node without a driver, which owns every partition.
@@ -243,7 +236,7 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 	if errors.Is(err, limiter.ErrElsewhere) {
 		return o.handedOffError()
 	}
-	markActing(d, results)
+	markActing(d.Acting, results)
 	return err
 }
 
@@ -256,8 +249,8 @@ func (o *Owner) handedOffError() error {
 	return o.driver.tryAgain()
 }
 
-func markActing(d *ownership.Decision, results []limiter.Result) {
-	for i := 0; d.Acting && i < len(results); i++ {
+func markActing(acting bool, results []limiter.Result) {
+	for i := 0; acting && i < len(results); i++ {
 		results[i].Source = max(results[i].Source, limiter.SourceStandby)
 	}
 }
@@ -311,20 +304,6 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 		}
 	})
 	return kept, err
-}
-
-// confirmRest asks the replicas to confirm what the marks of a decided durable call do not cover:
-// its non-durable limits, if the call is conserved or takes slots, and its ID, which must survive a
-// failover whenever its count does. It returns nil if there is nothing to wait for.
-func (o *Owner) confirmRest(call *limiter.Call, results []limiter.Result) (kept base.Kept) {
-	d, volatile := o.driver, func(c limiter.Charge) bool { return !c.Limit.Durable }
-	needed := call.ID != limiter.CallID{} || needsConfirmation(call) && slices.ContainsFunc(call.Charges, volatile)
-	if d == nil || !needed || !charged(call, results) {
-		return nil
-	}
-	p := ring.Partition(call.Subject.Point())
-	d.update(func() { kept = o.confirmCharge(ownership.Primary, p, ownership.Durable, call, results) })
-	return kept
 }
 
 // needsConfirmation reports whether the replicas should have call before it is answered. That

@@ -23,7 +23,7 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 		case !a.InCluster && d.byID[h.From.ID] == nil:
 			// A new node must not adopt a cluster that it cannot answer. It could neither join
 			// that cluster, nor found another once the members are gone.
-		case h.Number == 0 && h.Inventory == nil:
+		case h.Number == 0:
 			a.Accepted = true
 			d.deliver(h.From, new(inbox), items)
 		case h.To == d.self:
@@ -36,18 +36,14 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 	return encode(nil, a.code)
 }
 
-// receiveForStream takes in a parcel of the sender's stream, or a request for an inventory.
+// receiveForStream takes in a parcel of the sender's stream.
 func (d *Driver) receiveForStream(h *header, items []byte, a *answer) {
 	in := d.inboxes[h.From.ID]
 	if in == nil || in.from.Instance < h.From.Instance {
 		in = &inbox{from: h.From, early: make(map[uint64][]byte)}
 		d.inboxes[h.From.ID] = in
 	}
-	switch {
-	case in.from != h.From:
-	case h.Inventory != nil:
-		a.Inventory = in.inventory.list(d.o.Journal, h.Inventory)
-	default:
+	if in.from == h.From {
 		a.Accepted = in.accept(h, items, func(items []byte) { d.deliver(h.From, in, items) })
 	}
 }
@@ -59,7 +55,7 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 		d.tellPeers()
 		d.probeSoon()
 	}
-	var replies []storing
+	var marks []*requestItem
 	for it, ok := range decodeItems(items) {
 		if piece, is := it.(*pieceItem); is && ok {
 			it, ok = in.join(piece)
@@ -70,25 +66,22 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 		}
 		switch it := it.(type) {
 		case *messageItem:
-			d.storeAndConfirm(from, replies) // the message may read or trim the journal
-			it.From, replies = from, nil
-			d.receiveMessage(in, it)
+			d.storeMarks(from, marks) // the message may read or replace their book
+			marks = nil
+			it.From = from
+			d.events = append(d.events, input{&it.Message, it.Attached})
+			d.run()
+		case *recordsItem:
+			d.receiveRecords(from, it)
 		case *changesItem:
 			d.receiveChanges(from, it)
 		case *requestItem:
-			replies = append(replies, d.receiveRequest(from, it))
+			if answered := d.receiveRequest(from, it); !answered {
+				marks = append(marks, it)
+			}
 		case *confirmItem:
 			d.receiveConfirm(from, it)
 		}
 	}
-	d.storeAndConfirm(from, replies)
-}
-
-func (d *Driver) receiveMessage(in *inbox, it *messageItem) {
-	if c := it.Attached; c != nil && c.Listed != nil && !in.inventory.complete(c) {
-		d.post(ownership.StreamBroken{Peer: it.From.ID}) // the next epoch brings a new snapshot
-	} else {
-		d.events = append(d.events, input{&it.Message, it.Attached})
-	}
-	d.run()
+	d.storeMarks(from, marks)
 }

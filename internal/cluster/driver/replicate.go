@@ -26,13 +26,7 @@ func (d *Driver) closePartition(scope ownership.Scope, p int) {
 	if !t.owned.Has(p) {
 		return
 	}
-	d.ledgers.with(p, func() {
-		if scope == ownership.Primary {
-			d.withdrawTentative(p)
-			*d.ledgers.of(p).advancesOf(p) = nil
-		}
-		d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
-	})
+	d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
 }
 
 // changeBatch collects the changes for one replica.
@@ -108,7 +102,6 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 			if err := t.replicas.Update(now, c.Partition, c.State); err != nil {
 				d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
 			}
-			t.pruneMarks(now, c.Partition)
 		}
 	}
 }
@@ -116,13 +109,6 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 // confirmation collects the replies of a partition's replicas to one request.
 type confirmation struct {
 	request requestItem
-	mark    markChange // for request.Mark
-	// needsCopy is set if the replicas must have the whole partition. Otherwise one that waits
-	// for its snapshot only stores a raised mark.
-	needsCopy bool
-	// tentative is set if the mark is a tentative call record. A replica without a copy does not get
-	// it, because it would miss the withdrawal.
-	tentative bool
 	// missing counts the replies that are still needed.
 	missing int
 	// giveUp is when to stop asking replicas that are behind, or 0 if none has been.
@@ -188,23 +174,18 @@ func (c *confirmation) wait(within time.Duration) error {
 
 // request has a partition's replicas confirm all that is queued. It returns nil if there are
 // none, or the node is not the owner.
-func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class, needsCopy bool) *confirmation {
+func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *confirmation {
 	w, replicas, _ := d.authority().Header(scope, p, class)
 	if len(replicas) == 0 {
 		return nil
 	}
 	c := newConfirmation(w)
-	c.needsCopy = needsCopy
-	d.askAll(replicas, c)
-	return c
-}
-
-func (d *Driver) askAll(replicas []ownership.ID, c *confirmation) {
 	d.requests++
 	c.request.Number, c.missing = d.requests, len(replicas)
 	for _, id := range replicas {
 		d.ask(id, c, &c.request)
 	}
+	return c
 }
 
 func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem) {
@@ -213,71 +194,30 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 		c.answer(false)
 		return
 	}
-	if request.Early = !c.needsCopy && d.awaitsSnapshot(s, request.Partition); !request.Early {
-		d.expedite(s, request.Scope, request.Partition)
-	} else if request.Mark == nil || request.Mark.Lower || c.tentative {
-		c.answer(true) // the snapshot will have it
-		return
-	}
+	d.expedite(s, request.Scope, request.Partition)
 	s.waiting[request.Number] = c
 	d.enqueue(s, request)
 }
 
-// storing is a reply that may have to wait for this node's disk.
-type storing struct {
-	confirmItem
-	change *markChange // what to write first, or nil
-	stored base.Kept   // set by writeMarks
-}
-
-// receiveRequest applies a request in memory, and returns its reply.
-func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) storing {
+// receiveRequest answers a request, unless it has a mark that must be stored first.
+func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) (answered bool) {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
-	r := storing{confirmItem: confirmItem{it.Number, reply}}
-	switch s := d.streams[from.ID]; {
-	case reply == ownership.Behind && it.Early:
-		if r.change = d.acceptEarly(it); r.change != nil {
-			r.Reply = ownership.Confirm
-		}
-	case reply == ownership.Behind && s != nil:
+	if apply && it.Mark != nil && it.Scope == ownership.Primary {
+		d.catchUp(it.Partition)
+		return false
+	}
+	if s := d.streams[from.ID]; s != nil && reply == ownership.Behind {
 		d.expedite(s, it.Scope, it.Partition) // the owner waits for this node until it has the Ack of its Drop
-	case !apply || it.Mark == nil || it.Scope != ownership.Primary:
-	case it.Term >= d.scopes[ownership.Primary].partitions[it.Partition].markTerm: // or it could undo the next owner's
-		r.change = d.acceptMark(it.Partition, it.Mark)
 	}
-	return r
+	d.reply(from, it, reply)
+	return true
 }
 
-// storeAndConfirm writes the marks of replies, and sends each reply once its mark is on disk.
-func (d *Driver) storeAndConfirm(to ownership.Process, replies []storing) {
-	d.writeMarks(replies)
-	waiting := replies[:0]
-	for _, r := range replies {
-		if r.stored != nil {
-			waiting = append(waiting, r)
-		} else if s := d.streamTo(to); s != nil {
-			d.enqueue(s, new(r.confirmItem))
-		}
+func (d *Driver) reply(to ownership.Process, it *requestItem, reply ownership.Reply) {
+	if s := d.streamTo(to); s != nil {
+		d.enqueue(s, &confirmItem{it.Number, reply})
 	}
-	if len(waiting) > 0 {
-		d.running.Go(func() { d.confirmStored(to, waiting) })
-	}
-}
-
-// confirmStored sends replies together, once their writes have ended.
-func (d *Driver) confirmStored(to ownership.Process, replies []storing) {
-	deadline := time.Now().Add(diskTimeout)
-	for i := range replies {
-		if r := &replies[i]; r.stored(time.Until(deadline)) != nil {
-			r.Reply = ownership.Refuse
-		}
-	}
-	d.update(func() {
-		for i, s := 0, d.streamTo(to); s != nil && i < len(replies); i++ {
-			d.enqueue(s, &replies[i].confirmItem)
-		}
-	})
 }
 
 // askAgainAfter is the pause before a replica that was behind is asked again.
@@ -311,10 +251,7 @@ func (d *Driver) askAgain(replica ownership.Process, c *confirmation) {
 	case !owns || w.Term != request.Term || !slices.Contains(replicas, replica.ID):
 		c.answer(true) // a handoff or a Drop waits until the other replicas are in sync
 	default:
-		if request.Mark != nil && (request.Mark.Lower || c.tentative) {
-			request.Mark = nil // it could undo a later one
-		}
-		c.needsCopy = true
+		request.Mark = nil // the snapshot has it, and it could undo a later one
 		d.ask(replica.ID, c, &request)
 	}
 }

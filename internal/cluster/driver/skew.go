@@ -9,8 +9,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
-	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // Windows are named by limiter.Instant.Wall, the window time, so all members need the same.
@@ -191,12 +189,6 @@ func middle(readings []reading, by func(reading) time.Duration) (lower, upper re
 	return readings[(len(readings)-1)/2], readings[len(readings)/2]
 }
 
-// reopener is a Journal that can follow a clock that is set back. See journal.Counters.
-type reopener interface {
-	Reopen()
-	Each(func(limiter.CounterID, limiter.Window) error) error
-}
-
 // stepClock changes the offset of the window time.
 func (d *Driver) stepClock(to, from time.Duration) {
 	now := d.o.Clock.Step(int64(to))
@@ -207,26 +199,6 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	for _, t := range d.allTables() {
 		t.SetBack(now)
 	}
-	journal, ok := d.o.Journal.(reopener)
-	if !ok {
-		return
-	}
-	// The stored quotas were restored by the wrong time: some not at all, others to expire early.
-	journal.Reopen()
-	t := d.scopes[ownership.Primary]
-	for p := range ring.Partitions {
-		d.catchUp(p)
-	}
-	_ = journal.Each(func(id limiter.CounterID, w limiter.Window) error {
-		p := ring.Partition(id.Subject.Point())
-		if t.partitions[p].copy.Role != ownership.None {
-			_ = t.copyTable(p).Restore(now, id, w) // the mark stays on disk even if the table is full
-		}
-		if t.partitions[p].stray != nil {
-			_ = t.spare(&t.strays).Restore(now, id, w)
-		}
-		return nil
-	})
 }
 
 // describeSkew names the nodes whose wall clocks differ from system's, and says if the

@@ -213,8 +213,7 @@ type inbox struct {
 	next  uint64
 	early map[uint64][]byte // parcels that have overtaken an earlier one
 	// pieces is what has come of a large item.
-	pieces    []byte
-	inventory ownInventory
+	pieces []byte
 }
 
 // accept takes in a parcel, and calls deliver with the items of each one whose turn has come.

@@ -17,11 +17,9 @@ type tables struct {
 	tracking         bool
 	partitions       [ring.Partitions]holding
 
-	// in and marks are by partition, and lag while it has a backlog. They are apart from holding
-	// so that they stay in the CPU cache: a replica reads them for every change.
+	// in lags while a partition has a backlog. It is apart from holding so that it stays in the CPU
+	// cache: a replica reads it for every change.
 	in [ring.Partitions]location
-	// marks are a replica's durable reservations that its copy does not show yet.
-	marks map[int]map[limiter.CounterID]limiter.Window
 }
 
 // holding is what a node has of one partition.
@@ -29,13 +27,8 @@ type holding struct {
 	// copy and stray are the machine's latest headers.
 	copy  ownership.Copy
 	stray *ownership.Stray
-	// markTerm is the latest term of an early mark since the copy last changed, or 0.
-	markTerm uint64
-
-	// The other fields describe the tables, which lag while the partition has a backlog.
+	// hasStray describes the tables, which lag while the partition has a backlog.
 	hasStray bool
-	// early is nil unless the stray has early marks.
-	early *earlyMarks
 }
 
 // location says which table has a copy.
@@ -127,18 +120,9 @@ func (t *tables) addStray(now limiter.Instant, p int, state []byte) {
 	t.partitions[p].hasStray = true
 }
 
-// strayState returns the counters of a partition's stray, including its early marks.
+// strayState returns the counters of a partition's stray.
 func (t *tables) strayState(now limiter.Instant, p int) []byte {
-	t.countEarlyMarks(now, p)
 	return t.spare(&t.strays).State(now, p)
-}
-
-// applyMarks adds a replica's reservations to its copy. The owner may have charged them.
-func (t *tables) applyMarks(now limiter.Instant, p int) {
-	for id, w := range t.marks[p] {
-		_ = t.copyTable(p).Restore(now, id, w) // the mark stays on disk even if the table is full
-	}
-	delete(t.marks, p)
 }
 
 // withdraw removes the copy of a partition and returns it.

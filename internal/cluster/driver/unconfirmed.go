@@ -17,11 +17,7 @@ import (
 func (o *Owner) confirmCharge(scope ownership.Scope, p int, class ownership.Class, call *limiter.Call, results []limiter.Result) base.Kept {
 	d := o.driver
 	d.flush(scope)
-	needsCopy := needsConfirmation(call) || class != ownership.Durable || !o.keepsRecordsOf(call)
-	confirmed := d.request(scope, p, class, needsCopy).kept()
-	if !d.authority().IsVoter() && class == ownership.Durable {
-		confirmed = func(time.Duration) error { return errNoQuorum }
-	}
+	confirmed := d.request(scope, p, class).kept()
 	switch {
 	case confirmed == nil, call.Conserve && call.Purpose == limiter.ForReconcile: // which is sent again
 		return confirmed
@@ -68,4 +64,12 @@ func (o *Owner) undo(write ownership.Write, call *limiter.Call, results []limite
 		}
 	})
 	return undone
+}
+
+// bestEffort waits for a confirmation whose failure cannot undo the call.
+func bestEffort(confirmed base.Kept) base.Kept {
+	return func(within time.Duration) error {
+		_ = confirmed(within)
+		return nil
+	}
 }

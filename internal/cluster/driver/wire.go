@@ -4,9 +4,11 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
 )
 
 // A parcel is a header and any number of items. An item is its kind and a record. Readers
@@ -17,12 +19,13 @@ import (
 const (
 	// canJoinPieces means that the peer can reassemble an item from pieceItems.
 	canJoinPieces uint64 = 1 << iota
-	// canListInventory means that the peer answers an inventoryRequest.
-	canListInventory
-	// canStoreEarly means that the peer can store a mark before its partition's snapshot arrives.
-	canStoreEarly
+	// Release 0.3 uses the next two for its marks.
+	_
+	_
+	// canStoreRecords means that the peer has a ledger. Otherwise it needs marks.
+	canStoreRecords
 
-	capabilities = canJoinPieces | canListInventory | canStoreEarly
+	capabilities = canJoinPieces | canStoreRecords
 )
 
 // header begins a parcel.
@@ -33,8 +36,7 @@ type header struct {
 	To             ownership.Process
 	Number, Oldest uint64
 	// Evict is an eviction request from a node that runs no ownership machine, such as a client.
-	Evict     *ownership.Evict
-	Inventory *inventoryRequest
+	Evict *ownership.Evict
 }
 
 func (h *header) code(c *coder) {
@@ -47,12 +49,7 @@ func (h *header) code(c *coder) {
 			c.text(&e.Name)
 			c.flag(&e.Force)
 		})
-		if c.appended() {
-			optional(c, &h.Inventory, func(c *coder, r *inventoryRequest) {
-				number(c, &r.Number)
-				list(c, &r.Partitions, codePartition)
-			})
-		}
+		c.retired()
 	})
 }
 
@@ -65,8 +62,6 @@ type answer struct {
 	// Refusal answers header.Evict: an index of evictionErrors.
 	Refusal int
 	Time    timestamp
-	// Inventory answers header.Inventory: the hashes of each of its first partitions.
-	Inventory [][]byte
 }
 
 func (a *answer) code(c *coder) {
@@ -76,9 +71,7 @@ func (a *answer) code(c *coder) {
 	c.flag(&a.Accepted)
 	upTo(c, &a.Refusal, len(evictionErrors)-1)
 	c.record(a.Time.code)
-	if c.appended() {
-		list(c, &a.Inventory, (*coder).bytes)
-	}
+	c.retired()
 }
 
 type item interface {
@@ -95,6 +88,7 @@ const (
 	kindRequest
 	kindConfirm
 	kindPiece
+	kindRecords
 )
 
 func appendItem(b []byte, it item) []byte {
@@ -116,6 +110,8 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 				it = new(requestItem)
 			case kindConfirm:
 				it = new(confirmItem)
+			case kindRecords:
+				it = new(recordsItem)
 			case kindPiece:
 				it = new(pieceItem)
 			}
@@ -144,15 +140,18 @@ func (m *messageItem) code(c *coder) {
 	optional(c, &m.Attached, func(c *coder, p *payload) {
 		codePartition(c, &p.Partition)
 		codeCounters(c, &p.State)
-		list(c, &p.Durable, codeMark)
-		if c.appended() {
-			optional(c, &p.Listed, func(c *coder, l *listedMarks) {
-				number(c, &l.Number)
-				c.bytes(&l.Bits)
-			})
-		}
+		list(c, &p.Marks, codeMark)
+		c.retired()
 		if c.appended() {
 			codeValues(c, &p.State)
+		}
+		if c.appended() {
+			c.bytes(&p.Book)
+		}
+		if c.reading && len(p.Book) > 0 {
+			var ok bool
+			p.book, ok = ledger.ReadBook(p.Book)
+			c.require(ok)
 		}
 	})
 	partition, carries := carriesCounters(m.Body)
@@ -194,22 +193,28 @@ type payload struct {
 	Partition int
 	// State is from a limiter.Table.
 	State []byte
-	// Durable lists the counters that belong on disk.
-	Durable []mark
-	// Listed names those that are in neither, because the receiver has them.
-	Listed *listedMarks
-
-	// omitted are those counters, once the receiver has added them to Durable. State still lacks them.
-	omitted []limiter.WindowCount
+	// Book has the durable entries, and book the same decoded, at the receiver.
+	Book []byte
+	book *ledger.Book
+	// Marks has them for release 0.3.
+	Marks []limiter.WindowCount
 }
 
-// mark is the least that a durable counter has on disk.
-type mark struct {
-	ID limiter.CounterID
-	limiter.Window
+// recordsItem is a message of the ledger.
+type recordsItem ledger.Message
+
+func (*recordsItem) kind() itemKind { return kindRecords }
+
+func (r *recordsItem) code(c *coder) {
+	codeVersion(c, &r.Version)
+	if m := (*ledger.Message)(r); c.reading {
+		m.Read(&c.in, ring.Partitions)
+	} else {
+		c.out = m.Append(c.out)
+	}
 }
 
-func codeMark(c *coder, m *mark) {
+func codeMark(c *coder, m *limiter.WindowCount) {
 	number(c, &m.ID.Subject.Hi)
 	number(c, &m.ID.Subject.Lo)
 	number(c, &m.ID.Tag)
@@ -267,16 +272,13 @@ type requestItem struct {
 	Number uint64
 	ownership.Write
 	Mark *markChange
-	// Early says that the partition's snapshot has yet to be sent, and that Mark suffices.
-	Early bool
-
 	// joined is set if Mark is in a group with that of the previous request. It is not sent.
 	joined bool
 }
 
 // markChange raises a mark, or with Lower sets it.
 type markChange struct {
-	mark
+	limiter.WindowCount
 	Lower bool
 }
 
@@ -290,12 +292,10 @@ func (r *requestItem) code(c *coder) {
 	number(c, &r.Term)
 	upTo(c, &r.Class, ownership.Escrowed)
 	optional(c, &r.Mark, func(c *coder, m *markChange) {
-		codeMark(c, &m.mark)
+		codeMark(c, &m.WindowCount)
 		c.flag(&m.Lower)
 	})
-	if c.appended() {
-		c.flag(&r.Early)
-	}
+	c.retired()
 }
 
 // confirmItem answers a requestItem.

@@ -55,13 +55,6 @@ type Congested []ID
 // MaxTransfers lowers the number of partitions that are transferred at a time, when they are large.
 type MaxTransfers int
 
-// Strayed says that the driver has durable counts of a partition of which the node has no copy yet.
-// They become a stray, until a snapshot of their term replaces them.
-type Strayed struct {
-	Partition int
-	Term      uint64
-}
-
 // Deadline replaces Timing.Deadline.
 type Deadline time.Duration
 
@@ -92,7 +85,6 @@ func (Reconciled) event()   {}
 func (StreamBroken) event() {}
 func (Congested) event()    {}
 func (MaxTransfers) event() {}
-func (Strayed) event()      {}
 func (Deadline) event()     {}
 func (Leave) event()        {}
 func (Resign) event()       {}
@@ -166,6 +158,4 @@ const (
 	OpDiscard
 	// OpImport merges the other scope's copy and stray into the stray.
 	OpImport
-	// OpStray starts an empty stray.
-	OpStray
 )

@@ -108,8 +108,6 @@ func (m *Machine) handle(e Event) {
 		}
 	case MaxTransfers:
 		m.maxTransfers = int(e)
-	case Strayed:
-		m.primary.startStray(e)
 	case Bootstrap:
 		m.bootstrap(e)
 	case Placed:

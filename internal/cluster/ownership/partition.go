@@ -100,8 +100,6 @@ type partition struct {
 	Copy
 	gapSince Time // when this node learned of the gap
 	stray    *Stray
-	// earlyTerm is the term of a stray that has only counts from before a snapshot, or 0.
-	earlyTerm uint64
 	// coverage is that of the copy, and strayCoverage that of the stray. Neither is saved.
 	coverage, strayCoverage Coverage
 	// deposed is set on the copy of an owner that was removed. Its last available
@@ -146,20 +144,13 @@ func (p *partition) addStray(i int, term uint64, foreign bool) {
 	if s := p.stray; s != nil {
 		term, foreign = max(term, s.Term), foreign || s.Foreign
 	}
-	p.stray, p.earlyTerm = &Stray{i, term, foreign}, 0
-}
-
-func (g *group) startStray(e Strayed) {
-	if i := e.Partition; g.valid(i) && g.partitions[i].stray == nil {
-		g.partitions[i].addStray(i, 0, false) // any other stray has more
-		g.partitions[i].earlyTerm = e.Term
-		g.apply(OpStray, i)
-	}
+	p.stray = &Stray{i, term, foreign}
 }
 
 func (g *group) discardStray(i int) {
 	p := &g.partitions[i]
-	p.stray, p.strayCoverage, p.earlyTerm = nil, Coverage{}, 0
+	p.stray = nil
+	p.strayCoverage = Coverage{}
 	g.apply(OpDiscard, i)
 }
 

@@ -215,9 +215,6 @@ func (g *group) receiveOrdered(from ID, body Body) {
 		at(b.Partition, func(p *partition) {
 			p.owner, p.GapEpoch, p.coverage = from, b.GapEpoch, b.Coverage
 			g.setCopy(OpInstall, b.Partition, Replica, b.Term, b.Gap)
-			if p.stray != nil && p.earlyTerm == b.Term {
-				g.discardStray(b.Partition)
-			}
 			g.stream(from, Ack{b.Partition})
 		})
 	case Transfer:

@@ -86,7 +86,6 @@ func (h *Host) apply(op ownership.Op, attached *counters) {
 		fallthrough
 	case ownership.OpDrop:
 		e.copy, e.copyHeader = counters{}, nil
-	case ownership.OpStray: // the simulated replicas get their snapshots at once
 	case ownership.OpDiscard:
 		e.stray, e.strayHeader = counters{}, nil
 	case ownership.OpImport:

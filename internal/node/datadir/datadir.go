@@ -7,15 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/ring"
 )
 
 // Dir is what outlives the node. The zero value keeps nothing.
@@ -25,7 +22,9 @@ type Dir struct {
 	clock     *base.Clock
 	journal   *journal.Journal
 	overrides *journal.Records
-	counters  *journal.Counters
+	entries   *journal.Entries
+	ledger    *ledger.Runner // nil before StartLedger
+	stored    int            // durable counters at the start
 	places    *journal.Records
 	quotasEnd int64           // when the last restored window ends, in Unix ns
 	tags      map[uint64]bool // of the restored counters, where they are known
@@ -57,15 +56,15 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	now := func() int64 { return clock.Now().Wall }
-	counters, err := j.CountersBy(log, now, func(s limiter.Subject) int { return ring.Partition(s.Point()) })
+	entries := j.Entries()
+	stored, err := countCounters(entries, clock.Now().Wall)
 	if err != nil {
 		_ = j.Close() // the error that matters is err
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
 	return &Dir{
 		path: path, log: log, clock: clock,
-		journal: j, overrides: j.Bucket(journal.Overrides), counters: counters, places: j.Bucket(journal.Placement),
+		journal: j, overrides: j.Bucket(journal.Overrides), entries: entries, stored: stored, places: j.Bucket(journal.Placement),
 	}, nil
 }
 
@@ -76,7 +75,9 @@ func (d *Dir) Close(ctx context.Context) error {
 	if d.journal == nil {
 		return nil
 	}
-	d.counters.Close()
+	if d.ledger != nil {
+		d.ledger.Close()
+	}
 	finish := func() error { return errors.Join(notSaved(d.saveSnapshot(ctx)), d.journal.Close()) }
 	if ctx.Err() != nil || d.table == nil || d.table.Len() == 0 {
 		return finish() // which writes no snapshot
@@ -126,38 +127,49 @@ func (d *Dir) Share() *journal.Records {
 	return d.journal.Bucket(journal.Share)
 }
 
-// Counters returns the durable counters, nil if nothing is kept.
-func (d *Dir) Counters() *journal.Counters { return d.counters }
+// Entries returns the store of the ledger, nil if nothing is kept.
+func (d *Dir) Entries() *journal.Entries { return d.entries }
 
-// Journal is what the owner keeps durable counters in, nil if there is nothing.
-func (d *Dir) Journal() driver.Journal {
-	if d.counters == nil {
-		return nil
-	}
-	return d.counters
+// Stored returns the number of durable counters that the directory had when it was opened.
+func (d *Dir) Stored() int { return d.stored }
+
+func countCounters(entries *journal.Entries, now int64) (int, error) {
+	live := make(map[ledger.Key]struct{})
+	_, err := entries.Load(func(e ledger.Entry) {
+		if e.Key.Algorithm.Windowed() && e.End > now {
+			live[e.Key] = struct{}{}
+		} else {
+			delete(live, e.Key)
+		}
+	})
+	return len(live), err
 }
 
-// Restore gives the durable counters of the last run to the table, which nobody uses
-// yet, and returns their partitions.
-func (d *Dir) Restore(table *limiter.Table) (partitions []int, err error) {
-	if d.counters == nil {
-		return nil, nil
+// StartLedger returns the node's ledger, with the entries of the last run.
+func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (_ *ledger.Runner, err error) {
+	if d.journal == nil {
+		return ledger.Start(o, nil, clock)
 	}
-	now := d.clock.Now()
-	found := make(map[int]struct{})
-	d.tags = make(map[uint64]bool)
-	err = d.counters.Each(func(id limiter.CounterID, w limiter.Window) error {
-		found[ring.Partition(id.Subject.Point())] = struct{}{}
-		d.quotasEnd = max(d.quotasEnd, w.End)
-		if id.Tag != 0 && id.Algorithm.Windowed() && w.Used > 0 && w.End > now.Wall {
-			d.tags[id.Tag] = true
-		}
-		return table.Restore(now, id, w)
-	})
+	if maxKeys := o.Table.Options().MaxKeys; maxKeys > 0 && d.stored > maxKeys {
+		return nil, fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", d.path, d.stored, limiter.ErrFull)
+	}
+	d.ledger, err = ledger.Start(o, d.entries, clock)
 	if err != nil {
-		return nil, fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", d.path, d.counters.Len(), err)
+		return nil, fmt.Errorf("data directory %s: %w", d.path, err)
 	}
-	return slices.Collect(maps.Keys(found)), nil
+	d.tags = make(map[uint64]bool)
+	d.ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		for _, p := range d.ledger.Restored() {
+			for key, value := range m.Entries(p) {
+				if key.Algorithm.Windowed() && value.Units > 0 && value.End > now.Wall {
+					d.quotasEnd = max(d.quotasEnd, value.End)
+					d.tags[key.Tag] = true
+				}
+			}
+		}
+	})
+	delete(d.tags, 0) // of counters that a backup had without a tag
+	return d.ledger, nil
 }
 
 // LastPlacement returns the placement of the last run with the same cluster hash. A

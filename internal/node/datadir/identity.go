@@ -74,7 +74,7 @@ func (d *Dir) GuardIdentity(key Key) error {
 
 // hasFingerprints reports whether the directory may hold counters or overrides.
 func (d *Dir) hasFingerprints() bool {
-	if _, err := os.Lstat(filepath.Join(d.path, snapshotName)); err == nil || d.counters.Len() > 0 {
+	if _, err := os.Lstat(filepath.Join(d.path, snapshotName)); err == nil || d.stored > 0 {
 		return true
 	}
 	overrides, err := d.overrides.All()

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -35,7 +36,7 @@ var (
 // maxKeys allows, and returns their partitions. It opens no partition. From then on,
 // [Dir.Close] saves table. identity is the node's cluster.Identity.Check.
 //
-// Call it after [Dir.Restore] and before any other use of table. It removes the
+// Call it after [Dir.StartLedger] and before any other use of table. It removes the
 // snapshot, so that no start after a crash can undo a reset or a refund. A snapshot
 // that cannot be used is logged and skipped.
 func (d *Dir) LoadSnapshot(table *limiter.Table, maxKeys int, identity uint64) (partitions []int) {
@@ -189,11 +190,17 @@ func deposit(table *limiter.Table, at limiter.Instant, partition int, state []by
 
 // durableIn returns the untagged IDs of the counters of a partition that the journal keeps.
 func (d *Dir) durableIn(partition int) map[limiter.CounterID]bool {
-	ids := d.counters.In(partition)
-	set := make(map[limiter.CounterID]bool, len(ids))
-	for _, id := range ids {
-		set[id.Untagged()] = true
+	set := make(map[limiter.CounterID]bool)
+	if d.ledger == nil {
+		return set
 	}
+	d.ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		for key, value := range m.Entries(partition) {
+			if key.Algorithm.Windowed() && value.End > now.Wall {
+				set[key.Untagged()] = true
+			}
+		}
+	})
 	return set
 }
 

@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// journalStore adapts a [Journal] to the ledger's store. A Journal holds counts without their
+// versions, so after a restart they are merged by the higher count.
+type journalStore struct {
+	journal Journal
+	// table has the counts that the program has restored.
+	table *limiter.Table
+}
+
+// fullJournal is a Journal that also keeps IDs, receipts and the member record, as journal.Counters does.
+type fullJournal interface {
+	Counted(id limiter.CounterID) limiter.Window
+	BeginGroup()
+	EndGroup()
+	LoadState(key string) ([]byte, error)
+	SaveState(key string, state []byte) error
+}
+
+// journalTimeout bounds the wait for a Journal's write.
+const journalTimeout = 10 * time.Second
+
+// startLedger returns a ledger that stores its counts in j, which may be nil.
+func startLedger(o ledger.Options, j Journal, clock *Clock) *ledger.Runner {
+	var store ledger.Store
+	if j != nil {
+		store = journalStore{j, o.Table}
+	}
+	o.StoresOnlyMarks = true
+	r, _ := ledger.Start(o, store, clock.impl()) // journalStore.Load does not fail
+	return r
+}
+
+func (s journalStore) Load(visit func(ledger.Entry)) (damaged bool, err error) {
+	read := s.table.Window
+	if full, ok := s.journal.(fullJournal); ok {
+		read = full.Counted
+	}
+	for p := range ring.Partitions {
+		for _, id := range s.journal.In(p) {
+			if w := read(id); w.Used > 0 && ledger.IsMark(id) {
+				visit(ledger.Entry{Key: id, Value: ledger.Value{End: w.End, Units: w.Used}})
+			}
+		}
+	}
+	return false, nil
+}
+
+func (s journalStore) Write(entries map[ledger.Key]ledger.Value) error {
+	for _, kept := range s.startWrites(entries) {
+		if kept == nil {
+			continue
+		}
+		if err := kept(journalTimeout); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes []Kept) {
+	full, isFull := s.journal.(fullJournal)
+	if isFull {
+		full.BeginGroup()
+		defer full.EndGroup()
+	}
+	for id, value := range entries {
+		if known := id.Algorithm.Windowed() || isFull && id.IsCallRecord(); !known {
+			continue
+		}
+		// Keep only raises a count, and Lower only changes one that is stored.
+		w := limiter.Window{Used: value.Units, End: value.End}
+		if w.Used > 0 {
+			writes = append(writes, s.journal.Keep(id, w, 0))
+		}
+		writes = append(writes, s.journal.Lower(id, func() limiter.Window { return w }, 0))
+		if w.Used == 0 {
+			s.journal.Forget([]limiter.CounterID{id})
+		}
+	}
+	return writes
+}
+
+func (journalStore) TimedOut() {}
+
+// LoadState finds nothing in a plain Journal, so each process is a new member that brings its counts.
+func (s journalStore) LoadState(key string) ([]byte, error) {
+	if full, ok := s.journal.(fullJournal); ok {
+		return full.LoadState(key)
+	}
+	return nil, nil
+}
+
+func (s journalStore) SaveState(key string, state []byte) error {
+	if full, ok := s.journal.(fullJournal); ok {
+		return full.SaveState(key, state)
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package driver
+
+import (
+	"runtime"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// This file carries the ledger's records and books between nodes.
+
+// recordSender sends the ledger's messages whenever it has any, until Close.
+func (d *Driver) recordSender() {
+	for {
+		select {
+		case <-d.ctx.Done():
+			return
+		case <-d.o.Ledger.Messages():
+			runtime.Gosched()   // so that the calls that are ready to run share this update
+			d.update(func() {}) // every update begins with sendRecords
+		}
+	}
+}
+
+// sendRecords puts the ledger's messages on the streams.
+func (d *Driver) sendRecords() {
+	for _, m := range d.o.Ledger.TakeMessages() {
+		s := d.streamTo(m.To)
+		if s == nil || s.broken[ownership.Primary] == m.Version {
+			continue
+		}
+		for i := range m.Records {
+			d.expedite(s, ownership.Primary, m.Records[i].Partition)
+		}
+		if d.speaksMarks(m.To) {
+			d.sendMarks(s, m)
+		} else {
+			d.enqueue(s, (*recordsItem)(m))
+		}
+	}
+}
+
+// sendLastRecords follows the closing of partitions for a handoff, and sends the records of the calls
+// that the table has decided until then.
+func (d *Driver) sendLastRecords() {
+	d.o.Ledger.Step(func(*ledger.Machine, limiter.Instant) {}) // waits for a call in progress
+	d.sendRecords()
+}
+
+func (d *Driver) receiveRecords(from ownership.Process, it *recordsItem) {
+	r := d.authority()
+	for i := range it.Records {
+		p := it.Records[i].Partition
+		d.catchUp(p)
+		if s := d.streams[from.ID]; s != nil && r.Role(ownership.Primary, p) == ownership.None {
+			d.expedite(s, ownership.Primary, p) // the owner waits for this node until it has the Ack of its Drop
+		}
+	}
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.Receive(now, from, (*ledger.Message)(it)) })
+}
+
+// attachBook adds the ledger's part to the counters of a snapshot, a stray or a handoff.
+func (d *Driver) attachBook(message *ownership.Message, counters *payload) {
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		var book *ledger.Book
+		if _, isStray := message.Body.(ownership.Merge); isStray {
+			book = m.Stray(now, counters.Partition)
+		} else {
+			header := d.scopes[ownership.Primary].partitions[counters.Partition].copy
+			header.Partition = counters.Partition
+			book = m.Snapshot(header)
+		}
+		counters.Book = book.Append(nil)
+		if !d.speaksRecords(message.To) {
+			counters.attachMarks(now, book)
+		}
+	})
+}
+
+// applyToLedger is the ledger's part of an operation in the primary scope. counters may be nil.
+func (d *Driver) applyToLedger(op ownership.Op, counters *payload, handedOverByMarks bool) {
+	hasStray := d.scopes[ownership.Primary].partitions[op.Partition].hasStray
+	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		var book *ledger.Book
+		switch {
+		case counters == nil && handedOverByMarks:
+			m.DropReserves(op.Partition)
+		case counters == nil:
+		case counters.book != nil:
+			book = counters.book
+		default:
+			book = m.BookOfMarks(counters.Marks)
+		}
+		m.Apply(now, op, book, hasStray)
+	})
+}
+
+// releaseBooks lets the ledger delete what it has of a partition, unless a header may still promise it.
+func (d *Driver) releaseBooks(p int) {
+	h := &d.scopes[ownership.Primary].partitions[p]
+	if h.stray == nil && !h.hasStray && d.dropping[p] == 0 {
+		d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { m.Release(p, h.copy.Role != ownership.None) })
+	}
+}
+
+// hasEntries reports whether the ledger has anything of a partition.
+func (d *Driver) hasEntries(p int) (has bool) {
+	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { has = m.Has(p) })
+	return has
+}
+
+// ledgerSize returns the number of the ledger's counters, and that of its counters and calls.
+func (d *Driver) ledgerSize() (counters, all int) {
+	d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { counters, all = m.Counters(), m.Len() })
+	return counters, all
+}

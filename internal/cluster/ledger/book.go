@@ -1,0 +1,128 @@
+package ledger
+
+import (
+	"maps"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Book is the durable state of one partition. The zero value is an empty book.
+type Book struct {
+	version version
+	entries map[Key]Value
+}
+
+func (b *Book) put(key Key, value Value) {
+	if !value.Exists() {
+		delete(b.entries, key)
+		return
+	}
+	if b.entries == nil {
+		b.entries = make(map[Key]Value)
+	}
+	b.entries[key] = value
+}
+
+// combine returns a book with the records of a and b, on the branch of a. It may share their entries.
+func combine(a, b *Book, now int64) *Book {
+	result := *a
+	switch {
+	case a.version.includes(&b.version):
+	case b.version.includes(&a.version):
+		result.entries = b.entries
+		result.version.damaged = b.version.damaged
+	default:
+		// Each has records that the other lacks, and nothing says which counts they have in common.
+		result.entries = maps.Clone(a.entries)
+		result.version.damaged = a.version.damaged || b.version.damaged
+		for key, value := range b.entries {
+			if outranks(key.Algorithm, value, a.entries[key], now) {
+				result.put(key, value)
+			}
+		}
+	}
+	result.version.join(&b.version)
+	return &result
+}
+
+// outranks reports whether a merge prefers a to b, which may be absent.
+func outranks(kind limiter.Algorithm, a, b Value, now int64) bool {
+	ended := min(a.End, b.End) <= now
+	if ended || kind == kindCallID || a.Units == b.Units {
+		return a.End > b.End
+	}
+	return a.Units > b.Units
+}
+
+// storedBook is a book on this node. Only the methods in this file change its entries, and they
+// pass each change on to the disk.
+type storedBook struct {
+	Book
+	partition int
+	// kindBits is asideBit or 0.
+	kindBits limiter.Algorithm
+	// calls counts the entries of which isCall is true.
+	calls int
+	// sweepAt is when to look for expired entries next, or 0 if none expires.
+	sweepAt int64
+	// savedHead and savedAncestors are the version that was last passed to the disk.
+	savedHead      Value
+	savedAncestors []Position
+	// listed is set while the book is in the next batch.
+	listed bool
+}
+
+// set changes an entry of b.
+func (m *Machine) set(b *storedBook, key Key, value Value) {
+	if m.setInMemory(b, key, value) {
+		key.Algorithm |= b.kindBits
+		m.disk.next.put(key, value)
+	}
+}
+
+// setInMemory is set without the write. It reports whether the entry has changed.
+func (m *Machine) setInMemory(b *storedBook, key Key, value Value) bool {
+	old := b.entries[key]
+	if old == value {
+		return false
+	}
+	before := len(b.entries)
+	b.put(key, value)
+	added := len(b.entries) - before
+	if key.Algorithm.Windowed() {
+		m.counters += added
+	} else if isCall(key.Algorithm) {
+		b.calls += added
+		m.calls += added
+	}
+	if value.Exists() {
+		m.sweepBy(b, value.End)
+	}
+	return true
+}
+
+// replace makes b equal to source. It writes only what differs, and returns the counters among that.
+func (m *Machine) replace(b *storedBook, source *Book) (changed []Key) {
+	change := func(key Key, value Value) {
+		m.set(b, key, value)
+		if key.Algorithm.Windowed() {
+			changed = append(changed, key)
+		}
+	}
+	for key := range b.entries {
+		if !source.entries[key].Exists() {
+			change(key, Value{})
+		}
+	}
+	for key, value := range source.entries {
+		if b.entries[key] != value {
+			change(key, value)
+		}
+	}
+	if len(b.entries) == 0 {
+		b.entries = nil // a map does not shrink
+	}
+	b.version = source.version
+	m.saveVersion(b)
+	return changed
+}

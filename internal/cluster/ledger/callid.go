@@ -1,0 +1,83 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// repeatWindow is how far apart two checks with one ID may be made, for the later to be a repeat.
+// It does not matter when they reach the owner.
+const repeatWindow = int64(10 * time.Minute)
+
+// callID is the entry of a caller's ID. Its End and Units are those of [limiter.Call.IDRecord], which
+// release 0.3 stores too.
+type callID struct{ Entry }
+
+// The parts of the lowest byte of a callID's End.
+const (
+	idRepeated = 0x01
+	idReceipt  = 0x02
+	idLease    = 0x04
+	idCosts    = 0xf0
+)
+
+// idFromShare is the Extra of an ID that a share has reconciled. The owner saw only its durable limits.
+const idFromShare = "\x01"
+
+func callIDOf(call *limiter.Call, checkedAt int64) callID {
+	r := call.IDRecord(limiter.At(checkedAt))
+	return callID{Entry{r.ID, Value{End: r.End, Units: r.Used}}}
+}
+
+// findCallID returns the entry of the check that the call repeats, or the zero value.
+func (d *draft) findCallID() callID {
+	if d.call.ID == (limiter.CallID{}) {
+		return callID{}
+	}
+	own := callIDOf(d.call, d.stamp.CheckedAt)
+	known := d.get(own.Key)
+	apart := time.Duration(own.End&^0xff - known.End&^0xff).Abs()
+	if !known.Exists() || int64(apart) >= repeatWindow {
+		return callID{}
+	}
+	return callID{Entry{own.Key, known}}
+}
+
+// setCallID records the ID of a charged check, if it has one.
+func (d *draft) setCallID() {
+	if d.call.ID == (limiter.CallID{}) {
+		return
+	}
+	own := callIDOf(d.call, d.stamp.CheckedAt)
+	if d.call.Purpose == limiter.ForReconcile {
+		own.Extra = idFromShare
+	}
+	if own.End > d.get(own.Key).End { // or a later check has reused the ID
+		d.set(own.Key, own.Value)
+	}
+}
+
+// matches reports whether call has the costs of the first attempt, and asks for no lease or receipt that it lacked.
+func (id callID) matches(call *limiter.Call) bool {
+	seen := *call
+	if id.Extra == idFromShare {
+		seen.Op = limiter.Take
+		seen.Charges = slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return !IsDurable(c) })
+	}
+	asked := callIDOf(&seen, 0)
+	sameCosts := asked.Units>>32 == id.Units>>32 && asked.End&idCosts == id.End&idCosts
+	return sameCosts && asked.End&^id.End&(idReceipt|idLease) == 0
+}
+
+// receipt returns the low bits of the first attempt's ReceiptID.Lo.
+func (id callID) receipt() uint32 { return uint32(id.Units) }
+
+func (id callID) repeated() bool { return id.End&idRepeated != 0 }
+
+func (id callID) repeatedValue() Value {
+	value := id.Value
+	value.End |= idRepeated
+	return value
+}

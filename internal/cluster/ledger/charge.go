@@ -1,0 +1,65 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// charge is what a check has added to one counter. Receipts and tickets list their charges, so that a
+// later correction finds the right period.
+type charge struct {
+	tag   uint64
+	units int64
+	// end is that of the period. It is 0 if the period was over when the check arrived.
+	end int64
+	// resetAt is when the counter had last been reset, or 0.
+	resetAt int64
+}
+
+// appendCharges appends the charges of the check that the table has just decided.
+func (d *draft) appendCharges(charges []charge) []charge {
+	for i, c := range d.durableCharges {
+		end := d.limits[i].End
+		if d.call.Purpose == limiter.ForReconcile && !d.inPeriodOfCheck(c) {
+			end = 0
+		} else if end == 0 { // the check cost nothing
+			end = periodEnd(c.Limit, d.now.Wall)
+		}
+		charges = append(charges, charge{tag: c.Tag, units: d.limits[i].Units, end: end, resetAt: d.resetAt(c)})
+	}
+	return charges
+}
+
+func findCharge(charges []charge, tag uint64) (c charge, found bool) {
+	i := slices.IndexFunc(charges, func(c charge) bool { return c.tag == tag })
+	if i < 0 {
+		return c, false
+	}
+	return charges[i], true
+}
+
+// stillCounts reports whether an earlier charge is part of the current count of the call's limit i.
+func (d *draft) stillCounts(i int, earlier charge) bool {
+	c := &d.call.Charges[i]
+
+	// An earlier owner whose clock was ahead may have opened the next period already.
+	nextPeriod := d.limits[i].End > earlier.end && c.Limit.Align != limiter.AlignFirst
+	return earlier.end > d.now.Wall && !nextPeriod && d.resetAt(c) <= earlier.resetAt
+}
+
+func encodeCharges(b []byte, charges []charge) string {
+	b = appendFields(b, uint64(len(charges)))
+	for _, c := range charges {
+		b = appendFields(b, c.tag, uint64(c.units), uint64(c.end), uint64(c.resetAt))
+	}
+	return string(b)
+}
+
+func (f *fields) charges() []charge {
+	charges := make([]charge, min(f.next(), limiter.MaxCharges))
+	for i := range charges {
+		charges[i] = charge{tag: f.next(), units: int64(f.next()), end: int64(f.next()), resetAt: int64(f.next())}
+	}
+	return charges
+}

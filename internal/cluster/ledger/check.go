@@ -1,0 +1,138 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var errOutdated = fmt.Errorf("%w: its sender has given up on the call", base.ErrNotKept)
+
+// check decides a call that asks for units, or for whether there are some. It charges only the first attempt.
+func (d *draft) check() error {
+	state := d.ticketState()
+	reconciled := d.call.Purpose == limiter.ForReconcile
+	switch {
+	case state == ticketOutdated && !reconciled:
+		return errOutdated
+	case state != ticketNew:
+		return d.retry()
+	}
+	if earlier, found := d.findEarlier(); found {
+		return d.repeat(earlier)
+	}
+	return d.firstAttempt()
+}
+
+func (d *draft) firstAttempt() error {
+	attempt := durable.First
+	if d.ticket() == (durable.Ticket{}) && d.call.ID == (limiter.CallID{}) {
+		attempt = durable.Anonymous
+	}
+	call := d.tableCall()
+	if call.Purpose == limiter.ForReconcile {
+		call.Charges = d.chargesThatStillCount()
+	}
+	if err := d.run(call, attempt); err != nil {
+		return err
+	}
+
+	// A late Occupy can be charged although it gets no slot.
+	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
+	d.charged = isCharge(call.Op) && (tookUnits || d.admitted() && !d.results[0].Repeated)
+	if d.charged {
+		var buf [4]charge
+		charges := d.appendCharges(buf[:0])
+		d.setTicket(ticketApplied, charges)
+		d.setCallID()
+		d.openReceipt(charges)
+	}
+	return nil
+}
+
+// chargesThatStillCount returns the charges of a reconciled call, without the costs of periods that
+// have ended or were reset since its check.
+func (d *draft) chargesThatStillCount() []limiter.Charge {
+	charges := slices.Clone(d.call.Charges)
+	for i, c := range d.durableCharges {
+		if !d.inPeriodOfCheck(c) {
+			charges[i].Cost = 0
+		}
+	}
+	return charges
+}
+
+// retry answers a node that sends a charged call again. For its caller, this is the first answer.
+func (d *draft) retry() error {
+	err := d.run(d.tableCall(), durable.Repeat)
+	for i := range d.results {
+		d.results[i].Repeated = false
+	}
+	return err
+}
+
+// earlierCall is what the book knows of a charged check that the call repeats. Either entry may be absent.
+type earlierCall struct {
+	id      callID
+	receipt receipt
+}
+
+func (d *draft) findEarlier() (earlier earlierCall, found bool) {
+	if d.call.ID == (limiter.CallID{}) && d.call.Purpose != limiter.ForReconcile {
+		return earlier, false
+	}
+	earlier = earlierCall{d.findCallID(), d.findReceipt()}
+	return earlier, earlier.id.Exists() || earlier.receipt.exists()
+}
+
+// repeat answers a caller that sends a charged check again.
+func (d *draft) repeat(earlier earlierCall) error {
+	alreadyAdmitted := d.call.Op == limiter.Confirm || d.call.Op == limiter.Occupy
+	if earlier.id.Exists() && !alreadyAdmitted && !earlier.id.matches(d.call) {
+		return d.refuseReusedID()
+	}
+	if err := d.run(d.tableCall(), durable.Repeat); err != nil || !d.admitted() {
+		return err
+	}
+	if d.call.Receipt != (limiter.ReceiptID{}) {
+		first := earlier.id.receipt()
+		if earlier.receipt.exists() {
+			first = uint32(earlier.receipt.lo)
+		}
+		for i := range d.results {
+			d.results[i].ReceiptOffset = int32(first - uint32(d.call.Receipt.Lo))
+		}
+	}
+	if !isCharge(d.call.Op) {
+		return nil
+	}
+
+	// This caller is told that the charge counts, so the first attempt's node must not void it.
+	if earlier.id.Exists() {
+		d.set(earlier.id.Key, earlier.id.repeatedValue())
+	}
+	if earlier.receipt.exists() {
+		earlier.receipt.flags |= receiptRepeated
+		d.setReceipt(earlier.receipt)
+	}
+	if d.call.Purpose == limiter.ForReconcile {
+		d.setTicket(ticketApplied, nil) // it outlasts the ID
+	}
+	return nil
+}
+
+// refuseReusedID answers a call whose ID belongs to a different one; see [limiter.CallID].
+func (d *draft) refuseReusedID() error {
+	if d.call.Op == limiter.Peek {
+		return d.peek()
+	}
+	err := d.acknowledge()
+	for i := range d.results {
+		d.results[i].Allowed = false
+		d.results[i].RetryAfter = limiter.Never
+	}
+	return err
+}

@@ -1,0 +1,167 @@
+package ledger
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// ErrDiskSuspect means that a call was not decided, because the latest write has failed or is late.
+// The caller waits for [Machine.Sync] and tries again. So a broken disk puts few calls in doubt.
+var ErrDiskSuspect = errors.New("the disk must finish a write first")
+
+// Decide applies a call that has a durable limit, and fills results. If it returns a Pending, they are
+// the answer only once that has finished without an error. After an error of Decide itself, nothing
+// has changed; limiter.ErrElsewhere means that this node may not decide the call.
+//
+// A Settle changes only the durable limits. The caller settles the others afterwards.
+func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limiter.Result) (*Pending, error) {
+	d, err := m.begin(now, m.partitionOf(call.Subject))
+	if err != nil {
+		return nil, err
+	}
+	d.setCall(call, results)
+	if m.disk.suspect && d.needsDisk() {
+		return nil, ErrDiskSuspect
+	}
+	switch call.Op {
+	case limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy, limiter.Hold, limiter.Peek:
+		err = d.check()
+	case limiter.Settle:
+		err = d.settle()
+	case limiter.Refund:
+		err = d.refund()
+	case limiter.Reset:
+		err = d.reset()
+	default:
+		err = d.run(d.tableCall(), durable.Anonymous)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return d.conclude(), nil
+}
+
+// conclude publishes the record of a decided call, and returns what its answer must wait for, or nil.
+func (d *draft) conclude() *Pending {
+	op := d.call.Op
+	changed := len(d.changed) > 0
+	denied := (isCharge(op) || op == limiter.Hold) && !d.admitted()
+
+	// A repeat changes nothing, but must wait too: the first attempt may not be stored yet.
+	waits := writes(op)
+	if denied {
+		waits = changed || d.hasUnstoredCalls()
+	}
+	if changed || waits {
+		d.publish()
+	}
+	if !waits {
+		return nil
+	}
+	c := d.await()
+	c.denied = denied && !changed
+	return c
+}
+
+// isCharge reports whether op charges the limits if they admit it.
+func isCharge(op limiter.Op) bool {
+	return op == limiter.Take || op == limiter.Acquire || op == limiter.Confirm || op == limiter.Occupy
+}
+
+// writes reports whether op can change a durable count.
+func writes(op limiter.Op) bool {
+	return isCharge(op) || op == limiter.Settle || op == limiter.Refund || op == limiter.Reset
+}
+
+func (d *draft) admitted() bool { return !slices.ContainsFunc(d.results, base.Denied) }
+
+// hasUnstoredCalls reports whether the subject's counts include calls that may yet be rolled back.
+func (d *draft) hasUnstoredCalls() bool {
+	return slices.ContainsFunc(d.m.waiting[d.h.partition], func(c *Pending) bool {
+		return c.isOf(d.call.Subject) && len(c.replaced) > 0
+	})
+}
+
+// needsDisk reports whether the call is likely to lead to a write. A key that has spent its limit
+// gets its denial without one.
+func (d *draft) needsDisk() bool {
+	switch d.call.Op {
+	case limiter.Take, limiter.Acquire, limiter.Hold:
+		return d.m.o.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
+	default:
+		return writes(d.call.Op)
+	}
+}
+
+// setCall makes d the record of a call.
+func (d *draft) setCall(call *limiter.Call, results []limiter.Result) {
+	d.call = call
+	d.results = results
+	d.stamp = durable.Stamp{}
+	if call.Stamp != nil {
+		d.stamp = *call.Stamp
+	}
+	if d.stamp.CheckedAt == 0 {
+		d.stamp.CheckedAt = d.now.Wall
+	}
+	d.limits = append(d.limits[:0], make([]durable.Change, len(call.Charges))...)
+	for i, c := range d.durableCharges {
+		d.limits[i].Counter = counterOf(d.h.counter(c.ID(call.Subject)))
+	}
+}
+
+// IsDurable reports whether the ledger has the counter of c.
+func IsDurable(c limiter.Charge) bool {
+	return c.Limit != nil && c.Limit.Durable && c.Limit.Algorithm.Windowed() && !c.CooldownOnly
+}
+
+// durableCharges yields the call's durable charges with their indexes.
+func (d *draft) durableCharges(yield func(int, *limiter.Charge) bool) {
+	for i := range d.call.Charges {
+		if c := &d.call.Charges[i]; IsDurable(*c) && !yield(i, c) {
+			return
+		}
+	}
+}
+
+// tableCall returns a copy of the call for the table, which needs an ID or a receipt only for
+// limits that are not durable.
+func (d *draft) tableCall() limiter.Call {
+	call := *d.call
+	mixed := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return !IsDurable(c) })
+	strict := call.Conserve || call.Lease != limiter.LeaseID{}
+	switch {
+	case !mixed:
+		call.ID = limiter.CallID{}
+		call.Receipt = limiter.ReceiptID{}
+	case strict && call.ID == limiter.CallID{}:
+		// After a failover, the ID tells whether the table has the call's slots and conserved units.
+		call.ID = limiter.CallID{Hi: d.stamp.Ticket.Slot, Lo: d.stamp.Ticket.Number}
+	}
+	return call
+}
+
+// run has the table decide call, and adds the counters that change to the record.
+func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
+	if err := d.m.o.Table.DoPinned(d.now, &call, d.results, attempt, d.limits); err != nil {
+		return err
+	}
+	for i, c := range d.durableCharges {
+		d.setCounter(c.ID(call.Subject), d.limits[i].Counter)
+	}
+	return nil
+}
+
+// peek fills the results without changing anything.
+func (d *draft) peek() error {
+	return d.run(limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}, durable.Anonymous)
+}
+
+// acknowledge answers a call that has nothing left to do.
+func (d *draft) acknowledge() error {
+	return d.run(limiter.Call{Op: limiter.Peek, Subject: d.call.Subject, Charges: d.call.Charges}, durable.Repeat)
+}

@@ -1,0 +1,18 @@
+// Package ledger keeps the durable counts of a node: it decides their calls, and stores and
+// replicates the outcome. cluster/LEDGER.md explains the design and why it is exact.
+//
+// The durable state of a partition is a [Book] of entries: counters, open receipts, call IDs and
+// tickets. A check enters at [Machine.Decide], which has the counter table decide it, and collects
+// the entries that change in one [Record]. The record goes to the owner's disk and to each replica,
+// in order. The check is answered once all of them have stored it. If they do not in time, a further
+// record rolls it back.
+//
+// A book has a version, so when two meet, the one that includes the other's records wins. Only books
+// that had different owners at once, or that come from release 0.3, are merged by the higher count.
+//
+// The [Machine] has no clock, I/O or goroutine, so the simulator runs it as it is. On a node, a
+// [Runner] adds those. Package ownership decides who owns and replicates a partition.
+//
+// A call that fails with [base.ErrInDoubt] may have been applied, and a peek can show a call that
+// has not been answered yet.
+package ledger

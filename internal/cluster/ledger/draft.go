@@ -1,0 +1,128 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// draft is a record in the making. Its changes take effect in the owner's book at once.
+type draft struct {
+	m   *Machine
+	h   *holding
+	now limiter.Instant
+	// write and replicas say in which term and to whom the record is sent.
+	write    ownership.Write
+	replicas []ownership.ID
+	// changed has the new values, and replaced the earlier ones.
+	changed, replaced []Entry
+
+	// The other fields are set if the record is for a call.
+	call    *limiter.Call
+	results []limiter.Result
+	stamp   durable.Stamp
+	// limits has an element for each charge of the call.
+	limits []durable.Change
+	// charged is set if the call is a check that was charged.
+	charged bool
+}
+
+// begin starts a record. It returns limiter.ErrElsewhere unless this node may decide the partition.
+func (m *Machine) begin(now limiter.Instant, p int) (*draft, error) {
+	if m.o.Alone {
+		return m.beginAs(now, ownership.Write{Partition: p}, nil), nil
+	}
+	if m.authority == nil || !m.o.Table.Has(p) {
+		return nil, limiter.ErrElsewhere
+	}
+	decision := m.authority.Decide(p, ownership.Durable, ownership.Time(now.Mono))
+	if decision.Mode != ownership.Full {
+		return nil, limiter.ErrElsewhere
+	}
+	return m.beginAs(now, decision.Write, decision.Replicas), nil
+}
+
+func (m *Machine) beginAs(now limiter.Instant, write ownership.Write, replicas []ownership.ID) *draft {
+	d := &m.draft
+	*d = draft{
+		m: m, h: m.holding(write.Partition), now: now, write: write, replicas: replicas,
+		changed: d.changed[:0], replaced: d.replaced[:0], limits: d.limits[:0],
+	}
+	m.lead(d.h, m.chain, write.Term)
+	return d
+}
+
+// get returns an entry, even if it has expired.
+func (d *draft) get(key Key) Value { return d.h.entries[key] }
+
+// live returns an entry, unless it has expired.
+func (d *draft) live(key Key) Value {
+	if value := d.get(key); value.End > d.now.Wall {
+		return value
+	}
+	return Value{}
+}
+
+func (d *draft) set(key Key, value Value) {
+	old := d.get(key)
+	if old == value {
+		return
+	}
+	d.changed = append(d.changed, Entry{key, value})
+	d.replaced = append(d.replaced, Entry{key, old})
+	d.m.set(&d.h.storedBook, key, value)
+}
+
+// setAndPin is set for a change that the table has not made itself.
+func (d *draft) setAndPin(key Key, value Value) {
+	d.set(key, value)
+	if key.Algorithm.Windowed() {
+		d.m.pin(d.now, key, value)
+	}
+}
+
+// publish numbers the record, and queues it for the disk and the replicas. A record without changes
+// takes no number, and only asks them to confirm the earlier ones.
+func (d *draft) publish() {
+	h := d.h
+	if len(d.changed) > 0 {
+		h.version.head.Sequence++
+		if h.version.damaged {
+			// The book is whole on its own branch. A book of an earlier one may still have more.
+			h.version = version{head: h.version.head}
+			h.merged = true
+		}
+	}
+	d.m.saveVersion(&h.storedBook)
+	if len(d.replicas) == 0 {
+		h.merged = false
+		return
+	}
+	r := Record{Partition: h.partition, Position: h.version.head, Changes: slices.Clone(d.changed)}
+	if h.merged && len(d.changed) > 0 {
+		r.Book = h.Append(nil)
+		h.merged = false
+	}
+	config := d.m.authority.Config(ownership.Primary)
+	for _, id := range d.replicas {
+		message := d.m.messageTo(config.Member(id).Process)
+		message.Records = append(message.Records, r)
+	}
+}
+
+// Edit changes entries of a partition that this node owns, in one record that is never rolled back.
+// It returns limiter.ErrElsewhere if the node may not decide the partition.
+func (m *Machine) Edit(now limiter.Instant, p int, changes []Entry) (*Pending, error) {
+	d, err := m.begin(now, p)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range changes {
+		d.setAndPin(e.Key, e.Value)
+	}
+	m.forbidRollback(p)
+	d.publish()
+	return d.await(), nil
+}

@@ -1,0 +1,161 @@
+package ledger
+
+import (
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// holding is what a node has of one partition. Its book is the node's copy or its stray, as package
+// ownership calls them. A node needs two books only if it becomes a replica while its stray has
+// records that the owner lacks. The stray is then set aside until the owner has merged it.
+type holding struct {
+	storedBook
+	aside *storedBook // usually nil
+	// installed is set if the book is from an owner's snapshot, and so is no part of the stray.
+	installed bool
+	// merged is set if a merge has changed the book, and no record has told the replicas yet.
+	merged bool
+}
+
+func (m *Machine) holding(p int) *holding {
+	if m.holdings[p] == nil {
+		m.holdings[p] = &holding{storedBook: storedBook{partition: p}}
+	}
+	return m.holdings[p]
+}
+
+func (h *holding) asideBook() *storedBook {
+	if h.aside == nil {
+		h.aside = &storedBook{partition: h.partition, kindBits: asideBit}
+	}
+	return h.aside
+}
+
+// books yields the book, and the one that is set aside if there is one.
+func (h *holding) books(yield func(*storedBook) bool) {
+	if yield(&h.storedBook) && h.aside != nil {
+		yield(h.aside)
+	}
+}
+
+// stray returns what the node has that the partition's owner may lack.
+func (h *holding) stray(now int64) *Book {
+	aside := new(Book)
+	if h.aside != nil {
+		aside = &h.aside.Book
+	}
+	if h.installed {
+		return aside
+	}
+	return combine(&h.Book, aside, now)
+}
+
+// Apply carries out an operation of the ownership machine in the primary scope, after the table has.
+// attached is the book that came with its message, or nil. hasStray says whether the node has a stray
+// of the partition. The partition's new header may be saved once the next batch is on disk.
+func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, hasStray bool) {
+	h := m.holding(op.Partition)
+	switch op.Kind {
+	case ownership.OpOpen:
+		m.takeBack(now, h)
+		m.open(h, op.Copy)
+	case ownership.OpInstall:
+		m.install(now, h, attached, hasStray)
+	case ownership.OpLabel:
+		if attached != nil { // a handoff has a book if there are no standbys
+			m.install(now, h, attached, hasStray)
+		}
+		if op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost {
+			m.open(h, op.Copy) // a crash may have kept the header of the gap, but not its branch
+		}
+	case ownership.OpMerge:
+		if attached == nil {
+			attached = h.stray(now.Wall) // the node's own
+		}
+		m.lead(h, chainID(op.Copy.Span.Chain), op.Copy.Term)
+		m.merge(now, h, attached)
+	case ownership.OpDemote:
+		h.installed = false
+	default:
+		return
+	}
+	if op.Copy.Role == ownership.Owner {
+		m.pinAll(now, h)
+	}
+}
+
+// open starts a branch, because the new owner may lack confirmed records of the old one.
+func (m *Machine) open(h *holding, c ownership.Copy) {
+	head := Position{Chain: chainID(c.Span.Chain), Opened: c.Term, Term: c.Term}
+	if c.GapEpoch == 1 && len(h.version.positions()) == 0 {
+		head.Opened = 0 // a new cluster need not store a version for each partition
+	}
+	h.version.fork(head)
+	m.saveVersion(&h.storedBook)
+}
+
+// lead records that this node owns the book in a term. From then on the book's version reaches
+// whatever earlier owners wrote and did not get confirmed.
+func (m *Machine) lead(h *holding, chain, term uint64) {
+	switch v := &h.version; {
+	case chain == noChain && (v.head.Chain != noChain || v.head.Opened == 0):
+		v.fork(Position{Chain: noChain, Opened: m.nextNonce()})
+	case v.head.Chain == chain:
+		v.head.Term = max(v.head.Term, term)
+	case v.head == Position{}:
+		v.head = Position{Chain: chain, Term: term}
+	default:
+		v.fork(Position{Chain: chain, Opened: term, Term: term})
+	}
+}
+
+// install replaces the book with an owner's.
+func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasStray bool) {
+	if hasStray && !h.installed && !snapshot.version.includes(&h.version) {
+		m.replace(h.asideBook(), h.stray(now.Wall))
+	}
+	m.replace(&h.storedBook, snapshot)
+	h.installed = true
+}
+
+// merge adds a stray to the book of its owner.
+func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book) {
+	if !h.version.includes(&stray.version) {
+		h.merged = true
+		m.forbidRollback(h.partition)
+	}
+	for _, key := range m.replace(&h.storedBook, combine(&h.Book, stray, now.Wall)) {
+		m.pin(now, key, h.entries[key])
+	}
+}
+
+// takeBack combines the book with the one that was set aside.
+func (m *Machine) takeBack(now limiter.Instant, h *holding) {
+	h.installed = false
+	if h.aside != nil {
+		m.replace(&h.storedBook, h.stray(now.Wall))
+		m.replace(h.aside, new(Book))
+	}
+}
+
+// Release deletes what the node no longer needs of a partition of which it has no stray. The
+// partition's header on disk must say the same.
+func (m *Machine) Release(p int, hasCopy bool) {
+	h := m.holding(p)
+	if h.aside != nil {
+		m.replace(h.aside, new(Book))
+	}
+	if !hasCopy {
+		m.replace(&h.storedBook, new(Book))
+	}
+}
+
+// Snapshot returns the book of which the node has the given copy. It is valid until the next step.
+func (m *Machine) Snapshot(c ownership.Copy) *Book {
+	h := m.holding(c.Partition)
+	m.lead(h, chainID(c.Span.Chain), c.Term)
+	return &h.Book
+}
+
+// Stray returns the node's stray of a partition. It is valid until the next step.
+func (m *Machine) Stray(now limiter.Instant, p int) *Book { return m.holding(p).stray(now.Wall) }

@@ -1,0 +1,145 @@
+package ledger
+
+import (
+	"iter"
+	"maps"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Options configures a Machine.
+type Options struct {
+	// Table holds the counters of the partitions that the node owns. Required.
+	Table *limiter.Table
+	// Replicas holds the other counters of the partitions that it replicates. It may be nil.
+	Replicas *limiter.Table
+	// Partitions is the number of partitions, which in a cluster must be that of Table.
+	Partitions int
+	// Alone is set if the node owns every partition without a cluster.
+	Alone bool
+	// StoresOnlyMarks is set if the disk keeps only the entries that release 0.3 knows.
+	StoresOnlyMarks bool
+	// Nonce is a random number that no other process has.
+	Nonce uint64
+	// MaxCalls bounds the IDs, receipts and tickets of the partitions that the node owns.
+	MaxCalls int
+}
+
+// Machine is the ledger of one node. Each method is one step: it takes an event and the time, and
+// queues what is to be done. The caller collects that with [Machine.TakeBatch], [Machine.TakeMessages]
+// and [Machine.TakeFinished]. A Machine is not safe for concurrent use.
+//
+// These invariants hold between steps:
+//
+//   - The disk has each book as it was at the end of an earlier step.
+//   - A replica's book is one that its owner had at the end of a step.
+//   - A call succeeds only when the owner's disk and every replica's have the records that it saw or made.
+type Machine struct {
+	o Options
+	// authority is the latest that Follow was given, and chain identifies its cluster.
+	authority *ownership.Authority
+	chain     uint64
+	// keepsMarks is set while a node of release 0.3 may inherit the receipts.
+	keepsMarks bool
+
+	// holdings is by partition. An element is nil until it is needed.
+	holdings []*holding
+	// counters and calls count the entries of all books.
+	counters, calls int
+	sweeper         sweeper
+
+	// waiting has the calls whose records are not stored everywhere yet, by partition and in order.
+	waiting  map[int][]*Pending
+	finished []*Pending
+	disk     disk
+	outbox   []*Message
+
+	// draft is reused for each record.
+	draft draft
+}
+
+// New returns a Machine without entries.
+func New(o Options) *Machine {
+	return &Machine{o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions), waiting: make(map[int][]*Pending)}
+}
+
+// Load adds an entry from the disk, or removes one. It is called before any other step.
+func (m *Machine) Load(e Entry) {
+	h := m.holding(m.partitionOf(e.Key.Subject))
+	b := &h.storedBook
+	if e.Key.Algorithm&asideBit != 0 {
+		e.Key.Algorithm &^= asideBit
+		b = h.asideBook()
+	}
+	switch e.Key.Algorithm {
+	case kindHead:
+		b.version.head = (&fields{e.Extra}).position()
+		b.version.damaged = e.Units != 0
+		b.savedHead = e.Value
+	case kindAncestors:
+		b.version.ancestors = readPositions(e.Extra)
+		b.savedAncestors = b.version.ancestors
+	default:
+		m.setInMemory(b, e.Key, e.Value)
+	}
+}
+
+// Loaded follows the last Load. damaged says that the disk has lost entries. Loaded returns the
+// partitions of which the node has records.
+func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
+	for p, h := range m.holdings {
+		if h == nil {
+			continue
+		}
+		for b := range h.books {
+			if len(b.entries) > 0 && new(version).includes(&b.version) {
+				b.version = m.unorderedVersion() // an earlier release has written them
+			}
+			if damaged {
+				b.version.damaged = true
+				m.set(b, m.partitionKey(p, kindReceiptsSince, 0), Value{})
+				m.saveVersion(b)
+			}
+		}
+		if m.Has(p) {
+			partitions = append(partitions, p)
+		}
+		if m.o.Alone {
+			m.takeBack(now, h)
+			m.pinAll(now, h)
+		}
+	}
+	return partitions
+}
+
+// unorderedVersion returns a version that no other includes.
+func (m *Machine) unorderedVersion() version {
+	return version{head: Position{Chain: noChain, Opened: m.nextNonce(), Sequence: 1}}
+}
+
+func (m *Machine) nextNonce() uint64 {
+	m.o.Nonce++
+	return hashOf(m.o.Nonce) | 1
+}
+
+// Counters returns the number of counters in all books.
+func (m *Machine) Counters() int { return m.counters }
+
+// Len returns the number of counters, IDs, receipts and tickets in all books.
+func (m *Machine) Len() int { return m.counters + m.calls }
+
+// Has reports whether the node has entries of a partition.
+func (m *Machine) Has(p int) bool {
+	h := m.holdings[p]
+	return h != nil && (len(h.entries) > 0 || h.aside != nil && len(h.aside.entries) > 0)
+}
+
+// Entries yields the entries of the node's book of a partition, including expired ones.
+func (m *Machine) Entries(p int) iter.Seq2[Key, Value] {
+	var entries map[Key]Value
+	if h := m.holdings[p]; h != nil {
+		entries = h.entries
+	}
+	return maps.All(entries)
+}

@@ -1,0 +1,148 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Release 0.3 stores and replicates marks: counters, IDs and receipts without a version, each by itself.
+// A mark is an entry without Extra. This file has all that the ledger does for that release.
+
+// IsMark reports whether release 0.3 knows entries with such a key.
+func IsMark(key Key) bool { return key.Algorithm.Windowed() || key.IsCallRecord() }
+
+// KeepMarks says whether to record receipts as marks too, because a node of release 0.3 may inherit them.
+func (m *Machine) KeepMarks(keep bool) { m.keepsMarks = keep || m.o.StoresOnlyMarks }
+
+// Marks yields the entries that release 0.3 knows.
+func (b *Book) Marks(yield func(Entry) bool) {
+	for key, value := range b.entries {
+		if IsMark(key) && !yield(Entry{key, value}) {
+			return
+		}
+	}
+}
+
+// AppendToState adds e to the encoded state of a table, if it is a counter; see [limiter.AppendPinned].
+func (e Entry) AppendToState(state []byte, now limiter.Instant) []byte {
+	if !e.Key.Algorithm.Windowed() {
+		return state
+	}
+	return limiter.AppendPinned(state, now, e.Key, counterOf(e.Value))
+}
+
+func markValue(w limiter.Window) Value {
+	if w.Used <= 0 {
+		return Value{}
+	}
+	return Value{End: w.End, Units: w.Used}
+}
+
+// BookOfMarks returns the book for the marks of a snapshot or a stray.
+func (m *Machine) BookOfMarks(marks []limiter.WindowCount) *Book {
+	b := new(Book)
+	for _, mark := range marks {
+		if IsMark(mark.ID) {
+			b.put(mark.ID, markValue(mark.Window))
+		}
+	}
+	if len(b.entries) > 0 {
+		b.version = m.unorderedVersion()
+	}
+	return b
+}
+
+// ReceiveMark stores an owner's mark at a replica. Unless lower is set, it only raises the count.
+func (m *Machine) ReceiveMark(p int, mark limiter.WindowCount, lower bool) {
+	h := m.holding(p)
+	old := h.entries[mark.ID]
+	if !IsMark(mark.ID) || !lower && old.End == mark.End && old.Units >= mark.Used {
+		return
+	}
+	m.forgetOrder(h)
+	m.set(&h.storedBook, mark.ID, markValue(mark.Window))
+}
+
+// forgetOrder is for a book whose owner runs release 0.3. That keeps only the marks up to date.
+func (m *Machine) forgetOrder(h *holding) {
+	if h.version.head.Chain != noChain {
+		for key := range h.entries {
+			if key.Algorithm == kindReceipt || key.Algorithm == kindReceiptsSince {
+				m.set(&h.storedBook, key, Value{})
+			}
+		}
+	}
+	h.version = m.unorderedVersion()
+	m.saveVersion(&h.storedBook)
+}
+
+// DropReserves is called before the Apply of a handoff from release 0.3. Its marks include units
+// that it has only reserved, whereas the table now has the exact counts.
+func (m *Machine) DropReserves(p int) {
+	h := m.holding(p)
+	for key, value := range h.entries {
+		if key.Algorithm.Windowed() {
+			exact := markValue(m.o.Table.Window(key))
+			if exact.Units != value.Units || exact.End != value.End {
+				m.set(&h.storedBook, key, exact)
+			}
+		}
+	}
+}
+
+// ShareCounts gives a table the counters of a partition that this node has handed to release 0.3.
+// That release sends only later changes, and DropReserves needs them all.
+func (m *Machine) ShareCounts(now limiter.Instant, p int, table *limiter.Table) {
+	for key, value := range m.Entries(p) {
+		_ = table.Update(now, p, Entry{key, value}.AppendToState(nil, now)) // other kinds make no state
+	}
+}
+
+func (d *draft) markedKey(kind limiter.Algorithm, tag uint64) Key {
+	return Key{Subject: d.call.ReceiptSubject(), Tag: tag, Algorithm: kind}
+}
+
+func (d *draft) setMarkedCharges(charges []charge) {
+	for _, c := range charges {
+		mark := limiter.Window{Used: c.units, End: min(c.end, d.now.Wall+receiptLife)}
+		d.set(d.markedKey(kindMarkedCharge, c.tag), markValue(mark))
+	}
+}
+
+func (d *draft) dropMarkedCharges() {
+	for _, c := range d.durableCharges {
+		d.set(d.markedKey(kindMarkedCharge, c.Tag), Value{})
+	}
+}
+
+func (d *draft) setMarkedSettlement() {
+	d.set(d.markedKey(kindMarkedSettlement, 0), Value{End: d.now.Wall + receiptLife, Units: 1})
+}
+
+// voidMarkedCharges deletes the open charges of a counter that is reset.
+func (d *draft) voidMarkedCharges(c *limiter.Charge) {
+	for key := range d.h.entries {
+		if key.IsChargeOf(c.ID(d.call.Subject)) {
+			d.set(key, Value{})
+		}
+	}
+}
+
+// findMarkedReceipt returns what the marks say of the call's receipt. The table has the receipts
+// of release 0.2, and those that a handoff brought before their marks.
+func (d *draft) findMarkedReceipt() (charges []charge, settled bool) {
+	inTable := d.m.o.Table.CallRecords(d.now, d.call)
+	find := func(key Key) Value {
+		if i := slices.IndexFunc(inTable, func(r limiter.WindowCount) bool { return r.ID == key }); i >= 0 {
+			return markValue(inTable[i].Window)
+		}
+		return d.live(key)
+	}
+	for i, c := range d.durableCharges {
+		if mark := find(d.markedKey(kindMarkedCharge, c.Tag)); mark.End > d.now.Wall {
+			charges = append(charges, charge{tag: c.Tag, units: mark.Units, end: max(d.limits[i].End, mark.End), resetAt: d.resetAt(c)})
+		}
+	}
+	return charges, find(d.markedKey(kindMarkedSettlement, 0)).Exists()
+}

@@ -1,0 +1,142 @@
+package ledger
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// receiptLife is how long a receipt's entry lasts, with a margin for other nodes' clocks.
+	receiptLife = int64(limiter.ReceiptLife + time.Minute)
+	// clockMargin exceeds the difference between the clocks of two members.
+	clockMargin = int64(5 * time.Second)
+)
+
+// The flags of a receipt. A merge prefers the entry with the higher sum.
+const (
+	// receiptRepeated is set if more than one attempt of the check was admitted.
+	receiptRepeated = 1 << iota
+	// receiptSpare is set if the book can tell without the entry that the receipt is settled.
+	receiptSpare
+	receiptSettled
+)
+
+// receipt is the decoded entry of a receipt. The entry has the flags in Units, and the rest in Extra.
+type receipt struct {
+	key   Key
+	end   int64
+	flags int64
+	// lo is the ReceiptID.Lo of the first attempt.
+	lo        uint64
+	checkedAt int64
+	// charges is empty once the receipt is settled.
+	charges []charge
+}
+
+func (r *receipt) exists() bool { return r.end != 0 }
+
+func receiptOf(key Key, v Value) receipt {
+	f := fields{v.Extra}
+	return receipt{key: key, end: v.End, flags: v.Units, lo: f.next(), checkedAt: int64(f.next()), charges: f.charges()}
+}
+
+func (d *draft) setReceipt(r receipt) {
+	var buf [96]byte
+	extra := encodeCharges(appendFields(buf[:0], r.lo, uint64(r.checkedAt)), r.charges)
+	d.set(r.key, Value{End: r.end, Units: r.flags, Extra: extra})
+}
+
+// The receipt of a check with an ID has that ID in Hi, and its expiry in Unix ms in Lo. So attempts that
+// different shares have admitted get receipts that differ a little. They have one entry, which is
+// filed by the span in which the first expires.
+const receiptSpan = uint64(repeatWindow / int64(time.Millisecond))
+
+// hasExpiry reports whether id.Lo is a time between 1987 and 2248, rather than a random number.
+func hasExpiry(id limiter.ReceiptID) bool { return id.Lo >= 1<<39 && id.Lo < 1<<43 }
+
+func (d *draft) receiptKey() Key {
+	subject, id := d.call.Subject, d.call.Receipt
+	key := Key{Subject: limiter.Subject{Hi: hashOf(subject.Hi, id.Hi), Lo: subject.Lo}, Tag: id.Lo, Algorithm: kindReceipt}
+	if hasExpiry(id) {
+		key.Tag /= receiptSpan
+	}
+	return key
+}
+
+// findReceipt returns the entry of the call's receipt, or the zero value.
+func (d *draft) findReceipt() receipt {
+	id := d.call.Receipt
+	if id == (limiter.ReceiptID{}) {
+		return receipt{}
+	}
+	key := d.receiptKey()
+	if !hasExpiry(id) {
+		return receiptOf(key, d.get(key))
+	}
+	for _, tag := range [...]uint64{key.Tag - 1, key.Tag, key.Tag + 1} {
+		key.Tag = tag
+		r := receiptOf(key, d.get(key))
+		if r.exists() && max(r.lo, id.Lo)-min(r.lo, id.Lo) < receiptSpan {
+			return r
+		}
+	}
+	return receipt{}
+}
+
+func (d *draft) newReceipt() receipt {
+	r := receipt{key: d.receiptKey(), end: d.now.Wall + receiptLife, lo: d.call.Receipt.Lo, checkedAt: d.stamp.CheckedAt}
+	if hasExpiry(d.call.Receipt) {
+		r.end += repeatWindow // a later attempt's receipt lasts longer
+	}
+	if d.call.Purpose == limiter.ForReconcile || d.stamp.Estimates != nil {
+		r.end = d.now.Wall + shareLife // another node may still have the check or its settlement
+	}
+	return r
+}
+
+// openReceipt records the receipt of a charged check, if it has one.
+func (d *draft) openReceipt(charges []charge) {
+	if d.call.Receipt == (limiter.ReceiptID{}) {
+		return
+	}
+	r := d.newReceipt()
+	r.charges = charges
+	d.setReceipt(r)
+
+	since := d.m.partitionKey(d.h.partition, kindReceiptsSince, 0)
+	if d.m.keepsMarks {
+		d.setMarkedCharges(charges)
+	} else if !d.get(since).Exists() {
+		d.set(since, Value{End: never, Units: d.now.Wall + clockMargin})
+	}
+}
+
+// hadReceipt reports whether the book has certainly had an entry for the receipt of a settlement. If
+// that is gone, the receipt is settled. So the usual settled receipt takes no memory.
+func (d *draft) hadReceipt() bool {
+	since := d.get(d.m.partitionKey(d.h.partition, kindReceiptsSince, 0))
+	return d.stamp.Recorded && since.Exists() && d.stamp.CheckedAt > since.Units
+}
+
+// closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
+func (d *draft) closeReceipt(r receipt) {
+	d.dropMarkedCharges()
+	if d.m.keepsMarks {
+		d.setMarkedSettlement()
+	}
+	if !r.exists() {
+		r = d.newReceipt()
+	}
+	if d.hadReceipt() && !hasExpiry(d.call.Receipt) {
+		d.set(r.key, Value{})
+		return
+	}
+	if d.hadReceipt() {
+		// The entry stays while there is room, in case a share has admitted another attempt of the check.
+		r.flags |= receiptSpare
+	}
+	r.flags |= receiptSettled
+	r.charges = nil
+	d.setReceipt(r)
+}

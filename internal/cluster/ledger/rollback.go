@@ -1,0 +1,74 @@
+package ledger
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// rollBack undoes a subject's latest calls as far as they have failed. A failed call stays if a later
+// one still waits, because that one was decided on top of it. The node that sent it voids it then.
+func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) {
+	d := m.beginRollback(now, p)
+	var denials []*Pending
+	for _, c := range slices.Backward(m.waiting[p]) {
+		if !c.isOf(subject) {
+			continue
+		}
+		if c.denied {
+			denials = append(denials, c)
+			continue
+		}
+		if !c.Finished {
+			break
+		}
+		if d != nil && !c.final && c.write.Term == d.write.Term {
+			d.undo(c)
+			for _, denial := range denials {
+				m.finish(denial, ErrAgain) // there may be room for it now
+			}
+		}
+		c.final = true
+	}
+	if d != nil && len(d.changed) > 0 {
+		d.publish()
+	}
+}
+
+// beginRollback is like begin, but needs no lease: nobody waits for the record. It returns nil if
+// this node is not the owner.
+func (m *Machine) beginRollback(now limiter.Instant, p int) *draft {
+	if m.o.Alone {
+		return m.beginAs(now, ownership.Write{Partition: p}, nil)
+	}
+	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)
+	if !owns || !m.o.Table.Has(p) {
+		return nil
+	}
+	return m.beginAs(now, write, replicas)
+}
+
+// undo puts back what a call has changed.
+func (d *draft) undo(c *Pending) {
+	if c.charged {
+		// The table gives back the call's other limits and slots, and ends a cooldown that it has caused.
+		d.setCall(c.Call, make([]limiter.Result, len(c.Call.Charges)))
+		for i, charge := range c.Call.Charges {
+			d.limits[i].Units = -charge.Cost
+		}
+		_ = d.m.o.Table.DoPinned(d.now, d.refundCall(c.decidedAt), d.results, durable.First, d.limits) // it fails only in a handoff
+	}
+	for _, e := range slices.Backward(c.replaced) {
+		d.setAndPin(e.Key, e.Value)
+	}
+}
+
+// forbidRollback is called when a partition's entries change without a call. Putting back earlier
+// values would undo that change too.
+func (m *Machine) forbidRollback(p int) {
+	for _, c := range m.waiting[p] {
+		c.final = true
+	}
+}

@@ -1,0 +1,183 @@
+package ledger
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// Store is a node's disk.
+type Store interface {
+	// Load calls visit with the stored entries. A later entry replaces or deletes an earlier one with its
+	// key. damaged says that entries have been lost since the last Write.
+	Load(visit func(Entry)) (damaged bool, err error)
+	// Write stores all entries or none, and returns once they would survive a power loss.
+	Write(entries map[Key]Value) error
+	// TimedOut records that a call has given up waiting for Write.
+	TimedOut()
+
+	// LoadState returns what SaveState has stored under key, or nil. These two keep the member
+	// record, which says of which partitions the entries are complete copies.
+	LoadState(key string) ([]byte, error)
+	SaveState(key string, state []byte) error
+}
+
+const (
+	// retryWriteAfter is the pause after a failed write, unless something waits for the next.
+	retryWriteAfter = time.Second
+	// sweepInterval spaces the sweeps while there are writes.
+	sweepInterval = int64(100 * time.Millisecond)
+	// minMaxCalls is the least default of Options.MaxCalls.
+	minMaxCalls = 1 << 15
+)
+
+var (
+	errNoStore = fmt.Errorf("%w: the owner has no data directory", base.ErrNotKept)
+	errClosed  = fmt.Errorf("%w: the owner is shutting down", base.ErrNotKept)
+)
+
+// Runner runs a [Machine] on a node: it adds a lock, the clock and the disk. It is safe for concurrent use.
+type Runner struct {
+	clock *base.Clock
+	store Store
+	// restored are the partitions of which the store had entries.
+	restored []int
+	// messages signals that the machine has some, and hasMessages is set meanwhile.
+	messages    chan struct{}
+	hasMessages atomic.Bool
+	writer      sync.WaitGroup
+
+	mu      sync.Mutex
+	machine *Machine
+	closed  bool
+	// writing is set while the goroutine that writes is running.
+	writing bool
+	retry   *time.Timer // nil before the first failed write
+	sweptAt int64       // Instant.Mono
+}
+
+// Start loads the entries of store. It fills in o's Partitions, Nonce and MaxCalls. A node whose store is
+// nil replicates in memory, and decides no call.
+func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
+	o.Partitions = ring.Partitions
+	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
+	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
+	r := &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), machine: New(o)}
+	if store == nil {
+		return r, nil
+	}
+	damaged, err := store.Load(r.machine.Load)
+	if err != nil {
+		return nil, err
+	}
+	r.Step(func(m *Machine, now limiter.Instant) { r.restored = m.Loaded(now, damaged) })
+	return r, nil
+}
+
+// Store returns the node's disk, or nil if it has none.
+func (r *Runner) Store() Store { return r.store }
+
+// Restored returns the partitions of which the disk had entries at the start.
+func (r *Runner) Restored() []int { return r.restored }
+
+// Step calls step under the lock, and then starts what has become due.
+func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	m := r.machine
+	now := r.clock.Now()
+	step(m, now)
+
+	switch {
+	case !m.WantsWrite() || r.writing:
+	case r.store == nil:
+		m.TakeBatch()
+		m.Written(now, nil)
+	case r.closed:
+		m.TakeBatch()
+		m.Written(now, errClosed)
+	default:
+		r.writing = true
+		r.writer.Go(r.write)
+	}
+	for _, c := range m.TakeFinished() {
+		if c.done != nil {
+			close(c.done)
+		}
+	}
+	if len(m.outbox) > 0 && !r.hasMessages.Swap(true) {
+		base.Signal(r.messages)
+	}
+}
+
+// write commits batches for as long as there are any.
+func (r *Runner) write() {
+	for more := true; more; {
+		runtime.Gosched() // so that the calls that are ready to run share this commit
+
+		var entries map[Key]Value
+		r.Step(func(m *Machine, now limiter.Instant) {
+			if now.Mono-r.sweptAt >= sweepInterval {
+				r.sweptAt = now.Mono
+				m.Sweep(now)
+			}
+			entries = m.TakeBatch()
+		})
+		var err error
+		if len(entries) > 0 {
+			err = r.store.Write(entries)
+		}
+		r.Step(func(m *Machine, now limiter.Instant) {
+			m.Written(now, err)
+			if err != nil {
+				r.retryLaterLocked()
+			}
+			more = m.WantsWrite()
+			r.writing = more
+		})
+	}
+}
+
+func (r *Runner) retryLaterLocked() {
+	switch {
+	case r.closed:
+	case r.retry == nil:
+		r.retry = time.AfterFunc(retryWriteAfter, func() { r.Sync() })
+	default:
+		r.retry.Reset(retryWriteAfter)
+	}
+}
+
+// Messages returns a channel that receives a value when TakeMessages has some.
+func (r *Runner) Messages() <-chan struct{} { return r.messages }
+
+// TakeMessages is [Machine.TakeMessages]. It is cheap if there are none, but does not wait for a step in progress.
+func (r *Runner) TakeMessages() []*Message {
+	if !r.hasMessages.Load() {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.hasMessages.Store(false)
+	return r.machine.TakeMessages()
+}
+
+// Close refuses further calls, and writes what is left. It does not close the store.
+func (r *Runner) Close() {
+	r.Sync()
+	r.Step(func(*Machine, limiter.Instant) {
+		r.closed = true
+		if r.retry != nil {
+			r.retry.Stop()
+		}
+	})
+	r.writer.Wait()
+}

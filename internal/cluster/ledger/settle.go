@@ -1,0 +1,49 @@
+package ledger
+
+import (
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// settle replaces the estimates of a receipt with the actual costs, once.
+func (d *draft) settle() error {
+	r := d.findReceipt()
+	switch {
+	case r.flags&receiptSettled != 0:
+		return d.acknowledge()
+	case r.exists():
+	case d.stamp.CheckedAt <= d.live(droppedKey(d.call.Subject.Lo)).Units:
+		return limiter.ErrFull // nothing says any more whether it was settled
+	case d.hadReceipt():
+		return d.acknowledge()
+	default:
+		var settled bool
+		r.charges, settled = d.findMarkedReceipt()
+		if settled {
+			return d.acknowledge()
+		}
+	}
+
+	// The settlement of a share's check can overtake the check. It then charges for both, and the
+	// receipt's entry makes the check a repeat.
+	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
+	for i, c := range d.durableCharges {
+		difference := c.Cost - d.call.Charged
+		earlier, found := findCharge(r.charges, c.Tag)
+		switch {
+		case found && d.stillCounts(i, earlier):
+			d.limits[i].Units = max(difference, -earlier.units)
+		case found || !d.inPeriodOfCheck(c):
+			// The usage belongs to a period that has ended or was reset.
+		case overtakes:
+			d.limits[i].Units = max(d.stamp.Estimates[i]+difference, 0)
+		default:
+			d.limits[i].Units = max(difference, 0) // only a recorded estimate is refunded
+		}
+	}
+	if err := d.run(*d.call, durable.First); err != nil {
+		return err
+	}
+	d.closeReceipt(r)
+	return nil
+}

@@ -1,0 +1,105 @@
+package ledger
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// sweepBudget is about how many entries one Sweep examines.
+	sweepBudget = 1 << 14
+	// sweepPause is the least time between two sweeps of a book.
+	sweepPause = int64(30 * time.Second)
+
+	// A share may still bring a repeat of a call whose entries have expired. So they linger while the
+	// node has at most fewCalls of them, and from an outage until reconcileTime after it.
+	linger        = int64(24 * time.Hour)
+	fewCalls      = 1 << 15
+	reconcileTime = int64(time.Minute)
+)
+
+// sweeper is the progress of the removal of expired entries. Each node does that by itself.
+type sweeper struct {
+	// dueAt is the earliest sweepAt of any book, or 0.
+	dueAt int64
+	// next is the partition at which to go on.
+	next int
+	// wholeSince is since when no member has been missing, or 0.
+	wholeSince int64
+}
+
+// sweepBy has a book swept no later than at.
+func (m *Machine) sweepBy(b *storedBook, at int64) {
+	b.sweepAt = min(cmp.Or(b.sweepAt, at), at)
+	m.sweeper.dueAt = min(cmp.Or(m.sweeper.dueAt, at), at)
+}
+
+// Sweep removes some expired entries, and others if there are too many. Under load it should be called
+// several times a second.
+func (m *Machine) Sweep(now limiter.Instant) {
+	m.shed(now)
+	lingerFor := m.lingerFor(now)
+	s := &m.sweeper
+	if s.dueAt == 0 || now.Wall < s.dueAt {
+		return
+	}
+	s.dueAt = 0
+	budget := sweepBudget
+	for range m.holdings {
+		if budget <= 0 {
+			s.dueAt = now.Wall
+			return
+		}
+		h := m.holdings[s.next]
+		s.next = (s.next + 1) % len(m.holdings)
+		if h == nil {
+			continue
+		}
+		for b := range h.books {
+			if b.sweepAt > now.Wall {
+				m.sweepBy(b, b.sweepAt)
+			} else if b.sweepAt != 0 {
+				budget -= len(b.entries)
+				m.sweepBook(b, now.Wall, lingerFor)
+			}
+		}
+	}
+}
+
+// lingerFor returns how long to keep the expired entries of calls at present.
+func (m *Machine) lingerFor(now limiter.Instant) int64 {
+	s := &m.sweeper
+	if m.o.Alone {
+		return 0
+	}
+	if m.authority == nil || ownership.Time(now.Mono) >= m.authority.ExactUntil() {
+		s.wholeSince = 0
+		return linger
+	}
+	s.wholeSince = cmp.Or(s.wholeSince, now.Wall)
+	if m.calls <= fewCalls || now.Wall < s.wholeSince+reconcileTime {
+		return linger
+	}
+	return 0
+}
+
+func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
+	before := len(b.entries)
+	b.sweepAt = 0
+	for key, value := range b.entries {
+		expiredFor := now - value.End
+		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
+		if expiredFor >= 0 && !lingers {
+			m.set(b, key, Value{})
+		} else {
+			m.sweepBy(b, max(value.End, now+max(sweepPause, expiredFor)))
+		}
+	}
+	if len(b.entries) < before/2 {
+		b.entries = maps.Collect(maps.All(b.entries)) // a map does not shrink
+	}
+}

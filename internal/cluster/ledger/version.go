@@ -1,0 +1,138 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// A branch is a sequence of records in which each owner began with all that its predecessors had
+// confirmed. A partition stays on one branch until it is opened without a complete copy, or by
+// another cluster.
+
+// Position is a place on a branch.
+type Position struct {
+	// Chain identifies the cluster, and Opened is the term in which the branch began. Opened is 0
+	// for the branch with which the cluster started.
+	Chain, Opened uint64
+	// Term is that of the latest owner.
+	Term uint64
+	// Sequence counts the records of the branch.
+	Sequence uint64
+}
+
+// noChain is the Chain of counts that no cluster has ordered. Their Opened is random.
+const noChain = 0
+
+func (p Position) sameBranch(other Position) bool {
+	return p.Chain == other.Chain && p.Opened == other.Opened
+}
+
+// reaches reports whether a book at p has every confirmed record of a book at other. The term counts
+// first: what an earlier owner has written beyond its successor's start was never confirmed.
+func (p Position) reaches(other Position) bool {
+	order := cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Sequence, other.Sequence))
+	return p.sameBranch(other) && order >= 0
+}
+
+// maxAncestors bounds the earlier branches that a version lists.
+const maxAncestors = 64
+
+// version says which records a book has. It is a version vector with one position for each branch.
+type version struct {
+	// head is on the branch that the book's owner extends. It is zero in a new book.
+	head Position
+	// ancestors are on the other branches, the latest first. The slice is replaced, never changed.
+	ancestors []Position
+	// damaged is set if the disk has lost some of those records.
+	damaged bool
+}
+
+func (v *version) positions() []Position {
+	if v.head == (Position{}) {
+		return v.ancestors
+	}
+	return append([]Position{v.head}, v.ancestors...)
+}
+
+// includes reports whether a book with the version other has nothing to add to one with v.
+func (v *version) includes(other *version) bool {
+	own := v.positions()
+	for _, p := range other.positions() {
+		reached := !v.damaged && slices.ContainsFunc(own, func(o Position) bool { return o.reaches(p) })
+		if p.Sequence > 0 && !reached {
+			return false
+		}
+	}
+	return true
+}
+
+// fork makes head the start of a new branch.
+func (v *version) fork(head Position) {
+	all := v.positions()
+	v.ancestors = all[:min(len(all), maxAncestors)]
+	v.head = head
+}
+
+// join adds the records of other to v, which keeps its branch.
+func (v *version) join(other *version) {
+	all := slices.Clone(v.positions())
+	for _, p := range other.positions() {
+		i := slices.IndexFunc(all, p.sameBranch)
+		if i < 0 {
+			all = append(all, p)
+		} else if p.reaches(all[i]) {
+			all[i] = p
+		}
+	}
+	if len(all) > 0 {
+		v.head = all[0]
+		v.ancestors = all[1:min(len(all), 1+maxAncestors)]
+	}
+}
+
+// chainID returns the Position.Chain of a cluster.
+func chainID(c ownership.Chain) uint64 {
+	return hashOf(c.Rank, uint64(c.Founded), uint64(c.Founder.ID), c.Founder.Instance) | 1
+}
+
+func (p Position) append(b []byte) []byte {
+	return appendFields(b, p.Chain, p.Opened, p.Term, p.Sequence)
+}
+
+func (f *fields) position() Position {
+	return Position{Chain: f.next(), Opened: f.next(), Term: f.next(), Sequence: f.next()}
+}
+
+// headValue returns the entry of kindHead. A cluster's first branch needs none until it has a record.
+func (v *version) headValue() Value {
+	if v.head.Opened == 0 && v.head.Sequence == 0 {
+		return Value{}
+	}
+	var buf [48]byte
+	value := Value{End: never, Extra: string(v.head.append(buf[:0]))}
+	if v.damaged {
+		value.Units = 1
+	}
+	return value
+}
+
+// ancestorsValue returns the entry of kindAncestors.
+func (v *version) ancestorsValue() Value {
+	if len(v.ancestors) == 0 {
+		return Value{}
+	}
+	var b []byte
+	for _, p := range v.ancestors {
+		b = p.append(b)
+	}
+	return Value{End: never, Extra: string(b)}
+}
+
+func readPositions(extra string) (positions []Position) {
+	for f := (fields{extra}); f.rest != "" && len(positions) < maxAncestors; {
+		positions = append(positions, f.position())
+	}
+	return positions
+}

@@ -1,0 +1,129 @@
+package ledger
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// Do is [Machine.Decide]. It does not wait. If kept is not nil, the caller must call it and leave results
+// alone until it returns. They are the answer if it returns nil.
+func (r *Runner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept, err error) {
+	c, err := r.decide(call, results)
+	switch {
+	case c != nil:
+		call = c.Call
+	case errors.Is(err, ErrDiskSuspect):
+		call = latecall.Clone(call)
+	default:
+		return nil, err
+	}
+	return func(within time.Duration) error { return r.complete(c, call, results, time.Now().Add(within)) }, nil
+}
+
+func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending, error) {
+	if r.store == nil {
+		return nil, errNoStore
+	}
+	return r.start(func(m *Machine, now limiter.Instant) (*Pending, error) { return m.Decide(now, call, results) })
+}
+
+// complete waits for c, and decides the call again if it must. c is nil after ErrDiskSuspect.
+func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, deadline time.Time) error {
+	for {
+		if c != nil {
+			if err := r.await(c, time.Until(deadline)); !errors.Is(err, ErrAgain) {
+				return err
+			}
+		} else if err := r.Sync()(time.Until(deadline)); err != nil {
+			return err
+		}
+		var err error
+		c, err = r.decide(call, results)
+		if c == nil && !errors.Is(err, ErrDiskSuspect) {
+			return err
+		}
+	}
+}
+
+// Commit runs a step that may make a record, such as [Machine.Edit]. It returns a function that waits
+// for the record, or nil if there is none.
+func (r *Runner) Commit(step func(*Machine, limiter.Instant) (*Pending, error)) (base.Kept, error) {
+	c, err := r.start(step)
+	if c == nil {
+		return nil, err
+	}
+	return func(within time.Duration) error { return r.await(c, within) }, nil
+}
+
+// Sync returns a function that waits until all changes so far are on this node's disk.
+func (r *Runner) Sync() base.Kept {
+	c, err := r.start(func(m *Machine, _ limiter.Instant) (*Pending, error) { return m.Sync(), nil })
+	return func(within time.Duration) error {
+		switch {
+		case err != nil:
+			return err
+		case !c.wait(within):
+			r.timedOut(within)
+			return fmt.Errorf("%w: %w", base.ErrNotKept, errSlowDisk)
+		case c.Err != nil:
+			return fmt.Errorf("%w: %w", base.ErrNotKept, c.Err)
+		}
+		return nil
+	}
+}
+
+// start runs a step, and prepares the Pending that it may return for a wait.
+func (r *Runner) start(step func(*Machine, limiter.Instant) (*Pending, error)) (c *Pending, err error) {
+	r.Step(func(m *Machine, now limiter.Instant) {
+		if r.closed {
+			err = errClosed
+			return
+		}
+		c, err = step(m, now)
+		if c != nil && c.done == nil {
+			c.done = make(chan struct{})
+		}
+	})
+	return c, err
+}
+
+// await returns the outcome of c. It abandons c if that takes longer than within.
+func (r *Runner) await(c *Pending, within time.Duration) error {
+	if c.wait(within) {
+		return c.Err
+	}
+	var slowDisk bool
+	r.Step(func(m *Machine, now limiter.Instant) { slowDisk = m.Abandon(now, c) })
+	if slowDisk {
+		r.timedOut(within)
+	}
+	return c.Err
+}
+
+func (r *Runner) timedOut(after time.Duration) {
+	if after > 0 { // a call that had no time left is no evidence of a slow disk
+		r.store.TimedOut()
+	}
+}
+
+// wait reports whether c finishes within the given time.
+func (c *Pending) wait(within time.Duration) bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+	}
+	timer := time.NewTimer(within)
+	defer timer.Stop()
+	select {
+	case <-c.done:
+		return true
+	case <-timer.C:
+		return false
+	}
+}

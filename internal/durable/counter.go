@@ -1,0 +1,30 @@
+package durable
+
+// Counter is the state of a durable counter. The zero value is an unused counter.
+type Counter struct {
+	// Used is the usage in the period that ends at End, in Unix ns.
+	Used, End int64
+	// Reports records the thresholds that the period has crossed, in the table's encoding.
+	Reports int64
+}
+
+// Attempt is what the ledger knows about earlier attempts of a check.
+type Attempt uint8
+
+const (
+	// Anonymous means that the check has neither an ID nor a ticket.
+	Anonymous Attempt = iota
+	// First means that no earlier attempt counts.
+	First
+	// Repeat means that an earlier attempt has charged the durable limits.
+	Repeat
+)
+
+// Change is one limit's part of a call, as the ledger passes it to the table.
+type Change struct {
+	// Counter is the state before the call. The table replaces it with the state after the call.
+	Counter
+	// Units is what a settlement or a refund adds to the counter; it may be negative. For a check,
+	// the table sets it to what it has charged.
+	Units int64
+}

@@ -1,0 +1,42 @@
+// Package durable holds the types that a call with a durable limit carries from the node that
+// receives it to the ledger of its owner, and from there to the counter table.
+package durable
+
+// Stamp is what the receiving node adds to a durable call. Calls from release 0.3 have none.
+type Stamp struct {
+	// Ticket identifies the call and the node's own retries of it.
+	Ticket Ticket
+	// CheckedAt is when the check was made, in Unix ns of the cluster's clock. A settlement, a
+	// reconciled call and a void carry the time of their check. 0 means now.
+	CheckedAt int64
+	// Scope says which policy the counters belong to. It may be zero.
+	Scope Scope
+	// Label describes the policy and the key for threshold events. The ledger does not interpret it.
+	Label string
+
+	// Recorded is set in a settlement if its check took the receipt's ID to an owner.
+	Recorded bool
+	// Estimates is set in a settlement if a share admitted its check, which the owner may not have
+	// yet. It holds what the check charged to each limit.
+	Estimates []int64
+}
+
+// Ticket lets an owner apply a call once, however often a node sends it. The zero value is no ticket.
+//
+// A node has one slot for each call of a partition whose outcome it does not know yet, and reuses
+// the slot with a higher number once it does. So the owner needs to remember only the latest
+// call of each slot, as an NFSv4.1 server does.
+type Ticket struct {
+	// Slot is random, and is used for one partition only.
+	Slot uint64
+	// Number starts at 1.
+	Number uint64
+}
+
+// Scope identifies the counters of one policy between two resets of the whole policy.
+type Scope struct {
+	// Policy is a hash of the policy's name.
+	Policy uint64
+	// Generation identifies the policy's latest reset, and is 0 if there was none.
+	Generation uint64
+}

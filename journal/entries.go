@@ -1,0 +1,70 @@
+package journal
+
+import (
+	"encoding/binary"
+	"sync/atomic"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/journal/internal/wal"
+)
+
+// Entries stores the ledger of a node. It cannot be used outside this module, nor together with [Counters].
+type Entries struct {
+	journal *Journal
+	syncs   atomic.Int64
+}
+
+// Entries returns the store of the node's ledger.
+func (j *Journal) Entries() *Entries { return &Entries{journal: j} }
+
+// Load implements ledger.Store.
+func (s *Entries) Load(visit func(ledger.Entry)) (damaged bool, err error) {
+	return false, s.journal.log.Replay(string(counterBucket), func(key, value []byte) {
+		if len(key) != counterKeyBytes {
+			return
+		}
+		fixed := value[:min(len(value), counterValueBytes)]
+		r, _ := decodeCounter(key, fixed)
+		visit(ledger.Entry{Key: r.id, Value: ledger.Value{End: r.end, Units: r.mark, Extra: string(value[len(fixed):])}})
+	})
+}
+
+// Write implements ledger.Store.
+func (s *Entries) Write(entries map[ledger.Key]ledger.Value) error {
+	s.syncs.Add(1)
+	return s.journal.commit(func(yield func(wal.Record) bool) {
+		r := wal.Record{Bucket: []byte(counterBucket)}
+		var buf []byte
+		for key, value := range entries {
+			r.Key = appendCounterKey(r.Key[:0], key)
+			r.Value = nil
+			if value.Exists() {
+				buf = append(buf[:0], counterVersion)
+				buf = binary.LittleEndian.AppendUint64(buf, uint64(value.End))
+				buf = binary.LittleEndian.AppendUint64(buf, uint64(value.Units))
+				buf = append(buf, value.Extra...)
+				r.Value = buf
+			}
+			if !yield(r) {
+				return
+			}
+		}
+	})
+}
+
+// Syncs returns the number of writes so far.
+func (s *Entries) Syncs() int64 { return s.syncs.Load() }
+
+// TimedOut implements ledger.Store.
+func (s *Entries) TimedOut() { s.journal.timedOut() }
+
+// LoadState implements ledger.Store.
+func (s *Entries) LoadState(key string) ([]byte, error) {
+	all, err := s.journal.Bucket(Placement).All()
+	return all[key], err
+}
+
+// SaveState implements ledger.Store.
+func (s *Entries) SaveState(key string, state []byte) error {
+	return s.journal.Bucket(Placement).Put(map[string][]byte{key: state})
+}
