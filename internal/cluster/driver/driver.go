@@ -24,7 +24,7 @@ type Options struct {
 	Replicas *limiter.Table
 	// Clock must be the same as OwnerOptions.Clock. Required.
 	Clock *base.Clock
-	// Ledger keeps the durable counters. It has the same tables and clock. Required.
+	// Ledger keeps the durable counters. It has the same tables and clock. Nil: the node has no disk.
 	Ledger *ledger.Runner
 	// Zone is the node's failure domain, if known.
 	Zone string
@@ -113,6 +113,9 @@ func New(o Options) *Driver {
 	}
 	if o.Export == nil {
 		o.Export = func(e *base.ElsewhereError) error { return e }
+	}
+	if o.Ledger == nil {
+		o.Ledger, _ = ledger.Start(ledger.Options{Table: o.Table, Replicas: o.Replicas}, nil, o.Clock) // only a disk can fail
 	}
 	d := &Driver{
 		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),

@@ -4,43 +4,16 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
-
-// notebook is a Journal that writes down what it is told.
-type notebook struct {
-	kept    map[limiter.CounterID]limiter.Window
-	lowered int
-	fails   error // of whoever waits; nobody waits without
-}
-
-func (n *notebook) Keep(id limiter.CounterID, w limiter.Window, _ int64) base.Kept {
-	n.kept[id] = w
-	return n.wait()
-}
-
-func (n *notebook) Lower(id limiter.CounterID, read func() limiter.Window, _ int64) base.Kept {
-	n.lowered++
-	n.kept[id] = read()
-	return n.wait()
-}
-
-func (n *notebook) In(int) []limiter.CounterID { return nil }
-
-func (n *notebook) Forget([]limiter.CounterID) {}
-
-func (n *notebook) wait() base.Kept {
-	if n.fails == nil {
-		return nil
-	}
-	return func(time.Duration) error { return n.fails }
-}
 
 // quotaCall charges a durable limit of 10 beside one that is not.
 func quotaCall(op limiter.Op, cost int64) *limiter.Call {
@@ -62,54 +35,59 @@ func quotaCall(op limiter.Op, cost int64) *limiter.Call {
 }
 
 // routerOf returns the router of a lone node.
-func routerOf(t *testing.T, journal Journal) *route.Router {
+func routerOf(t *testing.T, disk ledger.Store) *route.Router {
 	t.Helper()
 	clock, view := base.NewClock(), clustertest.View(t, nil, "a")
 	table := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
-	d := New(Options{Table: table, Clock: clock, Journal: journal})
+	books, _ := ledger.Start(ledger.Options{Table: table}, disk, clock)
+	t.Cleanup(books.Close)
+	d := New(Options{Table: table, Clock: clock, Ledger: books})
 	t.Cleanup(d.Close)
 	d.Follow(view)
-	owner := NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Journal: journal})
+	owner := NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d})
 	return route.New(route.Options{
 		View: func() *base.View { return view }, Local: owner, Locator: owner, Clock: clock, Deadline: 50 * time.Millisecond,
 	})
 }
 
-// The journal hears of what was charged or held, and of nothing else.
+// The disk has what was charged by the time of the answer.
 func TestOwnerHasDurableCountersKept(t *testing.T) {
 	t.Parallel()
-	book := &notebook{kept: make(map[limiter.CounterID]limiter.Window)}
-	router := routerOf(t, book)
+	synctest.Test(t, checkStoredCounts)
+}
+
+func checkStoredCounts(t *testing.T) {
+	disk := new(memoryDisk)
+	router := routerOf(t, disk)
 	id := quotaCall(limiter.Take, 1).Charges[1].ID(limiter.Subject{Lo: 1})
 	for i, step := range []struct {
-		op      limiter.Op
-		cost    int64
-		used    int64
-		lowered int
+		op   limiter.Op
+		cost int64
+		used int64
 	}{
-		{limiter.Peek, 3, 0, 0},
-		{limiter.Take, 3, 3, 0},
-		{limiter.Take, 0, 3, 0},
-		{limiter.Take, 8, 3, 0}, // denied
-		{limiter.Take, 7, 10, 0},
-		{limiter.Reset, 1, 0, 1},
-		{limiter.Take, 2, 2, 1},
-		{limiter.Acquire, 9, 2, 1}, // denied
-		{limiter.Acquire, 3, 5, 1},
-		{limiter.Hold, 1, 6, 1}, // so that confirming it needs no write
-		{limiter.Occupy, 1, 6, 1},
-		{limiter.Settle, 5, 8, 1},
-		{limiter.Settle, 5, 8, 1}, // again
-		{limiter.Take, 1, 9, 1},
-		{limiter.Settle, 0, 8, 2},
-		{limiter.Refund, 1, 7, 3}, // which nobody waits for
+		{limiter.Peek, 3, 0},
+		{limiter.Take, 3, 3},
+		{limiter.Take, 0, 3},
+		{limiter.Take, 8, 3}, // denied
+		{limiter.Take, 7, 10},
+		{limiter.Reset, 1, 0},
+		{limiter.Take, 2, 2},
+		{limiter.Acquire, 9, 2}, // denied
+		{limiter.Acquire, 3, 5},
+		{limiter.Hold, 1, 5},
+		{limiter.Occupy, 1, 6},
+		{limiter.Settle, 5, 8},
+		{limiter.Settle, 5, 8}, // again
+		{limiter.Take, 1, 9},
+		{limiter.Settle, 0, 8},
+		{limiter.Refund, 2, 6},
 	} {
 		results := make([]limiter.Result, 2)
 		if err := router.Do(context.Background(), quotaCall(step.op, step.cost), results); err != nil {
 			t.Fatal(err)
 		}
-		if book.kept[id].Used != step.used || book.lowered != step.lowered || len(book.kept) > 1 {
-			t.Errorf("step %d: kept %+v, lowered %d times; want %+v", i, book.kept, book.lowered, step)
+		if used := disk.used(id); used != step.used {
+			t.Errorf("step %d: %d units on disk, want %d", i, used, step.used)
 		}
 	}
 }
@@ -117,8 +95,12 @@ func TestOwnerHasDurableCountersKept(t *testing.T) {
 // What could not be kept is not answered as admitted.
 func TestOwnerThatCannotKeep(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, checkRefusals)
+}
+
+func checkRefusals(t *testing.T) {
 	full := errors.New("no space left on device")
-	for _, journal := range []Journal{nil, &notebook{kept: make(map[limiter.CounterID]limiter.Window), fails: full}} {
+	for _, journal := range []ledger.Store{nil, &memoryDisk{fails: full}} {
 		router := routerOf(t, journal)
 		results := make([]limiter.Result, 2)
 		err := router.Do(context.Background(), quotaCall(limiter.Take, 1), results)

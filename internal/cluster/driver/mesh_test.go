@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
@@ -36,8 +37,6 @@ type mesh struct {
 	tap atomic.Pointer[func(from *meshNode, it item)]
 	// handling returns how long a node takes to handle a parcel with that many items.
 	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
-	// inventoryFault runs before and after a node handles a request for an inventory.
-	inventoryFault atomic.Pointer[func(from, to *meshNode, answered bool) (lost bool)]
 }
 
 type meshNode struct {
@@ -71,18 +70,18 @@ func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
 // add makes a node, which starts with the next connect.
 func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
-	disk := &memoryDisk{state: encode(nil, stored.code), marks: make(map[limiter.CounterID]limiter.Window)}
+	disk := &memoryDisk{state: encode(nil, stored.code)}
 	clock, table := base.NewClock(), limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
-	d := New(Options{
-		Table: table, Clock: clock, Journal: disk,
-		Replicas: limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true}),
-	})
+	replicas := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
+	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
+	d := New(Options{Table: table, Replicas: replicas, Clock: clock, Ledger: books})
 	m.t.Cleanup(func() {
 		disk.stalled.Store(false)
 		d.Close()
+		books.Close()
 	})
 	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, d.view.Load)
-	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Journal: disk, Share: share})
+	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
 	m.nodes[name] = &meshNode{d, disk}
 	return m.nodes[name]
 }
@@ -126,17 +125,7 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, 
 	if handling := p.mesh.handling.Load(); handling != nil {
 		time.Sleep((*handling)(p.to, count))
 	}
-	fault := p.mesh.inventoryFault.Load()
-	lost := func(answered bool) bool {
-		return h.Inventory != nil && fault != nil && (*fault)(p.from, p.to, answered)
-	}
-	if lost(false) {
-		return nil, errLost
-	}
-	if answer := p.to.Receive(p.name, parcel); !lost(true) {
-		return answer, nil
-	}
-	return nil, errLost
+	return p.to.Receive(p.name, parcel), nil
 }
 
 // watch has see called for each message of the machine as it leaves a node.
@@ -208,7 +197,7 @@ func (n *meshNode) fill(t *testing.T, c counter, count int) (counters []counter)
 func (n *meshNode) wantUsed(t *testing.T, counters []counter, units int64) {
 	t.Helper()
 	for i, c := range counters {
-		if table, disk := n.o.Table.Window(c.id()).Used, n.disk.mark(c.id()).Used; table != units || disk != units || !n.owner.Has(c.subject) {
+		if table, disk := n.o.Table.Window(c.id()).Used, n.disk.used(c.id()); table != units || disk != units || !n.owner.Has(c.subject) {
 			t.Fatalf("counter %d: %d units in the table and %d on disk, want %d", i, table, disk, units)
 		}
 	}
@@ -223,66 +212,51 @@ func (n *meshNode) wantLeft(t *testing.T, c counter, units int64) {
 	n.mustTake(t, c, units)
 }
 
-// memoryDisk is a Journal and a stateStore. A write is stored only once it has been waited for.
+// memoryDisk is a ledger.Store.
 type memoryDisk struct {
-	// stalled holds up the writes of counters, but not those of the state.
+	// stalled holds up the writes of entries, but not those of the state.
 	stalled atomic.Bool
+	// fails is the result of those writes.
+	fails error
+	// countersWritten counts the changes of counters.
+	countersWritten atomic.Int64
 
-	mu    sync.Mutex
-	state []byte
-	marks map[limiter.CounterID]limiter.Window
+	mu      sync.Mutex
+	state   []byte
+	entries map[ledger.Key]ledger.Value
 }
 
-func (d *memoryDisk) mark(id limiter.CounterID) limiter.Window {
+func (d *memoryDisk) used(id limiter.CounterID) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.marks[id]
+	return d.entries[id].Units
 }
 
-func (d *memoryDisk) Counted(id limiter.CounterID) limiter.Window { return d.mark(id) }
+func (d *memoryDisk) Load(func(ledger.Entry)) (damaged bool, err error) {
+	d.entries = make(map[ledger.Key]ledger.Value)
+	return false, nil
+}
 
-func (d *memoryDisk) Keep(id limiter.CounterID, w limiter.Window, _ int64) base.Kept {
-	if old := d.mark(id); old.End == w.End && old.Used >= w.Used {
-		return nil
+func (d *memoryDisk) Write(entries map[ledger.Key]ledger.Value) error {
+	time.Sleep(diskDelay)
+	for d.stalled.Load() {
+		time.Sleep(diskDelay)
 	}
-	return func(within time.Duration) error {
-		deadline := time.Now().Add(within)
-		for time.Sleep(diskDelay); d.stalled.Load(); time.Sleep(diskDelay) {
-			if time.Now().After(deadline) {
-				return context.DeadlineExceeded
-			}
+	if d.fails != nil {
+		return d.fails
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key, value := range entries {
+		d.entries[key] = value
+		if key.Algorithm.Windowed() {
+			d.countersWritten.Add(1)
 		}
-		d.Lower(id, mark{id, w}.window, 0)
-		return nil
 	}
-}
-
-func (d *memoryDisk) Lower(id limiter.CounterID, read func() limiter.Window, _ int64) base.Kept {
-	w := read()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.marks[id] = w
 	return nil
 }
 
-func (d *memoryDisk) In(partition int) (ids []limiter.CounterID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for id := range d.marks {
-		if ring.Partition(id.Subject.Point()) == partition {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-func (d *memoryDisk) Forget(ids []limiter.CounterID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, id := range ids {
-		delete(d.marks, id)
-	}
-}
+func (d *memoryDisk) TimedOut() {}
 
 func (d *memoryDisk) LoadState(string) ([]byte, error) {
 	d.mu.Lock()

@@ -26,7 +26,7 @@ type OwnerOptions struct {
 	// Driver determines which partitions this node may decide. If it is nil, the node always owns every
 	// partition.
 	Driver *Driver
-	// Ledger keeps the durable counters. It is required without a Driver, and otherwise the Driver's is used.
+	// Ledger keeps the durable counters. With a Driver, that one's is used. Nil: calls with a durable limit fail.
 	Ledger *ledger.Runner
 	// Share decides calls while this node may spend only a fraction of each limit. If it is nil, those
 	// calls fail.
@@ -59,6 +59,9 @@ func NewOwner(o OwnerOptions) *Owner {
 		if o.Share != nil {
 			o.Share.Follow(d)
 		}
+	}
+	if owner.ledger == nil {
+		owner.ledger, _ = ledger.Start(ledger.Options{Table: o.Table, Alone: true}, nil, o.Clock) // only a disk can fail
 	}
 	return owner
 }

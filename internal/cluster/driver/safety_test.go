@@ -53,9 +53,8 @@ func TestDurableCallWaitsForTheReplicasDisk(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := b.counter(m.t, ownership.Durable)
 		b.mustTake(m.t, c, 60)
-		call, _ := c.call(1)
-		if w := a.disk.mark(call.Charges[0].ID(c.subject)); w.Used != 60 {
-			m.t.Errorf("the replica's disk has %d units, want 60", w.Used)
+		if used := a.disk.used(c.id()); used != 60 {
+			m.t.Errorf("the replica's disk has %d units, want 60", used)
 		}
 		a.disk.stalled.Store(true)
 		if _, err := b.take(c, 1); !errors.Is(err, base.ErrNotKept) {
@@ -64,8 +63,7 @@ func TestDurableCallWaitsForTheReplicasDisk(t *testing.T) {
 	})
 }
 
-// The replica has the mark but not the charge, which was to follow in the background.
-func TestFailoverAppliesMarks(t *testing.T) {
+func TestFailoverKeepsADurableCall(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := b.counter(m.t, ownership.Durable)
 		b.mustTake(m.t, c, 60)
@@ -142,8 +140,8 @@ func TestAckWaitsForTheDisk(t *testing.T) {
 			m.t.Error("the snapshot was acknowledged while the disk was stalled")
 		}
 		b.disk.stalled.Store(false)
-		if time.Sleep(time.Second); acks.Load() == 0 || len(b.disk.In(c.partition())) != 1 {
-			m.t.Errorf("afterwards: %d acknowledgements and %d counters on disk", acks.Load(), len(b.disk.In(c.partition())))
+		if time.Sleep(time.Second); acks.Load() == 0 || b.disk.used(c.id()) != 60 {
+			m.t.Errorf("afterwards: %d acknowledgements and %d units on disk", acks.Load(), b.disk.used(c.id()))
 		}
 	})
 }
@@ -167,5 +165,39 @@ func TestVoteIsSavedBeforeItIsSent(t *testing.T) {
 		if m.connect(); votes.Load() == 0 {
 			m.t.Error("no vote was sent")
 		}
+	})
+}
+
+func TestDurableCallNeedsTheLease(t *testing.T) {
+	inPair(t, func(m *mesh, _, b *meshNode) {
+		m.cut.Store(true)
+		time.Sleep(failover)
+		if _, err := b.owner.Do(b.counter(m.t, ownership.Durable).call(1)); err == nil {
+			m.t.Error("a take was decided without a lease")
+		}
+	})
+}
+
+func TestDurableCallsDoNotTakeTheDriversLock(t *testing.T) {
+	inPair(t, func(m *mesh, _, b *meshNode) {
+		call, results := b.counter(m.t, ownership.Durable).call(52)
+		b.mu.Lock()
+		kept, err := b.owner.Do(call, results)
+		b.mu.Unlock()
+		testkit.Must(m.t, err)
+		if err := kept(defaultDeadline); err != nil || results[0].Remaining != 48 {
+			m.t.Errorf("%d units remain, want 48 (%v)", results[0].Remaining, err)
+		}
+	})
+}
+
+func TestWaitingCallOutlastsItsReplica(t *testing.T) {
+	inPair(t, func(m *mesh, a, _ *meshNode) {
+		c := a.counter(m.t, ownership.Durable)
+		m.cut.Store(true)
+		kept, err := a.owner.Do(c.call(30))
+		testkit.Must(m.t, err)
+		testkit.Must(m.t, kept(failover))
+		a.wantLeft(m.t, c, 70)
 	})
 }

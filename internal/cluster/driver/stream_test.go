@@ -14,6 +14,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 var errLost = errors.New("lost")
@@ -72,7 +73,7 @@ func TestStreamDeliversOnceInOrder(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				peer := &lossyPeer{seed: seed, inbox: inbox{early: make(map[uint64][]byte)}, attempts: make(map[uint64]uint64)}
-				d := New(Options{Clock: base.NewClock()})
+				d := New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1}), Clock: base.NewClock()})
 				defer d.Close()
 				s, l := d.streamTo(ownership.Process{ID: 2, Instance: 1}), &link{peer: peer}
 				var sent []uint64

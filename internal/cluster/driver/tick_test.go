@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 func TestOnlyOneTickWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	const ticks = 5
-	d := New(Options{})
+	d := New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 1})})
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()

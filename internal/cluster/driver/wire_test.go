@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -70,13 +71,17 @@ func filled[T any]() *T {
 func sampleItems() []item {
 	request := filled[requestItem]()
 	request.From = ownership.Process{} // the parcel's header has it
-	items := []item{filled[changesItem](), request, filled[confirmItem](), filled[pieceItem]()}
+	records := filled[recordsItem]()
+	records.To = ownership.Process{} // likewise
+	items := []item{records, filled[changesItem](), request, filled[confirmItem](), filled[pieceItem]()}
 	for _, f := range bodies {
 		m, body := filled[messageItem](), reflect.New(f.of).Elem()
 		new(filler).fill(body)
 		m.From, m.Body = ownership.Process{}, body.Interface().(ownership.Body)
 		if p, carries := carriesCounters(m.Body); carries {
 			m.Attached.Partition = p
+			m.Attached.Book = new(ledger.Book).Append(nil)
+			m.Attached.book, _ = ledger.ReadBook(m.Attached.Book)
 		} else {
 			m.Attached = nil
 		}

@@ -219,11 +219,6 @@ func (a *Authority) Header(s Scope, partition int, class Class) (w Write, replic
 	return Write{v.self, s, v.config.Version, partition, r.Term, class}, r.replicas, true
 }
 
-// Replicated reports whether the node owns a partition of the primary scope that has replicas.
-func (a *Authority) Replicated(partition int) bool {
-	return len(a.primary.routes.at(partition).replicas) > 0
-}
-
 // Continues reports whether the sender and a receiver of a write have been voters ever
 // since. Otherwise the sender must not count a confirmation: the receiver may have spent and
 // reconciled escrow before the write reached it.

@@ -22,32 +22,33 @@ func duringJoin(t *testing.T, test func(m *mesh, a, b *meshNode, c counter, sent
 		m.handling.Store(new(func(_ *meshNode, items int) time.Duration { return time.Duration(items) * 500 * time.Microsecond }))
 		var sent atomic.Bool
 		m.watch(func(_ *meshNode, message *ownership.Message) {
-			if p, is := snapshotOf(message); is && p == c.partition() {
+			if s, is := message.Body.(ownership.Snapshot); is && s.Partition == c.partition() {
 				sent.Store(true)
 			}
 		})
 		m.connect()
-		if !a.published.Load().Replicated(c.partition()) || sent.Load() {
+		_, replicas, _ := a.published.Load().Header(ownership.Primary, c.partition(), ownership.Durable)
+		if len(replicas) == 0 || sent.Load() {
 			m.t.Fatal("the snapshot is not deferred")
 		}
 		test(m, a, b, c, &sent)
 	})
 }
 
-func TestCheckIsStoredTwiceWithoutWaitingForTheSnapshot(t *testing.T) {
+func TestCallSendsItsSnapshotFirst(t *testing.T) {
 	duringJoin(t, func(m *mesh, a, b *meshNode, c counter, sent *atomic.Bool) {
 		a.mustTake(m.t, c, 30)
-		if used := b.disk.mark(c.id()).Used; used != 60 || sent.Load() {
+		if used := b.disk.used(c.id()); used != 60 || !sent.Load() {
 			m.t.Errorf("the standby has stored %d units, want 60; the snapshot was sent first: %t", used, sent.Load())
 		}
 		time.Sleep(20 * time.Second)
-		if b.Unmerged(c.partition()) || b.disk.mark(c.id()).Used != 60 {
-			m.t.Errorf("after the snapshot: a stray is left: %t; stored: %+v", b.Unmerged(c.partition()), b.disk.mark(c.id()))
+		if b.Unmerged(c.partition()) || b.disk.used(c.id()) != 60 {
+			m.t.Errorf("after the snapshot: a stray is left: %t; stored: %+v", b.Unmerged(c.partition()), b.disk.used(c.id()))
 		}
 	})
 }
 
-func TestEarlyMarkSurvivesTheLossOfTheOwner(t *testing.T) {
+func TestCallDuringAJoinSurvivesTheLossOfTheOwner(t *testing.T) {
 	duringJoin(t, func(m *mesh, a, b *meshNode, c counter, _ *atomic.Bool) {
 		a.mustTake(m.t, c, 30)
 		m.cut.Store(true)
@@ -71,9 +72,7 @@ func TestResetSendsTheSnapshotFirst(t *testing.T) {
 	})
 }
 
-// A node that returns with unmerged counters also stores early marks. Those are reservations, and
-// must not become usage when the counters are merged.
-func TestEarlyMarksAreNotMergedAsUsage(t *testing.T) {
+func TestRefundsDuringAJoinSurviveTheMerge(t *testing.T) {
 	t.Parallel()
 	inMesh(t, []string{"a"}, func(m *mesh) {
 		strays := make([]ownership.Stray, ring.Partitions)
@@ -94,8 +93,8 @@ func TestEarlyMarksAreNotMergedAsUsage(t *testing.T) {
 			a.mustTake(m.t, c, 30)
 			refund, results := c.call(20)
 			refund.Op = limiter.Refund
-			if _, err := a.owner.Do(refund, results); err != nil || b.disk.mark(c.id()).Used != 60 {
-				m.t.Fatalf("%v; the standby has stored %+v", err, b.disk.mark(c.id()))
+			if _, err := a.owner.Do(refund, results); err != nil || b.disk.used(c.id()) != 60 {
+				m.t.Fatalf("%v; the standby has stored %+v", err, b.disk.used(c.id()))
 			}
 		}
 		m.handling.Store(nil)

@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// attempt starts a step of one job, whose estimate is 30, and gives its marks time to reach the
-// replica. A call that has to wait is decided only by finish.
+// attempt starts a step of one job, whose estimate is 30, and gives its record time to reach the
+// replica. finish returns its outcome.
 func (n *meshNode) attempt(c counter, op limiter.Op, cost int64) (finish func() error) {
 	call, results := c.call(cost)
 	call.Op, call.ID, call.Receipt = op, limiter.CallID{Lo: 1}, limiter.ReceiptID{Lo: 2}
@@ -61,8 +61,7 @@ func TestFailoverChargesAnInterruptedJobOnce(t *testing.T) {
 	}
 }
 
-// A handoff drops the reservation of a waiting call, so the next owner must not take it for a repeat.
-func TestHandoffWithdrawsTentativeRecords(t *testing.T) {
+func TestRepeatAfterAHandoffIsChargedOnce(t *testing.T) {
 	inPair(t, func(m *mesh, a, b *meshNode) {
 		c := b.counter(m.t, ownership.Durable)
 		b.attempt(c, limiter.Take, 30)

@@ -1,0 +1,41 @@
+package driver
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// returnAfterCut has the standby b miss a second charge of 10 counters and the reset of 10 others,
+// of 200, and then take them over. Its disk needs only those changes.
+func returnAfterCut(m *mesh, a, b *meshNode) {
+	counters := a.fill(m.t, a.counter(m.t, ownership.Durable), 200)
+	time.Sleep(time.Second)
+	m.cut.Store(true)
+	time.Sleep(failover)
+	charged, reset, unchanged := counters[:10], counters[10:20], counters[20:]
+	for i := range charged {
+		a.mustTake(m.t, charged[i], 1)
+		call, results := reset[i].call(0)
+		call.Op = limiter.Reset
+		if _, err := a.owner.Do(call, results); err != nil {
+			m.t.Fatal(err)
+		}
+	}
+	b.disk.countersWritten.Store(0)
+	m.cut.Store(false)
+	time.Sleep(10 * time.Second)
+	if err := a.Drain(m.t.Context()); err != nil {
+		m.t.Fatal(err)
+	}
+	b.wantUsed(m.t, charged, 2)
+	b.wantUsed(m.t, unchanged, 1)
+	b.wantUsed(m.t, reset, 0)
+	if n := b.disk.countersWritten.Load(); n != 20 {
+		m.t.Errorf("%d counters were written for 20 changed ones", n)
+	}
+}
+
+func TestReturningNodeWritesOnlyWhatChanged(t *testing.T) { inPair(t, returnAfterCut) }
