@@ -89,7 +89,7 @@ func TestHandoffOfALargePartition(t *testing.T) {
 	t.Parallel()
 	inMesh(t, []string{"a"}, func(m *mesh) {
 		a, b := m.nodes["a"], m.add("b")
-		counters := a.fill(m.t, counter{clustertest.SubjectOf(m.t, clustertest.View(m.t, nil, "a", "b"), "b"), ownership.Durable}, 6000)
+		counters := a.fill(m.t, counter{clustertest.SubjectOf(m.t, clustertest.View(m.t, nil, "a", "b"), "b"), ownership.Durable}, 9000)
 		var pieces atomic.Int64
 		m.tap.Store(new(func(_ *meshNode, it item) {
 			if _, is := it.(*pieceItem); is {
