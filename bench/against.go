@@ -33,7 +33,7 @@ func (l *lab) programAt(commit string) (string, error) {
 	return program, nil
 }
 
-// againstCommit compares the Redis counter commands of this tree with those of l.against.
+// againstCommit compares the Redis counter commands and the quotas of this tree with those of l.against.
 func (l *lab) againstCommit() error {
 	program, err := l.programAt(l.against)
 	if err != nil {
@@ -47,5 +47,20 @@ func (l *lab) againstCommit() error {
 			run{l.against + ", " + name, earlier, overRESP(p)},
 		}
 	}
-	return comparing(compare("INCR", incr{}), compare("INCREX", increx{1}), compare("INCREX pipelines", increx{32}))(l)
+	compareQuotas := func(name string, ours run, count int, connect connector) comparison {
+		theirs := &contender{nodes{count: count, config: quotaConfig, disks: true, program: program}.start}
+		return comparison{name + " / " + l.against, ours, run{l.against + ", " + name, theirs, connect}}
+	}
+	for _, c := range []comparison{
+		compare("INCR", incr{}), compare("INCREX", increx{1}), compare("INCREX pipelines", increx{32}),
+		compareQuotas("Quotas on one node", quotaVsRedis.ours, 1, overHTTP(single)),
+		compareQuotas("Quotas on three nodes", clusterQuotaRun, 3, overHTTP(single)),
+		compareQuotas("Quotas with settlements", settledRun, 3, overSettlements),
+	} {
+		l.stopAll()
+		if err := comparing(c)(l); err != nil {
+			return err
+		}
+	}
+	return nil
 }

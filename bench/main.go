@@ -64,7 +64,7 @@ func main() {
 	flag.DurationVar(&l.length, "length", 150*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
 	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
-	flag.StringVar(&l.against, "against", "", "instead of the groups, compare INCR and INCREX with those of this `commit`, and write nothing")
+	flag.StringVar(&l.against, "against", "", "instead of the groups, compare INCR, INCREX and quotas with those of this `commit`, and write nothing")
 	flag.BoolVar(&l.pgo, "pgo", false, "instead of measuring, write "+releaseProfile+", the profile for release builds")
 	flag.Parse()
 	if l.starts = max(1, *rounds/roundsPerStart); l.profiles != "" {

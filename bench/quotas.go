@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// quotaConfig has a limit so small that no unit is reserved ahead: every check waits for the disk.
+// quotaConfig has a limit so small that release 0.3, too, waits for the disk in every check.
 const quotaConfig = "policies: [{name: default, limits: [{algorithm: quota, rate: 1000/day}]}]\n"
 
 var (
@@ -22,7 +22,10 @@ var (
 		run{"Murmurate, quotas", quotaNode, overHTTP(single)},
 		run{"Redis, INCR with appendfsync always", syncingRedis, overRESP(incr{})},
 	}
-	quotaVsOrdinary = comparison{"Three nodes, quota / ordinary limit", clusterQuotaRun, run{"Murmurate, three nodes, ordinary limit", threeNodes, overHTTP(single)}}
+	ordinaryRun       = run{"Murmurate, three nodes, ordinary limit", threeNodes, overHTTP(single)}
+	settledRun        = run{"Murmurate, three nodes, quota checks with their settlements", threeQuotas, overSettlements}
+	quotaVsOrdinary   = comparison{"Three nodes, quota / ordinary limit", clusterQuotaRun, ordinaryRun}
+	ordinaryVsSettled = comparison{"Three nodes, ordinary check / quota check with its settlement", ordinaryRun, settledRun}
 )
 
 // The figures of quotas on three nodes under a light load.
@@ -33,7 +36,7 @@ const (
 )
 
 func (l *lab) quotas() error {
-	for _, c := range []comparison{quotaVsRedis, quotaVsOrdinary} {
+	for _, c := range []comparison{quotaVsRedis, ordinaryVsSettled, quotaVsOrdinary} {
 		l.stopAll()
 		if err := comparing(c)(l); err != nil {
 			return err

@@ -90,5 +90,5 @@ var comparisons = []comparison{
 	embeddedVsRedis, oneVsThree, batchOneVsThree,
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
 	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis,
-	expressScriptVsRedis, gcraScriptVsRedis, envoyVsEmpty, quotaVsRedis, quotaVsOrdinary,
+	expressScriptVsRedis, gcraScriptVsRedis, envoyVsEmpty, quotaVsRedis, quotaVsOrdinary, ordinaryVsSettled,
 }

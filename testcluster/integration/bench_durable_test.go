@@ -13,8 +13,7 @@ import (
 )
 
 // BenchmarkCheckDurable is a check of a quota that is on disk before the
-// answer, beside one that is not: with a chunk of one, so that each waits for
-// the disk, and of a thousand.
+// answer, beside one that is not.
 func BenchmarkCheckDurable(b *testing.B) {
 	quota := func(name string, count int64, durable bool) policy.Policy {
 		return policy.Policy{Name: name, Limits: []limiter.Limit{{
@@ -22,12 +21,12 @@ func BenchmarkCheckDurable(b *testing.B) {
 		}}}
 	}
 	node := start(b, murmurate.Options{Alone: true, DataDir: b.TempDir(), Policies: policies(b,
-		quota("plain", 1_000_000, false), quota("ahead", 1_000_000, true), quota("each", 1000, true))})
+		quota("plain", 1_000_000, false), quota("durable", 1_000_000, true))})
 	list, used := keys(1_000_000), 0 // each of them is used up once
 	for _, width := range []int{1, 64} {
-		for _, name := range []string{"plain", "ahead", "each"} {
+		for _, name := range []string{"plain", "durable"} {
 			b.Run(map[int]string{1: "one caller", 64: "64 callers"}[width]+"/"+name, func(b *testing.B) {
-				perKey := map[string]int{"plain": 900_000, "ahead": 900_000, "each": 900}[name]
+				const perKey = 900_000
 				first := used
 				used += b.N/perKey + 1
 				syncs, times := syncsOf(node), make([]time.Duration, b.N)
