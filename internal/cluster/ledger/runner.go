@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +53,7 @@ type Runner struct {
 	messages    chan struct{}
 	hasMessages atomic.Bool
 	writer      sync.WaitGroup
+	gatherer    gatherer // the writer's
 
 	mu      sync.Mutex
 	machine *Machine
@@ -121,7 +121,7 @@ func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 // write commits batches for as long as there are any.
 func (r *Runner) write() {
 	for more := true; more; {
-		runtime.Gosched() // so that the calls that are ready to run share this commit
+		r.gatherer.gather(r.batchSize)
 
 		var entries map[Key]Value
 		r.Step(func(m *Machine, now limiter.Instant) {
@@ -131,6 +131,7 @@ func (r *Runner) write() {
 			}
 			entries = m.TakeBatch()
 		})
+		r.gatherer.lastBatch = len(entries)
 		var err error
 		if len(entries) > 0 {
 			err = r.store.Write(entries)
@@ -144,6 +145,12 @@ func (r *Runner) write() {
 			r.writing = more
 		})
 	}
+}
+
+func (r *Runner) batchSize() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.machine.disk.next.entries)
 }
 
 func (r *Runner) retryLaterLocked() {
@@ -180,4 +187,5 @@ func (r *Runner) Close() {
 		}
 	})
 	r.writer.Wait()
+	r.gatherer.close()
 }
