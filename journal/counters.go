@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -23,8 +22,6 @@ type Counters struct {
 	now     func() int64 // Unix ns; see Reopen for steps
 	// wentBack is set at the start if the history shows that the clock was once ahead.
 	wentBack bool
-	// troubleLog limits the log lines about disk failures.
-	troubleLog logsample.Sampler[struct{}]
 
 	// groups is read-locked by each open group, and locked before mu to start a commit.
 	groups sync.RWMutex
@@ -239,16 +236,15 @@ func (j *Journal) Counters(log *slog.Logger, now int64, partition func(limiter.S
 func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(limiter.Subject) int) (*Counters, error) {
 	c := &Counters{
 		records: j.Bucket(counterBucket), log: log, now: now,
-		troubleLog: logsample.Sampler[struct{}]{Interval: troubleLogInterval},
-		marks:      newMarks(partition),
-		refunds:    make(map[limiter.CounterID]refund),
-		retries:    make(map[limiter.CounterID]struct{}),
-		future:     make(map[limiter.CounterID][]counter),
-		handedOff:  make(map[limiter.CounterID]limiter.Window),
-		next:       newBatch(j),
-		wake:       make(chan struct{}, 1),
-		closed:     make(chan struct{}),
-		ended:      make(chan struct{}),
+		marks:     newMarks(partition),
+		refunds:   make(map[limiter.CounterID]refund),
+		retries:   make(map[limiter.CounterID]struct{}),
+		future:    make(map[limiter.CounterID][]counter),
+		handedOff: make(map[limiter.CounterID]limiter.Window),
+		next:      newBatch(j),
+		wake:      make(chan struct{}, 1),
+		closed:    make(chan struct{}),
+		ended:     make(chan struct{}),
 	}
 	if err := c.load(now()); err != nil {
 		return nil, err

@@ -2,7 +2,10 @@ package journal
 
 import (
 	"encoding/binary"
+	"log/slog"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/journal/internal/wal"
@@ -12,10 +15,38 @@ import (
 type Entries struct {
 	journal *Journal
 	syncs   atomic.Int64
+	log     *slog.Logger
+	closed  chan struct{}
+	upkeep  sync.WaitGroup
 }
 
 // Entries returns the store of the node's ledger.
-func (j *Journal) Entries() *Entries { return &Entries{journal: j} }
+func (j *Journal) Entries(log *slog.Logger) *Entries {
+	s := &Entries{journal: j, log: log, closed: make(chan struct{})}
+	s.upkeep.Go(s.maintain)
+	return s
+}
+
+// maintain writes the journal's backlog and watches the disk, until Close.
+func (s *Entries) maintain() {
+	seconds := time.NewTicker(sweepEvery)
+	defer seconds.Stop()
+	for {
+		select {
+		case <-seconds.C:
+			_ = s.journal.commit(nil) // checkDisk logs the error
+			s.journal.checkDisk(s.log)
+		case <-s.closed:
+			return
+		}
+	}
+}
+
+// Close ends the background work. Call it before closing the journal.
+func (s *Entries) Close() {
+	close(s.closed)
+	s.upkeep.Wait()
+}
 
 // Load implements ledger.Store.
 func (s *Entries) Load(visit func(ledger.Entry)) (damaged bool, err error) {
@@ -32,7 +63,7 @@ func (s *Entries) Load(visit func(ledger.Entry)) (damaged bool, err error) {
 // Write implements ledger.Store.
 func (s *Entries) Write(entries map[ledger.Key]ledger.Value) error {
 	s.syncs.Add(1)
-	return s.journal.commit(func(yield func(wal.Record) bool) {
+	err := s.journal.commit(func(yield func(wal.Record) bool) {
 		r := wal.Record{Bucket: []byte(counterBucket)}
 		var buf []byte
 		for key, value := range entries {
@@ -50,6 +81,10 @@ func (s *Entries) Write(entries map[ledger.Key]ledger.Value) error {
 			}
 		}
 	})
+	if err != nil {
+		s.journal.checkDisk(s.log)
+	}
+	return err
 }
 
 // Syncs returns the number of writes so far.

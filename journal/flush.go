@@ -30,7 +30,7 @@ func (c *Counters) runFlusher() {
 			runtime.Gosched() // so that the calls that are ready to run share this write
 			c.writeNext()
 		case <-sweep.C:
-			c.checkDisk()
+			c.records.journal.checkDisk(c.log)
 			c.lowerRefunds()
 			c.retryStale()
 			c.sweep(c.now())
@@ -72,7 +72,7 @@ func (c *Counters) writeNext() {
 	c.finishBatch(b, len(records))
 	close(b.done)
 	if b.err != nil {
-		c.checkDisk()
+		c.records.journal.checkDisk(c.log)
 	}
 }
 

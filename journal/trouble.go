@@ -3,6 +3,7 @@ package journal
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 )
@@ -21,6 +22,7 @@ type trouble struct {
 	// slowUntil is when the latest write that missed a call's deadline stops being reported.
 	slowUntil time.Time
 	failures  uint64 // writes that have failed
+	loggedAt  time.Time
 }
 
 // Trouble returns an error if writes cannot be relied on: the last write failed, a recent one
@@ -72,13 +74,21 @@ func (j *Journal) recordWrite(err error) error {
 }
 
 // checkDisk checks the log's location, and logs any trouble.
-func (c *Counters) checkDisk() {
-	c.records.journal.checkLocation()
-	err := c.records.journal.Trouble()
-	if err == nil {
-		return
+func (j *Journal) checkDisk(log *slog.Logger) {
+	j.checkLocation()
+	err := j.Trouble()
+	if err != nil && j.trouble.logIsDue() {
+		log.Error("cannot store data in the data directory; the node keeps running", "error", err)
 	}
-	if _, due := c.troubleLog.Due(struct{}{}, time.Now()); due {
-		c.log.Error("cannot store data in the data directory; the node keeps running", "error", err)
+}
+
+// logIsDue returns true at most once in troubleLogInterval.
+func (t *trouble) logIsDue() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Since(t.loggedAt) < troubleLogInterval {
+		return false
 	}
+	t.loggedAt = time.Now()
+	return true
 }

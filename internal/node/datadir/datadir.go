@@ -56,9 +56,10 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries := j.Entries()
+	entries := j.Entries(log)
 	stored, err := countCounters(entries, clock.Now().Wall)
 	if err != nil {
+		entries.Close()
 		_ = j.Close() // the error that matters is err
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
@@ -78,6 +79,7 @@ func (d *Dir) Close(ctx context.Context) error {
 	if d.ledger != nil {
 		d.ledger.Close()
 	}
+	d.entries.Close()
 	finish := func() error { return errors.Join(notSaved(d.saveSnapshot(ctx)), d.journal.Close()) }
 	if ctx.Err() != nil || d.table == nil || d.table.Len() == 0 {
 		return finish() // which writes no snapshot
