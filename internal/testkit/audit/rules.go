@@ -1,0 +1,139 @@
+package audit
+
+import (
+	"slices"
+	"time"
+)
+
+// never is later than every time in the books.
+var never = time.Unix(1<<40, 0)
+
+func (a Attempt) end() time.Time {
+	if a.End.IsZero() {
+		return never
+	}
+	return a.End
+}
+
+func (a Attempt) succeeded() bool {
+	return a.Outcome == Acknowledged || a.Outcome == Shared
+}
+
+// effectiveChecks returns the attempts that may be the one that charged the call.
+func (c *Call) effectiveChecks() []Attempt {
+	var effective []Attempt
+	for _, attempt := range c.checks {
+		if !attempt.succeeded() && attempt.Outcome != Unanswered {
+			continue
+		}
+		disproved := false
+		for _, other := range c.checks {
+			if other.Outcome == Acknowledged && other.end().Before(attempt.end()) {
+				attempt.End = other.End
+			}
+			deniedLater := other.Outcome == Denied && !other.Start.Before(attempt.end())
+			if deniedLater && attempt.Outcome == Unanswered {
+				disproved = true
+			}
+		}
+		alreadyCharged := attempt.end().Before(attempt.Start)
+		if !disproved && !alreadyCharged {
+			effective = append(effective, attempt)
+		}
+	}
+	return effective
+}
+
+// finalAmounts returns what the call may cost, given that it was charged.
+func (c *Call) finalAmounts() []Amounts {
+	settled := false
+	settledBy := never
+	for _, s := range c.settlements {
+		settled = settled || s.succeeded()
+		if s.Outcome == Acknowledged && s.end().Before(settledBy) {
+			settledBy = s.end()
+		}
+	}
+	var amounts []Amounts
+	if !settled {
+		amounts = append(amounts, c.charges)
+	}
+	for _, s := range c.settlements {
+		mayApply := s.succeeded() || s.Outcome == Unanswered
+		if mayApply && !s.Start.After(settledBy) {
+			amounts = append(amounts, s.final)
+		}
+	}
+	return amounts
+}
+
+// opening says when an account last began to count from zero. A check that ended before earliest
+// does not count, and one that started at or after latest does.
+type opening struct {
+	earliest, latest time.Time
+}
+
+// withReset returns the opening after a reset has been applied as well.
+func (o opening) withReset(reset Attempt, skew time.Duration) opening {
+	earliest := reset.Start.Add(-skew)
+	if earliest.After(o.earliest) {
+		o.earliest = earliest
+	}
+	// Equal times do not say which came first.
+	latest := reset.end().Add(skew + time.Nanosecond)
+	if latest.After(o.latest) {
+		o.latest = latest
+	}
+	return o
+}
+
+// openingsLocked returns the account's possible openings. There are several only if a reset went
+// unanswered.
+func (b *Books) openingsLocked(account Account, now time.Time) []opening {
+	var known opening
+	if account.Period > 0 {
+		start := now.Add(-time.Duration(now.UnixNano()) % account.Period)
+		known = opening{start.Add(-b.Skew), start.Add(b.Skew)}
+	}
+	for _, reset := range b.resets[account] {
+		if reset.succeeded() {
+			known = known.withReset(reset, b.Skew)
+		}
+	}
+	openings := []opening{known}
+	for _, reset := range b.resets[account] {
+		possible := known.withReset(reset, b.Skew)
+		if reset.Outcome == Unanswered && !slices.Contains(openings, possible) {
+			openings = append(openings, possible)
+		}
+	}
+	return openings
+}
+
+// contributions returns each way in which the call may count in the accounts.
+func (c *Call) contributions(accounts []Account, openings []opening) []vector {
+	var all []vector
+	if !slices.ContainsFunc(c.checks, Attempt.succeeded) {
+		all = append(all, make(vector, len(accounts)))
+	}
+	for _, check := range c.effectiveChecks() {
+		for _, amounts := range c.finalAmounts() {
+			ways := []vector{make(vector, len(accounts))}
+			for i, account := range accounts {
+				if amounts[account] == 0 || check.end().Before(openings[i].earliest) {
+					continue
+				}
+				overlaps := check.Start.Before(openings[i].latest)
+				for _, way := range ways {
+					if overlaps {
+						ways = append(ways, slices.Clone(way))
+					}
+					way[i] = amounts[account]
+				}
+			}
+			all = append(all, ways...)
+		}
+	}
+	slices.SortFunc(all, slices.Compare)
+	return slices.CompactFunc(all, slices.Equal)
+}
