@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -53,6 +54,9 @@ type disk struct {
 	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
 	copies   []ownership.Copy // the saver's buffer
+	saves    ledger.Writes
+	// diskState is what the machine was last told.
+	diskState ownership.DiskState
 	// dropping counts, by partition, the removals of a header that are not on disk yet.
 	dropping [ring.Partitions]int32
 }
@@ -143,6 +147,7 @@ func (d *Driver) save() (err error) {
 	d.mu.Lock()
 	pending, stored := d.unsaved, storedState{Process: d.self, Disk: ownership.Disk{State: d.state, Copies: d.copies[:0]}}
 	d.unsaved = pendingSave{}
+	d.saves.Begun++
 	for p := range d.scopes[ownership.Primary].partitions {
 		h := &d.scopes[ownership.Primary].partitions[p]
 		if h.copy.Role != ownership.None {
@@ -170,30 +175,31 @@ func (d *Driver) save() (err error) {
 	return err
 }
 
-// saved follows an attempt to write the state. A broken disk holds up only what needs it:
-// votes that another node could depend on, and partitions with durable counters.
+// saved follows an attempt to write the state.
 func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
-	if err == nil || alone(s.Config) && alone(s.Vote.Value) {
+	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
+	if err == nil || noPeerNeedsVote {
 		d.post(ownership.Saved{Serial: s.Serial})
 	}
-	for _, ack := range pending.acks {
-		p := ack.Body.(ownership.Ack).Partition
-		if ack.Version != d.authority().Config(ownership.Primary).Version {
-			continue
-		}
-		if err != nil && d.hasEntries(p) {
-			d.unsaved.acks = append(d.unsaved.acks, ack)
-		} else if s := d.streamTo(ack.To); s != nil {
+	version := d.authority().Config(ownership.Primary).Version
+	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
+	if err != nil {
+		d.saves.Failed++
+		// This does not wait for the next round, so that a node that starts on a full disk does not join.
+		d.setDiskState(max(d.diskState, ownership.DiskSuspect))
+		d.unsaved.acks = slices.Concat(acks, d.unsaved.acks)
+		d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
+		return
+	}
+	d.saves.Stored = d.saves.Begun
+	for _, ack := range acks {
+		if s := d.streamTo(ack.To); s != nil {
 			s.deferred = append(s.deferred, ack)
 		}
 	}
-	if err == nil {
-		for _, p := range pending.dropped {
-			d.dropping[p]--
-			d.later(p, func(limiter.Instant) { d.releaseBooks(p) })
-		}
-		return
+	for _, p := range pending.dropped {
+		d.dropping[p]--
+		d.later(p, func(limiter.Instant) { d.releaseBooks(p) })
 	}
-	d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
 }

@@ -194,6 +194,7 @@ func (d *Driver) start(v *base.View) {
 	d.running.Go(d.recordSender)
 	if d.store != nil {
 		d.running.Go(d.saver)
+		d.running.Go(d.watchDisk)
 	}
 }
 

@@ -36,7 +36,7 @@ func (d *Driver) settled() bool {
 		return v != nil && v.Role == base.RoleClient
 	}
 	r := d.authority()
-	if r.Departure() != ownership.Staying {
+	if r.Departure() != ownership.Staying || d.stoodDown(r) {
 		return true
 	}
 	p := d.machine.Progress()
@@ -71,6 +71,9 @@ func (d *Driver) Trouble() string {
 	switch me := r.Config(ownership.Primary).Member(d.self.ID); {
 	case me != nil && me.Instance > d.self.Instance:
 		return fmt.Sprintf("%s has taken this node's place with a copy of its data directory; stop it if it still runs, and restart this node", me.Name)
+	case d.stoodDown(r):
+		return "this node cannot write to its data directory, so it forwards all checks to the other members; " +
+			"free space or repair the disk, and it takes its keys back"
 	case d.joining() && len(p.Unreachable) > 0:
 		return "connecting to the other members (" + strings.Join(p.Unreachable, ", ") + ")"
 	case !r.HasLease(ownership.Primary, now) && len(p.Unreachable) > 0:
@@ -83,6 +86,9 @@ func (d *Driver) Trouble() string {
 			advice += ", and then evict the others too"
 		}
 		return fmt.Sprintf("cut off from most members (%s): %s; %s", strings.Join(p.Unreachable, ", "), effect, advice)
+	case d.diskState == ownership.DiskBroken && !r.Config(ownership.Primary).Lone():
+		return "this node cannot write to its data directory, and keeps its keys until a majority of the members can take them; " +
+			"quotas that it stores are refused; free space or repair the disk"
 	case !p.Recovered || !r.leased(now):
 		return "waiting for the members to agree on a configuration"
 	case p.Incoming > 0:
@@ -133,6 +139,10 @@ func (d *Driver) reportConfig(previous, next *routing) {
 		case m.Instance == 0: // a placeholder for a node that has yet to join
 		case m.Status == ownership.Down && m.ID == d.self.ID && next.Departure() != ownership.Staying:
 			d.log.Warn("the other members have marked this node as down while it leaves")
+		case m.Status == ownership.Down && m.ID == d.self.ID && d.diskState == ownership.DiskBroken:
+			d.log.Warn("the other members have taken over this node's keys; it forwards all checks until its data directory can be written")
+		case m.Status == ownership.Down && m.Escrow == 0 && m.ID != d.self.ID:
+			d.log.Warn("member is down; the others take over its keys", "member", m.Name)
 		case m.Status == ownership.Down && m.ID == d.self.ID:
 			d.log.Warn("the other members have marked this node as down; rejoining")
 		case m.Status == ownership.Down:

@@ -155,6 +155,10 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 	if c.appended() {
 		c.flag(&b.GraceOver)
 	}
+	if h := b.Health; h != nil && c.appended() {
+		upTo(c, &h.Disk, ownership.DiskBroken)
+		number(c, &h.GapEpoch)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

@@ -45,6 +45,8 @@ type disk struct {
 	next, writing batch
 	// taken counts the batches that were begun, and stored is the number of the latest that succeeded.
 	taken, stored uint64
+	// failed counts the batches that have failed.
+	failed uint64
 	// suspect is set from a write that has failed, or has outlasted a call, until one succeeds.
 	suspect bool
 	// syncs wait only for the disk.
@@ -111,6 +113,8 @@ func (m *Machine) Written(now limiter.Instant, err error) {
 		return
 	}
 
+	d.failed++
+
 	// Later records build on these entries, so they must not reach the disk without them.
 	for key, value := range d.next.entries {
 		d.writing.put(key, value)
@@ -120,6 +124,24 @@ func (m *Machine) Written(now limiter.Instant, err error) {
 	for _, p := range m.waitingPartitions() {
 		m.failWhere(now, p, err, func(c *Pending) bool { return c.batch > d.stored })
 	}
+}
+
+// Writes counts writes that run one at a time.
+type Writes struct {
+	Begun, Failed uint64
+	// Stored is the number of the latest write that has succeeded.
+	Stored uint64
+}
+
+// TroubleSince reports whether a write has failed since an earlier count, or what was
+// unwritten then still is.
+func (w Writes) TroubleSince(earlier Writes) bool {
+	return w.Failed > earlier.Failed || w.Stored < earlier.Begun
+}
+
+// Writes counts the batches so far.
+func (m *Machine) Writes() Writes {
+	return Writes{Begun: m.disk.taken, Failed: m.disk.failed, Stored: m.disk.stored}
 }
 
 // maxReusedBatch is the size up to which a batch keeps its memory.

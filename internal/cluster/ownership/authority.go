@@ -14,6 +14,8 @@ type Authority struct {
 	departure    Departure
 	unreplicated bool
 	exactUntil   Time
+	// stoodDown is set while the node is no voter and its disk is broken.
+	stoodDown bool
 }
 
 // view is an Authority's picture of one group.
@@ -40,6 +42,7 @@ type view struct {
 // Authority returns the result of the steps so far.
 func (m *Machine) Authority() *Authority {
 	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure(), unreplicated: m.unreplicated}
+	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
 	if g := m.provisional; g != nil {
 		a.provisional, a.departure = new(g.view()), g.departure()
 	} else if !m.primary.hasGaps && !m.primary.config.has(Down) {
@@ -78,6 +81,9 @@ func (a *Authority) Votes(p Process) bool {
 // Unmerged reports whether the node has counters of a partition that its owner has yet to
 // merge. Pending usage must wait for that, because a merge keeps only the higher count.
 func (a *Authority) Unmerged(partition int) bool {
+	if a.stoodDown {
+		return false // no merge is coming
+	}
 	r := a.primary.routes.at(partition)
 	return a.provisional == nil && (r.hasStray || r.Role != None && !a.primary.joined)
 }

@@ -146,6 +146,7 @@ func (g *group) receiveHeartbeat(m *Message, beat Heartbeat) {
 	if p.Process != m.From {
 		p.pace = pace{}
 	}
+	g.testDiskWith(p.beat.Health, beat.Health)
 	sinceLast := g.now - p.heard
 	p.Process, p.version, p.beat, p.heard = m.From, m.Version, beat, g.now
 	if beat.Echo > 0 {

@@ -134,7 +134,8 @@ func divideEscrow(next *Config, o opinions) {
 	free := Whole
 	for i := range next.Members {
 		m := &next.Members[i]
-		if h := o.of(m.ID); h != nil && (!m.reserved() || h.resigned()) && o.config.voter(m.Process) != nil {
+		h := o.of(m.ID)
+		if h != nil && (!m.reserved() || h.resigned() || h.Disk == DiskBroken) && o.config.voter(m.Process) != nil {
 			m.Escrow = min(m.Escrow, h.Escrow)
 		}
 		free -= m.Escrow

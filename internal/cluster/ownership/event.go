@@ -2,7 +2,7 @@ package ownership
 
 import "time"
 
-// Event is an input of [Machine.Step]: a *[Message] or one of the types below.
+// Event is an input of [Machine.Step]: a *[Message], a [DiskState] or one of the types below.
 type Event interface{ event() }
 
 // Tick says that the time of Output.Wake has come.
@@ -86,6 +86,7 @@ func (StreamBroken) event() {}
 func (Congested) event()    {}
 func (MaxTransfers) event() {}
 func (Deadline) event()     {}
+func (DiskState) event()    {}
 func (Leave) event()        {}
 func (Resign) event()       {}
 func (Evict) event()        {}

@@ -187,7 +187,10 @@ func (g *group) updateHealth() {
 	h := Health{
 		Name: g.self.Name, Zone: g.self.Zone, Address: g.self.Address,
 		Silent: g.silentVoters(), Candidates: g.candidates(), Lease: g.neededLease(),
-		Watches: true, Slow: g.slowPeers(),
+		Watches: true, Slow: g.slowPeers(), GapEpoch: g.latestGap(),
+	}
+	if g.needsDisk() {
+		h.Disk = g.disk
 	}
 	h.Suspects, h.Fenced = g.watchReport()
 	for _, id := range h.Candidates {
@@ -203,6 +206,10 @@ func (g *group) updateHealth() {
 	} else if g.scope == Primary {
 		g.remaining = nil
 	}
+	standsDown := g.standsDown()
+	if standsDown && g.escrow.state == escrowClosed {
+		g.escrow.limit = 0 // so that the owners need not reserve it
+	}
 	h.Escrow = g.declareEscrow(h.Candidates)
 	set := func(f Flags, on bool) {
 		if on {
@@ -211,7 +218,7 @@ func (g *group) updateHealth() {
 	}
 	connected, drained := g.applies()
 	set(HasLease, g.hasLease())
-	set(Withdrawn, g.resigned || g.abstains() || g.withdraws())
+	set(Withdrawn, g.resigned || g.abstains() || g.withdraws() || standsDown)
 	set(Abstains, g.abstains())
 	set(WantsLeave, g.leaving)
 	set(Drained, drained)

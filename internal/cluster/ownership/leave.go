@@ -51,7 +51,7 @@ func (g *group) announced() bool {
 func (g *group) expectsVoter() bool {
 	waits := func(id ID) bool {
 		_, h := g.reach(id)
-		return h != nil && !h.resigned()
+		return h != nil && !h.resigned() && h.Disk != DiskBroken
 	}
 	return g.scope == Primary && (slices.ContainsFunc(g.candidates(), waits) || g.config.count(func(m *Member) bool {
 		return m.Status == Down && m.Removed > 1 && !m.Replaced && !g.hasResigned(m) &&
@@ -89,6 +89,9 @@ func (g *group) dismissed(m *Member, o opinions) bool {
 func (g *group) applies() (connected, drained bool) {
 	drained = g.leaving && g.drained() && (!g.applied || g.config.Member(g.self.ID).remains())
 	connected = !g.joined() && g.config.count(g.reachesVoter) == g.config.voters() && (!g.resigned || g.applied)
+	if connected && !g.applied && g.staysOut() {
+		connected = false
+	}
 	if connected && g.config.Epoch > 0 && (!drained || g.config.Member(g.self.ID).remains()) {
 		g.applied = true
 	}

@@ -33,6 +33,7 @@ type Machine struct {
 	self    Identity
 	timing  Timing
 	hasDisk bool
+	disk    DiskState
 	// unreplicated is Options.Unreplicated.
 	unreplicated bool
 
@@ -123,6 +124,8 @@ func (m *Machine) handle(e Event) {
 		m.primary.reconciled(e.Serial)
 	case Deadline:
 		m.timing.Deadline = time.Duration(e)
+	case DiskState:
+		m.disk = e
 	case Leave:
 		m.leaving = true
 	case Resign:

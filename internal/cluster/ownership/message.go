@@ -83,6 +83,10 @@ type Health struct {
 	Suspects, Fenced []ID
 	// Slow are the peers that have been much slower than the others for some time.
 	Slow []ID
+	Disk DiskState
+	// GapEpoch is when the latest gap of this owner's partitions began. It is 0 without a gap, and
+	// while all peers can write, because only a peer that has stood down needs it.
+	GapEpoch uint64
 }
 
 func (h *Health) identity(p Process) Identity { return Identity{p, h.Name, h.Zone, h.Address} }
@@ -110,7 +114,7 @@ func (h *Health) equal(o *Health) bool {
 	if h == o || h == nil || o == nil {
 		return h == o
 	}
-	return h.Flags == o.Flags && h.Escrow == o.Escrow && h.Lease == o.Lease &&
+	return h.Flags == o.Flags && h.Escrow == o.Escrow && h.Lease == o.Lease && h.Disk == o.Disk && h.GapEpoch == o.GapEpoch &&
 		slices.Equal(h.Silent, o.Silent) && slices.Equal(h.Candidates, o.Candidates) &&
 		slices.Equal(h.Suspects, o.Suspects) && slices.Equal(h.Fenced, o.Fenced) && slices.Equal(h.Slow, o.Slow)
 }

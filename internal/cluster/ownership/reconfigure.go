@@ -113,7 +113,7 @@ func (g *group) admit(next *Config, o opinions) {
 			m.Escrow, m.Removed = down.Escrow, down.Removed
 			next.remove(id)
 		}
-		if h.is(WantsLeave) {
+		if h.is(WantsLeave) || h.Disk != DiskWorks {
 			m.Status = Leaving
 		}
 		next.add(m)

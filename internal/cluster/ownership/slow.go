@@ -130,7 +130,7 @@ func (g *group) reviewPace(next *Config, o opinions) {
 			})
 		}
 		own := o.of(m.ID)
-		resting := m.Status == Leaving && own != nil && !own.is(WantsLeave)
+		resting := m.Status == Leaving && own != nil && !own.is(WantsLeave) && own.Disk == DiskWorks
 		seemsSlow := m.Status == Active && slices.Contains(g.health.Slow, m.ID)
 		switch {
 		case resting && (quorumFinds(false) || !next.canSpare(m)):

@@ -1,0 +1,109 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// The disk is judged in rounds instead of by the clock, so a stall of the process counts as one round.
+const (
+	diskRound = 500 * time.Millisecond
+	// The disk is broken once its bad rounds outnumber the good ones by roundsToBreak.
+	roundsToBreak = 8
+	// It works again after roundsToMend good rounds in a row. Each relapse doubles that number up to
+	// maxRoundsToMend, because a nearly full disk can pass every test and still fail under load.
+	roundsToMend    = 6
+	maxRoundsToMend = 600
+)
+
+// diskJudge derives the state of a disk from a series of rounds.
+type diskJudge struct {
+	state ownership.DiskState
+	// strikes rises with each bad round and falls with each good one.
+	strikes int
+	// good counts the good rounds in a row, and toMend is how many a broken disk needs.
+	good, toMend int
+}
+
+func (j *diskJudge) badRound() {
+	j.good = 0
+	if j.state == ownership.DiskBroken {
+		return
+	}
+	j.state = ownership.DiskSuspect
+	j.strikes++
+	if j.strikes == roundsToBreak {
+		j.state = ownership.DiskBroken
+		j.strikes = 0
+		j.toMend = min(max(2*j.toMend, roundsToMend), maxRoundsToMend)
+	}
+}
+
+func (j *diskJudge) goodRound() {
+	j.good++
+	if j.state == ownership.DiskBroken && j.good < j.toMend {
+		return
+	}
+	j.state = ownership.DiskWorks
+	j.strikes = max(j.strikes-1, 0)
+	if j.good > j.toMend+maxRoundsToMend {
+		j.toMend = 0
+	}
+}
+
+// watchDisk tells the machine whether the disk works, until Close.
+func (d *Driver) watchDisk() {
+	var judge diskJudge
+	var lastCommits, lastSaves ledger.Writes
+	timer := time.NewTimer(diskRound)
+	defer timer.Stop()
+	for {
+		select {
+		case <-d.ctx.Done():
+			return
+		case <-timer.C:
+		}
+		var commits ledger.Writes
+		d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { commits = m.Writes() })
+		d.mu.Lock()
+		saves := d.saves
+		known := d.diskState
+		d.mu.Unlock()
+
+		if commits.TroubleSince(lastCommits) || saves.TroubleSince(lastSaves) {
+			judge.badRound()
+		} else {
+			judge.goodRound()
+		}
+		lastCommits = commits
+		lastSaves = saves
+		if judge.state != known {
+			d.update(func() { d.setDiskState(judge.state) })
+		}
+		if judge.state == ownership.DiskBroken {
+			d.saveSoon() // a node that has stood down has no other writes to judge by
+		}
+		timer.Reset(diskRound)
+	}
+}
+
+func (d *Driver) setDiskState(state ownership.DiskState) {
+	switch {
+	case state == d.diskState:
+		return
+	case state == ownership.DiskBroken:
+		d.log.Error("the data directory cannot be written; this node gives up its keys if a majority of the members can take them")
+	case d.diskState == ownership.DiskBroken:
+		d.log.Info("the data directory can be written again; this node resumes its duties")
+	}
+	d.diskState = state
+	d.post(state)
+}
+
+// stoodDown reports whether this node is no voter because its disk is broken, and forwards all calls.
+func (d *Driver) stoodDown(r *routing) bool {
+	return d.diskState == ownership.DiskBroken && !r.IsVoter() && r.CutOffAt() == ownership.Never
+}
