@@ -1,0 +1,80 @@
+// Package reconcile delivers the calls that a node owes to the owners of keys, such as the usage that
+// it has admitted from its share.
+//
+// A [Source] keeps each call until an owner has answered it, and numbers it with [Numbers], so that the
+// owner applies it once. [Run] decides when the sources send. A node has two: package fallback for
+// ordinary limits, and package durableshare for durable ones.
+package reconcile
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+const (
+	// Interval is the pause between two passes of a source.
+	Interval = 100 * time.Millisecond
+	// SendTimeout bounds the wait for the answers to a batch. An owner that takes longer
+	// has lost its session by then.
+	SendTimeout = time.Second
+	// BatchSize is about how many calls a source has in flight. That is a quarter of a session's
+	// window, which leaves room for checks.
+	BatchSize = 1 << 10
+	// idleInterval is how often a source without calls gets a pass, to remove what has expired.
+	idleInterval = time.Minute
+)
+
+// Sender routes calls to the nodes that count their keys.
+type Sender interface {
+	// DoEachBy has each job decided by the deadline, or within the default one if it is zero.
+	DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job)
+}
+
+// Source has calls for the owners.
+type Source interface {
+	// Wake signals that there are new calls.
+	Wake() <-chan struct{}
+	// Pass sends what the owners accept at present, and reports whether work remains.
+	Pass(ctx context.Context, to Sender) (remains bool)
+}
+
+// Run delivers the calls of the sources until ctx ends. A source that waits for a disk or a
+// silent owner does not delay the others.
+func Run(ctx context.Context, to Sender, sources ...Source) {
+	var running sync.WaitGroup
+	for _, source := range sources {
+		running.Go(func() { deliver(ctx, to, source) })
+	}
+	running.Wait()
+}
+
+func deliver(ctx context.Context, to Sender, source Source) {
+	for ctx.Err() == nil {
+		remains := source.Pass(ctx, to)
+		Pause(ctx)
+		if remains {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-source.Wake():
+		case <-time.After(idleInterval):
+		}
+	}
+}
+
+// Send sends a batch, and waits for its answers for at most SendTimeout.
+func Send(ctx context.Context, to Sender, jobs []limiter.Job) {
+	to.DoEachBy(ctx, time.Now().Add(SendTimeout), jobs)
+}
+
+// Pause waits for Interval, or until ctx ends.
+func Pause(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(Interval):
+	}
+}
