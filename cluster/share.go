@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -53,5 +54,5 @@ func (s *Share) Debts(yield func(partition int, conserve bool) bool) { s.impl().
 // Pay reconciles pending usage until ctx ends: it charges what the share has admitted to
 // the keys' owners, through r. A charge that gets no answer is sent again, and counts once.
 func (s *Share) Pay(ctx context.Context, r *Router) {
-	s.impl().Reconcile(ctx, r.impl)
+	reconcile.Run(ctx, r.impl, s.impl())
 }

@@ -50,7 +50,7 @@ type Node struct {
 	hotKeys *hotkey.Cache          // nil if both caches are off
 	peers   *transport.Server      // nil when Alone
 	members *membership.Membership // nil when Alone
-	// durableShare is nil when Alone or without a data directory.
+	// durableShare also keeps the voids of durable checks, so every node has one.
 	durableShare *durableshare.Share
 	// certificates is nil without Options.TLS.
 	certificates *transport.Certificates
@@ -128,9 +128,6 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.startReconciling()
-	if err := n.startDurableShare(); err != nil {
-		return err
-	}
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,
@@ -191,6 +188,9 @@ func (n *Node) startCounters() (err error) {
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
 	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger))
+	if err := n.openDurableShare(); err != nil {
+		return err
+	}
 	return n.startKeyLayout()
 }
 

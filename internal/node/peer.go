@@ -105,6 +105,9 @@ func (s session) BrokeWithin(d time.Duration) bool { return s.client.BrokeWithin
 // Alive is the optional method of a base.Peer.
 func (s session) Alive() bool { return s.client.Alive() }
 
+// IgnoresStamps is [transport.Client.IgnoresStamps].
+func (s session) IgnoresStamps() bool { return s.client.IgnoresStamps() }
+
 // Close implements base.Peer.
 func (s session) Close() { s.client.Close() }
 

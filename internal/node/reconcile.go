@@ -6,58 +6,71 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 )
 
-// startReconciling sends pending usage and refunds to the owners in the background.
+// lastDeliveryWithin bounds how long a leaving node waits for the owners to take its durable calls.
+const lastDeliveryWithin = time.Second
+
+// openDurableShare opens the node's share of durable limits, which also keeps its voids.
+func (n *Node) openDurableShare() (err error) {
+	o := durableshare.Options{
+		Alone: n.options.Alone, Clock: n.clock, View: n.View, Owner: n.owner, Router: n.newRouter(nil), Rest: n.share,
+		Logger: n.options.Logger,
+	}
+	if store := n.data.Share(); store != nil {
+		o.Store = store
+	}
+	n.durableShare, err = durableshare.Open(o)
+	if err != nil {
+		return fmt.Errorf("data directory %s: %w", n.options.DataDir, err)
+	}
+	return nil
+}
+
+// startReconciling sends pending usage, settlements and refunds to the owners in the background.
 func (n *Node) startReconciling() {
 	router := n.newRouter(nil) // these calls are not checks, so they are not observed
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		n.share.Reconcile(ctx, router)
-	}()
+	var running sync.WaitGroup
+	running.Go(func() { reconcile.Run(ctx, router, n.share, n.durableShare) })
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
+		n.awaitDurableCalls(closing)
 		cancel()
-		<-ended
+		running.Wait()
+
+		err := n.durableShare.Sync(closing)
+		switch pending := n.durableShare.Pending(); {
+		case pending == 0:
+		case n.options.DataDir == "":
+			n.options.Logger.Warn("leaving without undoing failed checks of durable limits; they may stay charged", "checks", pending)
+		case err != nil:
+			n.options.Logger.Warn("leaving with pending usage of durable limits, whose latest changes may not be stored", "error", err)
+		default:
+			n.options.Logger.Warn("leaving with pending usage of durable limits; it is charged when a node next starts with this data directory")
+		}
 		return nil
 	})
 }
 
-// awaitReconciled waits, the first time, until no usage is pending.
+// awaitReconciled waits, the first time, until no usage of ordinary limits is pending.
 func (n *Node) awaitReconciled(ctx context.Context) {
 	if n.driver != nil && n.reconciled.CompareAndSwap(false, true) {
 		n.driver.Repay(ctx)
 	}
 }
 
-// startDurableShare opens the node's share of durable limits, which needs a data directory.
-func (n *Node) startDurableShare() (err error) {
-	store := n.data.Share()
-	if n.options.Alone || store == nil {
-		return nil
+// awaitDurableCalls waits briefly until no durable call is pending. It leaves most of ctx to the handoff.
+func (n *Node) awaitDurableCalls(ctx context.Context) {
+	within := lastDeliveryWithin
+	if deadline, ok := ctx.Deadline(); ok {
+		within = min(within, time.Until(deadline)/4)
 	}
-	n.durableShare, err = durableshare.Open(durableshare.Options{Store: store, Clock: n.clock, View: n.view, Owner: n.owner, Router: n.newRouter(nil), Rest: n.share})
-	if err != nil {
-		return fmt.Errorf("data directory %s: %w", n.options.DataDir, err)
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	for ctx.Err() == nil && n.durableShare.Pending() > 0 {
+		reconcile.Pause(ctx)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { n.durableShare.Reconcile(ctx) })
-	n.onClose("share of durable limits", func(closing context.Context) error {
-		cancel()
-		running.Wait()
-		closing, stop := context.WithTimeout(closing, lastFlushWithin)
-		defer stop()
-		if n.durableShare.Flush(closing); n.durableShare.Pending() > 0 {
-			n.options.Logger.Warn("leaving with pending usage of durable limits; it is charged when a node next starts with this data directory")
-		}
-		return nil
-	})
-	return nil
 }
-
-// lastFlushWithin bounds how long a leaving node charges the pending usage of durable limits.
-const lastFlushWithin = time.Second

@@ -8,7 +8,7 @@ import (
 )
 
 // Apply charges the pending usage of a key whose counters are in table, so that the next check sees
-// it. It leaves keys with durable or conserved usage to [Share.Reconcile]. The owner has reserved
+// it. It leaves keys with durable or conserved usage to [Share.Pass]. The owner has reserved
 // room for conserved usage, and its replicas must confirm it.
 func (s *Share) Apply(now limiter.Instant, subject limiter.Subject, table *limiter.Table) {
 	l := s.pending

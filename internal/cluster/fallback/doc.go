@@ -2,8 +2,8 @@
 // are unreachable, and reconciles that usage afterwards.
 //
 // [Share.Do] charges this node's share and records the charge as pending usage.
-// [Share.Reconcile] later sends pending usage to the keys' owners, in numbered batches,
-// through a [Sender]. A call that gets no answer is sent again under the same number, and
+// [Share.Pass] later sends pending usage to the keys' owners, in numbered batches,
+// for package reconcile. A call that gets no answer is sent again under the same number, and
 // the owner's table charges it once; see [limiter.ForReconcile]. If this node has the
 // counters itself, the ownership code calls [Share.Apply] before it decides the next call.
 //

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -149,7 +150,7 @@ func (s *Share) take(subject limiter.Subject) []*usageCall {
 }
 
 // takeUnapplied removes and returns the unapplied calls whose sequences can start a batch.
-func (l *ledger) takeUnapplied(blocked map[sequence]bool) (calls []*usageCall) {
+func (l *ledger) takeUnapplied(blocked map[reconcile.Sequence]bool) (calls []*usageCall) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unapplied = slices.DeleteFunc(l.unapplied, func(u *usageCall) bool {

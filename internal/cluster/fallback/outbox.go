@@ -5,23 +5,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
-// These two follow from the contract of [limiter.ForReconcile].
-const (
-	// sequenceCalls is the number of calls that one batch can have under one sequence ID.
-	sequenceCalls = 64
-	// resendFor is how long an owner recognizes a repeat. Available usage is dropped after
-	// that. Conserved usage is still sent, because a second charge is safer than none.
-	resendFor = 24 * time.Hour
-)
+// resendFor is how long an owner recognizes a repeat; see [limiter.ForReconcile]. Available usage is
+// dropped after that. Conserved usage is still sent, because a second charge is safer than none.
+const resendFor = 24 * time.Hour
 
 // usageCall is a call that charges pending usage to its owner.
 type usageCall struct {
 	limiter.Call
-	sequence sequence
+	sequence reconcile.Sequence
 	// taken is when the usage left the ledger.
 	taken limiter.Instant
 	// lifetimes says, for each charge, for how long after taken it may be sent again.
@@ -50,12 +46,10 @@ func (u *usageCall) trim(now limiter.Instant) (left time.Duration) {
 	return left
 }
 
-// sequence identifies the calls whose batches must be charged in order. Conserved calls
-// have their own, because an owner can refuse them for long while it accepts the others.
-type sequence uint16
-
-func sequenceOf(call *limiter.Call) sequence {
-	seq := sequence(ring.Partition(call.Subject.Point())) << 1
+// sequenceOf returns the sequence of a call. Conserved calls have their own, because an owner can
+// refuse them for long while it accepts the others.
+func sequenceOf(call *limiter.Call) reconcile.Sequence {
+	seq := reconcile.Sequence(ring.Partition(call.Subject.Point())) << 1
 	if call.Conserve {
 		seq |= 1
 	}
@@ -64,22 +58,20 @@ func sequenceOf(call *limiter.Call) sequence {
 
 // outbox numbers reconcile calls and keeps them until they are answered.
 type outbox struct {
-	// mu is held for a whole pass of [Share.Reconcile].
-	mu sync.Mutex
-	// sender is random, so that the sequence IDs of different processes differ.
-	sender    uint64
-	lastBatch uint64
+	// mu is held for a whole [Share.Pass].
+	mu      sync.Mutex
+	numbers reconcile.Numbers
 
 	unanswered []*usageCall
 	// blocked is the set of sequences with unanswered calls. They must not start a new
 	// batch, or the owner would take those calls for repeats.
-	blocked map[sequence]bool
+	blocked map[reconcile.Sequence]bool
 }
 
 // keep holds on to a call that must be sent again.
 func (o *outbox) keep(u *usageCall) {
 	if o.blocked == nil {
-		o.blocked = make(map[sequence]bool)
+		o.blocked = make(map[reconcile.Sequence]bool)
 	}
 	o.unanswered, o.blocked[u.sequence] = append(o.unanswered, u), true
 }
@@ -91,22 +83,8 @@ func (o *outbox) drain() (calls []*usageCall) {
 	return calls
 }
 
-// batch numbers the calls that are first sent together.
-type batch struct {
-	sender, serial uint64
-	calls          map[sequence]uint64 // how many are numbered
-}
-
-func (o *outbox) newBatch() batch {
-	o.lastBatch++
-	return batch{o.sender, o.lastBatch, make(map[sequence]uint64)}
-}
-
-// number gives u the next place in seq. Each further sequenceCalls calls use another
-// sequence ID.
-func (b batch) number(u *usageCall, seq sequence) {
-	n := b.calls[seq]
-	b.calls[seq]++
+// number gives u the next place of seq in a batch.
+func (u *usageCall) number(batch reconcile.Batch, seq reconcile.Sequence) {
 	u.sequence = seq
-	u.Hold = limiter.HoldID{Hi: b.sender ^ (n/sequenceCalls<<16 | uint64(seq)), Lo: b.serial*sequenceCalls + n%sequenceCalls}
+	u.Hold = batch.Next(seq)
 }

@@ -7,49 +7,16 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
-const (
-	// passInterval is the pause between passes, and after batchKeys keys have failed.
-	passInterval = 100 * time.Millisecond
-	// sendTimeout bounds the wait for the answers to a batch. An owner that takes longer
-	// has lost its session by then.
-	sendTimeout = time.Second
-	// batchKeys is the number of keys in a batch. One batch is in flight at a time, and
-	// takes a quarter of a session's window, which leaves the rest to checks.
-	batchKeys = 1 << 10
-)
+// Wake implements [reconcile.Source].
+func (s *Share) Wake() <-chan struct{} { return s.pending.wake }
 
-// Sender routes calls to the nodes that count their keys.
-type Sender interface {
-	// DoEachBy has each job decided by the deadline, or within the default one if it is zero.
-	DoEachBy(ctx context.Context, deadline time.Time, jobs []limiter.Job)
-}
-
-// Reconcile charges pending usage to the keys' owners until ctx ends.
-func (s *Share) Reconcile(ctx context.Context, r Sender) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.pending.wake:
-		}
-		s.reconcilePass(ctx, r)
-		pause(ctx)
-	}
-}
-
-func pause(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(passInterval):
-	}
-}
-
-// reconcilePass repeats the unanswered calls and then sends the pending usage.
-func (s *Share) reconcilePass(ctx context.Context, r Sender) {
+// Pass implements [reconcile.Source]. It repeats the unanswered calls and then sends the pending usage.
+func (s *Share) Pass(ctx context.Context, r reconcile.Sender) {
 	s.outbox.mu.Lock()
 	defer s.outbox.mu.Unlock()
 	s.resend(ctx, r)
@@ -62,15 +29,15 @@ func (s *Share) reconcilePass(ctx context.Context, r Sender) {
 }
 
 // resend repeats the unanswered calls, and drops those that have expired.
-func (s *Share) resend(ctx context.Context, r Sender) {
-	for batch := range slices.Chunk(s.outbox.drain(), batchKeys) {
+func (s *Share) resend(ctx context.Context, r reconcile.Sender) {
+	for batch := range slices.Chunk(s.outbox.drain(), reconcile.BatchSize) {
 		var due []*usageCall
 		now := s.clock.Now()
 		for _, u := range batch {
 			switch left := u.trim(now); {
 			case left <= 0:
 				s.pending.done(u)
-			case left < sendTimeout: // it could arrive in the next window
+			case left < reconcile.SendTimeout: // it could arrive in the next window
 				s.outbox.keep(u)
 			case s.awaitsMerge(&u.Call):
 				s.outbox.keep(u)
@@ -84,7 +51,7 @@ func (s *Share) resend(ctx context.Context, r Sender) {
 
 // sendPending makes one pass over the pending keys. A batch has the keys of one owner, so
 // that an owner that does not answer delays no other.
-func (s *Share) sendPending(ctx context.Context, r Sender) {
+func (s *Share) sendPending(ctx context.Context, r reconcile.Sender) {
 	v, byOwner := s.view(), make(map[string][]limiter.Subject)
 	for _, subject := range s.pending.subjects() {
 		owner := v.OwnerID(subject)
@@ -92,10 +59,10 @@ func (s *Share) sendPending(ctx context.Context, r Sender) {
 	}
 	failedSincePause := 0
 	for _, subjects := range byOwner {
-		for batch := range slices.Chunk(subjects, batchKeys) {
-			if failedSincePause >= batchKeys {
+		for batch := range slices.Chunk(subjects, reconcile.BatchSize) {
+			if failedSincePause >= reconcile.BatchSize {
 				failedSincePause = 0
-				pause(ctx)
+				reconcile.Pause(ctx)
 			}
 			if ctx.Err() != nil {
 				return
@@ -110,7 +77,7 @@ func (s *Share) sendPending(ctx context.Context, r Sender) {
 
 // sendBatch sends the pending usage of those keys whose owners count by the whole limit,
 // and returns how many keys failed.
-func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subject) (failed int) {
+func (s *Share) sendBatch(ctx context.Context, r reconcile.Sender, subjects []limiter.Subject) (failed int) {
 	peeks := s.pending.peeks(subjects)
 	failed = len(peeks)
 	peeks = slices.DeleteFunc(peeks, func(j limiter.Job) bool { return s.outbox.blocked[sequenceOf(j.Call)] })
@@ -118,7 +85,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 	r.DoEachBy(ctx, time.Time{}, peeks)
 
 	var calls []*usageCall
-	batch := s.outbox.newBatch()
+	batch := s.outbox.numbers.NewBatch()
 	for _, peek := range peeks {
 		if peek.Err != nil || !peek.Results[0].Source.Whole() || s.awaitsMerge(peek.Call) {
 			failed++
@@ -127,7 +94,7 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 		for _, u := range s.take(peek.Call.Subject) {
 			// The peek names the sequence, which is known to be unblocked: the key may have
 			// become conserved since.
-			batch.number(u, sequenceOf(peek.Call))
+			u.number(batch, sequenceOf(peek.Call))
 			calls = append(calls, u)
 		}
 	}
@@ -135,10 +102,10 @@ func (s *Share) sendBatch(ctx context.Context, r Sender, subjects []limiter.Subj
 }
 
 // sendUnapplied sends the calls that [Share.Apply] could not charge.
-func (s *Share) sendUnapplied(ctx context.Context, r Sender) {
-	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.newBatch()
+func (s *Share) sendUnapplied(ctx context.Context, r reconcile.Sender) {
+	calls, batch := s.pending.takeUnapplied(s.outbox.blocked), s.outbox.numbers.NewBatch()
 	for _, u := range calls {
-		batch.number(u, sequenceOf(&u.Call))
+		u.number(batch, sequenceOf(&u.Call))
 	}
 	s.send(ctx, r, calls)
 }
@@ -154,12 +121,12 @@ func (s *Share) awaitsMerge(call *limiter.Call) bool {
 // send sends numbered calls. It keeps those that fail in the outbox and returns their
 // number. Available usage that a full table refuses is dropped, as is a refund or pause for
 // an owner that is too old to know it.
-func (s *Share) send(ctx context.Context, r Sender, calls []*usageCall) (failed int) {
+func (s *Share) send(ctx context.Context, r reconcile.Sender, calls []*usageCall) (failed int) {
 	jobs := make([]limiter.Job, len(calls))
 	for i, u := range calls {
 		jobs[i] = newJob(&u.Call)
 	}
-	r.DoEachBy(ctx, time.Now().Add(sendTimeout), jobs)
+	reconcile.Send(ctx, r, jobs)
 	for i, u := range calls {
 		if u.Op == limiter.Update && jobs[i].Err == nil {
 			s.learnCounter(u.Subject, &jobs[i].Results[0])

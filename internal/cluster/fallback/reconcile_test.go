@@ -10,6 +10,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -46,7 +47,7 @@ func (o *owners) DoEachBy(_ context.Context, _ time.Time, jobs []limiter.Job) {
 	}
 }
 
-// reconcile runs Reconcile for d against new owners, and returns them.
+// reconcile runs the reconciler for d against new owners, and returns them.
 func (f *shareFixture) reconcile(t *testing.T, d time.Duration, fault func(*limiter.Call) (bool, error)) *owners {
 	t.Helper()
 	o := &owners{clock: f.share.clock, table: limiter.NewTable(limiter.TableOptions{}), fault: fault}
@@ -58,7 +59,7 @@ func (f *shareFixture) reconcileWith(t *testing.T, o *owners, d time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
-	f.share.Reconcile(ctx, o)
+	reconcile.Run(ctx, o, f.share)
 }
 
 // spend charges 2 units of n keys of an owner to the share.
@@ -94,11 +95,11 @@ func TestReconcileInBatches(t *testing.T) {
 	for _, conserve := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newShareFixture(t, "a", "b", "c")
-			subjects := f.spend(t, "b", 3*batchKeys, conserve)
+			subjects := f.spend(t, "b", 3*reconcile.BatchSize, conserve)
 			o := f.reconcile(t, time.Duration(3*trips)*roundTrip, nil)
 			o.wantUsed(t, subjects, 2)
-			if o.widest != batchKeys || o.calls != trips*len(subjects) {
-				t.Errorf("%d calls, up to %d at once; want %d and %d", o.calls, o.widest, trips*len(subjects), batchKeys)
+			if o.widest != reconcile.BatchSize || o.calls != trips*len(subjects) {
+				t.Errorf("%d calls, up to %d at once; want %d and %d", o.calls, o.widest, trips*len(subjects), reconcile.BatchSize)
 			}
 			f.wantNothingPending(t)
 		})
@@ -170,7 +171,7 @@ func TestFailedPayment(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, conserve=%t", name, conserve), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					f := newShareFixture(t, "a", "b", "c")
-					subjects := f.spend(t, "b", 3*sequenceCalls, conserve)
+					subjects := f.spend(t, "b", 3*reconcile.SequenceCalls, conserve)
 					o := f.reconcile(t, time.Second, func(call *limiter.Call) (bool, error) {
 						if call.Op != limiter.Confirm || call.Subject != subjects[0] {
 							return true, nil
@@ -208,7 +209,7 @@ func TestResendSkipsExpiredUsage(t *testing.T) {
 		for i, row := range []struct {
 			split time.Duration
 			want  int64
-		}{{2 * time.Second, 4}, {time.Minute - sendTimeout/2, 5}, {time.Minute + time.Second, 5}} {
+		}{{2 * time.Second, 4}, {time.Minute - reconcile.SendTimeout/2, 5}, {time.Minute + time.Second, 5}} {
 			time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
 			call, results := clustertest.Take(limiter.Subject{Hi: uint64(i)}, perMinute(a, 5), daily)
 			admitted(t, f.share, call, results, 1)
@@ -289,15 +290,15 @@ func TestUnreachableOwnerDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newShareFixture(t, "a", "b", "c")
-		waiting, reachable := f.spend(t, "b", 8*batchKeys, false), f.spend(t, "c", 2*batchKeys, false)
-		o := f.reconcile(t, 2*passInterval, func(call *limiter.Call) (bool, error) {
+		waiting, reachable := f.spend(t, "b", 8*reconcile.BatchSize, false), f.spend(t, "c", 2*reconcile.BatchSize, false)
+		o := f.reconcile(t, 2*reconcile.Interval, func(call *limiter.Call) (bool, error) {
 			if f.view.OwnerID(call.Subject) == "b" {
 				return false, base.ErrNoSession
 			}
 			return true, nil
 		})
 		o.wantUsed(t, reachable, 2)
-		if tried := o.calls - 2*len(reachable); tried > 2*batchKeys {
+		if tried := o.calls - 2*len(reachable); tried > 2*reconcile.BatchSize {
 			t.Errorf("%d calls went to the unreachable owner, want at most a batch for each pause", tried)
 		}
 		f.reconcile(t, time.Second, nil).wantUsed(t, waiting, 2)

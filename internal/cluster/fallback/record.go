@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -135,6 +136,7 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 			b.ends = asked.Wall + int64(refundLife(call, c, &results[i]))
 			switch {
 			case c.Cost == 0:
+			case c.Limit.Durable && results[i].Source == limiter.SourceShare: // the durable share undoes its own
 			case call.ID != limiter.CallID{}:
 				e.amounts = append(e.amounts, b)
 			case c.Limit.Algorithm != limiter.Concurrency:
@@ -153,7 +155,7 @@ func refundLife(call *limiter.Call, c *limiter.Charge, r *limiter.Result) time.D
 	case c.Limit.Algorithm == limiter.Concurrency:
 		return call.TTL
 	case c.Limit.Algorithm.Windowed() && (call.Conserve || c.Limit.Durable):
-		return min(r.ResetAfter, maxLifetime) - sendTimeout // it must not arrive in the next window
+		return min(r.ResetAfter, maxLifetime) - reconcile.SendTimeout // it must not arrive in the next window
 	}
 	return min(r.ResetAfter, maxLifetime)
 }

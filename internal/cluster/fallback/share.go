@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
@@ -47,7 +48,9 @@ type Share struct {
 
 // NewShare returns a Share that counts in table, which must not be the Owner's table.
 func NewShare(table *limiter.Table, clock *base.Clock, view func() *base.View) *Share {
-	return &Share{table: table, clock: clock, view: view, pending: newLedger(clock), outbox: outbox{sender: token.RandomID[limiter.HoldID]().Hi}}
+	s := &Share{table: table, clock: clock, view: view, pending: newLedger(clock)}
+	s.outbox.numbers = reconcile.Numbers{Sender: token.RandomID[limiter.HoldID]().Hi}
+	return s
 }
 
 // Do decides call from the share and fills results. A share starts unused. A denial's

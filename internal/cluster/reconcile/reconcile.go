@@ -35,10 +35,10 @@ type Sender interface {
 
 // Source has calls for the owners.
 type Source interface {
-	// Wake signals that there are new calls.
+	// Wake signals that there is work for a pass.
 	Wake() <-chan struct{}
-	// Pass sends what the owners accept at present, and reports whether work remains.
-	Pass(ctx context.Context, to Sender) (remains bool)
+	// Pass sends what the owners accept at present. If work remains, it signals Wake.
+	Pass(ctx context.Context, to Sender)
 }
 
 // Run delivers the calls of the sources until ctx ends. A source that waits for a disk or a
@@ -52,17 +52,15 @@ func Run(ctx context.Context, to Sender, sources ...Source) {
 }
 
 func deliver(ctx context.Context, to Sender, source Source) {
-	for ctx.Err() == nil {
-		remains := source.Pass(ctx, to)
-		Pause(ctx)
-		if remains {
-			continue
-		}
+	for {
 		select {
 		case <-ctx.Done():
+			return
 		case <-source.Wake():
 		case <-time.After(idleInterval):
 		}
+		source.Pass(ctx, to)
+		Pause(ctx)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/internal/web/charged"
 	"github.com/murmurate/murmurate/limiter"
@@ -95,6 +96,8 @@ type check struct {
 	counted []*part
 	// bans holds the results of the policies in applied that are CooldownOnly, in order.
 	bans [][]limiter.Result
+	// shared is what the durable share has admitted while the parts are routed together.
+	shared durableshare.Request
 
 	sampler   sampler
 	unsampled bool // the sampler has skipped this check
@@ -250,9 +253,13 @@ func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) 
 		return
 	}
 	e.DoAll(ctx, c.deadline, asks, func(i int) {
-		c.counted[i].err = asks[i].Err
-		e.fallBack(ctx, c.counted[i])
+		p := c.counted[i]
+		p.err = asks[i].Err
+		p.shared = &c.shared
+		e.fallBack(ctx, p)
+		p.shared = nil
 	})
+	e.endShared(ctx, c, asks)
 }
 
 // DoAll is like [route.Router.DoAll], but also ends at deadline unless that is zero. Once the
@@ -289,6 +296,7 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 	for _, p := range c.counted {
 		if p.err == nil {
 			e.noteTimely(p)
+			e.tellShare(p)
 		} else if err == nil {
 			err = p.err
 		}

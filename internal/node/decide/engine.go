@@ -23,7 +23,7 @@ import (
 // ErrClosed means that the node is closed.
 var ErrClosed = errors.New("murmurate: the node is closed")
 
-// Options configures an Engine. Every field but DurableShare, MaxDebt and Observer is required.
+// Options configures an Engine. Every field but MaxDebt and Observer is required.
 type Options struct {
 	// Name is the node's ID.
 	Name string
@@ -42,7 +42,7 @@ type Options struct {
 	// Router sends calls to their owners, and Share decides those that get no answer.
 	Router *route.Router
 	Share  *fallback.Share
-	// DurableShare is the Share of durable limits. It is nil if the node has none.
+	// DurableShare is the Share of durable limits.
 	DurableShare *durableshare.Share
 	// Deadline must equal the Router's deadline.
 	Deadline time.Duration

@@ -95,8 +95,7 @@ func (e *Engine) decideFromShare(ctx context.Context, p *part) bool {
 		return false
 	}
 	if p.usesDurableShare() {
-		share := e.options.DurableShare
-		return share != nil && share.Do(ctx, &p.call, p.results) == nil
+		return e.decideFromDurableShare(ctx, p)
 	}
 	// If the owner made a hold too late, it expires without a charge.
 	maybeCharged := !NotCharged(p.err) && !p.call.Op.OfHold()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -16,6 +17,8 @@ type part struct {
 	err error
 	// cancelled is set if the caller had gone away when the call failed.
 	cancelled bool
+	// shared is set while the failure mode decides the call as one of several.
+	shared *durableshare.Request
 	// counts is false for a blocked, exempt or unlimited key, and for a ban that covers the request.
 	// Such a part makes no call, and the fields below are not valid, except the results of a ban.
 	counts bool

@@ -123,6 +123,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	e.options.Router.DoAll(ctx, asks, func(int) {}) // no failure mode: it can be tried again
 	for j, i := range asked {
 		parts[i].err = asks[j].Err
+		e.shareSettlement(ctx, &parts[i])
 	}
 	for i := range parts { // even if another part has failed, because a repeat crosses nothing
 		s := &parts[i]

@@ -1,12 +1,10 @@
-// Package durableshare decides durable limits from a node's share while their owner cannot,
-// for policies with on_unreachable: share.
+// Package durableshare runs a node's [share.Machine]. It adds the lock, the clock, the disk and the network.
 //
-// [Share.Do] asks the copies that the node reaches what the key has left, charges the node's
-// share, and writes the share and the pending usage to disk before it answers. The policy's
-// other limits go to the ordinary share. [Share.Reconcile] numbers pending usage, stores the
-// numbers, and only then sends it, so that an owner recognizes what a restarted node repeats;
-// see [limiter.ForReconcile]. Usage is dropped when its window ends.
+// [Share.Do] decides a check of a policy with on_unreachable: share while its owner cannot. It asks the
+// copies that the node reaches what the key has left, and stores the check before it answers. The
+// policy's other limits go to the ordinary share. [Share.Settle] and [Share.Void] add the other calls that
+// an owner must get later, and package reconcile delivers them all through [Share.Pass].
 //
-// An owner keeps those numbers in memory and on its standby. If it crashes while it
-// charges a call, or both do before the sender has the answer, that call can count twice.
+// Every node has a Share for its voids. Only a member of a cluster that has a data directory admits
+// checks and keeps settlements.
 package durableshare

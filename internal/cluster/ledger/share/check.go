@@ -35,6 +35,9 @@ type Check struct {
 // Claim is one attempt's interest in a charge. It must be passed once to Admit or Cancel.
 type Claim struct{ e *entry }
 
+// Kept reports whether the charge has been added to a write.
+func (c *Claim) Kept() bool { return c.e.write != 0 }
+
 // Check decides a call and fills results. It returns a Claim if it admits a call that is no Peek.
 // The repeat of a check charges nothing, but has a Claim too, because the first attempt may yet be canceled.
 func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) (*Claim, error) {
@@ -180,7 +183,7 @@ func refuseReusedID(results []limiter.Result) {
 
 // Keep adds a claimed check to the next write. It counts after a crash once that write has succeeded.
 func (m *Machine) Keep(c *Claim) {
-	if c.e.write == 0 {
+	if !c.Kept() {
 		m.save(c.e)
 	}
 }

@@ -113,7 +113,7 @@ func (m *Machine) callOf(now limiter.Instant, e *entry) *limiter.Call {
 		return &call
 	}
 	call.Purpose = limiter.ForReconcile
-	oldOwner := m.o.OldOwner != nil && m.o.OldOwner(call.Subject)
+	oldOwner := m.o.OldOwner != nil && m.o.OldOwner(&call)
 	if oldOwner && e.partial {
 		call.ID = limiter.CallID{}
 	}

@@ -27,8 +27,8 @@ type Options struct {
 	Partitions int
 	// Sender is random, and differs for each start of a node.
 	Sender uint64
-	// OldOwner reports whether a key's owner may run release 0.3, which ignores stamps. It may be nil.
-	OldOwner func(limiter.Subject) bool
+	// OldOwner reports whether the owner of a call's key runs release 0.3, which ignores stamps. It may be nil.
+	OldOwner func(*limiter.Call) bool
 }
 
 // Machine is a node's share of the durable limits. It is not safe for concurrent use.

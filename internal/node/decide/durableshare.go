@@ -1,0 +1,58 @@
+package decide
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// decideFromDurableShare is decideFromShare for a call with a durable limit.
+func (e *Engine) decideFromDurableShare(ctx context.Context, p *part) bool {
+	err := e.options.DurableShare.Do(ctx, p.shared, &p.call, p.results)
+	if errors.Is(err, base.ErrInDoubt) {
+		p.err = fmt.Errorf("%w; %w", p.err, err)
+	}
+	return err == nil
+}
+
+// endShared makes what the durable share has admitted for c final, or undoes it if another policy has denied.
+func (e *Engine) endShared(ctx context.Context, c *check, asks []route.Ask) {
+	denied := slices.ContainsFunc(asks, func(a route.Ask) bool { return !a.Shadow && !a.Admitted() })
+	e.options.DurableShare.End(ctx, &c.shared, !denied)
+}
+
+// tellShare passes an owner's answer to the durable share, if that may have to decide the key later.
+func (e *Engine) tellShare(p *part) {
+	if p.usesDurableShare() || p.call.Op == limiter.Reset {
+		e.options.DurableShare.Heard(&p.call, p.results)
+	}
+}
+
+// shareSettlement follows the attempt to settle an owner's receipt. Under a policy that uses the durable
+// share, a settlement that has not reached the owner is stored for later, as a check would be.
+func (e *Engine) shareSettlement(ctx context.Context, s *settlement) {
+	if !base.Durable(&s.call) || s.call.Conserve || s.part.Inline {
+		return
+	}
+	current, err := e.policies().Policy(s.part.Policy)
+	if err != nil {
+		return
+	}
+	mode := current.OnUnreachable
+	if mode == policy.Local {
+		mode = durableDefault(&s.call)
+	}
+	switch {
+	case mode != policy.Share:
+	case s.err == nil:
+		e.options.DurableShare.Heard(&s.call, s.results)
+	default:
+		s.err = e.options.DurableShare.Postpone(ctx, &s.call, s.results, s.err)
+	}
+}

@@ -1,0 +1,172 @@
+package durableshare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+var errNotHeld = errors.New("the share did not admit the hold")
+
+// Request collects what the share has admitted for the policies of one request, so that all of it
+// counts or none. The zero value is ready for use. It must be passed to [Share.End].
+type Request struct{ claims []*share.Claim }
+
+// Do decides a call that has a durable limit, and fills results. It charges nothing if it returns an
+// error, unless that is [base.ErrInDoubt] and the node crashes before its next write.
+//
+// r is nil if the call is a whole request. A call that ends a hold must come with the hold's results.
+func (s *Share) Do(ctx context.Context, r *Request, call *limiter.Call, results []limiter.Result) error {
+	if !s.decides() {
+		return errNoShare
+	}
+	if call.Op == limiter.Pause { // neither pauses nor cooldowns are stored
+		return s.o.Rest.Do(call, results, false)
+	}
+	if r == nil {
+		r = new(Request)
+		defer s.End(ctx, r, true) // a denied call leaves no claim
+	}
+	p := split(call)
+	defer p.join(results)
+	switch call.Op {
+	case limiter.Take, limiter.Acquire, limiter.Hold, limiter.Peek:
+		return s.check(ctx, r, p)
+	case limiter.Confirm, limiter.Occupy, limiter.Cancel:
+		return s.endHold(ctx, r, p, results[0])
+	default:
+		return fmt.Errorf("only the owner can do operation %d on a durable limit", call.Op)
+	}
+}
+
+func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
+	op := p.whole.Op
+	copied := s.peekCopies(ctx, &p.durable.call)
+	if err := s.doRest(p, limiter.Peek); err != nil {
+		return err
+	}
+	claim, err := s.decide(&p.durable, share.Check{Copy: copied, Partial: p.isPartial()})
+	if err != nil || !p.durable.admitted() {
+		return err
+	}
+	skipsRest := p.repeatRest()
+	if claim == nil {
+		return nil
+	}
+	ctx, stop := context.WithTimeout(ctx, diskTimeout) // for the write and its undoing together
+	defer stop()
+	if !skipsRest && !p.rest.admitted() {
+		// They go first, so that their denial costs no write. It may start a cooldown.
+		err = s.doRest(p, op)
+		skipsRest = true
+	}
+
+	// A hold is not stored. A crash would make it a charge, although another policy may deny the request.
+	if err == nil && op != limiter.Hold && p.rest.admitted() {
+		err = s.keep(ctx, append([]*share.Claim{claim}, r.claims...))
+	}
+	if err == nil && !skipsRest {
+		err = s.doRest(p, op)
+	}
+	if err != nil || !p.rest.admitted() {
+		s.cancel(ctx, claim)
+		s.fillAdmitted(&p.durable, copied, false)
+		return err
+	}
+	r.claims = append(r.claims, claim)
+	return nil
+}
+
+// endHold confirms or cancels a hold that was answered with held.
+func (s *Share) endHold(ctx context.Context, r *Request, p *parts, held limiter.Result) error {
+	if held.Source != limiter.SourceShare {
+		return errNotHeld
+	}
+	if p.whole.Op == limiter.Cancel {
+		s.End(ctx, r, false)
+	} else if err := s.keep(ctx, r.claims); err != nil {
+		return err
+	}
+	s.fillAdmitted(&p.durable, s.peekLocal(&p.durable.call), held.Repeated)
+	if err := s.doRest(p, limiter.Peek); err != nil || p.repeatRest() {
+		return err
+	}
+	return s.doRest(p, p.whole.Op)
+}
+
+// End makes what the share has admitted for a request final, or undoes it.
+func (s *Share) End(ctx context.Context, r *Request, admitted bool) {
+	claims := r.claims
+	r.claims = nil
+	if len(claims) == 0 {
+		return
+	}
+	if !admitted {
+		s.cancel(ctx, claims...)
+		return
+	}
+	s.step(func(m *share.Machine, _ limiter.Instant) {
+		for _, claim := range claims {
+			m.Admit(claim)
+		}
+	})
+	base.Signal(s.wake)
+}
+
+// keep stores claims in one write.
+func (s *Share) keep(ctx context.Context, claims []*share.Claim) error {
+	s.step(func(m *share.Machine, _ limiter.Instant) {
+		for _, claim := range claims {
+			m.Keep(claim)
+		}
+	})
+	return s.Sync(ctx)
+}
+
+// cancel undoes claims, and waits until a crash cannot bring them back.
+func (s *Share) cancel(ctx context.Context, claims ...*share.Claim) {
+	kept := false
+	s.step(func(m *share.Machine, _ limiter.Instant) {
+		for _, claim := range claims {
+			kept = kept || claim.Kept()
+			m.Cancel(claim)
+		}
+	})
+	if kept {
+		_ = s.Sync(ctx) // a failed write is repeated
+	}
+}
+
+// decide completes c, and has the machine decide p.
+func (s *Share) decide(p *part, c share.Check) (claim *share.Claim, err error) {
+	v := s.o.View()
+	c.Call = &p.call
+	c.Paused = s.o.Rest.Paused(p.call.Subject)
+	c.Nodes = len(v.Ring.Members())
+	if v.Role == base.RoleClient {
+		c.Nodes += v.Clients
+	}
+	s.step(func(m *share.Machine, now limiter.Instant) { claim, err = m.Check(now, c, p.results) })
+	return claim, err
+}
+
+// fillAdmitted fills p's results for a call that cannot be denied.
+func (s *Share) fillAdmitted(p *part, copied []limiter.Result, repeated bool) {
+	peek := *p
+	peek.call.Op = limiter.Peek
+	_, _ = s.decide(&peek, share.Check{Copy: copied}) // a peek cannot fail
+	p.admit(repeated)
+}
+
+// doRest has the ordinary share decide op for the limits that are not durable.
+func (s *Share) doRest(p *parts, op limiter.Op) error {
+	if len(p.rest.results) == 0 {
+		return nil
+	}
+	p.rest.call.Op = op
+	return s.o.Rest.Do(&p.rest.call, p.rest.results, false)
+}
