@@ -75,8 +75,11 @@ type Client struct {
 	lastErr atomic.Pointer[error]
 	fate    peerFate
 	cancel  context.CancelFunc
-	done    chan struct{}
-	stats   clientCounters
+
+	ignoresStamps atomic.Bool
+
+	done  chan struct{}
+	stats clientCounters
 }
 
 // Dial returns a Client without waiting for a connection. The client connects and reconnects in
@@ -164,6 +167,10 @@ func (c *Client) Alive() bool {
 	}
 	return c.LastError() == nil && c.stats.sessions.Load() == 0 && c.clock.now() < c.options.Patience
 }
+
+// IgnoresStamps reports whether the peer ran release 0.3 or earlier when it was last connected. Such a
+// peer does not get [limiter.Call.Stamp].
+func (c *Client) IgnoresStamps() bool { return c.ignoresStamps.Load() }
 
 // Answered reports whether the peer is [Client.Reachable] and has answered something sent less
 // than within ago, which proves that it has heard from this node since then.

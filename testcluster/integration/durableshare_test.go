@@ -104,9 +104,9 @@ func TestDurableShareOfTwoNodesSurvivesRestarts(t *testing.T) {
 		c.charged(25)
 		c.lose("n1", "n2")
 		c.Restart("n2")
-		c.admits("n2", 1, 0)
+		c.admits("n2", 30, 25) // the share is renewed, but only 25 are left
 		c.Restart("n1")
-		c.charged(25)
+		c.charged(0)
 	})
 }
 

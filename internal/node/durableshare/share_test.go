@@ -2,6 +2,7 @@ package durableshare
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,7 +12,9 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/clustertest"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -41,7 +44,13 @@ func ownerless(t *testing.T) (Options, *failingStore) {
 	}
 	store := &failingStore{Records: j.Bucket(journal.Share)}
 	o := Options{Store: store, Clock: base.NewClockFrom(time.Now), View: func() *base.View { return alone }}
-	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: limiter.NewTable(limiter.TableOptions{}), Clock: o.Clock})
+	table := limiter.NewTable(limiter.TableOptions{})
+	books, err := ledger.Start(ledger.Options{Table: table, Alone: true}, nil, o.Clock)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(books.Close)
+	o.Owner = driver.NewOwner(driver.OwnerOptions{Table: table, Clock: o.Clock, Ledger: books})
 	o.Router = route.New(route.Options{View: o.View, Local: o.Owner, Locator: o.Owner, Clock: o.Clock})
 	o.Rest = fallback.NewShare(limiter.NewTable(limiter.TableOptions{MaxKeys: 64}), o.Clock, o.View)
 	return o, store
@@ -58,13 +67,13 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 		t.Fatal(err)
 	}
 	store.failing.Store(true)
-	if err := s.Do(t.Context(), call, results); !errors.Is(err, cluster.ErrNotKept) || s.Pending() != 0 {
+	if err := s.Do(t.Context(), nil, call, results); !errors.Is(err, cluster.ErrNotKept) || s.Pending() != 0 {
 		t.Fatalf("got %v and %d pending entries, want ErrNotKept and none", err, s.Pending())
 	}
-	_ = s.sync(t.Context()) // the write that undoes the call fails too
+	_ = s.Sync(t.Context()) // the write that undoes the call fails too
 	store.failing.Store(false)
 	for i, want := range []int64{7, 4} {
-		if err := s.Do(t.Context(), call, results); err != nil || !results[0].Allowed || results[0].Remaining != want {
+		if err := s.Do(t.Context(), nil, call, results); err != nil || !results[0].Allowed || results[0].Remaining != want {
 			t.Fatalf("got %+v, %v; want %d left", results[0], err, want)
 		}
 		if s, err = Open(o); err != nil || s.Pending() != i+1 {
@@ -73,7 +82,7 @@ func TestFailedAndRepeatedCallsAreNotCharged(t *testing.T) {
 	}
 	call.ID = limiter.CallID{Hi: 1}
 	for i := range 3 { // the share has room for only one
-		if err := s.Do(t.Context(), call, results); err != nil || !results[0].Allowed || results[0].Repeated != (i > 0) || s.Pending() != 3 {
+		if err := s.Do(t.Context(), nil, call, results); err != nil || !results[0].Allowed || results[0].Repeated != (i > 0) || s.Pending() != 3 {
 			t.Fatalf("call %d with one ID: %+v, %v, %d pending entries", i+1, results[0], err, s.Pending())
 		}
 	}
@@ -94,21 +103,64 @@ func TestSoftLifetimeLimit(t *testing.T) {
 		if s, err = Open(o); err != nil {
 			t.Fatal(err)
 		}
-		s.sweep()
+		s.nextBatch() // which sweeps
+		if err := s.Sync(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		call.Op = step.op
-		if err = s.Do(t.Context(), call, results); err != nil || results[0].Allowed != step.allowed {
+		if err = s.Do(t.Context(), nil, call, results); err != nil || results[0].Allowed != step.allowed {
 			t.Fatalf("step %d: %+v, %v", i, results[0], err)
 		}
 	}
 	if s.Pending() != 2 || results[0].Excess != 8 {
 		t.Errorf("%d pending entries and an excess of %d, want 2 and 8", s.Pending(), results[0].Excess)
 	}
-	for _, e := range s.pending {
-		if s.remove(e); e.key()[0] == kindEntry {
-			t.Error("release 0.2 would fail to read the entry")
+}
+
+var hourlyQuota = limiter.Limit{Algorithm: limiter.Quota, Count: 20, Period: time.Hour, Align: limiter.AlignFirst, Durable: true}
+
+func TestRequestIsStoredWholeOrNotAtAll(t *testing.T) {
+	o, _ := ownerless(t)
+	s, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	do := func(r *Request, op limiter.Op, key uint64) {
+		call, results := clustertest.Take(limiter.Subject{Lo: key}, hourlyQuota)
+		call.Op = op
+		if err := s.Do(t.Context(), r, call, results); err != nil || !results[0].Allowed {
+			t.Fatalf("got %+v, %v", results[0], err)
 		}
 	}
-	if s.sweep(); len(s.spent) != 0 {
-		t.Error("the share is still spent after its usage was reconciled")
+	wantAfterCrash := func(want int) {
+		t.Helper()
+		restarted, err := Open(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := restarted.Pending(); got != want {
+			t.Fatalf("a crash leaves %d checks, want %d", got, want)
+		}
+	}
+	var r Request
+	do(&r, limiter.Hold, 1)
+	do(nil, limiter.Take, 2) // another request's write
+	wantAfterCrash(1)
+	do(&r, limiter.Take, 3)
+	wantAfterCrash(3)
+	s.End(t.Context(), &r, false)
+	wantAfterCrash(1)
+}
+
+func TestSplitSettlement(t *testing.T) {
+	call, _ := clustertest.Take(limiter.Subject{}, clustertest.PerHour(5), hourlyQuota)
+	call.Receipt = limiter.ReceiptID{Hi: 4, Lo: 6}
+	call.Stamp = &durable.Stamp{Estimates: []int64{1, 9}}
+	got := split(call).durable.call
+	if !slices.Equal(got.Stamp.Estimates, []int64{9}) {
+		t.Errorf("the quota has the estimates %v, want 9", got.Stamp.Estimates)
+	}
+	if want := (limiter.ReceiptID{Hi: 4, Lo: 7}); got.Receipt != want {
+		t.Errorf("the quota has the receipt %v, but earlier releases use %v", got.Receipt, want)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/transport"
 )
 
-// Releases 0.2 and 0.3 wrote these records. The first write replaces all of them at once. Their numbers
+// Release 0.3 wrote these records. The first write replaces all of them at once. Their numbers
 // have 64 bits, little-endian.
 //
 //	counter: subject (2), tag, algorithm -> units, end of the period
@@ -15,7 +15,7 @@ import (
 const (
 	kindOldCounter = 'c'
 	kindOldEntry   = 'e'
-	// kindOldPlanEntry is an entry with a limit that release 0.2 cannot read.
+	// kindOldPlanEntry is an entry with a limit for which transport.LimitFeature names a feature.
 	kindOldPlanEntry = 'p'
 )
 
