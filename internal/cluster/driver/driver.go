@@ -121,7 +121,7 @@ func New(o Options) *Driver {
 		o: o, log: o.Logger, chores: make(chan struct{}, 1), changed: make(chan struct{}),
 		timing: ownership.NewTiming(defaultDeadline, 0), peers: newPeers(), exits: newExits(),
 		probes: probes{byID: make(map[ownership.ID]base.Peer)}, remains: slices.Clone(o.Ledger.Restored()),
-		markPeers: markPeers{make(map[ownership.Process]bool), make(map[ownership.Process][]markedRecord)},
+		markPeers: newMarkPeers(),
 	}
 	d.skew.warnings.Interval = skewLogInterval
 	d.scopes[ownership.Primary] = &tables{owned: o.Table, replicas: o.Replicas, tracking: true}

@@ -17,6 +17,15 @@ type markPeers struct {
 	protocols map[ownership.Process]bool
 	// unconfirmedMarks has, for each replica, the records whose marks it has yet to confirm, in order.
 	unconfirmedMarks map[ownership.Process][]markedRecord
+	// heldMessages has the ledger's messages for processes that have not answered yet, in order.
+	heldMessages []*ledger.Message
+}
+
+func newMarkPeers() markPeers {
+	return markPeers{
+		protocols:        make(map[ownership.Process]bool),
+		unconfirmedMarks: make(map[ownership.Process][]markedRecord),
+	}
 }
 
 type markedRecord struct {
@@ -53,6 +62,25 @@ func (d *Driver) reviewProtocols(r *routing) (needed bool) {
 	return needed
 }
 
+// sendableMessages takes the ledger's messages, but holds back those whose receiver has not answered
+// yet. Release 0.3 would skip their records, and its answer to a later mark would confirm them too.
+func (d *Driver) sendableMessages() []*ledger.Message {
+	messages := d.o.Ledger.TakeMessages()
+	if len(d.heldMessages) > 0 {
+		messages = append(d.heldMessages, messages...)
+		d.heldMessages = nil
+	}
+	return slices.DeleteFunc(messages, func(m *ledger.Message) bool {
+		_, known := d.protocols[m.To]
+
+		// After its epoch a message is not needed, because such a receiver gets a new snapshot.
+		if !known && m.Version == d.published.Load().Config(ownership.Primary).Version {
+			d.heldMessages = append(d.heldMessages, m)
+		}
+		return !known
+	})
+}
+
 // attachMarks adds a book to counters in the form that release 0.3 reads.
 func (p *payload) attachMarks(now limiter.Instant, book *ledger.Book) {
 	for e := range book.Marks {
@@ -78,13 +106,16 @@ func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
 			c := newConfirmation(write)
 			c.request.Number = d.requests
 			c.request.Mark = change
-			c.request.joined = len(sent.requests) > 0
+			c.request.joined = true
 			c.missing = 1
 			s.waiting[d.requests] = c
 			d.enqueue(s, &c.request)
 			sent.requests = append(sent.requests, c)
 		}
-		changes := &changesItem{Version: m.Version}
+
+		// A takeover keeps the higher of a count and its mark, so a refund must lower both. The
+		// requests are joined to the counts, so that they arrive together or not at all.
+		d.enqueue(s, countsOf(now, write, r.Changes))
 		for _, e := range r.Changes {
 			if !ledger.IsMark(e.Key) {
 				continue
@@ -94,14 +125,24 @@ func (d *Driver) sendMarks(s *stream, m *ledger.Message) {
 				request(&markChange{WindowCount: markOf(e)})
 			}
 			request(&markChange{WindowCount: markOf(e), Lower: true})
-			if state := e.AppendToState(nil, now); state != nil {
-				changes.Changes = append(changes.Changes, change{r.Partition, write.Term, state})
-			}
 		}
-		d.enqueue(s, changes)
-		request(nil) // its copy must have a refund too, because a takeover keeps the higher count
+		if len(sent.requests) == 0 {
+			request(nil)
+		}
 		d.unconfirmedMarks[m.To] = append(d.unconfirmedMarks[m.To], sent)
 	}
+}
+
+// countsOf returns the counters among a record's entries as changes of a replica's table.
+func countsOf(now limiter.Instant, write ownership.Write, entries []ledger.Entry) *changesItem {
+	counts := &changesItem{Version: write.Version}
+	for _, e := range entries {
+		state := e.AppendToState(nil, now)
+		if state != nil {
+			counts.Changes = append(counts.Changes, change{write.Partition, write.Term, state})
+		}
+	}
+	return counts
 }
 
 // collectMarkAcks tells the ledger of the records whose marks have been answered.

@@ -25,7 +25,7 @@ func (d *Driver) recordSender() {
 
 // sendRecords puts the ledger's messages on the streams.
 func (d *Driver) sendRecords() {
-	for _, m := range d.o.Ledger.TakeMessages() {
+	for _, m := range d.sendableMessages() {
 		s := d.streamTo(m.To)
 		if s == nil || s.broken[ownership.Primary] == m.Version {
 			continue

@@ -272,7 +272,7 @@ type requestItem struct {
 	Number uint64
 	ownership.Write
 	Mark *markChange
-	// joined is set if Mark is in a group with that of the previous request. It is not sent.
+	// joined is set if the request belongs in the parcel of the previous item. It is not sent.
 	joined bool
 }
 
