@@ -10,12 +10,12 @@ import (
 const trialUsed = 60
 
 // requireCounts requires that keys that have used trialUsed are served, but
-// not beyond their limit. It leaves room for the reserve that a crash may cost.
+// not beyond their limit.
 func (c *trial) requireCounts(policy string, keys []string, when string) {
 	c.t.Helper()
 	over := c.ask(c.nodes, policy, keys, trialLimit-trialUsed+1, 0)
 	c.require(over.admitted == 0, "%s, %d of %d keys were admitted beyond their limit, want 0", when, over.admitted, over.calls)
-	rest := c.ask(c.nodes, policy, keys, trialLimit-trialUsed-1, 0)
+	rest := c.ask(c.nodes, policy, keys, trialLimit-trialUsed, 0)
 	failed := max(over.unavailable, rest.unavailable)
 	c.require(failed == 0, "%s, %d of %d keys got 503 (%.0f%%), want 0", when, failed, rest.calls, percent(failed, rest.calls))
 	lost := max(rest.denied-over.admitted, 0)

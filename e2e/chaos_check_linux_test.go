@@ -18,16 +18,21 @@ const (
 	chaosWindow   = 2 * time.Minute
 	chaosPolicies = `policies:
   - name: login
+    match: {path: /login}
     limits: [{algorithm: sliding_log, rate: 5/min}]
   - name: available
+    match: {path: /available}
     limits: [{algorithm: fixed_window, rate: 20/2min, align: first}]
   - name: conserve
+    match: {path: /conserve}
     on_cut: conserve
     limits: [{algorithm: fixed_window, rate: 20/2min, align: first}]
   - name: durable
+    match: {path: /durable}
     deny_status: 429
     limits: [{algorithm: quota, rate: 20/24h, align: first}]
   - name: shared
+    match: {path: /shared}
     on_unreachable: share
     deny_status: 429
     limits: [{algorithm: quota, rate: 20/24h, align: first}]

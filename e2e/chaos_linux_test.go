@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
 )
 
 var (
@@ -54,14 +56,15 @@ type chaos struct {
 	started, keysMade int
 	record            chaosRecord
 	fault             *chaosFault // the current one
+	audits            []*chaosAudit
 
 	mu      sync.Mutex // guards record.calls, and running against the load
 	running []*chaosProcess
 }
 
 // TestLongChaos runs random faults against real processes with default
-// settings under steady load. See long/chaos, and chaosRecord.check for what it
-// requires.
+// settings under steady load. See long/chaos, and chaosRecord.check and
+// chaos.withAudit for what it requires.
 func TestLongChaos(t *testing.T) {
 	long(t)
 	kinds := slices.Sorted(maps.Keys(chaosFaults))
@@ -99,25 +102,26 @@ func TestLongChaos(t *testing.T) {
 	}()
 	end := time.Now().Add(*chaosDuration)
 	var deck []string
-	for {
-		time.Sleep(reconcileWithin + c.between(0, 3*time.Second))
-		if interrupt.Err() != nil {
-			t.Fatal("interrupted")
-		}
-		if time.Now().After(end) {
-			break
-		}
+	for time.Now().Before(end) {
 		if len(deck) == 0 {
 			deck = shuffled(c.rng, kinds)
 		}
-		c.inject(deck[0])
+		c.withAudit(func() {
+			time.Sleep(reconcileWithin + c.between(0, 3*time.Second))
+			if interrupt.Err() != nil {
+				t.Fatal("interrupted")
+			}
+			c.inject(deck[0])
+		})
 		deck = deck[1:]
 	}
+	time.Sleep(reconcileWithin)
 	if c.fault != nil {
 		time.Sleep(time.Until(c.fault.ended.Add(healsWithin)))
 	}
 	stopLoad()
 	c.checkFreshKeys()
+	c.auditAgain()
 }
 
 func shuffled[T any](rng *rand.Rand, list []T) []T {
@@ -145,7 +149,7 @@ func (c *chaos) prepare() {
 	for i := range chaosHosts {
 		seeds = append(seeds, address(fmt.Sprint("n", i+1))+":7381")
 	}
-	c.config.args = slices.Concat(configured(c.t, chaosPolicies).args, []string{"--join", strings.Join(seeds, ",")})
+	c.config.args = slices.Concat(configured(c.t, chaosPolicies+auditload.Policies).args, []string{"--join", strings.Join(seeds, ",")})
 }
 
 // launch starts a process on a free host. An empty name or disk is a new one.
@@ -276,7 +280,7 @@ func (c *chaos) checkFreshKeys() {
 // the record to the run's directory.
 func (c *chaos) report(seed uint64) {
 	r := &c.record
-	summary := r.check()
+	summary := r.check() + c.summarizeAudits()
 	fmt.Printf("\nseed %d, %d processes\n%s", seed, c.started, summary)
 	var all strings.Builder
 	for _, rule := range slices.Sorted(maps.Keys(r.violations)) {

@@ -16,14 +16,13 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
-// planned has one durable quota, of which a thousandth is reserved ahead.
+// planned has one durable quota.
 const (
 	planned = `policies:
   - name: plan
     limits: [{algorithm: quota, rate: 50000/year}]
 `
 	plannedLimit = 50_000
-	plannedChunk = plannedLimit / 1000
 )
 
 // spent is what clients know of a quota's use.
@@ -72,11 +71,11 @@ func used(n *node, key string) int64 {
 }
 
 // within checks that counted is what was admitted: never less, and more by no
-// more than the answers that were lost and a chunk for each crash.
+// more than the answers that were lost.
 func (s *spent) within(t *testing.T, counted, crashes int64) {
 	t.Helper()
 	least := s.admitted.Load()
-	if most := least + s.unsure.Load() + crashes*plannedChunk; counted < least || counted > most {
+	if most := least + s.unsure.Load(); counted < least || counted > most {
 		t.Errorf("after %d crashes %d are counted, want %d to %d", crashes, counted, least, most)
 	}
 }

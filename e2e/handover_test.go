@@ -200,19 +200,18 @@ func TestQuotasOutliveRestarts(t *testing.T) {
 			t.Fatalf("%s: %+v", key, a)
 		}
 	}
-	// A crash may take what was reserved ahead for used, which is one.
-	hold := func(when string, crashes int64) {
+	hold := func(when string) {
 		t.Helper()
-		look := func(key string, least, most int64) {
+		look := func(key string, want int64) {
 			t.Helper()
 			a := f.nodes[0].check(fmt.Sprintf(`{"policy":"plan","key":%q,"peek":true}`, key))
-			if got := 100 - a.Remaining; got < least || got > most || a.Source != "owner" {
-				t.Errorf("%s, %s: %d used as %s says, want %d to %d", when, key, got, a.Source, least, most)
+			if got := 100 - a.Remaining; got != want || a.Source != "owner" {
+				t.Errorf("%s, %s: %d used as %s says, want %d", when, key, got, a.Source, want)
 			}
 		}
 		for i := range used {
-			look(used[i], 40, 40+crashes)
-			look(reset[i], 0, 0)
+			look(used[i], 40)
+			look(reset[i], 0)
 		}
 	}
 	f.roll(func(n *node) {
@@ -222,11 +221,11 @@ func TestQuotasOutliveRestarts(t *testing.T) {
 		for i, key := range reset { // after counters have come from one disk to another
 			f.nodes[i%3].reset("plan", key)
 		}
-		hold("after the reset", 0)
+		hold("after the reset")
 	})
-	hold("after a rolling restart", 0)
+	hold("after a rolling restart")
 	f.crash()
-	hold("after a crash of all", 1)
+	hold("after a crash of all")
 }
 
 // reset forgets what key has used.

@@ -278,14 +278,10 @@ func (c *quotaCluster) killOne() (lastFailure time.Duration) {
 		c.settle()
 	})
 	c.t.Logf("after a kill and a return, %v", q)
-	c.checkAll(q.failed + inFlightAtAKill)
+	c.checkAll(q.failed)
 	c.requireMemory()
 	return max(q.lastFailure.Sub(killed), 0).Round(time.Millisecond)
 }
-
-// inFlightAtAKill bounds the checks that an owner may have reserved when it is killed, and that
-// its successor decides again.
-const inFlightAtAKill = 500
 
 // restartKilled kills nodes, and starts them together. It returns when it has begun that.
 func (c *quotaCluster) restartKilled(nodes []*node) (began time.Time) {

@@ -15,19 +15,22 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
 )
 
-// lastRelease is 0.3, which has today's data format.
+// lastRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
 const lastRelease = "0464bef"
 
 // TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
-// goes back to that release on the same directories. No call may fail, and after each step every
+// goes back to that release on empty directories. No call may fail, and after each step every
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
 	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), strict: true, plans: true})
 	r.roll(program, r.restart)
-	r.roll(r.old, r.restart)
+	r.audited.settleOpen(r.nodes)
+	r.roll(r.old, r.goBack)
 }
 
 // TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.
@@ -37,6 +40,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	t.Run("new_names_and_disks", func(t *testing.T) {
 		r := newRollout(t, rolloutOptions{old: last, strict: true, plans: true})
 		r.roll(program, r.surge)
+		r.audited.settleOpen(r.nodes)
 	})
 
 	second := rolloutOptions{old: buildCommit(t, secondRelease), oldEnv: []string{oldDeadline}, strict: true}
@@ -48,12 +52,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	t.Run("0.2_and_back_on_empty_directories", func(t *testing.T) {
 		r := newRollout(t, second)
 		r.roll(program, r.restart)
-		r.roll(r.old, func(n *node) {
-			r.surge(n)
-			s := r.each(n.name)
-			s.name = n.name
-			requireRefusedDirectory(t, s)
-		})
+		r.roll(r.old, r.goBack)
 	})
 	t.Run("0.2_with_new_names_and_disks", func(t *testing.T) {
 		r := newRollout(t, second)
@@ -69,19 +68,20 @@ const (
 	rolloutLimit    = 100_000
 	rolloutLogLimit = 1000 // also of the slots
 	rolloutPolicies = `policies:
-  - {name: bucket, limits: [{algorithm: token_bucket, rate: 1/24h, burst: 100000}]}
-  - {name: window, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
-  - {name: sliding, limits: [{algorithm: sliding_window, rate: 100000/8760h}]}
-  - {name: log, limits: [{algorithm: sliding_log, rate: 1000/24h}]}
-  - {name: conserve, on_cut: conserve, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
-  - {name: quota, limits: [{algorithm: quota, rate: 100000/year}]}
-  - {name: settled, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
-  - {name: slots, limits: [{algorithm: concurrency, count: 1000, ttl: 1h}]}
-  - {name: reloaded, limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]}
+  - {name: bucket, match: {path: /bucket}, limits: [{algorithm: token_bucket, rate: 1/24h, burst: 100000}]}
+  - {name: window, match: {path: /window}, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
+  - {name: sliding, match: {path: /sliding}, limits: [{algorithm: sliding_window, rate: 100000/8760h}]}
+  - {name: log, match: {path: /log}, limits: [{algorithm: sliding_log, rate: 1000/24h}]}
+  - {name: conserve, match: {path: /conserve}, on_cut: conserve, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
+  - {name: quota, match: {path: /quota}, limits: [{algorithm: quota, rate: 100000/year}]}
+  - {name: settled, match: {path: /settled}, limits: [{algorithm: fixed_window, rate: 100000/24h, align: first}]}
+  - {name: slots, match: {path: /slots}, limits: [{algorithm: concurrency, count: 1000, ttl: 1h}]}
+  - {name: reloaded, match: {path: /reloaded}, limits: [{algorithm: fixed_window, rate: 100/24h, align: first}]}
 `
 	// The money limit is rolloutLimit millionths. A layer raises each key of "layered" to rolloutLimit.
-	rolloutPlanPolicies = `  - {name: layered, limits: [{algorithm: quota, rate: 1/lifetime}]}
+	rolloutPlanPolicies = `  - {name: layered, match: {path: /layered}, limits: [{algorithm: quota, rate: 1/lifetime}]}
   - name: money
+    match: {path: /money}
     limits: [{algorithm: quota, rate: 0.10/year, unit: usd, notify_at: [1%]}]
     prices: {per: 1M, sets: [{name: small, costs: {input_tokens: 0.15, output_tokens: 0.60}}]}
 `
@@ -97,7 +97,7 @@ type rolloutOptions struct {
 	old    string   // the binary that the cluster starts with
 	oldEnv []string // for the nodes of that binary
 	strict bool     // an owner must decide every call
-	plans  bool     // also use rolloutPlanKinds, which secondRelease lacks
+	plans  bool     // also use rolloutPlanKinds and audited callers, which need more than secondRelease
 }
 
 // rollout is a cluster of three whose nodes change their binary, and what its callers were told.
@@ -108,6 +108,7 @@ type rollout struct {
 	kinds    []string
 	counters []*rolloutCounter
 	redis    map[*node]*redis.Client
+	audited  *auditedLoad // nil without plans
 }
 
 type rolloutCounter struct {
@@ -127,7 +128,7 @@ func newRollout(t *testing.T, o rolloutOptions) *rollout {
 	r := &rollout{rolloutOptions: o, binary: o.old, kinds: rolloutKinds, redis: map[*node]*redis.Client{}}
 	policies := rolloutPolicies
 	if o.plans {
-		policies += rolloutPlanPolicies
+		policies += rolloutPlanPolicies + auditload.Policies
 		r.kinds = slices.Concat(rolloutKinds, rolloutPlanKinds)
 	}
 	base := configured(t, policies)
@@ -146,13 +147,15 @@ func newRollout(t *testing.T, o rolloutOptions) *rollout {
 	keys := numbered(30)
 	if o.plans {
 		r.setLayers(keys)
+		budgets := []auditload.Budget{auditload.Millions, auditload.Dollars, auditload.SharedDollars, auditload.TwoBudgets}
+		r.audited = newAuditedLoad(t, auditload.Options{Budgets: budgets, Keys: 12})
 	}
 	for _, key := range keys {
 		for _, kind := range r.kinds {
 			r.counters = append(r.counters, &rolloutCounter{kind: kind, key: key})
 		}
 	}
-	r.chargeAll()
+	r.withAudit("before the upgrade", r.nodes, r.chargeAll)
 	return r
 }
 
@@ -182,6 +185,23 @@ func (r *rollout) surge(n *node) {
 	r.end(n)
 }
 
+// goBack is surge for a return to an earlier release, which must refuse the node's directory.
+func (r *rollout) goBack(n *node) {
+	r.surge(n)
+	s := r.each(n.name)
+	s.name = n.name
+	requireRefusedDirectory(r.t, s)
+}
+
+// withAudit runs change while the audited callers, if there are any, use the nodes in via.
+func (r *rollout) withAudit(when string, via []*node, change func()) {
+	if r.audited == nil {
+		change()
+		return
+	}
+	r.audited.during(when, via, change)
+}
+
 // roll replaces each node by one of binary, while the other two are under load.
 func (r *rollout) roll(binary string, replace func(*node)) {
 	r.binary = binary
@@ -192,11 +212,14 @@ func (r *rollout) roll(binary string, replace func(*node)) {
 			i := int(next.Add(1))
 			return r.charge(staying[i%2], r.counters[i/2%len(r.counters)])
 		})
-		replace(leaving)
-		r.agree()
-		stop()
+		when := fmt.Sprintf("after %s was replaced by %s", leaving.name, binary)
+		r.withAudit(when, staying, func() {
+			replace(leaving)
+			r.agree()
+			stop()
+		})
 		r.chargeAll()
-		r.checkCounts(fmt.Sprintf("after %s was replaced by %s", leaving.name, binary))
+		r.checkCounts(when)
 	}
 }
 

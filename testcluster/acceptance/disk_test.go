@@ -26,13 +26,12 @@ var (
 const quotaUsed = 60
 
 // requireQuotas requires that customers who have used quotaUsed are served,
-// but not beyond their quota. It leaves room for the reserve that a crash may
-// cost.
+// but not beyond their quota.
 func (c *trial) requireQuotas(keys []string, when string) {
 	c.t.Helper()
 	over := c.ask(c.Nodes(), quota, keys, limit-quotaUsed+1, 0)
 	c.require(over.admitted == 0, "%s, %d of %d quotas were exceeded, want 0", when, over.admitted, over.calls)
-	rest := c.ask(c.Nodes(), quota, keys, limit-quotaUsed-1, 0)
+	rest := c.ask(c.Nodes(), quota, keys, limit-quotaUsed, 0)
 	c.require(rest.errors == 0, "%s, %d of %d customers got an error (%.0f%%), want 0", when, rest.errors, rest.calls, percent(rest.errors, rest.calls))
 	lost := max(rest.denied-rest.errors-over.admitted, 0)
 	c.require(lost == 0, "%s, %d customers were denied what they had left, want 0", when, lost)

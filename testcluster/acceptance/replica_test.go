@@ -63,8 +63,8 @@ func TestConservedLimitBesideQuota(t *testing.T) {
 	})
 }
 
-// Calls within a large quota's reserve do not wait for the standby, so one round trip is enough.
-func TestQuotaReserveSavesRoundTrip(t *testing.T) {
+// A quota check takes two round trips, to the owner and to its standby. Both fit the default deadline.
+func TestQuotaOverSlowLinks(t *testing.T) {
 	testkit.FullOnly(t)
 	large := policy.Policy{Name: "large", Limits: []limiter.Limit{
 		{Algorithm: limiter.Quota, Count: 1_000_000, Period: 30 * 24 * time.Hour, Durable: true},

@@ -1,0 +1,139 @@
+// Package auditload uses durable limits through the HTTP API as a billing application does, and has
+// package audit judge the result. It runs on real or virtual time, against any release from 0.3 on.
+package auditload
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/testkit/audit"
+)
+
+// Node is a node that takes requests.
+type Node struct {
+	Name string
+	// Post sends a JSON body. An error means that no response arrived.
+	Post func(path string, body []byte) (status int, response []byte, err error)
+}
+
+// Options configures [Callers].
+type Options struct {
+	// Seed determines the calls. Callers with different seeds use different keys.
+	Seed    uint64
+	Budgets []Budget
+	// Keys is the number of keys of each budget.
+	Keys int
+	// Nodes returns the nodes that may be asked now. It is called concurrently.
+	Nodes func() []Node
+	// Skew is that of [audit.Books].
+	Skew time.Duration
+	// AlwaysID gives every check an id. Otherwise a third of the keys also get checks without one.
+	AlwaysID bool
+	// NoResets leaves out resets. Otherwise another third of the keys are reset now and then.
+	NoResets bool
+	// ResetKeysSettle lets those keys use receipts too. Release 0.3 charges a settlement even if
+	// its check came before a reset.
+	ResetKeysSettle bool
+}
+
+// Callers sends checks, repeats, settlements and resets, each to a random node. They repeat a
+// request until it is answered, unless it is a check without an id.
+type Callers struct {
+	options Options
+	books   audit.Books
+	jobs    uint64 // started so far
+
+	mu sync.Mutex
+	// open has the admitted checks that SettleOpen is to finish.
+	open     []*job
+	outcomes map[audit.Outcome]int
+	// problems lists responses that no fault excuses.
+	problems []string
+}
+
+// New returns callers that have sent nothing yet.
+func New(o Options) *Callers {
+	return &Callers{options: o, books: audit.Books{Skew: o.Skew}, outcomes: make(map[audit.Outcome]int)}
+}
+
+// Start begins perSecond new calls a second until stop is called, which waits for their repeats and
+// settlements. Some receipts stay open for [Callers.SettleOpen].
+func (c *Callers) Start(perSecond int) (stop func()) {
+	stopped := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		ticker := time.NewTicker(time.Second / time.Duration(perSecond))
+		defer ticker.Stop()
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-ticker.C:
+				running.Go(c.newJob().run)
+			}
+		}
+	})
+	return sync.OnceFunc(func() {
+		close(stopped)
+		running.Wait()
+	})
+}
+
+// SettleOpen repeats and settles the checks whose receipts were left open, and returns their number.
+// It must be called within ten minutes of them, while the nodes still know their ids.
+func (c *Callers) SettleOpen() int {
+	c.mu.Lock()
+	open := c.open
+	c.open = nil
+	c.mu.Unlock()
+	inParallel(open, func(j *job) {
+		if j.id != "" {
+			j.check()
+		}
+		j.settle()
+	})
+	return len(open)
+}
+
+func (c *Callers) newJob() *job {
+	c.jobs++
+	o := &c.options
+	random := rand.New(rand.NewPCG(o.Seed, c.jobs)) //nolint:gosec // a seed must repeat its calls
+	key := random.IntN(o.Keys)
+	j := &job{callers: c, random: random, budget: o.Budgets[random.IntN(len(o.Budgets))], key: fmt.Sprintf("c%d-%d", o.Seed, key)}
+
+	// Doubts and resets can hide an error, so each is confined to some of the keys.
+	mayLackID := key%3 == 1 && !o.AlwaysID
+	mayReset := key%3 == 2 && !o.NoResets
+	if !mayLackID || j.oneIn(2) {
+		j.id = fmt.Sprint("call-", c.jobs)
+	}
+	j.resets = mayReset && j.oneIn(10)
+	j.wantsReceipt = j.oneIn(2) && (!mayReset || o.ResetKeysSettle)
+	j.estimate = 1 + random.Int64N(j.budget.maxCost())
+	if !j.oneIn(4) {
+		j.actual = random.Int64N(2 * j.estimate)
+	}
+	return j
+}
+
+func (c *Callers) complain(format string, args ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.problems = append(c.problems, fmt.Sprintf(format, args...))
+}
+
+func inParallel[T any](items []T, do func(T)) {
+	const workers = 8
+	var running sync.WaitGroup
+	for first := range workers {
+		running.Go(func() {
+			for i := first; i < len(items); i += workers {
+				do(items[i])
+			}
+		})
+	}
+	running.Wait()
+}
