@@ -3,6 +3,7 @@ package journal
 import (
 	"encoding/binary"
 	"iter"
+	"log/slog"
 
 	"github.com/murmurate/murmurate/journal/internal/wal"
 	"github.com/murmurate/murmurate/limiter"
@@ -10,6 +11,7 @@ import (
 
 // The key of a counter's record is its ID: the subject and tag (big-endian), then the algorithm.
 // The value is a version byte, then the window's end in Unix ns and the mark (little-endian).
+// The entries of a node's ledger have the same form, followed by their ledger.Value.Extra.
 const (
 	counterVersion    = 1
 	counterKeyBytes   = 8 + 8 + 8 + 1
@@ -42,7 +44,12 @@ func (r *counter) valueIn(b []byte) []byte {
 	if r.mark == 0 {
 		return nil
 	}
-	b = binary.LittleEndian.AppendUint64(append(b[:0], counterVersion), uint64(r.end))
+	return r.appendValue(b[:0])
+}
+
+func (r *counter) appendValue(b []byte) []byte {
+	b = append(b, counterVersion)
+	b = binary.LittleEndian.AppendUint64(b, uint64(r.end))
 	return binary.LittleEndian.AppendUint64(b, uint64(r.mark))
 }
 
@@ -70,9 +77,20 @@ func decodeCounter(key, value []byte) (r counter, ok bool) {
 		Tag:       binary.BigEndian.Uint64(key[16:]),
 		Algorithm: limiter.Algorithm(key[24]),
 	}
-	if len(value) != counterValueBytes || value[0] != counterVersion {
+	if !isCounterValue(value) {
 		return r, false
 	}
 	r.end, r.mark = int64(binary.LittleEndian.Uint64(value[1:])), int64(binary.LittleEndian.Uint64(value[9:]))
 	return r, r.mark > 0
+}
+
+func isCounterValue(value []byte) bool {
+	return len(value) >= counterValueBytes && value[0] == counterVersion
+}
+
+// logUnknown reports the records that could not be decoded, if there are any.
+func logUnknown(log *slog.Logger, count int) {
+	if count > 0 {
+		log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", count)
+	}
 }

@@ -1,12 +1,12 @@
 package journal
 
 import (
-	"encoding/binary"
 	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -33,8 +33,9 @@ type Counters struct {
 	writing *batch                       // the latest batch whose commit has started
 	stats   Stats
 	retries map[limiter.CounterID]struct{}  // stale marks whose write failed
-	future  map[limiter.CounterID][]counter // see historyFields.Future
-	uptime  uint64                          // see uptimeKey
+	future  map[limiter.CounterID][]counter // see ledger.Retirement.Future
+	// versions has the keys of the versions that a node's ledger has stored, by ring.Partition.
+	versions map[int][]limiter.CounterID
 	// lapsed are the stored windows that had ended at the start. Reopen needs them, and
 	// they are dropped after an hour.
 	lapsed map[limiter.CounterID]counter
@@ -173,6 +174,7 @@ func (c *Counters) markOf(id limiter.CounterID, w limiter.Window) *mark {
 
 // schedule sets the value that the next batch writes for a counter, and wakes the flusher.
 func (c *Counters) schedule(id limiter.CounterID, m *mark, to int64) {
+	c.dropVersion(id)
 	if m.pending == noTarget {
 		c.next.counters = append(c.next.counters, id)
 	}
@@ -241,6 +243,7 @@ func (j *Journal) CountersBy(log *slog.Logger, now func() int64, partition func(
 		retries:   make(map[limiter.CounterID]struct{}),
 		future:    make(map[limiter.CounterID][]counter),
 		handedOff: make(map[limiter.CounterID]limiter.Window),
+		versions:  make(map[int][]limiter.CounterID),
 		next:      newBatch(j),
 		wake:      make(chan struct{}, 1),
 		closed:    make(chan struct{}),
@@ -260,12 +263,14 @@ func (c *Counters) load(now int64) error {
 	if err != nil {
 		return err
 	}
-	if hours := history[uptimeKey]; len(hours) == 8 {
-		c.uptime = binary.BigEndian.Uint64(hours)
-	}
+	j.loadUptime(history[uptimeKey])
 	edits, ended, unknown := make(changes), make(map[limiter.CounterID]counter), 0
 	if err := j.log.Replay(string(counterBucket), func(key, value []byte) {
 		r, ok := decodeCounter(key, value)
+		if ledger.IsPrivate(r.id) {
+			c.noteVersion(r.id)
+			return
+		}
 		if delete(ended, r.id); ok && r.end > now {
 			c.inherit(r)
 			return
@@ -275,15 +280,13 @@ func (c *Counters) load(now int64) error {
 		}
 		if ok {
 			ended[r.id] = r
-		} else if value != nil {
+		} else if value != nil && (len(key) != counterKeyBytes || !isCounterValue(value)) {
 			unknown++
 		}
 	}); err != nil {
 		return err
 	}
-	if unknown > 0 {
-		c.log.Error("ignoring durable counters in an unknown format; run the version that wrote them to use them", "counters", unknown)
-	}
+	logUnknown(c.log, unknown)
 	c.loadHistory(history, ended, now, edits)
 	c.lapsed = ended
 	j.backlog.add(edits)

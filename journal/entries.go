@@ -11,95 +11,171 @@ import (
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
-// Entries stores the ledger of a node. It cannot be used outside this module, nor together with [Counters].
-type Entries struct {
+// entryStore stores the ledger of a node. Its periods are in historyBucket, and all other entries in
+// counterBucket, in the form that [Counters] reads too.
+type entryStore struct {
 	journal *Journal
-	syncs   atomic.Int64
 	log     *slog.Logger
-	closed  chan struct{}
-	upkeep  sync.WaitGroup
+	now     func() int64
+	syncs   atomic.Int64
+	loss    atomic.Pointer[error]
+	// repaired is set while the log has the record repairKey.
+	repaired bool
+
+	closed chan struct{}
+	upkeep sync.WaitGroup
 }
 
-// Entries returns the store of the node's ledger.
-func (j *Journal) Entries(log *slog.Logger) *Entries {
-	s := &Entries{journal: j, log: log, closed: make(chan struct{})}
+// Entries returns the store of a node's ledger. It cannot be used outside this module, nor at the
+// same time as [Counters].
+func (j *Journal) Entries(o ledger.DirectoryOptions) ledger.Directory {
+	s := &entryStore{journal: j, log: o.Logger, now: o.Now, closed: make(chan struct{})}
+	s.readLoss()
 	s.upkeep.Go(s.maintain)
 	return s
 }
 
-// maintain writes the journal's backlog and watches the disk, until Close.
-func (s *Entries) maintain() {
-	seconds := time.NewTicker(sweepEvery)
-	defer seconds.Stop()
+// maintain writes the journal's backlog, watches the disk and ages the history, until Close.
+func (s *entryStore) maintain() {
+	seconds := time.Tick(sweepEvery)
+	hours := time.Tick(time.Hour)
+	lossExpired := time.After(lossReportedFor)
 	for {
 		select {
-		case <-seconds.C:
+		case <-seconds:
 			_ = s.journal.commit(nil) // checkDisk logs the error
 			s.journal.checkDisk(s.log)
+			if s.Loss() != nil {
+				s.readLoss() // the operator may have deleted the file
+			}
+		case <-hours:
+			s.journal.ageHistory(s.now(), s.log)
+		case <-lossExpired:
+			s.ClearLoss()
 		case <-s.closed:
 			return
 		}
 	}
 }
 
-// Close ends the background work. Call it before closing the journal.
-func (s *Entries) Close() {
+// Close implements ledger.Directory.
+func (s *entryStore) Close() {
 	close(s.closed)
 	s.upkeep.Wait()
 }
 
 // Load implements ledger.Store.
-func (s *Entries) Load(visit func(ledger.Entry)) (damaged bool, err error) {
-	return false, s.journal.log.Replay(string(counterBucket), func(key, value []byte) {
-		if len(key) != counterKeyBytes {
-			return
+func (s *entryStore) Load(visit func(ledger.Entry)) (damaged bool, err error) {
+	unknown := 0
+	now := s.now()
+	buckets := []string{string(counterBucket), string(historyBucket), string(repairBucket)}
+	err = s.journal.log.ReplayAll(buckets, func(r wal.Record) {
+		switch Bucket(r.Bucket) {
+		case repairBucket:
+			s.repaired = r.Value != nil
+		case historyBucket:
+			s.loadPeriod(r, now, visit)
+		default:
+			if !loadEntry(r, visit) {
+				unknown++
+			}
 		}
-		fixed := value[:min(len(value), counterValueBytes)]
-		r, _ := decodeCounter(key, fixed)
-		visit(ledger.Entry{Key: r.id, Value: ledger.Value{End: r.end, Units: r.mark, Extra: string(value[len(fixed):])}})
 	})
+	logUnknown(s.log, unknown)
+	return s.repaired, err
+}
+
+// loadEntry passes a record of counterBucket to visit, and reports whether its format is known.
+func loadEntry(r wal.Record, visit func(ledger.Entry)) (known bool) {
+	if len(r.Key) != counterKeyBytes {
+		return r.Value == nil
+	}
+	c, _ := decodeCounter(r.Key, r.Value)
+	if !isCounterValue(r.Value) {
+		visit(ledger.Entry{Key: c.id})
+		return r.Value == nil
+	}
+	visit(ledger.Entry{Key: c.id, Value: ledger.Value{End: c.end, Units: c.mark, Extra: string(r.Value[counterValueBytes:])}})
+	return true
+}
+
+// loadPeriod passes a record of historyBucket to visit, unless its period has ended, as nearly all have.
+func (s *entryStore) loadPeriod(r wal.Record, now int64, visit func(ledger.Entry)) {
+	if string(r.Key) == uptimeKey {
+		s.journal.loadUptime(r.Value)
+	}
+	if len(r.Key) != counterKeyBytes+8 {
+		return
+	}
+	end := int64(binary.BigEndian.Uint64(r.Key[counterKeyBytes:]))
+	if end <= now {
+		return
+	}
+	record, ok := decodeRetired(string(r.Key), r.Value)
+	if !ok { // a deletion
+		record.counter, _ = decodeCounter(r.Key[:counterKeyBytes], nil)
+		record.end = end
+	}
+	visit(record.period().Entry(record.id))
 }
 
 // Write implements ledger.Store.
-func (s *Entries) Write(entries map[ledger.Key]ledger.Value) error {
+func (s *entryStore) Write(entries map[ledger.Key]ledger.Value) error {
 	s.syncs.Add(1)
 	err := s.journal.commit(func(yield func(wal.Record) bool) {
-		r := wal.Record{Bucket: []byte(counterBucket)}
-		var buf []byte
+		encoder := entryEncoder{bucket: []byte(counterBucket), uptime: s.journal.uptime.Load()}
 		for key, value := range entries {
-			r.Key = appendCounterKey(r.Key[:0], key)
-			r.Value = nil
-			if value.Exists() {
-				buf = append(buf[:0], counterVersion)
-				buf = binary.LittleEndian.AppendUint64(buf, uint64(value.End))
-				buf = binary.LittleEndian.AppendUint64(buf, uint64(value.Units))
-				buf = append(buf, value.Extra...)
-				r.Value = buf
-			}
-			if !yield(r) {
+			if !yield(encoder.record(ledger.Entry{Key: key, Value: value})) {
 				return
 			}
+		}
+		if s.repaired {
+			yield(wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey)})
 		}
 	})
 	if err != nil {
 		s.journal.checkDisk(s.log)
+		return err
 	}
-	return err
+	s.repaired = false
+	return nil
+}
+
+// entryEncoder makes the records of one commit.
+type entryEncoder struct {
+	bucket []byte
+	uptime uint64
+	key    [counterKeyBytes]byte
+	value  [256]byte // enough for nearly all entries
+}
+
+// record returns the record of e, which is valid until the next call.
+func (c *entryEncoder) record(e ledger.Entry) wal.Record {
+	if id, period, ok := e.Period(); ok {
+		r := retiredOf(id, period, c.uptime)
+		return wal.Record{Bucket: []byte(historyBucket), Key: []byte(r.historyKey()), Value: r.historyValue()}
+	}
+	r := wal.Record{Bucket: c.bucket, Key: appendCounterKey(c.key[:0], e.Key)}
+	if e.Exists() {
+		fixed := counter{end: e.End, mark: e.Units}
+		r.Value = append(fixed.appendValue(c.value[:0]), e.Extra...)
+	}
+	return r
 }
 
 // Syncs returns the number of writes so far.
-func (s *Entries) Syncs() int64 { return s.syncs.Load() }
+func (s *entryStore) Syncs() int64 { return s.syncs.Load() }
 
 // TimedOut implements ledger.Store.
-func (s *Entries) TimedOut() { s.journal.timedOut() }
+func (s *entryStore) TimedOut() { s.journal.timedOut() }
 
 // LoadState implements ledger.Store.
-func (s *Entries) LoadState(key string) ([]byte, error) {
+func (s *entryStore) LoadState(key string) ([]byte, error) {
 	all, err := s.journal.Bucket(Placement).All()
 	return all[key], err
 }
 
 // SaveState implements ledger.Store.
-func (s *Entries) SaveState(key string, state []byte) error {
+func (s *entryStore) SaveState(key string, state []byte) error {
 	return s.journal.Bucket(Placement).Put(map[string][]byte{key: state})
 }

@@ -3,8 +3,11 @@
 package journal
 
 import (
+	"archive/zip"
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"math"
@@ -31,7 +34,7 @@ func TestFailureAtEverySystemCall(t *testing.T) {
 	t.Parallel()
 	diskfault.Test(t, func(t *testing.T) {
 		checked := make(map[string]bool)
-		for _, start := range []string{"nothing", "log", "damaged log", "old file", "damaged old file", "old file without links"} {
+		for _, start := range []string{"nothing", "log", "damaged log", "old file", "damaged old file", "log with a link"} {
 			clean := runWithFaults(t, start, 0, 0, checked)
 			if clean.kinds["write"] == 0 || clean.kinds["sync"] == 0 || clean.kinds["rename"] == 0 {
 				t.Fatal("system calls were not intercepted")
@@ -46,12 +49,25 @@ func TestFailureAtEverySystemCall(t *testing.T) {
 	})
 }
 
+// The recorded directory of each release opens whole after a crash before any system call.
+func TestCrashWhileMigratingAReleasedDirectory(t *testing.T) {
+	testkit.FullOnly(t)
+	t.Parallel()
+	diskfault.Test(t, func(t *testing.T) {
+		for _, commit := range []string{"475bc80", "069f779", "0464bef"} {
+			runWithFaults(t, "release "+commit, 0, 0, make(map[string]bool))
+		}
+	})
+}
+
 // faultRun is one life of a journal in which calls [first, first+length) fail.
 type faultRun struct {
 	t             *testing.T
 	name, start   string
 	dir           string
 	first, length int
+	// released has the records of a recorded directory.
+	released changes
 
 	mu      sync.Mutex
 	calls   int
@@ -106,6 +122,8 @@ func runWithFaults(t *testing.T, start string, first, length int, checked map[st
 func (r *faultRun) prepare() {
 	path := filepath.Join(r.dir, oldName)
 	switch {
+	case strings.HasPrefix(r.start, "release "):
+		r.unpackRelease(strings.TrimPrefix(r.start, "release "))
 	case strings.Contains(r.start, "log"):
 		r.work("old", 1)
 	case strings.Contains(r.start, "old file"):
@@ -114,11 +132,34 @@ func (r *faultRun) prepare() {
 		bolttest.Put(r.t, path, string(counterBucket), map[string][]byte{counterKey(idOf(1)): (&counter{end: far, mark: 1}).value()})
 	}
 	switch r.start {
+	case "log with a link", "release 0464bef":
+		testkit.Must(r.t, os.RemoveAll(path))
+		testkit.Must(r.t, os.Symlink(guardTarget, path))
 	case "damaged log":
 		flip(r.t, filepath.Join(r.dir, logName, "00000002.base"), 0) // the record with the format
 	case "damaged old file":
 		flip(r.t, path, 16, 4096+16) // both meta pages
 	}
+}
+
+// unpackRelease fills the directory with a release's recording, and notes its records.
+func (r *faultRun) unpackRelease(commit string) {
+	archive, err := zip.OpenReader("../compat/testdata/" + commit + "/data.zip")
+	testkit.Must(r.t, err)
+	defer archive.Close()
+	node, err := fs.Sub(archive, "n1")
+	testkit.Must(r.t, err)
+	reference := r.t.TempDir()
+	testkit.Must(r.t, errors.Join(os.CopyFS(r.dir, node), os.CopyFS(reference, node)))
+	j := opened(r.t, reference)
+	r.released = make(changes)
+	for _, name := range []Bucket{counterBucket, Overrides, Placement} {
+		r.released[name] = all(r.t, j.Bucket(name))
+		if len(r.released[name]) == 0 {
+			r.t.Fatalf("the recording of %s has no %s", commit, name)
+		}
+	}
+	maps.Copy(r.records, r.released[Overrides])
 }
 
 // work uses the journal as a node does, and notes what is acknowledged.
@@ -162,9 +203,6 @@ func (r *faultRun) acknowledge(note func()) {
 func (r *faultRun) intercept(op diskfault.Op) syscall.Errno {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if op.Kind == "symlink" && r.start == "old file without links" {
-		return syscall.EPERM
-	}
 	page := op.Kind == "write" && op.Len == 4096
 	if r.pages++; !page {
 		r.pages = 0
@@ -197,10 +235,7 @@ func (r *faultRun) checkCrash(c crash) {
 	defer os.RemoveAll(dir)
 	c.create(r.t, dir)
 	if there, err := exists(filepath.Join(dir, oldName)); !there && err == nil && c.used > 0 {
-		// Release 069f779 refuses to create its file while it cannot remove the draft.
-		if draft, _ := os.ReadDir(filepath.Join(dir, oldName+draftSuffix)); len(draft) == 0 || r.start != "old file without links" {
-			r.t.Errorf("%s: after %s, an earlier release would start without counts", r.name, event)
-		}
+		r.t.Errorf("%s: after %s, an earlier release would start without counts", r.name, event)
 	}
 	r.open(dir, event, c.acknowledged)
 }
@@ -209,8 +244,15 @@ func (r *faultRun) checkCrash(c crash) {
 func (r *faultRun) open(dir, event string, want acknowledged) acknowledged {
 	j, log := openLogging(r.t, dir)
 	defer closed(r.t, j)
-	if strings.Contains(log, "damaged") && !strings.Contains(r.start, "damaged") {
+	if strings.Contains(log, "level=ERROR") && !strings.Contains(r.start, "damaged") {
 		r.t.Errorf("%s: %s causes damage: %s", r.name, event, log)
+	}
+	for name, records := range r.released {
+		found := all(r.t, j.Bucket(name))
+		maps.DeleteFunc(found, func(key string, _ []byte) bool { return records[key] == nil })
+		if !equal(found, records) {
+			r.t.Errorf("%s: %s loses records of %s", r.name, event, name)
+		}
 	}
 	got := acknowledged{all(r.t, j.Bucket(Overrides)), onDisk(r.t, j, idOf(1)).mark}
 	for key, value := range want.records {

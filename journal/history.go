@@ -1,11 +1,13 @@
 package journal
 
 import (
-	"cmp"
 	"encoding/binary"
+	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -15,9 +17,7 @@ import (
 // clock is then inside that window again. Retention is measured in running
 // time, which no clock step changes.
 //
-// When a start moves a counter from one of its windows to another, either clock
-// may have been the wrong one. So the calls counted since the previous move are
-// added to the window that takes over.
+// ledger.ChoosePeriod decides which window a counter then has.
 //
 // A history key is the counter's key and the window's end (big-endian). The
 // value is the counter's value followed by a little-endian historyFields.
@@ -37,14 +37,25 @@ type retired struct {
 type historyFields struct {
 	// Uptime is the value of uptimeKey when the record was written.
 	Uptime uint64
-	// Future marks a window that was in use before the clock went back into an
-	// earlier one.
-	Future bool
-	// Clock is a time, in Unix ns, at which a past window had ended or a future
-	// one had begun.
-	Clock int64
-	// Successor is the window that took over, with the count it started from.
-	Successor limiter.Window
+	ledger.Retirement
+}
+
+// retiredOf returns the record of a counter's period.
+func retiredOf(id limiter.CounterID, p ledger.Period, uptime uint64) retired {
+	return retired{counter{id, p.End, p.Used}, historyFields{uptime, p.Retirement}}
+}
+
+func (r *retired) period() ledger.Period {
+	return ledger.Period{Window: r.window(), Retirement: r.Retirement}
+}
+
+// historyValue returns nil, which deletes the record, if the mark is 0.
+func (r *retired) historyValue() []byte {
+	if r.mark == 0 {
+		return nil
+	}
+	value, _ := binary.Append(r.value(), binary.LittleEndian, r.historyFields) // they have a fixed size
+	return value
 }
 
 func (r *counter) historyKey() string {
@@ -62,94 +73,82 @@ func decodeRetired(key string, value []byte) (r retired, ok bool) {
 	return r, ok && err == nil
 }
 
-// absorb adds other's usage to r, except the part that r already includes (r.Successor).
-func (r *retired) absorb(other counter) {
-	if other.end == r.Successor.End {
-		other.mark -= r.Successor.Used
-	}
-	r.mark += min(max(other.mark, 0), limiter.MaxCount)
-}
-
 // retire adds a history record of the window r to the changes in to, so that the window can be
 // restored if the clock turns out to be wrong.
-func (c *Counters) retire(to changes, r counter, f historyFields) {
+func (c *Counters) retire(to changes, r counter, how ledger.Retirement) {
 	if r.id.IsCallRecord() {
 		return // it has no period
 	}
-	f.Uptime = c.uptime
-	value, _ := binary.Append(r.value(), binary.LittleEndian, f) // f has a fixed size
-	to.add(changes{historyBucket: {r.historyKey(): value}})
+	record := retired{r, historyFields{c.records.journal.uptime.Load(), how}}
+	to.add(changes{historyBucket: {r.historyKey(): record.historyValue()}})
 }
 
 // retireEnded adds a history record of m's ended window to the changes in to. A window that this
 // process saw from its first charge to its end needs no record.
 func (c *Counters) retireEnded(to changes, id limiter.CounterID, m *mark) {
 	if m.inherited && m.counted > 0 {
-		c.retire(to, counter{id, m.end, m.counted}, historyFields{Clock: c.now()})
+		c.retire(to, counter{id, m.end, m.counted}, ledger.Retirement{Clock: c.now()})
 	}
 }
 
 // loadHistory retires the stored windows that have ended, brings back the retired
 // ones that are open at now, and adds the records that say so to edits.
 func (c *Counters) loadHistory(history map[string][]byte, ended map[limiter.CounterID]counter, now int64, edits changes) {
-	open := make(map[limiter.CounterID][]retired)
-	for key, value := range history {
-		switch r, ok := decodeRetired(key, value); {
-		case !ok || r.end <= now:
-		case !r.Future:
-			open[r.id] = append(open[r.id], r)
-		case r.Clock <= now && c.marks.get(r.id) == nil:
-			if last := ended[r.id]; last.end == r.Successor.End {
-				r.absorb(last)
-			}
-			c.reinstate(r.counter, edits)
-		default:
-			c.future[r.id] = append(c.future[r.id], r.counter)
-		}
-	}
 	for id, r := range ended {
-		f := historyFields{Clock: now}
-		if m := c.marks.get(id); m != nil {
-			f.Successor = limiter.Window{Used: m.durable, End: m.end}
-		} else {
-			edits.add(changes{counterBucket: {counterKey(id): nil}})
+		edits.add(changes{counterBucket: {counterKey(id): nil}})
+		c.retire(edits, r, ledger.Retirement{Clock: now})
+	}
+	open := make(map[limiter.CounterID][]ledger.Period)
+	for key, value := range history {
+		r, ok := decodeRetired(key, value)
+		if ok && r.end > now && !ledger.IsPrivate(r.id) {
+			open[r.id] = append(open[r.id], r.period())
 		}
-		c.retire(edits, r, f)
 	}
-	for id, windows := range open {
-		c.restoreEarliest(id, windows, edits)
+	restored := 0
+	for id, periods := range open {
+		stored := ended[id]
+		if m := c.marks.get(id); m != nil {
+			stored = counter{id, m.end, m.durable}
+		}
+		c.choosePeriod(id, stored.window(), periods, now, edits)
+		if slices.ContainsFunc(periods, func(p ledger.Period) bool { return !p.Future }) {
+			c.marks.get(id).restored = true
+			restored++
+		}
 	}
-	c.wentBack = len(c.future)+len(open) > 0
-	if len(open) > 0 {
+	c.wentBack = len(c.future)+restored > 0
+	if restored > 0 {
 		c.log.Warn("the clock is earlier than in a previous run; restored quota periods that had ended by that run's clock",
-			"counters", len(open), "now", time.Unix(0, now).UTC())
+			"counters", restored, "now", time.Unix(0, now).UTC())
 	}
 }
 
-// restoreEarliest makes the earliest of a counter's open windows its current one, and keeps the
-// others as future windows.
-func (c *Counters) restoreEarliest(id limiter.CounterID, windows []retired, edits changes) {
-	if m := c.marks.get(id); m != nil {
-		windows = slices.DeleteFunc(windows, func(r retired) bool { return r.end == m.end })
-		windows = append(windows, retired{counter{id, m.end, m.durable}, historyFields{Clock: m.end}})
-		c.marks.drop(id)
+// choosePeriod applies [ledger.ChoosePeriod] to a counter.
+func (c *Counters) choosePeriod(id limiter.CounterID, stored limiter.Window, open []ledger.Period, now int64, edits changes) {
+	current, changed := ledger.ChoosePeriod(stored, open, now)
+	if current != stored {
+		c.reinstate(counter{id, current.End, current.Used}, edits)
 	}
-	slices.SortFunc(windows, func(a, b retired) int { return cmp.Compare(a.end, b.end) })
-	current := windows[0]
-	for _, later := range windows[1:] {
-		current.absorb(later.counter)
+	others := make(map[int64]ledger.Period)
+	for _, p := range open {
+		others[p.End] = p
 	}
-	for i, later := range windows[1:] {
-		c.future[id] = append(c.future[id], later.counter)
-		c.retire(edits, later.counter, historyFields{Future: true, Clock: windows[i].Clock, Successor: current.window()})
+	for _, p := range changed {
+		others[p.End] = p
+		c.retire(edits, counter{id, p.End, p.Used}, p.Retirement)
 	}
-	c.reinstate(current.counter, edits)
-	c.marks.get(id).restored = true
+	for _, end := range slices.Sorted(maps.Keys(others)) {
+		if p := others[end]; p.Future {
+			c.future[id] = append(c.future[id], counter{id, p.End, p.Used})
+		}
+	}
 }
 
 // reinstate moves a window from the history to the counters.
 func (c *Counters) reinstate(r counter, edits changes) {
 	c.inherit(r)
+	c.dropVersion(r.id)
 	edits.add(changes{
 		counterBucket: {counterKey(r.id): r.value()},
 		historyBucket: {r.historyKey(): nil},
@@ -227,7 +226,7 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	if !slices.ContainsFunc(c.future[id], func(r counter) bool { return r.end == w.End }) {
 		later, edits := counter{id, w.End, w.Used}, make(changes)
 		c.future[id] = append(c.future[id], later)
-		c.retire(edits, later, historyFields{Future: true, Clock: w.End})
+		c.retire(edits, later, ledger.Retirement{Future: true, Clock: w.End})
 		c.records.journal.backlog.add(edits)
 		m.counted += min(w.Used, limiter.MaxCount)
 		c.lower(id, m, m.counted)
@@ -235,25 +234,34 @@ func (c *Counters) Rewind(id limiter.CounterID, table *limiter.Table) {
 	table.Rewind(id, limiter.Window{Used: m.counted, End: m.end})
 }
 
-// ageHistory counts one hour of running time and deletes the records that have
-// been kept long enough.
+// ageHistory is called once an hour.
 func (c *Counters) ageHistory(now int64) {
 	c.mu.Lock()
 	c.lapsed = nil
 	c.mu.Unlock()
-	history := c.records.journal.Bucket(historyBucket)
+	c.records.journal.ageHistory(now, c.log)
+}
+
+// loadUptime takes in the value of uptimeKey.
+func (j *Journal) loadUptime(hours []byte) {
+	if len(hours) == 8 {
+		j.uptime.Store(binary.BigEndian.Uint64(hours))
+	}
+}
+
+// ageHistory counts one hour of running time and deletes the records that have
+// been kept long enough.
+func (j *Journal) ageHistory(now int64, log *slog.Logger) {
+	history := j.Bucket(historyBucket)
 	all, err := history.All()
 	if err != nil {
-		c.log.Warn("cannot read ended quota periods to delete them", "error", err)
+		log.Warn("cannot read ended quota periods to delete them", "error", err)
 		return
 	}
 	if delete(all, uptimeKey); len(all) == 0 {
 		return
 	}
-	c.mu.Lock()
-	c.uptime++
-	uptime := c.uptime
-	c.mu.Unlock()
+	uptime := j.uptime.Add(1)
 	edits := map[string][]byte{uptimeKey: binary.BigEndian.AppendUint64(nil, uptime)}
 	for key, value := range all {
 		if r, ok := decodeRetired(key, value); ok && r.Uptime+historyHours < uptime && r.end <= now {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -53,4 +54,22 @@ func TestHistoryIsBounded(t *testing.T) {
 			closeCounters(t, j, c)
 		}
 	})
+}
+
+// Each call is charged once to the period that is in use, however often the clock changes.
+func TestCountersFollowAWrongClock(t *testing.T) {
+	t.Parallel()
+	const hour = int64(time.Hour)
+	dir := t.TempDir()
+	for run, want := range []int64{0, 0, 2, 2, 4, 4} {
+		now := int64(run%2) * hour
+		j := opened(t, dir)
+		c, err := j.CountersBy(slog.New(slog.DiscardHandler), func() int64 { return now }, onePart)
+		testkit.Must(t, err)
+		if got := c.Counted(idOf(1)).Used; got != want || c.WentBack() != (run == 2 || run == 4) {
+			t.Errorf("run %d: %d used, want %d; went back: %t", run, got, want, c.WentBack())
+		}
+		mustKeep(t, c.Keep(idOf(1), limiter.Window{Used: want + 1, End: now + hour}, 10))
+		closeCounters(t, j, c)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
@@ -27,6 +28,7 @@ type Journal struct {
 	log     *wal.Log
 	trouble trouble
 	backlog backlog
+	uptime  atomic.Uint64 // see uptimeKey
 
 	mu     sync.Mutex // held during a commit
 	closed bool
@@ -62,7 +64,7 @@ func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 		return err
 	}
 	log.Error("the stored data is damaged; the intact records are used. Peers supply the others; on a lone node, restore a backup", "dir", j.path, "damage", damage)
-	if err := j.repair(); err != nil {
+	if err := j.repair(damage); err != nil {
 		return fmt.Errorf("%s is damaged (%w) and cannot be repaired: %w; no further record is lost, so free space or repair the disk and start again", j.path, damage, err)
 	}
 	return nil
@@ -71,10 +73,15 @@ func (j *Journal) open(dir string, log *slog.Logger) (err error) {
 // repair rewrites a damaged log without the member records, which promise complete copies and
 // may have an outdated vote. The node then joins as a new member, and its counts are merged
 // with its peers' instead of replacing them.
-func (j *Journal) repair() error {
-	return j.log.Compact(func(r wal.Record) bool {
-		return Bucket(r.Bucket) == Placement && strings.HasPrefix(string(r.Key), memberPrefix)
-	})
+func (j *Journal) repair(damage error) error {
+	if err := recordLoss(filepath.Dir(j.path), damage); err != nil {
+		return err
+	}
+	drop := func(r wal.Record) bool {
+		isMember := Bucket(r.Bucket) == Placement && strings.HasPrefix(string(r.Key), memberPrefix)
+		return isMember || Bucket(r.Bucket) == repairBucket
+	}
+	return j.log.Compact(drop, wal.Record{Bucket: []byte(repairBucket), Key: []byte(repairKey), Value: []byte{1}})
 }
 
 // Close writes the records passed to PutSoon, and unlocks the directory. It waits for a Put in

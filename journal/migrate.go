@@ -10,72 +10,108 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 	"github.com/murmurate/murmurate/journal/internal/boltfile"
 	"github.com/murmurate/murmurate/journal/internal/wal"
 )
 
 const (
-	// oldName is the data file of earlier releases. They start without counts if it is missing,
-	// so a symbolic link to guardTarget takes its place. That is a loop, which they refuse.
-	oldName     = "murmurate.db"
-	guardTarget = oldName + "/migrated-to-" + logName
-	// draftSuffix marks a log or a link that does not have its final name yet.
+	// draftSuffix marks a log that does not have its final name yet.
 	draftSuffix = ".new"
+	// unfinishedName is an empty file in a log that was made from an old data file. Until the guard has
+	// replaced that file, an earlier release can still change it, so the log does not count.
+	unfinishedName = "unfinished"
 )
 
-// prepare ensures that dir has a log: the existing one, a new one, or one with the records of an
-// earlier release's file. After a crash or an error, dir has either that file or the complete
-// log, which may still be a draft.
+// prepare ensures that dir has a guard and a log: the existing one, a new one, or one with the records
+// of an earlier release's file. The log gets its name before the guard does, so a guard without a log
+// means that data was lost.
 func prepare(dir string, log *slog.Logger) error {
-	path, old := filepath.Join(dir, logName), filepath.Join(dir, oldName)
-	draft := path + draftSuffix
+	path := filepath.Join(dir, logName)
+	old := filepath.Join(dir, oldName)
 	hasLog, err := exists(path)
 	if err != nil {
 		return err
 	}
-	target, _ := os.Readlink(old) // if it is not a link, exists checks it below
-	guarded, hasOld := filepath.ToSlash(target) == guardTarget, false
-	if !guarded {
-		if hasOld, err = exists(old); err != nil {
-			return err
-		}
-	}
+	found, err := examineOldFile(old)
 	switch {
-	case hasLog && hasOld:
-		return fmt.Errorf("it has both %s of an earlier release and %s; move the one with outdated counts out of it", oldName, logName)
-	case hasOld:
-		err = migrate(old, draft, log)
-	case hasLog && !guarded:
-		_ = installGuard(old) // a copy has left the link out; the node does not depend on it
+	case err != nil:
+	case found == oldData:
+		err = migrate(old, path, hasLog, log)
 	case !hasLog:
-		err = prepareEmpty(old, draft)
-	}
-	if err == nil {
-		err = syncDir(dir)
-	}
-	if err != nil || hasLog {
-		return err
-	}
-	if err := os.Rename(draft, path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-// prepareEmpty creates an empty log at the temporary path draft, unless an interrupted start has
-// left a complete one. It then keeps earlier releases from starting; see installGuard.
-func prepareEmpty(old, draft string) error {
-	if err := syncParents(filepath.Dir(old)); err != nil {
-		return err
-	}
-	complete, err := wal.Created(draft)
-	if err == nil && !complete {
-		err = createDraft(draft, nil)
+		err = prepareEmpty(dir, found != noOldFile, log)
+	case found != currentGuard:
+		// The node does not depend on the guard, and must start on a full disk.
+		if err := installGuard(old); err != nil {
+			log.Warn("cannot write the file that keeps earlier releases out; the next start tries again", "file", old, "error", err)
+		}
 	}
 	if err != nil {
 		return err
 	}
-	return installGuard(old)
+	refusal, err := dirsync.Try(os.Open, dir)
+	if err != nil {
+		return err
+	}
+	if refusal != nil {
+		log.Warn("the file system cannot sync a directory, so a power loss can lose stored data; use a local disk to avoid that", "dir", dir, "error", refusal)
+	}
+	return os.RemoveAll(filepath.Join(path, unfinishedName)) // wal.Open syncs that
+}
+
+// prepareEmpty creates an empty log, unless an interrupted start has left a complete draft.
+func prepareEmpty(dir string, guarded bool, log *slog.Logger) error {
+	path := filepath.Join(dir, logName)
+	if err := syncParents(dir); err != nil {
+		return err
+	}
+	complete, err := wal.Created(path + draftSuffix)
+	if err == nil && !complete && guarded {
+		log.Error("the stored data is missing; starting without it. Peers supply their copies; on a lone node, restore a backup", "dir", path)
+		err = recordLoss(dir, errors.New(logName+" is missing"))
+	}
+	if err == nil && !complete {
+		err = createDraft(path+draftSuffix, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return adoptDraft(dir)
+}
+
+// adoptDraft makes the complete draft the log, and then installs the guard.
+func adoptDraft(dir string) error {
+	path := filepath.Join(dir, logName)
+	if err := syncDir(path + draftSuffix); err != nil {
+		return err
+	}
+	if err := os.Rename(path+draftSuffix, path); err != nil {
+		return err
+	}
+	if err := syncDir(dir); err != nil {
+		return err
+	}
+	return installGuard(filepath.Join(dir, oldName))
+}
+
+// discardUnfinished removes the log at path if an interrupted migration has left it. It reports whether it did.
+func discardUnfinished(path string) (bool, error) {
+	unfinished, err := exists(filepath.Join(path, unfinishedName))
+	if !unfinished {
+		return false, err
+	}
+	draft := path + draftSuffix
+	if err := os.RemoveAll(draft); err != nil {
+		return false, err
+	}
+	// Removed in place, it could lose its mark before its records.
+	if err := os.Rename(path, draft); err != nil {
+		return false, err
+	}
+	if err := syncDir(filepath.Dir(path)); err != nil {
+		return false, err
+	}
+	return true, os.RemoveAll(draft)
 }
 
 // createDraft writes records to a new log at the temporary path draft, replacing anything there.
@@ -86,8 +122,8 @@ func createDraft(draft string, records changes) error {
 	return wal.Create(draft, records.records)
 }
 
-// migrate writes the intact records of an earlier release's file to a draft, and then replaces the file.
-func migrate(old, draft string, log *slog.Logger) error {
+// migrate writes the intact records of an earlier release's file to a log at path, and then replaces the file.
+func migrate(old, path string, hasLog bool, log *slog.Logger) error {
 	f, err := openLocked(old, 0) // as that release does while it runs
 	if err != nil {
 		return err
@@ -107,18 +143,23 @@ func migrate(old, draft string, log *slog.Logger) error {
 		count += len(records)
 	}
 
-	aside := ""
-	if err = createDraft(draft, intact); err == nil && damage != nil {
-		aside, err = setAside(old)
+	if hasLog {
+		discarded, err := discardUnfinished(path)
+		switch {
+		case err != nil:
+			return err
+		case discarded:
+		case count == 0 && damage != nil: // most likely a guard that is damaged beyond recognition
+			if _, err := setAside(old); err != nil {
+				return err
+			}
+			return installGuard(old)
+		default:
+			return fmt.Errorf("it has both %s of an earlier release and %s; move the one with outdated counts out of it", oldName, logName)
+		}
 	}
-	if err == nil {
-		err = syncDir(filepath.Dir(old))
-	}
-	if err == nil {
-		err = installGuard(old)
-	}
+	aside, err := replaceOldFile(old, intact, damage)
 	if err != nil {
-		_, _ = os.RemoveAll(draft), os.RemoveAll(aside) // the next start makes new ones
 		return fmt.Errorf("cannot migrate %s: %w; the file is unchanged, so free space or repair the disk and start again", old, err)
 	}
 	switch {
@@ -133,31 +174,33 @@ func migrate(old, draft string, log *slog.Logger) error {
 	return nil
 }
 
-// installGuard replaces the file at old, if there is one, with a link that keeps earlier
-// releases from starting. After an error, that file is unchanged.
-func installGuard(old string) error {
-	draft := old + draftSuffix
-	if info, err := os.Lstat(draft); err == nil && !info.IsDir() {
-		_ = os.Remove(draft) // if it stays, Symlink fails
-	}
-	err := os.Symlink(guardTarget, draft)
+// replaceOldFile replaces the file at old with a log of records. A damaged file is kept as aside.
+func replaceOldFile(old string, records changes, damage error) (aside string, err error) {
+	dir := filepath.Dir(old)
+	draft := filepath.Join(dir, logName+draftSuffix)
+	err = createDraft(draft, records)
 	if err == nil {
-		return os.Rename(draft, old)
+		err = writeSynced(filepath.Join(draft, unfinishedName), nil)
 	}
-	if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, fs.ErrExist) && runtime.GOOS != "windows" {
-		return err
+	if err == nil && damage != nil {
+		aside, err = setAside(old)
 	}
-	// Without links, only release 069f779 can be stopped: it fails if it cannot remove its own draft.
-	if err := os.MkdirAll(filepath.Join(draft, filepath.Base(guardTarget)), 0o700); err != nil {
-		return err
+	if err == nil && damage != nil {
+		err = recordLoss(dir, fmt.Errorf("%s: %w", oldName, damage))
 	}
-	if err := errors.Join(syncDir(draft), syncDir(filepath.Dir(old))); err != nil {
-		return err
+	if err == nil {
+		err = adoptDraft(dir)
 	}
-	return os.RemoveAll(old)
+	if err != nil {
+		// The next start makes new ones.
+		_ = os.RemoveAll(aside)
+		_ = os.RemoveAll(draft)
+		_, _ = discardUnfinished(filepath.Join(dir, logName))
+	}
+	return aside, err
 }
 
-func syncDir(dir string) error { return wal.SyncDir(os.Open, dir) }
+func syncDir(dir string) error { return dirsync.Sync(os.Open, dir) }
 
 // syncParents makes the names of dir and its parents durable, since any of them
 // may be new. It stops at one that this process cannot have written to.
@@ -167,10 +210,8 @@ func syncParents(dir string) error {
 		dir = filepath.Dir(dir)
 		err = syncDir(dir)
 	}
-	for _, foreign := range []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS} {
-		if errors.Is(err, foreign) {
-			return nil
-		}
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		return nil
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/murmurate/murmurate/journal/internal/boltfile"
 	"github.com/murmurate/murmurate/journal/internal/bolttest"
 )
 
@@ -50,11 +51,11 @@ func TestMigrationKeepsEveryBucket(t *testing.T) {
 		}
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 3 {
-		t.Errorf("the directory has %v, want the log, the lock and the link", left)
+		t.Errorf("the directory has %v, want the log, the lock and the guard", left)
 	}
 }
 
-// The link is lost when some tools copy a directory, and an earlier release may then make a new file.
+// If the guard is lost, an earlier release may then make a new file.
 func TestALogIsNeverReplacedByAFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -64,8 +65,8 @@ func TestALogIsNeverReplacedByAFile(t *testing.T) {
 	testkit.Must(t, os.Remove(old))
 	j, _ = openLogging(t, dir)
 	closed(t, j)
-	if _, err := exists(old); err == nil {
-		t.Error("the link was not restored")
+	if found, _ := examineOldFile(old); found != currentGuard {
+		t.Error("the guard was not restored")
 	}
 	testkit.Must(t, os.Remove(old))
 	bolttest.Put(t, old, string(Overrides), map[string][]byte{"a": {1}})
@@ -114,5 +115,55 @@ func TestLogSaysWhenNothingWasRecovered(t *testing.T) {
 		if _, log := openLogging(t, dir); !strings.Contains(log, "nothing was recovered") || !strings.Contains(log, `damage="`+want+`"`) {
 			t.Errorf("want %q, got %s", want, log)
 		}
+	}
+}
+
+// Earlier releases must find no damage, which they would repair, and then fail to open the file.
+func TestGuardStopsEarlierReleases(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	closed(t, opened(t, dir))
+	f, err := os.Open(filepath.Join(dir, oldName))
+	testkit.Must(t, err)
+	defer f.Close()
+	_, damage := boltfile.Read(f)
+	testkit.Must(t, damage)
+	db, err := bbolt.Open(f.Name(), 0o600, &bbolt.Options{ReadOnly: true})
+	testkit.Must(t, err)
+	testkit.Must(t, db.Close())
+	defer func() {
+		if recover() == nil {
+			t.Error("bbolt has opened the guard for writing")
+		}
+	}()
+	bbolt.Open(f.Name(), 0o600, &bbolt.Options{NoFreelistSync: true})
+}
+
+func TestSpoiledGuardIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, content := range [][]byte{nil, boltfile.Guard()[1:], make([]byte, boltfile.GuardBytes), []byte(guardTarget)} {
+		dir := t.TempDir()
+		old := filepath.Join(dir, oldName)
+		j := opened(t, dir)
+		put(t, j.Bucket(Overrides), map[string][]byte{"a": {1}})
+		closed(t, j)
+		testkit.Must(t, os.WriteFile(old, content, 0o600))
+		records := all(t, openedIntact(t, dir).Bucket(Overrides))
+		if found, _ := examineOldFile(old); found != currentGuard || len(records) != 1 {
+			t.Errorf("a guard of %d bytes: state %d, %d records", len(content), found, len(records))
+		}
+	}
+}
+
+// An earlier release may have used its file after a migration that was interrupted.
+func TestUnfinishedMigrationBeginsAgain(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	testkit.Must(t, createDraft(filepath.Join(dir, logName), changes{Overrides: {"outdated": {1}}}))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, logName, unfinishedName), nil, 0o600))
+	want := map[string][]byte{"current": {2}}
+	bolttest.Put(t, filepath.Join(dir, oldName), string(Overrides), want)
+	if got := all(t, opened(t, dir).Bucket(Overrides)); !equal(got, want) {
+		t.Errorf("got %q", got)
 	}
 }

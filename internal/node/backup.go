@@ -24,7 +24,11 @@ func (n *Node) Restore(ctx context.Context, r io.Reader, o backupfile.RestoreOpt
 	if n.isolated() {
 		return backupfile.RestoreReport{}, errNotJoined
 	}
-	return n.backups.Restore(ctx, r, o)
+	report, err := n.backups.Restore(ctx, r, o)
+	if err == nil {
+		n.data.ClearLoss()
+	}
+	return report, err
 }
 
 // isolated reports whether the node has seeds but has never reached one.

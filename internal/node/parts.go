@@ -14,7 +14,6 @@ import (
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/peercall"
-	"github.com/murmurate/murmurate/journal"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -60,7 +59,7 @@ type Parts struct {
 	Router    *route.Router
 	Overrides *overrides.Overrides
 	Peers     *transport.Server
-	Entries   *journal.Entries
+	Entries   ledger.Directory
 	Ledger    *ledger.Runner
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -102,11 +103,19 @@ func (n *Node) Readiness() membership.Readiness {
 		return r
 	}
 	c := membership.Condition{Name: "data_dir", OK: true}
-	if err := n.data.Trouble(); err != nil {
+	if err := errors.Join(n.data.Trouble(), n.dataLoss()); err != nil {
 		c.OK, c.Detail = false, err.Error()
 	}
 	r.Conditions = append(r.Conditions, c)
 	return r
+}
+
+// dataLoss describes what the data directory has lost, unless peers have copies of it.
+func (n *Node) dataLoss() error {
+	if !n.options.NoStandby && len(n.View().Holders) > 0 {
+		return nil
+	}
+	return n.data.Loss()
 }
 
 // Decides reports whether this node decides for the partition with whole limits at the moment.

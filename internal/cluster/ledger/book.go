@@ -65,6 +65,8 @@ type storedBook struct {
 	calls int
 	// sweepAt is when to look for expired entries next, or 0 if none expires.
 	sweepAt int64
+	// endedUntil is the latest End of a count that the book has dropped because its period was over.
+	endedUntil int64
 	// savedHead and savedAncestors are the version that was last passed to the disk.
 	savedHead      Value
 	savedAncestors []Position
@@ -74,17 +76,24 @@ type storedBook struct {
 
 // set changes an entry of b.
 func (m *Machine) set(b *storedBook, key Key, value Value) {
-	if m.setInMemory(b, key, value) {
-		key.Algorithm |= b.kindBits
-		m.disk.next.put(key, value)
+	old := m.setInMemory(b, key, value)
+	switch {
+	case old == value:
+		return
+	case key.Algorithm.Windowed() && old.End != value.End:
+		m.periodChanged(b, key, old, value)
+	case isPeriod(key.Algorithm) && !value.Exists():
+		value.End = old.End // the disk finds a Period by its end
 	}
+	key.Algorithm |= b.kindBits
+	m.disk.next.put(key, value)
 }
 
-// setInMemory is set without the write. It reports whether the entry has changed.
-func (m *Machine) setInMemory(b *storedBook, key Key, value Value) bool {
+// setInMemory is set without the write. It returns the previous value.
+func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	old := b.entries[key]
 	if old == value {
-		return false
+		return old
 	}
 	before := len(b.entries)
 	b.put(key, value)
@@ -98,7 +107,10 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) bool {
 	if value.Exists() {
 		m.sweepBy(b, value.End)
 	}
-	return true
+	if isPeriod(key.Algorithm) && b.kindBits == 0 {
+		m.history.indexFuture(key, old, value)
+	}
+	return old
 }
 
 // replace makes b equal to source. It writes only what differs, and returns the counters among that.

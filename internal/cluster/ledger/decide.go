@@ -19,6 +19,7 @@ var ErrDiskSuspect = errors.New("the disk must finish a write first")
 //
 // A Settle changes only the durable limits. The caller settles the others afterwards.
 func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limiter.Result) (*Pending, error) {
+	m.preparePeriods(now, call)
 	d, err := m.begin(now, m.partitionOf(call.Subject))
 	if err != nil {
 		return nil, err

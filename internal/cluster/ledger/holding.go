@@ -15,6 +15,9 @@ type holding struct {
 	installed bool
 	// merged is set if a merge has changed the book, and no record has told the replicas yet.
 	merged bool
+	// reopened has the counters with other periods that were open at the start, each with its past ones.
+	// It is nil once this node has chosen among them as their owner (history.go).
+	reopened map[Key][]Period
 }
 
 func (m *Machine) holding(p int) *holding {
@@ -55,6 +58,10 @@ func (h *holding) stray(now int64) *Book {
 // of the partition. The partition's new header may be saved once the next batch is on disk.
 func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, hasStray bool) {
 	h := m.holding(op.Partition)
+	m.history.now = now.Wall
+	if op.Kind == ownership.OpInstall || op.Kind == ownership.OpMerge {
+		m.admitEarlyEnds(now, h)
+	}
 	switch op.Kind {
 	case ownership.OpOpen:
 		m.takeBack(now, h)
@@ -158,4 +165,8 @@ func (m *Machine) Snapshot(c ownership.Copy) *Book {
 }
 
 // Stray returns the node's stray of a partition. It is valid until the next step.
-func (m *Machine) Stray(now limiter.Instant, p int) *Book { return m.holding(p).stray(now.Wall) }
+func (m *Machine) Stray(now limiter.Instant, p int) *Book {
+	h := m.holding(p)
+	m.admitEarlyEnds(now, h)
+	return h.stray(now.Wall)
+}

@@ -48,6 +48,7 @@ type Machine struct {
 	// counters and calls count the entries of all books.
 	counters, calls int
 	sweeper         sweeper
+	history         history
 
 	// waiting has the calls whose records are not stored everywhere yet, by partition and in order.
 	waiting  map[int][]*Pending
@@ -66,6 +67,10 @@ func New(o Options) *Machine {
 
 // Load adds an entry from the disk, or removes one. It is called before any other step.
 func (m *Machine) Load(e Entry) {
+	if isPeriod(e.Key.Algorithm) {
+		m.history.load(e)
+		return
+	}
 	h := m.holding(m.partitionOf(e.Key.Subject))
 	b := &h.storedBook
 	if e.Key.Algorithm&asideBit != 0 {
@@ -88,6 +93,7 @@ func (m *Machine) Load(e Entry) {
 // Loaded follows the last Load. damaged says that the disk has lost entries. Loaded returns the
 // partitions of which the node has records.
 func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
+	m.loadHistory(now)
 	for p, h := range m.holdings {
 		if h == nil {
 			continue
@@ -107,6 +113,7 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 		}
 		if m.o.Alone {
 			m.takeBack(now, h)
+			m.choosePeriods(now, h)
 			m.pinAll(now, h)
 		}
 	}

@@ -93,6 +93,7 @@ func (m *Machine) Receive(now limiter.Instant, from ownership.Process, message *
 	if m.authority == nil {
 		return
 	}
+	m.history.now = now.Wall
 	for i := range message.Records {
 		r := &message.Records[i]
 		write := ownership.Write{From: from, Version: message.Version, Partition: r.Partition, Term: r.Position.Term, Class: ownership.Durable}

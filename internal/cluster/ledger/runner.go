@@ -47,6 +47,8 @@ var (
 type Runner struct {
 	clock *base.Clock
 	store Store
+	// damaged is the result of Store.Load.
+	damaged bool
 	// restored are the partitions of which the store had entries.
 	restored []int
 	// messages signals that the machine has some, and hasMessages is set meanwhile.
@@ -64,22 +66,49 @@ type Runner struct {
 	sweptAt int64       // Instant.Mono
 }
 
-// Start loads the entries of store. It fills in o's Partitions, Nonce and MaxCalls. A node whose store is
-// nil replicates in memory, and decides no call.
+// Start is [Load] followed by [Runner.Start].
 func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
-	o.Partitions = ring.Partitions
-	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
-	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
-	r := &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), machine: New(o)}
-	if store == nil {
-		return r, nil
-	}
-	damaged, err := store.Load(r.machine.Load)
+	r, err := Load(store, clock)
 	if err != nil {
 		return nil, err
 	}
-	r.Step(func(m *Machine, now limiter.Instant) { r.restored = m.Loaded(now, damaged) })
+	r.Start(o)
 	return r, nil
+}
+
+// Load reads the entries of store. A node whose store is nil replicates in memory, and decides no call.
+func Load(store Store, clock *base.Clock) (r *Runner, err error) {
+	r = &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), machine: New(Options{Partitions: ring.Partitions})}
+	if store != nil {
+		r.damaged, err = store.Load(r.machine.Load)
+	}
+	return r, err
+}
+
+// Stored returns the number of counters that Load has found in an open period, so that the table can
+// be sized for them. It is called before Start.
+func (r *Runner) Stored() (counters int) {
+	now := r.clock.Now().Wall
+	for p := range ring.Partitions {
+		for key, value := range r.machine.Entries(p) {
+			if key.Algorithm.Windowed() && value.End > now {
+				counters++
+			}
+		}
+	}
+	return counters
+}
+
+// Start makes a loaded ledger ready for use. It fills in o's Partitions, Nonce and MaxCalls.
+func (r *Runner) Start(o Options) {
+	o.Partitions = ring.Partitions
+	o.Nonce = rand.Uint64() //nolint:gosec // it is no secret
+	o.MaxCalls = max(cmp.Or(o.Table.Options().MaxKeys, limiter.DefaultMaxKeys)/2, minMaxCalls)
+	r.Step(func(m *Machine, now limiter.Instant) {
+		m.o = o
+		m.keepsMarks = o.StoresOnlyMarks
+		r.restored = m.Loaded(now, r.damaged)
+	})
 }
 
 // Store returns the node's disk, or nil if it has none.

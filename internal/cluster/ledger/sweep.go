@@ -41,6 +41,9 @@ func (m *Machine) sweepBy(b *storedBook, at int64) {
 // Sweep removes some expired entries, and others if there are too many. Under load it should be called
 // several times a second.
 func (m *Machine) Sweep(now limiter.Instant) {
+	if !m.followClock(now) {
+		return
+	}
 	m.shed(now)
 	lingerFor := m.lingerFor(now)
 	s := &m.sweeper
@@ -93,7 +96,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
 	for key, value := range b.entries {
 		expiredFor := now - value.End
 		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
-		if expiredFor >= 0 && !lingers {
+		if expiredFor >= 0 && !lingers && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {
 			m.sweepBy(b, max(value.End, now+max(sweepPause, expiredFor)))

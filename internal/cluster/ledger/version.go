@@ -107,7 +107,8 @@ func (f *fields) position() Position {
 
 // headValue returns the entry of kindHead. A cluster's first branch needs none until it has a record.
 func (v *version) headValue() Value {
-	if v.head.Opened == 0 && v.head.Sequence == 0 {
+	doubtsAncestors := v.damaged && len(v.ancestors) > 0 // the damage may have cost the head itself
+	if v.head.Opened == 0 && v.head.Sequence == 0 && !doubtsAncestors {
 		return Value{}
 	}
 	var buf [48]byte

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -22,8 +23,9 @@ type Dir struct {
 	clock     *base.Clock
 	journal   *journal.Journal
 	overrides *journal.Records
-	entries   *journal.Entries
-	ledger    *ledger.Runner // nil before StartLedger
+	entries   ledger.Directory
+	loaded    *ledger.Runner
+	ledger    *ledger.Runner // loaded, once StartLedger has started it
 	stored    int            // durable counters at the start
 	places    *journal.Records
 	quotasEnd int64           // when the last restored window ends, in Unix ns
@@ -56,8 +58,8 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries := j.Entries(log)
-	stored, err := countCounters(entries, clock.Now().Wall)
+	entries := j.Entries(ledger.DirectoryOptions{Logger: log, Now: func() int64 { return clock.Now().Wall }})
+	books, err := ledger.Load(entries, clock)
 	if err != nil {
 		entries.Close()
 		_ = j.Close() // the error that matters is err
@@ -65,7 +67,8 @@ func Open(path string, clock *base.Clock, log *slog.Logger) (*Dir, error) {
 	}
 	return &Dir{
 		path: path, log: log, clock: clock,
-		journal: j, overrides: j.Bucket(journal.Overrides), entries: entries, stored: stored, places: j.Bucket(journal.Placement),
+		journal: j, overrides: j.Bucket(journal.Overrides), places: j.Bucket(journal.Placement),
+		entries: entries, loaded: books, stored: books.Stored(),
 	}, nil
 }
 
@@ -130,37 +133,42 @@ func (d *Dir) Share() *journal.Records {
 }
 
 // Entries returns the store of the ledger, nil if nothing is kept.
-func (d *Dir) Entries() *journal.Entries { return d.entries }
+func (d *Dir) Entries() ledger.Directory { return d.entries }
 
 // Stored returns the number of durable counters that the directory had when it was opened.
 func (d *Dir) Stored() int { return d.stored }
 
-func countCounters(entries *journal.Entries, now int64) (int, error) {
-	live := make(map[ledger.Key]struct{})
-	_, err := entries.Load(func(e ledger.Entry) {
-		if e.Key.Algorithm.Windowed() && e.End > now {
-			live[e.Key] = struct{}{}
-		} else {
-			delete(live, e.Key)
-		}
-	})
-	return len(live), err
+// Loss describes the data that a recent start found damaged or missing, or returns nil.
+func (d *Dir) Loss() error {
+	if d.journal == nil {
+		return nil
+	}
+	return d.entries.Loss()
+}
+
+// ClearLoss ends the report of Loss.
+func (d *Dir) ClearLoss() {
+	if d.journal != nil {
+		d.entries.ClearLoss()
+	}
 }
 
 // StartLedger returns the node's ledger, with the entries of the last run.
-func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (_ *ledger.Runner, err error) {
+func (d *Dir) StartLedger(o ledger.Options, clock *base.Clock) (*ledger.Runner, error) {
 	if d.journal == nil {
 		return ledger.Start(o, nil, clock)
 	}
 	if maxKeys := o.Table.Options().MaxKeys; maxKeys > 0 && d.stored > maxKeys {
 		return nil, fmt.Errorf("data directory %s: %d durable counters are more than limiter.max_keys; raise it: %w", d.path, d.stored, limiter.ErrFull)
 	}
-	d.ledger, err = ledger.Start(o, d.entries, clock)
-	if err != nil {
-		return nil, fmt.Errorf("data directory %s: %w", d.path, err)
-	}
+	d.loaded.Start(o)
+	d.ledger = d.loaded
 	d.tags = make(map[uint64]bool)
 	d.ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
+		if m.Reopened() > 0 {
+			d.log.Warn("the clock is earlier than in a previous run; restored quota periods that had ended by that run's clock",
+				"counters", m.Reopened(), "now", time.Unix(0, now.Wall).UTC())
+		}
 		for _, p := range d.ledger.Restored() {
 			for key, value := range m.Entries(p) {
 				if key.Algorithm.Windowed() && value.Units > 0 && value.End > now.Wall {

@@ -191,7 +191,7 @@ func deposit(table *limiter.Table, at limiter.Instant, partition int, state []by
 // durableIn returns the untagged IDs of the counters of a partition that the journal keeps.
 func (d *Dir) durableIn(partition int) map[limiter.CounterID]bool {
 	set := make(map[limiter.CounterID]bool)
-	if d.ledger == nil {
+	if d.ledger == nil || partition < 0 || partition >= ring.Partitions { // a snapshot can name any
 		return set
 	}
 	d.ledger.Step(func(m *ledger.Machine, now limiter.Instant) {

@@ -19,6 +19,7 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
@@ -58,7 +59,7 @@ func begin(t testing.TB, dir string, o limiter.TableOptions) *run {
 		o.MaxKeys = 10_000
 	}
 	table := limiter.NewTable(o)
-	_, err = r.Restore(table)
+	_, err = r.StartLedger(ledger.Options{Table: table, Alone: true}, r.clock)
 	testkit.Must(t, err)
 	r.partitions = r.LoadSnapshot(table, o.MaxKeys, testIdentity)
 	return r
@@ -87,10 +88,13 @@ func (r *run) do(call *limiter.Call) limiter.Result {
 
 func (r *run) take(key uint64, l limiter.Limit, cost int64) {
 	call := callOf(limiter.Take, key, l, cost)
-	if r.do(call); l.Durable {
-		id := call.Charges[0].ID(call.Subject)
-		testkit.Must(r.t, r.counters.Keep(id, r.table.Window(id), l.Count)(time.Minute))
+	if !l.Durable {
+		r.do(call)
+		return
 	}
+	stored, err := r.ledger.Do(call, make([]limiter.Result, 1))
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, stored(time.Minute))
 }
 
 func (r *run) left(key uint64, l limiter.Limit) int64 {

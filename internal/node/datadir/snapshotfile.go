@@ -9,7 +9,8 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"runtime"
+
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 )
 
 // A snapshot file is a header, one record for each partition that has any state, and
@@ -135,14 +136,10 @@ func (r *snapshotReader) next() (partition int, state []byte, err error) {
 	return int(h.Partition), r.state, err
 }
 
-// renameDurably renames a file in dir and syncs dir, which Windows cannot and need not do.
+// renameDurably renames a file in dir and syncs dir.
 func renameDurably(dir, from, to string) error {
-	if err := os.Rename(from, to); err != nil || runtime.GOOS == "windows" {
+	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	d, err := os.Open(dir) //nolint:gosec // the operator named it
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return dirsync.Sync(os.Open, dir)
 }

@@ -34,6 +34,7 @@ const (
 
 	branchPage = 1
 	leafPage   = 2
+	metaPage   = 4
 	bucketFlag = 1
 )
 

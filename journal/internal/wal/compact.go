@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 )
 
 const (
@@ -58,19 +60,24 @@ func (l *Log) compactIfDue() {
 }
 
 // Compact rewrites the log with only its live records, and waits for that. If drop is not nil,
-// it omits the records for which drop returns true. It must not run concurrently with Append,
-// which compacts in the background.
-func (l *Log) Compact(drop func(Record) bool) error {
+// it omits the records for which drop returns true. It adds extra in the same atomic step. It must not
+// run concurrently with Append, which compacts in the background.
+func (l *Log) Compact(drop func(Record) bool, extra ...Record) error {
 	l.compactors.Wait()
-	return l.compact(drop)
+	return l.compact(drop, extra...)
 }
 
-func (l *Log) compact(drop func(Record) bool) error {
+func (l *Log) compact(drop func(Record) bool, extra ...Record) error {
 	sealed, err := l.rotate()
 	if err != nil {
 		return err
 	}
 	base, err := writeBase(l.dir, sealed[len(sealed)-1].number+1, func(add func(Record) error) error {
+		for _, r := range extra {
+			if err := add(r); err != nil {
+				return err
+			}
+		}
 		return l.merge(sealed, func(r Record) error {
 			if drop != nil && drop(r) {
 				return nil
@@ -187,7 +194,7 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 		e.buf, e.start.offset = e.buf[:0], base.size
 		return syncData(f)
 	}
-	e.add(Record{Key: []byte(formatKey), Value: []byte(format)})
+	e.add(formatRecord())
 	err = fill(func(r Record) error {
 		if len(e.buf) >= syncBytes {
 			if err := flush(); err != nil {
@@ -208,5 +215,5 @@ func writeBase(dir *os.Root, number uint64, fill func(add func(Record) error) er
 		_ = dir.Remove(draft) // or the next compaction does
 		return base, err
 	}
-	return base, SyncDir(dir.Open, ".")
+	return base, dirsync.Sync(dir.Open, ".")
 }

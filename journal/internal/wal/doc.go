@@ -17,8 +17,8 @@
 // A reader finds the next record after damage by trying every offset. A header is valid at
 // only one offset, so a value that contains a record is not mistaken for one. A segment ends
 // with at least 256 zeros, unless it was truncated. Records without a bucket are the log's own:
-// a base begins with the format, and Close appends an empty commit, which shows that the one
-// before it was complete.
+// a base begins with the format, the first commit of each process ends with it, and Close appends
+// an empty commit, which shows that the one before it was complete.
 //
 // A commit is begun only after the one before it is synced. So only the last can be torn, and
 // it is dropped if any part is missing. Anywhere else, a missing part is damage, and costs only

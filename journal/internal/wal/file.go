@@ -3,12 +3,10 @@ package wal
 import (
 	"bufio"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,19 +48,6 @@ func listFiles(dir *os.Root) (files []file, err error) {
 	}
 	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.ext, b.ext)) })
 	return files, err
-}
-
-// SyncDir makes the entries of a directory durable. open is os.Open, or the Open method of an
-// os.Root.
-func SyncDir(open func(name string) (*os.File, error), name string) error {
-	if runtime.GOOS == "windows" { // which has no such call
-		return nil
-	}
-	d, err := open(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 const readBytes = 64 << 10

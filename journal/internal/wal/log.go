@@ -10,7 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 )
 
 // maxIdleBuffer bounds the memory that is kept between commits.
@@ -92,7 +95,7 @@ func Open(path string, logger *slog.Logger) (l *Log, damage, err error) {
 		l.active, err = l.dir.OpenFile(l.last().name(), os.O_RDWR|os.O_CREATE, 0o600)
 	}
 	if err == nil { // the previous process may have been killed between a write and its sync
-		err = errors.Join(l.active.Sync(), SyncDir(l.dir.Open, "."))
+		err = errors.Join(l.active.Sync(), dirsync.Sync(l.dir.Open, "."))
 	}
 	if err != nil {
 		_, _ = l.active.Close(), l.dir.Close() // err is the error to report
@@ -127,6 +130,9 @@ func (l *Log) Append(records iter.Seq[Record]) error {
 	if !e.begun {
 		return nil
 	}
+	if !l.appended {
+		e.add(formatRecord()) // the base may be of the previous format, whose release must not read on
+	}
 	if err := l.commit(&e); err != nil {
 		l.torn = true
 		_ = l.rollBack() // if it fails, the next Append tries again and reports it
@@ -145,6 +151,11 @@ func (l *Log) encoder() encoder {
 // an earlier one with its key. The slices are valid only during the call. Appends may go on.
 // Damage that Open has not reported is an error.
 func (l *Log) Replay(bucket string, visit func(key, value []byte)) error {
+	return l.ReplayAll([]string{bucket}, func(r Record) { visit(r.Key, r.Value) })
+}
+
+// ReplayAll is [Log.Replay] for several buckets in one pass.
+func (l *Log) ReplayAll(buckets []string, visit func(Record)) error {
 	l.reading.RLock()
 	defer l.reading.RUnlock()
 	l.mu.Lock()
@@ -157,9 +168,9 @@ func (l *Log) Replay(bucket string, visit func(key, value []byte)) error {
 		lost := false
 		unreadable, err := f.scanIn(l.dir, func(e *entry) error {
 			switch {
-			case string(e.Bucket) != bucket:
+			case !slices.ContainsFunc(buckets, func(b string) bool { return b == string(e.Bucket) }):
 			case e.intact():
-				visit(e.Key, e.Value)
+				visit(e.Record)
 			default:
 				lost = true
 			}
@@ -169,7 +180,7 @@ func (l *Log) Replay(bucket string, visit func(key, value []byte)) error {
 			return err
 		}
 		if (lost || unreadable > 0) && !reported {
-			return fmt.Errorf("a record of %s has been damaged since %s was opened; restart the node", bucket, f.name())
+			return fmt.Errorf("a record of %s has been damaged since %s was opened; restart the node", strings.Join(buckets, " or "), f.name())
 		}
 	}
 	return nil

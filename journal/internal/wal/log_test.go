@@ -206,7 +206,7 @@ func TestMissingAndForeignFilesAreDamage(t *testing.T) {
 func TestALaterFormatIsRefused(t *testing.T) {
 	t.Parallel()
 	dir, e := create(t), encoder{start: position{file: 1}}
-	e.add(Record{Key: []byte(formatKey), Value: []byte("4")})
+	e.add(Record{Key: []byte(formatKey), Value: []byte("5")})
 	e.finish()
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "00000001.base"), e.buf, 0o600))
 	if _, _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "run the release that wrote it") {

@@ -8,8 +8,14 @@ import (
 	"slices"
 )
 
-// formatKey is the key of a base's first record, and format its value.
-const formatKey, format = "format", "3"
+const (
+	// formatKey is the key of the record that names the data format, and format its value.
+	formatKey, format = "format", "4"
+	// previousFormat has the same layout, but fewer kinds of records in its buckets.
+	previousFormat = "3"
+)
+
+func formatRecord() Record { return Record{Key: []byte(formatKey), Value: []byte(format)} }
 
 // recover finds the current files and the end of their records. It does not modify them.
 func (l *Log) recover() (damage, err error) {
@@ -101,7 +107,8 @@ func (f file) examine(dir *os.Root) (found findings, err error) {
 		if found.used = e.end(); !e.intact() {
 			return nil
 		}
-		if len(e.Bucket) == 0 && string(e.Key) == formatKey && string(e.Value) != format {
+		namesFormat := len(e.Bucket) == 0 && string(e.Key) == formatKey
+		if namesFormat && string(e.Value) != format && string(e.Value) != previousFormat {
 			return fmt.Errorf("%s has data format %q; run the release that wrote it, or a later one", f.name(), e.Value)
 		}
 		if e.offset != found.intact {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"os"
+
+	"github.com/murmurate/murmurate/internal/base/dirsync"
 )
 
 // A segment is preallocated with zeros. Overwriting them changes no file system metadata, which
@@ -47,7 +49,7 @@ func createSegment(dir *os.Root, number uint64) error {
 		_ = dir.Remove(draft) // or the next compaction does
 		return err
 	}
-	return SyncDir(dir.Open, ".")
+	return dirsync.Sync(dir.Open, ".")
 }
 
 // endsWithZeros reports whether a segment ends with tailBytes zeros. f.size must still be the

@@ -1,0 +1,49 @@
+package boltfile
+
+import (
+	"bytes"
+	"hash/fnv"
+)
+
+const (
+	guardPages = 3
+	// GuardBytes is the size of [Guard].
+	GuardBytes = guardPages * pageBytes
+	// guardNote is on each page of a guard, and identifies it. It must not change.
+	guardNote = "\nThis file keeps earlier releases of Murmurate from starting without the data in murmurate.wal.\n"
+)
+
+// Guard returns a data file with which releases 475bc80 and 069f779 cannot start.
+//
+// Release 475bc80 sets aside any file or directory that it finds damaged, and starts without counts.
+// But neither release examines the free list. So the guard is an intact, empty database whose free
+// list is a page of the wrong kind. bbolt panics when it opens that, before it writes anything.
+func Guard() []byte {
+	const root = guardPages - 1
+	file := make([]byte, GuardBytes)
+	for id := range uint64(guardPages) {
+		page := file[id*pageBytes:]
+		native.PutUint64(page, id)
+		copy(page[headerBytes+metaBytes:], guardNote)
+		if id == root {
+			native.PutUint16(page[8:], leafPage)
+			continue
+		}
+		native.PutUint16(page[8:], metaPage)
+		meta := page[headerBytes:]
+		native.PutUint32(meta, magic)
+		native.PutUint32(meta[4:], formatVersion)
+		native.PutUint32(meta[8:], pageBytes)
+		native.PutUint64(meta[16:], root)
+		native.PutUint64(meta[32:], root) // the free list
+		native.PutUint64(meta[40:], guardPages)
+		native.PutUint64(meta[48:], id) // the transaction
+		sum := fnv.New64a()
+		_, _ = sum.Write(meta[:metaBytes-8]) // never fails
+		native.PutUint64(meta[metaBytes-8:], sum.Sum64())
+	}
+	return file
+}
+
+// WasGuard reports whether file is a guard, even a damaged one or one of another byte order.
+func WasGuard(file []byte) bool { return bytes.Contains(file, []byte(guardNote)) }

@@ -1,0 +1,62 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+const (
+	// lossName is a text file that says what data the directory has lost. It outlasts a restart, and
+	// an operator can delete it.
+	lossName = "murmurate.lost"
+	// lossReportedFor is the running time after which a node deletes that file.
+	lossReportedFor = 24 * time.Hour
+
+	// repairBucket has the record repairKey from a repair until the ledger has marked its books as damaged.
+	repairBucket Bucket = "repair"
+	repairKey           = "repaired"
+)
+
+// recordLoss must precede the repair, after which nothing else shows the loss.
+func recordLoss(dir string, cause error) error {
+	text := fmt.Sprintf("the start at %s found stored data damaged or missing (%v)\n", time.Now().UTC().Format(time.RFC3339), cause)
+	if err := writeSynced(filepath.Join(dir, lossName), []byte(text)); err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+func (s *entryStore) lossPath() string { return filepath.Join(filepath.Dir(s.journal.path), lossName) }
+
+// readLoss updates what Loss returns.
+func (s *entryStore) readLoss() {
+	text, err := os.ReadFile(s.lossPath())
+	if err != nil {
+		s.loss.Store(nil)
+		return
+	}
+	loss := fmt.Errorf("counts and overrides may be missing or outdated: %s; restore a backup, or delete %s to accept the loss",
+		strings.Join(strings.Fields(string(text)), " "), s.lossPath())
+	s.loss.Store(&loss)
+}
+
+// Loss implements ledger.Directory.
+func (s *entryStore) Loss() error {
+	if loss := s.loss.Load(); loss != nil {
+		return *loss
+	}
+	return nil
+}
+
+// ClearLoss implements ledger.Directory.
+func (s *entryStore) ClearLoss() {
+	if err := os.Remove(s.lossPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("cannot delete the report of lost data", "error", err)
+	}
+	s.readLoss()
+}
