@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/counter/countercall"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -25,7 +27,7 @@ const flagConserve = 0x20
 // flagID is set in the purpose byte if the call's ID follows it.
 const flagID = 0x80
 
-// flagLowPriority is set in the purpose byte if the call ends with a uvarint that has a bit for
+// flagLowPriority is set in the purpose byte if the ID is followed by a uvarint that has a bit for
 // each charge's LowPriority. Release 0.2 does not need it, because it caps no debt.
 const flagLowPriority = 0x10
 
@@ -61,6 +63,9 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	if protocol >= protocolV10 && call.Unpooled {
 		purpose |= flagUnpooled
 	}
+	if protocol >= protocolV10 && hasTrailer(call) {
+		purpose |= flagTrailer
+	}
 	var lowPriority uint64
 	for i := range call.Charges {
 		if call.Charges[i].LowPriority && protocol >= protocolV8 {
@@ -76,6 +81,12 @@ func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) 
 	}
 	if lowPriority != 0 {
 		b = binary.AppendUvarint(b, lowPriority)
+	}
+	if purpose&flagTrailer != 0 {
+		b, err = appendTrailer(b, call)
+		if err != nil {
+			return buf, err
+		}
 	}
 	return append(buf, b...), nil // b is already in place if buf had room
 }
@@ -142,27 +153,19 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // requiredProtocol returns the lowest protocol version that can express call, ignoring the
 // optional fields that encodeCall can omit, and what callFeature finds.
 func requiredProtocol(call *limiter.Call) uint8 {
-	if call.Op == limiter.Execute {
-		return protocolV9
+	if isVoid(call) {
+		return protocolV10
 	}
-	if call.Op == limiter.Refund {
-		return protocolV7
-	}
-	if call.Op == limiter.Update {
-		return protocolV6
-	}
-	if call.Op > limiter.Cancel || hasReceipt(call) {
-		return protocolV3
+	required := ops.Of(call.Op).Protocol
+	if hasReceipt(call) {
+		return max(required, protocolV3)
 	}
 	for i := range call.Charges {
 		if l := call.Charges[i].Limit; l.Algorithm > limiter.SlidingLog || l.Durable {
-			return protocolV3
+			return max(required, protocolV3)
 		}
 	}
-	if call.Op >= limiter.Hold {
-		return protocolV2
-	}
-	return minProtocol
+	return required
 }
 
 // callBuffer holds one decoded call. It is reused for the next.
@@ -171,6 +174,9 @@ type callBuffer struct {
 	charges [limiter.MaxCharges]limiter.Charge
 	limits  [limiter.MaxCharges]limiter.Limit
 	ops     [limiter.MaxCharges]counter.Op
+	// stamp and estimates are the memory of call.Stamp.
+	stamp     durable.Stamp
+	estimates [limiter.MaxCharges]int64
 	// escalations keep the capacity of their lists between calls.
 	escalations [limiter.MaxCharges]limiter.Escalation
 	// program is nil before the first Execute, and once a deferred call has taken it.
@@ -184,7 +190,12 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	op := d.Uint8()
 	s.call.Op = limiter.Op(op &^ (flagReceipt | flagCooldowns | flagConserve | flagLoan))
 	s.call.Conserve = op&flagConserve != 0
-	s.call.Unpooled = false // unless the purpose byte is there, and sets it
+
+	// Only the optional end of the call sets these.
+	s.call.Unpooled = false
+	s.call.Recheck = false
+	s.call.Stamp = nil
+
 	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}
 	if op == byte(limiter.Update) {
 		return s.decodeUpdate(&d, s.call.Subject)
@@ -234,13 +245,16 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	if op&flagLoan != 0 && !decodeLoan(&d, &s.call.Loan) {
 		return false
 	}
-	return decodePurpose(&d, &s.call)
+	return s.decodePurpose(&d)
 }
 
-// decodePurpose reads the optional end of a call: its purpose, origin, ID and priorities. It
+// decodePurpose reads the optional end of a call: its purpose, origin, ID, priorities and trailer. It
 // reports whether they are valid and nothing follows them.
-func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
-	if call.Purpose, call.ID = limiter.ForCheck, (limiter.CallID{}); len(d.Rest) == 0 {
+func (s *callBuffer) decodePurpose(d *codec.Reader) bool {
+	call := &s.call
+	call.Purpose = limiter.ForCheck
+	call.ID = limiter.CallID{}
+	if len(d.Rest) == 0 {
 		return d.Done()
 	}
 	purpose := d.Uint8()
@@ -253,7 +267,7 @@ func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 		}
 	}
 	call.Unpooled = purpose&flagUnpooled != 0
-	call.Purpose = limiter.Purpose(purpose &^ (flagID | originBits | flagLowPriority | flagUnpooled))
+	call.Purpose = limiter.Purpose(purpose &^ (flagID | originBits | flagLowPriority | flagUnpooled | flagTrailer))
 	if purpose&flagID != 0 {
 		if call.ID = (limiter.CallID{Hi: d.Uint64(), Lo: d.Uint64()}); call.ID == (limiter.CallID{}) {
 			return false
@@ -264,6 +278,9 @@ func decodePurpose(d *codec.Reader, call *limiter.Call) bool {
 		for i := range call.Charges {
 			call.Charges[i].LowPriority = bits>>i&1 != 0
 		}
+	}
+	if purpose&flagTrailer != 0 && !s.decodeTrailer(d) {
+		return false
 	}
 	return purpose != 0 && call.Purpose <= limiter.ForReconcile && d.Done()
 }

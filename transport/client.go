@@ -110,8 +110,8 @@ func Dial(o ClientOptions) *Client {
 //
 // After [ErrDown], [ErrQueueFull], [ErrOldPeer] or [ErrNotSent], nothing was sent. After
 // [ErrDeadline], [ErrBroken] or the error of ctx, the call may have been charged if it was sent.
-// A *[RefusedError] is the peer's reply; nothing was charged unless its code is [CodeNotKept].
-// Any other error means that the call cannot be encoded.
+// A *[RefusedError] is the peer's reply; nothing was charged unless its code is [CodeNotKept] or
+// [CodeInDoubt]. Any other error means that the call cannot be encoded.
 func (c *Client) Do(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
 	j := limiter.Job{Call: call, Results: results}
 	c.DoEach(ctx, deadline, []*limiter.Job{&j})

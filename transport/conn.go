@@ -197,6 +197,9 @@ func (c *conn) downgrade(v Verdict, results []limiter.Result) Verdict {
 			results[i].Repeated = results[i].Repeated && c.protocol >= protocolV7
 		}
 	}
+	if v.Code == CodeInDoubt && c.protocol < protocolV10 {
+		return Verdict{Code: CodeNotKept}
+	}
 	if v.Code == CodeElsewhere && c.protocol < protocolV4 {
 		return Verdict{Code: CodeNotOwner}
 	}

@@ -46,5 +46,5 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 	}
 	s.call = countercall.New(limiter.OriginRedis, subject, s.ops[:n])
 	s.call.Hold = hold
-	return decodePurpose(d, &s.call)
+	return s.decodePurpose(d)
 }

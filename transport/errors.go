@@ -35,8 +35,10 @@ func notSent(reason error) error { return fmt.Errorf("%w: %w", ErrNotSent, reaso
 // NotReceived reports whether an error of [Client.Post] proves that the peer did not process the
 // parcel. After any other error, it may have.
 func NotReceived(err error) bool {
-	_, refused := errors.AsType[*RefusedError](err)
-	return refused || errors.Is(err, ErrNotSent) || errors.Is(err, ErrDown) ||
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
+		return refused.Code != CodeInDoubt
+	}
+	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrDown) ||
 		errors.Is(err, ErrQueueFull) || errors.Is(err, ErrOldPeer)
 }
 
@@ -60,11 +62,14 @@ const (
 	// CodeClosing means that the server is shutting down.
 	CodeClosing
 	// CodeNotKept means that a durable counter could not be written to disk. The call may have
-	// been charged. No other code except CodeOK charges.
+	// been charged. No other code except CodeOK and CodeInDoubt charges.
 	CodeNotKept
 	// CodeElsewhere means that another node holds the key's counters. RefusedError.Holder is
 	// that node's ID, if it is known. Older peers get CodeNotOwner instead.
 	CodeElsewhere
+	// CodeInDoubt means that a call with a durable limit has failed, but may have been applied.
+	// Older peers get CodeNotKept instead.
+	CodeInDoubt
 )
 
 var codeNames = [...]string{
@@ -77,11 +82,12 @@ var codeNames = [...]string{
 	CodeClosing:    "closing",
 	CodeNotKept:    "not_kept",
 	CodeElsewhere:  "elsewhere",
+	CodeInDoubt:    "in_doubt",
 }
 
 // Codes returns all codes in numerical order.
 func Codes() []Code {
-	return []Code{CodeOK, CodeNotOwner, CodeFull, CodeLate, CodeInvalid, CodeOverloaded, CodeClosing, CodeNotKept, CodeElsewhere}
+	return []Code{CodeOK, CodeNotOwner, CodeFull, CodeLate, CodeInvalid, CodeOverloaded, CodeClosing, CodeNotKept, CodeElsewhere, CodeInDoubt}
 }
 
 // String returns the name used in logs and metrics, such as "not_owner".
@@ -93,7 +99,7 @@ func (c Code) String() string {
 }
 
 // RefusedError is a reply with a code other than CodeOK. The peer was reached, and charged
-// nothing unless the code is CodeNotKept.
+// nothing unless the code is CodeNotKept or CodeInDoubt.
 type RefusedError struct {
 	// Code is the status of the reply, never CodeOK. A newer peer may send a code that this
 	// version does not know.

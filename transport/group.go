@@ -36,6 +36,7 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 	g.calls = append(g.calls, pending{})
 	p := &g.calls[len(g.calls)-1]
 	p.group, p.results, p.program = g, results, call.Program
+	p.appliesUnkept = protocol < protocolV10 && call.Stamp != nil && (call.Op == limiter.Reset || call.Op == limiter.Settle)
 	encoded, err := encodeCall(g.encoded, call, protocol)
 	switch {
 	case len(results) != len(call.Charges):

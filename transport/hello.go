@@ -17,7 +17,8 @@ import (
 // quotas, durable counters, cooldowns and the feed. Version 4 added parcels, CodeElsewhere,
 // Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
 // counter, and version 7 Refund, call IDs and origins. Version 8 added what callFeature
-// lists, and a result's Excess and Crossed. Version 9 added Execute, and version 10 Unpooled.
+// lists, and a result's Excess and Crossed. Version 9 added Execute. Version 10 added Unpooled,
+// Recheck, Stamp and CodeInDoubt.
 const (
 	minProtocol, maxProtocol = 1, 10
 

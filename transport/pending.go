@@ -29,9 +29,11 @@ type pending struct {
 	next, prev *pending // in the session's queue
 	group      *callGroup
 	progress   progress
-	call       []byte // encoded
-	sentAt     time.Duration
-	results    []limiter.Result // the caller's; must not be written once the call is abandoned
+	// appliesUnkept is set if the peer's release applies the call even if it cannot store it.
+	appliesUnkept bool
+	call          []byte // encoded
+	sentAt        time.Duration
+	results       []limiter.Result // the caller's; must not be written once the call is abandoned
 	// program receives the outcome of an Execute. It is replaced when the caller leaves.
 	program *keyspace.Program
 	err     error

@@ -42,35 +42,33 @@ func peerError(err error) error {
 			return limiter.ErrFull
 		case transport.CodeNotKept:
 			return cluster.ErrNotKept
+		case transport.CodeInDoubt:
+			return base.ErrInDoubt
+		case transport.CodeInvalid, transport.CodeOverloaded:
+			return classifiedError{err, base.ErrRejected}
 		case transport.CodeLate, transport.CodeClosing:
-			return notTakenError{err}
+			return classifiedError{err, base.ErrNotSent}
 		default:
 		}
 	}
 	if errors.Is(err, transport.ErrOldPeer) {
-		return unsupportedError{err}
+		return classifiedError{err, errors.ErrUnsupported}
 	}
-	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) {
-		return notTakenError{err}
+	if errors.Is(err, transport.ErrDown) || errors.Is(err, transport.ErrQueueFull) || errors.Is(err, transport.ErrNotSent) {
+		return classifiedError{err, base.ErrNotSent}
 	}
 	return err
 }
 
-// notTakenError is the error of a call that the peer has certainly not charged, and may
-// accept later. It matches cluster.ErrNotSent.
-type notTakenError struct{ error }
+// classifiedError is an error of the transport that also matches one that the router knows.
+type classifiedError struct {
+	error
+	class error
+}
 
-func (e notTakenError) Unwrap() error { return e.error }
+func (e classifiedError) Unwrap() error { return e.error }
 
-func (notTakenError) Is(target error) bool { return target == cluster.ErrNotSent }
-
-// unsupportedError is the error of a call that the peer's version does not know. It matches
-// errors.ErrUnsupported.
-type unsupportedError struct{ error }
-
-func (e unsupportedError) Unwrap() error { return e.error }
-
-func (unsupportedError) Is(target error) bool { return target == errors.ErrUnsupported }
+func (e classifiedError) Is(target error) bool { return target == e.class }
 
 // Post implements base.Peer.
 func (s session) Post(ctx context.Context, deadline time.Time, parcel []byte) ([]byte, error) {

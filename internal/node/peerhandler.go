@@ -93,6 +93,8 @@ func verdictOf(err error) transport.Verdict {
 	switch {
 	case err == nil:
 		return transport.Verdict{Code: transport.CodeOK}
+	case errors.Is(err, base.ErrInDoubt):
+		return transport.Verdict{Code: transport.CodeInDoubt}
 	case is:
 		return transport.Verdict{Code: transport.CodeElsewhere, Holder: elsewhere.Holder}
 	case errors.Is(err, limiter.ErrFull):

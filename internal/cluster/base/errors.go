@@ -71,7 +71,13 @@ func IsElsewhere(err error) bool {
 var ErrNotKept = errors.New("the counter cannot be updated safely")
 
 // ErrInDoubt is the ErrNotKept of a call with a durable limit that may have been applied.
-var ErrInDoubt = fmt.Errorf("%w, and the call may have been applied", ErrNotKept)
+var ErrInDoubt = fmt.Errorf("%w, and %w", ErrNotKept, ErrMaybeApplied)
+
+// ErrMaybeApplied is part of the error of a call that may have changed a durable count.
+var ErrMaybeApplied = errors.New("the call may have been applied")
+
+// ErrRejected matches a peer's answer that it does not accept a call. Nothing was charged.
+var ErrRejected = errors.New("rejected")
 
 // Kept waits, for at most within, until a write is on disk or confirmed by the replicas. It
 // returns an error if that does not happen.

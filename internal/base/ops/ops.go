@@ -1,0 +1,66 @@
+// Package ops lists the properties of each limiter.Op. Code that treats a group of operations alike
+// asks for the property that defines the group.
+package ops
+
+// Properties describes an operation. All are false for an unknown one.
+type Properties struct {
+	// Asks is set for a new request, which the limits may deny.
+	Asks bool
+	// Charges is set if an admitted call is charged its costs.
+	Charges bool
+	// Confirms is set if the call turns a hold into a charge.
+	Confirms bool
+	// Occupies is set if the call gives concurrency slots to a lease.
+	Occupies bool
+	// Corrects is set if the call changes an earlier charge.
+	Corrects bool
+	// Writes is set if the call can change a durable count.
+	Writes bool
+	// Repeatable is set if the call leaves nothing lasting behind, so that it can be sent twice.
+	Repeatable bool
+	// NeedsHold and NeedsLease say which IDs the call must have.
+	NeedsHold, NeedsLease bool
+	// Protocol is the lowest version of the peer protocol that has the operation.
+	Protocol uint8
+}
+
+// These repeat the values of limiter.Op, which never change. Package limiter imports this one.
+const (
+	take = iota
+	peek
+	reset
+	hold
+	confirm
+	cancel
+	acquire
+	renew
+	release
+	occupy
+	settle
+	update
+	refund
+	pause
+	execute
+)
+
+// table has a row for every byte, so that a lookup needs no bounds check.
+var table = [256]Properties{
+	take:    {Protocol: 1, Asks: true, Charges: true, Writes: true},
+	peek:    {Protocol: 1, Repeatable: true},
+	reset:   {Protocol: 1, Writes: true},
+	hold:    {Protocol: 2, Asks: true, Repeatable: true, NeedsHold: true},
+	confirm: {Protocol: 2, Charges: true, Confirms: true, Writes: true, NeedsHold: true},
+	cancel:  {Protocol: 2, NeedsHold: true},
+	acquire: {Protocol: 3, Asks: true, Charges: true, Occupies: true, Writes: true, NeedsLease: true},
+	renew:   {Protocol: 3, NeedsLease: true},
+	release: {Protocol: 3, NeedsLease: true},
+	occupy:  {Protocol: 3, Charges: true, Confirms: true, Occupies: true, Writes: true, NeedsHold: true, NeedsLease: true},
+	settle:  {Protocol: 3, Corrects: true, Writes: true},
+	update:  {Protocol: 6},
+	refund:  {Protocol: 7, Corrects: true, Writes: true},
+	pause:   {Protocol: 8},
+	execute: {Protocol: 9},
+}
+
+// Of returns the properties of a limiter.Op. They are read-only.
+func Of[Op ~uint8](op Op) *Properties { return &table[op] }

@@ -1,0 +1,95 @@
+package transport
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// flagTrailer is set in the purpose byte if the call ends with a trailer: a byte of the flags below,
+// and the stamp if there is one. It needs protocol version 10.
+const flagTrailer = 0x04
+
+const (
+	trailerRecheck = 1 << iota
+	trailerStamp
+	trailerRecorded
+	trailerEstimates
+	trailerFlags = 1<<iota - 1
+)
+
+// maxLabelBytes bounds a stamp's label. That leaves room for the longest key and the names of all limits.
+const maxLabelBytes = 16 << 10
+
+func hasTrailer(call *limiter.Call) bool { return call.Recheck || call.Stamp != nil }
+
+// isVoid reports whether call takes back a check that may never have been charged. A peer that
+// does not know tickets would refund other calls' units.
+func isVoid(call *limiter.Call) bool {
+	return call.Op == limiter.Refund && call.Stamp != nil && call.Stamp.Ticket != durable.Ticket{}
+}
+
+func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
+	var flags byte
+	if call.Recheck {
+		flags |= trailerRecheck
+	}
+	stamp := call.Stamp
+	if stamp == nil {
+		return append(b, flags), nil
+	}
+	if len(stamp.Label) > maxLabelBytes {
+		return b, fmt.Errorf("transport: a call's label has at most %d bytes, not %d", maxLabelBytes, len(stamp.Label))
+	}
+	if n := len(stamp.Estimates); n > 0 {
+		if n != len(call.Charges) {
+			return b, fmt.Errorf("transport: a call has %d estimates for %d limits", n, len(call.Charges))
+		}
+		flags |= trailerEstimates
+	}
+	if stamp.Recorded {
+		flags |= trailerRecorded
+	}
+	b = append(b, flags|trailerStamp)
+	b = binary.LittleEndian.AppendUint64(b, stamp.Ticket.Slot)
+	b = binary.AppendUvarint(b, stamp.Ticket.Number)
+	b = binary.LittleEndian.AppendUint64(b, uint64(stamp.CheckedAt))
+	b = binary.LittleEndian.AppendUint64(b, stamp.Scope.Policy)
+	b = binary.AppendUvarint(b, stamp.Scope.Generation)
+	b = binary.AppendUvarint(b, uint64(len(stamp.Label)))
+	b = append(b, stamp.Label...)
+	for _, estimate := range stamp.Estimates {
+		b = binary.AppendUvarint(b, uint64(estimate))
+	}
+	return b, nil
+}
+
+// decodeTrailer reads the trailer of s.call and reports whether it is valid.
+func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
+	flags := d.Uint8()
+	s.call.Recheck = flags&trailerRecheck != 0
+	if flags&trailerStamp == 0 {
+		return flags == trailerRecheck
+	}
+	s.stamp = durable.Stamp{
+		Ticket:    durable.Ticket{Slot: d.Uint64(), Number: d.Uvarint()},
+		CheckedAt: int64(d.Uint64()),
+		Scope:     durable.Scope{Policy: d.Uint64(), Generation: d.Uvarint()},
+		Label:     string(d.Bytes(maxLabelBytes)),
+		Recorded:  flags&trailerRecorded != 0,
+	}
+	s.call.Stamp = &s.stamp
+	if flags&trailerEstimates != 0 {
+		s.stamp.Estimates = s.estimates[:len(s.call.Charges)]
+	}
+	for i := range s.stamp.Estimates {
+		s.estimates[i] = int64(d.Uvarint())
+		if s.estimates[i] < 0 {
+			return false
+		}
+	}
+	return flags <= trailerFlags && s.stamp.CheckedAt >= 0 && int64(s.stamp.Ticket.Number) >= 0
+}
