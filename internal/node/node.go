@@ -25,6 +25,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
@@ -198,6 +199,8 @@ func (n *Node) startCounters() (err error) {
 func (n *Node) newRouter(observer Observer) *route.Router {
 	o := route.Options{
 		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
+		// The durable share needs a router, and so does not exist yet.
+		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.
 		Export: func(e *base.UnreachableError) error { return (*cluster.UnreachableError)(e) },
 	}

@@ -1,12 +1,12 @@
 package replay
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -146,7 +146,7 @@ func (p *part) holdFor(lease limiter.LeaseID, duration time.Duration) {
 // that denies starts a cooldown. A node holds units where this peeks: here, nothing can
 // happen between the peek and the charge.
 func (e *engine) chargeAll(now limiter.Instant, parts []*part) (admitted bool, err error) {
-	slices.SortFunc(parts, narrowestFirst)
+	slices.SortFunc(parts, func(a, b *part) int { return route.CompareCalls(&a.call, &b.call) })
 	for i, p := range parts {
 		last := i == len(parts)-1
 		if err := e.ask(now, p, last); err != nil {
@@ -162,21 +162,6 @@ func (e *engine) chargeAll(now limiter.Instant, parts []*part) (admitted bool, e
 		}
 	}
 	return true, nil
-}
-
-func narrowestFirst(a, b *part) int {
-	return cmp.Or(
-		cmp.Compare(a.capacity(), b.capacity()),
-		cmp.Compare(a.call.Subject.Hi, b.call.Subject.Hi),
-		cmp.Compare(a.call.Subject.Lo, b.call.Subject.Lo))
-}
-
-func (p *part) capacity() int64 {
-	least := p.call.Charges[0].Limit.Capacity()
-	for _, c := range p.call.Charges[1:] {
-		least = min(least, c.Limit.Capacity())
-	}
-	return least
 }
 
 func (e *engine) askEach(now limiter.Instant, parts []*part, charge bool) error {

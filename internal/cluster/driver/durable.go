@@ -61,7 +61,8 @@ func (o *Owner) settleRest(call *limiter.Call, results []limiter.Result) error {
 	rest.Charges = slices.DeleteFunc(slices.Clone(call.Charges), ledger.IsDurable)
 	restResults := make([]limiter.Result, len(rest.Charges))
 	if err := o.table.Do(o.clock.Now(), &rest, restResults); err != nil {
-		return err
+		// The cause is not wrapped, because it would tell the caller that nothing has changed.
+		return fmt.Errorf("%w: only the durable limits are settled: %s", base.ErrInDoubt, err.Error())
 	}
 	for i, c := range call.Charges {
 		if !ledger.IsDurable(c) {

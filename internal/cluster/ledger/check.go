@@ -68,10 +68,14 @@ func (d *draft) chargesThatStillCount() []limiter.Charge {
 // retry answers a node that sends a charged call again. For its caller, this is the first answer.
 func (d *draft) retry() error {
 	err := d.run(d.tableCall(), durable.Repeat)
+	d.clearRepeated()
+	return err
+}
+
+func (d *draft) clearRepeated() {
 	for i := range d.results {
 		d.results[i].Repeated = false
 	}
-	return err
 }
 
 // earlierCall is what the book knows of a charged check that the call repeats. Either entry may be absent.

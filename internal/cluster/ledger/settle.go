@@ -7,6 +7,14 @@ import (
 
 // settle replaces the estimates of a receipt with the actual costs, once.
 func (d *draft) settle() error {
+	// The receipt alone prevents a second settlement. The ticket tells a node's retry from a caller's repeat.
+	fromCaller := d.call.Purpose == limiter.ForCheck
+	state := d.ticketState()
+	if fromCaller && state == ticketApplied {
+		err := d.acknowledge()
+		d.clearRepeated()
+		return err
+	}
 	r := d.findReceipt()
 	switch {
 	case r.flags&receiptSettled != 0:
@@ -45,5 +53,8 @@ func (d *draft) settle() error {
 		return err
 	}
 	d.closeReceipt(r)
+	if fromCaller && state == ticketNew {
+		d.setTicket(ticketApplied, nil)
+	}
 	return nil
 }

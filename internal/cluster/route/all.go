@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/base/token"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
@@ -26,7 +27,7 @@ const (
 // none; other calls are independent. All asks must have the same Op. DoAll returns by the
 // deadline, with a result for every ask.
 //
-// DoAll holds the Takes one after the other, smallest capacity first. It charges the last one
+// DoAll holds the Takes one after the other, in the order of [CompareCalls]. It charges the last one
 // directly and then confirms the others concurrently. Acquires work the same way, with Occupy
 // as the confirmation. The first denial cancels all holds, and the results show the counters
 // after the cancellation. A call that is denied only because of other requests' holds is
@@ -42,8 +43,8 @@ const (
 //
 // Each subject is charged at most once, and none is charged if a hold is denied. If the last
 // Take or a confirmation gets no answer, instead is called with a Take. If it denies, the
-// charges of the other calls are refunded in the background, provided that the router has a
-// Share. So are they if a hold on this node has expired and its limits have no room left.
+// charges of the other calls are taken back as by [Router.Undo]. So are they if a hold
+// has expired and its limits have no room left.
 // Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
@@ -51,10 +52,15 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	}
 	t := &transaction{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
 	t.deadline = r.callDeadline(ctx, time.Time{}, t.began.Mono)
+	defer t.returnTickets()
 	var enforced, shadow []*Ask
 	for i := range asks {
 		a := &asks[i]
-		a.Err, a.Taken = nil, false
+		a.Err = nil
+		a.Taken = false
+		if a.Call.Stamp != nil && !hasTicket(a.Call) {
+			t.stamped = append(t.stamped, a.Call)
+		}
 		if a.Shadow {
 			shadow = append(shadow, a)
 		} else {
@@ -85,12 +91,22 @@ type transaction struct {
 	began    limiter.Instant
 	deadline time.Time
 	instead  func(i int)
+	// stamped holds the calls whose tickets the transaction returns.
+	stamped []*limiter.Call
+}
+
+// returnTickets ends the transaction. Until then, any of its charges may have to be voided.
+func (t *transaction) returnTickets() {
+	for _, call := range t.stamped {
+		t.router.ReturnTicket(call)
+	}
 }
 
 // fallBack lets the failure mode decide op for each of asks, which point into t.asks.
 func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 	for _, a := range asks {
 		a.Call.Op = op
+		t.router.ReturnTicket(a.Call) // what a share admits is an independent call
 		for i := range t.asks {
 			if &t.asks[i] == a {
 				t.instead(i)
@@ -105,7 +121,7 @@ func (t *transaction) takeAll(asks []*Ask) bool {
 	if len(asks) < 2 {
 		t.decideEach(asks, t.op, t.deadline)
 	} else {
-		t.holdAndTake(slices.SortedFunc(slices.Values(asks), narrowestFirst))
+		t.holdAndTake(slices.SortedFunc(slices.Values(asks), compareAsks))
 	}
 	return !slices.ContainsFunc(asks, denied)
 }
@@ -146,10 +162,27 @@ func (t *transaction) holdAndTake(order []*Ask) {
 // undo refunds the charges of a request that was denied at a confirmation.
 func (t *transaction) undo(asks []*Ask) {
 	for _, a := range asks {
-		if t.router.share != nil && a.Results[0].Source <= limiter.SourceShare {
-			t.router.share.Undo(a.Call, a.Results, t.began)
+		call := a.Call
+		if a.Err != nil && call.Stamp != nil {
+			// The owner's attempt is voided already, and the durable share undoes its own part.
+			call = withoutDurableCosts(call)
+		}
+		if a.Results[0].Source <= limiter.SourceShare {
+			t.router.Undo(call, a.Results, t.began)
 		}
 	}
+}
+
+func withoutDurableCosts(call *limiter.Call) *limiter.Call {
+	rest := *call
+	rest.Stamp = nil
+	rest.Charges = slices.Clone(call.Charges)
+	for i, c := range rest.Charges {
+		if c.Limit.Durable {
+			rest.Charges[i].Cost = 0
+		}
+	}
+	return &rest
 }
 
 // reserve makes holds or a charge, and returns the prefix of asks that it has decided.
@@ -205,8 +238,8 @@ func (t *transaction) pause(took time.Duration, deadline time.Time) bool {
 // confirm turns the holds into charges or occupied slots. It ignores cancellation of the
 // context, because the last call is already charged.
 //
-// A call to this node is decided however late it is. After a stall its hold may have expired and
-// other requests may have taken the units, so the confirmation can be denied.
+// After a stall or a failover a hold may be gone, and other requests may have taken its units. So
+// a confirmation can be denied.
 func (t *transaction) confirm(held []*Ask) {
 	op := limiter.Confirm
 	if t.op == limiter.Acquire {
@@ -264,7 +297,10 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 	var running []chan struct{}
 	for i, a := range asks {
 		a.Call.Op = op
-		if i == len(asks)-1 || t.router.immediate(a.Call) && op != limiter.Acquire && op != limiter.Occupy {
+		if a.Call.Stamp != nil {
+			t.router.IssueTicket(a.Call)
+		}
+		if i == len(asks)-1 || t.router.immediate(a.Call) && !ops.Of(op).Occupies {
 			a.Err = t.router.DoBy(ctx, deadline, a.Call, a.Results)
 			continue
 		}

@@ -39,14 +39,23 @@ func (a *Ask) contended() bool {
 		!slices.ContainsFunc(a.Results, func(r limiter.Result) bool { return !r.Allowed && !r.Contended })
 }
 
-// narrowestFirst orders calls by the smallest capacity among their limits and then by subject.
+// CompareCalls gives the order in which DoAll decides calls: by the smallest capacity among their
+// limits and then by subject. Durable calls come last, so that the others are only held if a disk fails.
 // All nodes use the same order, so competing requests conflict at their first call.
-func narrowestFirst(a, b *Ask) int {
+func CompareCalls(a, b *limiter.Call) int {
+	if durable := base.Durable(a); durable != base.Durable(b) {
+		if durable {
+			return 1
+		}
+		return -1
+	}
 	return cmp.Or(
-		cmp.Compare(minCapacity(a.Call), minCapacity(b.Call)),
-		cmp.Compare(a.Call.Subject.Hi, b.Call.Subject.Hi),
-		cmp.Compare(a.Call.Subject.Lo, b.Call.Subject.Lo))
+		cmp.Compare(minCapacity(a), minCapacity(b)),
+		cmp.Compare(a.Subject.Hi, b.Subject.Hi),
+		cmp.Compare(a.Subject.Lo, b.Subject.Lo))
 }
+
+func compareAsks(a, b *Ask) int { return CompareCalls(a.Call, b.Call) }
 
 // untilCooldown returns the first ask and those that follow it, up to the next with a cooldown.
 // That one must wait for the others, because only a request's first denial may start a cooldown.

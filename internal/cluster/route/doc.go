@@ -6,8 +6,11 @@
 //     the standby if the limit requires that (router.go).
 //  2. Otherwise it tries the hot-key cache (hotkeys.go).
 //  3. It forwards the call to the member that the [Locator] names (router.go).
-//  4. If that fails, it follows redirects and waits for late replies until the deadline,
-//     and refunds any charge that the caller was not told about (retry.go).
+//  4. If that fails, it follows redirects and waits for late replies until the deadline
+//     (retry.go). It takes back any charge that the caller was not told about (doubt.go).
+//
+// A durable call carries a ticket through these steps, by which any owner recognizes it (ticket.go).
+// So it can be sent again after a failure, and voided without knowing whether it has arrived.
 //
 // [Router.DoEach] handles a batch of independent calls with the same functions for each
 // step (each.go). It has its own loop because it runs step 3 once per member rather than

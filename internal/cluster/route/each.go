@@ -31,7 +31,11 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 	}
 	for i := range jobs {
 		b.prefetch(jobs, i+limiter.PrefetchDistance)
-		if j := &jobs[i]; r.local.Has(j.Call.Subject) {
+		j := &jobs[i]
+		if j.Call.Stamp != nil && r.IssueTicket(j.Call) {
+			b.ticketed = append(b.ticketed, j.Call)
+		}
+		if r.local.Has(j.Call.Subject) {
 			b.decideLocally(j)
 		} else {
 			b.queue(j)
@@ -45,6 +49,9 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 		}
 	}
 	b.wg.Wait()
+	for _, call := range b.ticketed {
+		r.ReturnTicket(call)
+	}
 	for i := range jobs {
 		if j := &jobs[i]; (j.Call.Op == limiter.Update || j.Call.Op == limiter.Execute) && j.Err == nil && r.share != nil {
 			r.share.Updated(j)
@@ -60,6 +67,7 @@ type batch struct {
 	now      limiter.Instant
 	deadline time.Time
 	members  []memberCalls
+	ticketed []*limiter.Call // the calls that got their tickets from this batch
 	wg       sync.WaitGroup
 }
 
@@ -80,7 +88,8 @@ func (b *batch) release() {
 		clear(m.questions)
 		m.jobs, m.questions = m.jobs[:0], m.questions[:0]
 	}
-	*b = batch{members: b.members[:0]}
+	clear(b.ticketed)
+	*b = batch{members: b.members[:0], ticketed: b.ticketed[:0]}
 	batchPool.Put(b)
 }
 
@@ -152,9 +161,12 @@ func (b *batch) send(m *memberCalls) {
 	r, clock := b.router, b.router.clock
 	b.forward(m)
 	now := clock.Now().Mono
+	peer := b.view.Sessions[m.to]
 	for i, j := range m.jobs {
 		q := &m.questions[i]
-		if j.Err = r.observeForward(m.to, j.Err); j.Err == nil {
+		j.Err = r.observeForward(m.to, j.Err)
+		discardIgnoredTicket(peer, j.Call, j.Err)
+		if j.Err == nil {
 			r.updateCache(q, now, j.Err)
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 )
 
@@ -19,62 +18,45 @@ const (
 	replicaWait = 100 * time.Millisecond
 )
 
-// finishProgram implements retry for an Execute.
-func (rt *retrier) finishProgram() error {
-	err := rt.runProgram(rt.job.Err)
-	if err != nil {
-		rt.observeFailure(err)
+// nextForProgram is nextMember for an Execute. asked counts its attempts.
+func (rt *retrier) nextForProgram(err error, asked int) (next string, again bool) {
+	r := rt.router
+	rt.outage = false
+	if isUnanswered(err) {
+		return rt.to, true // only its reply can tell whether the program has run
 	}
+	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+	if !redirected && !isUnsent(err) && !errors.Is(err, base.ErrNoOwner) {
+		return "", false
+	}
+
+	// A member that is only slow, or expects an owner soon, is no sign of an outage.
+	next = r.locator.Decider(r.view(), rt.job.Call)
+	switch {
+	case !redirected:
+		rt.outage = !r.view().Awaits(rt.to)
+	case elsewhere.Holder == rt.to:
+		rt.outage = true
+	case elsewhere.Holder != "":
+		next = elsewhere.Holder
+	}
+	untried := next != rt.to && asked <= eagerRedirects
+	knownOutage := rt.outage && r.clock.Now().Mono < r.outageUntil.Load()
+	return next, untried || !knownOutage
+}
+
+// finishProgram follows the last attempt of an Execute, which has ended with err.
+func (rt *retrier) finishProgram(err error) {
+	if err == nil {
+		return
+	}
+	if r := rt.router; rt.outage && rt.ctx.Err() == nil {
+		r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
+	}
+	rt.observeFailure(err)
 	if errors.Is(err, base.ErrUnreachable) && !errors.Is(err, errors.ErrUnsupported) {
 		rt.copyValues()
 	}
-	return err
-}
-
-// runProgram is like run for an Execute.
-func (rt *retrier) runProgram(err error) error {
-	r, call := rt.router, rt.job.Call
-	for asked := 1; ; asked++ {
-		if late, unanswered := errors.AsType[*latecall.Error](err); unanswered {
-			err = rt.awaitReply(late)
-		}
-		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
-		if !redirected && !errors.Is(err, base.ErrNotSent) && !errors.Is(err, base.ErrNoSession) && !errors.Is(err, base.ErrNoOwner) {
-			return err
-		}
-		next := r.locator.Decider(r.view(), call)
-		if redirected && elsewhere.Holder != "" && elsewhere.Holder != rt.to {
-			next = elsewhere.Holder
-		}
-		// A member that is only slow, or expects an owner soon, is no sign of an outage.
-		outage := redirected && elsewhere.Holder == rt.to || !redirected && !r.view().Awaits(rt.to)
-		untried := next != rt.to && asked <= eagerRedirects
-		if outage && !untried && r.clock.Now().Mono < r.outageUntil.Load() || !rt.backOff(next, asked) {
-			if outage && rt.ctx.Err() == nil {
-				r.outageUntil.Store(r.clock.Now().Mono + int64(outageFor))
-			}
-			if redirected {
-				err = r.export(&base.UnreachableError{Member: rt.to, Err: err})
-			}
-			return err
-		}
-		rt.to, err = next, r.tryMember(rt.ctx, rt.deadline, next, call, rt.job.Results)
-	}
-}
-
-// awaitReply waits until the deadline for the outcome of a program that a silent member was sent.
-func (rt *retrier) awaitReply(late *latecall.Error) error {
-	select {
-	case <-late.Done:
-	case <-time.After(time.Until(rt.deadline)):
-	case <-rt.ctx.Done():
-	}
-	rt.late = []attempt{{rt.to, late}}
-	err := rt.lateOutcome(0)
-	if p := rt.job.Call.Program; err == nil {
-		p.Status, p.Reply = late.Program.Status, late.Program.Reply
-	}
-	return err
 }
 
 // copyValues gives the share the values of a program that no owner has answered. It asks the member

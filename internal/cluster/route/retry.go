@@ -32,8 +32,12 @@ type retrier struct {
 	to, decider string
 	// late are the attempts that have no reply yet, oldest first. A member has at most one.
 	late []attempt
-	// broken is the error of an attempt whose connection broke, and that may have been charged.
-	broken error
+	// doubt is the error of the first attempt that has ended but may have been applied, and doubts
+	// counts such attempts.
+	doubt  error
+	doubts int
+	// outage is set if the latest attempt of a program has found that its keys have no owner.
+	outage bool
 }
 
 // attempt is a call that a member has not answered.
@@ -50,20 +54,14 @@ func (r *Router) retry(ctx context.Context, deadline time.Time, began limiter.In
 		return nil
 	}
 	rt := retrier{router: r, ctx: ctx, deadline: deadline, job: j, began: began, to: to, decider: to}
-	if j.Call.Op == limiter.Execute {
-		return rt.finishProgram()
-	}
 	err := rt.run(j.Err)
-	for _, a := range rt.late {
-		if err != nil || !rt.recognizesRepeat() {
-			r.undoLate(a, j.Call, began, err == nil && rt.replacesOwnersCharge())
-		}
+	if j.Call.Op == limiter.Execute {
+		rt.finishProgram(err)
+		return err
 	}
-	if rt.broken != nil && errors.Is(err, base.ErrUnreachable) {
-		err = rt.broken
-	}
-	if len(rt.late) > 0 && errors.Is(err, base.ErrUnreachable) { // the caller must know that it may hold slots
-		err = r.export(&base.UnreachableError{Member: rt.late[0].member, Err: rt.late[0].Error})
+	if rt.inDoubt() {
+		rt.undoAttempts(err)
+		err = rt.explainDoubt(err)
 	}
 	if err != nil {
 		rt.observeFailure(err)
@@ -89,60 +87,66 @@ func (rt *retrier) observeFailure(err error) {
 func (rt *retrier) run(err error) error {
 	r, call := rt.router, rt.job.Call
 	for asked := 1; err != nil; asked++ {
-		next := rt.nextMember(err)
+		rt.noteFailure(err)
 		elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
+		var next string
+		var again bool
 		switch {
+		case call.Op == limiter.Execute:
+			next, again = rt.nextForProgram(err, asked)
 		case redirected && elsewhere.Holder == rt.to:
 			return r.decideFromShare(rt.ctx, rt.deadline, rt.to, rt.job, err)
-		case next == "" && !redirected:
-			return err
+		default:
+			next, again = rt.nextMember(err)
 		}
-		if !rt.backOff(next, asked) {
+		if !again || !rt.backOff(next, asked) || rt.wouldApplyTwice(next) {
 			if redirected {
 				err = r.export(&base.UnreachableError{Member: rt.to, Err: err})
 			}
 			return err
 		}
-		i := slices.IndexFunc(rt.late, func(a attempt) bool { return isClosed(a.Done) })
-		if i < 0 {
-			i = rt.lateAt(next)
-		}
-		if i >= 0 {
-			rt.to = rt.late[i].member
-			err = rt.lateOutcome(i)
-			continue
-		}
-		if call.Op == limiter.Hold && (len(rt.late) > 0 || rt.broken != nil) { // the first hold may have been replicated
-			call.Hold = token.RandomID[limiter.HoldID]()
-		}
-		rt.to, err = next, r.tryMember(rt.ctx, rt.deadline, next, call, rt.job.Results)
+		err = rt.try(next)
 	}
 	return nil
 }
 
-// nextMember returns the member to try after err, or "" if there is none. It adds an
-// unanswered attempt to rt.late.
-func (rt *retrier) nextMember(err error) string {
-	r, v := rt.router, rt.router.view()
+// try returns the outcome of a late reply if one has arrived, or else that of an attempt at member.
+// A member that still has an attempt gets no second one.
+func (rt *retrier) try(member string) error {
+	i := slices.IndexFunc(rt.late, func(a attempt) bool { return isClosed(a.Done) })
+	if i < 0 {
+		i = rt.lateAt(member)
+	}
+	if i >= 0 {
+		rt.to = rt.late[i].member
+		return rt.lateOutcome(i)
+	}
+	call := rt.job.Call
+	if call.Op == limiter.Hold && rt.inDoubt() { // the first hold may have been replicated
+		call.Hold = token.RandomID[limiter.HoldID]()
+	}
+	rt.to = member
+	return rt.router.tryMember(rt.ctx, rt.deadline, member, call, rt.job.Results)
+}
+
+// nextMember returns the member to try after err, and whether to try again.
+func (rt *retrier) nextMember(err error) (next string, again bool) {
+	v := rt.router.view()
 	elsewhere, redirected := errors.AsType[*base.ElsewhereError](err)
-	late, unanswered := errors.AsType[*latecall.Error](err)
-	switch {
-	case redirected && elsewhere.Holder != "":
-		return elsewhere.Holder
-	case unanswered && rt.lateAt(rt.to) < 0:
-		rt.late = append(rt.late, attempt{rt.to, late})
-	case !redirected && !unanswered && !errors.Is(err, base.ErrNotSent) && !errors.Is(err, base.ErrNoSession):
-		if rt.broken != nil || !rt.mayResend(v, err) {
-			return "" // the failure is final, or the call may have been charged
-		}
-		rt.broken = err
+	if redirected && elsewhere.Holder != "" {
+		return elsewhere.Holder, true
+	}
+	ended := !redirected && !isUnanswered(err) && !isUnsent(err)
+	if ended && !rt.mayResend(v, err) {
+		return "", false
 	}
 	previous := rt.decider
-	rt.decider = r.locator.Decider(v, rt.job.Call)
-	if redirected || rt.decider != previous || v.Awaits(rt.to) || rt.awaitsTakeover(v) {
-		return rt.decider
+	rt.decider = rt.router.locator.Decider(v, rt.job.Call)
+	if redirected {
+		return rt.decider, true
 	}
-	return ""
+	mayAnswer := ended || rt.decider != previous || v.Awaits(rt.to) || rt.awaitsTakeover(v)
+	return rt.decider, mayAnswer && rt.decider != ""
 }
 
 // backOff waits before next is tried, and reports whether there is time left. The first
@@ -183,9 +187,14 @@ func (rt *retrier) lateOutcome(i int) error {
 	late := rt.late[i]
 	var err error = late.Error
 	if isClosed(late.Done) {
-		switch rt.late = slices.Delete(rt.late, i, i+1); {
+		rt.late = slices.Delete(rt.late, i, i+1)
+		switch {
 		case late.Results != nil:
 			copy(rt.job.Results, late.Results)
+			if p := rt.job.Call.Program; p != nil {
+				p.Status = late.Program.Status
+				p.Reply = late.Program.Reply
+			}
 			rt.router.observe(ForwardOK)
 			return nil
 		case late.Refused:
@@ -197,30 +206,6 @@ func (rt *retrier) lateOutcome(i int) error {
 	return rt.router.export(&base.UnreachableError{Member: late.member, Err: err})
 }
 
-// appliedInFull reports whether the final attempt took effect on the key's real counter.
-func (rt *retrier) appliedInFull() bool {
-	call := rt.job.Call
-	result := &rt.job.Results[0]
-	return result.Source.Whole() && call.Op != limiter.Hold && (call.Op == limiter.Update || result.Allowed)
-}
-
-// recognizesRepeat reports whether all attempts count as one, because the owner recognizes a
-// repeated ID, lease or confirmation. Their charges must not be refunded.
-func (rt *retrier) recognizesRepeat() bool {
-	call := rt.job.Call
-	hasID := call.ID != limiter.CallID{}
-	adds := call.Op == limiter.Take || call.Op == limiter.Update
-	return rt.appliedInFull() && (hasID || !adds)
-}
-
-// replacesOwnersCharge reports whether a standby has taken over and charged the call. It lacks the
-// old owner's last charges of available limits, so those must not be refunded.
-func (rt *retrier) replacesOwnersCharge() bool {
-	call := rt.job.Call
-	byStandby := rt.job.Results[0].Source == limiter.SourceStandby
-	return rt.appliedInFull() && byStandby && !call.Conserve && !base.Durable(call)
-}
-
 func isClosed(done chan struct{}) bool {
 	select {
 	case <-done:
@@ -228,38 +213,4 @@ func isClosed(done chan struct{}) bool {
 	default:
 		return false
 	}
-}
-
-// undoLate reverses any charge, hold or token loan of an unanswered attempt when its reply arrives.
-// With onlyPooled it reverses only the charge of a pool, which is added to the counter later.
-//
-// The refund is recorded before the session reads its next reply. Otherwise the share could
-// reconcile its own charge for the call first, and the owner would count the call twice.
-func (r *Router) undoLate(late attempt, call *limiter.Call, asked limiter.Instant, onlyPooled bool) {
-	if r.share == nil || call.Purpose != limiter.ForCheck {
-		return
-	}
-	call = latecall.Clone(call)
-	late.OnFinish(func() {
-		if late.Results == nil {
-			return
-		}
-		if onlyPooled && late.Results[0].Source != limiter.SourceShare {
-			return
-		}
-		r.share.Undo(call, late.Results, asked)
-		switch lent := int64(late.Results[0].Lent); {
-		case call.Op == limiter.Hold:
-			call.Op, call.Lapse = limiter.Cancel, 0
-		case lent > 0:
-			call.Charges[0].Cost, call.Loan = 0, limiter.Loan{Back: call.Loan.ID, Unused: lent}
-		default:
-			return
-		}
-		go func() { // the session is locked here
-			if peer := r.view().Sessions[late.member]; peer != nil {
-				sendOnce(peer, call, slices.Clone(late.Results)) // if it is lost, the hold or loan expires
-			}
-		}()
-	})
 }

@@ -62,6 +62,9 @@ type Options struct {
 	// Share decides a call whose counters are on a reachable member that may not decide it. If
 	// Share is nil, such a call fails.
 	Share Share
+	// Void receives the Refund that takes back a durable check whose outcome is unknown, or whose
+	// request was denied. It must not block. It is required if calls have stamps.
+	Void func(*limiter.Call)
 	// Clock is the clock that Local uses. Required.
 	Clock *base.Clock
 	// Hot is the hot-key cache, shared with Local. It may be nil.
@@ -83,6 +86,8 @@ type Router struct {
 	local    Local
 	locator  Locator
 	share    Share
+	void     func(*limiter.Call)
+	tickets  ticketPool
 	clock    *base.Clock
 	hot      *hotkey.Cache // nil if the cache is disabled
 	deadline time.Duration
@@ -99,11 +104,14 @@ func New(o Options) *Router {
 	if o.Observe == nil {
 		o.Observe = func(Forwarded) {}
 	}
+	if o.Void == nil {
+		o.Void = func(*limiter.Call) {}
+	}
 	if o.Export == nil {
 		o.Export = func(e *base.UnreachableError) error { return e }
 	}
 	return &Router{
-		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, clock: o.Clock, hot: o.Hot,
+		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, void: o.Void, clock: o.Clock, hot: o.Hot,
 		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export,
 	}
 }
@@ -114,6 +122,9 @@ func New(o Options) *Router {
 // It returns limiter.ErrFull if the owner has no room, in which case nothing was charged.
 // Other failures are an *UnreachableError. If a late reply shows that a failed call was
 // charged, the charge is refunded.
+//
+// A call with a stamp is applied at most once. If it fails but may have been applied, the error also
+// matches base.ErrMaybeApplied, and a check is voided.
 func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.Result) error {
 	return r.DoBy(ctx, time.Time{}, call, results)
 }
@@ -121,6 +132,12 @@ func (r *Router) Do(ctx context.Context, call *limiter.Call, results []limiter.R
 // DoBy is like Do, but a nonzero deadline replaces the router's. The router's deadline is
 // computed only if the call has to wait, which saves reading the clock.
 func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Call, results []limiter.Result) error {
+	if call.Stamp != nil && r.IssueTicket(call) {
+		// A deferred return of the ticket would slow ordinary checks.
+		err := r.DoBy(ctx, deadline, call, results)
+		r.ReturnTicket(call)
+		return err
+	}
 	own := r.local.Has(call.Subject)
 	if own && !r.contested(call.Subject) {
 		kept, err := r.local.Do(call, results)
@@ -130,7 +147,11 @@ func (r *Router) DoBy(ctx context.Context, deadline time.Time, call *limiter.Cal
 		if kept != nil {
 			deadline = r.localDeadline(ctx, deadline)
 		}
-		if err = r.awaitKept(deadline, kept, err); err == nil || !base.IsElsewhere(err) {
+		err = r.awaitKept(deadline, kept, err)
+		if hasTicket(call) && leavesDoubt(err) {
+			return r.retry(ctx, deadline, r.clock.Now(), r.view().Self, &limiter.Job{Call: call, Results: results, Err: err})
+		}
+		if !base.IsElsewhere(err) {
 			return err
 		}
 	}
@@ -220,7 +241,9 @@ func (r *Router) tryMember(ctx context.Context, deadline time.Time, to string, c
 		return r.export(&base.UnreachableError{Member: to, Err: base.ErrNoSession})
 	}
 	err := v.Sessions[to].Do(ctx, deadline, call, results)
-	return r.observeForward(to, err)
+	err = r.observeForward(to, err)
+	discardIgnoredTicket(v.Sessions[to], call, err)
+	return err
 }
 
 // sendOnce sends call to a member without retrying, and ignores the outcome.

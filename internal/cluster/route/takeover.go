@@ -1,22 +1,27 @@
 package route
 
 import (
-	"errors"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
+
+// maxResends is how often a durable call is sent again after an attempt has ended in doubt. That is
+// enough for a failover, and does not multiply the load on a failing disk.
+const maxResends = 2
 
 // awaitsTakeover reports whether the member that was tried last has only just died, so that its
 // standby is about to decide. The wait leaves time to read the replica if it is in vain.
 func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	call := rt.job.Call
-	if call.Purpose != limiter.ForCheck || time.Until(rt.deadline) <= replicaWait {
+	if call.Purpose != limiter.ForCheck || call.Op == limiter.Refund || time.Until(rt.deadline) <= replicaWait {
 		return false
 	}
-	if call.Op == limiter.Settle {
+	inLedger := hasTicket(call) && !ignoresStamps(v.Sessions[rt.to])
+	if call.Op == limiter.Settle && !inLedger {
 		// The standby may lack the latest charges, and would use up the receipt without a refund.
 		// The caller repeats a settlement, and the owner may be back by then.
 		return false
@@ -24,11 +29,20 @@ func (rt *retrier) awaitsTakeover(v *base.View) bool {
 	return v.LostWithin(rt.to, latecall.Wait) && rt.router.locator.Standby(call.Subject) != ""
 }
 
-// mayResend reports whether a call that was in flight when its connection broke may wait for the
-// takeover too. It can count twice then, but so would the share's charge in its place.
+// mayResend reports whether a call may be sent again after its latest attempt has ended with err.
 func (rt *retrier) mayResend(v *base.View, err error) bool {
 	call := rt.job.Call
-	broke := errors.Is(err, base.ErrUnreachable) && !v.Reaches(rt.to)
-	repeatable := call.Op == limiter.Take || call.Op == limiter.Peek || call.Op == limiter.Hold
-	return broke && repeatable && rt.router.sharable(call) && !call.Unpooled && rt.awaitsTakeover(v)
+	if !leavesDoubt(err) {
+		return false // a refusal is final
+	}
+	repeatable := ops.Of(call.Op).Repeatable
+	if isStamped(call) {
+		return (repeatable || hasTicket(call)) && rt.doubts <= maxResends
+	}
+
+	// An ordinary Take that waits for the takeover can count twice, but so would the share's charge
+	// in its place.
+	fallsToShare := rt.router.sharable(call) && !call.Unpooled
+	brokeOnce := rt.doubts == 1 && !v.Reaches(rt.to)
+	return (repeatable || call.Op == limiter.Take) && fallsToShare && brokeOnce && rt.awaitsTakeover(v)
 }

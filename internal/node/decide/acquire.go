@@ -51,6 +51,7 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	}
 	for _, p := range c.counted {
 		p.call.Lease, p.call.TTL = a.Lease, a.TTL
+		e.options.Router.IssueTicket(&p.call) // the refund below needs it
 		a.Plans = append(a.Plans, p.applied.Plan)
 	}
 	a.Asks, a.Sent = c.asks(), time.Now()
@@ -62,6 +63,9 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry}
 		d, err = policy.Decision{Policy: d.Policy, Result: denial}, ctx.Err()
 	}
+	for _, p := range c.counted {
+		e.options.Router.ReturnTicket(&p.call)
+	}
 	if e.details != nil && (err == nil || e.observeFailure(ctx, err)) {
 		e.details.CheckDuration(e.Stopwatch()-began, 1)
 	}
@@ -72,7 +76,7 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 func (e *Engine) refund(c *check, sent limiter.Instant) {
 	for _, p := range c.counted {
 		if p.err == nil && p.results[0].Source != limiter.SourceShare {
-			e.options.Share.Undo(&p.call, p.results, sent)
+			e.options.Router.Undo(&p.call, p.results, sent)
 		}
 	}
 }

@@ -200,6 +200,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 		if c.receipt, err = e.newReceipt(c, r); err != nil {
 			return err
 		}
+		c.recordPeek(r)
 	}
 	if r.ID != "" {
 		e.setCallID(c, r)
@@ -209,6 +210,9 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	}
 	for _, p := range c.counted {
 		p.setCall(c, r, e.storedSubject(r, p.applied, p.fingerprint))
+		if p.applied.Plan.Durable() {
+			e.stampCheck(p, c.receipt)
+		}
 	}
 	return nil
 }

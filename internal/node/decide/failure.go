@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -117,6 +118,9 @@ func cancelled(ctx context.Context) bool { return errors.Is(ctx.Err(), context.C
 // NotCharged reports whether a call that failed with err has certainly not
 // been charged.
 func NotCharged(err error) bool {
+	if errors.Is(err, base.ErrMaybeApplied) {
+		return false // err may also hold the refusal of a later attempt
+	}
 	for _, certain := range []error{
 		cluster.ErrNoOwner, cluster.ErrNoSession, limiter.ErrFull, ErrClosed,
 		transport.ErrDown, transport.ErrQueueFull, transport.ErrOldPeer, transport.ErrNotSent,

@@ -40,9 +40,6 @@ func (e *Engine) setCallID(c *check, r *policy.Request) {
 	// The owner remembers the expiry, so a repeat gets the same receipt, and a later use of the
 	// ID a new one.
 	c.receipt.ID = limiter.ReceiptID{Hi: c.id.Hi, Lo: uint64(c.receipt.Expires.UnixMilli())}
-	if c.op == limiter.Peek { // a peek would leave no record of the ID
-		c.op, c.payLater = limiter.Take, true
-	}
 }
 
 // checkIDReuse empties d and returns an input error if d denies because its ID belongs to a

@@ -131,10 +131,12 @@ func (c *check) addPrepaid() {
 		i := slices.IndexFunc(c.receipt.Parts, func(p receipt.Part) bool { return p.Subject == whole.Subject })
 		if i < 0 {
 			whole.Place = receipt.Owner
+			whole.Recorded = false // no call has taken this receipt to the owner
 			c.receipt.Parts = append(c.receipt.Parts, whole)
 			continue
 		}
 		whole.Place = c.receipt.Parts[i].Place
+		whole.Recorded = c.receipt.Parts[i].Recorded
 		c.receipt.Parts[i] = whole
 	}
 }

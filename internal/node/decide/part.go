@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -28,6 +29,7 @@ type part struct {
 	call        limiter.Call
 	results     []limiter.Result
 	mode        policy.Unreachable
+	stamp       durable.Stamp // the memory of call.Stamp
 }
 
 // newPart returns a part that runs op on the counters of subject, outside any check.
@@ -54,6 +56,9 @@ func (p *part) setCall(c *check, r *policy.Request, subject limiter.Subject) {
 	call.ID, call.Patient, call.Conserve = c.id, c.waiting, conserves(p.applied, r)
 	if c.receipt != nil && (c.chargesNow() || c.id != limiter.CallID{}) {
 		call.Receipt = c.receipt.ID
+	}
+	if c.payLater && r.Peek && r.ID == "" {
+		call.Patient = true // it stands for a peek, which starts no cooldown
 	}
 	if c.op == limiter.Pause {
 		call.TTL = r.TTL

@@ -29,6 +29,27 @@ func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, erro
 	return draft, nil
 }
 
+// recordPeek turns a peek with a receipt into a check that costs nothing, if an owner must remember
+// its ID or the period of a durable limit. A peek would leave no record.
+func (c *check) recordPeek(r *policy.Request) {
+	if c.op != limiter.Peek {
+		return
+	}
+	hasDurable := slices.ContainsFunc(c.counted, func(p *part) bool { return p.applied.Plan.Durable() })
+
+	// A check that costs nothing tests only for one free unit. A peek that asks for more stays a peek,
+	// and its settlement finds the period by the receipt's time.
+	needsPeriod := hasDurable && !slices.ContainsFunc(c.counted, costsSeveralUnits)
+	if r.ID != "" || needsPeriod {
+		c.op = limiter.Take
+		c.payLater = true
+	}
+}
+
+func costsSeveralUnits(p *part) bool {
+	return slices.ContainsFunc(p.applied.Charges(nil), func(c limiter.Charge) bool { return c.Cost > 1 })
+}
+
 // receiptPart returns what a receipt records of one policy, except for its Place.
 func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 	a := counted.applied
@@ -37,6 +58,7 @@ func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 		Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r), Inline: r.Limit != nil,
 		Subject: e.storedSubject(r, a, counted.fingerprint), Charged: a.Cost, Limits: settleable(p.Limits), Costs: estimates(a),
 		Quote: a.Quote(), Client: e.eventClient(counted),
+		Recorded: a.Plan.Durable(), // for the length; signReceipt knows the outcome
 	}
 }
 
@@ -50,6 +72,7 @@ func (e *Engine) signReceipt(c *check) string {
 	for i, counted := range c.counted {
 		p := &c.receipt.Parts[i]
 		p.Place = placeOf(counted.results)
+		p.Recorded = p.Place == receipt.Owner && counted.call.Stamp != nil && c.op != limiter.Peek
 		if !c.chargesNow() {
 			p.ClearEstimates()
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/unpriced"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -113,6 +114,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	var asked []int // the index in parts of each ask
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
+		e.stampSettlement(&parts[i], r)
 		if r.Parts[i].Place == receipt.Owner {
 			asks = append(asks, route.Ask{Call: &parts[i].call, Results: parts[i].results})
 			asked = append(asked, i)
@@ -196,6 +198,7 @@ type settlement struct {
 	part    *receipt.Part
 	plan    *policy.Plan
 	call    limiter.Call
+	stamp   durable.Stamp // the memory of call.Stamp
 	results []limiter.Result
 	err     error
 }

@@ -170,7 +170,9 @@ func (e *Engine) partsFor(op limiter.Op, l *lookup, limits []limiter.Limit) (par
 	for chunk := range slices.Chunk(limits, limiter.MaxCharges) {
 		p := *l.applied.Plan.Policy()
 		p.Limits = chunk
-		parts = append(parts, newPart(op, &policy.Applied{Plan: policy.NewPlan(&p), Cost: 1}, subject))
+		next := newPart(op, &policy.Applied{Plan: policy.NewPlan(&p), Cost: 1}, subject)
+		e.stampCheck(next, nil)
+		parts = append(parts, next)
 	}
 	return parts
 }

@@ -46,6 +46,14 @@ type Receipt struct {
 	Parts []Part
 }
 
+// CheckedAt returns the time of the check in Unix ns, which is the same before Sign and after Open.
+// It is the last instant of the check's millisecond. So a check stays in its period, and never seems
+// earlier than a reset that it has followed.
+func (r *Receipt) CheckedAt() int64 {
+	millisecond := r.Expires.Add(-limiter.ReceiptLife).UnixMilli()
+	return (millisecond+1)*int64(time.Millisecond) - 1
+}
+
 // Part records the charge under one policy.
 type Part struct {
 	// Policy is the policy's name. Shadow is set if it was in shadow mode.
@@ -55,6 +63,8 @@ type Part struct {
 	Conserve bool
 	// Inline is set if the check brought its own limit.
 	Inline bool
+	// Recorded is set if the check has taken the receipt's ID to the owner of a durable limit.
+	Recorded bool
 	// Subject identifies the counters that were charged.
 	Subject limiter.Subject
 	Place   Place

@@ -3,6 +3,7 @@ package receipt
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
@@ -18,7 +19,7 @@ import (
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
 //	for each limit: name, unit (uint8), the name of a money or custom unit, and the
-//	output of transport.AppendLimit
+//	output of transport.AppendLimit, in which the first limit's count is flagged for Recorded
 //	after the limits of a part with flagCosts, for each limit: two cost names,
 //	charged (uvarint)
 //	with flagQuote: per (uvarint), items (uint8), and for each item: name, price
@@ -86,8 +87,12 @@ func (p *Part) append(b []byte) ([]byte, error) {
 		if hasName(p.Limits[i].Unit) {
 			b = codec.AppendShort(b, p.Limits[i].UnitName)
 		}
+		start := len(b)
 		if b, err = transport.AppendLimit(b, &p.Limits[i]); err != nil {
 			return nil, err
+		}
+		if i == 0 && p.Recorded {
+			b = flagCount(b, start)
 		}
 	}
 	for _, c := range p.Costs {
@@ -101,6 +106,24 @@ func (p *Part) append(b []byte) ([]byte, error) {
 		b = append(binary.AppendUvarint(b, uint64(len(c.Key))), c.Key...)
 	}
 	return b, nil
+}
+
+// countOffset is where the output of transport.AppendLimit has the count, a uvarint. Release 0.3 ignores
+// a flag in it, but would refuse a receipt with a new flag beside the Place.
+const countOffset = 2
+
+// flagCount flags the count of the encoded limit at b[start:]; see codec.AppendFlagged.
+func flagCount(b []byte, start int) []byte {
+	at := start + countOffset
+	count, size := binary.Uvarint(b[at:])
+	return slices.Replace(b, at, at+size, codec.AppendFlagged(nil, count, true)...)
+}
+
+// hasFlaggedCount reports whether flagCount was applied to a valid encoded limit.
+func hasFlaggedCount(limit []byte) bool {
+	d := codec.Reader{Rest: limit[countOffset:]}
+	_, flagged := d.Flagged()
+	return flagged
 }
 
 // hasName reports whether a limit with the unit u has a UnitName.
@@ -163,6 +186,9 @@ func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 		}
 		var l limiter.Limit
 		rest, ok := limits.Read(d.Rest, &l)
+		if ok && len(p.Limits) == 0 {
+			p.Recorded = hasFlaggedCount(d.Rest)
+		}
 		l.Name, l.Unit, l.UnitName, d.Rest = name, unit, unitName, rest
 		d.Bad = d.Bad || !ok || l.Validate() != nil
 		p.Limits = append(p.Limits, l)

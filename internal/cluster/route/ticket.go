@@ -1,0 +1,133 @@
+package route
+
+import (
+	"sync"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/base/token"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// A client's call that can change a durable count has a ticket in its stamp while it is routed. As long
+// as it has one, it can be sent again to any owner, and a charge can be voided. It loses the ticket in
+// one of two ways:
+//
+//   - The outcome is known and final. The ticket is returned, and its slot serves the next call.
+//   - The call is voided, stays in doubt, or may have been applied by a release without tickets. The
+//     ticket is discarded, and its slot is never used again.
+
+// ticketPool holds the latest ticket of each free slot. The zero value is empty.
+type ticketPool struct {
+	mu   sync.Mutex
+	free map[int][]durable.Ticket // by partition
+}
+
+// take returns an unused ticket. It prefers the slot that was used last, so that owners can forget
+// the slots of a past burst.
+func (p *ticketPool) take(partition int) durable.Ticket {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	free := p.free[partition]
+	if len(free) == 0 {
+		return durable.Ticket{Slot: token.RandomID[limiter.CallID]().Hi, Number: 1}
+	}
+	ticket := free[len(free)-1]
+	p.free[partition] = free[:len(free)-1]
+	ticket.Number++
+	return ticket
+}
+
+func (p *ticketPool) put(partition int, ticket durable.Ticket) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.free == nil {
+		p.free = make(map[int][]durable.Ticket)
+	}
+	p.free[partition] = append(p.free[partition], ticket)
+}
+
+// isStamped reports whether call is a durable call that a client waits for. Voids and reconciled calls
+// are not: their sender gives them tickets, and repeats them itself.
+func isStamped(call *limiter.Call) bool {
+	return call.Stamp != nil && call.Purpose == limiter.ForCheck && call.Op != limiter.Refund
+}
+
+// hasTicket reports whether call is a stamped write with a ticket. In the other steps of a transaction
+// a ticket has no meaning.
+func hasTicket(call *limiter.Call) bool {
+	return isStamped(call) && ops.Of(call.Op).Writes && call.Stamp.Ticket != durable.Ticket{}
+}
+
+// IssueTicket gives call a ticket if it needs one and has none, and reports whether it did. The
+// router does this itself. A caller that may [Router.Undo] the call afterwards does it beforehand, and
+// must call [Router.ReturnTicket].
+func (r *Router) IssueTicket(call *limiter.Call) bool {
+	if !isStamped(call) || !ops.Of(call.Op).Writes || hasTicket(call) {
+		return false
+	}
+	call.Stamp.Ticket = r.tickets.take(ring.Partition(call.Subject.Point()))
+	return true
+}
+
+// ReturnTicket makes the outcome of call final, so that it can no longer be undone.
+func (r *Router) ReturnTicket(call *limiter.Call) {
+	if isStamped(call) && call.Stamp.Ticket != (durable.Ticket{}) {
+		r.tickets.put(ring.Partition(call.Subject.Point()), call.Stamp.Ticket)
+		discardTicket(call)
+	}
+}
+
+func discardTicket(call *limiter.Call) { call.Stamp.Ticket = durable.Ticket{} }
+
+// ignoresStamps reports whether a peer runs a release without tickets.
+func ignoresStamps(peer base.Peer) bool {
+	p, canTell := peer.(interface{ IgnoresStamps() bool })
+	return canTell && p.IgnoresStamps()
+}
+
+// discardIgnoredTicket follows an attempt that has ended with err. If the peer may have applied the call
+// without its ticket, no owner would recognize a second attempt or a void.
+func discardIgnoredTicket(peer base.Peer, call *limiter.Call, err error) {
+	if hasTicket(call) && ignoresStamps(peer) && (err == nil || leavesDoubt(err)) {
+		discardTicket(call)
+	}
+}
+
+// voidCharge has a charge with a ticket taken back, whether or not it has reached an owner.
+func (r *Router) voidCharge(call *limiter.Call) {
+	r.void(newVoid(call))
+	discardTicket(call)
+}
+
+// newVoid returns the call that takes back check. It shares no memory with check.
+func newVoid(check *limiter.Call) *limiter.Call {
+	return latecall.Clone(&limiter.Call{
+		Op:       limiter.Refund,
+		Subject:  check.Subject,
+		Charges:  check.Charges,
+		Conserve: check.Conserve,
+		Lease:    check.Lease,
+		Receipt:  check.Receipt,
+		ID:       check.ID,
+		Stamp:    check.Stamp,
+	})
+}
+
+// Undo takes back, in the background, what a call has charged for a request that is not admitted
+// after all. results are the call's, and asked is when it was made.
+func (r *Router) Undo(call *limiter.Call, results []limiter.Result, asked limiter.Instant) {
+	if !hasTicket(call) {
+		if r.share != nil {
+			r.share.Undo(call, results, asked)
+		}
+		return
+	}
+	// A late Occupy can be charged although it gets no slot.
+	if base.Charged(call, results) || call.Op == limiter.Occupy {
+		r.voidCharge(call)
+	}
+}

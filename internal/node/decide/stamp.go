@@ -1,0 +1,41 @@
+package decide
+
+import (
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// stampCheck stamps p's call if it has a durable limit. draft is the check's receipt, or nil. The router
+// adds the ticket.
+func (e *Engine) stampCheck(p *part, draft *receipt.Receipt) {
+	if !base.Durable(&p.call) {
+		return
+	}
+	p.stamp = durable.Stamp{}
+	p.call.Stamp = &p.stamp
+	if draft == nil {
+		p.stamp.CheckedAt = e.options.Clock.Now().Wall
+	} else {
+		p.stamp.CheckedAt = draft.CheckedAt()
+	}
+	if draft != nil && p.call.Op != limiter.Peek {
+		// Even if the check charges nothing, the owner records the period that its settlement belongs to.
+		p.call.Receipt = draft.ID
+	}
+}
+
+// stampSettlement stamps s's call if it has a durable limit. s settles a part of r.
+func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
+	if !base.Durable(&s.call) {
+		return
+	}
+	s.stamp = durable.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}
+	s.call.Stamp = &s.stamp
+	if s.part.Place == receipt.Share {
+		for i := range s.call.Charges {
+			s.stamp.Estimates = append(s.stamp.Estimates, s.part.Estimate(i))
+		}
+	}
+}
