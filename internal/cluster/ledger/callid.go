@@ -12,8 +12,16 @@ import (
 const repeatWindow = int64(10 * time.Minute)
 
 // callID is the entry of a caller's ID. Its End and Units are those of [limiter.Call.IDRecord], which
-// release 0.3 stores too.
-type callID struct{ Entry }
+// release 0.3 stores too. Extra has the other fields.
+type callID struct {
+	Entry
+	// fromShare is set if a share has reconciled the check. The owner saw only its durable limits.
+	fromShare bool
+	// repeats is one less than the number of attempts that were admitted and not voided.
+	repeats uint64
+	// charges are those of the first attempt, once that is voided. Until then its ticket has them.
+	charges []charge
+}
 
 // The parts of the lowest byte of a callID's End.
 const (
@@ -23,12 +31,31 @@ const (
 	idCosts    = 0xf0
 )
 
-// idFromShare is the Extra of an ID that a share has reconciled. The owner saw only its durable limits.
-const idFromShare = "\x01"
+func readCallID(e Entry) callID {
+	f := fields{e.Extra}
+	id := callID{Entry: e, fromShare: f.next() != 0, repeats: f.next(), charges: f.charges()}
+	if e.End&idRepeated != 0 {
+		id.repeats = max(id.repeats, 1) // release 0.3 does not count them
+	}
+	return id
+}
+
+// value returns the entry with the current fields.
+func (id callID) value() Value {
+	value := Value{End: id.End &^ idRepeated, Units: id.Units}
+	if id.repeats > 0 {
+		value.End |= idRepeated
+	}
+	if id.fromShare || id.repeats > 0 || len(id.charges) > 0 {
+		extra := appendFlag(nil, id.fromShare)
+		value.Extra = encodeCharges(appendFields(extra, id.repeats), id.charges)
+	}
+	return value
+}
 
 func callIDOf(call *limiter.Call, checkedAt int64) callID {
 	r := call.IDRecord(limiter.At(checkedAt))
-	return callID{Entry{r.ID, Value{End: r.End, Units: r.Used}}}
+	return callID{Entry: Entry{r.ID, Value{End: r.End, Units: r.Used}}}
 }
 
 // findCallID returns the entry of the check that the call repeats, or the zero value.
@@ -42,7 +69,7 @@ func (d *draft) findCallID() callID {
 	if !known.Exists() || int64(apart) >= repeatWindow {
 		return callID{}
 	}
-	return callID{Entry{own.Key, known}}
+	return readCallID(Entry{own.Key, known})
 }
 
 // setCallID records the ID of a charged check, if it has one.
@@ -51,18 +78,16 @@ func (d *draft) setCallID() {
 		return
 	}
 	own := callIDOf(d.call, d.stamp.CheckedAt)
-	if d.call.Purpose == limiter.ForReconcile {
-		own.Extra = idFromShare
-	}
+	own.fromShare = d.call.Purpose == limiter.ForReconcile
 	if own.End > d.get(own.Key).End { // or a later check has reused the ID
-		d.set(own.Key, own.Value)
+		d.set(own.Key, own.value())
 	}
 }
 
 // matches reports whether call has the costs of the first attempt, and asks for no lease or receipt that it lacked.
 func (id callID) matches(call *limiter.Call) bool {
 	seen := *call
-	if id.Extra == idFromShare {
+	if id.fromShare {
 		seen.Op = limiter.Take
 		seen.Charges = slices.DeleteFunc(slices.Clone(call.Charges), func(c limiter.Charge) bool { return !IsDurable(c) })
 	}
@@ -73,11 +98,3 @@ func (id callID) matches(call *limiter.Call) bool {
 
 // receipt returns the low bits of the first attempt's ReceiptID.Lo.
 func (id callID) receipt() uint32 { return uint32(id.Units) }
-
-func (id callID) repeated() bool { return id.End&idRepeated != 0 }
-
-func (id callID) repeatedValue() Value {
-	value := id.Value
-	value.End |= idRepeated
-	return value
-}

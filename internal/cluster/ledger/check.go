@@ -18,10 +18,10 @@ func (d *draft) check() error {
 	switch {
 	case state == ticketOutdated && !reconciled:
 		return errOutdated
-	case state != ticketNew:
+	case state == ticketOutdated, state == ticketApplied:
 		return d.retry()
 	}
-	if earlier, found := d.findEarlier(); found {
+	if earlier, found := d.findEarlier(); found || state == ticketRepeat {
 		return d.repeat(earlier)
 	}
 	return d.firstAttempt()
@@ -84,12 +84,14 @@ type earlierCall struct {
 	receipt receipt
 }
 
+func (e *earlierCall) exists() bool { return e.id.Exists() || e.receipt.exists() }
+
 func (d *draft) findEarlier() (earlier earlierCall, found bool) {
 	if d.call.ID == (limiter.CallID{}) && d.call.Purpose != limiter.ForReconcile {
 		return earlier, false
 	}
 	earlier = earlierCall{d.findCallID(), d.findReceipt()}
-	return earlier, earlier.id.Exists() || earlier.receipt.exists()
+	return earlier, earlier.exists()
 }
 
 // repeat answers a caller that sends a charged check again.
@@ -101,7 +103,7 @@ func (d *draft) repeat(earlier earlierCall) error {
 	if err := d.run(d.tableCall(), durable.Repeat); err != nil || !d.admitted() {
 		return err
 	}
-	if d.call.Receipt != (limiter.ReceiptID{}) {
+	if d.call.Receipt != (limiter.ReceiptID{}) && earlier.exists() {
 		first := earlier.id.receipt()
 		if earlier.receipt.exists() {
 			first = uint32(earlier.receipt.lo)
@@ -110,22 +112,22 @@ func (d *draft) repeat(earlier earlierCall) error {
 			d.results[i].ReceiptOffset = int32(first - uint32(d.call.Receipt.Lo))
 		}
 	}
-	if !isCharge(d.call.Op) {
-		return nil
+	if isCharge(d.call.Op) && d.ticketState() == ticketNew {
+		d.countRepeat(earlier)
 	}
+	return nil
+}
 
-	// This caller is told that the charge counts, so the first attempt's node must not void it.
+// countRepeat records that another attempt relies on the charge, so that a void of the first leaves it.
+func (d *draft) countRepeat(earlier earlierCall) {
 	if earlier.id.Exists() {
-		d.set(earlier.id.Key, earlier.id.repeatedValue())
-	}
-	if earlier.receipt.exists() {
+		earlier.id.repeats++
+		d.set(earlier.id.Key, earlier.id.value())
+	} else {
 		earlier.receipt.flags |= receiptRepeated
 		d.setReceipt(earlier.receipt)
 	}
-	if d.call.Purpose == limiter.ForReconcile {
-		d.setTicket(ticketApplied, nil) // it outlasts the ID
-	}
-	return nil
+	d.setTicket(ticketRepeat, nil)
 }
 
 // refuseReusedID answers a call whose ID belongs to a different one; see [limiter.CallID].

@@ -69,7 +69,9 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 	case ownership.OpInstall:
 		m.install(now, h, attached, hasStray)
 	case ownership.OpLabel:
-		if attached != nil { // a handoff has a book if there are no standbys
+		// A handoff has a book if there are no standbys. So has the label that follows the last merge
+		// of a gap, but that book is the stray, and must not replace the owner's.
+		if attached != nil && !h.version.isLedIn(op.Copy) {
 			m.install(now, h, attached, hasStray)
 		}
 		if op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost {

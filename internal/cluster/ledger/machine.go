@@ -99,6 +99,9 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			continue
 		}
 		for b := range h.books {
+			if damaged && len(b.entries) > 0 && b.version.head == (Position{}) {
+				b.version.head = lostHead
+			}
 			if len(b.entries) > 0 && new(version).includes(&b.version) {
 				b.version = m.unorderedVersion() // an earlier release has written them
 			}

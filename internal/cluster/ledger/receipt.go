@@ -15,7 +15,7 @@ const (
 
 // The flags of a receipt. A merge prefers the entry with the higher sum.
 const (
-	// receiptRepeated is set if more than one attempt of the check was admitted.
+	// receiptRepeated is set if a repeat of the check was admitted that no entry of an ID counts.
 	receiptRepeated = 1 << iota
 	// receiptSpare is set if the book can tell without the entry that the receipt is settled.
 	receiptSpare

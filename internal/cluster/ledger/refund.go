@@ -19,13 +19,21 @@ func (d *draft) refund() error {
 		return d.acknowledge()
 	}
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}
-	due := !isVoid || state == ticketApplied
+	charges := earlier.id.charges
+	if state == ticketApplied {
+		charges = d.ticketCharges()
+	}
 
 	var err error
-	if due && !d.callerReliesOn(earlier) {
-		err = d.takeBackCheck(earlier, isVoid)
-	} else {
+	switch {
+	case isVoid && state == ticketNew, d.callerReliesOn(earlier):
 		err = d.acknowledge()
+	case isVoid && earlier.id.repeats > 0:
+		err = d.withdrawAttempt(earlier.id, charges)
+	case earlier.id.repeats > 0, state == ticketRepeat && len(charges) == 0:
+		err = d.acknowledge() // the charge is another attempt's
+	default:
+		err = d.takeBackCheck(earlier, charges, isVoid)
 	}
 	if err == nil {
 		d.setTicket(ticketOutdated, nil)
@@ -33,19 +41,30 @@ func (d *draft) refund() error {
 	return err
 }
 
-// callerReliesOn reports whether another attempt of a check may have been admitted on the strength of its charge.
+// callerReliesOn reports whether a check is settled, or may have repeats that its ID does not count.
 func (d *draft) callerReliesOn(earlier earlierCall) bool {
-	if d.call.ID != (limiter.CallID{}) && (!earlier.id.Exists() || earlier.id.repeated()) {
+	if d.call.ID != (limiter.CallID{}) && !earlier.id.Exists() {
 		return true
 	}
 	return earlier.receipt.flags&(receiptRepeated|receiptSettled) != 0
 }
 
-func (d *draft) takeBackCheck(earlier earlierCall, isVoid bool) error {
+// withdrawAttempt voids one of several attempts that rely on a charge. A void of the last takes it back.
+func (d *draft) withdrawAttempt(id callID, charges []charge) error {
+	if err := d.acknowledge(); err != nil {
+		return err
+	}
+	id.repeats--
+	id.charges = charges
+	d.set(id.Key, id.value())
+	return nil
+}
+
+func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool) error {
 	for i, c := range d.durableCharges {
 		if !isVoid {
 			d.limits[i].Units = -c.Cost
-		} else if charged, found := findCharge(d.ticketCharges(), c.Tag); found && d.stillCounts(i, charged) {
+		} else if charged, found := findCharge(charges, c.Tag); found && d.stillCounts(i, charged) {
 			d.limits[i].Units = -charged.units
 		}
 	}

@@ -25,6 +25,8 @@ const (
 	ticketApplied
 	// ticketOutdated means that the sender has voided the call, or has reused its slot.
 	ticketOutdated
+	// ticketRepeat means that the call was admitted as a repeat, and is counted in the entry of its ID.
+	ticketRepeat
 )
 
 // ticket returns the call's ticket. A reconciled call has one in its Hold; see [limiter.ForReconcile].

@@ -25,6 +25,10 @@ type Position struct {
 // noChain is the Chain of counts that no cluster has ordered. Their Opened is random.
 const noChain = 0
 
+// lostHead is the head of a damaged book that has lost its own. Any record of a cluster reaches it, or
+// else its old counts would undo the refunds and resets of an intact book.
+var lostHead = Position{Chain: noChain, Sequence: 1}
+
 func (p Position) sameBranch(other Position) bool {
 	return p.Chain == other.Chain && p.Opened == other.Opened
 }
@@ -32,6 +36,9 @@ func (p Position) sameBranch(other Position) bool {
 // reaches reports whether a book at p has every confirmed record of a book at other. The term counts
 // first: what an earlier owner has written beyond its successor's start was never confirmed.
 func (p Position) reaches(other Position) bool {
+	if other == lostHead && p.Chain != noChain {
+		return p.Sequence > 0
+	}
 	order := cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Sequence, other.Sequence))
 	return p.sameBranch(other) && order >= 0
 }
@@ -66,6 +73,11 @@ func (v *version) includes(other *version) bool {
 		}
 	}
 	return true
+}
+
+// isLedIn reports whether the owner of the copy's term has the book already.
+func (v *version) isLedIn(c ownership.Copy) bool {
+	return v.head.Chain == chainID(c.Span.Chain) && v.head.Term >= c.Term
 }
 
 // fork makes head the start of a new branch.
