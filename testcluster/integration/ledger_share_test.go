@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/cluster"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
 )
 
 func (c shareTrial) isolateN3() {
@@ -62,6 +64,7 @@ func TestShareChargesARepeatOnce(t *testing.T) {
 }
 
 func TestSharesChargeOneIDOnce(t *testing.T) {
+	testkit.FullOnly(t)
 	runShared(t, 3, func(c shareTrial) {
 		c.Cut([]string{"n1"}, []string{"n2"})
 		c.isolateN3()
@@ -150,6 +153,7 @@ func (c shareTrial) spend(key, id string, amount policy.Amount) string {
 }
 
 func TestShareIsExactThroughStallsAndCrashes(t *testing.T) {
+	testkit.FullOnly(t)
 	const rounds = 24
 	plan, err := parsePolicies(t, `
 - name: plan
@@ -186,4 +190,23 @@ func TestShareIsExactThroughStallsAndCrashes(t *testing.T) {
 		}
 		c.charged(plan.Limits[0].Count - rounds*(1+3))
 	}, *plan)
+}
+
+func TestClientWithoutADiskVoidsItsChecks(t *testing.T) {
+	t.Parallel()
+	testcluster.RunWith(t, 0, testcluster.Options{Policies: []policy.Policy{sharedPlan()}}, func(t *testing.T, nodes *testcluster.Cluster) {
+		c := shareTrial{nodes, t}
+		c.Start("n1", testcluster.NodeOptions{DataDir: t.TempDir()})
+		client := c.Start("client", testcluster.NodeOptions{Role: cluster.RoleClient})
+		time.Sleep(3 * time.Second)
+		c.admits("client", 1, 1)
+		c.CutOneWay([]string{"n1"}, []string{"client"}) // the check arrives, but its answer does not
+		d, _ := client.Check(c.t.Context(), policy.Request{Policy: "plan", Key: "a", OnUnreachable: new(policy.Deny)})
+		if pending := client.Status().PendingUsage; d.Allowed || pending != 1 {
+			c.t.Fatalf("got %+v with %d pending calls, want a refusal and its void", d, pending)
+		}
+		time.Sleep(5 * time.Second)
+		c.Heal()
+		c.charged(59)
+	})
 }

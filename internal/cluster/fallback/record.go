@@ -136,7 +136,6 @@ func (s *Share) Undo(call *limiter.Call, results []limiter.Result, asked limiter
 			b.ends = asked.Wall + int64(refundLife(call, c, &results[i]))
 			switch {
 			case c.Cost == 0:
-			case c.Limit.Durable && results[i].Source == limiter.SourceShare: // the durable share undoes its own
 			case call.ID != limiter.CallID{}:
 				e.amounts = append(e.amounts, b)
 			case c.Limit.Algorithm != limiter.Concurrency:
