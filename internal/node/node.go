@@ -115,8 +115,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.identity = identity
 	o := &n.options
-	events := decide.NewEvents(o.Observer, o.OnThreshold, o.ThresholdKeys, o.Logger)
-	n.onClose("threshold callback", events.Wait) // last, so that it cannot delay the handoff
+	events := n.newEvents()
 	if err := n.startCounters(); err != nil {
 		return err
 	}
@@ -129,6 +128,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.startReconciling()
+	n.startEvents(events)
 	n.data.CheckLimits(n.Policies(), n.options.Logger)
 	n.engine = decide.New(decide.Options{
 		Name: o.Name, Policies: &n.policies, Overrides: n.index, Identity: n.identity, Tokens: tokens, KeyLayout: n.layout,

@@ -104,6 +104,9 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		b.calls += added
 		m.calls += added
 	}
+	if key.Algorithm == kindEvent && b.kindBits == 0 {
+		m.events.update(b.partition, key, added)
+	}
 	if value.Exists() {
 		m.sweepBy(b, value.End)
 	}

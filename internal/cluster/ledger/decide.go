@@ -43,6 +43,7 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 	if err != nil {
 		return nil, err
 	}
+	d.recordEvents()
 	return d.conclude(), nil
 }
 

@@ -33,6 +33,8 @@ const (
 	// kindHead and kindAncestors hold a book's version on disk (version.go).
 	kindHead
 	kindAncestors
+	// kindEvent is a threshold event that has not been delivered (event.go).
+	kindEvent
 
 	// asideBit is added on disk to the kinds of a book that is set aside (holding.go).
 	asideBit limiter.Algorithm = 0x80

@@ -49,6 +49,7 @@ type Machine struct {
 	counters, calls int
 	sweeper         sweeper
 	history         history
+	events          eventQueue
 
 	// waiting has the calls whose records are not stored everywhere yet, by partition and in order.
 	waiting  map[int][]*Pending

@@ -54,6 +54,7 @@ type Runner struct {
 	// messages signals that the machine has some, and hasMessages is set meanwhile.
 	messages    chan struct{}
 	hasMessages atomic.Bool
+	hasEvents   chan struct{}
 	writer      sync.WaitGroup
 	gatherer    gatherer // the writer's
 
@@ -78,7 +79,7 @@ func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
 
 // Load reads the entries of store. A node whose store is nil replicates in memory, and decides no call.
 func Load(store Store, clock *base.Clock) (r *Runner, err error) {
-	r = &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), machine: New(Options{Partitions: ring.Partitions})}
+	r = &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), hasEvents: make(chan struct{}, 1), machine: New(Options{Partitions: ring.Partitions})}
 	if store != nil {
 		r.damaged, err = store.Load(r.machine.Load)
 	}
@@ -141,6 +142,9 @@ func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 		if c.done != nil {
 			close(c.done)
 		}
+	}
+	if m.events.count > 0 {
+		base.Signal(r.hasEvents)
 	}
 	if len(m.outbox) > 0 && !r.hasMessages.Swap(true) {
 		base.Signal(r.messages)

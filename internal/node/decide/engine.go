@@ -17,6 +17,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/internal/node/threshold"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -55,7 +56,7 @@ type Options struct {
 	// Closed is set once the node has shut down.
 	Closed *atomic.Bool
 
-	Events   *Events
+	Events   *threshold.Publisher
 	Observer Observer
 	Logger   *slog.Logger
 }

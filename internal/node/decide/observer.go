@@ -5,7 +5,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // Observer receives the outcomes of checks and settlements; see murmurate.Observer.
@@ -46,14 +45,6 @@ type KeyObserver interface {
 type MissingKeyObserver interface {
 	// MissingKey is called for a check that has no value for a part of the policy's key.
 	MissingKey(policyName string)
-}
-
-// ThresholdObserver is an optional interface of an Observer.
-type ThresholdObserver interface {
-	// ThresholdKeys reports whether it needs events to have keys.
-	ThresholdKeys() bool
-	// Threshold must not block. The event may have a key because another receiver needs it.
-	Threshold(event policy.ThresholdEvent)
 }
 
 // Outcome is the result of a check or decision, as a metric label.

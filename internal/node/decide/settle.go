@@ -129,7 +129,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	}
 	for i := range parts { // even if another part has failed, because a repeat crosses nothing
 		s := &parts[i]
-		e.publish(eventSource{s.plan.Policy(), s.part.Subject, s.part.Client}, s.results, s.err)
+		e.publish(&s.call, s.plan.Policy(), s.part.Client, s.results, s.err)
 	}
 	if err := settlementError(parts); err != nil {
 		return policy.Decision{}, err

@@ -9,7 +9,6 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 )
 
 // warnings logs problems with owners and settlements. Each message is throttled, and says how
@@ -79,13 +78,5 @@ func (w *warnings) banUnknown(ctx context.Context, policyName string, err error)
 	}
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
 		w.log.Warn(message, "policy", policyName, "error", err, "more_since_last_line", skipped)
-	}
-}
-
-// eventDropped logs an event for which the callback's queue has no room.
-func (w *warnings) eventDropped(event *policy.ThresholdEvent) {
-	const message = "threshold event dropped: OnThreshold is too slow"
-	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
-		w.log.Warn(message, "policy", event.Policy, "key", event.Fingerprint, "threshold", event.Threshold, "more_since_last_line", skipped)
 	}
 }

@@ -29,7 +29,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		JWTRejections:    s.jwt.Rejections,
 	})
 	tap := s.metrics.NewTap()
-	o.Observer = &observer{Metrics: s.metrics, Tap: tap, Recorder: s.top, ThresholdObserver: s.webhook}
+	o.Observer = &observer{Metrics: s.metrics, Tap: tap, Recorder: s.top, Receiver: s.webhook}
 	o.OnThreshold, o.ThresholdKeys = s.options.OnThreshold, s.options.ThresholdKeys
 	if s.node, err = murmurate.Start(ctx, o); err != nil {
 		return err

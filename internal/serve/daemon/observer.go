@@ -3,7 +3,7 @@ package daemon
 import (
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
 	"github.com/murmurate/murmurate/internal/monitor/topkeys"
-	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/node/threshold"
 )
 
 // observer receives the node's decisions. The node finds its optional interfaces by type assertion.
@@ -11,5 +11,5 @@ type observer struct {
 	*metrics.Metrics
 	*metrics.Tap
 	*topkeys.Recorder
-	decide.ThresholdObserver
+	threshold.Receiver
 }

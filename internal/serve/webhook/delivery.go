@@ -20,6 +20,7 @@ type delivery struct {
 	message message
 	backoff time.Duration
 	retry   *time.Timer // nil until an attempt has failed
+	done    []func()    // called when it is removed
 }
 
 func (d *delivery) tooOld(now time.Time) bool {
@@ -135,10 +136,14 @@ func (s *Sender) expire(d *delivery, err error) {
 // remove forgets d, and counts it in total, a field of s.totals.
 func (s *Sender) remove(d *delivery, total *uint64) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	delete(s.pending, d.message.Data.ID)
 	s.unsaved = true
 	*total++
+	s.mu.Unlock()
+
+	for _, done := range d.done {
+		done()
+	}
 }
 
 // retryLater makes d due again after its backoff.

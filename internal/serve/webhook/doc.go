@@ -7,5 +7,5 @@
 // Undelivered events are saved in the data directory, and sent after a restart.
 //
 // Events can arrive out of order, and more than once with the same ID. A crash loses those that
-// were neither delivered nor saved.
+// were neither delivered nor saved, unless their owner has stored them; see package threshold.
 package webhook

@@ -35,6 +35,7 @@ type Sender struct {
 	endpoint atomic.Pointer[Endpoint] // never nil; replaced under mu
 	client   *http.Client
 	dataDir  string
+	created  time.Time
 	log      *slog.Logger
 	lines    logsample.Sampler[string] // by message
 
@@ -51,6 +52,8 @@ type Sender struct {
 	idle     chan struct{} // closed while no delivery is due or in flight
 	unsaved  bool          // pending has changed since the last save
 	totals   totals
+	// loaded has the IDs of the events that were in the file at the start.
+	loaded map[string]bool
 }
 
 // New returns a Sender, which queues events until [Sender.Start].
@@ -62,7 +65,9 @@ func New(o Options) *Sender {
 		changed:  make(chan struct{}, 1),
 		stopped:  make(chan struct{}),
 		pending:  make(map[string]*delivery),
+		loaded:   make(map[string]bool),
 		throttle: newThrottle(),
+		created:  time.Now(),
 		idle:     make(chan struct{}),
 	}
 	close(s.idle)
@@ -120,28 +125,50 @@ func (s *Sender) Configure(e Endpoint) {
 	s.wake()
 }
 
-// ThresholdKeys implements decide.ThresholdObserver.
+// WantsThresholds implements threshold.Receiver.
+func (s *Sender) WantsThresholds() bool { return s.endpoint.Load().URL != "" }
+
+// ThresholdKeys implements threshold.Receiver.
 func (s *Sender) ThresholdKeys() bool { return s.endpoint.Load().IncludeKeys }
 
-// Threshold implements decide.ThresholdObserver. It queues the event, and never blocks.
-func (s *Sender) Threshold(event policy.ThresholdEvent) {
-	if e := s.endpoint.Load(); e.URL != "" && !s.enqueue(e.redact(newMessage(&event))) {
+// Threshold implements threshold.Receiver. It queues the event, and never blocks.
+func (s *Sender) Threshold(event policy.ThresholdEvent) { s.accept(&event) }
+
+// TrackThreshold implements threshold.Receiver. It calls done once the event is delivered, has
+// expired, or is dropped with the URL.
+func (s *Sender) TrackThreshold(event policy.ThresholdEvent, done func()) bool {
+	if s.sentFromFile(&event) {
+		done()
+		return true
+	}
+	return s.accept(&event, done)
+}
+
+func (s *Sender) accept(event *policy.ThresholdEvent, done ...func()) bool {
+	e := s.endpoint.Load()
+	if e.URL == "" {
+		return false
+	}
+	queued := s.enqueue(e.redact(newMessage(event)), done...)
+	if !queued {
 		s.warn("webhook event dropped: too many are undelivered", "id", event.ID, "policy", event.Policy, "key", event.Fingerprint)
 	}
+	return queued
 }
 
 // enqueue adds m unless it is already pending. It returns false if there is no room.
-func (s *Sender) enqueue(m message) bool {
+func (s *Sender) enqueue(m message, done ...func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pending[m.Data.ID] != nil {
+	if d := s.pending[m.Data.ID]; d != nil {
+		d.done = append(d.done, done...)
 		return true
 	}
 	if len(s.pending) == maxPending {
 		s.totals.dropped++
 		return false
 	}
-	d := &delivery{message: m, backoff: minBackoff}
+	d := &delivery{message: m, backoff: minBackoff, done: done}
 	s.pending[m.Data.ID] = d
 	s.unsaved = true
 	s.makeDueLocked(d)

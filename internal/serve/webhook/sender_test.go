@@ -248,3 +248,23 @@ func TestSavedEventsAreSentAfterARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestSavedEventIsNotRepeatedWhenItsOwnerOffersIt(t *testing.T) {
+	withSender(t, status(500), func(t *testing.T, s *Sender, r *receiver) {
+		saved := event(1)
+		s.TrackThreshold(saved, func() { t.Error("done although the receiver is down") })
+		testkit.Must(t, s.Close(t.Context()))
+
+		r.answer(status(200))
+		next := r.startSender(s.dataDir)
+		defer next.Close(t.Context())
+		time.Sleep(time.Second)
+		done := make(chan struct{})
+		next.TrackThreshold(saved, func() { close(done) })
+		<-done
+		wantMetric(t, next, "delivered", 1)
+
+		next.TrackThreshold(event(1), func() {}) // crossed again after a reset
+		wantMetric(t, next, "delivered", 2)
+	})
+}

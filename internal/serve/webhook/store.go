@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/policy"
 )
 
 const (
@@ -34,8 +36,19 @@ func (s *Sender) load() {
 		s.log.Warn("cannot read all saved webhook events", "file", fileName, "read", len(messages), "error", err)
 	}
 	for _, m := range messages {
-		s.enqueue(m)
+		queued := s.enqueue(m)
+		s.mu.Lock()
+		s.loaded[m.Data.ID] = queued
+		s.mu.Unlock()
 	}
+}
+
+// sentFromFile reports whether an event was saved before a restart, and has left the queue since. Its
+// owner does not know that, and offers it again. A new crossing after a reset has the same ID but a later time.
+func (s *Sender) sentFromFile(event *policy.ThresholdEvent) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.loaded[event.ID] && s.pending[event.ID] == nil && !event.Time.After(s.created)
 }
 
 // saveRegularly saves changes until ctx ends.

@@ -1,0 +1,117 @@
+package threshold
+
+import (
+	"maps"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// rememberFor is how long a node recognizes an event that it no longer hears of. It spans many offers.
+const rememberFor = 5 * time.Minute
+
+// progress is how far this node has come with a stored event. The receivers are tracked separately, so
+// that one which is down causes no repeats at the other.
+type progress struct {
+	queued, done receivers
+	touchedAt    time.Time
+}
+
+// status is a node's answer to the offer of an event. The values travel between nodes.
+type status = byte
+
+const (
+	// statusDeclined means that the node has none of the receivers that the event is for.
+	statusDeclined status = iota
+	statusUnderWay
+	statusDelivered
+)
+
+// deliver passes a stored event to those of this node's receivers that do not have it yet.
+func (p *Publisher) deliver(e *ledger.Event) status {
+	l := decodeLabel(e.Label)
+	if p.receivers()&l.receivers == 0 {
+		return statusDeclined
+	}
+	key := e.Key()
+	for kind, r := range p.eachReceiver {
+		if !p.claim(key, kind) {
+			continue
+		}
+		queued := r.TrackThreshold(l.describe(e, p.o.Identity), func() { p.complete(e, kind) })
+		if !queued {
+			p.update(key, func(g *progress) { g.queued &^= kind }) // the next offer tries again
+		}
+	}
+	if p.update(key, func(*progress) {}) {
+		return statusDelivered
+	}
+	return statusUnderWay
+}
+
+// claim marks an event as queued for a receiver. It returns false if that has it already.
+func (p *Publisher) claim(key ledger.Key, kind receivers) (isNew bool) {
+	p.update(key, func(g *progress) {
+		isNew = g.queued&kind == 0
+		g.queued |= kind
+	})
+	return isNew
+}
+
+// complete records that a receiver is done with an event, and confirms the event if all are.
+func (p *Publisher) complete(e *ledger.Event, kind receivers) {
+	if !p.update(e.Key(), func(g *progress) { g.done |= kind }) {
+		return
+	}
+
+	// If this node is the owner, it deletes the event here. That still works while the node closes.
+	p.deleteEvent(e)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unconfirmed = append(p.unconfirmed, *e)
+	base.Signal(p.delivered)
+}
+
+func (p *Publisher) deleteEvent(e *ledger.Event) {
+	p.node.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.DeleteEvent(now, e) })
+}
+
+// update changes the progress of an event, and reports whether all receivers are done with it.
+func (p *Publisher) update(key ledger.Key, change func(*progress)) (delivered bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g := p.progress[key]
+	if g == nil {
+		p.pruneLocked()
+		g = new(progress)
+		p.progress[key] = g
+	}
+	g.touchedAt = time.Now()
+	change(g)
+	return p.receivers()&^g.done == 0
+}
+
+func (p *Publisher) anyUnderWay() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, g := range p.progress {
+		if g.queued != g.done {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *Publisher) pruneLocked() {
+	now := time.Now()
+	if now.Sub(p.prunedAt) < rememberFor/2 {
+		return
+	}
+	p.prunedAt = now
+	maps.DeleteFunc(p.progress, func(_ ledger.Key, g *progress) bool {
+		return g.queued == g.done && now.Sub(g.touchedAt) >= rememberFor
+	})
+}
