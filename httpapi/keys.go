@@ -232,6 +232,9 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 
 // resetPolicy clears all counters of a policy. The node is a CounterAdmin.
 func (a *API) resetPolicy(w http.ResponseWriter, r *http.Request, name string) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
 	switch err := a.node.(CounterAdmin).ResetPolicy(name); {
 	case writeIfInputError(w, err):
 	case err != nil:

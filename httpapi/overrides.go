@@ -259,6 +259,9 @@ func errNoLayers() error { return inputError("layer", "is not supported by this 
 
 // setOverride gives t an override, and answers with it.
 func (a *API) setOverride(w http.ResponseWriter, r *http.Request, t *policy.Target, wanted overrideRequest) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
 	o, err := a.targetOverrides().SetTargetOverride(*t, wanted.Override, wanted.expiresIn)
 	if err != nil {
 		a.overrideFailed(w, r, t, "not set", err)
@@ -334,32 +337,57 @@ func (a *API) postRemoveOverride(w http.ResponseWriter, r *http.Request) {
 
 // removeOverride removes the override of t and its layer, and answers with them.
 func (a *API) removeOverride(w http.ResponseWriter, r *http.Request, t *policy.Target) {
-	o, err := a.overrideOf(t)
-	if err != nil {
+	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
+	case err != nil:
 		writeProblem(w, problemOf(err))
-		return
+	case !found:
+		a.removeUnseen(w, r, t, a.targetOverrides().RemoveTargetOverride, a.noOverride(t))
+	default:
+		a.remove(w, r, t, &o, a.targetOverrides().RemoveTargetOverride)
 	}
-	a.remove(w, r, t, &o, a.targetOverrides().RemoveTargetOverride)
 }
 
 // removeLayer removes only the layer of t, and answers with it.
 func (a *API) removeLayer(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	layers, supported := a.overrides.(LayerOverrides)
-	switch o, err := a.overrideOf(t); {
+	switch o, found, err := a.targetOverrides().TargetOverride(*t); {
 	case !supported:
 		writeProblem(w, problemOf(errNoLayers()))
 	case err != nil:
 		writeProblem(w, problemOf(err))
+	case !found:
+		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, a.noOverride(t))
 	case !o.Override.Layer:
-		writeProblem(w, newProblem(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged"))
+		noLayer := newProblem(http.StatusNotFound, "no override is set as a layer there: it may have expired; the override beneath it is unchanged")
+		a.removeUnseen(w, r, t, layers.RemoveOverrideLayer, noLayer)
 	default:
 		o.Beneath = nil
 		a.remove(w, r, t, &o, layers.RemoveOverrideLayer)
 	}
 }
 
+// removeUnseen responds with notFound. It calls do all the same, because the caller will rely on there
+// being no such override, and an earlier change that sets one may still be on its way.
+func (a *API) removeUnseen(w http.ResponseWriter, r *http.Request, t *policy.Target, do func(policy.Target) (bool, error), notFound *problem) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
+	removed, err := do(*t)
+	if err != nil {
+		a.overrideFailed(w, r, t, "not removed", err)
+		return
+	}
+	if removed {
+		a.audit(r, slog.LevelInfo, "override removed", a.targetLogAttrs(t)...)
+	}
+	writeProblem(w, notFound)
+}
+
 // remove calls do to remove the override o of t, and responds with o.
 func (a *API) remove(w http.ResponseWriter, r *http.Request, t *policy.Target, o *RuntimeOverride, do func(policy.Target) (bool, error)) {
+	if a.refuseAbandoned(w, r) {
+		return
+	}
 	switch removed, err := do(*t); {
 	case err != nil:
 		a.overrideFailed(w, r, t, "not removed", err)

@@ -117,20 +117,12 @@ func (n *Node) TargetOverride(t policy.Target) (policy.RuntimeOverride, bool, er
 
 // RemoveOverrides removes the run-time overrides of t, and reports whether there were any.
 func (n *Node) RemoveOverrides(t *policy.Target, onlyLayers bool) (bool, error) {
-	found, err := n.index.Lookup(n.Policies(), t)
+	subjects, err := n.index.Records(n.Policies(), t, onlyLayers)
 	if err != nil {
 		return false, err
 	}
-	var subjects []limiter.Subject
-	for _, r := range found {
-		if r.Override.Layer || !onlyLayers {
-			subjects = append(subjects, r.Record.Subject)
-		}
-	}
 	was, err := n.overrides.Remove(subjects...)
-	if was {
-		n.signalOverrides()
-	}
+	n.signalOverrides()
 	return was, closedError(err)
 }
 
@@ -187,6 +179,7 @@ func (n *Node) startOverrides() (err error) {
 	o := overrides.Options{
 		Node:    n.options.Name,
 		Changed: func(subjects []limiter.Subject) { n.index.Follow(n.overrides, subjects) },
+		Now:     func() time.Time { return time.Unix(0, n.clock.Now().Wall) },
 		Logger:  n.options.Logger,
 	}
 	if store := n.data.Overrides(); store != nil {

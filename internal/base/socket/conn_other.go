@@ -6,3 +6,5 @@ import "net"
 
 // New returns c.
 func New(c *net.TCPConn) Conn { return c }
+
+func peerClosed(net.Conn) (closed, known bool) { return false, false }

@@ -120,3 +120,25 @@ func (s *sender) send(fd uintptr) (done bool) {
 	}
 	return true
 }
+
+// peerClosed asks the kernel for the state of c, which may be nil.
+func peerClosed(c net.Conn) (closed, known bool) {
+	const established = 1 // TCP_ESTABLISHED
+	if fast, ok := c.(*conn); ok {
+		c = fast.Conn
+	}
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return false, false
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return false, false
+	}
+	var state byte // stays 0, which is no state, after an error
+	_ = raw.Control(func(fd uintptr) {
+		info, _ := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_INFO)
+		state = byte(info) // the first field of struct tcp_info, on a little-endian machine
+	})
+	return state > established, state != 0
+}

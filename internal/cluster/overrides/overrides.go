@@ -76,6 +76,8 @@ type Options struct {
 	// removed or has expired, before the change is acknowledged. Calls can arrive out of
 	// order, so use Get for the current value.
 	Changed func(subjects []limiter.Subject)
+	// Now is the clock that orders the changes of different nodes. The default is time.Now.
+	Now func() time.Time
 	// Logger, if not nil, receives errors from reading and writing the store.
 	Logger *slog.Logger
 }
@@ -122,6 +124,9 @@ func New(o Options) *Overrides {
 	if o.Changed == nil {
 		o.Changed = func([]limiter.Subject) {}
 	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -159,107 +164,6 @@ func (m *Overrides) Close(ctx context.Context) error {
 		if more, err := m.flush(); !more || err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// Set sets the override for subject and removes the overrides for the subjects in instead. The
-// change applies on this node and is durable when Set returns; peers get it from the change
-// log. If expiresIn is 0, the override is permanent.
-//
-// If Set returns an error, such as ErrOverridesFull or the store's, nothing has changed.
-func (m *Overrides) Set(subject limiter.Subject, value []byte, expiresIn time.Duration, instead ...limiter.Subject) (Override, error) {
-	if len(value) > MaxOverrideBytes {
-		return Override{}, errValueTooLong
-	}
-	m.saving.Lock()
-	defer m.saving.Unlock()
-	updates := []update{{subject: subject, value: slices.Clone(value), left: min(expiresIn, maxOverrideTime)}}
-	updates = append(updates, m.removals(instead)...)
-	now := time.Now()
-	if err := m.publish(updates, now); err != nil {
-		return Override{}, err
-	}
-	r := updates[0].toRecord(now)
-	return r.override(subject), nil
-}
-
-// Remove removes the overrides for the subjects, and reports whether there were any. The
-// change is durable when Remove returns. On an error nothing has changed.
-func (m *Overrides) Remove(subjects ...limiter.Subject) (bool, error) {
-	m.saving.Lock()
-	defer m.saving.Unlock()
-	updates := m.removals(subjects)
-	if len(updates) == 0 {
-		return false, nil
-	}
-	if err := m.publish(updates, time.Now()); err != nil {
-		return false, err
-	}
-	return true, nil
-}
-
-// removals returns an update that removes the override of each subject that has one.
-func (m *Overrides) removals(subjects []limiter.Subject) (updates []update) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, s := range subjects {
-		if r := m.records[s]; r != nil && r.inForce() {
-			updates = append(updates, update{subject: s, ended: true})
-		}
-	}
-	return updates
-}
-
-// publish versions, stores and applies updates made on this node. The caller holds saving.
-func (m *Overrides) publish(updates []update, now time.Time) error {
-	if err := m.assignVersion(updates, now); err != nil {
-		return err
-	}
-	return m.commit(updates, now)
-}
-
-// commit stores and applies updates that have a version. The caller holds saving.
-func (m *Overrides) commit(updates []update, now time.Time) error {
-	if m.o.Store != nil {
-		records := make(map[string][]byte, len(updates))
-		for i := range updates {
-			records[storeKey(updates[i].subject)] = encodeStored(&updates[i], now)
-		}
-		if err := m.o.Store.Put(records); err != nil {
-			return err
-		}
-	}
-	m.mu.Lock()
-	changed := m.apply(updates, now)
-	for i := range updates {
-		if r := m.records[updates[i].subject]; r.version == updates[i].version {
-			delete(m.unsaved, updates[i].subject)
-		}
-	}
-	m.mu.Unlock()
-	m.notify(changed)
-	return nil
-}
-
-// assignVersion gives the updates one version, higher than any that this node has seen. The
-// counter is at least the wall clock in milliseconds, so that a node that has lost or missed a
-// record still supersedes it.
-func (m *Overrides) assignVersion(updates []update, now time.Time) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closed {
-		return ErrOverridesClosed
-	}
-	for i := range updates {
-		r := m.records[updates[i].subject]
-		if !updates[i].ended && (r == nil || !r.inForce()) && m.count.Load() >= MaxOverrides {
-			return ErrOverridesFull
-		}
-	}
-	m.counter = max(m.counter+1, uint64(max(0, now.UnixMilli())))
-	for i := range updates {
-		updates[i].version = version{m.counter, m.o.Node}
 	}
 	return nil
 }

@@ -9,45 +9,28 @@ import (
 // SetAll is like Set for several overrides, and uses only their Subject, Value and Expires. It
 // sets all or none, in one write. Each gets a higher version than the one before.
 func (m *Overrides) SetAll(list []Override) error {
-	m.saving.Lock()
-	defer m.saving.Unlock()
+	now := time.Now()
 	updates := make([]update, len(list))
 	for i := range list {
 		o := &list[i]
 		if len(o.Value) > MaxOverrideBytes {
 			return errValueTooLong
 		}
-		updates[i] = update{subject: o.Subject, value: slices.Clone(o.Value), left: min(o.Left(), maxOverrideTime)}
+		updates[i] = update{subject: o.Subject, version: m.arrive().version, value: slices.Clone(o.Value), left: min(o.Left(), maxOverrideTime)}
 	}
-	now := time.Now()
-	if err := m.assignVersions(updates, now); err != nil {
-		return err
-	}
-	return m.commit(updates, now)
-}
+	m.saving.Lock()
+	defer m.saving.Unlock()
 
-// assignVersions gives the updates ascending versions. It fails unless all of them fit within
-// MaxOverrides.
-func (m *Overrides) assignVersions(updates []update, now time.Time) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.closed {
-		return ErrOverridesClosed
-	}
 	added := 0
-	for i := range updates {
-		if r := m.records[updates[i].subject]; r == nil || !r.inForce() {
+	for i := range list {
+		if _, replaces := m.Get(list[i].Subject); !replaces {
 			added++
 		}
 	}
 	if added > 0 && m.Len()+added > MaxOverrides {
 		return fullError{m.Len(), added}
 	}
-	for i := range updates {
-		m.counter = max(m.counter+1, uint64(max(0, now.UnixMilli())))
-		updates[i].version = version{m.counter, m.o.Node}
-	}
-	return nil
+	return m.commit(updates, now)
 }
 
 // fullError is the ErrOverridesFull of SetAll.

@@ -45,6 +45,36 @@ func (ix *Index) Lookup(set *policy.Set, t *policy.Target) ([]*Entry, error) {
 	return nil, err
 }
 
+// Records returns the subjects of the records to remove so that t has no layer, or no override at all. They
+// include those that an earlier change may have, which has not reached this node yet.
+func (ix *Index) Records(set *policy.Set, t *policy.Target, onlyLayers bool) (subjects []limiter.Subject, err error) {
+	found, err := ix.Lookup(set, t)
+	if err != nil {
+		return nil, err
+	}
+	selected, _ := ix.selectTarget(set, t) // empty if the policy is gone
+	names := selected.subjects
+	for _, r := range found {
+		names = append(names, r.Subject())
+		if r.Override.Layer || !onlyLayers {
+			subjects = append(subjects, r.Record.Subject)
+		}
+	}
+	addUnused := func(s limiter.Subject) {
+		// A fingerprint may be that of another policy's record, which must stay.
+		if ix.byRecordSubject(s) == nil && !slices.Contains(subjects, s) {
+			subjects = append(subjects, s)
+		}
+	}
+	for _, name := range names {
+		addUnused(layerSubject(ix.identity, t.Policy, name))
+		if !onlyLayers {
+			addUnused(name)
+		}
+	}
+	return subjects, nil
+}
+
 // selectTarget resolves t. The error is a policy.ErrInput.
 func (ix *Index) selectTarget(set *policy.Set, t *policy.Target) (selection, error) {
 	keys, err := set.TargetKeys(t)
@@ -112,14 +142,20 @@ type Placement struct {
 	policy  *policy.Policy
 	also    []limiter.Subject // the key's other names, including those of earlier overrides
 	network networkSize
+	// layer is the subject that a layer of the key has.
+	layer limiter.Subject
 }
 
-// Ends returns the records to remove: those of Replaces that the new one does not overwrite.
+// Ends returns the records to remove: those of Replaces that the new one does not overwrite, and
+// the key's layer even if that has not reached this node yet.
 func (p *Placement) Ends() (subjects []limiter.Subject) {
 	for _, r := range p.Replaces {
 		if r.Record.Subject != p.Subject {
 			subjects = append(subjects, r.Record.Subject)
 		}
+	}
+	if p.layer != p.Subject && !slices.Contains(subjects, p.layer) {
+		subjects = append(subjects, p.layer)
 	}
 	return subjects
 }
@@ -159,7 +195,11 @@ func (ix *Index) Place(set *policy.Set, t *policy.Target, layer bool) (*Placemen
 		if p.Beneath = Base(found); p.Beneath != nil {
 			p.Subject = p.Beneath.Subject()
 		}
-		p.Subject, p.also = layerSubject(ix.identity, t.Policy, p.Subject), []limiter.Subject{p.Subject}
+	}
+	p.layer = layerSubject(ix.identity, t.Policy, p.Subject)
+	if layer {
+		p.also = []limiter.Subject{p.Subject}
+		p.Subject = p.layer
 	}
 	for _, s := range names {
 		if s != p.Subject && len(p.also) < maxNames-1 && !slices.Contains(p.also, s) {

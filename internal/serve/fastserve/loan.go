@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/socket"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 )
 
@@ -142,11 +143,12 @@ func (s ownedSocket) Write(p []byte) (int, error) {
 func lentConnContext(ctx context.Context, lent net.Conn) context.Context {
 	switch lent := lent.(type) {
 	case *tls.Conn:
-		return budget.WithSocket(lent.NetConn().(ownedSocket).owner.memory.ctx, lent.NetConn())
+		owner := lent.NetConn().(ownedSocket).owner
+		return budget.WithSocket(socket.WithConn(owner.memory.ctx, owner.socket), lent.NetConn())
 	case secureLoan:
-		return lent.owner.memory.ctx
+		return lentConnContext(ctx, lent.loan)
 	case *loan:
-		return lent.owner.memory.ctx
+		return socket.WithConn(lent.owner.memory.ctx, lent.owner.socket)
 	}
 	return ctx
 }
