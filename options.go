@@ -130,8 +130,8 @@ type Options struct {
 	// OnThreshold, if not nil, is called when a check or settlement that this node received crosses
 	// one of a limit's NotifyAt thresholds. Set it on every node. It runs in the background, for one
 	// event at a time; if 20,000 are waiting, further ones are dropped with a warning. [Node.Close]
-	// waits for it, and a crash loses the waiting events. After a failover an event can be repeated
-	// with the same ID.
+	// waits for it. An event of a durable limit is stored until the callback has returned, so it survives
+	// a crash or a full queue, and may then go to another node. An event can be repeated with the same ID.
 	OnThreshold func(policy.ThresholdEvent)
 	// ThresholdKeys gives OnThreshold the key besides its fingerprint. The receipts of limits with
 	// thresholds then contain the key, unencrypted.

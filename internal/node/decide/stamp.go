@@ -15,6 +15,7 @@ func (e *Engine) stampCheck(p *part, draft *receipt.Receipt) {
 	}
 	p.stamp = durable.Stamp{}
 	p.call.Stamp = &p.stamp
+	e.label(&p.call, p.applied.Plan.Policy(), e.eventClient(p))
 	if draft == nil {
 		p.stamp.CheckedAt = e.options.Clock.Now().Wall
 	} else {
@@ -33,6 +34,7 @@ func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
 	}
 	s.stamp = durable.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}
 	s.call.Stamp = &s.stamp
+	e.label(&s.call, s.plan.Policy(), s.part.Client)
 	if s.part.Place == receipt.Share {
 		for i := range s.call.Charges {
 			s.stamp.Estimates = append(s.stamp.Estimates, s.part.Estimate(i))

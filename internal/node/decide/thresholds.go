@@ -15,7 +15,7 @@ import (
 // label lets the owner of a stamped call store the events of the thresholds that it crosses.
 // client is zero if the call causes no events.
 func (e *Engine) label(call *limiter.Call, of *policy.Policy, client receipt.Client) {
-	if call.Stamp != nil && client != (receipt.Client{}) {
+	if client != (receipt.Client{}) {
 		source := threshold.Source{Policy: of, Fingerprint: client.Fingerprint, Key: client.Key}
 		call.Stamp.Label = e.options.Events.Label(source, call.Charges)
 	}
