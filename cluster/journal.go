@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"encoding/json"
+	"maps"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
@@ -14,6 +16,8 @@ type journalStore struct {
 	journal Journal
 	// table has the counts that the program has restored.
 	table *limiter.Table
+	// state has the parts of the member record.
+	state map[string][]byte
 }
 
 // fullJournal is a Journal that also keeps IDs, receipts and the member record, as journal.Counters does.
@@ -32,7 +36,7 @@ const journalTimeout = 10 * time.Second
 func startLedger(o ledger.Options, j Journal, clock *Clock) *ledger.Runner {
 	var store ledger.Store
 	if j != nil {
-		store = journalStore{j, o.Table}
+		store = journalStore{j, o.Table, make(map[string][]byte)}
 	}
 	o.StoresOnlyMarks = true
 	r, _ := ledger.Start(o, store, clock.impl()) // journalStore.Load does not fail
@@ -92,16 +96,30 @@ func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes [
 func (journalStore) TimedOut() {}
 
 // LoadState finds nothing in a plain Journal, so each process is a new member that brings its counts.
-func (s journalStore) LoadState(key string) ([]byte, error) {
-	if full, ok := s.journal.(fullJournal); ok {
-		return full.LoadState(key)
+func (s journalStore) LoadState(key string) (map[string][]byte, error) {
+	full, ok := s.journal.(fullJournal)
+	if !ok {
+		return s.state, nil
 	}
-	return nil, nil
+	record, err := full.LoadState(key)
+	if err == nil && json.Valid(record) {
+		err = json.Unmarshal(record, &s.state)
+	} else {
+		s.state[""] = record // from release 0.3, or nil
+	}
+	return s.state, err
 }
 
-func (s journalStore) SaveState(key string, state []byte) error {
-	if full, ok := s.journal.(fullJournal); ok {
-		return full.SaveState(key, state)
+// SaveState writes all parts as one record, because a Journal cannot write several atomically.
+func (s journalStore) SaveState(key string, parts map[string][]byte) error {
+	full, ok := s.journal.(fullJournal)
+	if !ok {
+		return nil
 	}
-	return nil
+	maps.Copy(s.state, parts)
+	record, err := json.Marshal(s.state)
+	if err != nil {
+		return err
+	}
+	return full.SaveState(key, record)
 }

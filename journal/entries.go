@@ -3,6 +3,7 @@ package journal
 import (
 	"encoding/binary"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -170,12 +171,22 @@ func (s *entryStore) Syncs() int64 { return s.syncs.Load() }
 func (s *entryStore) TimedOut() { s.journal.timedOut() }
 
 // LoadState implements ledger.Store.
-func (s *entryStore) LoadState(key string) ([]byte, error) {
+func (s *entryStore) LoadState(key string) (map[string][]byte, error) {
 	all, err := s.journal.Bucket(Placement).All()
-	return all[key], err
+	parts := make(map[string][]byte)
+	for stored, part := range all {
+		if name, ok := strings.CutPrefix(stored, key); ok {
+			parts[name] = part
+		}
+	}
+	return parts, err
 }
 
 // SaveState implements ledger.Store.
-func (s *entryStore) SaveState(key string, state []byte) error {
-	return s.journal.Bucket(Placement).Put(map[string][]byte{key: state})
+func (s *entryStore) SaveState(key string, parts map[string][]byte) error {
+	records := make(map[string][]byte, len(parts))
+	for name, part := range parts {
+		records[key+name] = part
+	}
+	return s.journal.Bucket(Placement).Put(records)
 }

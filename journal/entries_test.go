@@ -42,7 +42,7 @@ func TestLoadReportsARepairUntilTheNextWrite(t *testing.T) {
 		if _, damaged := loadEntries(t, store); damaged != want {
 			t.Errorf("run %d: damaged is %t", run, damaged)
 		}
-		testkit.Must(t, store.SaveState("state", []byte{1}))
+		testkit.Must(t, store.SaveState("state", map[string][]byte{"": {1}}))
 		if run == 1 {
 			testkit.Must(t, store.Write(map[ledger.Key]ledger.Value{idOf(1): {End: far, Units: 1}}))
 		}

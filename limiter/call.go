@@ -165,6 +165,9 @@ type Call struct {
 	// Recheck makes a Confirm or Occupy check the limits again if its hold is unknown or has
 	// expired. A denial charges nothing and starts no cooldown. It is not sent to peers.
 	Recheck bool
+	// Unawaited is set if no caller is told the outcome, so limits that are not durable need not
+	// reach a standby first. A Table ignores it, and it is not sent to peers.
+	Unawaited bool
 	// Purpose marks the calls that a cluster makes for itself. A Table treats them
 	// like any other, except as [ForReconcile] describes.
 	Purpose Purpose

@@ -66,7 +66,8 @@ func (d *Driver) background() {
 	}
 }
 
-func (d *Driver) allTables() (list []*limiter.Table) {
+func (d *Driver) allTables() []*limiter.Table {
+	list := []*limiter.Table{d.changedApart}
 	for _, t := range d.scopes {
 		if t != nil {
 			list = append(list, t.owned, t.replicas, t.strays)
@@ -83,6 +84,9 @@ func (d *Driver) ownTables() []*limiter.Table {
 func (d *Driver) sweep() {
 	for _, table := range d.ownTables() {
 		table.Sweep(d.o.Clock.Now(), sweepBudget)
+	}
+	if d.changedApart != nil && !hasCounters(d.changedApart) {
+		d.changedApart = nil
 	}
 	for _, t := range d.scopes {
 		if t == nil {

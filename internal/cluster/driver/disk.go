@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -21,30 +22,6 @@ const (
 	saveRetry = time.Second
 )
 
-// storedState is what a data directory remembers: which member it belongs to, that
-// member's vote, and the headers of its partitions.
-type storedState struct {
-	ownership.Process
-	ownership.Disk
-	Strays []ownership.Stray
-}
-
-// stateFormat begins a stored state. Fields may be appended without changing it.
-const stateFormat uint8 = 1
-
-func (s *storedState) code(c *coder) {
-	format := stateFormat
-	number(c, &format)
-	c.require(format == stateFormat)
-	codeProcess(c, &s.Process)
-	optional(c, &s.State.Config, codeConfig)
-	codeVote(c, &s.State.Vote)
-	list(c, &s.State.Abandoned, codeVersion)
-	c.flag(&s.State.Departed)
-	codeCopies(c, &s.Copies)
-	list(c, &s.Strays, codeStray)
-}
-
 // disk is the driver's state for the data directory.
 type disk struct {
 	store    ledger.Store // nil: there is none
@@ -53,8 +30,9 @@ type disk struct {
 	state    ownership.State // the machine's latest
 	dirty    chan struct{}   // has room for one signal to the saver
 	unsaved  pendingSave
-	copies   []ownership.Copy // the saver's buffer
-	saves    ledger.Writes
+	// savedMain is the main part of the member record on disk, or nil if that is uncertain.
+	savedMain []byte
+	saves     ledger.Writes
 	// diskState is what the machine was last told.
 	diskState ownership.DiskState
 	// dropping counts, by partition, the removals of a header that are not on disk yet.
@@ -67,6 +45,8 @@ type pendingSave struct {
 	acks []*ownership.Message
 	// dropped partitions leave the ledger after their headers have.
 	dropped []int
+	// pages says which pages of headers have changed.
+	pages [headerPages]bool
 }
 
 // load returns the stored state with this run's instance, or a new member's. Each cluster
@@ -76,11 +56,17 @@ func (d *Driver) load(shared, newID uint64) *storedState {
 	d.dirty, d.stateKey = make(chan struct{}, 1), fmt.Sprintf("member-%016x", shared)
 	d.store = d.o.Ledger.Store()
 	if d.store != nil {
-		b, err := d.store.LoadState(d.stateKey)
-		if err != nil || b != nil && !decode(b, s.code) {
+		parts, err := d.store.LoadState(d.stateKey)
+		var wellFormed bool
+		s, wellFormed = decodeMemberRecord(parts)
+		if err != nil || !wellFormed {
 			s = new(storedState)
 			d.log.Error("cannot read the stored cluster state; joining as a new member with the stored counters", "error", err)
 		}
+	}
+	// The first write replaces all pages, because the record may be malformed or of the unpaged format.
+	for page := range d.unsaved.pages {
+		d.unsaved.pages[page] = true
 	}
 	s.ID = cmp.Or(s.ID, ownership.ID(newID))
 	for s.ID == 0 {
@@ -99,6 +85,7 @@ func (d *Driver) saveSoon() { base.Signal(d.dirty) }
 
 // saveHeader schedules a write of the partition header that op changed.
 func (d *Driver) saveHeader(op ownership.Op) {
+	d.unsaved.pages[op.Partition/partitionsPerPage] = true
 	removes := op.Kind == ownership.OpDrop || op.Kind == ownership.OpDiscard
 	if removes && d.store == nil {
 		d.later(op.Partition, func(limiter.Instant) { d.releaseBooks(op.Partition) })
@@ -145,24 +132,30 @@ func (d *Driver) saver() {
 
 func (d *Driver) save() (err error) {
 	d.mu.Lock()
-	pending, stored := d.unsaved, storedState{Process: d.self, Disk: ownership.Disk{State: d.state, Copies: d.copies[:0]}}
+	pending := d.unsaved
 	d.unsaved = pendingSave{}
 	d.saves.Begun++
-	for p := range d.scopes[ownership.Primary].partitions {
-		h := &d.scopes[ownership.Primary].partitions[p]
-		if h.copy.Role != ownership.None {
-			stored.Copies = append(stored.Copies, h.copy)
-		}
-		if h.stray != nil {
-			stored.Strays = append(stored.Strays, *h.stray)
+	stored := storedState{Process: d.self, Disk: ownership.Disk{State: d.state}}
+	parts := make(map[string][]byte)
+	for page, changed := range pending.pages {
+		if changed {
+			parts[pagePart(page)] = d.scopes[ownership.Primary].encodePage(page)
 		}
 	}
-	d.copies = stored.Copies
 	d.mu.Unlock()
 
+	current := encode(nil, stored.code)
+	testsDisk := len(parts) == 0
+	if testsDisk || !bytes.Equal(current, d.savedMain) {
+		parts[mainPart] = current
+	}
 	err = d.o.Ledger.Sync()(diskTimeout) // the books must be on disk before the headers that describe them
 	if err == nil {
-		err = d.store.SaveState(d.stateKey, encode(nil, stored.code))
+		err = d.store.SaveState(d.stateKey, parts)
+	}
+	d.savedMain = current
+	if err != nil {
+		d.keepUnsaved(&pending)
 	}
 	if !d.update(func() { d.saved(&pending, &stored.State, err) }) && err == nil {
 		d.mu.Lock()
@@ -173,6 +166,18 @@ func (d *Driver) save() (err error) {
 		}
 	}
 	return err
+}
+
+// keepUnsaved has the next write repeat the parts of one that has failed, even after Close.
+func (d *Driver) keepUnsaved(failed *pendingSave) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.savedMain = nil
+	for page, changed := range failed.pages {
+		if changed {
+			d.unsaved.pages[page] = true
+		}
+	}
 }
 
 // saved follows an attempt to write the state.

@@ -53,6 +53,8 @@ type Driver struct {
 	exactUntil atomic.Int64            // Authority.ExactUntil
 	timeout    atomic.Int64            // see Timeout
 	turbulence turbulence
+	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
+	loweredIn [ring.Partitions]atomic.Uint64
 	// tickWaits is set while a tick waits for mu.
 	tickWaits atomic.Bool
 
@@ -81,11 +83,13 @@ type Driver struct {
 	// changed is closed and replaced at each publication.
 	changed chan struct{}
 
-	scopes  [2]*tables // by ownership.Scope; the provisional one is usually nil
-	backlog backlog
-	rings   rings
-	probes  probes
-	exits   exits
+	scopes [2]*tables // by ownership.Scope; the provisional one is usually nil
+	// changedApart is nil while it would be empty; see apartTable.
+	changedApart *limiter.Table
+	backlog      backlog
+	rings        rings
+	probes       probes
+	exits        exits
 	peers
 	markPeers
 	disk
@@ -317,6 +321,7 @@ func (d *Driver) publish() {
 		d.scopes[ownership.Provisional] = nil
 	}
 	next.owned[ownership.Primary] = d.o.Table
+	d.noteLastChanges(d.published.Load(), next)
 	d.noteTurbulence(d.published.Load(), next)
 	keepMarks := d.reviewProtocols(next)
 	d.o.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) {
@@ -342,7 +347,8 @@ func (d *Driver) publish() {
 func (d *Driver) reconfigured(r *routing) {
 	for scope, t := range d.scopes {
 		if t != nil {
-			t.track(d.o.Replicas != nil && t.owned.News() != nil && len(r.Config(ownership.Scope(scope)).Members) > 1)
+			needsChanges := len(r.Config(ownership.Scope(scope)).Members) > 1 || r.Apart(ownership.Scope(scope))
+			t.track(d.o.Replicas != nil && t.owned.News() != nil && needsChanges)
 		}
 	}
 	d.forgetPeers(r)

@@ -70,7 +70,7 @@ func inPair(t *testing.T, test func(m *mesh, a, b *meshNode)) {
 // add makes a node, which starts with the next connect.
 func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	stored := storedState{Process: ownership.Process{ID: ownership.ID(len(m.nodes) + 1)}, Strays: strays}
-	disk := &memoryDisk{state: encode(nil, stored.code)}
+	disk := &memoryDisk{state: map[string][]byte{mainPart: unpaged(&stored)}}
 	clock, table := base.NewClock(), limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true, Track: true})
 	replicas := limiter.NewTable(limiter.TableOptions{Partitions: ring.Partitions, Closed: true})
 	books, _ := ledger.Start(ledger.Options{Table: table, Replicas: replicas}, disk, clock)
@@ -221,9 +221,11 @@ type memoryDisk struct {
 	// countersWritten counts the changes of counters.
 	countersWritten atomic.Int64
 
-	mu      sync.Mutex
-	state   []byte
-	entries map[ledger.Key]ledger.Value
+	mu    sync.Mutex
+	state map[string][]byte
+	// lastSaved has the parts of the latest SaveState.
+	lastSaved map[string][]byte
+	entries   map[ledger.Key]ledger.Value
 }
 
 func (d *memoryDisk) used(id limiter.CounterID) int64 {
@@ -258,23 +260,26 @@ func (d *memoryDisk) Write(entries map[ledger.Key]ledger.Value) error {
 
 func (d *memoryDisk) TimedOut() {}
 
-func (d *memoryDisk) LoadState(string) ([]byte, error) {
+func (d *memoryDisk) LoadState(string) (map[string][]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.state, nil
+	return maps.Clone(d.state), nil
 }
 
-func (d *memoryDisk) SaveState(_ string, state []byte) error {
+func (d *memoryDisk) SaveState(_ string, parts map[string][]byte) error {
 	time.Sleep(diskDelay)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.state = state
+	if d.state == nil {
+		d.state = make(map[string][]byte)
+	}
+	maps.Copy(d.state, parts)
+	d.lastSaved = parts
 	return nil
 }
 
 func (d *memoryDisk) stored() *storedState {
-	s := new(storedState)
-	b, _ := d.LoadState("")
-	decode(b, s.code)
+	parts, _ := d.LoadState("")
+	s, _ := decodeMemberRecord(parts)
 	return s
 }

@@ -79,12 +79,16 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	if op.Copy.Role != ownership.Owner || op.Kind == ownership.OpMerge && counters == nil {
 		d.closePartition(op.Scope, p)
 	}
+	d.separateChanges(op)
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
 		d.handoffs.received++
 	}
 	byMarks := transferred && d.speaksMarks(in.event.(*ownership.Message).From)
 	h.copy = op.Copy
+	if op.Kind == ownership.OpInstall && op.Scope == ownership.Primary {
+		d.loweredIn[p].Store(counters.LoweredIn)
+	}
 	switch op.Kind {
 	case ownership.OpDemote, ownership.OpImport:
 		h.stray = &op.Stray
@@ -100,7 +104,15 @@ func (d *Driver) apply(op ownership.Op, in input) {
 		d.reopened++
 	}
 	d.later(p, func(now limiter.Instant) {
-		if err := t.apply(now, op, counters, transferred, other); err != nil {
+		forTable := counters
+		if op.Kind == ownership.OpMerge {
+			merge := in.event.(*ownership.Message).Body.(ownership.Merge)
+			forTable = d.countersToMerge(now, merge, counters)
+		}
+		if op.Kind == ownership.OpDiscard && op.Scope == ownership.Primary {
+			d.forgetChanges(now, p)
+		}
+		if err := t.apply(now, op, forTable, transferred, other); err != nil {
 			d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
 		}
 		if op.Scope == ownership.Primary {
@@ -183,11 +195,15 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 	}
 	d.catchUp(p)
 	table := t.copyTable(p)
-	if _, stray := m.Body.(ownership.Merge); stray {
+	merge, isMerge := m.Body.(ownership.Merge)
+	if merge.OnlyChanges {
+		table = d.apartTable()
+	} else if isMerge {
 		table = t.spare(&t.strays)
 	}
 	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p)}
 	if m.Scope == ownership.Primary {
+		counters.LoweredIn = d.loweredIn[p].Load()
 		d.attachBook(m, counters)
 	}
 	return counters
@@ -196,7 +212,7 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 // gather moves all counters into the primary table, from which the data directory saves them.
 func (d *Driver) gather() {
 	primary := d.scopes[ownership.Primary]
-	alone := d.authority().Config(ownership.Primary).Lone()
+	config := d.authority().Config(ownership.Primary)
 	for p := range primary.partitions {
 		d.catchUp(p)
 		if d.store == nil {
@@ -212,9 +228,14 @@ func (d *Driver) gather() {
 		if primary.move(now, p, inOwned); h.hasStray {
 			_ = primary.merge(now, p, primary.strayState(now, p))
 		}
-		if !alone || h.hasStray {
+		if !config.Lone() || h.hasStray {
 			// The next run hands them in, because the copy that becomes the owner may have lost its memory.
-			h.stray = &ownership.Stray{Partition: p, Term: h.copy.Term, Foreign: true}
+			saved := ownership.Stray{Partition: p, Foreign: true, Origin: config.Version}
+			if h.copy.Role != ownership.None {
+				saved = h.copy.AsStray(true)
+			}
+			h.stray = saved.With(h.stray)
+			d.unsaved.pages[p/partitionsPerPage] = true
 			d.saveSoon()
 		}
 	}

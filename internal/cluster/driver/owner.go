@@ -101,6 +101,10 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 	//
 	// An estimate charges nothing and may read a stale copy, so it needs no authority. Nor does
 	// a node without a driver, which owns every partition.
+	if o.driver != nil && mayLower(call) {
+		o.driver.noteLowering(call.Subject)
+		defer o.driver.noteLowering(call.Subject) // the node may become the owner meanwhile
+	}
 	if call.Op == limiter.Execute {
 		return o.execute(call, results)
 	}
@@ -108,9 +112,14 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		if call.Purpose == limiter.ForEstimate && o.driver != nil {
 			return nil, o.driver.estimateDurable(call, results)
 		}
-		return o.doDurable(call, results)
+		kept, err = o.doDurable(call, results)
+	} else {
+		kept, err = o.doInMemory(call, results)
 	}
-	return o.doInMemory(call, results)
+	if err == nil && o.driver != nil && survivesFailover(call) {
+		kept = o.driver.awaitReplicas(call, results, kept)
+	}
+	return kept, err
 }
 
 // execute runs a program. One that is too slow for the table's lock finishes in kept.

@@ -49,6 +49,7 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 		changeBatches.Put(b)
 	}
 	changed(func(p int, state []byte) {
+		d.noteChanges(r, scope, p, state)
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
 			b := batches[id]
@@ -91,6 +92,7 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 		if r.Follows(it.Scope, c.Partition, c.Term) {
 			d.catchUp(c.Partition)
 			t.move(now, c.Partition, inReplicas)
+			d.noteChanges(r, it.Scope, c.Partition, c.State)
 			current = append(current, c)
 		}
 	}
@@ -180,6 +182,7 @@ func (d *Driver) request(scope ownership.Scope, p int, class ownership.Class) *c
 		return nil
 	}
 	c := newConfirmation(w)
+	c.request.Lowered = scope == ownership.Primary && d.loweredIn[p].Load() == w.Term
 	d.requests++
 	c.request.Number, c.missing = d.requests, len(replicas)
 	for _, id := range replicas {
@@ -203,6 +206,9 @@ func (d *Driver) ask(replica ownership.ID, c *confirmation, request *requestItem
 func (d *Driver) receiveRequest(from ownership.Process, it *requestItem) (answered bool) {
 	it.From = from
 	apply, reply := d.authority().Replicate(it.Write, d.spentEscrow())
+	if apply && it.Lowered {
+		d.loweredIn[it.Partition].Store(it.Term)
+	}
 	if apply && it.Mark != nil && it.Scope == ownership.Primary {
 		d.catchUp(it.Partition)
 		return false

@@ -165,8 +165,11 @@ func (t *tables) export(now limiter.Instant, p int, to *tables) {
 	}
 }
 
-// merge adds a state to a copy in owned. It leaves the partition open or closed.
+// merge adds a state to a copy in owned, unless it is nil. It leaves the partition open or closed.
 func (t *tables) merge(now limiter.Instant, p int, state []byte) error {
+	if state == nil {
+		return nil
+	}
 	if t.owned.Has(p) {
 		return t.owned.Deposit(now, p, state)
 	}

@@ -148,6 +148,9 @@ func (m *messageItem) code(c *coder) {
 		if c.appended() {
 			c.bytes(&p.Book)
 		}
+		if c.appended() {
+			number(c, &p.LoweredIn)
+		}
 		if c.reading && len(p.Book) > 0 {
 			var ok bool
 			p.book, ok = ledger.ReadBook(p.Book)
@@ -198,6 +201,8 @@ type payload struct {
 	book *ledger.Book
 	// Marks has them for release 0.3.
 	Marks []limiter.WindowCount
+	// LoweredIn is the sender's entry of Driver.loweredIn.
+	LoweredIn uint64
 }
 
 // recordsItem is a message of the ledger.
@@ -272,6 +277,8 @@ type requestItem struct {
 	Number uint64
 	ownership.Write
 	Mark *markChange
+	// Lowered says that a counter of the partition may have been lowered in this term.
+	Lowered bool
 	// joined is set if the request belongs in the parcel of the previous item. It is not sent.
 	joined bool
 }
@@ -296,6 +303,9 @@ func (r *requestItem) code(c *coder) {
 		c.flag(&m.Lower)
 	})
 	c.retired()
+	if c.appended() {
+		c.flag(&r.Lowered)
+	}
 }
 
 // confirmItem answers a requestItem.

@@ -51,6 +51,9 @@ func (f *filler) fill(v reflect.Value) {
 				f.fill(v.Field(i))
 			}
 		}
+		if v.Type() == reflect.TypeFor[ownership.Stray]() { // only a headerPage has the origin
+			v.FieldByName("Origin").SetZero()
+		}
 		if v.Type() == reflect.TypeFor[ownership.Config]() { // only a down member is replaced
 			c := v.Addr().Interface().(*ownership.Config)
 			c.Members[0].Replaced, c.Members[1].Status = false, ownership.Down

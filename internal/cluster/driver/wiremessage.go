@@ -66,10 +66,19 @@ var bodies = []bodyFormat{
 	}),
 	format(func(c *coder, b *ownership.Drop) { codePartition(c, &b.Partition) }),
 	format(func(c *coder, b *ownership.Ack) { codePartition(c, &b.Partition) }),
-	format(func(c *coder, b *ownership.Fetch) { codePartition(c, &b.Partition) }),
+	format(func(c *coder, b *ownership.Fetch) {
+		codePartition(c, &b.Partition)
+		if c.appended() {
+			number(c, &b.IntactSince)
+		}
+	}),
 	format(func(c *coder, b *ownership.Merge) {
 		codePartition(c, &b.Partition)
 		codeCoverage(c, &b.Coverage)
+		if c.appended() {
+			c.flag(&b.OnlyChanges)
+			number(c, &b.OwnedIn)
+		}
 	}),
 	format(func(c *coder, b *ownership.Discard) { codePartition(c, &b.Partition) }),
 }

@@ -23,10 +23,12 @@ type Store interface {
 	// TimedOut records that a call has given up waiting for Write.
 	TimedOut()
 
-	// LoadState returns what SaveState has stored under key, or nil. These two keep the member
-	// record, which says of which partitions the entries are complete copies.
-	LoadState(key string) ([]byte, error)
-	SaveState(key string, state []byte) error
+	// LoadState returns the parts that SaveState has stored under key, by name. These two keep the member
+	// record, which says of which partitions the entries are complete copies. A record of release 0.3
+	// is one part with an empty name.
+	LoadState(key string) (parts map[string][]byte, err error)
+	// SaveState replaces all of the given parts or none, and keeps the others. A nil part is deleted.
+	SaveState(key string, parts map[string][]byte) error
 }
 
 const (

@@ -16,6 +16,8 @@ type Authority struct {
 	exactUntil   Time
 	// stoodDown is set while the node is no voter and its disk is broken.
 	stoodDown bool
+	// parted is Apart(Primary).
+	parted bool
 }
 
 // view is an Authority's picture of one group.
@@ -42,6 +44,7 @@ type view struct {
 // Authority returns the result of the steps so far.
 func (m *Machine) Authority() *Authority {
 	a := &Authority{primary: m.primary.view(), escrow: m.escrow, departure: m.primary.departure(), unreplicated: m.unreplicated}
+	a.parted = m.primary.config.Chain.Follows(m.partedAt.Chain)
 	a.stoodDown = m.disk == DiskBroken && !a.primary.joined
 	if g := m.provisional; g != nil {
 		a.provisional, a.departure = new(g.view()), g.departure()

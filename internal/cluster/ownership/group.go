@@ -106,6 +106,7 @@ func (g *group) install(c *Config) {
 		g.quorumChanged = g.now // the wait for a quorum starts afresh
 		if g.scope == Primary && old.Epoch > 0 {
 			g.abandon(old.Version)
+			g.noteParting(old)
 		}
 	}
 	g.save()

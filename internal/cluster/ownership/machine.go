@@ -42,6 +42,10 @@ type Machine struct {
 	// retired is the latest provisional chain that this node has left. The node
 	// has forgotten its votes there, so it must not return.
 	retired Chain
+	// strandedAt is the primary version from which the latest provisional group started.
+	strandedAt Version
+	// partedAt is the last version of a chain that this node has succeeded although it may be working.
+	partedAt Version
 	// abandoned is State.Abandoned.
 	abandoned []Version
 	// remaining are the members that were left when this node departed in its last run.

@@ -173,12 +173,23 @@ type Drop struct{ Partition int }
 type Ack struct{ Partition int }
 
 // Fetch asks for a stray.
-type Fetch struct{ Partition int }
+type Fetch struct {
+	Partition int
+	// IntactSince is the epoch of the partition's latest gap, after which it has lost no confirmed
+	// write. It is 0 while that gap is open, and from release 0.3.
+	IntactSince uint64
+}
 
 // Merge answers Fetch. The driver attaches the stray's counters.
 type Merge struct {
 	Partition int
 	Coverage  Coverage
+	// OnlyChanges restricts the counters that are not durable to those that have changed while
+	// the sender was apart; see [Authority.Apart].
+	OnlyChanges bool
+	// OwnedIn, if it is not 0, says that the stray adds only the sender's last charges as the owner in
+	// that term. The driver ignores those if a counter of the partition was lowered in a later term.
+	OwnedIn uint64
 }
 
 // Discard tells a node that its stray is no longer needed.

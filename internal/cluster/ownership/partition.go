@@ -39,7 +39,7 @@ type Copy struct {
 	Term uint64
 	Gap  Gap
 	// GapEpoch is when the gap began. Members that were down by then may be able to
-	// fill it. It is 0 in a copy read from disk.
+	// fill it. It stays when the gap closes, and is 0 in a copy read from disk.
 	GapEpoch uint64
 }
 
@@ -64,6 +64,7 @@ func (c *Coverage) merge(other Coverage) {
 // An epoch has at most two changes of a partition's owner.
 func recoveryTerm(epoch uint64) uint64 { return 2 * epoch }
 func transferTerm(epoch uint64) uint64 { return 2*epoch + 1 }
+func epochOfTerm(term uint64) uint64   { return term / 2 }
 
 // Stray describes counters that the owner may lack, such as a former replica of a
 // member that was down.
@@ -73,6 +74,9 @@ type Stray struct {
 	// Foreign strays have counts that the cluster never waited for. Others are
 	// needed only to fill a gap.
 	Foreign bool
+	// Origin is when the counters were a copy of the cluster's. It is zero if that is unknown, or they
+	// come from several chains. It is saved, but not sent.
+	Origin Version
 }
 
 // holdings is a node's state for all partitions.
@@ -102,9 +106,9 @@ type partition struct {
 	stray    *Stray
 	// coverage is that of the copy, and strayCoverage that of the stray. Neither is saved.
 	coverage, strayCoverage Coverage
-	// deposed is set on the copy of an owner that was removed. Its last available
-	// writes may have reached no replica.
-	deposed bool
+	// deposed is set on the copy of an owner that was removed. Its last available writes may have
+	// reached no replica. strayDeposed is set while the stray is such a copy, and nothing else.
+	deposed, strayDeposed bool
 	// owner is the latest known owner. target and standby are the members that
 	// should own and replicate the partition.
 	owner, target, standby ID
@@ -140,13 +144,6 @@ func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 	g.apply(kind, i)
 }
 
-func (p *partition) addStray(i int, term uint64, foreign bool) {
-	if s := p.stray; s != nil {
-		term, foreign = max(term, s.Term), foreign || s.Foreign
-	}
-	p.stray = &Stray{i, term, foreign}
-}
-
 func (g *group) discardStray(i int) {
 	p := &g.partitions[i]
 	p.stray = nil
@@ -157,8 +154,13 @@ func (g *group) discardStray(i int) {
 // importFrom adds all of another group's counters to this one's strays.
 func (g *group) importFrom(other *group) {
 	for i := range other.partitions {
-		if from := &other.partitions[i]; from.Role != None || from.stray != nil {
-			g.partitions[i].addStray(i, from.Term, true)
+		from := &other.partitions[i]
+		// The driver keeps the changes of a provisional copy even after that has moved on.
+		hadCopy := other.scope == Provisional && from.gapSince != 0
+		if from.Role != None || from.stray != nil || hadCopy {
+			p := &g.partitions[i]
+			p.stray = Stray{Partition: i, Term: from.Term, Foreign: true, Origin: g.strandedAt}.With(p.stray)
+			p.strayDeposed = false
 			g.apply(OpImport, i)
 		}
 	}

@@ -14,6 +14,7 @@ func (m *Machine) joinProvisional(c *Config) {
 	if m.provisional != nil || c == nil || !m.stranded() || c.Chain.compare(m.retired) <= 0 {
 		return
 	}
+	m.strandedAt = m.primary.config.Version
 	m.provisional = newGroup(m, Provisional, len(m.primary.partitions))
 	m.provisional.importFrom(m.primary)
 	m.provisional.install(c)

@@ -18,14 +18,19 @@ func (g *group) restartHoldings(old *Config) {
 			p.coverage, p.strayCoverage = Coverage{}, Coverage{}
 		}
 		if p.Role == Owner && (!joined || p.Span != g.span()) {
-			p.Role, p.replicas, p.deposed = Replica, nil, true
+			p.Role = Replica
+			p.replicas = nil
+			p.deposed = g.scope == Primary
 		}
 		if joined && p.Role != None && p.Span != g.span() {
 			// Owners did not wait for this node while it was down. If it was evicted
 			// too, they have stopped expecting its counts.
-			p.addStray(i, p.Term, p.deposed || p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved())
+			foreign := p.deposed || p.Span.Chain != g.config.Chain || !g.config.Member(g.self.ID).reserved()
+			p.strayDeposed = p.deposed && p.stray == nil && p.Span.Chain == g.config.Chain
+			p.stray = p.AsStray(foreign).With(p.stray)
 			p.strayCoverage.merge(p.coverage)
-			p.Copy, p.deposed = Copy{}, false
+			p.Copy = Copy{}
+			p.deposed = false
 			g.apply(OpDemote, i)
 		}
 		if joined && p.Role != None {
@@ -150,7 +155,7 @@ func (g *group) collectStrays(i int) {
 		case o.state != offered:
 		case o.foreign || p.Gap != Complete:
 			o.state = fetching
-			g.stream(o.holder, Fetch{i})
+			g.stream(o.holder, Fetch{i, p.intactSince()})
 		default:
 			o.state = merged
 		}

@@ -233,7 +233,7 @@ func (g *group) receiveOrdered(from ID, body Body) {
 	case Ack:
 		at(b.Partition, func(p *partition) { g.receiveAck(p, from) })
 	case Fetch:
-		at(b.Partition, func(p *partition) { g.stream(from, Merge{b.Partition, p.strayCoverage}) })
+		at(b.Partition, func(*partition) { g.stream(from, g.answerFetch(b)) })
 	case Merge:
 		at(b.Partition, func(*partition) { g.receiveMerge(from, b) })
 	case Discard:

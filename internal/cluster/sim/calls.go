@@ -90,6 +90,9 @@ type write struct {
 func (n *node) charge(d *ownership.Decision, key int, units int64, done func()) {
 	partition := d.Write.Partition
 	n.tables[d.Scope][partition].copy[key] += units
+	if n.authority.Apart(d.Scope) {
+		n.changedApart[partition][key] = n.tables[d.Scope][partition].copy[key]
+	}
 	w := &write{Write: d.Write}
 	w.changed[key] = true
 	for _, id := range d.Replicas {

@@ -32,6 +32,11 @@ type node struct {
 	sent  int // messages to other nodes
 	// unsent holds, by partition, the available writes that wait for a flush.
 	unsent []*write
+	// changedApart has, by partition, the counters that have changed in a scope that is apart.
+	changedApart []counters
+	// While savesFail is set, unsaved is the latest state that the disk has refused.
+	savesFail bool
+	unsaved   *ownership.State
 	fallback
 }
 
@@ -41,6 +46,7 @@ func newNode(h *Host) *node {
 		Host: h, streams: make(map[*node]*stream), timer: ownership.Never, startedAt: w.now,
 		offset: 1 + w.upTo(time.Hour), rate: 1 + w.Drift*float64(w.rand.IntN(3)-1),
 		unsent: make([]*write, w.Partitions), fallback: newFallback(w.Partitions),
+		changedApart: make([]counters, w.Partitions),
 	}
 	m, err := ownership.New(n.clock(), ownership.Options{Self: h.Identity, Partitions: w.Partitions, Timing: w.Timing, Disk: h.disk(), Strays: h.strays()})
 	if err != nil {
@@ -110,6 +116,10 @@ func (n *node) step(e ownership.Event, p *packet) {
 	if s := out.Save; s != nil {
 		n.savedAt = max(n.savedAt, w.now+w.upTo(w.DiskLatency))
 		w.after(n.savedAt-w.now, n, func() {
+			if n.savesFail {
+				n.unsaved = s
+				return
+			}
 			n.state = *s
 			n.step(ownership.Saved{Serial: s.Serial}, nil)
 		})
@@ -121,7 +131,7 @@ func (n *node) step(e ownership.Event, p *packet) {
 	n.setTimer(out.Wake)
 	w.checkStep(n)
 	if d := n.authority.Departure(); d != ownership.Staying && d != ownership.Draining {
-		if out.Save != nil { // an orderly stop finishes its write
+		if out.Save != nil && !n.savesFail { // an orderly stop finishes its write
 			n.state = *out.Save
 		}
 		n.Kill(true)
@@ -142,6 +152,11 @@ func (n *node) send(m *ownership.Message) {
 		p.counters = n.tables[m.Scope][b.Partition].copy
 	case ownership.Merge:
 		p.counters = n.tables[m.Scope][b.Partition].stray
+		if b.OnlyChanges {
+			stored := p.counters[durableKey]
+			p.counters = n.changedApart[b.Partition]
+			p.counters[durableKey] = stored
+		}
 	}
 	n.w.send(p)
 }

@@ -28,6 +28,8 @@ type bill struct {
 	receipt *receipt.Receipt
 	actual  [][]int64 // by part and limit
 	cost    int64     // Actual.cost, for a receipt without parts
+	// unawaited is set by SettleSoon.
+	unawaited bool
 }
 
 // newBill assigns the actual costs to the limits of r. The error is a policy.ErrInput.

@@ -114,6 +114,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	var asked []int // the index in parts of each ask
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
+		parts[i].call.Unawaited = b.unawaited
 		e.stampSettlement(&parts[i], r)
 		if r.Parts[i].Place == receipt.Owner {
 			asks = append(asks, route.Ask{Call: &parts[i].call, Results: parts[i].results})

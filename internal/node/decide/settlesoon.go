@@ -29,6 +29,7 @@ func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 		e.warnings.unsettled(err)
 		return
 	}
+	b.unawaited = true
 	if e.settlesLocally(b.receipt) {
 		e.settleOrRetry(b)
 		return

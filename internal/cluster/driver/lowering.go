@@ -1,0 +1,97 @@
+package driver
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// A failover may forget an owner's last charges of ordinary limits, which favors the caller. It must
+// not forget a refund, a reset or a release, so those are answered once the replicas have them.
+// So is a check with a receipt, because the next owner could not settle a charge that it lacks.
+
+// lowers reports whether call is a reset, a release or a settlement with a refund.
+func lowers(call *limiter.Call) bool {
+	if call.Op == limiter.Settle {
+		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged })
+	}
+	return call.Op == limiter.Reset || call.Op == limiter.Release
+}
+
+// mayLower also includes the node's own refunds, and Redis commands.
+func mayLower(call *limiter.Call) bool {
+	return call.Op == limiter.Refund || call.Op == limiter.Update || call.Op == limiter.Execute || lowers(call)
+}
+
+// noteLowering keeps the counts of earlier owners out of a subject's partition; see [ownership.Merge].
+// It tells the replicas once in each term.
+func (d *Driver) noteLowering(subject limiter.Subject) {
+	r := d.published.Load()
+	if r == nil {
+		return
+	}
+	p := ring.Partition(subject.Point())
+	write, _, owns := r.Header(ownership.Primary, p, ownership.Available)
+	if !owns || d.loweredIn[p].Load() == write.Term {
+		return
+	}
+	d.update(func() {
+		d.loweredIn[p].Store(write.Term)
+		d.request(ownership.Primary, p, ownership.Available)
+	})
+}
+
+// survivesFailover reports whether the answer to call waits until the replicas have its ordinary limits.
+func survivesFailover(call *limiter.Call) bool {
+	charges := call.Op == limiter.Take || call.Op == limiter.Confirm
+	opensReceipt := charges && call.Receipt != limiter.ReceiptID{} && !needsConfirmation(call)
+	if !opensReceipt && !lowers(call) {
+		return false
+	}
+	inMemory := func(c limiter.Charge) bool { return !ledger.IsDurable(c) }
+	awaited := call.Purpose == limiter.ForCheck && !call.Unawaited
+	return awaited && slices.ContainsFunc(call.Charges, inMemory)
+}
+
+// awaitReplicas extends the wait for a decided call, which may be nil, to the replicas.
+func (d *Driver) awaitReplicas(call *limiter.Call, results []limiter.Result, decided base.Kept) base.Kept {
+	repeatable := lowers(call)
+	if decided == nil && !repeatable && !charged(call, results) {
+		return nil
+	}
+	p := ring.Partition(call.Subject.Point())
+	r := d.published.Load()
+	write, replicas, _ := r.Header(ownership.Primary, p, ownership.Available)
+	if len(replicas) == 0 || !r.HasLease(ownership.Primary, d.now()) {
+		return decided
+	}
+	return func(within time.Duration) error {
+		deadline := time.Now().Add(within)
+		if decided != nil {
+			if err := decided(within); err != nil {
+				return err
+			}
+		}
+		var asked *confirmation
+		d.update(func() {
+			d.flush(ownership.Primary)
+			asked = d.request(ownership.Primary, p, ownership.Available)
+		})
+		// Half of the time is left for the answer, or for another owner.
+		confirmed := asked != nil && asked.wait(time.Until(deadline)/2) == nil
+		if confirmed || !repeatable {
+			return nil
+		}
+		// If it is the replica that has failed, this node's copy stays the one that counts.
+		latest := d.published.Load()
+		if latest.HasLease(ownership.Primary, d.now()) && latest.Continues(write, write.From) {
+			return nil
+		}
+		return d.tryAgain() // at the next owner
+	}
+}

@@ -1,0 +1,103 @@
+package driver
+
+import (
+	"strconv"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/ring"
+)
+
+// The member record is stored in parts, so that a change rewrites little. The main part has the
+// member and its vote. Each other part is a page with the headers of a few partitions.
+const (
+	mainPart          = ""
+	partitionsPerPage = 16
+	headerPages       = (ring.Partitions + partitionsPerPage - 1) / partitionsPerPage
+)
+
+func pagePart(page int) string { return "-" + strconv.Itoa(page) }
+
+// The main part begins with its format. Fields may be appended without changing it.
+const (
+	unpagedFormat uint8 = 1 // has all headers in the main part
+	stateFormat   uint8 = 2
+)
+
+// storedState is what a data directory remembers: which member it belongs to, that
+// member's vote, and the headers of its partitions.
+type storedState struct {
+	ownership.Process
+	ownership.Disk
+	Strays []ownership.Stray
+}
+
+// code describes the main part.
+func (s *storedState) code(c *coder) {
+	format := stateFormat
+	number(c, &format)
+	c.require(format == stateFormat || format == unpagedFormat)
+	codeProcess(c, &s.Process)
+	optional(c, &s.State.Config, codeConfig)
+	codeVote(c, &s.State.Vote)
+	list(c, &s.State.Abandoned, codeVersion)
+	c.flag(&s.State.Departed)
+	codeCopies(c, &s.Copies)
+	list(c, &s.Strays, codeStray)
+}
+
+type headerPage struct {
+	copies []ownership.Copy
+	strays []ownership.Stray
+}
+
+func (p *headerPage) code(c *coder) {
+	codeCopies(c, &p.copies)
+	list(c, &p.strays, func(c *coder, s *ownership.Stray) {
+		codeStray(c, s)
+		codeVersion(c, &s.Origin)
+	})
+}
+
+// encodePage returns a page of the current headers, or nil if it is empty.
+func (t *tables) encodePage(page int) []byte {
+	var headers headerPage
+	first := page * partitionsPerPage
+	for p := first; p < min(first+partitionsPerPage, ring.Partitions); p++ {
+		h := &t.partitions[p]
+		if h.copy.Role != ownership.None {
+			headers.copies = append(headers.copies, h.copy)
+		}
+		if h.stray != nil {
+			headers.strays = append(headers.strays, *h.stray)
+		}
+	}
+	if len(headers.copies)+len(headers.strays) == 0 {
+		return nil
+	}
+	return encode(nil, headers.code)
+}
+
+// decodeMemberRecord returns an empty state if there is no record. It also reports false if one is malformed.
+func decodeMemberRecord(parts map[string][]byte) (*storedState, bool) {
+	s := new(storedState)
+	first := parts[mainPart]
+	if first == nil {
+		return s, true
+	}
+	if !decode(first, s.code) {
+		return new(storedState), false
+	}
+	if first[0] == unpagedFormat {
+		return s, true
+	}
+	for page := range headerPages {
+		var headers headerPage
+		part := parts[pagePart(page)]
+		if part != nil && !decode(part, headers.code) {
+			return new(storedState), false
+		}
+		s.Copies = append(s.Copies, headers.copies...)
+		s.Strays = append(s.Strays, headers.strays...)
+	}
+	return s, true
+}
