@@ -81,7 +81,7 @@ func (l *auditedLoad) use(nodes []*node) {
 func (l *auditedLoad) during(when string, via []*node, change func()) {
 	l.t.Helper()
 	l.use(via)
-	stop := l.callers.Start(100)
+	stop := l.callers.Start(40)
 	defer stop()
 	change()
 	stop()

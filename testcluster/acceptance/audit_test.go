@@ -33,7 +33,7 @@ func TestAuditedQuotaOfMillions(t *testing.T) {
 }
 
 func TestAuditedMoneyUnderShare(t *testing.T) {
-	slow(t)
+	testkit.FullOnly(t)
 	auditFaults(t, auditload.Options{Budgets: []auditload.Budget{auditload.SharedDollars}, Keys: 30, AlwaysID: true, NoResets: true})
 }
 

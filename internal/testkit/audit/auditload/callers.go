@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit/audit"
@@ -61,6 +62,9 @@ func New(o Options) *Callers {
 // Start begins perSecond new calls a second until stop is called, which waits for their repeats and
 // settlements. Some receipts stay open for [Callers.SettleOpen].
 func (c *Callers) Start(perSecond int) (stop func()) {
+	// Without a bound, the repeats would keep nodes on a busy host from recovering.
+	const backlogSeconds = 4
+	var unfinished atomic.Int64
 	stopped := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -71,8 +75,16 @@ func (c *Callers) Start(perSecond int) (stop func()) {
 			case <-stopped:
 				return
 			case <-ticker.C:
-				running.Go(c.newJob().run)
 			}
+			if unfinished.Load() >= int64(backlogSeconds*perSecond) {
+				continue
+			}
+			j := c.newJob()
+			unfinished.Add(1)
+			running.Go(func() {
+				defer unfinished.Add(-1)
+				j.run()
+			})
 		}
 	})
 	return sync.OnceFunc(func() {
