@@ -19,6 +19,9 @@ type budgets struct {
 	budget
 	holds budget
 	ids   budget
+	// settled counts the bytes of settled receipts. A shard can always have shardSettled of them.
+	settled      budget
+	shardSettled int64
 	// shardIDs is one shard's equal part of IDs.
 	shardIDs int
 	cells    int // cells per sketch in one shard

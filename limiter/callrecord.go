@@ -93,7 +93,7 @@ func (t *Table) CallRecords(now Instant, call *Call) (records []WindowCount) {
 	if call.Receipt == (ReceiptID{}) || s.receipts == nil {
 		return records
 	}
-	settled := call.Op == Settle && s.receipts.isSettled(call.Receipt.forSubject(call.Subject))
+	settled := call.Op == Settle && s.isSettled(call)
 	if settled {
 		add(call.receiptRecordID(recordOfSettlement, 0), 1, now.Wall+settledRetention)
 	}

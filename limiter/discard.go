@@ -32,7 +32,8 @@ func (s *shard) discard(match func(lo uint64) bool) {
 				s.dropOpenCharges(id)
 			}
 		}
-		if s.budget.release(b.discardSettled(match)); b.empty() {
+		s.discardSettled(match)
+		if b.empty() {
 			s.receipts = nil
 		}
 	}
@@ -89,19 +90,4 @@ func (b *holdStore) discardEnded(match func(lo uint64) bool) {
 		delete(b.ended, e.id)
 		return true
 	})
-}
-
-// discardSettled forgets the settled receipts of the subjects that match selects, and
-// returns their number.
-func (b *receiptStore) discardSettled(match func(lo uint64) bool) (freed int) {
-	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
-		for id, lo := range g.ids {
-			if match(lo) {
-				freed++
-				delete(g.ids, id)
-			}
-		}
-		return len(g.ids) == 0
-	})
-	return freed
 }

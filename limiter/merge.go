@@ -154,10 +154,8 @@ func (s *shard) mergeReceipts(p *snapshot) {
 	}
 	b := s.receipts
 	for _, c := range p.settled {
-		if !b.isSettled(c.id) {
-			b.settle(c)
-			s.changes.addSettled(c)
-			s.budget.add(1)
+		if !b.hasSettled(c.id, c.lo) {
+			s.addSettled(c)
 		}
 	}
 	for _, c := range p.charges {

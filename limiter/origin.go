@@ -95,7 +95,7 @@ func (s *shard) purge(o Origin) (counters int) {
 		}
 	}
 	if s.receipts != nil && o == OriginInline {
-		s.budget.release(s.receipts.purgeInline())
+		s.dropGenerations(func(g *generation) bool { return g.inline })
 	}
 	if o == OriginRedis {
 		counters += s.purgeValues()

@@ -45,11 +45,6 @@ func fillers() map[string]filler {
 			call.Receipt = limiter.ReceiptID{Lo: uint64(i + 1)}
 			return call
 		}},
-		"settled receipts": {limiter.OriginInline, func(i int) *limiter.Call {
-			call := inline(limiter.Settle, 0, limiter.Limit{Algorithm: limiter.Quota, Count: 1, Period: year})
-			call.Receipt = limiter.ReceiptID{Lo: uint64(i + 1)}
-			return call
-		}},
 		"leases": {limiter.OriginInline, func(i int) *limiter.Call {
 			call := inline(limiter.Acquire, i, limiter.Limit{Algorithm: limiter.Concurrency, Count: 1, Period: day})
 			call.Lease, call.TTL = limiter.LeaseID{Lo: uint64(i + 1)}, day

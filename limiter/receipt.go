@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -13,18 +12,9 @@ type ReceiptID struct{ Hi, Lo uint64 }
 // ReceiptLife is how long a charge can be settled.
 const ReceiptLife = time.Hour
 
-// Bounds on receipts. Each open charge and each settled ID also takes one entry of MaxKeys.
-const (
-	// settledRetention is how long a settled ID is remembered, in ns: the life of a receipt
-	// plus a margin for other nodes' clocks.
-	settledRetention = int64(ReceiptLife + time.Minute)
-	// generationSpan is the interval that one generation covers, in ns. It leaves a shard
-	// at most eight generations per origin to search.
-	generationSpan = int64(10 * time.Minute)
-	// maxOpenCharges bounds the open charges of a counter, because refunding one updates
-	// all later ones.
-	maxOpenCharges = 1 << 12
-)
+// maxOpenCharges bounds the open charges of a counter, because refunding one updates all later
+// ones. Each also takes one entry of MaxKeys.
+const maxOpenCharges = 1 << 12
 
 // counterKey identifies a counter within a shard.
 type counterKey struct {
@@ -46,17 +36,10 @@ type openCharge struct {
 	partial bool
 }
 
-// generation is a set of settled receipt IDs that expire together.
-type generation struct {
-	ends   int64                // expiry as Instant.Mono, a multiple of generationSpan
-	ids    map[ReceiptID]uint64 // the values are Subject.Lo
-	inline bool                 // the limits have OriginInline rather than OriginPolicy
-}
-
 // receiptStore tracks a shard's open charges and settled receipts.
 type receiptStore struct {
 	open    map[counterKey][]openCharge // in the order in which they were charged
-	settled []generation                // oldest first
+	settled []*generation               // oldest first
 }
 
 // forSubject derives an ID that is specific to s, because one receipt can cover several
@@ -103,48 +86,12 @@ func (b *receiptStore) set(counter counterKey, list []openCharge) {
 	}
 }
 
-// isSettled reports whether the ID is remembered as settled.
-func (b *receiptStore) isSettled(id ReceiptID) bool {
-	for i := range b.settled {
-		if _, known := b.settled[i].ids[id]; known {
-			return true
-		}
-	}
-	return false
-}
-
-// settle records a settled ID until c.ends, rounded up to a multiple of generationSpan.
-func (b *receiptStore) settle(c settledCharge) {
-	ends := -epochStart(-c.ends, generationSpan) // rounded up
-	at := slices.IndexFunc(b.settled, func(g generation) bool { return g.ends == ends && g.inline == c.inline })
-	if at < 0 {
-		at, _ = slices.BinarySearchFunc(b.settled, ends, func(g generation, ends int64) int { return cmp.Compare(g.ends, ends) })
-		b.settled = slices.Insert(b.settled, at, generation{ends, make(map[ReceiptID]uint64), c.inline})
-	}
-	b.settled[at].ids[c.id] = c.lo
-}
-
-// purgeInline forgets the settled IDs of inline limits, and returns their number.
-func (b *receiptStore) purgeInline() (freed int) {
-	b.settled = slices.DeleteFunc(b.settled, func(g generation) bool {
-		if g.inline {
-			freed += len(g.ids)
-		}
-		return g.inline
-	})
-	return freed
-}
-
-// sweep removes expired open charges and settled IDs, and returns their number.
+// sweep removes expired open charges, and returns their number.
 func (b *receiptStore) sweep(now int64) (freed int) {
 	for counter, list := range b.open {
 		kept := slices.DeleteFunc(list, func(o openCharge) bool { return o.until <= now })
 		freed += len(list) - len(kept)
 		b.set(counter, kept)
-	}
-	for len(b.settled) > 0 && b.settled[0].ends <= now {
-		freed += len(b.settled[0].ids)
-		b.settled = b.settled[1:]
 	}
 	return freed
 }

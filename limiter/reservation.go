@@ -166,7 +166,7 @@ func (s *shard) wouldCharge(now Instant, call *Call, results []Result) bool {
 	case Confirm, Occupy:
 		return s.holds == nil || !s.holds.hasEnded(call.Hold)
 	case Settle:
-		return s.receipts == nil || !s.receipts.isSettled(call.Receipt.forSubject(call.Subject))
+		return !s.isSettled(call)
 	default:
 		return false
 	}

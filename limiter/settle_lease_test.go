@@ -45,8 +45,8 @@ func TestSettleLeaseEstimate(t *testing.T) {
 			if err := table.Do(limiter.At(epoch), peek, results); err != nil || results[0].Remaining != 2 || results[1].Remaining != 19 {
 				t.Errorf("%s, settled %s: %+v, %v", how, when, results, err)
 			}
-			if n := table.Len(); n != 2 {
-				t.Errorf("%s, settled %s: %d entries, want those of a counter and a settled id", how, when, n)
+			if n := table.Len(); n != 1 {
+				t.Errorf("%s, settled %s: %d entries, want that of the counter", how, when, n)
 			}
 		}
 	}

@@ -216,8 +216,7 @@ func TestSubjectsOfOneReceipt(t *testing.T) {
 	}
 }
 
-// A receipt uses one entry per limit while it is open, and one entry for a little over an hour
-// after it is settled.
+// A receipt uses one entry per limit while it is open, and none after it is settled.
 func TestReceiptsAreForgotten(t *testing.T) {
 	t.Parallel()
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 64})
@@ -237,10 +236,10 @@ func TestReceiptsAreForgotten(t *testing.T) {
 	length("two counters, three open charges", 0, 5)
 	length("the bucket has drained", 2*time.Minute, 3)
 	do(t, table, epoch, settlementOf(withReceipt(day, 3, 5), 5))
-	length("one id besides", 2*time.Minute, 4)
+	length("a settled id takes no entry", 2*time.Minute, 3)
 	do(t, table, epoch, settlementOf(both, 60))
-	length("two of them, one charge open", 2*time.Minute, 4)
-	length("the receipts are still good", limiter.ReceiptLife, 4)
+	length("one charge open", 2*time.Minute, 2)
+	length("the receipts are still good", limiter.ReceiptLife, 2)
 	length("they are not any more", limiter.ReceiptLife+15*time.Minute, 1)
 	length("the day is over", 25*time.Hour, 0)
 }
@@ -252,8 +251,8 @@ func TestFullyRefundedCounterIsRemoved(t *testing.T) {
 		call := withReceipt(limitOf10(a), 1, 4)
 		do(t, table, epoch, call)
 		do(t, table, epoch, settlementOf(call, 0))
-		if table.Len() != 1 {
-			t.Errorf("%v: %d entries, want that of the settled id", a, table.Len())
+		if table.Len() != 0 {
+			t.Errorf("%v: %d entries, want none", a, table.Len())
 		}
 	}
 }
@@ -290,10 +289,11 @@ func TestReceiptsInAFullTable(t *testing.T) {
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: 2})
 	first, results := withReceipt(l, 1, 4), make([]limiter.Result, 1)
 	do(t, table, epoch, first)
-	for _, call := range []*limiter.Call{withReceipt(l, 2, 1), settlementOf(withReceipt(l, 2, 4), 5), settlementOf(withReceipt(l, 2, 4), 0)} {
-		if err := table.Do(limiter.At(epoch), call, results); !errors.Is(err, limiter.ErrFull) {
-			t.Errorf("op %d: %v", call.Op, err)
-		}
+	if err := table.Do(limiter.At(epoch), withReceipt(l, 2, 1), results); !errors.Is(err, limiter.ErrFull) {
+		t.Errorf("a second receipt: %v", err)
+	}
+	if r := do(t, table, epoch, settlementOf(withReceipt(l, 2, 4), 0)); r.Remaining != 6 {
+		t.Errorf("a receipt without an open charge: %+v", r)
 	}
 	for range 2 {
 		if r := do(t, table, epoch, settlementOf(first, 9)); r.Remaining != 1 {

@@ -60,7 +60,7 @@ func refundableFor(rest time.Duration) int64 {
 func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	id := call.Receipt.forSubject(call.Subject)
 	s.peek(now, call, results) // trims the logs, as makeRoom requires
-	if s.receipts != nil && s.receipts.isSettled(id) {
+	if s.isSettled(call) {
 		admitAll(results)
 		for i := range results {
 			results[i].Repeated = true
@@ -74,9 +74,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 	if err := s.makeRoomToSettle(now, call, &open); err != nil {
 		return err
 	}
-	settled := settledCharge{id, call.Subject.Lo, now.Mono + settledRetention, call.origin() == OriginInline}
-	s.receipts.settle(settled)
-	s.changes.addSettled(settled)
+	s.addSettled(settledCharge{id, call.Subject.Lo, now.Mono + settledRetention, call.origin() == OriginInline})
 	for i := range call.Charges {
 		c, at := call.Charges[i], open[i]
 		if c.Cost -= call.Charged; c.Cost > 0 {
@@ -107,22 +105,21 @@ func (s *shard) openChargeIndexes(call *Call) (at [MaxCharges]int) {
 	return at
 }
 
-// makeRoomToSettle reserves entries for the settled ID and any additional charge, reusing
-// those of the receipt's open charges.
+// makeRoomToSettle releases the entries of the receipt's open charges, and reserves those for
+// any additional charge.
 func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int) error {
-	places, more := 1, false
+	released := 0
+	costsMore := false
 	for i := range call.Charges {
-		more = more || call.Charges[i].Cost > call.Charged
+		costsMore = costsMore || call.Charges[i].Cost > call.Charged
 		if open[i] >= 0 {
-			places--
+			released++
 		}
 	}
-	if more {
-		return s.makeRoom(now, call, -places)
+	if costsMore {
+		return s.makeRoom(now, call, released)
 	}
-	if !s.budget.reserveFor(call.origin(), places) {
-		return ErrFull
-	}
+	s.budget.release(released)
 	return nil
 }
 
@@ -189,6 +186,7 @@ func (s *shard) sweepReceipts(now Instant) (freed int) {
 	}
 	freed = s.receipts.sweep(now.Mono)
 	s.budget.release(freed)
+	s.dropGenerations(func(g *generation) bool { return g.ends <= now.Mono })
 	if s.receipts.empty() {
 		s.receipts = nil
 	}

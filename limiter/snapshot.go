@@ -172,13 +172,7 @@ func (s *shard) packReceipts(now Instant, match func(lo uint64) bool, p *snapsho
 			s.packCharges(id, p)
 		}
 	}
-	for _, g := range s.receipts.settled {
-		for id, lo := range g.ids {
-			if match(lo) && g.ends > now.Mono {
-				p.settled = append(p.settled, settledCharge{id, lo, g.ends, g.inline})
-			}
-		}
-	}
+	s.packSettled(now, match, p)
 }
 
 // packCharges adds a counter's open charges to p.

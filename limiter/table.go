@@ -21,13 +21,14 @@ type TableOptions struct {
 	//   - every six calls in a sliding log
 	//   - each holder of a concurrency limit
 	//   - each limit of an open receipt
-	//   - a settled receipt, for about an hour
 	//   - every 64 bytes of a Redis value, which takes two entries besides
 	//
 	// From a few hundred thousand entries on, a counter takes 60 to 75 bytes, and a log
 	// another 64 to 128 per six calls. A full table also keeps up to eight sketches: one
 	// per limit, or two for a SlidingWindow. A sketch takes 256 bytes per entry of MaxKeys,
 	// but at most 16 MB for a MaxKeys of up to 10,000,000.
+	//
+	// Settled receipts take no entries. They have up to 176 bytes per entry besides, at 12 bytes each.
 	//
 	// Half of the entries may be reserved for policies; see [Origin].
 	MaxKeys int
@@ -90,6 +91,8 @@ func NewTable(o TableOptions) *Table {
 	t.budget.holds.limit = maxHolds
 	t.budget.ids.limit = int64(min(max(maxKeys/keysPerID, minIDs), maxIDs))
 	t.budget.shardIDs = max(int(t.budget.ids.limit)/len(t.shards), 1)
+	t.budget.settled.limit = max(min(int64(maxKeys), maxSettledBytes/settledBytesPerKey)*settledBytesPerKey, minSettledBytes)
+	t.budget.shardSettled = t.budget.settled.limit / int64(2*len(t.shards))
 	t.budget.cells = cellsFor(maxKeys, len(t.shards))
 	if o.MaxSketchBytes > 0 {
 		t.budget.shardCells = max(o.MaxSketchBytes/cellBytes/int64(len(t.shards)), 1)
