@@ -251,8 +251,8 @@ func TestFullyRefundedCounterIsRemoved(t *testing.T) {
 		call := withReceipt(limitOf10(a), 1, 4)
 		do(t, table, epoch, call)
 		do(t, table, epoch, settlementOf(call, 0))
-		if table.Len() != 0 {
-			t.Errorf("%v: %d entries, want none", a, table.Len())
+		if table.Len() != 0 || table.Empty() {
+			t.Errorf("%v: %d entries, want only the settled id", a, table.Len())
 		}
 	}
 }

@@ -292,6 +292,9 @@ func (t *Table) shard(partition uint) *shard { return &t.shards[t.shardIndex(par
 // shardIndex returns the index of the shard that holds the partition.
 func (t *Table) shardIndex(partition uint) int { return int(partition) & (len(t.shards) - 1) }
 
+// Empty reports whether the table has neither entries nor settled receipts.
+func (t *Table) Empty() bool { return t.Len() == 0 && t.budget.settled.used.Load() == 0 }
+
 // Len returns the number of entries that count toward [TableOptions.MaxKeys]. It includes
 // expired entries that have not been swept, and those reserved by open holds.
 func (t *Table) Len() int { return int(t.budget.used.Load()) }

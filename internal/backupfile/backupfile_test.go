@@ -119,7 +119,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		wide = append(wide, byte(unit), byte(unit>>8))
 	}
 	later := slices.Clone(file)
-	later[len(signature)+1]++
+	later[len(signature)+1] = formatEntries + 1
 	for _, test := range []struct {
 		file []byte
 		want string
@@ -132,7 +132,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		{bytes.ReplaceAll(file, []byte("\n"), []byte("\r\n")), "as text"},
 		{slices.Concat(file, []byte("\n")), "extra data"},
 		{wide, "as text"},
-		{later, "format 2"},
+		{later, "format 3"},
 		{slices.Concat(file, file), "extra data"},
 		{aborted.Bytes(), `"node n2 is unreachable\x1b[2J"`},
 		{write(t, sampleManifest, []limiter.WindowCount{count(1, 1, limiter.TokenBucket, 1)}), "a quota count"},

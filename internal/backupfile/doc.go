@@ -2,8 +2,8 @@
 // reports. docs/internals/formats.md specifies the format.
 //
 // A file is a signature, a format number and a sequence of blocks: the [Manifest], the
-// quota counts, and a SHA-256 checksum of everything before it. [Writer] and [Scan] hold
-// one block of counts at a time. The checksum comes last, so a caller must read the whole
+// ledger's entries, and a SHA-256 checksum of everything before it. [Writer] and [Scan] hold
+// one block at a time. The checksum comes last, so a caller must read the whole
 // file once before it acts on any part.
 //
 // The checksum detects damage, not forgery.

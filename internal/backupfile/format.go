@@ -8,8 +8,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Format is the number of the format that Writer writes.
-const Format = 1
+// The numbers of the formats.
+const (
+	// formatCounts is that of release 0.3.
+	formatCounts = 1
+	// formatEntries adds blockEntries.
+	formatEntries = 2
+)
 
 // signature begins every file. Like PNG's, it changes when a tool treats the file as text.
 const signature = "\x89" + signatureText + "\r\n\x1a\n"
@@ -22,6 +27,7 @@ const (
 	blockPolicy   = 'P'
 	blockOverride = 'O'
 	blockCounts   = 'Q'
+	blockEntries  = 'E'
 	blockChecksum = 'S'
 	// blockFailure takes the place of the rest of a backup that has failed, and says why.
 	blockFailure = 'X'
@@ -34,6 +40,8 @@ const (
 	maxManifestBytes = 128 << 20
 	// blockCountsMax is how many counts Writer puts in a block.
 	blockCountsMax = 4096
+	// entryBlockBytes is the size at which Writer ends a block of entries.
+	entryBlockBytes = 256 << 10
 	// maxOverrideBytes bounds the value of an override.
 	maxOverrideBytes = 8 << 10
 )
@@ -113,18 +121,4 @@ func AppendCounts(b []byte, counts []limiter.WindowCount) []byte {
 		b = binary.AppendUvarint(b, uint64(c.Used))
 	}
 	return b
-}
-
-// DecodeCounts appends what AppendCounts has encoded to counts.
-func DecodeCounts(counts []limiter.WindowCount, b []byte) (all []limiter.WindowCount, ok bool) {
-	for d := (codec.Reader{Rest: b}); len(d.Rest) > 0; {
-		var c limiter.WindowCount
-		c.ID = limiter.CounterID{Subject: readSubject(&d), Tag: d.BigUint64(), Algorithm: limiter.Algorithm(d.Uint8())}
-		c.End, c.Used = int64(d.BigUint64()), int64(d.Uvarint())
-		if d.Bad || !c.ID.Algorithm.Windowed() || c.End <= 0 || c.Used <= 0 {
-			return nil, false
-		}
-		counts = append(counts, c)
-	}
-	return counts, true
 }

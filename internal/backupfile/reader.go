@@ -29,22 +29,25 @@ func (e *IncompleteError) Error() string {
 func (*IncompleteError) Unwrap() error { return ErrInvalid }
 
 type reader struct {
-	in   *bufio.Reader
-	sum  hash.Hash
-	size int64 // read so far
+	in     *bufio.Reader
+	sum    hash.Hash
+	format uint16
+	size   int64 // read so far
 	// The block that was read last, and where it began.
 	kind    byte
 	content []byte
 	offset  int64
 }
 
-// Visitor receives the parts of a file in order. They are unverified until Scan returns. Counts
-// and the Value of an Override are valid only during the call. Any function may be nil.
+// Visitor receives the parts of a file in order. They are unverified until Scan returns. Counts,
+// Entries and the Value of an Override are valid only during the call. Any function may be nil.
 type Visitor struct {
 	Header   func(Header)
 	Policy   func(Policy)
 	Override func(Override)
 	Counts   func([]limiter.WindowCount)
+	// Entries receives the counts too.
+	Entries func([]Entry)
 }
 
 func visit[T any](f func(T), part T) {
@@ -81,13 +84,21 @@ func Scan(in io.Reader, v Visitor) (Summary, error) {
 	if err := r.readManifest(&s, v); err != nil {
 		return Summary{}, err
 	}
-	var counts []limiter.WindowCount
-	for r.kind == blockCounts {
-		var ok bool
-		if counts, ok = DecodeCounts(counts[:0], r.content); !ok {
-			return Summary{}, r.damaged("a quota count")
+	var entries []Entry
+	for r.kind == blockCounts || r.kind == blockEntries && r.format >= formatEntries {
+		decode := DecodeEntries
+		if r.kind == blockCounts {
+			decode = DecodeCounts
 		}
-		if s.Quotas += int64(len(counts)); len(counts) > 0 {
+		var ok bool
+		entries, ok = decode(entries[:0], r.content)
+		if !ok {
+			return Summary{}, r.damaged("a quota count or a receipt")
+		}
+		visit(v.Entries, entries)
+		counts := Counts(entries)
+		s.Quotas += int64(len(counts))
+		if len(counts) > 0 {
 			visit(v.Counts, counts)
 		}
 		if err := r.readBlock(); err != nil {
@@ -116,8 +127,9 @@ func (r *reader) readSignature() error {
 		return err
 	}
 	r.sum.Write(b)
-	if format := binary.BigEndian.Uint16(b[len(signature):]); format != Format {
-		return fmt.Errorf("%w: the file has format %d, and this release reads format %d: it is damaged, or needs a later release", ErrInvalid, format, Format)
+	r.format = binary.BigEndian.Uint16(b[len(signature):])
+	if r.format < formatCounts || r.format > formatEntries {
+		return fmt.Errorf("%w: the file has format %d, and this release reads formats 1 to %d: it is damaged, or needs a later release", ErrInvalid, r.format, formatEntries)
 	}
 	return nil
 }

@@ -18,16 +18,22 @@ var errTooLarge = errors.New("the policies and overrides are too large for a bac
 // Writer writes a file. After an error, every method returns that error.
 type Writer struct {
 	out     *bufio.Writer
+	format  uint16
 	sum     hash.Hash
 	content []byte
 	summary Summary
 	err     error
 }
 
-// NewWriter begins a file with m.
-func NewWriter(out io.Writer, m *Manifest) *Writer {
-	w := &Writer{out: bufio.NewWriterSize(out, 64<<10), sum: sha256.New(), summary: m.summary()}
-	w.write(binary.BigEndian.AppendUint16([]byte(signature), Format))
+// NewWriter begins a file with m. The file has only counts, and release 0.3 can read it.
+func NewWriter(out io.Writer, m *Manifest) *Writer { return newWriter(out, m, formatCounts) }
+
+// NewEntryWriter begins a file with m that can have any entry.
+func NewEntryWriter(out io.Writer, m *Manifest) *Writer { return newWriter(out, m, formatEntries) }
+
+func newWriter(out io.Writer, m *Manifest, format uint16) *Writer {
+	w := &Writer{out: bufio.NewWriterSize(out, 64<<10), format: format, sum: sha256.New(), summary: m.summary()}
+	w.write(binary.BigEndian.AppendUint16([]byte(signature), format))
 	w.json(blockHeader, m.Header)
 	for _, p := range m.Policies {
 		w.json(blockPolicy, p)
@@ -48,6 +54,25 @@ func (w *Writer) Write(counts []limiter.WindowCount) error {
 		w.block(blockCounts, w.content)
 	}
 	w.summary.Quotas += int64(len(counts))
+	return w.err
+}
+
+// WriteEntries adds as much of entries as the file's format holds.
+func (w *Writer) WriteEntries(entries []Entry) error {
+	if w.format == formatCounts {
+		return w.Write(Counts(entries))
+	}
+	w.content = w.content[:0]
+	for i, e := range entries {
+		if e.IsCount() {
+			w.summary.Quotas++
+		}
+		w.content = AppendEntry(w.content, e)
+		if len(w.content) >= entryBlockBytes || i == len(entries)-1 {
+			w.block(blockEntries, w.content)
+			w.content = w.content[:0]
+		}
+	}
 	return w.err
 }
 

@@ -144,6 +144,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Calls: n.calls, Policies: n.Policies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: decide.ErrClosed,
 	})
 	n.onClose("backups", n.backups.Close)
+	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index))
 	n.watchForTwoOwners()
 	return nil
 }
@@ -188,7 +189,6 @@ func (n *Node) startCounters() (err error) {
 	})
 	n.owner.SetDeadline(o.Deadline)
 	n.router = n.newRouter(o.Observer)
-	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger))
 	if err := n.openDurableShare(); err != nil {
 		return err
 	}

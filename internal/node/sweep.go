@@ -6,6 +6,8 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 const (
@@ -19,7 +21,7 @@ const (
 )
 
 // Sweep drops expired counters in the background until the returned function is called.
-func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner) func(context.Context) error {
+func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner, resets *overrideindex.Index) func(context.Context) error {
 	stop, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -36,7 +38,10 @@ func (t *tables) Sweep(clock *base.Clock, durable *ledger.Runner) func(context.C
 				if t.Replicas != nil {
 					t.Replicas.Sweep(now, sweepBudget)
 				}
-				durable.Step((*ledger.Machine).Sweep)
+				durable.Step(func(m *ledger.Machine, now limiter.Instant) {
+					m.SetGenerations(now, resets.Generations())
+					m.Sweep(now)
+				})
 				timer.Reset(t.sweepPause())
 			}
 		}

@@ -124,4 +124,4 @@ func (d *Driver) spentEscrow() bool {
 	return d.owner != nil && d.owner.share != nil && (d.owner.share.PendingConserved() || d.now() < d.escrowHeld)
 }
 
-func hasCounters(t *limiter.Table) bool { return t.Len() > 0 }
+func hasCounters(t *limiter.Table) bool { return !t.Empty() }

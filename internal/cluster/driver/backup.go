@@ -1,9 +1,9 @@
 package driver
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -79,63 +79,99 @@ func (o *Owner) QuotaPartitions() (partitions []int, trouble error) {
 	return partitions, trouble
 }
 
-// Quotas lists the quota counters and durable counters of a partition that are in use.
-// Only those that the ledger has have a Tag.
-func (o *Owner) Quotas(p int) ([]limiter.WindowCount, error) {
+// Export returns what a backup has of a partition; see [ledger.Machine.Export].
+func (o *Owner) Export(p int) (entries []ledger.Entry, err error) {
 	term, err := o.open(p)
 	if err != nil {
 		return nil, err
 	}
-	now := o.clock.Now()
-	counts, err := o.table.Quotas(now, p)
-	if err != nil {
+	o.ledger.Step(func(m *ledger.Machine, now limiter.Instant) { entries, err = m.Export(now, p) })
+	if err != nil || !o.table.Has(p) { // a handoff closes the partition before it publishes that
 		return nil, errMoving
 	}
-	tagged := make(map[limiter.CounterID]limiter.CounterID)
-	o.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
-		for id, value := range m.Entries(p) {
-			if id.Algorithm == limiter.Quota {
-				tagged[id.Untagged()] = id
-			} else if id.Algorithm.Windowed() && value.Units > 0 && value.End > now.Wall {
-				counts = append(counts, limiter.WindowCount{ID: id, Window: limiter.Window{Used: value.Units, End: value.End}})
-			}
-		}
-	})
-	for i := range counts {
-		counts[i].ID = cmp.Or(tagged[counts[i].ID], counts[i].ID)
-	}
-	if !o.table.Has(p) { // a handoff closes the partition before it publishes that
-		return nil, errMoving
-	}
-	return counts, o.unchanged(p, term)
+	return entries, o.unchanged(p, term)
 }
 
-// raiseChunk is how many counters RaiseQuotas sends to the replicas at a time.
-const raiseChunk = 256
+// Quotas lists the counters that Export returns.
+func (o *Owner) Quotas(p int) (counts []limiter.WindowCount, err error) {
+	entries, err := o.Export(p)
+	for _, e := range entries {
+		if e.Key.Algorithm.Windowed() {
+			counts = append(counts, e.Count())
+		}
+	}
+	return counts, err
+}
 
-// RaiseQuotas applies [limiter.Table.Raise] to counts, and waits until the replicas have
-// the result. With store it also waits for the disks. raised says which counts changed a
-// counter, also after an error. The call can be repeated.
+// RaiseQuotas is Restore for counters.
 func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline time.Time) (raised []bool, err error) {
+	entries := make([]ledger.Entry, len(counts))
+	for i, c := range counts {
+		entries[i].Key = c.ID
+		if c.ID.Algorithm.Windowed() {
+			entries[i].Value = ledger.Value{End: c.End, Units: c.Used}
+		}
+	}
+	return o.Restore(entries, store, deadline)
+}
+
+// byPartition returns the indexes of each partition's entries.
+func byPartition(entries []ledger.Entry) map[int][]int {
+	indexes := make(map[int][]int)
+	for i, e := range entries {
+		p := ring.Partition(e.Key.Subject.Point())
+		indexes[p] = append(indexes[p], i)
+	}
+	return indexes
+}
+
+// SettledSince applies [ledger.Machine.SettledSince] to receipts.
+func (o *Owner) SettledSince(receipts []ledger.Entry) (estimates []ledger.Estimate, err error) {
+	for p, indexes := range byPartition(receipts) {
+		term, err := o.open(p)
+		if err != nil {
+			return nil, err
+		}
+		o.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
+			for _, i := range indexes {
+				estimates = append(estimates, m.SettledSince(receipts[i])...)
+			}
+		})
+		if err := o.unchanged(p, term); err != nil {
+			return nil, err
+		}
+	}
+	return estimates, nil
+}
+
+// restoreChunk is how many partitions Restore sends to the replicas at a time.
+const restoreChunk = 256
+
+// Restore applies [ledger.Machine.Restore] to entries, and waits until the replicas have the result.
+// With store it also waits for the disks. raised says which entries changed a counter, also after an error.
+func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) (raised []bool, err error) {
 	store = store && o.ledger.Store() != nil
+	raised = make([]bool, len(entries))
+	indexes := byPartition(entries)
 	terms := make(map[int]uint64)
 	var writes []base.Kept
-	for chunk := range slices.Chunk(counts, raiseChunk) {
-		for _, c := range chunk {
-			p := ring.Partition(c.ID.Subject.Point())
-			if _, opened := terms[p]; !opened {
-				if terms[p], err = o.open(p); err != nil {
-					return raised, err
-				}
-			}
-			changed, write, err := o.raise(c, store)
+	for chunk := range slices.Chunk(slices.Sorted(maps.Keys(indexes)), restoreChunk) {
+		for _, p := range chunk {
+			terms[p], err = o.open(p)
 			if err != nil {
 				return raised, err
 			}
-			raised, writes = append(raised, changed), append(writes, write)
+			write, err := o.restorePartition(p, entries, indexes[p], store, raised)
+			if err != nil {
+				return raised, err
+			}
+			writes = append(writes, write)
 		}
-		if d := o.driver; d != nil && !d.update(func() { writes = d.replicateRaised(writes, chunk) }) {
-			return raised, errClosed
+		if d := o.driver; d != nil && !store {
+			running := d.update(func() { writes = d.replicateRaised(writes, chunk) })
+			if !running {
+				return raised, errClosed
+			}
 		}
 	}
 	for _, wait := range writes {
@@ -154,35 +190,33 @@ func (o *Owner) RaiseQuotas(counts []limiter.WindowCount, store bool, deadline t
 	return raised, nil
 }
 
-// raise raises one counter in the table, and with store on the disks. It does that also if the
-// counter has not changed, because an earlier attempt may have reached only the table.
-func (o *Owner) raise(c limiter.WindowCount, store bool) (raised bool, write base.Kept, err error) {
-	write, err = o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (_ *ledger.Pending, err error) {
-		raised, err = o.table.Raise(now, c.ID, c.Window)
-		w := o.table.Window(c.ID)
-		if err != nil || !store || w.Used == 0 {
-			return nil, err
-		}
-		entry := ledger.Entry{Key: c.ID, Value: ledger.Value{End: w.End, Units: w.Used}}
-		return m.Edit(now, ring.Partition(c.ID.Subject.Point()), []ledger.Entry{entry})
+// restorePartition restores the entries at indexes, and sets the same elements of raised.
+func (o *Owner) restorePartition(p int, entries []ledger.Entry, indexes []int, store bool, raised []bool) (base.Kept, error) {
+	own := make([]ledger.Entry, len(indexes))
+	for j, i := range indexes {
+		own[j] = entries[i]
+	}
+	ownRaised := make([]bool, len(own))
+	write, err := o.ledger.Commit(func(m *ledger.Machine, now limiter.Instant) (*ledger.Pending, error) {
+		return m.Restore(now, p, own, store, ownRaised)
 	})
+	for j, i := range indexes {
+		raised[i] = ownRaised[j]
+	}
 	switch {
 	case errors.Is(err, limiter.ErrElsewhere):
-		return false, nil, errMoving
+		return nil, errMoving
 	case err != nil:
-		return false, nil, fmt.Errorf("restoring a quota: %w", err)
+		return nil, fmt.Errorf("restoring a quota: %w", err)
 	}
-	return raised, write, nil
+	return write, nil
 }
 
-// replicateRaised sends counters to their replicas, and appends what to wait for.
-func (d *Driver) replicateRaised(writes []base.Kept, counts []limiter.WindowCount) []base.Kept {
+// replicateRaised sends the table's changes to the replicas of partitions, and appends what to wait for.
+func (d *Driver) replicateRaised(writes []base.Kept, partitions []int) []base.Kept {
 	d.flush(ownership.Primary)
-	asked := -1
-	for _, c := range counts {
-		if p := ring.Partition(c.ID.Subject.Point()); p != asked {
-			asked, writes = p, append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
-		}
+	for _, p := range partitions {
+		writes = append(writes, d.request(ownership.Primary, p, ownership.Durable).kept())
 	}
 	return writes
 }

@@ -62,7 +62,11 @@ type storedBook struct {
 	// kindBits is asideBit or 0.
 	kindBits limiter.Algorithm
 	// calls counts the entries of which isCall is true.
-	calls int
+	calls callCounts
+	// peak is the most entries that the map has had.
+	peak int
+	// mayHaveSuperseded is set if the owner should look for counters that a policy's reset has left behind.
+	mayHaveSuperseded bool
 	// sweepAt is when to look for expired entries next, or 0 if none expires.
 	sweepAt int64
 	// endedUntil is the latest End of a count that the book has dropped because its period was over.
@@ -100,15 +104,20 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	added := len(b.entries) - before
 	if key.Algorithm.Windowed() {
 		m.counters += added
+		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
 	} else if isCall(key.Algorithm) {
-		b.calls += added
+		b.calls.add(key.Algorithm, old, -1)
+		b.calls.add(key.Algorithm, value, 1)
 		m.calls += added
 	}
 	if key.Algorithm == kindEvent && b.kindBits == 0 {
 		m.events.update(b.partition, key, added)
 	}
 	if value.Exists() {
+		b.peak = max(b.peak, len(b.entries))
 		m.sweepBy(b, value.End)
+	} else if b.isSparse() {
+		m.sweepBy(b, atOnce)
 	}
 	if isPeriod(key.Algorithm) && b.kindBits == 0 {
 		m.history.indexFuture(key, old, value)

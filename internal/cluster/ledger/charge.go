@@ -48,12 +48,14 @@ func (d *draft) stillCounts(i int, earlier charge) bool {
 	return earlier.end > d.now.Wall && !nextPeriod && d.resetAt(c) <= earlier.resetAt
 }
 
-func encodeCharges(b []byte, charges []charge) string {
+func encodeCharges(b []byte, charges []charge) string { return string(appendChargeFields(b, charges)) }
+
+func appendChargeFields(b []byte, charges []charge) []byte {
 	b = appendFields(b, uint64(len(charges)))
 	for _, c := range charges {
 		b = appendFields(b, c.tag, uint64(c.units), uint64(c.end), uint64(c.resetAt))
 	}
-	return string(b)
+	return b
 }
 
 func (f *fields) charges() []charge {

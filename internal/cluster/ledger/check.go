@@ -15,6 +15,9 @@ var errOutdated = fmt.Errorf("%w: its sender has given up on the call", base.Err
 func (d *draft) check() error {
 	state := d.ticketState()
 	reconciled := d.call.Purpose == limiter.ForReconcile
+	if !reconciled {
+		d.m.noteUse(d.now, d.stamp.Scope)
+	}
 	switch {
 	case state == ticketOutdated && !reconciled:
 		return errOutdated

@@ -37,7 +37,11 @@ func (b *Book) counter(key Key) Value {
 func (d *draft) setCounter(key Key, c durable.Counter) {
 	old := d.h.counter(key)
 	bothUnused := c.End == 0 && old.End <= d.now.Wall
-	if bothUnused || c == counterOf(old) {
+
+	// A lifetime counter of an earlier release may never change again, and only its scope can free it.
+	gainsScope := c.End == never && scopeOf(old) == durable.Scope{} && d.stamp.Scope != durable.Scope{} && !d.m.disk.suspect
+	unchanged := c == counterOf(old) && !gainsScope
+	if bothUnused || unchanged {
 		return
 	}
 	if !d.get(key).Exists() {
@@ -49,11 +53,7 @@ func (d *draft) setCounter(key Key, c durable.Counter) {
 	}
 	scope := cmp.Or(d.stamp.Scope, scopeOf(old))
 	value := Value{End: c.End, Units: c.Used, Extra: old.Extra}
-	if c.Reports != counterOf(old).Reports || scope != scopeOf(old) {
-		var buf [32]byte
-		value.Extra = string(appendFields(buf[:0], uint64(c.Reports), scope.Policy, scope.Generation))
-	}
-	d.set(key, value)
+	d.set(key, value.withFields(c.Reports, scope))
 }
 
 // pin gives the table a counter of a partition that this node owns.

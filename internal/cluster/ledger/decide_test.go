@@ -32,7 +32,7 @@ func newDesk(t *testing.T) *desk {
 }
 
 func (d *desk) restart() {
-	d.Machine = New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 100}), Partitions: 4, Alone: true, MaxCalls: 100})
+	d.Machine = New(Options{Table: limiter.NewTable(limiter.TableOptions{MaxKeys: 100, Partitions: 4}), Partitions: 4, Alone: true, MaxCalls: 100})
 	for key, value := range d.stored {
 		d.Load(Entry{key, value})
 	}

@@ -36,6 +36,9 @@ const (
 	// kindEvent is a threshold event that has not been delivered (event.go).
 	kindEvent
 
+	// kindSavedSpans says of which checks restored backups had every open receipt (backup.go).
+	kindSavedSpans limiter.Algorithm = 0x50
+
 	// asideBit is added on disk to the kinds of a book that is set aside (holding.go).
 	asideBit limiter.Algorithm = 0x80
 )
@@ -60,6 +63,11 @@ func (v Value) Exists() bool { return v.End != 0 }
 type Entry struct {
 	Key Key
 	Value
+}
+
+// Count returns e without its Extra.
+func (e Entry) Count() limiter.WindowCount {
+	return limiter.WindowCount{ID: e.Key, Window: limiter.Window{Used: e.Units, End: e.End}}
 }
 
 // isCall reports whether entries of a kind describe single calls, so that traffic determines their number.

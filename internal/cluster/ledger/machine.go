@@ -50,6 +50,8 @@ type Machine struct {
 	sweeper         sweeper
 	history         history
 	events          eventQueue
+	// generations is by Scope.Policy.
+	generations map[uint64]*generation
 
 	// waiting has the calls whose records are not stored everywhere yet, by partition and in order.
 	waiting  map[int][]*Pending

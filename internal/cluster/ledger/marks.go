@@ -68,7 +68,7 @@ func (m *Machine) ReceiveMark(p int, mark limiter.WindowCount, lower bool) {
 func (m *Machine) forgetOrder(h *holding) {
 	if h.version.head.Chain != noChain {
 		for key := range h.entries {
-			if key.Algorithm == kindReceipt || key.Algorithm == kindReceiptsSince {
+			if key.Algorithm == kindReceipt || key.Algorithm == kindReceiptsSince || key.Algorithm == kindSavedSpans {
 				m.set(&h.storedBook, key, Value{})
 			}
 		}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -32,19 +33,32 @@ type receipt struct {
 	checkedAt int64
 	// charges is empty once the receipt is settled.
 	charges []charge
+	// scope is that of the check. It is zero once the receipt is settled.
+	scope durable.Scope
+	// saved is the span of the book that had the receipt, if it is from a backup.
+	saved span
 }
+
+func (r *receipt) isRestored() bool { return r.saved != span{} }
 
 func (r *receipt) exists() bool { return r.end != 0 }
 
 func receiptOf(key Key, v Value) receipt {
 	f := fields{v.Extra}
-	return receipt{key: key, end: v.End, flags: v.Units, lo: f.next(), checkedAt: int64(f.next()), charges: f.charges()}
+	return receipt{
+		key: key, end: v.End, flags: v.Units, lo: f.next(), checkedAt: int64(f.next()), charges: f.charges(),
+		scope: durable.Scope{Policy: f.next(), Generation: f.next()}, saved: f.span(),
+	}
 }
 
-func (d *draft) setReceipt(r receipt) {
+func (d *draft) setReceipt(r receipt) { d.set(r.key, r.value()) }
+
+func (r *receipt) value() Value {
 	var buf [96]byte
-	extra := encodeCharges(appendFields(buf[:0], r.lo, uint64(r.checkedAt)), r.charges)
-	d.set(r.key, Value{End: r.end, Units: r.flags, Extra: extra})
+	extra := appendFields(buf[:0], r.lo, uint64(r.checkedAt))
+	extra = appendChargeFields(extra, r.charges)
+	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until))
+	return Value{End: r.end, Units: r.flags, Extra: string(extra)}
 }
 
 // The receipt of a check with an ID has that ID in Hi, and its expiry in Unix ms in Lo. So attempts that
@@ -102,6 +116,7 @@ func (d *draft) openReceipt(charges []charge) {
 	}
 	r := d.newReceipt()
 	r.charges = charges
+	r.scope = d.stamp.Scope
 	d.setReceipt(r)
 
 	since := d.m.partitionKey(d.h.partition, kindReceiptsSince, 0)
@@ -128,15 +143,19 @@ func (d *draft) closeReceipt(r receipt) {
 	if !r.exists() {
 		r = d.newReceipt()
 	}
-	if d.hadReceipt() && !hasExpiry(d.call.Receipt) {
+
+	// Only its entry keeps another restore from opening a restored receipt again.
+	implied := d.hadReceipt() && !r.isRestored()
+	if implied && !hasExpiry(d.call.Receipt) {
 		d.set(r.key, Value{})
 		return
 	}
-	if d.hadReceipt() {
+	if implied {
 		// The entry stays while there is room, in case a share has admitted another attempt of the check.
 		r.flags |= receiptSpare
 	}
 	r.flags |= receiptSettled
 	r.charges = nil
+	r.scope = durable.Scope{}
 	d.setReceipt(r)
 }

@@ -22,7 +22,7 @@ func (d *draft) settle() error {
 	case r.exists():
 	case d.stamp.CheckedAt <= d.live(droppedKey(d.call.Subject.Lo)).Units:
 		return limiter.ErrFull // nothing says any more whether it was settled
-	case d.hadReceipt():
+	case d.hadReceipt() || d.backupHadReceipt():
 		return d.acknowledge()
 	default:
 		var settled bool
@@ -49,6 +49,7 @@ func (d *draft) settle() error {
 			d.limits[i].Units = max(difference, 0) // only a recorded estimate is refunded
 		}
 	}
+	d.stamp.Scope = r.scope // the policy may have been reset since the check
 	if err := d.run(*d.call, durable.First); err != nil {
 		return err
 	}

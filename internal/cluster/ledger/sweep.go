@@ -14,6 +14,8 @@ const (
 	sweepBudget = 1 << 14
 	// sweepPause is the least time between two sweeps of a book.
 	sweepPause = int64(30 * time.Second)
+	// atOnce is a sweepAt that has always passed.
+	atOnce = 1
 
 	// A share may still bring a repeat of a call whose entries have expired. So they linger while the
 	// node has at most fewCalls of them, and from an outage until reconcileTime after it.
@@ -45,6 +47,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 		return
 	}
 	m.shed(now)
+	m.deleteSuperseded(now)
 	lingerFor := m.lingerFor(now)
 	s := &m.sweeper
 	if s.dueAt == 0 || now.Wall < s.dueAt {
@@ -91,18 +94,29 @@ func (m *Machine) lingerFor(now limiter.Instant) int64 {
 }
 
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
-	before := len(b.entries)
-	b.sweepAt = 0
+	var next int64
 	for key, value := range b.entries {
 		expiredFor := now - value.End
 		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
 		if expiredFor >= 0 && !lingers && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {
-			m.sweepBy(b, max(value.End, now+max(sweepPause, expiredFor)))
+			due := max(value.End, now+max(sweepPause, expiredFor))
+			next = min(cmp.Or(next, due), due)
 		}
 	}
-	if len(b.entries) < before/2 {
-		b.entries = maps.Collect(maps.All(b.entries)) // a map does not shrink
+	b.sweepAt = 0
+	if next != 0 {
+		m.sweepBy(b, next)
 	}
+	if b.isSparse() || len(b.entries) == 0 {
+		b.entries = maps.Collect(maps.All(b.entries)) // a map does not shrink
+		b.peak = len(b.entries)
+	}
+}
+
+// isSparse reports whether a new map for the entries would save enough memory.
+func (b *storedBook) isSparse() bool {
+	const smallMap = 8
+	return b.peak > smallMap && len(b.entries) < b.peak/2
 }

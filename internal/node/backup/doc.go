@@ -1,4 +1,4 @@
-// Package backup copies a live cluster's quotas and run-time overrides to a file, and merges
+// Package backup copies a live cluster's quotas, receipts and run-time overrides to a file, and merges
 // such a file into a cluster. docs/guides/backup.md states the rules.
 //
 // The node that is asked coordinates. It asks every owner which partitions it has complete
@@ -8,5 +8,6 @@
 // owners again and repeats it. Requests travel on the peer connections (peer.go).
 //
 // A backup is not a snapshot of one instant: each partition is read at a different time.
-// A restore is not atomic, but it only raises counts and adds overrides, so it can be repeated.
+// A restore is not atomic, but it only raises counts and adds what the cluster has never had,
+// so it can be repeated.
 package backup

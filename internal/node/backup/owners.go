@@ -27,6 +27,8 @@ type owners [ring.Partitions]string
 type coordinator struct {
 	*Service
 	owners *owners // nil: they must be found first
+	// lacksLedger has the owners that run release 0.3.
+	lacksLedger map[string]bool
 }
 
 var errTableFull = errors.New("its counter table is full: raise limiter.max_keys")
@@ -79,8 +81,12 @@ func (c *coordinator) findOwners(ctx context.Context) (*owners, error) {
 			reasons = append(reasons, "node "+name+" is unreachable")
 		}
 	}
+	c.lacksLedger = make(map[string]bool)
 	for _, name := range slices.Sorted(maps.Keys(responses)) {
 		r := responses[name]
+		if !r.Ledger && len(r.Partitions) > 0 {
+			c.lacksLedger[name] = true
+		}
 		if r.Trouble != "" {
 			reasons = append(reasons, "node "+name+": "+r.Trouble)
 		}

@@ -98,7 +98,7 @@ func (s storage) stores(tag uint64) bool {
 // XORed into its subject.
 //
 // A reset of a policy changes the salt in the subjects of its counters, so a count moves from
-// one reset to another by the XOR of their salts. But a count names no policy, only its
+// one reset to another by the XOR of their salts. But a count without a scope has only its
 // limit's tag, which policies can share and which is 0 if it is unknown. It is therefore
 // written for every policy that it may belong to. No key has the other subjects.
 type shifts map[uint64][]uint64
@@ -111,15 +111,6 @@ func (s shifts) add(limits []backupfile.Limit, by uint64) {
 			}
 		}
 	}
-}
-
-// apply returns c under each of its subjects, or as it is if its tag has no shifts.
-func (s shifts) apply(c limiter.WindowCount) []limiter.WindowCount {
-	moved := slices.Repeat([]limiter.WindowCount{c}, max(len(s[c.ID.Tag]), 1))
-	for i, by := range s[c.ID.Tag] {
-		moved[i].ID.Subject.Hi ^= by
-	}
-	return moved
 }
 
 // unmatchedLimits warns of each limit of a backup whose counts no current limit reads.

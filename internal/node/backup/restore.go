@@ -16,6 +16,9 @@ type restorer struct {
 	manifest *backupfile.Manifest
 	storage  storage
 	report   backupfile.RestoreReport
+	// settled sums the estimates in each count whose receipts the cluster has settled since the backup.
+	settled         map[countID]int64
+	skippedReceipts bool
 }
 
 // Restore merges the backup that in reads into the cluster.
@@ -46,7 +49,7 @@ func (s *Service) Restore(ctx context.Context, in io.Reader, o backupfile.Restor
 		}
 	}
 	if err = r.restoreOverrides(ctx, progress); err == nil {
-		err = r.restoreCounts(ctx, file, summary.Quotas, progress)
+		err = r.restoreEntries(ctx, file, summary.Quotas, progress)
 	}
 	if err != nil {
 		return r.report, fmt.Errorf("the restore is incomplete, and can be repeated: %w", err)

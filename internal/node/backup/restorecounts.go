@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -27,11 +26,11 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, 
 	limits := r.quotaLimits() // including those of the restored overrides
 	r.storage = newStorage(r.manifest.Policies, limits)
 	r.report.Warnings = append(r.report.Warnings, unmatchedLimits(r.manifest.Policies, limits)...)
-	to := r.shiftsToCurrentResets()
-	var sorted []limiter.WindowCount
+	to := r.movesToCurrentResets()
+	var sorted []backupfile.Entry
 	var failed error
 	restoreSorted := func() {
-		slices.SortFunc(sorted, func(a, b limiter.WindowCount) int { return cmp.Compare(a.ID.Subject.Hi, b.ID.Subject.Hi) })
+		slices.SortFunc(sorted, func(a, b backupfile.Entry) int { return cmp.Compare(a.ID.Subject.Hi, b.ID.Subject.Hi) })
 		for batch := range slices.Chunk(sorted, batchCounts) {
 			if failed != nil {
 				break
@@ -44,9 +43,9 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, 
 	}
 	passes := uint64(total+sortCounts-1) / sortCounts
 	for pass := uint64(0); pass < passes && failed == nil; pass++ {
-		_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Counts: func(counts []limiter.WindowCount) {
+		_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(counts []backupfile.Entry) {
 			for _, c := range counts {
-				if due, _ := bits.Mul64(c.ID.Subject.Hi, passes); due == pass {
+				if due, _ := bits.Mul64(c.ID.Subject.Hi, passes); due == pass && c.IsCount() {
 					sorted = append(sorted, c)
 				}
 			}
@@ -62,19 +61,21 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, 
 	return failed
 }
 
-// shiftsToCurrentResets moves the counts of policies that were reset since the backup.
-func (r *restorer) shiftsToCurrentResets() shifts {
+// movesToCurrentResets moves the counts of policies that were reset since the backup.
+func (r *restorer) movesToCurrentResets() moves {
 	index := r.node.Index
-	to := shifts{0: {0}} // a count without a tag may be of an inline limit, which has no policy
+	current := index.Resets()
+	to := newMoves()
+	to.byTag[0] = []uint64{0} // a count without a tag may be of an inline limit, which has no policy
 	for _, p := range r.manifest.Policies {
-		to.add(p.Limits, index.SaltOf(resetOf(&p))^index.Salt(p.Name))
+		to.add(index, p.Name, p.Limits, resetOf(&p), current[p.Name])
 	}
 	return to
 }
 
-func (r *restorer) restoreBatch(ctx context.Context, batch []limiter.WindowCount, to shifts) error {
+func (r *restorer) restoreBatch(ctx context.Context, batch []backupfile.Entry, to moves) error {
 	now, size := r.node.Clock.Now().Wall, len(batch)
-	batch = slices.DeleteFunc(batch, func(c limiter.WindowCount) bool { return c.End <= now })
+	batch = slices.DeleteFunc(batch, func(c backupfile.Entry) bool { return c.End <= now })
 	raised, err := r.raise(ctx, batch, to)
 	if err != nil {
 		return err
@@ -87,7 +88,7 @@ func (r *restorer) restoreBatch(ctx context.Context, batch []limiter.WindowCount
 }
 
 // raise sends counts to their owners, and returns how many of them changed a counter.
-func (r *restorer) raise(ctx context.Context, counts []limiter.WindowCount, to shifts) (int, error) {
+func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to moves) (int, error) {
 	raised := make(map[int]bool) // by index in counts, over all attempts
 	for _, store := range [...]bool{true, false} {
 		err := r.retry(ctx, func() error {
@@ -98,11 +99,13 @@ func (r *restorer) raise(ctx context.Context, counts []limiter.WindowCount, to s
 				}
 				name := r.owners[ring.Partition(c.ID.Subject.Point())]
 				if requests[name] == nil {
-					requests[name] = &request{Op: opRaiseCounts, Store: store}
+					requests[name] = &request{Op: opRestoreEntries, Store: store}
+					if r.lacksLedger[name] {
+						requests[name].Op = opRaiseCounts
+					}
 				}
-				moved := to.apply(c)
-				requests[name].Data = backupfile.AppendCounts(requests[name].Data, moved)
-				for range moved {
+				for _, e := range r.toWrite(c, to) {
+					requests[name].Data = appendEntry(requests[name].Data, e, !r.lacksLedger[name])
 					sources[name] = append(sources[name], i)
 				}
 			}
@@ -121,4 +124,18 @@ func (r *restorer) raise(ctx context.Context, counts []limiter.WindowCount, to s
 		}
 	}
 	return len(raised), nil
+}
+
+// toWrite returns the counters to raise for a count.
+func (r *restorer) toWrite(c backupfile.Entry, to moves) []backupfile.Entry {
+	counts := to.apply(c)
+	if counts == nil {
+		counts = []backupfile.Entry{c}
+	}
+	for i := range counts {
+		if counts[i].ID == c.ID { // a settlement has not changed the counter of a later reset
+			counts[i].Used -= r.settled[countID{c.ID.Subject.Lo, c.ID.Tag, c.End}]
+		}
+	}
+	return slices.DeleteFunc(counts, func(e backupfile.Entry) bool { return e.Used <= 0 })
 }

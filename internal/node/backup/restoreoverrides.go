@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/limiter"
 )
 
 // restoreOverrides adds the overrides and policy resets that the cluster lacks.
@@ -47,9 +47,10 @@ func (r *restorer) set(records []overrides.Override) error {
 
 // missingResets returns the records of the backup's resets that are later than the
 // cluster's, and where the cluster's counts must go to outlive them.
-func (r *restorer) missingResets() (records []overrides.Override, carry shifts) {
+func (r *restorer) missingResets() (records []overrides.Override, carry moves) {
 	index, limits := r.node.Index, r.quotaLimits()
-	current, carry := index.Resets(), make(shifts)
+	current := index.Resets()
+	carry = newMoves()
 	for _, p := range r.manifest.Policies {
 		switch reset := resetOf(&p); {
 		case p.ResetVersion == 0:
@@ -58,7 +59,7 @@ func (r *restorer) missingResets() (records []overrides.Override, carry shifts) 
 		default:
 			subject, value := overrideindex.RestoredResetRecord(p.Name, reset)
 			records = append(records, overrides.Override{Subject: subject, Value: value})
-			carry.add(limits[p.Name], index.SaltOf(current[p.Name])^index.SaltOf(reset))
+			carry.add(index, p.Name, limits[p.Name], current[p.Name], reset)
 		}
 	}
 	return records, carry
@@ -101,12 +102,12 @@ func (r *restorer) warn(format string, args ...any) {
 }
 
 // copyCounts writes the cluster's own counts again under other subjects.
-func (r *restorer) copyCounts(ctx context.Context, to shifts, progress func()) error {
-	if len(to) == 0 {
+func (r *restorer) copyCounts(ctx context.Context, to moves, progress func()) error {
+	if len(to.byScope) == 0 {
 		return nil
 	}
-	return r.scan(ctx, func(counts []limiter.WindowCount) error {
-		counts = slices.DeleteFunc(counts, func(c limiter.WindowCount) bool { return to[c.ID.Tag] == nil })
+	return r.scan(ctx, func(counts []backupfile.Entry) error {
+		counts = slices.DeleteFunc(counts, func(c backupfile.Entry) bool { return !c.IsCount() || to.apply(c) == nil })
 		for batch := range slices.Chunk(counts, batchCounts) {
 			if _, err := r.raise(ctx, batch, to); err != nil {
 				return err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
-	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )
 
@@ -33,9 +32,18 @@ func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Sum
 	if err := c.pullOverrides(ctx); err != nil {
 		return backupfile.Summary{}, err
 	}
+
+	// A receipt has its time in milliseconds. Each check so far must be earlier than the backup by that measure.
+	if err := sleep(ctx, time.Millisecond); err != nil {
+		return backupfile.Summary{}, err
+	}
 	resets := c.node.Index.Resets()
-	file := backupfile.NewWriter(out, c.manifest(resets))
-	err := c.scan(ctx, file.Write)
+	newWriter := backupfile.NewEntryWriter
+	if len(c.lacksLedger) > 0 {
+		newWriter = backupfile.NewWriter // the upgrade may yet be rolled back
+	}
+	file := newWriter(out, c.manifest(resets))
+	err := c.scan(ctx, file.WriteEntries)
 	if err == nil && !maps.Equal(resets, c.node.Index.Resets()) {
 		err = errResetMeanwhile // the file would bring back the counts from before the reset
 	}
@@ -75,38 +83,53 @@ func (c *coordinator) manifest(resets map[string]overrideindex.Reset) *backupfil
 	return m
 }
 
-// scan passes all counts of the cluster to visit, roughly in the order of their partitions.
-func (c *coordinator) scan(ctx context.Context, visit func([]limiter.WindowCount) error) error {
-	var counts []limiter.WindowCount
-	for first := 0; first < ring.Partitions; first += scanPartitions {
-		err := c.retry(ctx, func() error {
-			requests := make(map[string]*request)
-			for p := first; p < min(first+scanPartitions, ring.Partitions); p++ {
-				name := c.owners[p]
-				if requests[name] == nil {
-					requests[name] = &request{Op: opReadCounts}
-				}
-				requests[name].Partitions = append(requests[name].Partitions, p)
-			}
-			responses, err := c.askAll(ctx, requests)
-			if err != nil {
-				return err
-			}
-			counts = counts[:0]
-			for _, r := range responses {
-				var ok bool
-				if counts, ok = backupfile.DecodeCounts(counts, r.Data); !ok {
-					return errMalformed
-				}
-			}
-			return nil
-		})
-		if err == nil {
-			err = visit(counts)
+// scan passes all entries of the cluster to visit, roughly in the order of their partitions.
+func (c *coordinator) scan(ctx context.Context, visit func([]backupfile.Entry) error) error {
+	var due []int
+	for next := 0; next < ring.Partitions || len(due) > 0; {
+		for ; next < ring.Partitions && len(due) < scanPartitions; next++ {
+			due = append(due, next)
 		}
+		var entries []backupfile.Entry
+		var unread []int
+		err := c.retry(ctx, func() (err error) {
+			entries, unread, err = c.read(ctx, due)
+			return err
+		})
 		if err != nil {
 			return err
 		}
+		if err := visit(entries); err != nil {
+			return err
+		}
+		due = unread
 	}
 	return nil
+}
+
+// read asks the owners of partitions for their entries. unread lists those that did not fit the responses.
+func (c *coordinator) read(ctx context.Context, partitions []int) (entries []backupfile.Entry, unread []int, err error) {
+	requests := make(map[string]*request)
+	for _, p := range partitions {
+		name := c.owners[p]
+		if requests[name] == nil {
+			requests[name] = &request{Op: opReadCounts, Ledger: true}
+		}
+		requests[name].Partitions = append(requests[name].Partitions, p)
+	}
+	responses, err := c.askAll(ctx, requests)
+	if err != nil {
+		return nil, nil, err
+	}
+	for name, r := range responses {
+		asked := requests[name].Partitions
+		done := len(asked) - len(r.Partitions)
+		var ok bool
+		entries, ok = decodeEntries(entries, r.Data, r.Ledger)
+		if !ok || done <= 0 {
+			return nil, nil, errMalformed
+		}
+		unread = append(unread, asked[done:]...)
+	}
+	return entries, unread, nil
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/cluster"
-	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -96,13 +96,18 @@ const (
 	opRaiseCounts    = "raise-counts"
 	opReadOverrides  = "read-overrides"
 	opStoreOverrides = "store-overrides"
+	// Release 0.3 lacks these.
+	opRestoreEntries = "restore-entries"
+	opFindSettled    = "find-settled"
 )
 
 // request asks one owner for something. Repeating it does no harm.
 type request struct {
 	Op         string `json:"op"`
 	Partitions []int  `json:"partitions,omitempty"`
-	// Data is encoded counts or overrides.
+	// Ledger asks opReadCounts for all entries. Release 0.3 ignores it.
+	Ledger bool `json:"ledger,omitempty"`
+	// Data is encoded counts, entries or overrides.
 	Data []byte `json:"data,omitempty"`
 	// Store has counts written to disk.
 	Store bool `json:"store,omitempty"`
@@ -116,10 +121,14 @@ type response struct {
 	// Full says that the Error is a full table, so that repeating the request is useless.
 	Full bool `json:"full,omitempty"`
 	// Trouble says why Partitions may lack some of the node's own.
-	Trouble    string `json:"trouble,omitempty"`
-	Partitions []int  `json:"partitions,omitempty"`
-	Data       []byte `json:"data,omitempty"`
-	Raised     []bool `json:"raised,omitempty"`
+	Trouble string `json:"trouble,omitempty"`
+	// Partitions are those that the node owns, or that opReadCounts had no room for.
+	Partitions []int `json:"partitions,omitempty"`
+	// Ledger is set by every release after 0.3.
+	Ledger  bool              `json:"ledger,omitempty"`
+	Settled []ledger.Estimate `json:"settled,omitempty"`
+	Data    []byte            `json:"data,omitempty"`
+	Raised  []bool            `json:"raised,omitempty"`
 	// Data has the changes of the overrides up to UpTo. Head is the newest.
 	UpTo uint64 `json:"up_to,omitempty"`
 	Head uint64 `json:"head,omitempty"`
@@ -130,7 +139,8 @@ var errMalformed = errors.New("malformed backup message")
 // serve carries out a request on this node. The caller has entered.
 func (s *Service) serve(q *request) *response {
 	var err error
-	n, r := &s.node, new(response)
+	n := &s.node
+	r := &response{Ledger: true}
 	switch q.Op {
 	case opPartitions:
 		var trouble error
@@ -138,12 +148,9 @@ func (s *Service) serve(q *request) *response {
 			r.Trouble = trouble.Error()
 		}
 	case opReadCounts:
-		r.Data, err = s.readCounts(q.Partitions)
-	case opRaiseCounts:
-		err = errMalformed
-		if counts, ok := backupfile.DecodeCounts(nil, q.Data); ok {
-			r.Raised, err = n.Owner.RaiseQuotas(counts, q.Store, time.Now().Add(writeTimeout))
-		}
+		err = s.serveRead(q, r)
+	case opRaiseCounts, opRestoreEntries, opFindSettled:
+		err = s.serveRestore(q, r)
 	case opReadOverrides:
 		r.Head = n.Overrides.Head()
 		r.Data, r.UpTo = n.Overrides.Since(nil, q.After, overridesPageBytes)
@@ -158,20 +165,6 @@ func (s *Service) serve(q *request) *response {
 		r.Error, r.Full = err.Error(), errors.Is(err, limiter.ErrFull)
 	}
 	return r
-}
-
-func (s *Service) readCounts(partitions []int) (data []byte, err error) {
-	for _, p := range partitions {
-		if p < 0 || p >= len(owners{}) {
-			return nil, errMalformed
-		}
-		counts, err := s.node.Owner.Quotas(p)
-		if err != nil {
-			return nil, err
-		}
-		data = backupfile.AppendCounts(data, counts)
-	}
-	return data, nil
 }
 
 func (s *Service) mergeOverrides(records []byte) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -43,7 +44,7 @@ func (s *Service) verify(in io.Reader) (backupfile.Summary, error) {
 				v.began = h.Created
 			}
 		},
-		Policy: v.policy, Override: v.override, Counts: v.counts,
+		Policy: v.policy, Override: v.override, Counts: v.counts, Entries: v.entries,
 	})
 	switch limit := int64(resources.MemoryLimit()); {
 	case err != nil:
@@ -79,6 +80,19 @@ func (v *verifier) counts(counts []limiter.WindowCount) {
 			v.refuse("a quota whose period ends on %s, although no period is longer than %d days", date(c.End), limiter.MaxPeriod/day)
 		case c.Used > maxUsed:
 			v.refuse("a quota with %d units used, which is more than a node can count", c.Used)
+		}
+	}
+}
+
+func (v *verifier) entries(entries []backupfile.Entry) {
+	for _, e := range entries {
+		kind := e.ID.Algorithm
+		life, bounded := ledger.LongestLife(kind)
+		switch {
+		case !ledger.InBackups(kind):
+			v.refuse("a record of kind %d, which no backup has", uint8(kind))
+		case bounded && v.beyond(e.End, life):
+			v.refuse("a receipt, an ID or a reset that lasts until %s", date(e.End))
 		}
 	}
 }

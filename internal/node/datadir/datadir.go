@@ -84,7 +84,7 @@ func (d *Dir) Close(ctx context.Context) error {
 	}
 	d.entries.Close()
 	finish := func() error { return errors.Join(notSaved(d.saveSnapshot(ctx)), d.journal.Close()) }
-	if ctx.Err() != nil || d.table == nil || d.table.Len() == 0 {
+	if ctx.Err() != nil || d.table == nil || d.table.Empty() {
 		return finish() // which writes no snapshot
 	}
 	done := make(chan error, 1)

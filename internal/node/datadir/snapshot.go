@@ -208,7 +208,7 @@ func (d *Dir) durableIn(partition int) map[limiter.CounterID]bool {
 // touches no file if there is none. If the table is too large for ctx's deadline, it
 // saves the partitions that it has reached and returns errPartial.
 func (d *Dir) saveSnapshot(ctx context.Context) (err error) {
-	if d.table == nil || d.table.Len() == 0 {
+	if d.table == nil || d.table.Empty() {
 		return nil
 	}
 	path, now := filepath.Join(d.path, snapshotName), d.clock.Now()

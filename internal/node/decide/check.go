@@ -211,7 +211,7 @@ func (e *Engine) prepare(c *check, r *policy.Request) (err error) {
 	for _, p := range c.counted {
 		p.setCall(c, r, e.storedSubject(r, p.applied, p.fingerprint))
 		if p.applied.Plan.Durable() {
-			e.stampCheck(p, c.receipt)
+			e.stampCheck(p, r, c.receipt)
 		}
 	}
 	return nil

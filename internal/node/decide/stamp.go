@@ -5,17 +5,21 @@ import (
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/receipt"
 	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
 )
 
 // stampCheck stamps p's call if it has a durable limit. draft is the check's receipt, or nil. The router
 // adds the ticket.
-func (e *Engine) stampCheck(p *part, draft *receipt.Receipt) {
+func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) {
 	if !base.Durable(&p.call) {
 		return
 	}
 	p.stamp = durable.Stamp{}
 	p.call.Stamp = &p.stamp
 	e.label(&p.call, p.applied.Plan.Policy(), e.eventClient(p))
+	if r.Limit == nil { // an inline limit may have a policy's name, and yet outlive its reset
+		p.stamp.Scope = e.options.Overrides.Scope(p.applied.Plan.Namespace())
+	}
 	if draft == nil {
 		p.stamp.CheckedAt = e.options.Clock.Now().Wall
 	} else {

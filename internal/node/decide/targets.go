@@ -171,7 +171,7 @@ func (e *Engine) partsFor(op limiter.Op, l *lookup, limits []limiter.Limit) (par
 		p := *l.applied.Plan.Policy()
 		p.Limits = chunk
 		next := newPart(op, &policy.Applied{Plan: policy.NewPlan(&p), Cost: 1}, subject)
-		e.stampCheck(next, nil)
+		e.stampCheck(next, &l.request, nil)
 		parts = append(parts, next)
 	}
 	return parts

@@ -20,7 +20,7 @@ type Index struct {
 	log      *slog.Logger
 	current  atomic.Pointer[snapshot] // nil while there are none
 	// salts has an element for each policy that was reset. It is nil until the first reset.
-	salts atomic.Pointer[map[string]uint64]
+	salts atomic.Pointer[map[string]saltedReset]
 
 	mu  sync.Mutex
 	set *policy.Set

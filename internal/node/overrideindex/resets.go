@@ -3,8 +3,11 @@ package overrideindex
 import (
 	"encoding/json"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,9 +31,44 @@ func IsReset(o overrides.Override) bool {
 // until the policy is reset, and different after each reset.
 func (ix *Index) Salt(policyName string) uint64 {
 	if salts := ix.salts.Load(); salts != nil {
-		return (*salts)[policyName]
+		return (*salts)[policyName].salt
 	}
 	return 0
+}
+
+type saltedReset struct {
+	Reset
+	salt uint64
+}
+
+// Scope returns the scope of a policy's counters after r. Concurrent resets can share a generation, so
+// that neither deletes the counters of the other.
+func (r Reset) Scope(policyName string) durable.Scope {
+	return durable.Scope{Policy: xxhash.Sum64String(policyName), Generation: r.Counter}
+}
+
+// Scope returns the current scope of a policy's counters. Call it after Salt: if a reset comes in
+// between, a dead counter is then kept, whereas the other order would have a live one deleted.
+func (ix *Index) Scope(policyName string) durable.Scope {
+	var latest Reset
+	if salts := ix.salts.Load(); salts != nil {
+		latest = (*salts)[policyName].Reset
+	}
+	return latest.Scope(policyName)
+}
+
+// Generations returns the Scope.Generation of each policy that was reset, by its Scope.Policy.
+func (ix *Index) Generations() map[uint64]uint64 {
+	salts := ix.salts.Load()
+	if salts == nil {
+		return nil
+	}
+	generations := make(map[uint64]uint64, len(*salts))
+	for name, latest := range *salts {
+		scope := latest.Scope(name)
+		generations[scope.Policy] = scope.Generation
+	}
+	return generations
 }
 
 // addReset puts a reset record in force. The caller holds ix.mu.
@@ -50,9 +88,9 @@ func (ix *Index) dropReset(s limiter.Subject) {
 }
 
 func (ix *Index) publishSalts() {
-	salts := make(map[string]uint64, len(ix.resets))
+	salts := make(map[string]saltedReset, len(ix.resets))
 	for _, r := range ix.resets {
-		salts[r.value.Reset] = ix.SaltOf(r.reset())
+		salts[r.value.Reset] = saltedReset{r.reset(), ix.SaltOf(r.reset())}
 	}
 	ix.salts.Store(&salts)
 }

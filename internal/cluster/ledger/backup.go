@@ -1,0 +1,161 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A book deletes most receipts when they are settled. So a backup has the open receipts, and the
+// span of time in which every other receipt is settled.
+
+// span says that a book had every open receipt of the checks after since, when it was saved at until.
+// since is the book's kindReceiptsSince, and also tells it from the books of other clusters.
+type span struct{ since, until int64 }
+
+// maxSpans bounds the spans of a partition: one for each cluster that was restored in the last hour.
+const maxSpans = 16
+
+func (s span) contains(checkedAt int64) bool { return s.since < checkedAt && checkedAt <= s.until }
+
+// covers reports whether the span's book has had a receipt that is from a backup.
+func (s span) covers(r receipt) bool { return r.saved.since == s.since && s.contains(r.checkedAt) }
+
+// spansOf decodes a kindSavedSpans entry.
+func spansOf(v Value) []span {
+	f := fields{v.Extra}
+	spans := make([]span, min(f.next(), maxSpans))
+	for i := range spans {
+		spans[i] = f.span()
+	}
+	return spans
+}
+
+func (f *fields) span() span { return span{since: int64(f.next()), until: int64(f.next())} }
+
+// spansValue returns an entry with the latest span of each book.
+func spansValue(spans []span) Value {
+	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Compare(b.until, a.until) })
+	var books []int64
+	var list []byte
+	for _, s := range spans {
+		if len(books) < maxSpans && !slices.Contains(books, s.since) {
+			books = append(books, s.since)
+			list = appendFields(list, uint64(s.since), uint64(s.until))
+		}
+	}
+	if len(books) == 0 {
+		return Value{}
+	}
+	count := appendFields(nil, uint64(len(books)))
+	return Value{End: spans[0].until + receiptLife + repeatWindow, Extra: string(count) + string(list)}
+}
+
+// spans returns the spans that were restored into a book, and its own up to the given time.
+func (m *Machine) spans(h *holding, until int64) (all []span, own span) {
+	all = spansOf(h.entries[m.partitionKey(h.partition, kindSavedSpans, 0)])
+	since := h.entries[m.partitionKey(h.partition, kindReceiptsSince, 0)]
+	own = span{since: since.Units, until: until}
+	if since.Exists() {
+		all = append(all, own)
+	}
+	return all, own
+}
+
+// backupHadReceipt is hadReceipt for a check that another cluster has decided.
+func (d *draft) backupHadReceipt() bool {
+	restored := spansOf(d.get(d.m.partitionKey(d.h.partition, kindSavedSpans, 0)))
+	return d.stamp.Recorded && slices.ContainsFunc(restored, func(s span) bool { return s.contains(d.stamp.CheckedAt) })
+}
+
+// InBackups reports whether a backup has entries of a kind. That includes the kinds of later releases.
+func InBackups(kind limiter.Algorithm) bool {
+	switch kind {
+	case kindTicket, kindEvent, kindReceiptsSince, kindHead, kindAncestors:
+		return false // they concern only the cluster that wrote them
+	default:
+		return kind.Windowed() || kind >= kindCallID && kind < asideBit
+	}
+}
+
+// LongestLife returns a bound on how long an entry lasts, unless it is a counter or of a later release.
+func LongestLife(kind limiter.Algorithm) (life time.Duration, bounded bool) {
+	if kind == kindReset {
+		return time.Duration(maxResetMemory), true
+	}
+	return time.Duration(shareLife), isCall(kind) || kind == kindDroppedUntil || kind == kindSavedSpans
+}
+
+// Export returns what a backup has of a partition that this node owns, in the order in which to restore
+// it. That includes the quotas that only the table has, without their tags.
+func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
+	quotas, err := m.o.Table.Quotas(now, p)
+	if err != nil {
+		return nil, err
+	}
+	h := m.holding(p)
+	entries := make([]Entry, 0, max(len(h.entries), len(quotas)))
+
+	// The table has the current count, also of a quota that is no longer durable.
+	stored := h.counterKeys()
+	for _, q := range quotas {
+		key := cmp.Or(stored[q.ID], q.ID)
+		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries[key].Extra}})
+	}
+
+	spans, own := m.spans(h, now.Wall)
+	resets := h.resetTimes()
+	for key, value := range h.entries {
+		switch kind := key.Algorithm; {
+		case value.End <= now.Wall, !InBackups(kind), kind == limiter.Quota, kind == kindSavedSpans:
+		case kind.Windowed() && value.Units <= 0:
+		case kind == kindReceipt:
+			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets)})
+		default:
+			entries = append(entries, Entry{key, value})
+		}
+	}
+
+	// The spans come last, because they say that each receipt that is not restored yet is settled.
+	if value := spansValue(spans); value.End > now.Wall {
+		entries = append(entries, Entry{m.partitionKey(p, kindSavedSpans, 0), value})
+	}
+	return entries, nil
+}
+
+func exportReceipt(r receipt, own span, resets map[keyLimit]int64) Value {
+	r.saved = cmp.Or(r.saved, own)
+	for i, c := range r.charges {
+		if resets[keyLimit{r.key.Subject.Lo, c.tag}] > c.resetAt {
+			r.charges[i].units = 0 // the backup's count does not include them
+		}
+	}
+	return r.value()
+}
+
+// keyLimit identifies a counter as far as a receipt's entry does.
+type keyLimit struct{ lo, tag uint64 }
+
+func (b *Book) resetTimes() map[keyLimit]int64 {
+	times := make(map[keyLimit]int64)
+	for key, value := range b.entries {
+		if key.Algorithm == kindReset {
+			counter := keyLimit{key.Subject.Lo, key.Tag}
+			times[counter] = max(times[counter], value.Units)
+		}
+	}
+	return times
+}
+
+// counterKeys returns the keys of the counters that have a tag, by their untagged form.
+func (b *Book) counterKeys() map[Key]Key {
+	keys := make(map[Key]Key)
+	for key := range b.entries {
+		if key.Algorithm.Windowed() && key.Tag != 0 {
+			keys[key.Untagged()] = key
+		}
+	}
+	return keys
+}

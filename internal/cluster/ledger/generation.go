@@ -1,0 +1,124 @@
+package ledger
+
+import (
+	"maps"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// A reset of a whole policy gives its keys new subjects, and so leaves their counters behind. Owners
+// delete the counters of generations before the one that they know. A node that has not heard of
+// a reset therefore keeps too much, and never too little.
+
+// generationGrace is how long the earlier generations of a policy must be unused before they are
+// deleted. Nodes can disagree for a moment, and a concurrent restore can bring an earlier one back.
+const generationGrace = int64(time.Minute)
+
+// generation is the latest reset of a policy.
+type generation struct {
+	number uint64
+	// quietSince is the Instant.Mono at which the grace period began, and final is set once that is over.
+	quietSince int64
+	final      bool
+}
+
+// SetGenerations tells the machine the current scope of each policy that was reset, as a map from
+// Scope.Policy to Scope.Generation. It must be called regularly.
+func (m *Machine) SetGenerations(now limiter.Instant, current map[uint64]uint64) {
+	maps.DeleteFunc(m.generations, func(policy uint64, g *generation) bool { return current[policy] != g.number })
+	for policy, number := range current {
+		switch g := m.generations[policy]; {
+		case g == nil:
+			if m.generations == nil {
+				m.generations = make(map[uint64]*generation)
+			}
+			m.generations[policy] = &generation{number: number, quietSince: now.Mono}
+		case !g.final && now.Mono-g.quietSince >= generationGrace:
+			g.final = true
+			for _, h := range m.holdings {
+				if h != nil {
+					h.mayHaveSuperseded = true
+				}
+			}
+		}
+	}
+}
+
+// noteUse starts the grace period again if a node still checks keys in an earlier generation.
+func (m *Machine) noteUse(now limiter.Instant, scope durable.Scope) {
+	if g := m.generations[scope.Policy]; g != nil && scope.Generation < g.number {
+		g.restartGrace(now)
+	}
+}
+
+func (g *generation) restartGrace(now limiter.Instant) {
+	g.quietSince = now.Mono
+	g.final = false
+}
+
+// isSuperseded reports whether an entry is a counter that no key leads to any more.
+func (m *Machine) isSuperseded(key Key, value Value) bool {
+	if len(m.generations) == 0 || !key.Algorithm.Windowed() {
+		return false
+	}
+	scope := scopeOf(value)
+	g := m.generations[scope.Policy]
+	return g != nil && g.final && scope.Generation < g.number
+}
+
+// deleteSuperseded deletes such counters from some of the partitions that this node owns.
+func (m *Machine) deleteSuperseded(now limiter.Instant) {
+	if len(m.generations) == 0 {
+		return
+	}
+	budget := sweepBudget / 4 // each deletion is also stored and sent
+	for _, h := range m.holdings {
+		if budget > 0 && h != nil && h.mayHaveSuperseded && m.mayOwn(h.partition) {
+			budget -= m.deleteSupersededFrom(now, h)
+		}
+	}
+}
+
+// deleteSupersededFrom returns how many entries it has examined.
+func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examined int) {
+	d, err := m.begin(now, h.partition)
+	if err != nil {
+		return 0
+	}
+	examined = len(h.entries)
+	h.mayHaveSuperseded = false
+	for key, value := range h.entries {
+		if m.isSuperseded(key, value) {
+			d.setAndPin(key, Value{})
+			d.set(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}, Value{})
+		}
+	}
+	if len(d.changed) > 0 {
+		d.publish()
+	}
+	return examined
+}
+
+// Scope returns the scope of a counter. It is zero if no call of this release has used the counter.
+func (v Value) Scope() durable.Scope { return scopeOf(v) }
+
+// WithScope returns a counter with another scope.
+func (v Value) WithScope(scope durable.Scope) Value {
+	return v.withFields(counterOf(v).Reports, scope)
+}
+
+// withFields replaces the fields of a counter that this release knows.
+func (v Value) withFields(reports int64, scope durable.Scope) Value {
+	if reports == counterOf(v).Reports && scope == scopeOf(v) {
+		return v
+	}
+	later := fields{v.Extra}
+	for range 3 {
+		later.next()
+	}
+	var buf [32]byte
+	v.Extra = string(appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)) + later.rest
+	return v
+}

@@ -1,0 +1,36 @@
+package ledger
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func TestRestoreKeepsOneWholeEntryForEachCounter(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}} {
+		d := newDesk(t)
+		call := d.call(limiter.Peek, 1)
+		key := call.Charges[0].ID(call.Subject)
+		p := d.partitionOf(key.Subject)
+		end := d.now.Wall + int64(time.Minute)
+		extra := Value{}.withFields(3, durable.Scope{Policy: 1, Generation: 2}).Extra + "a later field"
+		laterKind := Entry{Key{Subject: key.Subject, Algorithm: 0x7f}, Value{End: never, Extra: "a later kind"}}
+		entries := []Entry{{key, Value{End: end, Units: 5, Extra: extra}}, {key.Untagged(), Value{End: end, Units: 9}}, laterKind}
+		for _, i := range order {
+			_, err := d.Restore(d.now, p, entries[i:i+1], true, make([]bool, 1))
+			testkit.Must(t, err)
+		}
+		d.write(nil)
+		d.restart()
+
+		got, err := d.Export(d.now, p)
+		want := []Entry{{key, Value{End: end, Units: 9, Extra: extra}}, laterKind}
+		if err != nil || !slices.Equal(got, want) || d.Counters() != 1 {
+			t.Errorf("order %v: %d counters, %+v, %v", order, d.Counters(), got, err)
+		}
+	}
+}

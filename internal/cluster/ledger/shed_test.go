@@ -1,0 +1,147 @@
+package ledger
+
+import (
+	"errors"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/resources"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+var floodQuota = limiter.Limit{Name: "flood", Algorithm: limiter.Quota, Count: 1 << 40, Period: 24 * time.Hour, Durable: true}
+
+// floodCheck returns check number n of a flood on some keys. It takes a millisecond.
+func (d *desk) floodCheck(n, keys uint64, withID bool) *limiter.Call {
+	c := d.attempt(1)
+	c.Subject = limiter.Subject{Hi: 3, Lo: hashOf(n % keys)}
+	c.Charges[0].Limit = &floodQuota
+	c.Stamp.Ticket = durable.Ticket{Slot: 1, Number: n + 1}
+	c.Stamp.Scope.Policy = hashOf(1)
+	c.ID.Hi = hashOf(n)
+	c.Receipt.Hi = c.ID.Hi
+	if !withID {
+		c.ID = limiter.CallID{}
+		c.Receipt.Lo = 1 << 63
+	}
+	return c
+}
+
+func TestFloodSparesOtherOpenReceipts(t *testing.T) {
+	for name, flood := range map[string]struct {
+		keys            uint64
+		withID, settles bool
+	}{
+		"settled on one key":            {1, false, true},
+		"settled with IDs on one key":   {1, true, true},
+		"settled with IDs on many keys": {90, true, true},
+		"never settled":                 {1, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t)
+			var open []*limiter.Call
+			for n := range uint64(20) {
+				check := d.call(limiter.Take, 5)
+				check.Receipt.Hi = n + 1
+				d.begin(check)
+				open = append(open, check)
+			}
+			for n := range uint64(1000) {
+				d.pass(time.Second)
+				check := d.floodCheck(n, flood.keys, flood.withID)
+				d.begin(check)
+				if flood.settles {
+					d.begin(d.floodSettlement(check))
+				}
+				d.Sweep(d.now)
+				d.write(nil)
+				if d.calls > d.o.MaxCalls {
+					t.Fatalf("%d entries after %d checks", d.calls, n)
+				}
+			}
+			for _, check := range open {
+				d.begin(d.settlement(check, 1))
+			}
+			d.wantUsed(20)
+		})
+	}
+}
+
+func (d *desk) floodSettlement(check *limiter.Call) *limiter.Call {
+	c := &limiter.Call{Op: limiter.Settle, Subject: check.Subject, Receipt: check.Receipt, Charges: check.Charges}
+	c.Stamp = &durable.Stamp{CheckedAt: check.Stamp.CheckedAt, Recorded: true}
+	return c
+}
+
+func TestDroppedReceiptIsNotAcknowledged(t *testing.T) {
+	d := newDesk(t)
+	var checks []*limiter.Call
+	for n := range uint64(200) {
+		d.pass(time.Second)
+		checks = append(checks, d.floodCheck(n, 1, false))
+		d.begin(checks[n])
+	}
+	d.Sweep(d.now)
+	for n, want := range map[int]error{50: limiter.ErrFull, 150: nil} {
+		if _, err := d.Decide(d.now, d.floodSettlement(checks[n]), make([]limiter.Result, 1)); !errors.Is(err, want) {
+			t.Errorf("receipt %d: %v, want %v", n, err, want)
+		}
+	}
+}
+
+// BenchmarkHourOfSettlements reports the live heap of a lone node's ledger and table after 1,000 settlements
+// a second for an hour, with the Helm chart's memory. The policy has a durable and an ordinary limit.
+func BenchmarkHourOfSettlements(b *testing.B) {
+	b.Run("one key", func(b *testing.B) { settleForAnHour(b, 1, false) })
+	b.Run("one key with IDs", func(b *testing.B) { settleForAnHour(b, 1, true) })
+	b.Run("many keys", func(b *testing.B) { settleForAnHour(b, 100_000, false) })
+	b.Run("many keys with IDs", func(b *testing.B) { settleForAnHour(b, 100_000, true) })
+}
+
+func settleForAnHour(b *testing.B, keys uint64, withID bool) {
+	const settlements, perSweep = 3_600_000, 100
+	maxKeys := resources.Memory(230 << 20).DefaultMaxKeys(true)
+	table := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
+	d := newDesk(nil)
+	d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: maxKeys / 2})
+	ordinary := floodQuota
+	ordinary.Durable = false
+	results := make([]limiter.Result, 2)
+	var first *limiter.Call
+	var sweeping time.Duration
+	for n := range uint64(settlements) {
+		check := d.floodCheck(n, keys, withID)
+		check.Charges = append(check.Charges, limiter.Charge{Limit: &ordinary, Tag: 1, Cost: 1})
+		_, errCheck := d.Decide(d.now, check, results)
+		settlement := d.floodSettlement(check)
+		_, errSettle := d.Decide(d.now, settlement, results)
+		settlement.Charges = settlement.Charges[1:]
+		if err := errors.Join(errCheck, errSettle, table.Do(d.now, settlement, results[1:])); err != nil || results[1].Repeated {
+			b.Fatalf("settlement %d: %+v, %v", n, results, err)
+		}
+		if n == 0 {
+			first = settlement
+		}
+		if n%perSweep == 0 {
+			began := time.Now()
+			d.Sweep(d.now)
+			sweeping += time.Since(began)
+			table.Sweep(d.now, 4096)
+			d.TakeBatch()
+			d.Written(d.now, nil)
+			d.TakeFinished()
+		}
+	}
+	runtime.GC()
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	b.ReportMetric(float64(memory.HeapAlloc)/(1<<20), "MiB")
+	b.ReportMetric(float64(d.calls), "entries")
+	b.ReportMetric(sweeping.Seconds(), "s-sweeping")
+	if err := table.Do(d.now, first, results[1:]); err != nil || !results[1].Repeated {
+		b.Errorf("the first receipt was settled again: %v", err)
+	}
+}

@@ -1,0 +1,157 @@
+package integration
+
+import (
+	"fmt"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/murmurate/murmurate"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/testcluster"
+)
+
+// estimateOnPlan charges a key of the policy plan, and returns the receipt. id may be empty.
+func estimateOnPlan(t *testing.T, n *testcluster.Node, key, id string, cost int64) string {
+	t.Helper()
+	d, err := n.Check(t.Context(), policy.Request{Policy: "plan", Key: key, ID: id, Cost: cost, Receipt: true})
+	if err != nil || !d.Allowed {
+		t.Fatalf("checking %s: %+v, %v", key, d, err)
+	}
+	return d.Receipt
+}
+
+func settleOnPlan(t *testing.T, n *testcluster.Node, receipt string, cost int64) {
+	t.Helper()
+	_, err := n.Settle(t.Context(), receipt, cost)
+	testkit.Must(t, err)
+}
+
+func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source := startSettled(t, 1, plans(true)).Node("n1")
+		target := startSettled(t, 3, plans(true))
+		first := estimateOnPlan(t, source, "k", "", 100)
+		time.Sleep(10 * time.Second) // from now on, a settled receipt leaves no entry
+		settled := estimateOnPlan(t, source, "k", "", 1)
+		settleOnPlan(t, source, settled, 7)
+		plain := estimateOnPlan(t, source, "k", "", 100)
+		withID := estimateOnPlan(t, source, "k", "order-1", 100)
+		file := backUp(t, source)
+		later := estimateOnPlan(t, source, "k", "", 1)
+
+		restore(t, target.Node("n1"), file)
+		crashAll(target)
+		estimateOnPlan(t, target.Node("n3"), "k", "order-1", 100)
+		wantUsed(t, target.Node("n2"), "plan", "k", 307)
+
+		// The target lacks the estimate of the later check.
+		for n, want := range map[*testcluster.Node]int64{source: 162, target.Node("n2"): 161} {
+			for range 2 {
+				settleOnPlan(t, n, settled, 7)
+				settleOnPlan(t, n, first, 10)
+				settleOnPlan(t, n, plain, 20)
+				settleOnPlan(t, n, withID, 120)
+				settleOnPlan(t, n, later, 5)
+				wantUsed(t, n, "plan", "k", want)
+				restore(t, n, file)
+				wantUsed(t, n, "plan", "k", want)
+			}
+		}
+	})
+}
+
+func TestReceiptSettledBetweenTwoBackupsStaysSettled(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source := startSettled(t, 1, plans(true)).Node("n1")
+		estimateOnPlan(t, source, "k", "", 1)
+		time.Sleep(10 * time.Second)
+		between := estimateOnPlan(t, source, "k", "", 10)
+		open := estimateOnPlan(t, source, "k", "", 100)
+		older := backUp(t, source)
+		settleOnPlan(t, source, between, 30)
+		newer := backUp(t, source)
+
+		for _, files := range [][][]byte{{older, newer}, {newer, older}} {
+			n := startSettled(t, 1, plans(true)).Node("n1")
+			for _, file := range files {
+				restore(t, n, file)
+			}
+			settleOnPlan(t, n, between, 30)
+			settleOnPlan(t, n, open, 50)
+			wantUsed(t, n, "plan", "k", 81)
+		}
+	})
+}
+
+func TestResetOfAPolicyFreesItsLifetimeCounters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := plans(true)
+		for _, p := range o.Policies {
+			p.Limits[0].Calendar = limiter.Lifetime
+		}
+		c := startSettled(t, 3, o)
+		wantCounters := func(n *testcluster.Node, want int64) {
+			t.Helper()
+			if s, err := n.Backup(t.Context(), io.Discard); err != nil || s.Quotas != want {
+				t.Errorf("%d counters (%v), want %d", s.Quotas, err, want)
+			}
+		}
+		n := c.Node("n1")
+		fillQuotas(t, n)
+		spendQuota(t, n, "other", "k", 8)
+		late := estimateOnPlan(t, n, "late", "", 1)
+		file := backUp(t, n)
+		testkit.Must(t, n.ResetPolicy("plan"))
+		testkit.Must(t, c.Node("n2").ResetPolicy("plan"))
+		time.Sleep(5 * time.Second)
+		spendQuota(t, n, "plan", "new", 3)
+		time.Sleep(95 * time.Second)
+		wantCounters(n, 2)
+
+		settleOnPlan(t, n, late, 9)
+		time.Sleep(31 * time.Second)
+
+		// Neither a disk nor a standby brings them back.
+		crashAll(c)
+		c.Kill("n3")
+		time.Sleep(5 * time.Second)
+		n = c.Node("n1")
+		wantCounters(n, 2)
+		wantUsed(t, n, "plan", "new", 3)
+		wantUsed(t, n, "other", "k", 8)
+
+		// Restored counts join the current generation, and stay.
+		restore(t, n, file)
+		time.Sleep(95 * time.Second)
+		wantFilled(t, n)
+		wantCounters(n, backupKeys+3)
+	})
+}
+
+func TestQuickSettlementsLeaveRoomForOtherKeys(t *testing.T) {
+	t.Parallel()
+	for _, durable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			plan := monthlyPlan("plan", durable)
+			plan.Limits = append(plan.Limits, limiter.Limit{Name: "rate", Algorithm: limiter.TokenBucket, Count: 1e6, Period: time.Hour})
+			node, err := murmurate.Start(t.Context(), murmurate.Options{Alone: true, MaxKeys: 50, DataDir: t.TempDir(), Policies: policies(t, plan)})
+			testkit.Must(t, err)
+			defer node.Close(t.Context())
+			n := &testcluster.Node{Node: node}
+			for range 100 {
+				settleOnPlan(t, n, estimateOnPlan(t, n, "busy", "", 1), 2)
+			}
+			wantUsed(t, n, "plan", "busy", 200)
+			for i := range 10 {
+				estimateOnPlan(t, n, fmt.Sprint("k", i), "", 1)
+			}
+		})
+	}
+}
