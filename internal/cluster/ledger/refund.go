@@ -18,6 +18,7 @@ func (d *draft) refund() error {
 	if state == ticketOutdated {
 		return d.acknowledge()
 	}
+	d.addReceiptOfID()
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}
 	charges := earlier.id.charges
 	if state == ticketApplied {
