@@ -172,12 +172,16 @@ func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes 
 			s.refund(now, call.withoutPinnedCosts(), results)
 		}
 	}
+
+	// A new counter has no expiry until the peek below, so a rebuild between two charges would drop it.
+	if !s.slots.hasRoom(len(call.Charges)) {
+		s.rebuild(now, len(call.Charges))
+	}
 	for i, c := range call.Charges {
 		switch units := changes[i].Units; {
 		case !c.isPinned():
 		case units > 0:
 			if s.find(call.Subject, &c) < 0 {
-				s.rebuildIfFull(now)
 				s.budget.add(1)
 			}
 			c.Cost = units

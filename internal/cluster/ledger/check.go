@@ -90,7 +90,10 @@ type earlierCall struct {
 func (e *earlierCall) exists() bool { return e.id.Exists() || e.receipt.exists() }
 
 func (d *draft) findEarlier() (earlier earlierCall, found bool) {
-	if d.call.ID == (limiter.CallID{}) && d.call.Purpose != limiter.ForReconcile {
+	// Even without an ID, a check that was delayed can find its receipt: a share has admitted it
+	// meanwhile, and its settlement has charged it.
+	anonymous := d.call.ID == limiter.CallID{} && d.stamp.Ticket == durable.Ticket{}
+	if anonymous && d.call.Purpose != limiter.ForReconcile {
 		return earlier, false
 	}
 	earlier = earlierCall{d.findCallID(), d.findReceipt()}

@@ -111,6 +111,13 @@ func (m *Machine) isStored(c *Pending) bool {
 
 // finishStored lets the calls of a partition succeed that are on all disks.
 func (m *Machine) finishStored(p int) {
+	// A call can overtake one that still waits for a former replica. It was decided on top of that
+	// one, whose rollback would erase both.
+	overtaken := false
+	for _, c := range slices.Backward(m.waiting[p]) {
+		c.final = c.final || overtaken
+		overtaken = overtaken || m.isStored(c)
+	}
 	m.stopWaiting(p, func(c *Pending) bool {
 		stored := m.isStored(c)
 		if stored {

@@ -38,8 +38,13 @@ func (d *draft) settle() error {
 	for i, c := range d.durableCharges {
 		difference := c.Cost - d.call.Charged
 		earlier, found := findCharge(r.charges, c.Tag)
+		counts := found && d.stillCounts(i, earlier)
 		switch {
-		case found && d.stillCounts(i, earlier):
+		case counts && d.stamp.Estimates != nil && !d.inPeriodOfCheck(c):
+			// A share admitted the check, and a delayed attempt has charged the next period. Its void
+			// will leave a settled receipt alone.
+			d.limits[i].Units = -earlier.units
+		case counts:
 			d.limits[i].Units = max(difference, -earlier.units)
 		case found || !d.inPeriodOfCheck(c):
 			// The usage belongs to a period that has ended or was reset.

@@ -1,0 +1,89 @@
+package ledger
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// These orders of events are too rare for a short run of the simulator.
+
+func TestCheckCountsUntilEveryAttemptIsVoided(t *testing.T) {
+	for last := range 3 {
+		d := newDesk(t)
+		attempts := []*limiter.Call{d.attempt(5), d.attempt(5), d.attempt(5)}
+		d.do(attempts...)
+		d.do(attempts...) // their nodes retry
+		d.do(d.void(attempts[(last+1)%3]), d.void(attempts[(last+2)%3]))
+		d.wantUsed(5)
+		d.do(d.void(attempts[last]))
+		d.wantUsed(0)
+	}
+}
+
+// delayedCheck returns a check without an ID, and the call of the share that has admitted it instead.
+func (d *desk) delayedCheck() (delayed, shared *limiter.Call) {
+	delayed = d.call(limiter.Take, 5)
+	delayed.Receipt = limiter.ReceiptID{Hi: 3, Lo: 4}
+	shared = d.shared(d.call(limiter.Take, 5))
+	shared.Receipt = delayed.Receipt
+	return delayed, shared
+}
+
+func TestDelayedCheckLeavesItsReceiptSettled(t *testing.T) {
+	d := newDesk(t)
+	delayed, shared := d.delayedCheck()
+	d.do(d.settlement(shared, 2), delayed, d.void(delayed), shared)
+	d.wantUsed(2)
+}
+
+func TestDelayedCheckMovesNoUsageToTheNextPeriod(t *testing.T) {
+	d := newDesk(t)
+	delayed, shared := d.delayedCheck()
+	d.pass(31 * time.Minute)
+	d.do(d.call(limiter.Take, 7), delayed, d.settlement(shared, 2), d.void(delayed), shared)
+	d.wantUsed(7)
+}
+
+func TestSettlementOpensSeveralCountersWhileTheTableGrows(t *testing.T) {
+	d := newDesk(t)
+	second := deskQuota
+	second.Name = "second"
+	for key := range uint64(30) {
+		_, shared := d.delayedCheck()
+		call := d.settlement(shared, 2)
+		call.Subject.Hi = key
+		call.Charges = append(call.Charges, limiter.Charge{Limit: &second, Tag: second.Tag(), Cost: 2})
+		call.Stamp.Estimates = []int64{5, 5}
+		results := make([]limiter.Result, 2)
+		_, err := d.Decide(d.now, call, results)
+		testkit.Must(t, err)
+		if results[0].Remaining != 98 || results[1].Remaining != 98 {
+			t.Fatalf("key %d has %d and %d left, want 98", key, results[0].Remaining, results[1].Remaining)
+		}
+	}
+}
+
+func TestOvertakenCallIsNotRolledBack(t *testing.T) {
+	d := newDesk(t)
+	first := d.begin(d.call(limiter.Take, 5))
+	first.replicas = []ownership.ID{9} // which is removed before the next call
+	d.begin(d.call(limiter.Take, 7))
+	d.write(nil)
+	d.Abandon(d.now, first)
+	d.wantUsed(12)
+}
+
+func TestRollbackUndoesNoMerge(t *testing.T) {
+	d := newDesk(t)
+	check := d.call(limiter.Take, 5)
+	waiting := d.begin(check)
+	stray := &Book{version: d.unorderedVersion()}
+	stray.put(check.Charges[0].ID(check.Subject), Value{End: periodEnd(&deskQuota, d.now.Wall), Units: 40})
+	d.merge(d.now, d.holding(d.partitionOf(check.Subject)), stray)
+	d.Abandon(d.now, waiting)
+	d.wantUsed(40)
+}
