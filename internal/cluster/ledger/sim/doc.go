@@ -1,0 +1,14 @@
+// Package sim runs the ledger of a whole cluster in one goroutine, on simulated clocks, disks and
+// links. A seed determines a run completely.
+//
+// Each node has the product's ownership machine, ledger, share and counter table. Books, records and
+// shares pass through their real encodings. The driver (node.go, stream.go, disk.go) and the router
+// (router.go, check.go, share.go) are models.
+//
+// Callers (callers.go) make checks, settlements and resets during faults (faults.go). Then the faults
+// end, the callers repeat their open calls, and package audit compares what they saw with the
+// usage that the owners report (judge.go).
+//
+//	go test ./internal/cluster/ledger/sim -run TestRandom -seeds 100000 -v
+//	go test ./internal/cluster/ledger/sim -run TestRandom -seed 42 -seeds 1 -trace
+package sim

@@ -1,0 +1,86 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+)
+
+// host is a member: an ID, a disk and at most one process.
+type host struct {
+	ownership.Identity
+	w    *world
+	node *node // nil while no process runs
+	disk disk
+	// refuses says whether peers can tell that the process has ended.
+	refuses bool
+	// side is the host's part of a split network.
+	side int
+	// lost is set once the member cannot return, and expendable once its copies may be given up.
+	lost, expendable bool
+}
+
+func (w *world) addHost(name string) *host {
+	h := &host{w: w, disk: disk{entries: make(map[ledger.Key]ledger.Value), share: make(map[string][]byte)}}
+	h.disk.highest = make(map[uint64]int64)
+	w.hosts = append(w.hosts, h)
+	h.ID = ownership.ID(len(w.hosts))
+	h.Name = name
+	return h
+}
+
+// process returns the running process of a member, or nil.
+func (w *world) process(id ownership.ID) *node {
+	if id == 0 {
+		return nil
+	}
+	return w.hosts[id-1].node
+}
+
+func (w *world) running() []*host {
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.node == nil })
+}
+
+// start starts a process, unless the host has one or is lost.
+func (h *host) start() {
+	if h.node != nil || h.lost {
+		return
+	}
+	h.w.tracef("%s starts as member %d", h.Name, h.ID)
+	h.Instance++
+	h.refuses = false
+	h.node = newNode(h)
+	h.w.gossip()
+}
+
+func (h *host) kill() {
+	h.w.tracef("%s ends", h.Name)
+	if h.node.unreported > 0 {
+		h.w.count("crash after a commit, before its result")
+	}
+	if h.node.uncommitted > 0 {
+		h.w.count("crash before a commit")
+	}
+	h.node = nil
+	h.refuses = !h.w.oneIn(4)
+	h.w.gossip()
+}
+
+// gossip tells every process, a moment later, which others run and which are known to be dead.
+func (w *world) gossip() {
+	for _, h := range w.running() {
+		n := h.node
+		n.within(w.latency, func() {
+			var peers ownership.Peers
+			for _, other := range w.hosts {
+				if other.node != nil {
+					peers.Live = append(peers.Live, other.ID)
+				} else if other.refuses && other.side == h.side {
+					peers.Dead = append(peers.Dead, other.ID)
+				}
+			}
+			n.step(peers, nil)
+		})
+	}
+}
