@@ -15,7 +15,8 @@ import (
 // error (cluster.ErrUnreachable, limiter.ErrFull, ErrClosed) says why the key's owner did not
 // decide. The policy's failure mode has then made the Decision, so the error can be ignored. If
 // ctx is canceled, the request is denied whatever the failure mode, so that disconnecting is no way
-// around a limit.
+// around a limit. A denied request has charged no durable limit, unless the error matches
+// [policy.ErrMaybeApplied].
 func (n *Node) Check(ctx context.Context, r policy.Request) (d policy.Decision, err error) {
 	err = n.impl().Engine().Check(ctx, &r, &d)
 	return d, err

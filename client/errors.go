@@ -97,5 +97,8 @@ func (e *unavailableError) Error() string {
 func (e *unavailableError) Unwrap() error { return e.cause }
 
 func (e *unavailableError) Is(target error) bool {
-	return target == ErrUnavailable || target == ErrUncertain && e.uncertain
+	if target == ErrUncertain || target == policy.ErrMaybeApplied {
+		return e.uncertain
+	}
+	return target == ErrUnavailable
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/web/remote"
 	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/policy"
@@ -141,6 +142,9 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 	}
 	if err := x.reply.Decode(x.pending.Reply); err != nil {
 		x.reply, x.err = wire.Reply{}, &unavailableError{err, true}
+	}
+	if x.resent && x.call.Request.ID != "" && !errors.Is(x.reply.Err, policy.ErrInput) {
+		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt
 	}
 }
 

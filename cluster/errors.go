@@ -17,8 +17,8 @@ var ErrNoSession = base.ErrNoSession
 var ErrNotSent = base.ErrNotSent
 
 // ErrNotKept means that a counter could not be stored safely in time: on disk for a durable
-// limit, or on the standby for a conserved one. A call with a durable limit was not charged; any
-// other may have been.
+// limit, or on the standby for a conserved one. A call with a durable limit was not charged, unless
+// the error also matches policy.ErrMaybeApplied. Any other call may have been.
 var ErrNotKept = base.ErrNotKept
 
 // ElsewhereError is the redirect from a node that does not have the counters of a call. Nothing

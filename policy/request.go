@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/murmurate/murmurate/internal/base/listenerlabel"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -199,3 +200,8 @@ func inlinePlan(l limiter.Limit) (*Plan, error) {
 	plan.charge[0].Origin = limiter.OriginInline
 	return plan, nil
 }
+
+// ErrMaybeApplied matches the error of a refused check, a settlement or a reset that may have changed
+// a durable count nevertheless. Repeat the call to remove the doubt, a check with the same ID. The node
+// takes back the charge of a check that is not repeated.
+var ErrMaybeApplied = durable.ErrMaybeApplied

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
 )
 
 // ErrUnreachable matches every failure to get a decision from a key's owner. The caller applies
@@ -47,6 +49,9 @@ func (e *UnreachableError) Error() string {
 	if e.Member == "" {
 		return e.Err.Error()
 	}
+	if errors.Is(e.Err, ErrInDoubt) {
+		return fmt.Sprintf("owner %s did not complete the call: %v", e.Member, e.Err)
+	}
 	if errors.Is(e.Err, ErrNotKept) {
 		return fmt.Sprintf("owner %s refused the call: %v", e.Member, e.Err)
 	}
@@ -74,7 +79,7 @@ var ErrNotKept = errors.New("the counter cannot be updated safely")
 var ErrInDoubt = fmt.Errorf("%w, and %w", ErrNotKept, ErrMaybeApplied)
 
 // ErrMaybeApplied is part of the error of a call that may have changed a durable count.
-var ErrMaybeApplied = errors.New("the call may have been applied")
+var ErrMaybeApplied = durable.ErrMaybeApplied
 
 // ErrRejected matches a peer's answer that it does not accept a call. Nothing was charged.
 var ErrRejected = errors.New("rejected")

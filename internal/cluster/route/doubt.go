@@ -2,12 +2,12 @@ package route
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -92,8 +92,8 @@ func (rt *retrier) explainDoubt(err error) error {
 		err = rt.doubt
 	}
 	call := rt.job.Call
-	if call.Stamp != nil && ops.Of(call.Op).Writes && !errors.Is(err, base.ErrMaybeApplied) {
-		return fmt.Errorf("%w; %w", err, base.ErrMaybeApplied)
+	if call.Stamp != nil && ops.Of(call.Op).Writes {
+		return durable.MaybeApplied(err)
 	}
 	return err
 }

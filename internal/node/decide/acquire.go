@@ -61,7 +61,8 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	if d.Allowed && r.ID != "" && cancelled(ctx) {
 		e.refund(c, sent) // a release could take the slots away from a retry
 		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry}
-		d, err = policy.Decision{Policy: d.Policy, Result: denial}, ctx.Err()
+		d = policy.Decision{Policy: d.Policy, Result: denial}
+		err = c.explainRefusal(ctx.Err())
 	}
 	for _, p := range c.counted {
 		e.options.Router.ReturnTicket(&p.call)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -67,7 +68,7 @@ func actionOf(r *policy.Request) action {
 
 // chargesNow reports whether an admitted request is charged at once.
 func (a action) chargesNow() bool {
-	return (a.op == limiter.Take || a.op == limiter.Acquire) && !a.payLater
+	return ops.Of(a.op).Charges && !a.payLater
 }
 
 // isLookup reports whether r only selects counters, and so needs no price.
@@ -264,6 +265,10 @@ func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) 
 		p.shared = nil
 	})
 	e.endShared(ctx, c, asks)
+	for i, p := range c.counted {
+		a := &asks[i]
+		p.taken = a.Taken && (a.Err == nil || a.Admitted())
+	}
 }
 
 // DoAll is like [route.Router.DoAll], but also ends at deadline unless that is zero. Once the
@@ -310,6 +315,9 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		if !d.Allowed || !c.chargesNow() {
 			clearAmounts(d)
 		}
+	}
+	if err != nil && !d.Allowed && ops.Of(c.op).Charges {
+		err = c.explainRefusal(err)
 	}
 	if c.receipt != nil && d.Allowed {
 		d.Receipt = e.signReceipt(c)

@@ -83,10 +83,18 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 		p.setResults(limiter.Result{Allowed: true, Source: limiter.SourceFailOpen})
 	} else {
 		p.setResults(limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry, NextUnit: failClosedRetry})
-		if p.call.Receipt != (limiter.ReceiptID{}) && !NotCharged(p.err) && !errors.Is(p.err, cluster.ErrNotKept) {
+		if p.call.Receipt != (limiter.ReceiptID{}) && p.mayHaveEstimate() {
 			p.err = fmt.Errorf("%w (%w)", p.err, latecall.ErrMaybeCharged)
 		}
 	}
+}
+
+// mayHaveEstimate reports whether the owner may have charged p's call, which has failed.
+func (p *part) mayHaveEstimate() bool {
+	if p.call.Stamp != nil {
+		return errors.Is(p.err, base.ErrMaybeApplied)
+	}
+	return !NotCharged(p.err) && !errors.Is(p.err, cluster.ErrNotKept)
 }
 
 // decideFromShare decides p's call from this node's share, and reports whether it could.

@@ -18,6 +18,8 @@ type part struct {
 	err error
 	// cancelled is set if the caller had gone away when the call failed.
 	cancelled bool
+	// taken is set if a durable call was charged as one of several, even if that was then undone.
+	taken bool
 	// shared is set while the failure mode decides the call as one of several.
 	shared *durableshare.Request
 	// counts is false for a blocked, exempt or unlimited key, and for a ban that covers the request.

@@ -250,6 +250,14 @@ func settlementError(parts []settlement) error {
 	if done != nil {
 		also = fmt.Sprintf(" (settled for %s)", strings.Join(done, ", "))
 	}
-	return fmt.Errorf("murmurate: not settled for %s%s; settle again with the same receipt: %w",
-		strings.Join(failed, ", "), also, errors.Join(causes...))
+	cause := errors.Join(causes...)
+	outcome := "not settled"
+	if errors.Is(cause, durable.ErrMaybeApplied) {
+		outcome = "possibly not settled"
+	}
+	if slices.ContainsFunc(parts, func(s settlement) bool { return s.call.Stamp != nil }) {
+		cause = explainFailure(cause, done != nil)
+	}
+	return fmt.Errorf("murmurate: %s for %s%s; settle again with the same receipt: %w",
+		outcome, strings.Join(failed, ", "), also, cause)
 }

@@ -20,6 +20,7 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 	if r.Limit == nil { // an inline limit may have a policy's name, and yet outlive its reset
 		p.stamp.Scope = e.options.Overrides.Scope(p.applied.Plan.Namespace())
 	}
+	p.taken = false
 	if draft == nil {
 		p.stamp.CheckedAt = e.options.Clock.Now().Wall
 	} else {

@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -130,12 +131,20 @@ func (e *Engine) emptyCounters(t *policy.Target, notFound bool) policy.Counters 
 // denying afterwards. A request's former key goes first: while that has a quota in use,
 // the request resolves to it.
 func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.Decision, err error) {
+	isDurable := slices.ContainsFunc(lookups, func(l lookup) bool { return l.applied.Plan.Durable() })
+	begun := false
+	defer func() {
+		if err != nil && isDurable && !errors.Is(err, policy.ErrInput) {
+			err = explainFailure(err, begun)
+		}
+	}()
 	for i := range slices.Backward(lookups) {
 		l := &lookups[i]
 		var d policy.Decision
 		if err := e.run(ctx, action{op: limiter.Reset, byFingerprint: true}, &l.request, &d); err != nil {
 			return d, err
 		}
+		begun = true
 		for _, p := range e.partsFor(limiter.Reset, l, e.otherLimits(l)) {
 			if err := e.send(ctx, time.Time{}, p); err != nil {
 				return d, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -55,7 +56,10 @@ func (w *warnings) sketchInUse(owner func() string) {
 
 // unsettled logs the failure of a settlement whose caller does not wait for the result.
 func (w *warnings) unsettled(err error) {
-	const message = "not settled: what was estimated stays charged"
+	message := "not settled: what was estimated stays charged"
+	if errors.Is(err, durable.ErrMaybeApplied) {
+		message = "possibly not settled: what was estimated may stay charged"
+	}
 	if skipped, due := w.lines.Due(warning{message: message}, time.Now()); due {
 		w.log.Warn(message, "error", err, "more_since_last_line", skipped)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -28,7 +29,7 @@ func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.
 		}
 	}
 	if err == nil && mine {
-		return s.doRest(p, limiter.Settle)
+		return durable.MaybeApplied(s.doRest(p, limiter.Settle))
 	}
 	p.rest.failOpen()
 	return err
@@ -56,7 +57,7 @@ func (s *Share) Postpone(ctx context.Context, call *limiter.Call, results []limi
 	}
 	base.Signal(s.wake)
 	if err := s.Sync(ctx); err != nil {
-		return err
+		return durable.MaybeApplied(err) // it is still sent from memory
 	}
 	p := split(call)
 	s.fillAdmitted(&p.durable, s.peekLocal(&p.durable.call), repeated)

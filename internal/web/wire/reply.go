@@ -18,7 +18,7 @@ type Reply struct {
 	// their identity, other errors only their text.
 	Err error
 	// MaybeCharged is set if the call may have been charged despite Err. A decoded reply also has it
-	// if the node's error was a latecall.ErrMaybeCharged.
+	// if the node's error was a latecall.ErrMaybeCharged or a policy.ErrMaybeApplied.
 	MaybeCharged bool
 	// Grant holds the decision, and the lease if there is one.
 	policy.Grant
@@ -70,7 +70,7 @@ func (r *Reply) code(c *coder) {
 	for i := range list(c, &r.Missing, maxItems) {
 		r.Missing[i].code(c)
 	}
-	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latecall.ErrMaybeCharged)
+	r.MaybeCharged = r.MaybeCharged || errors.Is(r.Err, latecall.ErrMaybeCharged) || errors.Is(r.Err, policy.ErrMaybeApplied)
 	c.failure(&r.Err, &r.MaybeCharged)
 	c.texts(&r.Token)
 	number(c, &r.TTL)
@@ -102,10 +102,20 @@ func (c *coder) failure(err *error, maybeCharged *bool) {
 		var text string
 		c.texts(&text)
 		*err = errors.New(text)
+		if *maybeCharged {
+			*err = doubtfulError(text)
+		}
 	default:
 		c.texts(new((*err).Error()))
 	}
 }
+
+// doubtfulError is a node's error for a call that may have been applied.
+type doubtfulError string
+
+func (e doubtfulError) Error() string { return string(e) }
+
+func (doubtfulError) Is(target error) bool { return target == policy.ErrMaybeApplied }
 
 // maxLimits bounds the limits of a decision.
 const maxLimits = 1 << 20

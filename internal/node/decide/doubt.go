@@ -1,0 +1,34 @@
+package decide
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/durable"
+)
+
+// explainFailure adds to the error of a durable call whether it may have been applied. partly is set if
+// another step of the same request may have been.
+func explainFailure(err error, partly bool) error {
+	if partly || errors.Is(err, durable.ErrMaybeApplied) {
+		return durable.MaybeApplied(err)
+	}
+	// The caller, or its client library, may have made other attempts.
+	return fmt.Errorf("%w; this attempt changed no durable count", err)
+}
+
+// explainRefusal is explainFailure for a check that was not admitted. It returns err unchanged if
+// the check has no durable limit.
+func (c *check) explainRefusal(err error) error {
+	if !slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.Stamp != nil }) {
+		return err
+	}
+	return explainFailure(err, slices.ContainsFunc(c.counted, (*part).mayBeApplied))
+}
+
+// mayBeApplied reports whether p's call may have changed a durable count. That includes a charge
+// that is being voided, because the void may not have arrived.
+func (p *part) mayBeApplied() bool {
+	return p.call.Stamp != nil && (p.taken || errors.Is(p.err, durable.ErrMaybeApplied))
+}
