@@ -3,6 +3,7 @@ package limiter
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -80,21 +81,21 @@ const (
 )
 
 // OfHold reports whether op requires [Call.Hold].
-func (op Op) OfHold() bool { return op >= Hold && op <= Cancel || op == Occupy }
+func (op Op) OfHold() bool { return ops.Of(op).NeedsHold }
 
 // OfLease reports whether op requires [Call.Lease].
-func (op Op) OfLease() bool { return op >= Acquire && op <= Occupy }
+func (op Op) OfLease() bool { return ops.Of(op).NeedsLease }
 
 // asksAdmission reports whether op is a new request, which the limits may deny.
-func (op Op) asksAdmission() bool { return op == Take || op == Hold || op == Acquire }
+func (op Op) asksAdmission() bool { return ops.Of(op).Asks }
 
 // mayCharge reports whether op can add to a counter, at once or when it is confirmed.
 func (op Op) mayCharge() bool {
-	return op.asksAdmission() || op == Confirm || op == Occupy || op == Settle
+	return ops.Of(op).Charges || op == Hold || op == Settle
 }
 
 // occupies reports whether op gives concurrency slots to a lease.
-func (op Op) occupies() bool { return op == Acquire || op == Occupy }
+func (op Op) occupies() bool { return ops.Of(op).Occupies }
 
 // Charge is one limit of a [Call] and the cost to charge to it.
 type Charge struct {
@@ -163,7 +164,8 @@ type Call struct {
 	// to report. It is not sent to peers; any Purpose but ForCheck implies it.
 	Quiet bool
 	// Recheck makes a Confirm or Occupy check the limits again if its hold is unknown or has
-	// expired. A denial charges nothing and starts no cooldown. It is not sent to peers.
+	// expired. A denial charges nothing and starts no cooldown. Release 0.3 ignores it in a
+	// forwarded call.
 	Recheck bool
 	// Unawaited is set if no caller is told the outcome, so limits that are not durable need not
 	// reach a standby first. A Table ignores it, and it is not sent to peers.
@@ -196,7 +198,7 @@ type Call struct {
 }
 
 // isLate reports whether c completes an earlier call, so that its limits may be out of date.
-func (c *Call) isLate() bool { return c.Op == Settle || c.Op == Refund || c.Purpose == ForReconcile }
+func (c *Call) isLate() bool { return ops.Of(c.Op).Corrects || c.Purpose == ForReconcile }
 
 // Job is one call in a batch of independent calls, together with its outcome.
 type Job struct {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/ops"
 )
 
 // CallID identifies a call and its repeats on one subject. The caller makes it with a keyed
@@ -91,7 +93,7 @@ func (s *shard) isConfirmed(now Instant, partition uint, call *Call) bool {
 
 // runRepeat decides a call whose ID is known.
 func (s *shard) runRepeat(now Instant, partition uint, known *idRecord, call *Call, results []Result) {
-	switch confirms := call.Op == Confirm || call.Op == Occupy; {
+	switch confirms := ops.Of(call.Op).Confirms; {
 	case !confirms && !known.matches(call):
 		s.peek(now, call, results)
 		for i := range results {

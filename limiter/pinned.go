@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/durable"
 )
 
@@ -104,7 +105,7 @@ func (t *Table) doPinned(now Instant, call *Call, results []Result, attempt dura
 	if notifies {
 		s.armThresholds(now, call)
 	}
-	if call.Op == Settle || call.Op == Refund {
+	if ops.Of(call.Op).Corrects {
 		s.adjustPinned(now, call, results, changes)
 	} else {
 		err = s.runPinned(now, partition, call, results, attempt)
@@ -207,7 +208,7 @@ func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Res
 	if attempt == durable.Repeat {
 		return s.repeatPinned(now, partition, call, results)
 	}
-	confirms := call.Op == Confirm || call.Op == Occupy
+	confirms := ops.Of(call.Op).Confirms
 	if attempt == durable.First {
 		s.forgetID(now, call)
 		if confirms && s.holds != nil {
@@ -242,7 +243,7 @@ func (s *shard) repeatPinned(now Instant, partition uint, call *Call, results []
 		if err != nil || slices.ContainsFunc(results, func(r Result) bool { return !r.Allowed }) {
 			return err
 		}
-	case call.Op == Confirm || call.Op == Occupy:
+	case ops.Of(call.Op).Confirms:
 		s.cancel(now, call, results)
 	}
 	if call.Op.occupies() {

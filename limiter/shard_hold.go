@@ -3,6 +3,8 @@ package limiter
 import (
 	"slices"
 	"time"
+
+	"github.com/murmurate/murmurate/internal/base/ops"
 )
 
 // holdsOn returns the subject's open holds, after removing expired ones.
@@ -114,7 +116,7 @@ func newHold(now Instant, call *Call) hold {
 
 // lostHold reports whether call is the first confirmation of units that no hold reserves.
 func (s *shard) lostHold(now Instant, call *Call) bool {
-	if call.Op != Confirm && call.Op != Occupy || holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0 {
+	if !ops.Of(call.Op).Confirms || holdIndex(s.holdsOn(call.Subject, now), call.Hold) >= 0 {
 		return false
 	}
 	repeated := s.holds != nil && s.holds.hasEnded(call.Hold) || s.leaseSlotCount(now, call) > 0

@@ -3,6 +3,7 @@ package base
 import (
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -19,12 +20,7 @@ func Denied(r limiter.Result) bool { return !r.Allowed }
 
 // Charged reports whether a call with these results has taken units or slots.
 func Charged(call *limiter.Call, results []limiter.Result) bool {
-	switch call.Op {
-	case limiter.Take, limiter.Acquire, limiter.Confirm, limiter.Occupy:
-		return !results[0].Repeated && !slices.ContainsFunc(results, Denied)
-	default:
-		return false
-	}
+	return ops.Of(call.Op).Charges && !results[0].Repeated && !slices.ContainsFunc(results, Denied)
 }
 
 // Durable reports whether call uses the counter of a durable limit.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
@@ -321,20 +322,16 @@ func (o *Owner) doConfirmed(p int, call *limiter.Call, results []limiter.Result)
 // needsConfirmation reports whether the replicas should have call before it is answered. That
 // applies to conserved limits, and to concurrency slots, which can be held for a long time.
 func needsConfirmation(call *limiter.Call) bool {
-	return call.Conserve || call.Op == limiter.Acquire || call.Op == limiter.Occupy
+	return call.Conserve || ops.Of(call.Op).Occupies
 }
 
 // charged reports whether a decided call has taken units or slots. Unlike [base.Charged], it
 // includes a repeated call, whose first charge the replicas may not have confirmed yet.
 func charged(call *limiter.Call, results []limiter.Result) bool {
-	switch call.Op {
-	case limiter.Confirm:
+	if call.Op == limiter.Confirm && !call.Recheck {
 		return true
-	case limiter.Take, limiter.Acquire, limiter.Occupy:
-		return !slices.ContainsFunc(results, base.Denied)
-	default:
-		return false
 	}
+	return ops.Of(call.Op).Charges && !slices.ContainsFunc(results, base.Denied)
 }
 
 // spendEscrow decides a conserved call from this node's escrow, less the count in its copy.

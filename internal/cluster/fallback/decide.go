@@ -3,6 +3,7 @@ package fallback
 import (
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -47,7 +48,7 @@ func (s *Share) decide(call *limiter.Call, results []limiter.Result, f Fraction,
 
 // canDeny reports whether a limit denies op when it has too few units left.
 func canDeny(op limiter.Op) bool {
-	return op == limiter.Take || op == limiter.Hold || op == limiter.Acquire || op == limiter.Peek
+	return ops.Of(op).Asks || op == limiter.Peek
 }
 
 // Decide decides call in table against a fraction of its limits. If left is not nil, the table's

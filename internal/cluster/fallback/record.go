@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/limiter"
@@ -78,7 +79,7 @@ func (l *ledger) pause(a *account, call *limiter.Call, now limiter.Instant) {
 // acquiresWithID reports whether call's slots and units must reach the owner in one entry,
 // so that the owner skips both if it knows the ID from a retry.
 func acquiresWithID(call *limiter.Call) bool {
-	return call.ID != limiter.CallID{} && (call.Op == limiter.Acquire || call.Op == limiter.Occupy)
+	return call.ID != limiter.CallID{} && ops.Of(call.Op).Occupies
 }
 
 // recordSlots records how an admitted call changes the slots that the owner has yet to hear of.

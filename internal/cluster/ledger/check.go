@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -45,7 +46,7 @@ func (d *draft) firstAttempt() error {
 
 	// A late Occupy can be charged although it gets no slot.
 	tookUnits := slices.ContainsFunc(d.limits, func(c durable.Change) bool { return c.Units > 0 })
-	d.charged = isCharge(call.Op) && (tookUnits || d.admitted() && !d.results[0].Repeated)
+	d.charged = ops.Of(call.Op).Charges && (tookUnits || d.admitted() && !d.results[0].Repeated)
 	if d.charged {
 		var buf [4]charge
 		charges := d.appendCharges(buf[:0])
@@ -102,7 +103,7 @@ func (d *draft) findEarlier() (earlier earlierCall, found bool) {
 
 // repeat answers a caller that sends a charged check again.
 func (d *draft) repeat(earlier earlierCall) error {
-	alreadyAdmitted := d.call.Op == limiter.Confirm || d.call.Op == limiter.Occupy
+	alreadyAdmitted := ops.Of(d.call.Op).Confirms
 	if earlier.id.Exists() && !alreadyAdmitted && !earlier.id.matches(d.call) {
 		return d.refuseReusedID()
 	}
@@ -118,7 +119,7 @@ func (d *draft) repeat(earlier earlierCall) error {
 			d.results[i].ReceiptOffset = int32(first - uint32(d.call.Receipt.Lo))
 		}
 	}
-	if isCharge(d.call.Op) && d.ticketState() == ticketNew {
+	if ops.Of(d.call.Op).Charges && d.ticketState() == ticketNew {
 		d.countRepeat(earlier)
 	}
 	return nil

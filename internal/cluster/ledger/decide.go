@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -51,10 +52,10 @@ func (m *Machine) Decide(now limiter.Instant, call *limiter.Call, results []limi
 func (d *draft) conclude() *Pending {
 	op := d.call.Op
 	changed := len(d.changed) > 0
-	denied := (isCharge(op) || op == limiter.Hold) && !d.admitted()
+	denied := (ops.Of(op).Charges || op == limiter.Hold) && !d.admitted()
 
 	// A repeat changes nothing, but must wait too: the first attempt may not be stored yet.
-	waits := writes(op)
+	waits := ops.Of(op).Writes
 	if denied {
 		waits = changed || d.hasUnstoredCalls()
 	}
@@ -67,16 +68,6 @@ func (d *draft) conclude() *Pending {
 	c := d.await()
 	c.denied = denied && !changed
 	return c
-}
-
-// isCharge reports whether op charges the limits if they admit it.
-func isCharge(op limiter.Op) bool {
-	return op == limiter.Take || op == limiter.Acquire || op == limiter.Confirm || op == limiter.Occupy
-}
-
-// writes reports whether op can change a durable count.
-func writes(op limiter.Op) bool {
-	return isCharge(op) || op == limiter.Settle || op == limiter.Refund || op == limiter.Reset
 }
 
 func (d *draft) admitted() bool { return !slices.ContainsFunc(d.results, base.Denied) }
@@ -95,7 +86,7 @@ func (d *draft) needsDisk() bool {
 	case limiter.Take, limiter.Acquire, limiter.Hold:
 		return d.m.o.Table.Look(d.now, d.call, d.results) == nil && d.admitted()
 	default:
-		return writes(d.call.Op)
+		return ops.Of(d.call.Op).Writes
 	}
 }
 

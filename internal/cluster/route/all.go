@@ -67,7 +67,7 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 			enforced = append(enforced, a)
 		}
 	}
-	if t.op != limiter.Take && t.op != limiter.Acquire {
+	if !ops.Of(t.op).Charges {
 		t.decideEach(append(enforced, shadow...), t.op, t.deadline)
 		return
 	}
