@@ -39,6 +39,11 @@ type exchange struct {
 	resent bool
 }
 
+// mayHaveChanged reports whether an earlier attempt of x may have changed a count.
+func (x *exchange) mayHaveChanged() bool {
+	return x.resent && (x.call.Request.ID != "" || x.call.Op == wire.Settle)
+}
+
 // batcherOf returns the batcher that sends x.
 func (c *Client) batcherOf(x *exchange) *remote.Batcher {
 	if x.call.Request.ID != "" {
@@ -135,7 +140,7 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 		}
 	}
 	if x.err = x.pending.Err; x.err != nil {
-		if x.resent && !errors.Is(x.err, ErrUncertain) && x.call.Request.ID != "" {
+		if x.mayHaveChanged() && !errors.Is(x.err, ErrUncertain) {
 			x.err = &unavailableError{x.err, true}
 		}
 		return
@@ -143,7 +148,7 @@ func (c *Client) await(ctx context.Context, x *exchange) {
 	if err := x.reply.Decode(x.pending.Reply); err != nil {
 		x.reply, x.err = wire.Reply{}, &unavailableError{err, true}
 	}
-	if x.resent && x.call.Request.ID != "" && !errors.Is(x.reply.Err, policy.ErrInput) {
+	if x.mayHaveChanged() && !errors.Is(x.reply.Err, policy.ErrInput) {
 		x.reply.Err = durable.MaybeApplied(x.reply.Err) // the node knows only its own attempt
 	}
 }

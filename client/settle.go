@@ -88,8 +88,12 @@ func (c *Client) logLost(err error) {
 	if err == nil {
 		return
 	}
+	message := "a rate limit cost was not settled; its estimate stays charged"
+	if errors.Is(err, policy.ErrMaybeApplied) {
+		message = "a rate limit cost was possibly not settled; its estimate may stay charged"
+	}
 	if _, due := c.lostLog.Due(struct{}{}, time.Now()); due {
-		c.options.Logger.Warn("a rate limit cost was not settled; its estimate stays charged", "error", err)
+		c.options.Logger.Warn(message, "error", err)
 	}
 }
 

@@ -1,0 +1,23 @@
+package wire
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/policy"
+)
+
+func TestDoubtReachesTheClient(t *testing.T) {
+	t.Parallel()
+	refusal := errors.New("no owner")
+	for sent, inDoubt := range map[error]bool{refusal: false, durable.MaybeApplied(refusal): true} {
+		var got Reply
+		if err := got.Decode((&Reply{Err: sent}).Append(nil)); err != nil {
+			t.Fatal(err)
+		}
+		if got.Err.Error() != sent.Error() || errors.Is(got.Err, policy.ErrMaybeApplied) != inDoubt {
+			t.Errorf("%q arrived as %#v", sent, got.Err)
+		}
+	}
+}
