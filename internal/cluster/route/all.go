@@ -254,7 +254,7 @@ func (t *transaction) confirm(held []*Ask) {
 	for _, a := range owners {
 		a.Call.Recheck = true
 	}
-	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op, t.deadline)
+	failed := t.sendAll(context.WithoutCancel(t.ctx), owners, op, t.confirmDeadline())
 	t.fallBack(t.op, failed...) // the owner may or may not have charged these
 	for i, a := range owners {
 		a.Call.Recheck = false
@@ -264,6 +264,16 @@ func (t *transaction) confirm(held []*Ask) {
 			}
 		}
 	}
+}
+
+// confirmDeadline returns the deadline for confirmations. If this node has stalled beyond the request's,
+// they get new time. Otherwise none would be sent, and a share would admit the request although the
+// owners are well and may have given its units to others.
+func (t *transaction) confirmDeadline() time.Time {
+	if now := time.Now(); now.After(t.deadline) {
+		return now.Add(t.router.deadline / confirmDivisor)
+	}
+	return t.deadline
 }
 
 // cancel releases the holds of the asks that were admitted.

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
@@ -126,8 +127,10 @@ func (r *Router) Undo(call *limiter.Call, results []limiter.Result, asked limite
 		}
 		return
 	}
-	// A late Occupy can be charged although it gets no slot.
-	if base.Charged(call, results) || call.Op == limiter.Occupy {
+	// A repeat is voided too, because it keeps the first attempt's charge in place. A late Occupy can
+	// be charged although it gets no slot.
+	admitted := !slices.ContainsFunc(results, base.Denied)
+	if admitted || call.Op == limiter.Occupy {
 		r.voidCharge(call)
 	}
 }

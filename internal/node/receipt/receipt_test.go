@@ -185,3 +185,25 @@ func TestReceiptWithoutNamedCostsKeepsItsFormat(t *testing.T) {
 		t.Errorf("opened %+v, %v", got, err)
 	}
 }
+
+func TestRecordedAndCheckTimeAreKept(t *testing.T) {
+	t.Parallel()
+	for i := range sample().Parts {
+		r := sample()
+		r.Parts[i].Recorded = true
+		checked := r.Expires.Add(-limiter.ReceiptLife + 700*time.Microsecond)
+		r.Expires = checked.Add(limiter.ReceiptLife)
+		text, err := signer("key").Sign(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := signer("key").Open(text, checked)
+		if err != nil || !reflect.DeepEqual(got.Parts, r.Parts) {
+			t.Fatalf("%+v became %+v, %v", r, got, err)
+		}
+		at := time.Unix(0, got.CheckedAt())
+		if got.CheckedAt() != r.CheckedAt() || at.Before(checked) || at.UnixMilli() != checked.UnixMilli() {
+			t.Errorf("a check at %v is dated %v", checked, at)
+		}
+	}
+}
