@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/ops"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -61,7 +62,7 @@ func (d *draft) recordEvents() {
 		return
 	}
 	op := d.call.Op
-	reconciled := d.call.Purpose == limiter.ForReconcile && (isCharge(op) || op == limiter.Settle)
+	reconciled := d.call.Purpose == limiter.ForReconcile && (ops.Of(op).Charges || op == limiter.Settle)
 	for i, c := range d.durableCharges {
 		result := d.results[i]
 		if reconciled && d.hasRoomForEvents() {
