@@ -92,6 +92,9 @@ func (s *search) wantCoverage(t *testing.T) {
 	if excused := s.counts["excused key"]; excused > s.counts["key"]/200 {
 		t.Errorf("%d of %d keys were excused", excused, s.counts["key"])
 	}
+	if stuck := s.counts[stuckAfterDeparture]; stuck > 1+s.played/2000 {
+		t.Errorf("%d of %d runs ended without a quorum", stuck, s.played)
+	}
 	if exact := s.counts["key with one possible daily sum"]; exact < s.counts["key"]/2 {
 		t.Errorf("only %d of %d keys had one possible sum", exact, s.counts["key"])
 	}
