@@ -23,7 +23,12 @@ type Event struct {
 	PeriodStart, PeriodEnd int64
 	// Label is that of the call's stamp.
 	Label string
+	// Done has a bit for each kind of receiver that has the event.
+	Done int64
 }
+
+// AllDone is the Done of an event that no receiver needs any more.
+const AllDone = 0xff
 
 // EventsOf returns an event for each threshold that r reports. r is the result of c at the time now.
 func EventsOf(subject limiter.Subject, c *limiter.Charge, r *limiter.Result, label string, now int64) (events []Event) {
@@ -74,7 +79,7 @@ func (e *Event) Key() Key {
 // value returns the event's entry. That has the usage in Units, and the rest in Extra.
 func (e *Event) value() Value {
 	extra := appendFields(nil, e.Tag, uint64(e.Percent), uint64(e.Count))
-	extra = appendFields(extra, uint64(e.At), uint64(e.PeriodStart), uint64(e.PeriodEnd), uint64(len(e.Label)))
+	extra = appendFields(extra, uint64(e.At), uint64(e.PeriodStart), uint64(e.PeriodEnd), uint64(e.Done), uint64(len(e.Label)))
 	return Value{End: e.At + eventLife, Units: e.Used, Extra: string(extra) + e.Label}
 }
 
@@ -82,7 +87,7 @@ func eventOf(key Key, v Value) Event {
 	f := fields{v.Extra}
 	e := Event{Subject: key.Subject, Used: v.Units}
 	e.Tag = f.next()
-	for _, field := range []*int64{&e.Percent, &e.Count, &e.At, &e.PeriodStart, &e.PeriodEnd} {
+	for _, field := range []*int64{&e.Percent, &e.Count, &e.At, &e.PeriodStart, &e.PeriodEnd, &e.Done} {
 		*field = int64(f.next())
 	}
 	length := f.next()

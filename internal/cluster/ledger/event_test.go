@@ -18,6 +18,11 @@ func labeled(call *limiter.Call) *limiter.Call {
 	return call
 }
 
+func (d *desk) confirm(e Event, done int64) {
+	e.Done = done
+	d.ConfirmEvent(d.now, e)
+}
+
 func (d *desk) dueEvents() (events []Event) {
 	for _, p := range d.EventPartitions() {
 		due, _ := d.TakeDueEvents(d.now, p)
@@ -53,11 +58,14 @@ func TestEventStaysUntilItIsDeleted(t *testing.T) {
 		t.Errorf("got %+v, want %+v", events[0], want)
 	}
 
-	d.DeleteEvent(d.now, &events[0])
+	d.confirm(events[0], AllDone)
+	d.confirm(events[1], 2)
 	d.write(nil)
 	d.pass(48 * time.Hour)
 	d.restart()
-	d.wantEvents("[80%:85]")
+	if done := d.wantEvents("[80%:85]")[0].Done; done != 2 {
+		t.Errorf("the receivers %b have the event, want 10", done)
+	}
 
 	d.pass(time.Duration(eventLife))
 	d.Sweep(d.now)
@@ -70,7 +78,7 @@ func TestEventIsRolledBackWithItsCall(t *testing.T) {
 	d := newDesk(t)
 	d.do(labeled(d.call(limiter.Take, 50)))
 	d.begin(labeled(d.call(limiter.Take, 35)))
-	d.DeleteEvent(d.now, &d.wantEvents("[50%:50]")[0])
+	d.confirm(d.wantEvents("[50%:50]")[0], AllDone)
 	d.write(errDeskFull)
 	d.write(nil)
 	d.wantEvents("[]")

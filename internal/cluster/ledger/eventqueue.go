@@ -135,14 +135,20 @@ func (d *draft) mayRollBack(key Key) bool {
 	})
 }
 
-// DeleteEvent removes a delivered event, if this node owns it. Nothing waits for that record: if it is
-// lost, the event is only repeated. Unlike Edit, it lets waiting calls be rolled back.
-func (m *Machine) DeleteEvent(now limiter.Instant, e *Event) {
+// ConfirmEvent records e.Done if this node owns the event, and deletes an event that is all done. Nothing
+// waits for that record: if it is lost, the event is only repeated. Unlike Edit, it prevents no rollback.
+func (m *Machine) ConfirmEvent(now limiter.Instant, e Event) {
 	key := e.Key()
 	d, err := m.begin(now, m.partitionOf(key.Subject))
 	if err != nil || !d.get(key).Exists() {
 		return
 	}
-	d.set(key, Value{})
+	stored := eventOf(key, d.get(key))
+	stored.Done |= e.Done
+	if stored.Done == AllDone {
+		d.set(key, Value{})
+	} else {
+		d.set(key, stored.value())
+	}
 	d.publish()
 }

@@ -66,7 +66,8 @@ func (p *Publisher) offer(ctx context.Context, member string, events []ledger.Ev
 		for i, s := range statuses {
 			switch s {
 			case statusDelivered:
-				p.deleteEvent(&batch[i])
+				batch[i].Done = ledger.AllDone
+				p.confirmHere(batch[i])
 			case statusDeclined:
 				declined = append(declined, batch[i])
 			}

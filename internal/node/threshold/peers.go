@@ -123,8 +123,8 @@ func (p *Publisher) call(ctx context.Context, member, service string, events []l
 
 func (p *Publisher) serveConfirm(_ context.Context, _ string, request []byte) ([]byte, error) {
 	events, err := ledger.DecodeEvents(request)
-	for i := range events {
-		p.deleteEvent(&events[i])
+	for _, e := range events {
+		p.confirmHere(e)
 	}
 	return nil, err
 }

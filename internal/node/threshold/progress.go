@@ -23,7 +23,7 @@ type progress struct {
 type status = byte
 
 const (
-	// statusDeclined means that the node has none of the receivers that the event is for.
+	// statusDeclined means that the node has none of the receivers that still need the event.
 	statusDeclined status = iota
 	statusUnderWay
 	statusDelivered
@@ -32,21 +32,30 @@ const (
 // deliver passes a stored event to those of this node's receivers that do not have it yet.
 func (p *Publisher) deliver(e *ledger.Event) status {
 	l := decodeLabel(e.Label)
-	if p.receivers()&l.receivers == 0 {
+	waiting := l.receivers &^ receivers(e.Done)
+	if waiting == 0 {
+		return statusDelivered
+	}
+	if p.receivers()&waiting == 0 {
 		return statusDeclined
 	}
 	key := e.Key()
+	delivered := p.update(key, func(g *progress) {
+		// Another node, or this one before a restart, may have served some receivers.
+		g.queued |= receivers(e.Done)
+		g.done |= receivers(e.Done)
+	})
+	if delivered {
+		return statusDelivered
+	}
 	for kind, r := range p.eachReceiver {
 		if !p.claim(key, kind) {
 			continue
 		}
-		queued := r.TrackThreshold(l.describe(e, p.o.Identity), func() { p.complete(e, kind) })
+		queued := r.TrackThreshold(l.describe(e, p.o.Identity), func() { p.complete(*e, kind) })
 		if !queued {
 			p.update(key, func(g *progress) { g.queued &^= kind }) // the next offer tries again
 		}
-	}
-	if p.update(key, func(*progress) {}) {
-		return statusDelivered
 	}
 	return statusUnderWay
 }
@@ -60,23 +69,24 @@ func (p *Publisher) claim(key ledger.Key, kind receivers) (isNew bool) {
 	return isNew
 }
 
-// complete records that a receiver is done with an event, and confirms the event if all are.
-func (p *Publisher) complete(e *ledger.Event, kind receivers) {
-	if !p.update(e.Key(), func(g *progress) { g.done |= kind }) {
-		return
+// complete records that a receiver is done with an event, and confirms that to the owner.
+func (p *Publisher) complete(e ledger.Event, kind receivers) {
+	e.Done = int64(kind)
+	if p.update(e.Key(), func(g *progress) { g.done |= kind }) {
+		e.Done = ledger.AllDone
 	}
 
-	// If this node is the owner, it deletes the event here. That still works while the node closes.
-	p.deleteEvent(e)
+	// If this node is the owner, that needs no message, and still works while the node closes.
+	p.confirmHere(e)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.unconfirmed = append(p.unconfirmed, *e)
+	p.unconfirmed = append(p.unconfirmed, e)
 	base.Signal(p.delivered)
 }
 
-func (p *Publisher) deleteEvent(e *ledger.Event) {
-	p.node.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.DeleteEvent(now, e) })
+func (p *Publisher) confirmHere(e ledger.Event) {
+	p.node.Ledger.Step(func(m *ledger.Machine, now limiter.Instant) { m.ConfirmEvent(now, e) })
 }
 
 // update changes the progress of an event, and reports whether all receivers are done with it.

@@ -257,7 +257,8 @@ func (n *node) deliverEvents() {
 			for _, e := range events {
 				n.w.count("threshold event")
 				n.w.notified[e.Subject] = true
-				n.ledger.DeleteEvent(n.now(), &e)
+				e.Done = ledger.AllDone
+				n.ledger.ConfirmEvent(n.now(), e)
 			}
 		})
 	}
