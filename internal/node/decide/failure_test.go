@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/internal/node/durableshare"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
@@ -16,7 +17,8 @@ func TestFailureModesOfASoftLimitWithoutAShare(t *testing.T) {
 	t.Parallel()
 	var log testkit.Log
 	view := testkit.Value(base.AloneView("old"))
-	e := New(Options{View: func() *base.View { return view }, Logger: log.Logger()})
+	diskless := new(durableshare.Share)
+	e := New(Options{View: func() *base.View { return view }, DurableShare: diskless, Logger: log.Logger()})
 	old, down := fmt.Errorf("owner: %w", &transport.FeatureError{Feature: "soft limits"}), errors.New("down")
 	for _, row := range []struct {
 		err  error
