@@ -131,3 +131,19 @@ func TestTheNextOwnerSettlesAnOrdinaryReceipt(t *testing.T) {
 		wantUnits(t, n, "tokens", key, 999)
 	}, tokens(1000))
 }
+
+func TestCountsOfASideOutlastTheNodeThatMadeThem(t *testing.T) {
+	testkit.FullOnly(t)
+	t.Parallel()
+	testcluster.RunWith(t, 2, testcluster.Options{Disks: true, Policies: loweredPolicies()}, func(t *testing.T, c *testcluster.Cluster) {
+		c.Pause("n1")
+		time.Sleep(18 * time.Second)
+		spendUnits(t, c.Node("n2").Node, "kept", "k", 70)
+		c.Start("n3", testcluster.NodeOptions{})
+		time.Sleep(15 * time.Second)
+		c.Kill("n2")
+		c.Resume("n1")
+		time.Sleep(20 * time.Second)
+		wantUnits(t, c.Node("n1").Node, "kept", "k", 30)
+	})
+}

@@ -21,6 +21,17 @@ func (d *Driver) noteChanges(r *routing, scope ownership.Scope, p int, changes [
 	}
 }
 
+// inheritChanges records the changes that come with a partition's counters, which may be nil.
+// They then outlast the nodes that made them.
+func (d *Driver) inheritChanges(counters *payload) {
+	if counters == nil || len(counters.ChangedApart) == 0 {
+		return
+	}
+	table := d.apartTable()
+	_ = table.Deposit(d.o.Clock.Now(), counters.Partition, counters.ChangedApart) // a malformed state changes nothing
+	table.Close(counters.Partition)
+}
+
 // noteLastChanges records the unsent changes of a primary scope that stops being apart. previous may be nil.
 func (d *Driver) noteLastChanges(previous, next *routing) {
 	if previous == nil || !previous.Apart(ownership.Primary) || next.Apart(ownership.Primary) {

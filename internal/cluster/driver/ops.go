@@ -80,6 +80,7 @@ func (d *Driver) apply(op ownership.Op, in input) {
 		d.closePartition(op.Scope, p)
 	}
 	d.separateChanges(op)
+	d.inheritChanges(counters)
 	transferred := in.transfers(p) && h.copy.Role == ownership.Replica && op.Copy.Role == ownership.Owner
 	if transferred {
 		d.handoffs.received++
@@ -202,6 +203,9 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 		table = t.spare(&t.strays)
 	}
 	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p)}
+	if d.published.Load().Apart(m.Scope) {
+		counters.ChangedApart = d.apartTable().State(d.o.Clock.Now(), p)
+	}
 	if m.Scope == ownership.Primary {
 		counters.LoweredIn = d.loweredIn[p].Load()
 		d.attachBook(m, counters)

@@ -150,6 +150,7 @@ func (m *messageItem) code(c *coder) {
 		}
 		if c.appended() {
 			number(c, &p.LoweredIn)
+			c.bytes(&p.ChangedApart)
 		}
 		if c.reading && len(p.Book) > 0 {
 			var ok bool
@@ -203,6 +204,8 @@ type payload struct {
 	Marks []limiter.WindowCount
 	// LoweredIn is the sender's entry of Driver.loweredIn.
 	LoweredIn uint64
+	// ChangedApart is the state in the sender's apartTable, if the scope is apart.
+	ChangedApart []byte
 }
 
 // recordsItem is a message of the ledger.

@@ -139,6 +139,9 @@ func (n *node) replicate(p *packet) {
 	for key, changed := range w.changed {
 		if apply && changed {
 			n.tables[w.Scope][w.Partition].copy[key] = p.counters[key]
+			if n.authority.Apart(w.Scope) {
+				n.changedApart[w.Partition][key] = p.counters[key]
+			}
 		}
 	}
 	if reply == ownership.Confirm && w.done != nil && n.w.now < w.expires && p.from.alive() && p.from.authority.Continues(w.Write, n.Process) {
