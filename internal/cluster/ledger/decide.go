@@ -57,7 +57,7 @@ func (d *draft) conclude() *Pending {
 	// A repeat changes nothing, but must wait too: the first attempt may not be stored yet.
 	waits := ops.Of(op).Writes
 	if denied {
-		waits = changed || d.hasUnstoredCalls()
+		waits = changed || d.hasUnstoredCalls() || d.earlierAttemptMayReturn()
 	}
 	if changed || waits {
 		d.publish()
@@ -77,6 +77,12 @@ func (d *draft) hasUnstoredCalls() bool {
 	return slices.ContainsFunc(d.m.waiting[d.h.partition], func(c *Pending) bool {
 		return c.isOf(d.call.Subject) && len(c.replaced) > 0
 	})
+}
+
+// earlierAttemptMayReturn reports whether a failover could lose the rollback of an attempt with the
+// call's ID. A denial tells the caller that no attempt counts, so it must wait for that rollback.
+func (d *draft) earlierAttemptMayReturn() bool {
+	return d.call.ID != limiter.CallID{} && d.h.storedUndoneIDs < d.h.undoneIDs
 }
 
 // needsDisk reports whether the call is likely to lead to a write. A key that has spent its limit

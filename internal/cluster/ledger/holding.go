@@ -15,6 +15,9 @@ type holding struct {
 	installed bool
 	// merged is set if a merge has changed the book, and no record has told the replicas yet.
 	merged bool
+	// undoneIDs counts the checks with an ID that were rolled back, and storedUndoneIDs those whose
+	// rollback is known to be on all disks.
+	undoneIDs, storedUndoneIDs uint64
 	// reopened has the counters with other periods that were open at the start, each with its past ones.
 	// It is nil once this node has chosen among them as their owner (history.go).
 	reopened map[Key][]Period

@@ -35,6 +35,8 @@ type Pending struct {
 
 	write    ownership.Write
 	sequence uint64
+	// undoneIDs is that of the holding at the time of the record.
+	undoneIDs uint64
 	// batch is the number of the batch that has the record.
 	batch uint64
 	// replicas are the members that must confirm it, and confirmed those that have.
@@ -55,7 +57,7 @@ type Pending struct {
 func (d *draft) await() *Pending {
 	c := &Pending{
 		write: d.write, sequence: d.h.version.head.Sequence, batch: d.m.disk.taken + 1, replicas: d.replicas,
-		charged: d.charged, decidedAt: d.now.Wall, final: d.call == nil,
+		charged: d.charged, decidedAt: d.now.Wall, final: d.call == nil, undoneIDs: d.h.undoneIDs,
 	}
 	if d.call != nil {
 		c.Call = latecall.Clone(d.call)
@@ -121,6 +123,8 @@ func (m *Machine) finishStored(p int) {
 	m.stopWaiting(p, func(c *Pending) bool {
 		stored := m.isStored(c)
 		if stored {
+			h := m.holdings[p]
+			h.storedUndoneIDs = max(h.storedUndoneIDs, c.undoneIDs)
 			m.finish(c, nil)
 		}
 		return stored

@@ -77,6 +77,25 @@ func TestOvertakenCallIsNotRolledBack(t *testing.T) {
 	d.wantUsed(12)
 }
 
+func TestDenialOfARepeatWaitsForTheRollback(t *testing.T) {
+	d := newDesk(t)
+	first := d.begin(d.attempt(60))
+	first.replicas = []ownership.ID{9} // which does not answer
+	d.write(nil)
+	d.Abandon(d.now, first)
+	hold := d.call(limiter.Hold, 60)
+	hold.Hold = limiter.HoldID{Lo: 1}
+	hold.Lapse = time.Second
+	d.begin(hold)
+	if d.begin(d.attempt(60)) == nil {
+		t.Error("the repeat was denied while the disk had its first attempt")
+	}
+	d.write(nil)
+	if d.begin(d.attempt(60)) != nil {
+		t.Error("a denial waits although the rollback is stored")
+	}
+}
+
 func TestRollbackUndoesNoMerge(t *testing.T) {
 	d := newDesk(t)
 	check := d.call(limiter.Take, 5)

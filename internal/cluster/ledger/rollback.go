@@ -52,6 +52,9 @@ func (m *Machine) beginRollback(now limiter.Instant, p int) *draft {
 
 // undo puts back what a call has changed.
 func (d *draft) undo(c *Pending) {
+	if c.charged && c.Call.ID != (limiter.CallID{}) {
+		d.h.undoneIDs++
+	}
 	if c.charged {
 		// The table gives back the call's other limits and slots, and ends a cooldown that it has caused.
 		d.setCall(c.Call, make([]limiter.Result, len(c.Call.Charges)))

@@ -119,12 +119,9 @@ func (w *world) evictLost() {
 	if w.now < w.quietAt+operatorWaits {
 		return
 	}
-	for _, m := range w.latest.Members {
-		if w.hosts[m.ID-1].lost {
-			w.quietAt = w.now - operatorWaits + time.Second
-			w.atAnyNode(func(n *node) { n.step(ownership.Evict{Name: m.Name, Force: true}, nil) })
-			return
-		}
+	h := pick(w, w.hosts)
+	if h.lost && w.latest.Member(h.ID) != nil {
+		w.atAnyNode(func(n *node) { n.step(ownership.Evict{Name: h.Name, Force: true}, nil) })
 	}
 }
 
