@@ -1,0 +1,38 @@
+//go:build full
+
+package e2e
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/murmurate/murmurate"
+)
+
+// Nodes of both versions make a backup half way through an upgrade, and each restores the other's.
+func TestLongBackupDuringAnUpgrade(t *testing.T) {
+	long(t)
+	u := newUpgrade(t, buildCommit(t, lastRelease), true)
+	u.unprobed = true
+	u.stop("n3")
+	u.start(program, "n3")
+	u.agree()
+
+	for _, pair := range [][2]string{{"n3", "n1"}, {"n1", "n3"}} {
+		from, to := u.nodes[pair[0]], u.nodes[pair[1]]
+		file := filepath.Join(t.TempDir(), "quotas.backup")
+		administer(from, new(any), "backup", file)
+		for _, key := range u.keys {
+			administer(to, new(any), "reset", "--policy", "plan", key)
+		}
+		var report murmurate.RestoreReport
+		administer(to, &report, "restore", file)
+		if report.Quotas.Restored != int64(len(u.keys)) {
+			t.Errorf("restoring at %s: %+v", to.name, report)
+		}
+		u.checkData("after the restore at " + to.name)
+	}
+	u.kill()
+	u.startTogether(program)
+	u.checkData("after a crash")
+}
