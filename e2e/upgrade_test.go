@@ -235,8 +235,11 @@ func requireRefusedDirectory(t *testing.T, s setup) {
 	case <-n.listening:
 		t.Fatalf("an earlier release has started on a migrated directory: %s", n.said())
 	}
-	if n.end() == 0 || !strings.Contains(n.said(), "murmurate.db") {
-		t.Errorf("an earlier release must fail and name murmurate.db, but said: %s", n.said())
+	status := n.end()
+	// Releases 0.1 and 0.2 fail inside bbolt, which does not name the file.
+	atGuard := strings.Contains(n.said(), "murmurate.db") || strings.Contains(n.said(), "invalid freelist page")
+	if status == 0 || !atGuard {
+		t.Errorf("an earlier release must fail at murmurate.db, but said: %s", n.said())
 	}
 }
 

@@ -8,8 +8,8 @@
 // that are reserved in advance.
 //
 // Changes are appended to a log in which every record has a checksum. The log is compacted in
-// the background. Open migrates the data file of an earlier release, which cannot open the
-// directory afterwards.
+// the background. Open migrates the directory of an earlier release, which cannot open it
+// afterwards. Counters and a node can use one directory in turn, and see each other's counts.
 //
 // A record that Put has acknowledged survives a failure of any later write, sync or rename, a
 // crash of the process, and a power loss if the disk honors syncs. A Put that fails is rolled

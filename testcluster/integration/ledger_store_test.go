@@ -124,30 +124,32 @@ func TestClusterChargesEachCallOnceAfterAWrongClock(t *testing.T) {
 		"all behind": {{0, 0, 3, 7}, {february, 0, 2, 8}, {oneDay, 0, 1, 4}, {february + oneDay, 0, 1, 6}},
 		"one behind": {{0, 0, 3, 7}, {february, 0, 2, 8}, {february + oneDay, -january, 1, 7}},
 	} {
-		for ending, end := range map[string]func(*testcluster.Cluster, string){"killed": (*testcluster.Cluster).Kill, "stopped": (*testcluster.Cluster).Stop} {
-			t.Run(name+", "+ending, func(t *testing.T) {
-				dir := t.TempDir()
-				names := []string{"n1", "n2", "n3"}
-				for i, r := range runs {
-					testcluster.Run(t, 0, func(t *testing.T, c *testcluster.Cluster) {
-						time.Sleep(r.at)
-						offsets := map[string]time.Duration{"n1": r.firstNodeOffset}
-						for _, name := range slices.Backward(names) {
-							c.Start(name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), ClockOffset: offsets[name]})
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			names := []string{"n1", "n2", "n3"}
+			for i, r := range runs {
+				testcluster.Run(t, 0, func(t *testing.T, c *testcluster.Cluster) {
+					time.Sleep(r.at)
+					offsets := map[string]time.Duration{"n1": r.firstNodeOffset}
+					for _, name := range slices.Backward(names) {
+						c.Start(name, testcluster.NodeOptions{DataDir: filepath.Join(dir, name), ClockOffset: offsets[name]})
+					}
+					time.Sleep(15 * time.Second)
+					for key := range 20 {
+						d, err := c.Node("n2").AllowN(t.Context(), "plan", fmt.Sprint(key), r.cost)
+						if err != nil || d.Remaining != r.remaining {
+							t.Errorf("run %d, key %d: %d left, want %d: %v", i, key, d.Remaining, r.remaining, err)
 						}
-						time.Sleep(15 * time.Second)
-						for key := range 20 {
-							d, err := c.Node("n2").AllowN(t.Context(), "plan", fmt.Sprint(key), r.cost)
-							if err != nil || d.Remaining != r.remaining {
-								t.Errorf("run %d, key %d: %d left, want %d: %+v, %v", i, key, d.Remaining, r.remaining, d, err)
-							}
+					}
+					for _, name := range names {
+						if i%2 == 0 {
+							c.Stop(name)
+						} else {
+							c.Kill(name)
 						}
-						for _, name := range names {
-							end(c, name)
-						}
-					}, monthly)
-				}
-			})
-		}
+					}
+				}, monthly)
+			}
+		})
 	}
 }

@@ -13,6 +13,10 @@ import (
 const (
 	// minDirtyBytes is the smallest total size of the segments that triggers a compaction.
 	minDirtyBytes = 1 << 20
+	// Within busyFor of a compaction, that size is busyDirtyBytes. A few busy keys would otherwise
+	// cause several compactions a second, whose syncs delay the commits.
+	busyFor        = 5 * time.Second
+	busyDirtyBytes = 16 << 20
 	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
 	syncBytes = 1 << 20
 	// A compaction sleeps for pause after every pauseEvery records, to yield the CPU.
@@ -23,6 +27,7 @@ const (
 // compaction is the state of a Log's compactions. Log.mu guards it.
 type compaction struct {
 	running bool
+	begunAt time.Time
 	// failedAt is the size of the segments when the last compaction failed, or 0.
 	failedAt int64
 }
@@ -43,10 +48,15 @@ func (l *Log) sizes() (base, dirty int64) {
 // hold l.mu.
 func (l *Log) compactIfDue() {
 	base, dirty := l.sizes()
-	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, minDirtyBytes) {
+	least := int64(minDirtyBytes)
+	if time.Since(l.begunAt) < busyFor {
+		least = busyDirtyBytes
+	}
+	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, least) {
 		return
 	}
 	l.running = true
+	l.begunAt = time.Now()
 	l.compactors.Go(func() {
 		err := l.compact(nil)
 		l.mu.Lock()

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit"
 )
@@ -262,6 +264,27 @@ func FuzzSegment(f *testing.F) {
 		testkit.Must(t, l.Append(slices.Values([]Record{record("new", "1")})))
 		if got := contents(t, l); got["new"] != "1" || got["0"] == "" {
 			t.Errorf("got %v", got)
+		}
+	})
+}
+
+// 20,000 checks a second write about 5 MB, even if they have few keys.
+func TestOverwritesAreCompactedEveryFewSeconds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "log")
+		records := slices.Values([]Record{{Bucket: []byte("b"), Key: []byte("k"), Value: make([]byte, 500_000)}})
+		testkit.Must(t, Create(dir, records))
+		l, _, err := Open(dir, slog.New(slog.DiscardHandler))
+		testkit.Must(t, err)
+		defer l.Close()
+		for range 40 {
+			testkit.Must(t, l.Append(records))
+			time.Sleep(100 * time.Millisecond)
+		}
+		l.compactors.Wait()
+		if compactions := l.last().number - 1; compactions != 2 {
+			t.Errorf("%d compactions in 4 s, want 2", compactions)
 		}
 	})
 }
