@@ -237,7 +237,7 @@ func requireRefusedDirectory(t *testing.T, s setup) {
 	}
 	status := n.end()
 	// Releases 0.1 and 0.2 fail inside bbolt, which does not name the file.
-	atGuard := strings.Contains(n.said(), "murmurate.db") || strings.Contains(n.said(), "invalid freelist page")
+	atGuard := strings.Contains(n.said(), "murmurate.db") || strings.Contains(n.said(), "loadFreelist")
 	if status == 0 || !atGuard {
 		t.Errorf("an earlier release must fail at murmurate.db, but said: %s", n.said())
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -131,6 +132,7 @@ func TestGuardStopsEarlierReleases(t *testing.T) {
 	db, err := bbolt.Open(f.Name(), 0o600, &bbolt.Options{ReadOnly: true})
 	testkit.Must(t, err)
 	testkit.Must(t, db.Close())
+	debug.SetPanicOnFault(true) // for this goroutine
 	defer func() {
 		if recover() == nil {
 			t.Error("bbolt has opened the guard for writing")

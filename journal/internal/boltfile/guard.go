@@ -17,9 +17,13 @@ const (
 //
 // Release 475bc80 sets aside any file or directory that it finds damaged, and starts without counts.
 // But neither release examines the free list. So the guard is an intact, empty database whose free
-// list is a page of the wrong kind. bbolt panics when it opens that, before it writes anything.
+// list lies beyond its end. bbolt faults when it opens that, before it writes anything. A page of the
+// wrong kind would cause only a panic, during which those releases can exit with status 0.
 func Guard() []byte {
-	const root = guardPages - 1
+	const (
+		root     = guardPages - 1
+		freeList = 7 // the last page of the 32 KiB that bbolt maps at least
+	)
 	file := make([]byte, GuardBytes)
 	for id := range uint64(guardPages) {
 		page := file[id*pageBytes:]
@@ -35,7 +39,7 @@ func Guard() []byte {
 		native.PutUint32(meta[4:], formatVersion)
 		native.PutUint32(meta[8:], pageBytes)
 		native.PutUint64(meta[16:], root)
-		native.PutUint64(meta[32:], root) // the free list
+		native.PutUint64(meta[32:], freeList)
 		native.PutUint64(meta[40:], guardPages)
 		native.PutUint64(meta[48:], id) // the transaction
 		sum := fnv.New64a()
