@@ -13,8 +13,8 @@ import (
 const (
 	// minDirtyBytes is the smallest total size of the segments that triggers a compaction.
 	minDirtyBytes = 1 << 20
-	// Within busyFor of a compaction, that size is busyDirtyBytes. A few busy keys would otherwise
-	// cause several compactions a second, whose syncs delay the commits.
+	// Within busyFor of compacting a small base, that size is busyDirtyBytes. A few busy keys would
+	// otherwise cause several compactions a second, whose syncs delay the commits.
 	busyFor        = 5 * time.Second
 	busyDirtyBytes = 16 << 20
 	// A base is synced every syncBytes, so that a commit never waits behind more unsynced data.
@@ -49,7 +49,7 @@ func (l *Log) sizes() (base, dirty int64) {
 func (l *Log) compactIfDue() {
 	base, dirty := l.sizes()
 	least := int64(minDirtyBytes)
-	if time.Since(l.begunAt) < busyFor {
+	if base/2 < least && time.Since(l.begunAt) < busyFor {
 		least = busyDirtyBytes
 	}
 	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, least) {
