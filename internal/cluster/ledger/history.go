@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -152,7 +153,9 @@ func (m *Machine) storePast(counter Key, p Period) {
 func (m *Machine) periodChanged(b *storedBook, counter Key, old, value Value) {
 	if old.Units > 0 && old.End <= m.history.now {
 		b.endedUntil = max(b.endedUntil, old.End)
-		if _, inherited := slices.BinarySearch(m.history.inherited, old.End); inherited {
+		_, inherited := slices.BinarySearch(m.history.inherited, old.End)
+		endedWhileDown := old.End <= m.history.started.Wall // it may have come from a peer's disk
+		if inherited || endedWhileDown {
 			m.storePast(counter, Period{old.window(), Retirement{Clock: m.history.now}})
 		}
 	}
@@ -176,6 +179,25 @@ func (m *Machine) admitEarlyEnds(now limiter.Instant, h *holding) {
 			m.saveVersion(b)
 		}
 	}
+}
+
+// keepUndecided undoes the part of a merge that would replace a counter with a past period that this node
+// has too. That would drop the calls of the later period, which choosePeriods is about to add.
+func (h *holding) keepUndecided(merged *Book) *Book {
+	if h.reopened == nil {
+		return merged
+	}
+	result := &Book{version: merged.version, entries: maps.Clone(merged.entries)}
+	for counter, past := range h.reopened {
+		own := h.entries[counter]
+		end := merged.entries[counter].End
+		goesBack := end < own.End && slices.ContainsFunc(past, func(p Period) bool { return p.End == end })
+		peerHasChosen := merged.entries[Period{Window: own.window()}.Entry(counter).Key].Exists()
+		if goesBack && !peerHasChosen {
+			result.put(counter, own)
+		}
+	}
+	return result
 }
 
 // followClock does the periodic work of the history. It reports whether now may be used to remove entries.

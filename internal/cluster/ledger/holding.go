@@ -136,7 +136,7 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book) {
 		h.merged = true
 		m.forbidRollback(h.partition)
 	}
-	for _, key := range m.replace(&h.storedBook, combine(&h.Book, stray, now.Wall)) {
+	for _, key := range m.replace(&h.storedBook, h.keepUndecided(combine(&h.Book, stray, now.Wall))) {
 		m.pin(now, key, h.entries[key])
 	}
 }
