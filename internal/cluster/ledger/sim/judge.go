@@ -181,6 +181,8 @@ func (c *check) seenFor(p *part) audit.Attempt {
 	case c.admitted:
 	case p.denied && !p.doubtful:
 		seen.Outcome = audit.Denied
+	case !p.asked && p.claim != nil && p.call.ID != (limiter.CallID{}):
+		seen.Outcome = audit.Unanswered // a concurrent repeat can complete the share's hold, which keeps its time
 	case !p.asked:
 		seen.Outcome = audit.Refused
 	case p.claim != nil:
