@@ -100,6 +100,7 @@ func (c *auditedTrial) play(o auditload.Options) {
 	// Without latency, no call would be in flight when a fault begins.
 	c.Delay(5*time.Millisecond, 5*time.Millisecond)
 	o.Skew = 10 * time.Millisecond
+	o.TrustErrors = true
 	o.Nodes = c.servingNodes
 	load := auditload.New(o)
 	random := rand.New(rand.NewPCG(o.Seed, 0))

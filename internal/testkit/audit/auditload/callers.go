@@ -37,6 +37,8 @@ type Options struct {
 	// ResetKeysSettle lets those keys use receipts too. Release 0.3 charges a settlement even if
 	// its check came before a reset.
 	ResetKeysSettle bool
+	// TrustErrors takes a failed check as not charged, unless its error says that it may have been.
+	TrustErrors bool
 }
 
 // Callers sends checks, repeats, settlements and resets, each to a random node. They repeat a

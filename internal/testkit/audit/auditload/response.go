@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/testkit/audit"
@@ -49,6 +50,10 @@ func (c *Callers) post(choice int, path string, body object) response {
 		r.failed = true
 	case status == http.StatusServiceUnavailable:
 		r.failed = true
+		notCharged := path == "/v1/check" && !strings.Contains(r.Detail, "may have been")
+		if notCharged && c.options.TrustErrors {
+			r.attempt.Outcome = audit.Refused
+		}
 	case status == http.StatusOK && r.fromOwner():
 		r.attempt.Outcome = audit.Acknowledged
 	case status == http.StatusOK && r.Source == "share":
