@@ -99,6 +99,10 @@ func (rt *retrier) run(err error) error {
 		default:
 			next, again = rt.nextMember(err)
 		}
+		if again && len(rt.late) > 0 && rt.wouldApplyTwice(next) {
+			// A slow owner has handed off to release 0.3. Only its own reply can end the doubt.
+			next = rt.late[0].member
+		}
 		if !again || !rt.backOff(next, asked) || rt.wouldApplyTwice(next) {
 			if redirected {
 				err = r.export(&base.UnreachableError{Member: rt.to, Err: err})

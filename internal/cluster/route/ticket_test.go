@@ -144,6 +144,37 @@ func TestCallInDoubtIsNotSentToAnOldPeer(t *testing.T) {
 	})
 }
 
+// handedOff is a Locator that names member c once the owner has had a call.
+type handedOff struct {
+	Locator
+	owner *scriptedOwner
+}
+
+func (l handedOff) Decider(v *base.View, call *limiter.Call) string {
+	if len(l.owner.seen) > 0 {
+		return "c"
+	}
+	return l.Locator.Decider(v, call)
+}
+
+func TestLateReplyCountsAfterAHandoffToAnOldPeer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		late := &latecall.Error{Cause: latecall.ErrSilent, Done: make(chan struct{}), Results: []limiter.Result{{Allowed: true}}}
+		owner := &scriptedOwner{answers: []error{late}}
+		f := owner.fixture(t)
+		old := &scriptedOwner{old: true}
+		old.fixture(t)
+		f.view.Sessions["c"] = old
+		f.router.locator = handedOff{f.router.locator, owner}
+		time.AfterFunc(time.Microsecond, func() { close(late.Done) })
+		err := entryPoints["Do"](f, f.durableAsk(limiter.Take))
+		if err != nil || len(old.seen) != 0 || len(owner.voids) != 0 {
+			t.Errorf("%d attempts at the old peer and %d voids, with error %v", len(old.seen), len(owner.voids), err)
+		}
+	})
+}
+
 func TestDeniedTransactionIsVoided(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
