@@ -77,7 +77,10 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 		if attached != nil && !h.version.isLedIn(op.Copy) {
 			m.install(now, h, attached, hasStray)
 		}
-		if op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost {
+
+		// A snapshot is on the branch of its gap already. On a further one, it would not reach what
+		// its sender has written since and did not get confirmed.
+		if op.Copy.Role == ownership.Owner && op.Copy.Gap == ownership.AllLost && !h.installed {
 			m.open(h, op.Copy) // a crash may have kept the header of the gap, but not its branch
 		}
 	case ownership.OpMerge:

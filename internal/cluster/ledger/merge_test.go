@@ -28,6 +28,11 @@ func TestWhichBookWins(t *testing.T) {
 		"a complete copy ignores the unconfirmed records of an earlier owner": {50, func(m *Machine) {
 			apply(m, ownership.OpMerge, bookAt(2, 9, 80))
 		}},
+		"so does a replica that has not heard of the end of a gap": {50, func(m *Machine) {
+			promoted := ownership.Copy{Role: ownership.Owner, Term: 6, Gap: ownership.AllLost}
+			m.Apply(now, ownership.Op{Kind: ownership.OpLabel, Copy: promoted}, nil, false)
+			apply(m, ownership.OpMerge, bookAt(2, 9, 80))
+		}},
 		"an owner with a gap takes a later refund": {20, func(m *Machine) {
 			apply(m, ownership.OpOpen, nil)
 			apply(m, ownership.OpMerge, bookAt(2, 9, 20))
