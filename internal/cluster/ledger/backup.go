@@ -55,8 +55,8 @@ func spansValue(spans []span) Value {
 
 // spans returns the spans that were restored into a book, and its own up to the given time.
 func (m *Machine) spans(h *holding, until int64) (all []span, own span) {
-	all = spansOf(h.entries[m.partitionKey(h.partition, kindSavedSpans, 0)])
-	since := h.entries[m.partitionKey(h.partition, kindReceiptsSince, 0)]
+	all = spansOf(h.entries.get(m.partitionKey(h.partition, kindSavedSpans, 0)))
+	since := h.entries.get(m.partitionKey(h.partition, kindReceiptsSince, 0))
 	own = span{since: since.Units, until: until}
 	if since.Exists() {
 		all = append(all, own)
@@ -96,18 +96,18 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 		return nil, err
 	}
 	h := m.holding(p)
-	entries := make([]Entry, 0, max(len(h.entries), len(quotas)))
+	entries := make([]Entry, 0, max(h.entries.len(), len(quotas)))
 
 	// The table has the current count, also of a quota that is no longer durable.
 	stored := h.counterKeys()
 	for _, q := range quotas {
 		key := cmp.Or(stored[q.ID], q.ID)
-		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries[key].Extra}})
+		entries = append(entries, Entry{key, Value{End: q.End, Units: q.Used, Extra: h.entries.get(key).Extra}})
 	}
 
 	spans, own := m.spans(h, now.Wall)
 	resets := h.resetTimes()
-	for key, value := range h.entries {
+	for key, value := range h.entries.all {
 		switch kind := key.Algorithm; {
 		case value.End <= now.Wall, !InBackups(kind), kind == limiter.Quota, kind == kindSavedSpans:
 		case kind.Windowed() && value.Units <= 0:
@@ -140,7 +140,7 @@ type keyLimit struct{ lo, tag uint64 }
 
 func (b *Book) resetTimes() map[keyLimit]int64 {
 	times := make(map[keyLimit]int64)
-	for key, value := range b.entries {
+	for key, value := range b.entries.all {
 		if key.Algorithm == kindReset {
 			counter := keyLimit{key.Subject.Lo, key.Tag}
 			times[counter] = max(times[counter], value.Units)
@@ -152,7 +152,7 @@ func (b *Book) resetTimes() map[keyLimit]int64 {
 // counterKeys returns the keys of the counters that have a tag, by their untagged form.
 func (b *Book) counterKeys() map[Key]Key {
 	keys := make(map[Key]Key)
-	for key := range b.entries {
+	for key := range b.entries.all {
 		if key.Algorithm.Windowed() && key.Tag != 0 {
 			keys[key.Untagged()] = key
 		}

@@ -1,27 +1,16 @@
 package ledger
 
 import (
-	"maps"
-
 	"github.com/murmurate/murmurate/limiter"
 )
 
 // Book is the durable state of one partition. The zero value is an empty book.
 type Book struct {
 	version version
-	entries map[Key]Value
+	entries entryMap
 }
 
-func (b *Book) put(key Key, value Value) {
-	if !value.Exists() {
-		delete(b.entries, key)
-		return
-	}
-	if b.entries == nil {
-		b.entries = make(map[Key]Value)
-	}
-	b.entries[key] = value
-}
+func (b *Book) put(key Key, value Value) { b.entries.put(key, value) }
 
 // combine returns a book with the records of a and b, on the branch of a. It may share their entries.
 func combine(a, b *Book, now int64) *Book {
@@ -33,10 +22,10 @@ func combine(a, b *Book, now int64) *Book {
 		result.version.damaged = b.version.damaged
 	default:
 		// Each has records that the other lacks, and nothing says which counts they have in common.
-		result.entries = maps.Clone(a.entries)
+		result.entries = a.entries.clone()
 		result.version.damaged = a.version.damaged || b.version.damaged
-		for key, value := range b.entries {
-			if outranks(key.Algorithm, value, a.entries[key], now) {
+		for key, value := range b.entries.all {
+			if outranks(key.Algorithm, value, a.entries.get(key), now) {
 				result.put(key, value)
 			}
 		}
@@ -95,13 +84,13 @@ func (m *Machine) set(b *storedBook, key Key, value Value) {
 
 // setInMemory is set without the write. It returns the previous value.
 func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
-	old := b.entries[key]
+	old := b.entries.get(key)
 	if old == value {
 		return old
 	}
-	before := len(b.entries)
+	before := b.entries.len()
 	b.put(key, value)
-	added := len(b.entries) - before
+	added := b.entries.len() - before
 	if key.Algorithm.Windowed() {
 		m.counters += added
 		b.mayHaveSuperseded = b.mayHaveSuperseded || m.isSuperseded(key, value)
@@ -114,7 +103,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		m.events.update(b.partition, key, added)
 	}
 	if value.Exists() {
-		b.peak = max(b.peak, len(b.entries))
+		b.peak = max(b.peak, b.entries.len())
 		m.sweepBy(b, value.End)
 	} else if b.isSparse() {
 		m.sweepBy(b, atOnce)
@@ -133,18 +122,18 @@ func (m *Machine) replace(b *storedBook, source *Book) (changed []Key) {
 			changed = append(changed, key)
 		}
 	}
-	for key := range b.entries {
-		if !source.entries[key].Exists() {
+	for key := range b.entries.all {
+		if !source.entries.get(key).Exists() {
 			change(key, Value{})
 		}
 	}
-	for key, value := range source.entries {
-		if b.entries[key] != value {
+	for key, value := range source.entries.all {
+		if b.entries.get(key) != value {
 			change(key, value)
 		}
 	}
-	if len(b.entries) == 0 {
-		b.entries = nil // a map does not shrink
+	if b.entries.len() == 0 {
+		b.entries = entryMap{} // a map does not shrink
 	}
 	b.version = source.version
 	m.saveVersion(b)

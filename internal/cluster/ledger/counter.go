@@ -28,10 +28,10 @@ func scopeOf(v Value) durable.Scope {
 
 // counter returns the entry of a counter. One that was restored from a backup may lack its tag.
 func (b *Book) counter(key Key) Value {
-	if value := b.entries[key]; value.Exists() {
+	if value := b.entries.get(key); value.Exists() {
 		return value
 	}
-	return b.entries[key.Untagged()]
+	return b.entries.get(key.Untagged())
 }
 
 func (d *draft) setCounter(key Key, c durable.Counter) {
@@ -62,7 +62,7 @@ func (m *Machine) pin(now limiter.Instant, key Key, value Value) {
 }
 
 func (m *Machine) pinAll(now limiter.Instant, h *holding) {
-	for key, value := range h.entries {
+	for key, value := range h.entries.all {
 		if key.Algorithm.Windowed() {
 			m.pin(now, key, value)
 		}

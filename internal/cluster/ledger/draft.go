@@ -55,7 +55,7 @@ func (m *Machine) beginAs(now limiter.Instant, write ownership.Write, replicas [
 }
 
 // get returns an entry, even if it has expired.
-func (d *draft) get(key Key) Value { return d.h.entries[key] }
+func (d *draft) get(key Key) Value { return d.h.entries.get(key) }
 
 // live returns an entry, unless it has expired.
 func (d *draft) live(key Key) Value {

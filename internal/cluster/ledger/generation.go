@@ -87,9 +87,9 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 	if err != nil {
 		return 0
 	}
-	examined = len(h.entries)
+	examined = h.entries.len()
 	h.mayHaveSuperseded = false
-	for key, value := range h.entries {
+	for key, value := range h.entries.all {
 		if m.isSuperseded(key, value) {
 			d.setAndPin(key, Value{})
 			d.set(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}, Value{})

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -81,7 +80,7 @@ func (m *Machine) loadHistory(now limiter.Instant) {
 		if h == nil {
 			continue
 		}
-		for key, value := range h.entries {
+		for key, value := range h.entries.all {
 			if key.Algorithm.Windowed() {
 				m.history.inherit(value.End)
 			}
@@ -133,11 +132,11 @@ func (m *Machine) undoSweeps(h *holding) {
 			continue
 		}
 		m.history.wentBack++
-		if h.entries[counter].End <= m.history.now {
+		if h.entries.get(counter).End <= m.history.now {
 			m.set(&h.storedBook, counter, markValue(slices.MaxFunc(past, byEnd).Window))
 			h.reopened[counter] = past // a peer may still bring a later period
 		}
-		if earliest := slices.MinFunc(past, byEnd); earliest.End < h.entries[counter].End {
+		if earliest := slices.MinFunc(past, byEnd); earliest.End < h.entries.get(counter).End {
 			h.endedUntil = max(h.endedUntil, earliest.End)
 		}
 	}
@@ -187,12 +186,12 @@ func (h *holding) keepUndecided(merged *Book) *Book {
 	if h.reopened == nil {
 		return merged
 	}
-	result := &Book{version: merged.version, entries: maps.Clone(merged.entries)}
+	result := &Book{version: merged.version, entries: merged.entries.clone()}
 	for counter, past := range h.reopened {
-		own := h.entries[counter]
-		end := merged.entries[counter].End
+		own := h.entries.get(counter)
+		end := merged.entries.get(counter).End
 		goesBack := end < own.End && slices.ContainsFunc(past, func(p Period) bool { return p.End == end })
-		peerHasChosen := merged.entries[Period{Window: own.window()}.Entry(counter).Key].Exists()
+		peerHasChosen := merged.entries.get(Period{Window: own.window()}.Entry(counter).Key).Exists()
 		if goesBack && !peerHasChosen {
 			result.put(counter, own)
 		}
@@ -280,7 +279,7 @@ func (d *draft) movePeriod(counter Key, current limiter.Window, changes ...Perio
 // futurePeriods returns those of a counter that have not ended, the earliest first.
 func (m *Machine) futurePeriods(now limiter.Instant, h *holding, counter Key) (periods []Period) {
 	for _, key := range m.history.future[counter] {
-		_, p, _ := Entry{key, h.entries[key]}.Period()
+		_, p, _ := Entry{key, h.entries.get(key)}.Period()
 		if p.End > now.Wall {
 			periods = append(periods, p)
 		}
@@ -305,7 +304,7 @@ func (m *Machine) preparePeriods(now limiter.Instant, call *limiter.Call) {
 		counter := c.ID(call.Subject)
 		future := m.futurePeriods(now, h, counter)
 		hasBegun := len(future) > 0 && future[0].End <= periodEnd(c.Limit, now.Wall)
-		if !hasBegun || h.entries[counter].End > now.Wall {
+		if !hasBegun || h.entries.get(counter).End > now.Wall {
 			continue
 		}
 		d, err := m.begin(now, h.partition)

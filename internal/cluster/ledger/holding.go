@@ -140,7 +140,7 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book) {
 		m.forbidRollback(h.partition)
 	}
 	for _, key := range m.replace(&h.storedBook, h.keepUndecided(combine(&h.Book, stray, now.Wall))) {
-		m.pin(now, key, h.entries[key])
+		m.pin(now, key, h.entries.get(key))
 	}
 }
 

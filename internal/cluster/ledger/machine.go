@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"iter"
-	"maps"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -102,10 +101,10 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			continue
 		}
 		for b := range h.books {
-			if damaged && len(b.entries) > 0 && b.version.head == (Position{}) {
+			if damaged && b.entries.len() > 0 && b.version.head == (Position{}) {
 				b.version.head = lostHead
 			}
-			if len(b.entries) > 0 && new(version).includes(&b.version) {
+			if b.entries.len() > 0 && new(version).includes(&b.version) {
 				b.version = m.unorderedVersion() // an earlier release has written them
 			}
 			if damaged {
@@ -145,14 +144,14 @@ func (m *Machine) Len() int { return m.counters + m.calls }
 // Has reports whether the node has entries of a partition.
 func (m *Machine) Has(p int) bool {
 	h := m.holdings[p]
-	return h != nil && (len(h.entries) > 0 || h.aside != nil && len(h.aside.entries) > 0)
+	return h != nil && (h.entries.len() > 0 || h.aside != nil && h.aside.entries.len() > 0)
 }
 
 // Entries yields the entries of the node's book of a partition, including expired ones.
 func (m *Machine) Entries(p int) iter.Seq2[Key, Value] {
-	var entries map[Key]Value
+	entries := new(entryMap)
 	if h := m.holdings[p]; h != nil {
-		entries = h.entries
+		entries = &h.entries
 	}
-	return maps.All(entries)
+	return entries.all
 }

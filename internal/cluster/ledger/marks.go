@@ -18,7 +18,7 @@ func (m *Machine) KeepMarks(keep bool) { m.keepsMarks = keep || m.o.StoresOnlyMa
 
 // Marks yields the entries that release 0.3 knows.
 func (b *Book) Marks(yield func(Entry) bool) {
-	for key, value := range b.entries {
+	for key, value := range b.entries.all {
 		if IsMark(key) && !yield(Entry{key, value}) {
 			return
 		}
@@ -48,7 +48,7 @@ func (m *Machine) BookOfMarks(marks []limiter.WindowCount) *Book {
 			b.put(mark.ID, markValue(mark.Window))
 		}
 	}
-	if len(b.entries) > 0 {
+	if b.entries.len() > 0 {
 		b.version = m.unorderedVersion()
 	}
 	return b
@@ -57,7 +57,7 @@ func (m *Machine) BookOfMarks(marks []limiter.WindowCount) *Book {
 // ReceiveMark stores an owner's mark at a replica. Unless lower is set, it only raises the count.
 func (m *Machine) ReceiveMark(p int, mark limiter.WindowCount, lower bool) {
 	h := m.holding(p)
-	old := h.entries[mark.ID]
+	old := h.entries.get(mark.ID)
 	if !IsMark(mark.ID) || !lower && old.End == mark.End && old.Units >= mark.Used {
 		return
 	}
@@ -68,7 +68,7 @@ func (m *Machine) ReceiveMark(p int, mark limiter.WindowCount, lower bool) {
 // forgetOrder is for a book whose owner runs release 0.3. That keeps only the marks up to date.
 func (m *Machine) forgetOrder(h *holding) {
 	if h.version.head.Chain != noChain {
-		for key := range h.entries {
+		for key := range h.entries.all {
 			if key.Algorithm == kindReceipt || key.Algorithm == kindReceiptsSince || key.Algorithm == kindSavedSpans {
 				m.set(&h.storedBook, key, Value{})
 			}
@@ -82,7 +82,7 @@ func (m *Machine) forgetOrder(h *holding) {
 // that it has only reserved, whereas the table now has the exact counts.
 func (m *Machine) DropReserves(p int) {
 	h := m.holding(p)
-	for key, value := range h.entries {
+	for key, value := range h.entries.all {
 		if key.Algorithm.Windowed() {
 			exact := markValue(m.o.Table.Window(key))
 			if exact.Units != value.Units || exact.End != value.End {
@@ -139,7 +139,7 @@ func (d *draft) setMarkedSettlement() {
 
 // voidMarkedCharges deletes the open charges of a counter that is reset.
 func (d *draft) voidMarkedCharges(c *limiter.Charge) {
-	for key := range d.h.entries {
+	for key := range d.h.entries.all {
 		if key.IsChargeOf(c.ID(d.call.Subject)) {
 			d.set(key, Value{})
 		}

@@ -52,7 +52,7 @@ func TestWhichBookWins(t *testing.T) {
 		m := restartedAt(1, false)
 		apply(m, ownership.OpInstall, bookAt(2, 5, 50))
 		c.steps(m)
-		if got := m.holding(0).entries[mergedCounter].Units; got != c.want {
+		if got := m.holding(0).entries.get(mergedCounter).Units; got != c.want {
 			t.Errorf("%s: the count is %d, want %d", name, got, c.want)
 		}
 	}

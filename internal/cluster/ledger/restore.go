@@ -36,7 +36,7 @@ func (m *Machine) SettledSince(e Entry) (estimates []Estimate) {
 // knowsAsSettled reports whether this node's book has closed a receipt that is from a backup.
 func (m *Machine) knowsAsSettled(r receipt) bool {
 	h := m.holding(m.partitionOf(r.key.Subject))
-	if own := h.entries[r.key]; own.Exists() {
+	if own := h.entries.get(r.key); own.Exists() {
 		return own.Units&receiptSettled != 0
 	}
 	spans, _ := m.spans(h, never)
@@ -111,7 +111,7 @@ func (b *Book) tagged(key Key) Key {
 	if key.Tag != 0 {
 		return key
 	}
-	for own := range b.entries {
+	for own := range b.entries.all {
 		if own.Tag != 0 && own.Untagged() == key {
 			return own
 		}
@@ -144,7 +144,7 @@ func (d *draft) restoreReceipt(r receipt) {
 
 func (d *draft) restoreSpans(spans []span) {
 	// A receipt from an earlier backup that this one lacks was settled between the two.
-	for key, value := range d.h.entries {
+	for key, value := range d.h.entries.all {
 		if !(Entry{key, value}).IsOpenReceipt() {
 			continue
 		}

@@ -167,7 +167,7 @@ const (
 func (h *holding) firstToShed(now int64, w worth, n int) (first []Key) {
 	candidates := make([]Entry, 0, h.calls[w])
 	callsOf := make(map[uint64]int)
-	for key, value := range h.entries {
+	for key, value := range h.entries.all {
 		if isCall(key.Algorithm) && worthOf(key.Algorithm, value) == w {
 			candidates = append(candidates, Entry{key, value})
 			callsOf[key.Subject.Lo]++

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"maps"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
@@ -69,7 +68,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 			if b.sweepAt > now.Wall {
 				m.sweepBy(b, b.sweepAt)
 			} else if b.sweepAt != 0 {
-				budget -= len(b.entries)
+				budget -= b.entries.len()
 				m.sweepBook(b, now.Wall, lingerFor)
 			}
 		}
@@ -95,7 +94,7 @@ func (m *Machine) lingerFor(now limiter.Instant) int64 {
 
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
 	var next int64
-	for key, value := range b.entries {
+	for key, value := range b.entries.all {
 		expiredFor := now - value.End
 		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
 		if expiredFor >= 0 && !lingers && !m.mayReopen(key, value) {
@@ -109,14 +108,14 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
 	if next != 0 {
 		m.sweepBy(b, next)
 	}
-	if b.isSparse() || len(b.entries) == 0 {
-		b.entries = maps.Collect(maps.All(b.entries)) // a map does not shrink
-		b.peak = len(b.entries)
+	if b.isSparse() || b.entries.len() == 0 {
+		b.entries = b.entries.clone() // a map does not shrink
+		b.peak = b.entries.len()
 	}
 }
 
 // isSparse reports whether a new map for the entries would save enough memory.
 func (b *storedBook) isSparse() bool {
 	const smallMap = 8
-	return b.peak > smallMap && len(b.entries) < b.peak/2
+	return b.peak > smallMap && b.entries.len() < b.peak/2
 }

@@ -56,15 +56,15 @@ func appendFlag(b []byte, flag bool) []byte {
 
 // Append appends the encoding of the book to buf.
 func (b *Book) Append(buf []byte) []byte {
-	buf = slices.Grow(buf, 32+len(b.entries)*(minEntryBytes+16))
+	buf = slices.Grow(buf, 32+b.entries.len()*(minEntryBytes+16))
 	buf = b.version.head.append(buf)
 	buf = appendFlag(buf, b.version.damaged)
 	buf = appendFields(buf, uint64(len(b.version.ancestors)))
 	for _, p := range b.version.ancestors {
 		buf = p.append(buf)
 	}
-	buf = appendFields(buf, uint64(len(b.entries)))
-	for key, value := range b.entries {
+	buf = appendFields(buf, uint64(b.entries.len()))
+	for key, value := range b.entries.all {
 		buf = appendEntry(buf, key, value)
 	}
 	return buf
@@ -80,7 +80,7 @@ func ReadBook(encoded []byte) (b *Book, ok bool) {
 		b.version.ancestors = append(b.version.ancestors, readPosition(r))
 	}
 	n := readUpTo(r, len(r.Rest)/minEntryBytes)
-	b.entries = make(map[Key]Value, n)
+	b.entries.slots = make(map[Key]slot, n)
 	for range n {
 		e := readEntry(r)
 		b.put(e.Key, e.Value)

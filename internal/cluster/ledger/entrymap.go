@@ -1,0 +1,99 @@
+package ledger
+
+import (
+	"maps"
+	"strings"
+)
+
+// entryMap is like a map[Key]Value, but its elements have no pointers, so the garbage collector
+// need not scan millions of them. The zero value is empty. A copy shares the original's content,
+// and is valid only until that changes.
+type entryMap struct {
+	slots map[Key]slot
+	// extras holds the Extra of all values. It is only appended to, so a Value stays valid.
+	extras *strings.Builder
+}
+
+// slot is a Value whose Extra is a part of entryMap.extras.
+type slot struct {
+	end, units int64
+	from, to   uint32
+}
+
+// sharedExtras is how far into extras a new Extra is looked for. The counters of a policy mostly have the same.
+const sharedExtras = 128
+
+func (m *entryMap) len() int { return len(m.slots) }
+
+func (m *entryMap) get(key Key) Value { return m.valueOf(m.slots[key]) }
+
+func (m *entryMap) valueOf(s slot) Value {
+	value := Value{End: s.end, Units: s.units}
+	if s.from < s.to {
+		value.Extra = m.extras.String()[s.from:s.to]
+	}
+	return value
+}
+
+// all yields the entries in random order. The caller may change the map meanwhile.
+func (m *entryMap) all(yield func(Key, Value) bool) {
+	for key, s := range m.slots {
+		if !yield(key, m.valueOf(s)) {
+			return
+		}
+	}
+}
+
+// put sets an entry, or deletes it if value is zero.
+func (m *entryMap) put(key Key, value Value) {
+	if !value.Exists() {
+		delete(m.slots, key)
+		return
+	}
+	if m.slots == nil {
+		m.slots = make(map[Key]slot)
+	}
+	s := m.slots[key]
+	if m.valueOf(s).Extra != value.Extra {
+		if m.extras == nil || m.extras.Len()+len(value.Extra) > m.extras.Cap() {
+			m.compact(len(value.Extra))
+		}
+		s.from, s.to = storeExtra(m.extras, value.Extra)
+	}
+	s.end = value.End
+	s.units = value.Units
+	m.slots[key] = s
+}
+
+func storeExtra(extras *strings.Builder, extra string) (from, to uint32) {
+	at := strings.Index(extras.String()[:min(extras.Len(), sharedExtras)], extra)
+	if at < 0 {
+		at = extras.Len()
+		extras.WriteString(extra)
+	}
+	return uint32(at), uint32(at + len(extra))
+}
+
+// compact drops the extras that no slot uses, and makes room for n more bytes.
+func (m *entryMap) compact(n int) {
+	used := new(strings.Builder)
+	for key, s := range m.slots {
+		if s.from < s.to {
+			s.from, s.to = storeExtra(used, m.valueOf(s).Extra)
+			m.slots[key] = s
+		}
+	}
+
+	// The spare room grows with the work above, so the cost of each put stays constant.
+	const sparePerEntry = 8
+	m.extras = new(strings.Builder)
+	m.extras.Grow(used.Len() + used.Len()/2 + sparePerEntry*len(m.slots) + 2*n)
+	m.extras.WriteString(used.String())
+}
+
+// clone returns an independent copy, which takes no more memory than it needs.
+func (m *entryMap) clone() entryMap {
+	clone := entryMap{slots: maps.Collect(maps.All(m.slots)), extras: m.extras}
+	clone.compact(0)
+	return clone
+}
