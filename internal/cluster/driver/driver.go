@@ -55,6 +55,8 @@ type Driver struct {
 	turbulence turbulence
 	// loweredIn has, by partition, the latest primary term in which a counter may have been lowered.
 	loweredIn [ring.Partitions]atomic.Uint64
+	// flushPaidAt is the time before which awaitReplicas causes no flush.
+	flushPaidAt atomic.Int64
 	// tickWaits is set while a tick waits for mu.
 	tickWaits atomic.Bool
 

@@ -15,10 +15,10 @@ import (
 // not forget a refund, a reset or a release, so those are answered once the replicas have them.
 // So is a check with a receipt, because the next owner could not settle a charge that it lacks.
 
-// lowers reports whether call is a reset, a release or a settlement with a refund.
+// lowers reports whether call is a reset, a release or a settlement that refunds an ordinary limit.
 func lowers(call *limiter.Call) bool {
 	if call.Op == limiter.Settle {
-		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged })
+		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged && !ledger.IsDurable(c) })
 	}
 	return call.Op == limiter.Reset || call.Op == limiter.Release
 }
@@ -58,6 +58,18 @@ func survivesFailover(call *limiter.Call) bool {
 	return awaited && slices.ContainsFunc(call.Charges, inMemory)
 }
 
+// flushTimePerByte limits the flushes that such calls cause to about 10 MB a second. A change sends all of a
+// counter's open receipts or slots, so the calls of a key that has thousands must share their flushes.
+const flushTimePerByte = 100 * time.Nanosecond
+
+// noteFlushed records that a partition has sent so many bytes of changes.
+func (d *Driver) noteFlushed(bytes int) {
+	const worthAPause = 2 << 10
+	if bytes >= worthAPause {
+		d.flushPaidAt.Store(int64(d.now() + min(time.Duration(bytes)*flushTimePerByte, flushAfter)))
+	}
+}
+
 // awaitReplicas extends the wait for a decided call, which may be nil, to the replicas.
 func (d *Driver) awaitReplicas(call *limiter.Call, results []limiter.Result, decided base.Kept) base.Kept {
 	repeatable := lowers(call)
@@ -77,6 +89,7 @@ func (d *Driver) awaitReplicas(call *limiter.Call, results []limiter.Result, dec
 				return err
 			}
 		}
+		time.Sleep(min(ownership.Time(d.flushPaidAt.Load())-d.now(), time.Until(deadline)/4))
 		var asked *confirmation
 		d.update(func() {
 			d.flush(ownership.Primary)

@@ -50,6 +50,7 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 	}
 	changed(func(p int, state []byte) {
 		d.noteChanges(r, scope, p, state)
+		d.noteFlushed(len(state))
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
 			b := batches[id]
