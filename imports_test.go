@@ -44,7 +44,8 @@ const separate = `
 internal/cluster           < transport journal policy
 cluster                    < transport journal policy
 transport                  < internal/cluster journal policy
-journal                    < internal/cluster transport policy
+journal                    < transport policy internal/cluster/base internal/cluster/driver internal/cluster/fallback internal/cluster/hotkey internal/cluster/membership internal/cluster/overrides internal/cluster/ownership internal/cluster/reconcile internal/cluster/route
+internal/cluster/ledger    < internal/cluster/driver internal/cluster/membership
 internal/cluster/ownership < limiter ring internal/base internal/cluster
 internal/cluster/route     < internal/cluster/driver internal/cluster/ownership
 internal/cluster/fallback  < internal/cluster/driver internal/cluster/ownership
@@ -80,7 +81,7 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/ownership", "internal/cluster/sim"}
+var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/ownership", "internal/cluster/sim", "internal/cluster/ledger/share"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()
