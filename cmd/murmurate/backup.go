@@ -95,6 +95,7 @@ func (sh *shell) download(ctx context.Context, node *client, out io.Writer) (bac
 	if err != nil {
 		return backupfile.Summary{}, err
 	}
+	request.Header.Set("User-Agent", "murmurate") // or the node takes this for an earlier release
 	body, err := node.transfer(request, "application/octet-stream")
 	if err != nil {
 		return backupfile.Summary{}, err

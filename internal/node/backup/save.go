@@ -39,8 +39,9 @@ func (c *coordinator) backup(ctx context.Context, out io.Writer) (backupfile.Sum
 	}
 	resets := c.node.Index.Resets()
 	newWriter := backupfile.NewEntryWriter
-	if len(c.lacksLedger) > 0 {
-		newWriter = backupfile.NewWriter // the upgrade may yet be rolled back
+	upgrading := len(c.lacksLedger) > 0 // and it may yet be rolled back
+	if upgrading || backupfile.IsForOldReader(ctx) {
+		newWriter = backupfile.NewWriter
 	}
 	file := newWriter(out, c.manifest(resets))
 	err := c.scan(ctx, file.WriteEntries)
