@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -35,4 +36,9 @@ func TestLongBackupDuringAnUpgrade(t *testing.T) {
 	u.kill()
 	u.startTogether(program)
 	u.checkData("after a crash")
+
+	old := exec.Command(buildCommit(t, lastRelease), "backup", filepath.Join(t.TempDir(), "old.backup"), "--server", "http://"+u.nodes["n1"].http)
+	if out, err := old.CombinedOutput(); err != nil {
+		t.Errorf("the released command cannot back up the upgraded cluster: %v: %s", err, out)
+	}
 }

@@ -122,7 +122,7 @@ func (d *Driver) apply(op ownership.Op, in input) {
 	})
 	// The counters alias the parcel. And the sender of a Transfer takes the answer as a sign that
 	// this node can take more.
-	if counters != nil || transferred {
+	if counters != nil || transferred || d.mergesOwnBook(op) {
 		d.catchUp(p)
 	}
 	d.progressAt = d.now()

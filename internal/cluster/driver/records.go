@@ -96,6 +96,15 @@ func (d *Driver) applyToLedger(op ownership.Op, counters *payload, handedOverByM
 	})
 }
 
+// mergesOwnBook reports whether op adds entries that the node has set aside. That cannot wait in the
+// backlog, because the next header on disk may call the copy complete.
+func (d *Driver) mergesOwnBook(op ownership.Op) (merges bool) {
+	if op.Kind == ownership.OpMerge && op.Scope == ownership.Primary {
+		d.o.Ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { merges = m.HasAside(op.Partition) })
+	}
+	return merges
+}
+
 // releaseBooks lets the ledger delete what it has of a partition, unless a header may still promise it.
 func (d *Driver) releaseBooks(p int) {
 	h := &d.scopes[ownership.Primary].partitions[p]

@@ -178,3 +178,9 @@ func (m *Machine) Stray(now limiter.Instant, p int) *Book {
 	m.admitEarlyEnds(now, h)
 	return h.stray(now.Wall)
 }
+
+// HasAside reports whether the node has entries of a partition that are not in its copy.
+func (m *Machine) HasAside(p int) bool {
+	aside := m.holding(p).aside
+	return aside != nil && aside.entries.len() > 0
+}

@@ -59,6 +59,8 @@ type Runner struct {
 	hasEvents   chan struct{}
 	writer      sync.WaitGroup
 	gatherer    gatherer // the writer's
+	// writeBegan is the Instant.Mono at which the store's current write began, or 0.
+	writeBegan atomic.Int64
 
 	mu      sync.Mutex
 	machine *Machine
@@ -169,7 +171,9 @@ func (r *Runner) write() {
 		r.gatherer.lastBatch = len(entries)
 		var err error
 		if len(entries) > 0 {
+			r.writeBegan.Store(r.clock.Now().Mono)
 			err = r.store.Write(entries)
+			r.writeBegan.Store(0)
 		}
 		r.Step(func(m *Machine, now limiter.Instant) {
 			m.Written(now, err)

@@ -105,8 +105,12 @@ func (r *Runner) await(c *Pending, within time.Duration) error {
 	return c.Err
 }
 
+// timedOut follows a wait for the disk that was given up after the given time.
 func (r *Runner) timedOut(after time.Duration) {
-	if after > 0 { // a call that had no time left is no evidence of a slow disk
+	// A call that had little time left, or waited mostly for the processor, is no evidence of a slow disk.
+	const slowWrite = 20 * time.Millisecond
+	began := r.writeBegan.Load()
+	if began != 0 && time.Duration(r.clock.Now().Mono-began) >= max(after/2, slowWrite) {
 		r.store.TimedOut()
 	}
 }
