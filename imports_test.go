@@ -36,7 +36,7 @@ internal/node client httpapi
 config internal/monitor observe
 internal/serve server
 internal/cli cmd
-internal/testkit testcluster
+internal/testkit testcluster internal/cluster/ledger/sim
 `
 
 // separate lists packages that must not import others although the layers allow it.
@@ -81,7 +81,7 @@ internal/serve/envoy/xds < google.golang.org/grpc google.golang.org/protobuf git
 `
 
 // pure packages take the time as an argument and start no goroutine.
-var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/ownership", "internal/cluster/sim", "internal/cluster/ledger/share"}
+var pure = []string{"limiter", "ring", "policy", "internal/counter", "internal/cluster/hotkey", "internal/cluster/ownership", "internal/cluster/sim", "internal/node/durableshare/share"}
 
 func TestImportsFollowTheArchitecture(t *testing.T) {
 	t.Parallel()

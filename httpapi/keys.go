@@ -223,7 +223,7 @@ func (a *API) reset(w http.ResponseWriter, r *http.Request, t *policy.Target) {
 	attrs := a.targetLogAttrs(t)
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "reset not confirmed", append(attrs, "error", err)...)
-		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the reset is not confirmed and may have applied in memory only; repeat it after fixing the cause: "+err.Error()))
+		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the reset is not confirmed; repeat it after fixing the cause: "+err.Error()))
 		return
 	}
 	a.audit(r, slog.LevelInfo, "counters reset", attrs...)

@@ -271,7 +271,7 @@ func TestResetThatFailed(t *testing.T) {
 	node.err = errors.New("node n2 out of reach")
 	var logged bytes.Buffer
 	h := New(Options{Node: node, OpenAdmin: true, Logger: slog.New(slog.NewTextHandler(&logged, nil))}).Handler()
-	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/secret-key", ""), 503, "", "the reset is not confirmed and may have applied in memory only; repeat it after fixing the cause: node n2 out of reach")
+	wantProblem(t, serve(h, "DELETE", "/v1/keys/api/secret-key", ""), 503, "", "the reset is not confirmed; repeat it after fixing the cause: node n2 out of reach")
 
 	node.err = nil
 	if w := serve(h, "DELETE", "/v1/keys/api/secret-key", ""); w.Code != http.StatusOK {

@@ -19,7 +19,7 @@ const (
 
 	// repairBucket has the record repairKey from a repair until the ledger has marked its books as damaged.
 	repairBucket Bucket = "repair"
-	repairKey           = "repaired"
+	repairKey    string = "repaired"
 )
 
 // recordLoss must precede the repair, after which nothing else shows the loss.

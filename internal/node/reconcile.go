@@ -34,7 +34,8 @@ func (n *Node) startReconciling() {
 	router := n.newRouter(nil) // these calls are not checks, so they are not observed
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { reconcile.Run(ctx, router, n.share, n.durableShare) })
+	running.Go(func() { reconcile.Run(ctx, router, n.share) })
+	running.Go(func() { reconcile.Run(ctx, router, n.durableShare) })
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
 		n.awaitDurableCalls(closing)

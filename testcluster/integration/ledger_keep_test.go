@@ -65,6 +65,21 @@ func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
 	})
 }
 
+func TestReceiptSettledBeforeTheRestoreKeepsItsCost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		source := startSettled(t, 1, plans(true)).Node("n1")
+		target := startSettled(t, 1, plans(true)).Node("n1")
+		receipt := estimateOnPlan(t, source, "k", "", 40)
+		file := backUp(t, source)
+		for range 2 {
+			settleOnPlan(t, target, receipt, 35)
+			restore(t, target, file)
+			wantUsed(t, target, "plan", "k", 35)
+		}
+	})
+}
+
 func TestReceiptSettledBetweenTwoBackupsStaysSettled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -116,13 +116,14 @@ func TestAReturningNodeUndoesNothing(t *testing.T) {
 	}
 }
 
-// The owner is cut off right after the check, and is removed before the settlement reaches it.
+// The owner is cut off after the check, and is removed before the settlement reaches it.
 func TestTheNextOwnerSettlesAnOrdinaryReceipt(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 2, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1").Node
 		key := keyOf(t, n, "tokens", "n2")
 		receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
+		time.Sleep(50 * time.Millisecond) // a failover forgets the ordinary charges of the last 20 ms
 		c.Reject([]string{"n1"}, []string{"n2"})
 		n.SettleSoon(receipt, 1)
 		time.Sleep(800 * time.Millisecond)

@@ -73,7 +73,7 @@ func TestSoftLimitAdmitsAndCountsWhileCutOff(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		wantValue(t, "excess", c.check(includedCall("1", 1), true).Excess, 50_001)
 		wantValue(t, "excess in a lookup", testkit.Value(c.first().Usage(t.Context(), "included", "acme")).Limits[0].Excess, 50_001)
-		c.wantEvents("included 100%: 150001")
+		c.wantEvents("included 100%: 100000") // from the reconciled call that crossed it
 	})
 }
 

@@ -368,8 +368,8 @@ func TestReceiptsDoNotLeak(t *testing.T) {
 				settled(t, n, receipt, 0)
 			}
 		}
-		if got := n.Keys(); got != 50+2*50 {
-			t.Errorf("%d places, want 50 settled ids, 50 counters and 50 open charges", got)
+		if got := n.Keys(); got != 2*50 {
+			t.Errorf("%d places, want 50 counters and 50 open charges", got)
 		}
 		time.Sleep(2 * time.Hour)
 		synctest.Wait()
@@ -435,6 +435,7 @@ func TestSettleSoonIsRepeated(t *testing.T) {
 			n, owner := c.Node("n1").Node, c.Node("n2").Node
 			key := ownedBy(t, owner, "tokens")
 			receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
+			time.Sleep(50 * time.Millisecond) // a failover forgets the ordinary charges of the last 20 ms
 			c.Reject([]string{"n1"}, []string{"n2"})
 			n.SettleSoon(receipt, 1)
 			time.Sleep(400 * time.Millisecond)

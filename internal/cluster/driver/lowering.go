@@ -13,7 +13,6 @@ import (
 
 // A failover may forget an owner's last charges of ordinary limits, which favors the caller. It must
 // not forget a refund, a reset or a release, so those are answered once the replicas have them.
-// So is a check with a receipt, because the next owner could not settle a charge that it lacks.
 
 // lowers reports whether call is a reset, a release or a settlement that refunds an ordinary limit.
 func lowers(call *limiter.Call) bool {
@@ -48,9 +47,7 @@ func (d *Driver) noteLowering(subject limiter.Subject) {
 
 // survivesFailover reports whether the answer to call waits until the replicas have its ordinary limits.
 func survivesFailover(call *limiter.Call) bool {
-	charges := call.Op == limiter.Take || call.Op == limiter.Confirm
-	opensReceipt := charges && call.Receipt != limiter.ReceiptID{} && !needsConfirmation(call)
-	if !opensReceipt && !lowers(call) {
+	if !lowers(call) {
 		return false
 	}
 	inMemory := func(c limiter.Charge) bool { return !ledger.IsDurable(c) }
@@ -71,11 +68,7 @@ func (d *Driver) noteFlushed(bytes int) {
 }
 
 // awaitReplicas extends the wait for a decided call, which may be nil, to the replicas.
-func (d *Driver) awaitReplicas(call *limiter.Call, results []limiter.Result, decided base.Kept) base.Kept {
-	repeatable := lowers(call)
-	if decided == nil && !repeatable && !charged(call, results) {
-		return nil
-	}
+func (d *Driver) awaitReplicas(call *limiter.Call, decided base.Kept) base.Kept {
 	p := ring.Partition(call.Subject.Point())
 	r := d.published.Load()
 	write, replicas, _ := r.Header(ownership.Primary, p, ownership.Available)
@@ -97,7 +90,7 @@ func (d *Driver) awaitReplicas(call *limiter.Call, results []limiter.Result, dec
 		})
 		// Half of the time is left for the answer, or for another owner.
 		confirmed := asked != nil && asked.wait(time.Until(deadline)/2) == nil
-		if confirmed || !repeatable {
+		if confirmed {
 			return nil
 		}
 		// If it is the replica that has failed, this node's copy stays the one that counts.

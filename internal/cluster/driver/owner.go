@@ -118,7 +118,7 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		kept, err = o.doInMemory(call, results)
 	}
 	if err == nil && o.driver != nil && survivesFailover(call) {
-		kept = o.driver.awaitReplicas(call, results, kept)
+		kept = o.driver.awaitReplicas(call, kept)
 	}
 	return kept, err
 }

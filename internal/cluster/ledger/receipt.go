@@ -31,7 +31,8 @@ type receipt struct {
 	// lo is the ReceiptID.Lo of the first attempt.
 	lo        uint64
 	checkedAt int64
-	// charges is empty once the receipt is settled.
+	// Once the receipt is settled, charges has only the limits whose estimate the book lacked, each
+	// with the refund that was withheld for that reason.
 	charges []charge
 	// scope is that of the check. It is zero once the receipt is settled.
 	scope durable.Scope
@@ -135,7 +136,7 @@ func (d *draft) hadReceipt() bool {
 }
 
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
-func (d *draft) closeReceipt(r receipt) {
+func (d *draft) closeReceipt(r receipt, withheld []charge) {
 	d.dropMarkedCharges()
 	if d.m.keepsMarks {
 		d.setMarkedSettlement()
@@ -155,7 +156,7 @@ func (d *draft) closeReceipt(r receipt) {
 		r.flags |= receiptSpare
 	}
 	r.flags |= receiptSettled
-	r.charges = nil
+	r.charges = withheld
 	r.scope = durable.Scope{}
 	d.setReceipt(r)
 }

@@ -27,7 +27,12 @@ func (m *Machine) SettledSince(e Entry) (estimates []Estimate) {
 	if !e.IsOpenReceipt() || !m.knowsAsSettled(r) {
 		return nil
 	}
+	own := receiptOf(e.Key, m.holding(m.partitionOf(e.Key.Subject)).entries.get(e.Key))
 	for _, c := range r.charges {
+		// A book that had lost the check has not charged its actual cost, so only the refund is left out.
+		if refund, withheld := findCharge(own.charges, c.tag); withheld {
+			c.units = min(c.units, refund.units)
+		}
 		estimates = append(estimates, Estimate{Lo: e.Key.Subject.Lo, Tag: c.tag, End: c.end, Units: c.units})
 	}
 	return estimates

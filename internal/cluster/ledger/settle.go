@@ -35,6 +35,7 @@ func (d *draft) settle() error {
 	// The settlement of a share's check can overtake the check. It then charges for both, and the
 	// receipt's entry makes the check a repeat.
 	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
+	var withheld []charge
 	for i, c := range d.durableCharges {
 		difference := c.Cost - d.call.Charged
 		earlier, found := findCharge(r.charges, c.Tag)
@@ -52,13 +53,14 @@ func (d *draft) settle() error {
 			d.limits[i].Units = max(d.stamp.Estimates[i]+difference, 0)
 		default:
 			d.limits[i].Units = max(difference, 0) // only a recorded estimate is refunded
+			withheld = append(withheld, charge{tag: c.Tag, units: max(-difference, 0)})
 		}
 	}
 	d.stamp.Scope = r.scope // the policy may have been reset since the check
 	if err := d.run(*d.call, durable.First); err != nil {
 		return err
 	}
-	d.closeReceipt(r)
+	d.closeReceipt(r, withheld)
 	if fromCaller && state == ticketNew {
 		d.setTicket(ticketApplied, nil)
 	}

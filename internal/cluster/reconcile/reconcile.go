@@ -8,7 +8,6 @@ package reconcile
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -41,17 +40,9 @@ type Source interface {
 	Pass(ctx context.Context, to Sender)
 }
 
-// Run delivers the calls of the sources until ctx ends. A source that waits for a disk or a
-// silent owner does not delay the others.
-func Run(ctx context.Context, to Sender, sources ...Source) {
-	var running sync.WaitGroup
-	for _, source := range sources {
-		running.Go(func() { deliver(ctx, to, source) })
-	}
-	running.Wait()
-}
-
-func deliver(ctx context.Context, to Sender, source Source) {
+// Run delivers the calls of a source until ctx ends. Each source needs its own goroutine, so that one
+// that waits for a disk or a silent owner delays no other.
+func Run(ctx context.Context, to Sender, source Source) {
 	for {
 		select {
 		case <-ctx.Done():

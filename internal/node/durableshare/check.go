@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
 	"github.com/murmurate/murmurate/internal/cluster/route"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 )
 

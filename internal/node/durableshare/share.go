@@ -9,8 +9,8 @@ import (
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
 	"github.com/murmurate/murmurate/internal/cluster/fallback"
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
 	"github.com/murmurate/murmurate/internal/cluster/route"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/ring"
 )

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/internal/testkit/audit"
 	"github.com/murmurate/murmurate/limiter"
 )

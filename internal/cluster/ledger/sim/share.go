@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/murmurate/murmurate/internal/cluster/ledger/share"
+	"github.com/murmurate/murmurate/internal/node/durableshare/share"
 	"github.com/murmurate/murmurate/limiter"
 )
 

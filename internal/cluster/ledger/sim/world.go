@@ -109,8 +109,8 @@ func (w *world) upTo(d time.Duration) time.Duration {
 
 func (w *world) oneIn(n int) bool { return w.rand.IntN(n) == 0 }
 
-func (w *world) milliseconds(choices ...time.Duration) time.Duration {
-	return pick(w, choices) * time.Millisecond
+func (w *world) milliseconds(choices ...int) time.Duration {
+	return time.Duration(pick(w, choices)) * time.Millisecond
 }
 
 func pick[T any](w *world, choices []T) T { return choices[w.rand.IntN(len(choices))] }

@@ -44,7 +44,7 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	call := c.Call
 	usages := make([]usage, len(results))
 	admitted := true
-	for i := range call.Charges {
+	for i := range results {
 		results[i], usages[i] = m.evaluate(now, &c, i)
 		admitted = admitted && results[i].Allowed
 	}
@@ -82,8 +82,8 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	e.partial = c.Partial
 	e.claims = 1
 	m.add(e)
-	for i, charge := range call.Charges {
-		results[i].Remaining = max(results[i].Remaining-charge.Cost, 0)
+	for i := range results {
+		results[i].Remaining = max(results[i].Remaining-call.Charges[i].Cost, 0)
 	}
 	return &Claim{e}, nil
 }

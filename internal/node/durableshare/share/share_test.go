@@ -340,7 +340,7 @@ func TestTruncatedRecordIsRefused(t *testing.T) {
 	s.void()
 	s.write()
 	for key, value := range s.records {
-		for n := range len(value) {
+		for n := range value {
 			if _, err := Open(s.now, s.o, map[string][]byte{key: value[:n]}); err == nil {
 				t.Errorf("%d of %d bytes were accepted", n, len(value))
 			}
