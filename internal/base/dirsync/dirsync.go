@@ -1,4 +1,3 @@
-// Package dirsync makes the names in a directory durable, where the file system can.
 package dirsync
 
 import (

@@ -1,0 +1,16 @@
+// Package audit keeps the callers' own books of durable usage, and compares them with the usage
+// that a cluster reports. It shares no code with the product and reads no clock.
+//
+// A test enters every attempt at a check, settlement or reset in [Books]. When no call is in
+// flight and the nodes have met, it gives the reported usage to [Books.Compare]. The rules are:
+//
+//   - An account's usage is the sum of its acknowledged calls, each at its settled amount.
+//   - A call counts once, however often it is repeated, and is settled once.
+//   - An unanswered call or settlement applies to all its accounts or to none. The answer to a
+//     repeat ends the doubt.
+//   - Usage belongs to the period of its check, and a reset erases the checks before it, however
+//     late they are settled. A check that overlaps a reset or the start of a period counts in
+//     that account whole or not at all.
+//
+// The package does not judge whether a check should have been admitted.
+package audit
