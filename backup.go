@@ -19,13 +19,13 @@ var (
 
 type (
 	// BackupSummary describes a backup: when it was Created, from how many Nodes, how many
-	// Quotas, Overrides and PolicyResets it has, and its size in Bytes.
+	// Quotas, open Receipts, Overrides and PolicyResets it has, and its size in Bytes.
 	BackupSummary = backupfile.Summary
 	// RestoreOptions are the optional arguments of [Node.Restore]. Progress, if it is not nil,
 	// is called after each batch with the number of quotas that are done and their total.
 	RestoreOptions = backupfile.RestoreOptions
 	// RestoreReport says when a restored backup was Created, and what became of its Quotas,
-	// Overrides and PolicyResets. Warnings name what has no effect with the current policies.
+	// Receipts, Overrides and PolicyResets. Warnings name what has no effect with the current policies.
 	RestoreReport = backupfile.RestoreReport
 	// RestoreTally counts the records that were Restored, those for which the cluster's own
 	// were Kept, and those that had Expired.

@@ -87,7 +87,8 @@ func (a *API) backup(w http.ResponseWriter, r *http.Request) {
 	}
 	s, err := a.node.(backupNode).Backup(ctx, out)
 	if err == nil {
-		a.audit(r, slog.LevelInfo, "backup made", "quotas", s.Quotas, "overrides", s.Overrides, "policy_resets", s.PolicyResets, "bytes", s.Bytes)
+		a.audit(r, slog.LevelInfo, "backup made", "quotas", s.Quotas, "overrides", s.Overrides, "policy_resets", s.PolicyResets,
+			"receipts", s.Receipts, "bytes", s.Bytes)
 		return
 	}
 	a.audit(r, slog.LevelWarn, "backup failed", "error", err)
@@ -136,7 +137,10 @@ func (a *API) restore(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	report, err := a.node.(backupNode).Restore(r.Context(), stream, options)
-	restored := []any{"quotas", report.Quotas.Restored, "overrides", report.Overrides.Restored, "policy_resets", report.PolicyResets.Restored}
+	restored := []any{
+		"quotas", report.Quotas.Restored, "overrides", report.Overrides.Restored,
+		"policy_resets", report.PolicyResets.Restored, "receipts", report.Receipts.Restored,
+	}
 	if err == nil {
 		a.audit(r, slog.LevelInfo, "backup restored", append(restored, "created", report.Created)...)
 	} else {

@@ -132,5 +132,6 @@ func (b backupMade) text(w *strings.Builder) {
 		{"quotas", fmt.Sprint(b.Quotas)},
 		{"overrides", fmt.Sprint(b.Overrides)},
 		{"policy resets", fmt.Sprint(b.PolicyResets)},
+		{"open receipts", fmt.Sprint(b.Receipts)},
 	})
 }

@@ -144,6 +144,7 @@ func (r restored) text(w *strings.Builder) {
 	table(w, [][]string{
 		{"RECORDS", "RESTORED", "KEPT", "EXPIRED"},
 		row("quotas", r.Quotas), row("overrides", r.Overrides), row("policy resets", r.PolicyResets),
+		row("open receipts", r.Receipts),
 	})
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(w, "warning: %s\n", warning)

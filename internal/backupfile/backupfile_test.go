@@ -71,7 +71,7 @@ func TestRecordedFormat1(t *testing.T) {
 		t.Errorf("%+v, %+v, %v", m, counts, err)
 	}
 	_, summary, err := Read(iotest.OneByteReader(bytes.NewReader(file)), nil)
-	if want := (Summary{sampleManifest.Created, 5, 3, 2, 1, int64(len(file))}); err != nil || summary != want {
+	if want := (Summary{Created: sampleManifest.Created, Nodes: 5, Quotas: 3, Overrides: 2, PolicyResets: 1, Bytes: int64(len(file))}); err != nil || summary != want {
 		t.Errorf("%+v, %v; want %+v", summary, err, want)
 	}
 	if !bytes.Equal(write(t, sampleManifest, sampleCounts), file) {

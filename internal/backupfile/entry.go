@@ -21,6 +21,12 @@ type Entry struct {
 // IsCount reports whether e is a counter.
 func (e Entry) IsCount() bool { return e.ID.Algorithm.Windowed() }
 
+// IsOpenReceipt reports whether e is a receipt that is not settled.
+func (e Entry) IsOpenReceipt() bool {
+	const kindReceipt, flagSettled = 0x43, 4 // as package ledger stores them
+	return e.ID.Algorithm == kindReceipt && e.Used&flagSettled == 0
+}
+
 // Counts returns the counters among entries.
 func Counts(entries []Entry) (counts []limiter.WindowCount) {
 	for _, e := range entries {

@@ -95,9 +95,9 @@ func Scan(in io.Reader, v Visitor) (Summary, error) {
 		if !ok {
 			return Summary{}, r.damaged("a quota count or a receipt")
 		}
+		s.count(entries)
 		visit(v.Entries, entries)
 		counts := Counts(entries)
-		s.Quotas += int64(len(counts))
 		if len(counts) > 0 {
 			visit(v.Counts, counts)
 		}

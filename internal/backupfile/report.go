@@ -21,6 +21,8 @@ type Summary struct {
 	Nodes int `json:"nodes"`
 	// Quotas is the number of counters: one for each key and limit.
 	Quotas int64 `json:"quotas"`
+	// Receipts is the number of open receipts of durable limits: one for each check and policy.
+	Receipts int64 `json:"receipts"`
 	// Overrides is the number of run-time overrides.
 	Overrides int `json:"overrides"`
 	// PolicyResets is the number of policies that had been reset as a whole.
@@ -39,6 +41,16 @@ func (m *Manifest) summary() Summary {
 	return s
 }
 
+func (s *Summary) count(entries []Entry) {
+	for _, e := range entries {
+		if e.IsCount() {
+			s.Quotas++
+		} else if e.IsOpenReceipt() {
+			s.Receipts++
+		}
+	}
+}
+
 // RestoreOptions are the optional arguments of a restore.
 type RestoreOptions struct {
 	// Progress is called after each batch of quotas, with how many of the file's are done.
@@ -50,6 +62,7 @@ type RestoreReport struct {
 	// Created is when the backup was made.
 	Created      time.Time `json:"created"`
 	Quotas       Tally     `json:"quotas"`
+	Receipts     Tally     `json:"receipts"`
 	Overrides    Tally     `json:"overrides"`
 	PolicyResets Tally     `json:"policy_resets"`
 	// Warnings name what was restored but has no effect with the current policies, and the
@@ -61,8 +74,8 @@ type RestoreReport struct {
 type Tally struct {
 	// Restored records have changed the cluster.
 	Restored int64 `json:"restored"`
-	// Kept records have not: the cluster had as high a count, an override for the key, or
-	// the same or a later reset.
+	// Kept records have not: the cluster had as high a count, the receipt or its settlement,
+	// an override for the key, or the same or a later reset.
 	Kept int64 `json:"kept"`
 	// Expired records were skipped because their period or lifetime had ended.
 	Expired int64 `json:"expired"`

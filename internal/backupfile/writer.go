@@ -63,10 +63,8 @@ func (w *Writer) WriteEntries(entries []Entry) error {
 		return w.Write(Counts(entries))
 	}
 	w.content = w.content[:0]
+	w.summary.count(entries)
 	for i, e := range entries {
-		if e.IsCount() {
-			w.summary.Quotas++
-		}
 		w.content = AppendEntry(w.content, e)
 		if len(w.content) >= entryBlockBytes || i == len(entries)-1 {
 			w.block(blockEntries, w.content)

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"testing"
@@ -44,7 +45,10 @@ func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
 		file := backUp(t, source)
 		later := estimateOnPlan(t, source, "k", "", 1)
 
-		restore(t, target.Node("n1"), file)
+		if s, err := source.Backup(t.Context(), io.Discard); err != nil || s.Receipts != 4 {
+			t.Errorf("%d open receipts (%v), want 4", s.Receipts, err)
+		}
+		wantTally(t, "receipts", restore(t, target.Node("n1"), file).Receipts, 3, 0, 0)
 		crashAll(target)
 		estimateOnPlan(t, target.Node("n3"), "k", "order-1", 100)
 		wantUsed(t, target.Node("n2"), "plan", "k", 307)
@@ -58,7 +62,7 @@ func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
 				settleOnPlan(t, n, withID, 120)
 				settleOnPlan(t, n, later, 5)
 				wantUsed(t, n, "plan", "k", want)
-				restore(t, n, file)
+				wantTally(t, "receipts", restore(t, n, file).Receipts, 0, 3, 0)
 				wantUsed(t, n, "plan", "k", want)
 			}
 		}
@@ -77,6 +81,62 @@ func TestReceiptSettledBeforeTheRestoreKeepsItsCost(t *testing.T) {
 			restore(t, target, file)
 			wantUsed(t, target, "plan", "k", 35)
 		}
+	})
+}
+
+func TestSettlementCountsAtEachStepOfARestore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const steps = 4 // before the restore, and after its receipts, counts and other entries
+		costs := []int64{5, 70}
+		source := startSettled(t, 1, plans(true)).Node("n1")
+		target := startSettled(t, 1, plans(true)).Node("n1")
+		receipts := make(map[int64][]string)
+		for range steps {
+			for _, cost := range costs {
+				receipts[cost] = append(receipts[cost], estimateOnPlan(t, source, fmt.Sprint(cost), "", 40))
+			}
+			time.Sleep(10 * time.Second)
+		}
+		file := backUp(t, source)
+
+		for _, n := range []*testcluster.Node{source, target} {
+			step := 0
+			settleNext := func(_, _ int64) {
+				for _, cost := range costs {
+					settleOnPlan(t, n, receipts[cost][step], cost)
+				}
+				step++
+			}
+			settleNext(0, 0)
+			_, err := n.Restore(t.Context(), bytes.NewReader(file), murmurate.RestoreOptions{Progress: settleNext})
+			testkit.Must(t, err)
+			for _, cost := range costs {
+				wantUsed(t, n, "plan", fmt.Sprint(cost), steps*cost)
+				restore(t, n, file)
+				wantUsed(t, n, "plan", fmt.Sprint(cost), steps*cost)
+			}
+		}
+	})
+}
+
+func TestRestoreAfterAResetKeepsTheEstimate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := startSettled(t, 1, plans(true)).Node("n1")
+		estimateOnPlan(t, n, "k", "", 1)
+		time.Sleep(10 * time.Second)
+		receipt := estimateOnPlan(t, n, "k", "", 40)
+		file := backUp(t, n)
+		settleOnPlan(t, n, receipt, 35)
+
+		_, err := n.Reset(t.Context(), "plan", "k")
+		testkit.Must(t, err)
+		restore(t, n, file)
+		wantUsed(t, n, "plan", "k", 41)
+		testkit.Must(t, n.ResetPolicy("plan"))
+		restore(t, n, file)
+		wantUsed(t, n, "plan", "k", 41)
 	})
 }
 

@@ -125,30 +125,11 @@ func byPartition(entries []ledger.Entry) map[int][]int {
 	return indexes
 }
 
-// SettledSince applies [ledger.Machine.SettledSince] to receipts.
-func (o *Owner) SettledSince(receipts []ledger.Entry) (estimates []ledger.Estimate, err error) {
-	for p, indexes := range byPartition(receipts) {
-		term, err := o.open(p)
-		if err != nil {
-			return nil, err
-		}
-		o.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) {
-			for _, i := range indexes {
-				estimates = append(estimates, m.SettledSince(receipts[i])...)
-			}
-		})
-		if err := o.unchanged(p, term); err != nil {
-			return nil, err
-		}
-	}
-	return estimates, nil
-}
-
 // restoreChunk is how many partitions Restore sends to the replicas at a time.
 const restoreChunk = 256
 
 // Restore applies [ledger.Machine.Restore] to entries, and waits until the replicas have the result.
-// With store it also waits for the disks. raised says which entries changed a counter, also after an error.
+// With store it also waits for the disks. raised is valid also after an error.
 func (o *Owner) Restore(entries []ledger.Entry, store bool, deadline time.Time) (raised []bool, err error) {
 	store = store && o.ledger.Store() != nil
 	raised = make([]bool, len(entries))

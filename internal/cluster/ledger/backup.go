@@ -129,7 +129,7 @@ func exportReceipt(r receipt, own span, resets map[keyLimit]int64) Value {
 	r.saved = cmp.Or(r.saved, own)
 	for i, c := range r.charges {
 		if resets[keyLimit{r.key.Subject.Lo, c.tag}] > c.resetAt {
-			r.charges[i].units = 0 // the backup's count does not include them
+			r.charges[i] = charge{tag: c.tag} // it belongs to no count of the backup
 		}
 	}
 	return r.value()

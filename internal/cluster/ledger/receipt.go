@@ -31,8 +31,8 @@ type receipt struct {
 	// lo is the ReceiptID.Lo of the first attempt.
 	lo        uint64
 	checkedAt int64
-	// Once the receipt is settled, charges has only the limits whose estimate the book lacked, each
-	// with the refund that was withheld for that reason.
+	// Once the receipt is settled, charges has each actual cost less its estimate, for a later restore.
+	// A spare receipt has none.
 	charges []charge
 	// scope is that of the check. It is zero once the receipt is settled.
 	scope durable.Scope
@@ -136,7 +136,7 @@ func (d *draft) hadReceipt() bool {
 }
 
 // closeReceipt records that the call's receipt is settled. r is its entry, if it has one.
-func (d *draft) closeReceipt(r receipt, withheld []charge) {
+func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	d.dropMarkedCharges()
 	if d.m.keepsMarks {
 		d.setMarkedSettlement()
@@ -154,9 +154,10 @@ func (d *draft) closeReceipt(r receipt, withheld []charge) {
 	if implied {
 		// The entry stays while there is room, in case a share has admitted another attempt of the check.
 		r.flags |= receiptSpare
+		corrections = nil
 	}
 	r.flags |= receiptSettled
-	r.charges = withheld
+	r.charges = corrections
 	r.scope = durable.Scope{}
 	d.setReceipt(r)
 }

@@ -7,35 +7,46 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// Estimate is what an open receipt has charged to the counter with a Subject.Lo, a tag and an end.
-type Estimate struct {
-	Lo    uint64 `json:"lo"`
-	Tag   uint64 `json:"tag"`
-	End   int64  `json:"end"`
-	Units int64  `json:"units"`
+func isOpenReceipt(key Key, value Value) bool {
+	return key.Algorithm == kindReceipt && value.Units&receiptSettled == 0
 }
 
-// IsOpenReceipt reports whether e is a receipt that is not settled.
-func (e Entry) IsOpenReceipt() bool {
-	return e.Key.Algorithm == kindReceipt && e.Units&receiptSettled == 0
-}
-
-// SettledSince returns the estimates of a backup's open receipt if that has been settled since. A restore
-// leaves them out of the backup's counts, or it would undo the refund.
-func (m *Machine) SettledSince(e Entry) (estimates []Estimate) {
-	r := receiptOf(e.Key, e.Value)
-	if !e.IsOpenReceipt() || !m.knowsAsSettled(r) {
-		return nil
-	}
-	own := receiptOf(e.Key, m.holding(m.partitionOf(e.Key.Subject)).entries.get(e.Key))
-	for _, c := range r.charges {
-		// A book that had lost the check has not charged its actual cost, so only the refund is left out.
-		if refund, withheld := findCharge(own.charges, c.tag); withheld {
-			c.units = min(c.units, refund.units)
+// settledSince returns the open receipts of a backup that this book has settled, by their Subject.Lo.
+func (m *Machine) settledSince(entries []Entry) map[uint64][]receipt {
+	settled := make(map[uint64][]receipt)
+	for _, e := range entries {
+		if !isOpenReceipt(e.Key, e.Value) {
+			continue
 		}
-		estimates = append(estimates, Estimate{Lo: e.Key.Subject.Lo, Tag: c.tag, End: c.end, Units: c.units})
+		if r := receiptOf(e.Key, e.Value); m.knowsAsSettled(r) {
+			settled[e.Key.Subject.Lo] = append(settled[e.Key.Subject.Lo], r)
+		}
 	}
-	return estimates
+	return settled
+}
+
+// countAfter returns the count of a backup's counter as the settlements of some of its receipts would
+// have left it. The higher of two counts would otherwise undo a refund, or hide an extra cost.
+func (d *draft) countAfter(counter Entry, settled []receipt) int64 {
+	const maxUnits = 1 << 61 // keeps the sum from overflowing
+	key := counter.Key
+	resetAt := d.get(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}).Units
+	units := counter.Units
+	for _, r := range settled {
+		estimate, found := findCharge(r.charges, key.Tag)
+		sameGeneration := r.scope.Generation == scopeOf(counter.Value).Generation
+		if !found || !sameGeneration || estimate.end != counter.End {
+			continue
+		}
+		own := receiptOf(r.key, d.get(r.key))
+		correction, known := findCharge(own.charges, key.Tag)
+		if known {
+			units = min(units+correction.units, maxUnits)
+		} else if resetAt <= estimate.resetAt {
+			units -= estimate.units // the book's own count has the actual cost
+		}
+	}
+	return units
 }
 
 // knowsAsSettled reports whether this node's book has closed a receipt that is from a backup.
@@ -51,8 +62,10 @@ func (m *Machine) knowsAsSettled(r receipt) bool {
 // Restore merges entries of a backup into a partition that this node owns, in one record. It can be
 // repeated. Unless store is set, a counter that the book lacks goes only to the table.
 //
-// It sets raised[i] if entries[i] has raised a counter, also if it then fails with limiter.ErrFull or
-// limiter.ErrElsewhere.
+// A counter must come with the open receipts of its key, so that no settlement falls between the two.
+//
+// Restore sets raised[i] if entries[i] has raised a counter or added a receipt, also if it then fails with
+// limiter.ErrFull or limiter.ErrElsewhere.
 func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store bool, raised []bool) (*Pending, error) {
 	d, err := m.begin(now, p)
 	if err != nil {
@@ -61,11 +74,15 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 	for _, g := range m.generations {
 		g.restartGrace(now) // a restore that brings a reset goes on to copy the earlier counters
 	}
+	settled := m.settledSince(entries)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		switch e := entries[i]; {
 		case e.End <= now.Wall || !InBackups(e.Key.Algorithm):
 		case e.Key.Algorithm.Windowed():
+			e.Units = d.countAfter(e, settled[e.Key.Subject.Lo])
 			raised[i], err = d.restoreCounter(e, store)
+		case store && e.Key.Algorithm == kindReceipt:
+			raised[i] = d.restoreReceipt(receiptOf(e.Key, e.Value))
 		case store:
 			d.restoreEntry(e)
 		}
@@ -126,8 +143,6 @@ func (b *Book) tagged(key Key) Key {
 
 func (d *draft) restoreEntry(e Entry) {
 	switch kind := e.Key.Algorithm; {
-	case kind == kindReceipt:
-		d.restoreReceipt(receiptOf(e.Key, e.Value))
 	case kind == kindSavedSpans:
 		d.restoreSpans(spansOf(e.Value))
 	case outranks(kind, e.Value, d.get(e.Key), d.now.Wall):
@@ -135,22 +150,24 @@ func (d *draft) restoreEntry(e Entry) {
 	}
 }
 
-func (d *draft) restoreReceipt(r receipt) {
+func (d *draft) restoreReceipt(r receipt) (added bool) {
 	own := receiptOf(r.key, d.get(r.key))
 	switch {
 	case d.m.knowsAsSettled(r):
 	case !own.exists() || r.flags&receiptSettled != 0:
 		d.setReceipt(r)
+		return !own.exists()
 	case own.isRestored() && own.saved.until < r.saved.until:
 		own.saved = r.saved // it was still open in this later backup
 		d.setReceipt(own)
 	}
+	return false
 }
 
 func (d *draft) restoreSpans(spans []span) {
 	// A receipt from an earlier backup that this one lacks was settled between the two.
 	for key, value := range d.h.entries.all {
-		if !(Entry{key, value}).IsOpenReceipt() {
+		if !isOpenReceipt(key, value) {
 			continue
 		}
 		r := receiptOf(key, value)

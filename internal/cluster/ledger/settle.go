@@ -35,7 +35,7 @@ func (d *draft) settle() error {
 	// The settlement of a share's check can overtake the check. It then charges for both, and the
 	// receipt's entry makes the check a repeat.
 	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
-	var withheld []charge
+	corrections := make([]charge, 0, 4)
 	for i, c := range d.durableCharges {
 		difference := c.Cost - d.call.Charged
 		earlier, found := findCharge(r.charges, c.Tag)
@@ -45,22 +45,25 @@ func (d *draft) settle() error {
 			// A share admitted the check, and a delayed attempt has charged the next period. Its void
 			// will leave a settled receipt alone.
 			d.limits[i].Units = -earlier.units
+			continue
 		case counts:
-			d.limits[i].Units = max(difference, -earlier.units)
+			difference = max(difference, -earlier.units)
+			d.limits[i].Units = difference
 		case found || !d.inPeriodOfCheck(c):
 			// The usage belongs to a period that has ended or was reset.
+			continue
 		case overtakes:
 			d.limits[i].Units = max(d.stamp.Estimates[i]+difference, 0)
 		default:
 			d.limits[i].Units = max(difference, 0) // only a recorded estimate is refunded
-			withheld = append(withheld, charge{tag: c.Tag, units: max(-difference, 0)})
 		}
+		corrections = append(corrections, charge{tag: c.Tag, units: difference})
 	}
 	d.stamp.Scope = r.scope // the policy may have been reset since the check
 	if err := d.run(*d.call, durable.First); err != nil {
 		return err
 	}
-	d.closeReceipt(r, withheld)
+	d.closeReceipt(r, corrections)
 	if fromCaller && state == ticketNew {
 		d.setTicket(ticketApplied, nil)
 	}

@@ -53,7 +53,7 @@ func (s *Service) serveRead(q *request, r *response) error {
 	return nil
 }
 
-// serveRestore answers opRaiseCounts, opRestoreEntries and opFindSettled.
+// serveRestore answers opRaiseCounts and opRestoreEntries.
 func (s *Service) serveRestore(q *request, r *response) (err error) {
 	decoded, ok := decodeEntries(nil, q.Data, q.Op != opRaiseCounts)
 	if !ok {
@@ -63,10 +63,6 @@ func (s *Service) serveRestore(q *request, r *response) (err error) {
 	for i, e := range decoded {
 		entries[i] = toLedger(e)
 	}
-	if q.Op == opFindSettled {
-		r.Settled, err = s.node.Owner.SettledSince(entries)
-	} else {
-		r.Raised, err = s.node.Owner.Restore(entries, q.Store, time.Now().Add(writeTimeout))
-	}
+	r.Raised, err = s.node.Owner.Restore(entries, q.Store, time.Now().Add(writeTimeout))
 	return err
 }

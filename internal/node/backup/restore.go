@@ -16,8 +16,8 @@ type restorer struct {
 	manifest *backupfile.Manifest
 	storage  storage
 	report   backupfile.RestoreReport
-	// settled sums the estimates in each count whose receipts the cluster has settled since the backup.
-	settled         map[countID]int64
+	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo.
+	receipts        map[uint64][]byte
 	skippedReceipts bool
 }
 
@@ -49,7 +49,7 @@ func (s *Service) Restore(ctx context.Context, in io.Reader, o backupfile.Restor
 		}
 	}
 	if err = r.restoreOverrides(ctx, progress); err == nil {
-		err = r.restoreEntries(ctx, file, summary.Quotas, progress)
+		err = r.restoreEntries(ctx, file, summary, progress)
 	}
 	if err != nil {
 		return r.report, fmt.Errorf("the restore is incomplete, and can be repeated: %w", err)

@@ -22,7 +22,7 @@ const (
 //
 // A data directory is a B-tree ordered by Subject.Hi, in which a batch in any other order
 // would rewrite a page for each count. So each pass over the file sorts one range of that.
-func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, progress func()) error {
+func (r *restorer) restoreCounts(ctx context.Context, file *spool, summary backupfile.Summary, progress func()) error {
 	limits := r.quotaLimits() // including those of the restored overrides
 	r.storage = newStorage(r.manifest.Policies, limits)
 	r.report.Warnings = append(r.report.Warnings, unmatchedLimits(r.manifest.Policies, limits)...)
@@ -31,16 +31,19 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, 
 	var failed error
 	restoreSorted := func() {
 		slices.SortFunc(sorted, func(a, b backupfile.Entry) int { return cmp.Compare(a.ID.Subject.Hi, b.ID.Subject.Hi) })
-		for batch := range slices.Chunk(sorted, batchCounts) {
-			if failed != nil {
-				break
-			}
+		if failed == nil && summary.Receipts > 0 {
+			failed = r.loadReceipts(file, sorted)
+		}
+		for rest := sorted; len(rest) > 0 && failed == nil; {
+			batch := r.firstBatch(rest)
+			rest = rest[len(batch):]
 			if failed = r.restoreBatch(ctx, batch, to); failed == nil {
 				progress()
 			}
 		}
 		sorted = sorted[:0]
 	}
+	total := summary.Quotas + 2*summary.Receipts // a receipt takes about twice the memory
 	passes := uint64(total+sortCounts-1) / sortCounts
 	for pass := uint64(0); pass < passes && failed == nil; pass++ {
 		_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(counts []backupfile.Entry) {
@@ -59,6 +62,18 @@ func (r *restorer) restoreCounts(ctx context.Context, file *spool, total int64, 
 		restoreSorted()
 	}
 	return failed
+}
+
+// firstBatch returns as many of counts as one step can write with their receipts, and at least one.
+func (r *restorer) firstBatch(counts []backupfile.Entry) []backupfile.Entry {
+	var receiptBytes int
+	for i, c := range counts {
+		if i == batchCounts || receiptBytes >= responseBytes {
+			return counts[:i]
+		}
+		receiptBytes += len(r.receipts[c.ID.Subject.Lo])
+	}
+	return counts
 }
 
 // movesToCurrentResets moves the counts of policies that were reset since the backup.
@@ -104,20 +119,13 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 						requests[name].Op = opRaiseCounts
 					}
 				}
-				for _, e := range r.toWrite(c, to) {
+				for _, e := range toWrite(c, to) {
 					requests[name].Data = appendEntry(requests[name].Data, e, !r.lacksLedger[name])
 					sources[name] = append(sources[name], i)
 				}
 			}
-			responses, err := r.askAll(ctx, requests)
-			for name, response := range responses {
-				for j, i := range sources[name] {
-					if j < len(response.Raised) && response.Raised[j] {
-						raised[i] = true
-					}
-				}
-			}
-			return err
+			r.attachReceipts(requests, counts)
+			return r.write(ctx, requests, sources, raised)
 		})
 		if err != nil {
 			return 0, err
@@ -126,16 +134,24 @@ func (r *restorer) raise(ctx context.Context, counts []backupfile.Entry, to move
 	return len(raised), nil
 }
 
-// toWrite returns the counters to raise for a count.
-func (r *restorer) toWrite(c backupfile.Entry, to moves) []backupfile.Entry {
-	counts := to.apply(c)
-	if counts == nil {
-		counts = []backupfile.Entry{c}
-	}
-	for i := range counts {
-		if counts[i].ID == c.ID { // a settlement has not changed the counter of a later reset
-			counts[i].Used -= r.settled[countID{c.ID.Subject.Lo, c.ID.Tag, c.End}]
+// write sends requests to restore entries. sources has a number for each of a request's first entries,
+// which write adds to changed if that entry has changed the cluster.
+func (r *restorer) write(ctx context.Context, requests map[string]*request, sources map[string][]int, changed map[int]bool) error {
+	responses, err := r.askAll(ctx, requests)
+	for name, response := range responses {
+		for j, i := range sources[name] {
+			if j < len(response.Raised) && response.Raised[j] {
+				changed[i] = true
+			}
 		}
 	}
-	return slices.DeleteFunc(counts, func(e backupfile.Entry) bool { return e.Used <= 0 })
+	return err
+}
+
+// toWrite returns the counters to raise for a count.
+func toWrite(c backupfile.Entry, to moves) []backupfile.Entry {
+	if moved := to.apply(c); moved != nil {
+		return moved
+	}
+	return []backupfile.Entry{c}
 }

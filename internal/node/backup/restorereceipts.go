@@ -2,30 +2,27 @@ package backup
 
 import (
 	"context"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/ring"
 )
 
-// countID identifies a count as far as a receipt does.
-type countID struct {
-	lo, tag uint64
-	end     int64
-}
+// maxKeyReceiptBytes bounds the receipts that go with one count, so that they fit a message.
+const maxKeyReceiptBytes = 8 << 20
 
-// restoreEntries restores all of the file but its manifest. The counts go before the receipts, so that
-// an interrupted restore cannot refund an estimate that it has not charged.
-func (r *restorer) restoreEntries(ctx context.Context, file *spool, quotas int64, progress func()) error {
-	r.settled = make(map[countID]int64)
-	isOpenReceipt := func(e backupfile.Entry) bool { return toLedger(e).IsOpenReceipt() }
-	if err := r.sendAll(ctx, file, opFindSettled, isOpenReceipt, progress); err != nil {
+// restoreEntries restores all of the file but its manifest. The open receipts go first, because an owner
+// refunds only a receipt that it has. It then applies that refund to the restored count too.
+func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary backupfile.Summary, progress func()) (err error) {
+	r.report.Receipts, err = r.sendAll(ctx, file, backupfile.Entry.IsOpenReceipt, progress)
+	if err != nil {
 		return err
 	}
-	if err := r.restoreCounts(ctx, file, quotas, progress); err != nil {
+	if err := r.restoreCounts(ctx, file, summary, progress); err != nil {
 		return err
 	}
-	isOther := func(e backupfile.Entry) bool { return !e.IsCount() }
-	if err := r.sendAll(ctx, file, opRestoreEntries, isOther, progress); err != nil {
+	isOther := func(e backupfile.Entry) bool { return !e.IsCount() && !e.IsOpenReceipt() }
+	if _, err := r.sendAll(ctx, file, isOther, progress); err != nil {
 		return err
 	}
 	if r.skippedReceipts {
@@ -34,14 +31,50 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, quotas int64
 	return nil
 }
 
+// loadReceipts sets r.receipts for counts. It includes expired receipts, which may have been refunded too.
+func (r *restorer) loadReceipts(file *spool, counts []backupfile.Entry) error {
+	keys := make([]uint64, len(counts))
+	for i, c := range counts {
+		keys[i] = c.ID.Subject.Lo
+	}
+	slices.Sort(keys)
+	r.receipts = make(map[uint64][]byte)
+	_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(entries []backupfile.Entry) {
+		for _, e := range entries {
+			key := e.ID.Subject.Lo
+			if !e.IsOpenReceipt() || len(r.receipts[key]) >= maxKeyReceiptBytes {
+				continue
+			}
+			if _, found := slices.BinarySearch(keys, key); found {
+				r.receipts[key] = backupfile.AppendEntry(r.receipts[key], e)
+			}
+		}
+	}})
+	return err
+}
+
+// attachReceipts appends the open receipts of each key in counts to the request for its owner.
+func (r *restorer) attachReceipts(requests map[string]*request, counts []backupfile.Entry) {
+	attached := make(map[uint64]bool)
+	for _, c := range counts {
+		key := c.ID.Subject.Lo
+		q := requests[r.owners[ring.Partition(c.ID.Subject.Point())]]
+		if q != nil && q.Op == opRestoreEntries && !attached[key] {
+			attached[key] = true
+			q.Data = append(q.Data, r.receipts[key]...)
+		}
+	}
+}
+
 // sendAll sends some entries of the file to their owners, in order.
-func (r *restorer) sendAll(ctx context.Context, file *spool, op string, selects func(backupfile.Entry) bool, progress func()) error {
+func (r *restorer) sendAll(ctx context.Context, file *spool, selects func(backupfile.Entry) bool, progress func()) (backupfile.Tally, error) {
+	var tally backupfile.Tally
 	var batch []backupfile.Entry
 	var extraBytes int
 	var failed error
 	flush := func() {
 		if failed == nil && len(batch) > 0 {
-			failed = r.retry(ctx, func() error { return r.sendBatch(ctx, op, batch) })
+			failed = r.sendBatch(ctx, batch, &tally)
 			progress()
 		}
 		batch = batch[:0]
@@ -50,7 +83,11 @@ func (r *restorer) sendAll(ctx context.Context, file *spool, op string, selects 
 	_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(entries []backupfile.Entry) {
 		now := r.node.Clock.Now().Wall
 		for _, e := range entries {
-			if e.End > now && selects(e) {
+			switch {
+			case !selects(e):
+			case e.End <= now:
+				tally.Expired++
+			default:
 				batch = append(batch, e)
 				extraBytes += len(e.Extra)
 			}
@@ -60,33 +97,35 @@ func (r *restorer) sendAll(ctx context.Context, file *spool, op string, selects 
 		}
 	}})
 	if err != nil {
-		return err
+		return tally, err
 	}
 	flush()
-	return failed
+	return tally, failed
 }
 
-func (r *restorer) sendBatch(ctx context.Context, op string, batch []backupfile.Entry) error {
-	requests := make(map[string]*request)
-	for _, e := range batch {
-		name := r.owners[ring.Partition(e.ID.Subject.Point())]
-		if r.lacksLedger[name] {
-			r.skippedReceipts = true
-			continue
+func (r *restorer) sendBatch(ctx context.Context, batch []backupfile.Entry, tally *backupfile.Tally) error {
+	added := make(map[int]bool) // by index in batch, over all attempts
+	err := r.retry(ctx, func() error {
+		requests := make(map[string]*request)
+		sources := make(map[string][]int)
+		for i, e := range batch {
+			name := r.owners[ring.Partition(e.ID.Subject.Point())]
+			if r.lacksLedger[name] {
+				r.skippedReceipts = true
+				continue
+			}
+			if requests[name] == nil {
+				requests[name] = &request{Op: opRestoreEntries, Store: true}
+			}
+			requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
+			sources[name] = append(sources[name], i)
 		}
-		if requests[name] == nil {
-			requests[name] = &request{Op: op, Store: true}
-		}
-		requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
-	}
-	responses, err := r.askAll(ctx, requests)
+		return r.write(ctx, requests, sources, added)
+	})
 	if err != nil {
 		return err
 	}
-	for _, response := range responses {
-		for _, e := range response.Settled {
-			r.settled[countID{e.Lo, e.Tag, e.End}] += max(e.Units, 0)
-		}
-	}
+	tally.Restored += int64(len(added))
+	tally.Kept += int64(len(batch) - len(added))
 	return nil
 }

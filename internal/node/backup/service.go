@@ -10,7 +10,6 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/driver"
-	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/overrides"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
@@ -96,9 +95,8 @@ const (
 	opRaiseCounts    = "raise-counts"
 	opReadOverrides  = "read-overrides"
 	opStoreOverrides = "store-overrides"
-	// Release 0.3 lacks these.
+	// Release 0.3 lacks this one.
 	opRestoreEntries = "restore-entries"
-	opFindSettled    = "find-settled"
 )
 
 // request asks one owner for something. Repeating it does no harm.
@@ -125,10 +123,9 @@ type response struct {
 	// Partitions are those that the node owns, or that opReadCounts had no room for.
 	Partitions []int `json:"partitions,omitempty"`
 	// Ledger is set by every release after 0.3.
-	Ledger  bool              `json:"ledger,omitempty"`
-	Settled []ledger.Estimate `json:"settled,omitempty"`
-	Data    []byte            `json:"data,omitempty"`
-	Raised  []bool            `json:"raised,omitempty"`
+	Ledger bool   `json:"ledger,omitempty"`
+	Data   []byte `json:"data,omitempty"`
+	Raised []bool `json:"raised,omitempty"`
 	// Data has the changes of the overrides up to UpTo. Head is the newest.
 	UpTo uint64 `json:"up_to,omitempty"`
 	Head uint64 `json:"head,omitempty"`
@@ -149,7 +146,7 @@ func (s *Service) serve(q *request) *response {
 		}
 	case opReadCounts:
 		err = s.serveRead(q, r)
-	case opRaiseCounts, opRestoreEntries, opFindSettled:
+	case opRaiseCounts, opRestoreEntries:
 		err = s.serveRestore(q, r)
 	case opReadOverrides:
 		r.Head = n.Overrides.Head()
