@@ -230,3 +230,32 @@ func TestQuickSettlementsLeaveRoomForOtherKeys(t *testing.T) {
 		})
 	}
 }
+
+func TestSettlementAfterAPolicyResetShowsTheCurrentCount(t *testing.T) {
+	t.Parallel()
+	for _, durable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startSettled(t, 2, plans(durable))
+			n := c.Node("n1")
+			var receipts []string
+			for range 2 {
+				receipts = append(receipts, estimateOnPlan(t, n, "k", "", 100))
+				testkit.Must(t, n.ResetPolicy("plan"))
+			}
+			wantRemaining := func(at *testcluster.Node, receipt string, want int64) {
+				t.Helper()
+				d, err := at.Settle(t.Context(), receipt, 300)
+				if err != nil || !d.Allowed || d.Remaining != want || d.Repeated != (at != n) {
+					t.Errorf("durable %v, at %s: %+v, %v, want %d left", durable, at.Name(), d, err, want)
+				}
+			}
+			current := estimateOnPlan(t, n, "k", "", 7)
+			c.Await(5*time.Second, "the reset to spread", func() bool { return left(t, c.Node("n2").Node, "plan", "k") == 993 })
+			for _, receipt := range receipts {
+				wantRemaining(n, receipt, 993)
+				wantRemaining(c.Node("n2"), receipt, 993)
+			}
+			wantRemaining(n, current, 700)
+		})
+	}
+}

@@ -14,9 +14,10 @@ import (
 // whose receipt would be too long is refused without being charged.
 func (e *Engine) newReceipt(c *check, r *policy.Request) (*receipt.Receipt, error) {
 	draft := &receipt.Receipt{
-		ID:      token.RandomID[limiter.ReceiptID](),
-		Expires: e.Now().Add(limiter.ReceiptLife),
-		Node:    e.options.Name,
+		ID:              token.RandomID[limiter.ReceiptID](),
+		Expires:         e.Now().Add(limiter.ReceiptLife),
+		Node:            e.options.Name,
+		HasFingerprints: true,
 	}
 	for _, counted := range c.counted {
 		draft.Parts = append(draft.Parts, e.receiptPart(r, counted))
@@ -54,12 +55,16 @@ func costsSeveralUnits(p *part) bool {
 func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 	a := counted.applied
 	p := a.Plan.Policy()
-	return receipt.Part{
+	recorded := receipt.Part{
 		Policy: p.Name, Shadow: p.Shadow, Conserve: conserves(a, r), Inline: r.Limit != nil,
 		Subject: e.storedSubject(r, a, counted.fingerprint), Charged: a.Cost, Limits: settleable(p.Limits), Costs: estimates(a),
 		Quote: a.Quote(), Client: e.eventClient(counted),
 		Recorded: a.Plan.Durable(), // for the length; signReceipt knows the outcome
 	}
+	if !recorded.Inline && recorded.Subject != counted.fingerprint {
+		recorded.Client.Fingerprint = counted.fingerprint
+	}
+	return recorded
 }
 
 // settleable returns limits without the concurrency limits, whose slots have no cost to settle.

@@ -137,10 +137,13 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	}
 	decisions := make([]policy.Decision, len(parts))
 	for i := range parts {
+		e.logCappedDebt(&parts[i], b.actual[i])
+		if r.HasFingerprints {
+			e.showCurrentCounters(ctx, &parts[i])
+		}
 		decisions[i] = parts[i].plan.Decide(0, parts[i].results)
 		decisions[i].Cost = b.actual[i][decisions[i].Closest()]
 		setAmounts(&decisions[i], parts[i].results, func(j int) int64 { return b.actual[i][j] })
-		e.logCappedDebt(&parts[i], b.actual[i])
 		if _, err := e.policies().Policy(parts[i].part.Policy); err == nil && e.options.Observer != nil { // an inline limit's name must not become a label
 			e.observeQuotas(parts[i].plan, &decisions[i])
 		}
@@ -148,6 +151,29 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	d := policy.Combine(decisions[0], decisions[1:]...)
 	d.Repeated = allRepeated(parts)
 	return d, nil
+}
+
+// showCurrentCounters replaces the results of s if its policy was reset since the check. They are then
+// of counters that the key no longer uses.
+func (e *Engine) showCurrentCounters(ctx context.Context, s *settlement) {
+	current := cmp.Or(s.part.Client.Fingerprint, s.part.Subject)
+	current.Hi ^= e.options.Overrides.Salt(s.part.Policy)
+	if current == s.part.Subject || s.part.Inline || !s.results[0].Source.Whole() {
+		return
+	}
+	peek := limiter.Call{Op: limiter.Peek, Subject: current, Conserve: s.call.Conserve, Charges: s.plan.Charges(nil, 0)}
+	asks := []route.Ask{{Call: &peek, Results: make([]limiter.Result, len(s.results))}}
+	e.options.Router.DoAll(ctx, asks, func(int) {})
+	if asks[0].Err != nil {
+		return // the settlement has succeeded all the same
+	}
+	for i, r := range asks[0].Results {
+		shown := &s.results[i]
+		shown.Remaining = r.Remaining
+		shown.Excess = r.Excess
+		shown.NextUnit = r.NextUnit
+		shown.ResetAfter = r.ResetAfter
+	}
 }
 
 // allRepeated reports whether the parts that were charged had all been settled before.

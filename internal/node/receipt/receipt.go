@@ -44,6 +44,9 @@ type Receipt struct {
 	Node string
 	// Parts are the policies that applied.
 	Parts []Part
+	// HasFingerprints says that each part of a policy has its key's fingerprint: in Client, or else as its
+	// Subject. Receipts of release 0.3 do not.
+	HasFingerprints bool
 }
 
 // CheckedAt returns the time of the check in Unix ns, which is the same before Sign and after Open.
@@ -78,7 +81,7 @@ type Part struct {
 	Costs []Cost
 	// Quote holds the prices of the check, and is nil if the policy has none. Its Set is not encoded.
 	Quote *policy.Quote
-	// Client is zero unless the settlement can cause threshold events.
+	// Client is zero unless the settlement can cause threshold events, or the policy had been reset.
 	Client Client
 }
 

@@ -15,7 +15,8 @@ import (
 // The version is the first byte of a receipt. Numbers are little-endian or
 // varints, and a text follows its length (uint8):
 //
-//	version, id (2 x uint64), expiry in Unix ms (uvarint), node, parts (uint8)
+//	version, id (2 x uint64), expiry in Unix ms (uvarint, flagged for HasFingerprints),
+//	node, parts (uint8)
 //	for each part: subject (2 x uint64), place and flags (uint8), charged
 //	(uvarint, flagged for an inline limit), policy, limits (uint8)
 //	for each limit: name, unit (uint8), the name of a money or custom unit, and the
@@ -45,7 +46,7 @@ const (
 func (r *Receipt) encode() ([]byte, error) {
 	b := []byte{version}
 	b = appendPair(b, r.ID.Hi, r.ID.Lo)
-	b = binary.AppendUvarint(b, uint64(r.Expires.UnixMilli()))
+	b = codec.AppendFlagged(b, uint64(r.Expires.UnixMilli()), r.HasFingerprints)
 	b = codec.AppendShort(b, r.Node)
 	b = append(b, byte(len(r.Parts)))
 	for i := range r.Parts {
@@ -155,7 +156,9 @@ func (s *Signer) decode(b []byte) (*Receipt, bool) {
 	}
 	r := new(Receipt)
 	r.ID.Hi, r.ID.Lo = d.Uint64(), d.Uint64()
-	r.Expires = time.UnixMilli(int64(d.Uvarint()))
+	expires, flagged := d.Flagged()
+	r.Expires = time.UnixMilli(int64(expires))
+	r.HasFingerprints = flagged
 	r.Node = string(d.Short())
 	r.Parts = make([]Part, d.Uint8())
 	for i := range r.Parts {
