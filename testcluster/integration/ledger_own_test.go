@@ -123,7 +123,7 @@ func TestTheNextOwnerSettlesAnOrdinaryReceipt(t *testing.T) {
 		n := c.Node("n1").Node
 		key := keyOf(t, n, "tokens", "n2")
 		receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
-		time.Sleep(50 * time.Millisecond) // a failover forgets the ordinary charges of the last 20 ms
+		awaitReplica(c, n)
 		c.Reject([]string{"n1"}, []string{"n2"})
 		n.SettleSoon(receipt, 1)
 		time.Sleep(800 * time.Millisecond)

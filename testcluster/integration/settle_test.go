@@ -435,7 +435,7 @@ func TestSettleSoonIsRepeated(t *testing.T) {
 			n, owner := c.Node("n1").Node, c.Node("n2").Node
 			key := ownedBy(t, owner, "tokens")
 			receipt := estimated(t, n, policy.Request{Policy: "tokens", Key: key, Cost: 10})
-			time.Sleep(50 * time.Millisecond) // a failover forgets the ordinary charges of the last 20 ms
+			awaitReplica(c, n)
 			c.Reject([]string{"n1"}, []string{"n2"})
 			n.SettleSoon(receipt, 1)
 			time.Sleep(400 * time.Millisecond)
@@ -493,4 +493,10 @@ func TestReceiptsThatWouldBeTooLong(t *testing.T) {
 	if faults := policy.InputErrors(err); len(faults) != 1 || faults[0].Field != "receipt" || n.Keys() != 0 {
 		t.Errorf("%v, %d counters", err, n.Keys())
 	}
+}
+
+// awaitReplica waits until standby has a copy of the test's only counter. An owner replicates ordinary
+// charges after it has answered, so an earlier failover would forget them.
+func awaitReplica(c *testcluster.Cluster, standby *murmurate.Node) {
+	c.Await(time.Second, "the standby to get the charge", func() bool { return standby.Status().ReplicaKeys > 0 })
 }
