@@ -54,6 +54,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 	}
 	s.dueAt = 0
 	budget := sweepBudget
+	keepsReceipts := m.keepsReceipts()
 	for range m.holdings {
 		if budget <= 0 {
 			s.dueAt = now.Wall
@@ -69,7 +70,7 @@ func (m *Machine) Sweep(now limiter.Instant) {
 				m.sweepBy(b, b.sweepAt)
 			} else if b.sweepAt != 0 {
 				budget -= b.entries.len()
-				m.sweepBook(b, now.Wall, lingerFor)
+				m.sweepBook(b, now.Wall, lingerFor, keepsReceipts)
 			}
 		}
 	}
@@ -92,12 +93,31 @@ func (m *Machine) lingerFor(now limiter.Instant) int64 {
 	return 0
 }
 
-func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64) {
+// keepsReceipts reports whether there is room for the expired receipts that a settlement needs. A node that
+// is down may have stored one, and without the entry an open receipt would pass for settled. IDs and
+// tickets do not count here, because a busy node always has many.
+func (m *Machine) keepsReceipts() bool {
+	var receipts int
+	for _, h := range m.holdings {
+		if h != nil {
+			receipts += h.calls[needed]
+		}
+	}
+	return !m.o.Alone && receipts <= fewCalls
+}
+
+// shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.
+func shareMaySettle(kind limiter.Algorithm, value Value, now int64) bool {
+	return kind == kindReceipt && worthOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
+}
+
+func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts bool) {
 	var next int64
 	for key, value := range b.entries.all {
 		expiredFor := now - value.End
 		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
-		if expiredFor >= 0 && !lingers && !m.mayReopen(key, value) {
+		awaited := keepsReceipts && shareMaySettle(key.Algorithm, value, now)
+		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {
 			due := max(value.End, now+max(sweepPause, expiredFor))

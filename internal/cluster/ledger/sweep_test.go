@@ -1,0 +1,47 @@
+package ledger
+
+import (
+	"testing"
+	"time"
+
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func TestStoredSettlementOutlivesItsReceipt(t *testing.T) {
+	d := newDesk(t)
+	lifetime := deskQuota
+	lifetime.Align = limiter.AlignCalendar
+	lifetime.Calendar = limiter.Lifetime
+	sweepAfter := func(days time.Duration) {
+		d.pass(days * 24 * time.Hour)
+		d.o.Alone = false // only a cluster has shares
+		d.Sweep(d.now)
+		d.o.Alone = true
+	}
+
+	// The first receipt keeps an entry once it is settled, and the second does not. The third stays open.
+	var settlements []*limiter.Call
+	for n := range uint64(3) {
+		check := d.call(limiter.Take, 10)
+		check.Charges[0].Limit = &lifetime
+		check.Receipt.Hi = n + 1
+		d.do(check)
+		settlement := d.shared(d.settlement(check, 25))
+		settlement.Op = limiter.Settle
+		settlement.Charges[0].Limit = &lifetime
+		settlements = append(settlements, settlement)
+		d.pass(time.Minute)
+	}
+	for range 2 {
+		sweepAfter(3)
+		d.do(settlements[:2]...)
+		counter := settlements[0].Charges[0].ID(settlements[0].Subject)
+		if used := d.Estimate(d.now, counter).Used; used != 60 {
+			t.Errorf("%d units are used, want 60", used)
+		}
+	}
+	sweepAfter(40)
+	if d.calls != 0 {
+		t.Errorf("%d entries are left", d.calls)
+	}
+}
