@@ -182,6 +182,10 @@ func (d *Driver) keepUnsaved(failed *pendingSave) {
 
 // saved follows an attempt to write the state.
 func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
+	if err != nil {
+		// This does not wait for the next round, so that a node that starts on a full disk does not join.
+		d.setDiskState(max(d.diskState, ownership.DiskSuspect))
+	}
 	alone := func(c *ownership.Config) bool { return c == nil || c.Lone() }
 	noPeerNeedsVote := alone(s.Config) && alone(s.Vote.Value)
 	if err == nil || noPeerNeedsVote {
@@ -191,8 +195,6 @@ func (d *Driver) saved(pending *pendingSave, s *ownership.State, err error) {
 	acks := slices.DeleteFunc(pending.acks, func(ack *ownership.Message) bool { return ack.Version != version })
 	if err != nil {
 		d.saves.Failed++
-		// This does not wait for the next round, so that a node that starts on a full disk does not join.
-		d.setDiskState(max(d.diskState, ownership.DiskSuspect))
 		d.unsaved.acks = slices.Concat(acks, d.unsaved.acks)
 		d.unsaved.dropped = append(d.unsaved.dropped, pending.dropped...)
 		return

@@ -168,6 +168,9 @@ func codeHeartbeat(c *coder, b *ownership.Heartbeat) {
 		upTo(c, &h.Disk, ownership.DiskBroken)
 		number(c, &h.GapEpoch)
 	}
+	if c.appended() {
+		c.flag(&b.Unsaved)
+	}
 }
 
 func codeBallot(c *coder, b *ownership.Ballot) {

@@ -114,7 +114,7 @@ func (g *group) sendHeartbeats() {
 }
 
 func (g *group) sendHeartbeat(p *peer) {
-	beat := Heartbeat{Sent: g.now, GraceOver: g.now >= g.graceEnd, Health: g.health}
+	beat := Heartbeat{Sent: g.now, GraceOver: g.now >= g.graceEnd, Unsaved: g.unsaved(), Health: g.health}
 	if g.hears(p) {
 		beat.Echo = p.beat.Sent
 		beat.Held = g.now - p.heard

@@ -124,7 +124,7 @@ type State struct {
 	Vote   Vote
 	// Abandoned has the last version that the node knew of each chain it has left.
 	Abandoned []Version
-	// Departed says that the node has left, and that a quorum knows it.
+	// Departed says that the node has left, and that a quorum has saved that.
 	Departed bool
 }
 
@@ -137,6 +137,9 @@ type Op struct {
 	Partition int
 	Copy      Copy
 	Stray     Stray
+	// CompleteIn is, for OpDemote, the last configuration in which the copy is known to have had
+	// every confirmed durable write. It may be zero.
+	CompleteIn Version
 }
 
 // OpKind says what an Op does. To merge is to keep the higher of two counts.

@@ -82,7 +82,14 @@ func (g *group) foundedByMinority() bool {
 // The other members of known are down in it.
 func (m *Machine) force(known []Identity) {
 	g := m.primary
-	g.install(m.found(Chain{Rank: g.highestRank() + 1, Founded: g.config.Chain.Founded}, known))
+	next := m.found(Chain{Rank: g.highestRank() + 1, Founded: g.config.Chain.Founded}, known)
+
+	// Every copy becomes a stray, so the voters count as returning. If one of them goes down before
+	// it has handed its strays in, the gaps then wait for it.
+	for i := range next.Members {
+		next.Members[i].Removed = 1
+	}
+	g.install(next)
 }
 
 // highestRank returns the highest rank among the chains of this node and the peers that it reaches.

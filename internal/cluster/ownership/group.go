@@ -11,6 +11,8 @@ type group struct {
 	scope Scope
 
 	config *Config // never nil; without members until a cluster is known
+	// configSerial is the serial number of the first State with config, or 0.
+	configSerial uint64
 	// absences has an entry for each down member.
 	absences map[ID]absence
 	detector
@@ -109,7 +111,7 @@ func (g *group) install(c *Config) {
 			g.noteParting(old)
 		}
 	}
-	g.save()
+	g.configSerial = g.save()
 	g.restartLeases(old)
 	g.restartWatching()
 	g.noteDown()
@@ -136,6 +138,20 @@ func (g *group) save() uint64 {
 	g.written++
 	g.out.Save = &State{Serial: g.written, Config: g.config, Vote: g.vote, Abandoned: g.abandoned, Departed: g.departed}
 	return g.written
+}
+
+// unsaved reports whether a crash would take this node back to an earlier configuration.
+func (g *group) unsaved() bool { return g.saved < g.configSerial }
+
+func (g *group) noteSaved(serial uint64) {
+	wasUnsaved := g.unsaved()
+	g.saved = max(g.saved, serial)
+	if g.reply != nil {
+		g.yield() // the time spent on the disk does not count against the ballot
+	}
+	if wasUnsaved && !g.unsaved() && g.peerWaitsToStop() {
+		g.nextBeat = g.now
+	}
 }
 
 func (g *group) send(to Process, b Body) {
@@ -172,7 +188,7 @@ func (g *group) advance() {
 	g.resumeTransfers()
 	g.updateHealth()
 	g.advanceAgreement()
-	if g.scope == Primary && !g.departed && g.departure() == Departed {
+	if g.scope == Primary && !g.departed && g.departure() == Departed && g.mayForgetCluster() {
 		g.departed = true
 		g.save()
 	}

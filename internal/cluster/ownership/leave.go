@@ -27,7 +27,8 @@ func (g *group) departure() Departure {
 	case !g.leaving:
 		return Staying
 	case me.votes():
-		if c.voters() == 1 && !g.expectsVoter() {
+		owesSave := g.unsaved() && g.disk != DiskBroken && g.peerWaitsToStop()
+		if c.voters() == 1 && !g.expectsVoter() && !owesSave {
 			return LastNode
 		}
 	case g.applied, c.Epoch > 0 && !g.announced():
@@ -39,11 +40,32 @@ func (g *group) departure() Departure {
 	return Draining
 }
 
-// announced reports whether the voters have this node's configuration. Until a quorum does,
-// they may need its vote. Until all that it reaches do, they may send it calls.
+// announced reports whether the voters have this node's configuration. Until a quorum has saved it,
+// they may need its vote. Until all that it reaches have it, they may send it calls.
 func (g *group) announced() bool {
-	return g.config.quorum(func(m *Member) bool { return g.current(m) != nil }) &&
-		g.config.count(func(m *Member) bool { return g.reachesVoter(m) && g.current(m) == nil }) == 0
+	savedIfAble := func(m *Member) bool {
+		h := g.current(m)
+		return h != nil && (!g.peer(m.ID).beat.Unsaved || h.Disk == DiskBroken)
+	}
+	unaware := func(m *Member) bool { return g.reachesVoter(m) && g.current(m) == nil }
+	return g.config.quorum(savedIfAble) && g.config.count(unaware) == 0
+}
+
+// mayForgetCluster reports whether a node that has left may start its next run as a newcomer. Otherwise
+// it keeps its configuration, for voters with failing disks that restart with an earlier one.
+func (g *group) mayForgetCluster() bool {
+	hasSaved := func(m *Member) bool {
+		h := g.current(m)
+		return h != nil && h.Disk == DiskWorks && !g.peer(m.ID).beat.Unsaved
+	}
+	return g.config.Epoch == 0 || g.config.quorum(hasSaved)
+}
+
+// peerWaitsToStop reports whether a peer that is leaving has no vote any more.
+func (g *group) peerWaitsToStop() bool {
+	return slices.ContainsFunc(g.peers, func(p *peer) bool {
+		return p.reachable && p.beat.Health.is(WantsLeave) && !g.config.Member(p.ID).votes()
+	})
 }
 
 // expectsVoter reports whether another node may soon be admitted: one that waits for that, or

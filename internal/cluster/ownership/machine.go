@@ -120,10 +120,7 @@ func (m *Machine) handle(e Event) {
 			g.place(e.Homes)
 		}
 	case Saved:
-		m.saved = max(m.saved, e.Serial)
-		if m.primary.reply != nil {
-			m.primary.yield() // the time spent on the disk does not count against the ballot
-		}
+		m.primary.noteSaved(e.Serial)
 	case Reconciled:
 		m.primary.reconciled(e.Serial)
 	case Deadline:

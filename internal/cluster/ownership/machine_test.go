@@ -190,3 +190,33 @@ func BenchmarkDecide(b *testing.B) {
 		a.Decide(i%ring.Partitions, Available, d.clock)
 	}
 }
+
+func TestADemotedCopySaysWhenItWasComplete(t *testing.T) {
+	t.Parallel()
+	stored := configOf(Active, Active)
+	stored.Epoch = 5
+	stored.Member(1).Since = 3
+	current := Span{Chain: stored.Chain, Since: 3}
+	o := options()
+	o.Disk = &Disk{State: State{Config: stored}, Copies: []Copy{
+		{Partition: 0, Span: current},
+		{Partition: 1, Span: current, Gap: AllLost},
+		{Partition: 2, Span: Span{Chain: stored.Chain, Since: 1}},
+	}}
+	d := newDriver(t, o)
+	removed := configOf(Down, Active)
+	removed.Epoch = 6
+	d.primary.install(removed)
+	readmitted := configOf(Active, Active)
+	readmitted.Epoch = 7
+	readmitted.Member(1).Since = 7
+	d.primary.install(readmitted)
+
+	var got []uint64
+	for _, op := range d.out.Ops {
+		got = append(got, op.CompleteIn.Epoch)
+	}
+	if want := []uint64{5, 0, 0}; !slices.Equal(got, want) {
+		t.Errorf("the copies were complete in epochs %v, want %v", got, want)
+	}
+}

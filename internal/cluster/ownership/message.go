@@ -56,7 +56,9 @@ type Heartbeat struct {
 	Watch time.Duration
 	// GraceOver says that the sender needs short leases for the rest of this epoch.
 	GraceOver bool
-	Health    *Health
+	// Unsaved says that the sender's configuration is not on its disk yet. Release 0.3 does not tell.
+	Unsaved bool
+	Health  *Health
 }
 
 // Health is a node's input to the next configuration.

@@ -106,6 +106,8 @@ type partition struct {
 	stray    *Stray
 	// coverage is that of the copy, and strayCoverage that of the stray. Neither is saved.
 	coverage, strayCoverage Coverage
+	// completeIn is Op.CompleteIn. Unlike coverage, it outlasts the chain.
+	completeIn Version
 	// deposed is set on the copy of an owner that was removed. Its last available writes may have
 	// reached no replica. strayDeposed is set while the stray is such a copy, and nothing else.
 	deposed, strayDeposed bool
@@ -130,6 +132,9 @@ func (g *group) apply(kind OpKind, i int) {
 	if s := g.partitions[i].stray; s != nil {
 		op.Stray = *s
 	}
+	if kind == OpDemote {
+		op.CompleteIn = g.partitions[i].completeIn
+	}
 	g.out.Ops = append(g.out.Ops, op)
 	g.routes.invalidate(i)
 }
@@ -140,6 +145,7 @@ func (g *group) setCopy(kind OpKind, i int, role Role, term uint64, gap Gap) {
 		p.gapSince = g.now
 	}
 	p.Copy = Copy{Partition: i, Role: role, Span: g.span(), Term: term, Gap: gap, GapEpoch: p.GapEpoch}
+	p.completeIn = Version{}
 	p.coverage.extend(gap, g.config.Epoch)
 	g.apply(kind, i)
 }

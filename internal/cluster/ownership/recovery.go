@@ -10,10 +10,15 @@ func (g *group) restartHoldings(old *Config) {
 	g.holdings = holdings{partitions: g.partitions, reports: make(map[ID]Report)}
 	g.requestRing()
 	joined := g.joined()
+	before := old.Member(g.self.ID)
 	var report Report
 	for i := range g.partitions {
 		p := &g.partitions[i]
 		p.offers, p.dropFor = nil, 0
+		wasCurrent := before.votes() && p.Span == Span{old.Chain, before.Since}
+		if wasCurrent && p.Gap != AllLost {
+			p.completeIn = old.Version
+		}
 		if old.Chain != g.config.Chain {
 			p.coverage, p.strayCoverage = Coverage{}, Coverage{}
 		}

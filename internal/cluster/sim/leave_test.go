@@ -124,3 +124,56 @@ func TestNewcomersThatLeaveTakeNoVoteWithThem(t *testing.T) {
 		})
 	}
 }
+
+// leaveUnsaved has n1 leave a cluster of two, while n2's disk finishes no write.
+func leaveUnsaved(t *testing.T) (w *World, leaver, other *Host) {
+	t.Helper()
+	w, hosts := form(t, 2, withDisks)
+	spend(w, durable, 0, hosts[0])
+	hosts[1].node.savesFail = true
+	hosts[0].Leave(time.Minute)
+	w.Run(2 * time.Second)
+	if m := w.latest.Member(hosts[0].ID); m.Status != ownership.Left {
+		t.Fatalf("n1 has not left: %s", describeConfig(w.latest))
+	}
+	return w, hosts[0], hosts[1]
+}
+
+func TestALeaverWaitsUntilItsDepartureIsSaved(t *testing.T) {
+	t.Parallel()
+	w, _, other := leaveUnsaved(t)
+	other.Kill(true)
+	other.Restart()
+	w.Run(3 * time.Second)
+	wantMajority(t, w, other)
+}
+
+func TestALeaverRemembersWhatABrokenDiskCannotSave(t *testing.T) {
+	t.Parallel()
+	w, leaver, other := leaveUnsaved(t)
+	setDisk(ownership.DiskBroken, other)
+	w.Run(100 * time.Millisecond)
+	wantMajority(t, w, other)
+
+	other.Kill(true)
+	other.Restart()
+	leaver.Restart()
+	w.Run(2 * time.Second)
+	wantMajority(t, w, leaver, other)
+	wantQuotas(t, w, Limit)
+}
+
+func TestTheLastVoterLetsALeaverFinish(t *testing.T) {
+	t.Parallel()
+	w, leaver, other := leaveUnsaved(t)
+	other.Leave(time.Minute)
+	w.Run(100 * time.Millisecond)
+	if other.node == nil {
+		t.Fatal("n2 has stopped while n1 was waiting for it")
+	}
+	setDisk(ownership.DiskWorks, other)
+	w.Run(20 * time.Millisecond)
+	if len(w.Running()) > 0 || !leaver.state.Departed {
+		t.Errorf("%d nodes run, and n1 has saved %+v", len(w.Running()), leaver.state)
+	}
+}

@@ -364,3 +364,37 @@ func TestIdleMessagesPerNode(t *testing.T) {
 		t.Error("want at most 3 times as many at 100 nodes, and at most half more with a dead one")
 	}
 }
+
+// n3 has the only current copies. It goes down after a forced eviction, before it has handed them in.
+func TestGapsWaitForAVoterOfAForcedChain(t *testing.T) {
+	t.Parallel()
+	w, hosts := form(t, 3, withDisks)
+	w.Split(hosts[0])
+	w.Run(2 * time.Second)
+	spend(w, durable, 0, hosts[2])
+	hosts[1].Kill(true)
+	w.Heal()
+	w.Run(2 * time.Second)
+	w.intercept = func(p *packet) bool {
+		_, report := p.message.Body.(ownership.Report)
+		held := p.from.Host == hosts[2] && p.ordered() && !report
+		if held {
+			p.from.streams[p.to].heldUntil = w.now + time.Hour
+		}
+		return held
+	}
+	if err := hosts[2].Evict(hosts[1].Name, true); err != nil {
+		t.Fatal(err)
+	}
+	w.Run(time.Second)
+	hosts[2].Kill(true)
+	w.intercept = nil
+	w.Run(2 * time.Second)
+	if got := countGaps(w, hosts[0]); got != w.Partitions {
+		t.Errorf("only %d of %d partitions wait for n3", got, w.Partitions)
+	}
+
+	hosts[2].Restart()
+	w.Await(5*time.Second, w.Healed)
+	wantQuotas(t, w, Limit)
+}
