@@ -16,6 +16,11 @@ func (b *Book) put(key Key, value Value) { b.entries.put(key, value) }
 func combine(a, b *Book, now int64) *Book {
 	result := *a
 	switch {
+	case overrules(&a.version, &b.version):
+		return &result
+	case overrules(&b.version, &a.version):
+		result.entries = b.entries
+		result.version = version{head: a.version.head}
 	case a.version.includes(&b.version):
 	case b.version.includes(&a.version):
 		result.entries = b.entries
@@ -32,6 +37,13 @@ func combine(a, b *Book, now int64) *Book {
 	}
 	result.version.join(&b.version)
 	return &result
+}
+
+// overrules reports whether to drop the records that only the book with the version b has. They must be in
+// doubt. Even then they are kept if that book can win whole, because a later epoch may have confirmed them.
+func overrules(a, b *version) bool {
+	canWinWhole := !b.damaged && b.includes(a)
+	return !canWinWhole && !a.includes(b) && a.covers(b)
 }
 
 // outranks reports whether a merge prefers a to b, which may be absent.

@@ -91,6 +91,7 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 		m.merge(now, h, attached)
 	case ownership.OpDemote:
 		h.installed = false
+		m.seal(h, op.CompleteIn)
 	default:
 		return
 	}
@@ -121,6 +122,22 @@ func (m *Machine) lead(h *holding, chain, term uint64) {
 		v.head = Position{Chain: chain, Term: term}
 	default:
 		v.fork(Position{Chain: chain, Opened: term, Term: term})
+	}
+}
+
+// seal records until when a book that becomes a stray was a complete copy.
+func (m *Machine) seal(h *holding, completeIn ownership.Version) {
+	if completeIn.Epoch == 0 {
+		return
+	}
+	chain := chainID(completeIn.Chain)
+	head := &h.version.head
+	if *head == (Position{}) {
+		head.Chain = chain // a first branch without records is not stored
+	}
+	if head.Chain == chain {
+		head.Epoch = max(head.Epoch, completeIn.Epoch)
+		m.saveVersion(&h.storedBook)
 	}
 }
 

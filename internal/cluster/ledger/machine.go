@@ -101,10 +101,12 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			continue
 		}
 		for b := range h.books {
-			if damaged && b.entries.len() > 0 && b.version.head == (Position{}) {
+			listsNoRecord := new(version).includes(&b.version)
+			switch {
+			case b.entries.len() == 0:
+			case damaged && (listsNoRecord || b.version.head == Position{}):
 				b.version.head = lostHead
-			}
-			if b.entries.len() > 0 && new(version).includes(&b.version) {
+			case listsNoRecord:
 				b.version = m.unorderedVersion() // an earlier release has written them
 			}
 			if damaged {

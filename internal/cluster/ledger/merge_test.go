@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -48,6 +50,12 @@ func TestWhichBookWins(t *testing.T) {
 			damaged := restartedAt(1, true, Entry{mergedCounter, Value{End: never, Units: 80}})
 			apply(m, ownership.OpMerge, damaged.Stray(now, 0))
 		}},
+		"or one that has lost the branches with its records": {50, func(m *Machine) {
+			opened := version{head: Position{Chain: 1, Opened: 4, Term: 4}}
+			head := Entry{Key{Algorithm: kindHead}, opened.headValue()}
+			damaged := restartedAt(1, true, head, Entry{mergedCounter, Value{End: never, Units: 80}})
+			apply(m, ownership.OpMerge, damaged.Stray(now, 0))
+		}},
 	} {
 		m := restartedAt(1, false)
 		apply(m, ownership.OpInstall, bookAt(2, 5, 50))
@@ -64,5 +72,87 @@ func TestReplicaRefusesARecordThatSkipsOne(t *testing.T) {
 	r := &Record{Position: bookAt(2, 7, 0).version.head, Changes: []Entry{{Key: mergedCounter}}}
 	if m.applyRecord(r) || !m.Has(0) {
 		t.Error("record 7 was applied after record 5")
+	}
+}
+
+// A standby has five records, and was a complete copy until epoch 3. Its owner has two more.
+func TestRecordsThatWaitedForTheStandbyAreNotMerged(t *testing.T) {
+	now := limiter.At(1)
+	owner := ownership.Copy{Role: ownership.Owner, Term: 10}
+	for name, c := range map[string]struct {
+		writtenIn         uint64
+		damaged, refunded bool
+		want              int64
+	}{
+		"the owner returns after a refund":        {writtenIn: 3, refunded: true, want: 10},
+		"the owner's book is damaged":             {writtenIn: 3, damaged: true, want: 50},
+		"the owner's book can win whole":          {writtenIn: 3, want: 80},
+		"an evicted owner has gone on without it": {writtenIn: 4, refunded: true, want: 80},
+		"a damaged owner has gone on without it":  {writtenIn: 4, damaged: true, want: 80},
+	} {
+		m := restartedAt(1, false)
+		m.Apply(now, ownership.Op{Kind: ownership.OpInstall}, bookAt(2, 5, 50), false)
+		m.Apply(now, ownership.Op{Kind: ownership.OpDemote, CompleteIn: ownership.Version{Epoch: 3}}, nil, true)
+		m.Apply(now, ownership.Op{Kind: ownership.OpOpen, Copy: owner}, nil, true)
+		if c.refunded {
+			writeCount(m, owner.Term, 5, 10)
+		}
+		standby := reloaded(m, false).Stray(now, 0)
+
+		m = restartedAt(1, false)
+		m.Apply(now, ownership.Op{Kind: ownership.OpInstall}, bookAt(2, 6, 70), false)
+		writeCount(m, 2, c.writtenIn, 80)
+		deposed := reloaded(m, c.damaged).Stray(now, 0)
+
+		for _, merged := range []*Book{combine(standby, deposed, 1), combine(deposed, standby, 1)} {
+			if got := merged.entries.get(mergedCounter).Units; got != c.want {
+				t.Errorf("%s: the count is %d, want %d", name, got, c.want)
+			}
+		}
+	}
+}
+
+// writeCount makes a record as the owner in a term and an epoch.
+func writeCount(m *Machine, term, epoch uint64, units int64) {
+	m.chain = chainID(ownership.Chain{})
+	d := m.beginAs(limiter.At(1), ownership.Write{Term: term, Version: ownership.Version{Epoch: epoch}}, nil)
+	d.set(mergedCounter, Value{End: never, Units: units})
+	d.publish()
+}
+
+// reloaded returns a machine that has started from the first write of m.
+func reloaded(m *Machine, damaged bool) *Machine {
+	var entries []Entry
+	for key, value := range m.TakeBatch() {
+		entries = append(entries, Entry{key, value})
+	}
+	return restartedAt(1, damaged, entries...)
+}
+
+// Sequence numbers start again on a new branch, so a late ack of an earlier term can have a higher one.
+func TestAckCountsOnlyInItsTerm(t *testing.T) {
+	voter := ownership.Process{ID: 1, Instance: 1}
+	core, err := ownership.New(1, ownership.Options{
+		Self: ownership.Identity{Process: voter, Name: "n1"}, Partitions: 1, Timing: ownership.NewTiming(time.Second, time.Hour),
+	})
+	testkit.Must(t, err)
+	core.Step(1, ownership.Bootstrap{Wall: 1})
+	m := restartedAt(1, false)
+	m.Follow(limiter.At(1), core.Authority())
+	write := ownership.Write{From: voter, Version: m.authority.Config(ownership.Primary).Version, Term: 6}
+	d := m.beginAs(limiter.At(1), write, []ownership.ID{voter.ID})
+	d.set(mergedCounter, Value{End: never, Units: 1})
+	d.publish()
+	c := d.await()
+	m.TakeBatch()
+	m.Written(limiter.At(1), nil)
+
+	m.receiveAck(limiter.At(1), voter, Ack{Term: 2, Sequence: 9})
+	if c.Finished {
+		t.Fatal("an ack of term 2 has confirmed a record of term 6")
+	}
+	m.receiveAck(limiter.At(1), voter, Ack{Term: 6, Sequence: 1})
+	if !c.Finished || c.Err != nil {
+		t.Errorf("an ack of its own term has not confirmed the record: %v", c.Err)
 	}
 }

@@ -20,12 +20,15 @@ type Position struct {
 	Term uint64
 	// Sequence counts the records of the branch.
 	Sequence uint64
+	// Epoch is the latest in which the book is known to have been a complete copy, or 0. No owner
+	// has confirmed a record without it until that epoch ended.
+	Epoch uint64
 }
 
 // noChain is the Chain of counts that no cluster has ordered. Their Opened is random.
 const noChain = 0
 
-// lostHead is the head of a damaged book that has lost its own. Any record of a cluster reaches it, or
+// lostHead is the head of a damaged book that has lost its version. Any record of a cluster reaches it, or
 // else its old counts would undo the refunds and resets of an intact book.
 var lostHead = Position{Chain: noChain, Sequence: 1}
 
@@ -41,6 +44,12 @@ func (p Position) reaches(other Position) bool {
 	}
 	order := cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Sequence, other.Sequence))
 	return p.sameBranch(other) && order >= 0
+}
+
+// covers is like reaches, but also holds if other is ahead only by records that were waiting for the book at p.
+func (p Position) covers(other Position) bool {
+	wasAwaited := p.sameBranch(other) && other.Epoch > 0 && p.Epoch >= other.Epoch
+	return wasAwaited || p.reaches(other)
 }
 
 // maxAncestors bounds the earlier branches that a version lists.
@@ -64,10 +73,16 @@ func (v *version) positions() []Position {
 }
 
 // includes reports whether a book with the version other has nothing to add to one with v.
-func (v *version) includes(other *version) bool {
+func (v *version) includes(other *version) bool { return v.matchesAll(other, Position.reaches) }
+
+// covers reports whether a book with the version other adds only records that were in doubt when it was last a copy.
+func (v *version) covers(other *version) bool { return v.matchesAll(other, Position.covers) }
+
+// matchesAll reports whether v has a match for each branch on which other has records.
+func (v *version) matchesAll(other *version, match func(own, other Position) bool) bool {
 	own := v.positions()
 	for _, p := range other.positions() {
-		reached := !v.damaged && slices.ContainsFunc(own, func(o Position) bool { return o.reaches(p) })
+		reached := !v.damaged && slices.ContainsFunc(own, func(o Position) bool { return match(o, p) })
 		if p.Sequence > 0 && !reached {
 			return false
 		}
@@ -94,9 +109,13 @@ func (v *version) join(other *version) {
 		i := slices.IndexFunc(all, p.sameBranch)
 		if i < 0 {
 			all = append(all, p)
-		} else if p.reaches(all[i]) {
+			continue
+		}
+		epoch := max(all[i].Epoch, p.Epoch)
+		if p.reaches(all[i]) {
 			all[i] = p
 		}
+		all[i].Epoch = epoch
 	}
 	if len(all) > 0 {
 		v.head = all[0]
@@ -110,11 +129,11 @@ func chainID(c ownership.Chain) uint64 {
 }
 
 func (p Position) append(b []byte) []byte {
-	return appendFields(b, p.Chain, p.Opened, p.Term, p.Sequence)
+	return appendFields(b, p.Chain, p.Opened, p.Term, p.Sequence, p.Epoch)
 }
 
 func (f *fields) position() Position {
-	return Position{Chain: f.next(), Opened: f.next(), Term: f.next(), Sequence: f.next()}
+	return Position{Chain: f.next(), Opened: f.next(), Term: f.next(), Sequence: f.next(), Epoch: f.next()}
 }
 
 // headValue returns the entry of kindHead. A cluster's first branch needs none until it has a record.

@@ -34,7 +34,7 @@ func readEntry(r *codec.Reader) (e Entry) {
 }
 
 func readPosition(r *codec.Reader) Position {
-	return Position{Chain: r.Uvarint(), Opened: r.Uvarint(), Term: r.Uvarint(), Sequence: r.Uvarint()}
+	return Position{Chain: r.Uvarint(), Opened: r.Uvarint(), Term: r.Uvarint(), Sequence: r.Uvarint(), Epoch: r.Uvarint()}
 }
 
 // readUpTo reads a number that must not exceed most.

@@ -206,6 +206,13 @@ func (h *host) loseDisk() {
 
 // damageDisk loses some entries. The node notices that, and joins as a new member with the rest.
 func (h *host) damageDisk() {
+	for p := range partitions {
+		// A partition's very first records may be on no other disk. If they lost their version, nothing
+		// would tell them from the last copy of confirmed ones, of which the ledger saves what it can.
+		if h.node.ledger.Has(p) && !h.w.confirmed[p] {
+			return
+		}
+	}
 	if !h.giveUp() {
 		return
 	}
@@ -214,8 +221,5 @@ func (h *host) damageDisk() {
 	maps.DeleteFunc(h.disk.entries, func(key ledger.Key, _ ledger.Value) bool {
 		return (key.Subject.Hi+key.Subject.Lo+key.Tag+uint64(key.Algorithm))*salt>>62 == 0
 	})
-	for p := range partitions {
-		h.w.damaged[p] = h.w.damaged[p] || h.node.ledger.Has(p)
-	}
 	h.replace().disk = disk{entries: h.disk.entries, share: h.disk.share, highest: h.disk.highest, damaged: true}
 }

@@ -13,18 +13,9 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// The cases in which a partition's books may have to be merged by the higher count, which is not exact.
-// A difference is then counted, and does not fail the run.
-const (
-	damageInGap   = "a disk was damaged, and no other copy was known to be complete"
-	twoClusters   = "a cluster confirmed calls after another had replaced it by force"
-	copiesEvicted = "a forced eviction removed a member whose copies may have been the only ones"
-)
-
 // noteConfig keeps the latest configuration.
 func (w *world) noteConfig(c *ownership.Config) {
-	before := w.latest
-	if c == before || c.Epoch == 0 || w.configs[c.Version] {
+	if c.Epoch == 0 || w.configs[c.Version] {
 		return
 	}
 	w.configs[c.Version] = true
@@ -36,21 +27,6 @@ func (w *world) noteConfig(c *ownership.Config) {
 		}
 		w.tracef("EPOCH %d of rank %d: %v", c.Epoch, c.Chain.Rank, members)
 	}
-	for _, m := range before.Members {
-		forcedOut := c.Chain != before.Chain && c.Member(m.ID) == nil && m.Status != ownership.Left
-		if forcedOut && !w.hosts[m.ID-1].expendable {
-			for p := range w.excuses {
-				w.excuses[p] = copiesEvicted
-			}
-		}
-	}
-}
-
-func (w *world) noteMergeIntoGap(p int) {
-	w.count("merge into a gap")
-	if w.damaged[p] {
-		w.excuses[p] = damageInGap
-	}
 }
 
 // checkStored requires that a call which has just succeeded is on the disks of its owner and of the
@@ -58,9 +34,7 @@ func (w *world) noteMergeIntoGap(p int) {
 func (n *node) checkStored(call *limiter.Call, d *ownership.Decision) {
 	w := n.w
 	p := d.Write.Partition
-	if d.Write.Version.Chain != w.latest.Chain {
-		w.excuses[p] = twoClusters
-	}
+	w.confirmed[p] = true
 	if call.Op == limiter.Settle {
 		return // a repeated one stores no ticket
 	}
@@ -91,16 +65,8 @@ func (w *world) judge() {
 		books.Reset(o.Attempt, o.key.accounts[0], o.key.accounts[1])
 	}
 	for _, k := range w.keys {
-		err := w.compare(books, k)
-		excuse := w.excuses[partitionOf(k.subject)]
-		switch {
-		case err != nil && excuse == "":
+		if err := w.compare(books, k); err != nil {
 			w.failf("%w", err)
-		case err != nil:
-			w.count("excused key")
-			w.count("key that differs because " + excuse)
-		case excuse != "":
-			w.count("key that is right although " + excuse)
 		}
 	}
 }

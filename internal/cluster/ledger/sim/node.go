@@ -181,7 +181,7 @@ func (n *node) apply(op ownership.Op, book *ledger.Book) {
 	case ownership.OpMerge:
 		n.w.count("merge")
 		if op.Copy.Gap == ownership.AllLost {
-			n.w.noteMergeIntoGap(p)
+			n.w.count("merge into a gap")
 		}
 	default:
 	}

@@ -40,9 +40,7 @@ func Random(seed uint64, tracer io.Writer) Report {
 	w.form(pick(w, []int{2, 2, 3, 3, 3, 3, 3, 3, 4, 5}))
 	w.disturb()
 	w.mend()
-	if w.forgotDeparture() {
-		w.count(stuckAfterDeparture)
-	} else if w.Err == nil {
+	if w.Err == nil {
 		w.judge()
 	}
 	return w.Report
@@ -91,26 +89,9 @@ func (w *world) mend() {
 		for _, h := range w.hosts {
 			h.start() // one that has left may still have calls in its share
 		}
-		if w.forgotDeparture() {
-			return true
-		}
 		w.evictLost()
 		return w.settled() && w.repeatOpenCalls() && w.delivered()
 	})
-}
-
-const stuckAfterDeparture = "run without a quorum, because the voters crashed before they had saved a departure"
-
-// forgotDeparture reports whether the cluster waits for the vote of a member that has left. This is a
-// fault of package ownership: a member stops once the voters have its departure in memory. No usage is
-// lost, but none can be read until an operator evicts that member by force.
-func (w *world) forgotDeparture() bool {
-	if w.now < w.quietAt+10*time.Second {
-		return false
-	}
-	hasLeft := func(m ownership.Member) bool { return m.Status == ownership.Left }
-	remembers := func(h *host) bool { return h.node.config().Version == w.latest.Version }
-	return slices.ContainsFunc(w.latest.Members, hasLeft) && !slices.ContainsFunc(w.running(), remembers)
 }
 
 // evictLost is an operator who gives up on lost members if the cluster does not recover without that.
@@ -120,9 +101,12 @@ func (w *world) evictLost() {
 		return
 	}
 	h := pick(w, w.hosts)
-	if h.lost && w.latest.Member(h.ID) != nil {
-		w.atAnyNode(func(n *node) { n.step(ownership.Evict{Name: h.Name, Force: true}, nil) })
-	}
+	w.atAnyNode(func(n *node) {
+		// The operator sees what the node lists. A later chain may have ended before any disk had it.
+		if h.lost && n.config().Member(h.ID) != nil {
+			n.step(ownership.Evict{Name: h.Name, Force: true}, nil)
+		}
+	})
 }
 
 // settled reports whether all nodes are voters, have no strays, and find an owner for each partition.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,11 @@ var (
 	maxFailures = flag.Int("failures", 1, "after how many failed seeds TestRandom stops")
 	traced      = flag.Bool("trace", false, "print every fault, call and record")
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // the heap is tiny, so the default would collect several times in each run
+	m.Run()
+}
 
 // search plays a range of seeds on all cores.
 type search struct {
@@ -88,12 +94,6 @@ func (s *search) wantCoverage(t *testing.T) {
 		if s.counts[what] < s.played/20 {
 			t.Errorf("%q occurred only %d times in %d runs", what, s.counts[what], s.played)
 		}
-	}
-	if excused := s.counts["excused key"]; excused > s.counts["key"]/200 {
-		t.Errorf("%d of %d keys were excused", excused, s.counts["key"])
-	}
-	if stuck := s.counts[stuckAfterDeparture]; stuck > 1+s.played/2000 {
-		t.Errorf("%d of %d runs ended without a quorum", stuck, s.played)
 	}
 	if exact := s.counts["key with one possible daily sum"]; exact < s.counts["key"]/2 {
 		t.Errorf("only %d of %d keys had one possible sum", exact, s.counts["key"])

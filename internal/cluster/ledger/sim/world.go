@@ -37,10 +37,8 @@ type world struct {
 	latest  *ownership.Config
 	configs map[ownership.Version]bool // all so far
 	callers
-	// excuses says, by partition, why its usage need not be exact. It is empty for most.
-	excuses [partitions]string
-	// damaged says of which partitions a book has lost entries.
-	damaged [partitions]bool
+	// confirmed says of which partitions an owner has confirmed a call.
+	confirmed [partitions]bool
 }
 
 // conditions describe the network and the disks. Each delay is random, up to the given time.
