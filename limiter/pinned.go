@@ -205,10 +205,13 @@ func (s *shard) rebuildIfFull(now Instant) {
 
 // runPinned decides any other call. The ledger's word on earlier attempts overrules the table's own records.
 func (s *shard) runPinned(now Instant, partition uint, call *Call, results []Result, attempt durable.Attempt) error {
-	if attempt == durable.Repeat {
+	confirms := ops.Of(call.Op).Confirms
+
+	// The ledger cannot know what an owner of release 0.3 has charged for a share. That comes with the table.
+	chargedBeforeUpgrade := confirms && call.Purpose == ForReconcile && s.isConfirmed(now, partition, call)
+	if attempt == durable.Repeat || chargedBeforeUpgrade {
 		return s.repeatPinned(now, partition, call, results)
 	}
-	confirms := ops.Of(call.Op).Confirms
 	if attempt == durable.First {
 		s.forgetID(now, call)
 		if confirms && s.holds != nil {
