@@ -14,6 +14,7 @@ import (
 // versions, so after a restart they are merged by the higher count.
 type journalStore struct {
 	journal Journal
+	clock   *Clock
 	// table has the counts that the program has restored.
 	table *limiter.Table
 	// state has the parts of the member record.
@@ -36,9 +37,10 @@ const journalTimeout = 10 * time.Second
 func startLedger(o ledger.Options, j Journal, clock *Clock) *ledger.Runner {
 	var store ledger.Store
 	if j != nil {
-		store = journalStore{j, o.Table, make(map[string][]byte)}
+		store = journalStore{j, clock, o.Table, make(map[string][]byte)}
 	}
 	o.StoresOnlyMarks = true
+	o.Journal, _ = j.(ledger.JournalHistory)
 	r, _ := ledger.Start(o, store, clock.impl()) // journalStore.Load does not fail
 	return r
 }
@@ -80,13 +82,23 @@ func (s journalStore) startWrites(entries map[ledger.Key]ledger.Value) (writes [
 		if known := id.Algorithm.Windowed() || isFull && id.IsCallRecord(); !known {
 			continue
 		}
+		if isFull && value.Units == 0 {
+			stored := full.Counted(id)
+			if stored.Used > 0 && stored.End <= s.clock.Now().Wall {
+				continue // the journal removes an ended period itself, and remembers it in case the clock is wrong
+			}
+
+			// The journal notes what it hands off, so it must not see a count of 0 first.
+			s.journal.Forget([]limiter.CounterID{id})
+		}
+
 		// Keep only raises a count, and Lower only changes one that is stored.
 		w := limiter.Window{Used: value.Units, End: value.End}
 		if w.Used > 0 {
 			writes = append(writes, s.journal.Keep(id, w, 0))
 		}
 		writes = append(writes, s.journal.Lower(id, func() limiter.Window { return w }, 0))
-		if w.Used == 0 {
+		if !isFull && w.Used == 0 {
 			s.journal.Forget([]limiter.CounterID{id})
 		}
 	}

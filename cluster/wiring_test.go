@@ -136,7 +136,7 @@ type wiredCluster struct {
 	nodes    []*wiredNode
 }
 
-func newWiredCluster(t *testing.T) *wiredCluster {
+func newEmptyWiredCluster(t *testing.T) *wiredCluster {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("runs on real time")
@@ -144,6 +144,12 @@ func newWiredCluster(t *testing.T) *wiredCluster {
 	identity, err := cluster.NewIdentity(make([]byte, cluster.IdentityKeyBytes))
 	c := &wiredCluster{t: t, identity: identity}
 	testkit.Must(c.t, err)
+	return c
+}
+
+func newWiredCluster(t *testing.T) *wiredCluster {
+	t.Helper()
+	c := newEmptyWiredCluster(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.start(name, t.TempDir())
 	}
@@ -155,6 +161,20 @@ func newWiredCluster(t *testing.T) *wiredCluster {
 // the running nodes.
 func (c *wiredCluster) start(name, dir string) {
 	c.t.Helper()
+	c.startWith(name, dir, wiredTime{clock: cluster.NewClock()})
+}
+
+// wiredTime says how a node and its journal tell the time.
+type wiredTime struct {
+	clock *cluster.Clock
+	// open replaces Journal.Counters, which does not follow a step of the clock. It may be nil.
+	open func(*journal.Journal, *cluster.Clock) (*journal.Counters, error)
+	// remains declares the partitions of all keys as stored, even if their periods seem to have ended.
+	remains bool
+}
+
+func (c *wiredCluster) startWith(name, dir string, o wiredTime) {
+	c.t.Helper()
 	n := &wiredNode{name: name, dir: dir}
 	var closers []func()
 	n.crash = sync.OnceFunc(func() {
@@ -164,13 +184,18 @@ func (c *wiredCluster) start(name, dir string) {
 	})
 	c.t.Cleanup(n.crash)
 	log := slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", name)
-	clock := cluster.NewClock()
+	clock := o.clock
 	partition := func(s limiter.Subject) int { return ring.Partition(s.Point()) }
 
 	disk, err := journal.Open(dir, log)
 	testkit.Must(c.t, err)
 	closers = append(closers, func() { _ = disk.Close() })
-	counters, err := disk.Counters(log, clock.Now().Wall, partition) //nolint:staticcheck // the released API must keep working
+	var counters *journal.Counters
+	if o.open != nil {
+		counters, err = o.open(disk, clock)
+	} else {
+		counters, err = disk.Counters(log, clock.Now().Wall, partition) //nolint:staticcheck // the released API must keep working
+	}
 	testkit.Must(c.t, err)
 	closers = append(closers, counters.Close)
 	places := disk.Bucket(journal.Placement)
@@ -199,6 +224,11 @@ func (c *wiredCluster) start(name, dir string) {
 		restored[partition(id.Subject)] = true
 		return table.Restore(clock.Now(), id, w)
 	}))
+	if o.remains {
+		for key := range wiredKeys {
+			restored[partition(c.subject(key))] = true
+		}
+	}
 	n.custody.Remains(slices.Collect(maps.Keys(restored)))
 	owner := cluster.NewOwner(cluster.OwnerOptions{Table: table, Clock: clock, Custody: n.custody, Journal: counters, Share: share})
 	n.router = cluster.NewRouter(cluster.RouterOptions{View: view, Owner: owner, Deadline: wiredDeadline})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
 
@@ -199,6 +200,7 @@ func (d *Driver) stepClock(to, from time.Duration) {
 	for _, t := range d.allTables() {
 		t.SetBack(now)
 	}
+	d.o.Ledger.Step((*ledger.Machine).ClockSetBack)
 }
 
 // describeSkew names the nodes whose wall clocks differ from system's, and says if the

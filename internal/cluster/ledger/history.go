@@ -292,6 +292,9 @@ func (m *Machine) futurePeriods(now limiter.Instant, h *holding, counter Key) (p
 // has used before, while a clock was wrong, resumes that. These changes are records of their own.
 func (m *Machine) preparePeriods(now limiter.Instant, call *limiter.Call) {
 	m.history.now = now.Wall
+	if m.journalWentBack() {
+		m.resumeFromJournal(now, call)
+	}
 	if len(m.history.undecided) == 0 && len(m.history.future) == 0 {
 		return
 	}

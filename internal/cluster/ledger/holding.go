@@ -146,7 +146,7 @@ func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasSt
 	if hasStray && !h.installed && !snapshot.version.includes(&h.version) {
 		m.replace(h.asideBook(), h.stray(now.Wall))
 	}
-	m.replace(&h.storedBook, snapshot)
+	m.replace(&h.storedBook, m.rewindByJournal(now, snapshot))
 	h.installed = true
 }
 
@@ -156,7 +156,8 @@ func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book) {
 		h.merged = true
 		m.forbidRollback(h.partition)
 	}
-	for _, key := range m.replace(&h.storedBook, h.keepUndecided(combine(&h.Book, stray, now.Wall))) {
+	merged := h.keepUndecided(combine(&h.Book, stray, now.Wall))
+	for _, key := range m.replace(&h.storedBook, m.rewindByJournal(now, merged)) {
 		m.pin(now, key, h.entries.get(key))
 	}
 }

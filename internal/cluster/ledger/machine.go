@@ -19,6 +19,8 @@ type Options struct {
 	Alone bool
 	// StoresOnlyMarks is set if the disk keeps only the entries that release 0.3 knows.
 	StoresOnlyMarks bool
+	// Journal is such a disk's own history of periods. It may be nil.
+	Journal JournalHistory
 	// Nonce is a random number that no other process has.
 	Nonce uint64
 	// MaxCalls bounds the IDs, receipts and tickets of the partitions that the node owns.
