@@ -157,6 +157,13 @@ func TestShareRenewsUntilTheLimitIsSpent(t *testing.T) {
 	}
 }
 
+func TestShareRenewsWithoutARestart(t *testing.T) {
+	s := newTrial(t)
+	s.wantAdmits(20)
+	s.wantUsed(20)
+	s.wantAdmits(20)
+}
+
 func TestShareFollowsWhatTheOwnerSaid(t *testing.T) {
 	s := newTrial(t)
 	s.Heard(s.now, take(57), s.atOwner(take(57)))
