@@ -3,6 +3,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/murmurate/murmurate"
 	"github.com/murmurate/murmurate/cluster"
@@ -115,7 +117,7 @@ func refuseCalls(t *testing.T, fault func(over <-chan struct{}) syscall.Errno) {
 }
 
 // With a disk that fails at random, concurrent calls are charged exactly what
-// was acknowledged, with and without a reserve ahead.
+// was acknowledged, whether or not they reach the limit.
 func TestChargesMatchAnswersOnAFlakyDisk(t *testing.T) {
 	testkit.FullOnly(t)
 	t.Parallel()
@@ -136,34 +138,81 @@ func spendOnFlakyDisk(t *testing.T, count int64) {
 		return 0
 	})
 	const key = "header:x-user=u"
-	var used, joint atomic.Int64
+	books := flakyBooks{t: t}
 	var calls sync.WaitGroup
-	for _, n := range slices.Repeat([]*murmurate.Node{owner, client}, 4) {
+	for caller, n := range slices.Repeat([]*murmurate.Node{owner, client}, 4) {
 		calls.Go(func() {
-			for range 40 {
-				if d, _ := n.Check(ctx, policy.Request{Attributes: visitor{path: "/all", user: "u"}}); d.Allowed {
-					used.Add(1)
-					joint.Add(1)
+			for round := range 40 {
+				joint := policy.Request{Attributes: visitor{path: "/all", user: "u"}}
+				estimate := policy.Request{Policy: "plan", Key: key, Cost: 2, Receipt: true}
+				if round%2 == 0 {
+					joint.ID = fmt.Sprint("joint ", caller, round)
+					estimate.ID = fmt.Sprint("estimate ", caller, round)
 				}
-				if d, _ := n.Check(ctx, policy.Request{Policy: "plan", Key: key, Cost: 2, Receipt: true}); d.Allowed {
-					actual := rand.Int64N(4)
-					if _, err := n.Settle(ctx, d.Receipt, actual); err != nil {
-						actual = 2
-					}
-					used.Add(actual)
-				}
+				books.check(n, joint)
+				books.check(n, estimate)
 			}
 		})
 	}
 	calls.Wait()
 	diskfault.Set(nil)
-	if got, want := left(t, owner, "wide", key), count+1-joint.Load(); got != want {
-		t.Errorf("the other policy has %d left, want %d", got, want)
+
+	// A check without an ID cannot be repeated. Its node takes it back in the background.
+	want := max(count-books.used.Load(), 0)
+	wantWide := count + 1 - books.joint.Load()
+	testkit.Eventually(t, "the failed checks to be taken back", func() bool {
+		return left(t, owner, "plan", key) >= want && left(t, owner, "wide", key) >= wantWide
+	})
+	if got := left(t, owner, "wide", key); got != wantWide {
+		t.Errorf("the other policy has %d left, want %d", got, wantWide)
 	}
 	before := left(t, owner, "plan", key)
 	owner.Close(ctx)
 	after := left(t, start(t, murmurate.Options{Alone: true, DataDir: dir, Policies: owner.Policies()}), "plan", key)
-	if want := max(count-used.Load(), 0); before != want || after != want || want == count {
+	if before != want || after != want || want == count {
 		t.Errorf("%d left, and %d after a restart; want %d", before, after, want)
 	}
+}
+
+// flakyBooks adds up what callers were told. It is safe for concurrent use.
+type flakyBooks struct {
+	t *testing.T
+	// used is the usage of the durable policy, and joint that of the others.
+	used, joint atomic.Int64
+}
+
+// check makes a check, and settles it if it has a receipt.
+func (b *flakyBooks) check(n *murmurate.Node, r policy.Request) {
+	ctx := b.t.Context()
+	d, _ := b.resolve(r.ID != "", func() (policy.Decision, error) { return n.Check(ctx, r) })
+	if !d.Allowed {
+		return
+	}
+	if !r.Receipt {
+		b.used.Add(1)
+		b.joint.Add(1)
+		return
+	}
+	actual := rand.Int64N(4)
+	_, err := b.resolve(true, func() (policy.Decision, error) { return n.Settle(ctx, d.Receipt, actual) })
+	if err != nil {
+		actual = r.Cost // the error says that nothing has changed
+	}
+	b.used.Add(actual)
+}
+
+// resolve makes a call. If that may have been applied and is repeatable, resolve repeats it until it is answered.
+func (b *flakyBooks) resolve(repeatable bool, call func() (policy.Decision, error)) (policy.Decision, error) {
+	d, err := call()
+	if !repeatable || !errors.Is(err, policy.ErrMaybeApplied) {
+		return d, err
+	}
+	deadline := time.Now().Add(testkit.Timeout)
+	for err != nil && time.Now().Before(deadline) {
+		d, err = call()
+	}
+	if err != nil {
+		b.t.Errorf("a call stays in doubt: %v", err)
+	}
+	return d, err
 }
