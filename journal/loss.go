@@ -24,7 +24,8 @@ const (
 
 // recordLoss must precede the repair, after which nothing else shows the loss.
 func recordLoss(dir string, cause error) error {
-	text := fmt.Sprintf("the start at %s found stored data damaged or missing (%v)\n", time.Now().UTC().Format(time.RFC3339), cause)
+	causes := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join puts each on a line
+	text := fmt.Sprintf("the start at %s found stored data damaged or missing (%s)\n", time.Now().UTC().Format(time.RFC3339), causes)
 	if err := writeSynced(filepath.Join(dir, lossName), []byte(text)); err != nil {
 		return err
 	}

@@ -104,7 +104,8 @@ func (n *Node) Readiness() membership.Readiness {
 	}
 	c := membership.Condition{Name: "data_dir", OK: true}
 	if err := errors.Join(n.data.Trouble(), n.dataLoss()); err != nil {
-		c.OK, c.Detail = false, err.Error()
+		c.OK = false
+		c.Detail = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	r.Conditions = append(r.Conditions, c)
 	return r

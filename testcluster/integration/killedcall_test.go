@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/testkit"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
@@ -48,7 +47,7 @@ func TestInterruptedCallsAreChargedOnce(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				c.Delay(0, 0)
 				for _, call := range calls {
-					if call.receipt == "" && !errors.Is(call.err, latecall.ErrMaybeCharged) {
+					if call.receipt == "" && !errors.Is(call.err, policy.ErrMaybeApplied) {
 						wantUsed(t, n, "plan", call.key, 0)
 					}
 					call.resume(t, n)

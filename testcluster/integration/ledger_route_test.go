@@ -230,18 +230,23 @@ func TestLateSettlementStaysInItsPeriod(t *testing.T) {
 func TestErrorSaysWhetherApplied(t *testing.T) {
 	runTwoBudgets(t, func(t *testing.T, c *testcluster.Cluster) {
 		n := c.Node("n1").Node
-		users := usersAt(c, 3, "n2", "n2")
+		users := usersAt(c, 4, "n2", "n2")
+		withID := policy.Request{Policy: "a", Key: ruleKey(users[3]), ID: "call", Receipt: true}
 		receipt := estimated(t, n, policy.Request{Policy: "a", Key: ruleKey(users[1]), Cost: 100})
 		c.CutOneWay([]string{"n2", "n3"}, []string{"n1"}) // the first calls arrive, but no answers
 		for _, inDoubt := range []bool{true, false} {
 			var running sync.WaitGroup
-			for _, call := range []func() (policy.Decision, error){
-				func() (policy.Decision, error) { return n.Allow(t.Context(), "a", ruleKey(users[0])) },
-				func() (policy.Decision, error) { return n.Settle(t.Context(), receipt, 30) },
-				func() (policy.Decision, error) { return n.Reset(t.Context(), "a", ruleKey(users[2])) },
+			for advice, call := range map[string]func() (policy.Decision, error){
+				"with the same id":      func() (policy.Decision, error) { return n.Check(t.Context(), withID) },
+				"give checks an id":     func() (policy.Decision, error) { return n.Allow(t.Context(), "a", ruleKey(users[0])) },
+				"with the same receipt": func() (policy.Decision, error) { return n.Settle(t.Context(), receipt, 30) },
+				"repeat the reset":      func() (policy.Decision, error) { return n.Reset(t.Context(), "a", ruleKey(users[2])) },
 			} {
 				running.Go(func() {
 					_, err := call()
+					if inDoubt && !strings.Contains(fmt.Sprint(err), advice) {
+						t.Errorf("got %v, want the advice %q", err, advice)
+					}
 					saysNot := strings.Contains(fmt.Sprint(err), "changed no durable count")
 					if errors.Is(err, policy.ErrMaybeApplied) != inDoubt || saysNot == inDoubt {
 						t.Errorf("got %v, want an error whose doubt is %v", err, inDoubt)

@@ -13,7 +13,7 @@ import (
 
 // ErrMaybeCharged accompanies the error of a denied check whose estimate the owner may have
 // charged. Repeating the check with its ID recovers the receipt.
-var ErrMaybeCharged = errors.New("the estimate may have been charged")
+var ErrMaybeCharged = errors.New("the estimate may have been charged; if the check has an id, repeat it to get the receipt")
 
 // Wait is how long a call waits for a live owner, standby or disk if no deadline is set. It
 // leaves a throttled node time to answer before its clients give up after a second.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
 )
 
 // explainFailure adds to the error of a durable call whether it may have been applied. partly is set if
@@ -24,7 +25,15 @@ func (c *check) explainRefusal(err error) error {
 	if !slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.Stamp != nil }) {
 		return err
 	}
-	return explainFailure(err, slices.ContainsFunc(c.counted, (*part).mayBeApplied))
+	err = explainFailure(err, slices.ContainsFunc(c.counted, (*part).mayBeApplied))
+	switch {
+	case !errors.Is(err, durable.ErrMaybeApplied):
+		return err
+	case slices.ContainsFunc(c.counted, func(p *part) bool { return p.call.ID != limiter.CallID{} }):
+		return fmt.Errorf("%w; repeat the check with the same id, and it counts once", err)
+	default:
+		return fmt.Errorf("%w; the node will try to take it back; give checks an id to repeat them safely", err)
+	}
 }
 
 // mayBeApplied reports whether p's call may have changed a durable count. That includes a charge

@@ -89,12 +89,10 @@ func (e *Engine) applyFailureMode(ctx context.Context, p *part) {
 	}
 }
 
-// mayHaveEstimate reports whether the owner may have charged p's call, which has failed.
+// mayHaveEstimate reports whether the owner may have charged p's call, which has failed. It is false
+// for a durable call, whose error says that already.
 func (p *part) mayHaveEstimate() bool {
-	if p.call.Stamp != nil {
-		return errors.Is(p.err, base.ErrMaybeApplied)
-	}
-	return !NotCharged(p.err) && !errors.Is(p.err, cluster.ErrNotKept)
+	return p.call.Stamp == nil && !NotCharged(p.err) && !errors.Is(p.err, cluster.ErrNotKept)
 }
 
 // decideFromShare decides p's call from this node's share, and reports whether it could.

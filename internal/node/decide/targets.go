@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -135,7 +136,7 @@ func (e *Engine) reset(ctx context.Context, lookups []lookup) (closest policy.De
 	begun := false
 	defer func() {
 		if err != nil && isDurable && !errors.Is(err, policy.ErrInput) {
-			err = explainFailure(err, begun)
+			err = fmt.Errorf("%w; repeat the reset", explainFailure(err, begun))
 		}
 	}()
 	for i := range slices.Backward(lookups) {
