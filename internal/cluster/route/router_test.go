@@ -107,6 +107,22 @@ func TestStaleViewIsFollowedOnce(t *testing.T) {
 	})
 }
 
+func TestRedirectLeadsToTheNamedMember(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error {
+			return &base.ElsewhereError{Holder: "c"}
+		}}
+		c := &clustertest.Peer{Answer: func(context.Context, time.Time, *limiter.Call, []limiter.Result) error { return nil }}
+		f := newFixture(t, map[string]base.Peer{"b": b, "c": c}, "a", "b", "c")
+		call, results := clustertest.Take(clustertest.SubjectOf(t, f.view, "b"), clustertest.PerHour(1))
+		err := f.router.Do(t.Context(), call, results)
+		if err != nil || b.Calls != 1 || c.Calls != 1 {
+			t.Errorf("b was asked %d times, c %d times; %v", b.Calls, c.Calls, err)
+		}
+	})
+}
+
 // If the other node has the stale view, it is retried after a pause in which the placements
 // can be exchanged.
 func TestOwnerWithStaleViewIsRetried(t *testing.T) {
