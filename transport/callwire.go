@@ -153,7 +153,7 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // requiredProtocol returns the lowest protocol version that can express call, ignoring the
 // optional fields that encodeCall can omit, and what callFeature finds.
 func requiredProtocol(call *limiter.Call) uint8 {
-	if isVoid(call) {
+	if needsTicket(call) {
 		return protocolV10
 	}
 	required := ops.Of(call.Op).Protocol

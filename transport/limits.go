@@ -40,7 +40,7 @@ const (
 	// maxParcelsWaiting bounds the parcels that wait for room in the window.
 	maxParcelsWaiting = 1024
 
-	// maxEntryBytes is more than one encoded call or reply can take, except for an Execute or a long label.
+	// maxEntryBytes is more than one encoded call or reply can take, except for an Execute or a long stamp.
 	maxEntryBytes = 128 + limiter.MaxCharges*(192+maxZoneBytes)
 	maxZoneBytes  = 64
 )

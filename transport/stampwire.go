@@ -18,6 +18,8 @@ const (
 	trailerStamp
 	trailerRecorded
 	trailerEstimates
+	trailerIntent
+	trailerProbe
 	trailerFlags = 1<<iota - 1
 )
 
@@ -26,10 +28,11 @@ const maxLabelBytes = 16 << 10
 
 func hasTrailer(call *limiter.Call) bool { return call.Recheck || call.Stamp != nil }
 
-// isVoid reports whether call takes back a check that may never have been charged. A peer that
-// does not know tickets would refund other calls' units.
-func isVoid(call *limiter.Call) bool {
-	return call.Op == limiter.Refund && call.Stamp != nil && call.Stamp.Ticket != durable.Ticket{}
+// needsTicket reports whether only its ticket makes call safe to apply. A peer that does not know
+// tickets would refund other calls' units for a void, and would charge a completed check twice.
+func needsTicket(call *limiter.Call) bool {
+	completes := call.Op == limiter.Confirm && call.Purpose == limiter.ForReconcile
+	return (call.Op == limiter.Refund || completes) && call.Stamp != nil && call.Stamp.Ticket != durable.Ticket{}
 }
 
 func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
@@ -53,6 +56,12 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 	if stamp.Recorded {
 		flags |= trailerRecorded
 	}
+	if stamp.Intent != (durable.Intent{}) {
+		flags |= trailerIntent
+	}
+	if stamp.Probe {
+		flags |= trailerProbe
+	}
 	b = append(b, flags|trailerStamp)
 	b = binary.LittleEndian.AppendUint64(b, stamp.Ticket.Slot)
 	b = binary.AppendUvarint(b, stamp.Ticket.Number)
@@ -61,6 +70,11 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 	b = binary.AppendUvarint(b, stamp.Scope.Generation)
 	b = binary.AppendUvarint(b, uint64(len(stamp.Label)))
 	b = append(b, stamp.Label...)
+	if flags&trailerIntent != 0 {
+		b = binary.LittleEndian.AppendUint64(b, uint64(stamp.Intent.DueAt))
+		b = binary.AppendUvarint(b, uint64(len(stamp.Intent.Calls)))
+		b = append(b, stamp.Intent.Calls...)
+	}
 	for _, estimate := range stamp.Estimates {
 		b = binary.AppendUvarint(b, uint64(estimate))
 	}
@@ -80,6 +94,10 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 		Scope:     durable.Scope{Policy: d.Uint64(), Generation: d.Uvarint()},
 		Label:     string(d.Bytes(maxLabelBytes)),
 		Recorded:  flags&trailerRecorded != 0,
+		Probe:     flags&trailerProbe != 0,
+	}
+	if flags&trailerIntent != 0 {
+		s.stamp.Intent = durable.Intent{DueAt: int64(d.Uint64()), Calls: string(d.Bytes(durable.MaxIntentBytes))}
 	}
 	s.call.Stamp = &s.stamp
 	if flags&trailerEstimates != 0 {

@@ -18,6 +18,7 @@ func stampedCall(op limiter.Op) *limiter.Call {
 	c.Stamp = &durable.Stamp{
 		Ticket: durable.Ticket{Slot: 1 << 63, Number: 300}, CheckedAt: 1 << 60,
 		Scope: durable.Scope{Policy: 5, Generation: 1 << 63}, Label: "a\x00label", Recorded: true, Estimates: []int64{700},
+		Intent: durable.Intent{DueAt: 1 << 61, Calls: "the\x00calls"}, Probe: true,
 	}
 	return c
 }
@@ -55,6 +56,7 @@ func TestInvalidStampDoesNotArrive(t *testing.T) {
 	t.Parallel()
 	for name, stamp := range map[string]durable.Stamp{
 		"long label":        {Label: strings.Repeat("x", maxLabelBytes+1)},
+		"long intent":       {Intent: durable.Intent{Calls: strings.Repeat("x", durable.MaxIntentBytes+1)}},
 		"extra estimate":    {Estimates: []int64{1, 2}},
 		"negative estimate": {Estimates: []int64{-1}},
 		"negative time":     {CheckedAt: -1},

@@ -17,7 +17,30 @@ type Stamp struct {
 	// Estimates is set in a settlement if a share admitted its check, which the owner may not have
 	// yet. It holds what the check charged to each limit.
 	Estimates []int64
+
+	// Intent is set if the call's request has other durable calls.
+	Intent Intent
+	// Probe is set in a Refund that only asks whether the check with its ticket is charged.
+	Probe bool
+
+	// The other fields stay on the receiving node.
+
+	// FailsClosed is set in a check that only its owner can admit.
+	FailsClosed bool
+	// InDoubt is set by the router in a call with an intent, if an attempt has failed but may have been applied.
+	InDoubt bool
 }
+
+// Intent lets the owners complete a request whose node has died between its calls; see package intent.
+type Intent struct {
+	// DueAt is when they stop waiting for that node, in Unix ns.
+	DueAt int64
+	// Calls is the encoded request. It is empty if another owner has stored it already.
+	Calls string
+}
+
+// MaxIntentBytes bounds Intent.Calls. A policy usually takes 100 to 300 bytes.
+const MaxIntentBytes = 256 << 10
 
 // Ticket lets an owner apply a call once, however often a node sends it. The zero value is no ticket.
 //

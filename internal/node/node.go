@@ -21,6 +21,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/datadir"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/intent"
 	"github.com/murmurate/murmurate/internal/node/keylayout"
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
@@ -199,6 +200,7 @@ func (n *Node) startCounters() (err error) {
 func (n *Node) newRouter(observer Observer) *route.Router {
 	o := route.Options{
 		View: n.View, Local: n.owner, Locator: n.owner, Share: n.share, Clock: n.clock, Hot: n.hotKeys, Deadline: n.options.Deadline,
+		NewIntent: intent.New,
 		// The durable share needs a router, and so does not exist yet.
 		Void: func(call *limiter.Call) { n.durableShare.Void(call) },
 		// Users match the public type with errors.As.

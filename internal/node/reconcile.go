@@ -8,6 +8,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/cluster/reconcile"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
+	"github.com/murmurate/murmurate/internal/node/intent"
 )
 
 // lastDeliveryWithin bounds how long a leaving node waits for the owners to take its durable calls.
@@ -36,6 +37,7 @@ func (n *Node) startReconciling() {
 	var running sync.WaitGroup
 	running.Go(func() { reconcile.Run(ctx, router, n.share) })
 	running.Go(func() { reconcile.Run(ctx, router, n.durableShare) })
+	running.Go(func() { reconcile.Run(ctx, router, intent.Source{Ledger: n.ledger}) })
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
 		n.awaitDurableCalls(closing)

@@ -19,8 +19,11 @@ import (
 
 // runTwoRules starts three nodes with the policies a and b, which both apply to bothRules.
 func runTwoRules(t *testing.T, a, b limiter.Limit, test func(*testing.T, *testcluster.Cluster)) {
+	runRules(t, []policy.Policy{named("a", a), named("b", b)}, test)
+}
+
+func runRules(t *testing.T, rules []policy.Policy, test func(*testing.T, *testcluster.Cluster)) {
 	t.Parallel()
-	rules := []policy.Policy{named("a", a), named("b", b)}
 	for i := range rules {
 		rules[i].Match = policy.Match{Path: "/both"}
 		rules[i].Key = []string{"header:X-User"}
@@ -149,16 +152,17 @@ func TestAcknowledgedRefundOutlivesItsOwner(t *testing.T) {
 	})
 }
 
-// stallingContext stops its request for two seconds, when it is first consulted after a given time.
+// stallingContext stops its request, when it is first consulted after a given time.
 type stallingContext struct {
 	context.Context
 	after   time.Time
+	stall   time.Duration
 	stalled atomic.Bool
 }
 
 func (c *stallingContext) Err() error {
 	if time.Now().After(c.after) && !c.stalled.Swap(true) {
-		time.Sleep(2 * time.Second)
+		time.Sleep(c.stall)
 	}
 	return c.Context.Err()
 }
@@ -175,7 +179,7 @@ func TestHoldLapsesAtAnotherNode(t *testing.T) {
 		}
 		var stalled sync.WaitGroup
 		for range 20 {
-			stalled.Go(func() { check(&stallingContext{Context: t.Context(), after: time.Now()}, "n1") })
+			stalled.Go(func() { check(&stallingContext{Context: t.Context(), after: time.Now(), stall: 2 * time.Second}, "n1") })
 		}
 		time.Sleep(100 * time.Millisecond)
 		wantUsed(t, c.Node("n2"), "a", ruleKey(user), 20)

@@ -111,6 +111,9 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		b.calls.add(key.Algorithm, value, 1)
 		m.calls += added
 	}
+	if key.Algorithm == kindTicket && b.kindBits == 0 {
+		m.indexIntent(key, old, value)
+	}
 	if key.Algorithm == kindEvent && b.kindBits == 0 {
 		m.events.update(b.partition, key, added)
 	}

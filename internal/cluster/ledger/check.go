@@ -20,9 +20,9 @@ func (d *draft) check() error {
 		d.m.noteUse(d.now, d.stamp.Scope)
 	}
 	switch {
-	case state == ticketOutdated && !reconciled:
+	case state.isOver() && !reconciled:
 		return errOutdated
-	case state == ticketOutdated, state == ticketApplied:
+	case state.isOver(), state == ticketApplied:
 		return d.retry()
 	}
 	if earlier, found := d.findEarlier(); found || state == ticketRepeat {
@@ -53,6 +53,8 @@ func (d *draft) firstAttempt() error {
 		d.setTicket(ticketApplied, charges)
 		d.setCallID()
 		d.openReceipt(charges)
+	} else if ops.Of(call.Op).Charges && d.admitted() {
+		d.setTicket(ticketRepeat, nil) // the table knew the call, and a probe must find it too
 	}
 	return nil
 }
@@ -73,7 +75,21 @@ func (d *draft) chargesThatStillCount() []limiter.Charge {
 func (d *draft) retry() error {
 	err := d.run(d.tableCall(), durable.Repeat)
 	d.clearRepeated()
+	if d.call.Recheck && d.stamp.Intent.DueAt != 0 {
+		d.denyExcess()
+	}
 	return err
+}
+
+// denyExcess denies a confirmation that its intent has charged beyond a limit, while its node was
+// stalled and its hold had lapsed. The node then voids the request.
+func (d *draft) denyExcess() {
+	for i, c := range d.durableCharges {
+		if r := &d.results[i]; d.limits[i].Used > c.Limit.Count && !c.Limit.Soft {
+			r.Allowed = false
+			r.RetryAfter = r.ResetAfter
+		}
+	}
 }
 
 func (d *draft) clearRepeated() {
@@ -143,9 +159,13 @@ func (d *draft) refuseReusedID() error {
 		return d.peek()
 	}
 	err := d.acknowledge()
+	d.denyForGood()
+	return err
+}
+
+func (d *draft) denyForGood() {
 	for i := range d.results {
 		d.results[i].Allowed = false
 		d.results[i].RetryAfter = limiter.Never
 	}
-	return err
 }

@@ -91,7 +91,7 @@ func (d *draft) reset() error {
 	switch d.ticketState() {
 	case ticketApplied:
 		return d.peek() // a second reset would erase the calls since the first
-	case ticketOutdated:
+	case ticketVoided, ticketFinal:
 		return errOutdated
 	default:
 	}

@@ -28,7 +28,7 @@ const (
 	kindReset
 	// kindReceiptsSince has in Units the time since which the book has had every open receipt.
 	kindReceiptsSince
-	// kindDroppedUntil has in Units the time up to which a key's receipts were dropped to make room.
+	// kindDroppedUntil has in Units the time up to which a key's receipts or a partition's tickets were dropped to make room.
 	kindDroppedUntil
 	// kindHead and kindAncestors hold a book's version on disk (version.go).
 	kindHead
@@ -86,6 +86,14 @@ func (f *fields) next() uint64 {
 	}
 	f.rest = f.rest[size:]
 	return n
+}
+
+// text reads a string that follows its length.
+func (f *fields) text() string {
+	length := f.next()
+	s := f.rest[:min(length, uint64(len(f.rest)))]
+	f.rest = f.rest[len(s):]
+	return s
 }
 
 func appendFields(b []byte, numbers ...uint64) []byte {

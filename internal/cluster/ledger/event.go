@@ -90,8 +90,7 @@ func eventOf(key Key, v Value) Event {
 	for _, field := range []*int64{&e.Percent, &e.Count, &e.At, &e.PeriodStart, &e.PeriodEnd, &e.Done} {
 		*field = int64(f.next())
 	}
-	length := f.next()
-	e.Label = f.rest[:min(length, uint64(len(f.rest)))]
+	e.Label = f.text()
 	return e
 }
 

@@ -51,6 +51,8 @@ type Machine struct {
 	sweeper         sweeper
 	history         history
 	events          eventQueue
+	// intents has the tickets that have an intent, each with the time at which it is due.
+	intents map[Key]int64
 	// generations is by Scope.Policy.
 	generations map[uint64]*generation
 
@@ -66,7 +68,10 @@ type Machine struct {
 
 // New returns a Machine without entries.
 func New(o Options) *Machine {
-	return &Machine{o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions), waiting: make(map[int][]*Pending)}
+	return &Machine{
+		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions),
+		waiting: make(map[int][]*Pending), intents: make(map[Key]int64),
+	}
 }
 
 // Load adds an entry from the disk, or removes one. It is called before any other step.
@@ -114,6 +119,7 @@ func (m *Machine) Loaded(now limiter.Instant, damaged bool) (partitions []int) {
 			if damaged {
 				b.version.damaged = true
 				m.set(b, m.partitionKey(p, kindReceiptsSince, 0), Value{})
+				m.set(b, m.lostTicketsKey(p), Value{End: now.Wall + ticketLife, Units: now.Wall})
 				m.saveVersion(b)
 			}
 		}

@@ -13,16 +13,19 @@ import (
 // With the check's ticket it is a void: the sender need not know whether the check has arrived. It is
 // taken back if it has, and refused if it still does. Without a ticket, the sender has seen the charge.
 func (d *draft) refund() error {
+	if d.stamp.Probe {
+		return d.probe()
+	}
 	state := d.ticketState()
 	isVoid := d.stamp.Ticket != durable.Ticket{}
-	if state == ticketOutdated {
+	if state.isOver() {
 		return d.acknowledge()
 	}
 	d.addReceiptOfID()
 	earlier := earlierCall{d.findCallID(), d.findReceipt()}
 	charges := earlier.id.charges
 	if state == ticketApplied {
-		charges = d.ticketCharges()
+		charges = ticketOf(d.get(d.ticketKey())).charges
 	}
 
 	var err error
@@ -37,7 +40,7 @@ func (d *draft) refund() error {
 		err = d.takeBackCheck(earlier, charges, isVoid)
 	}
 	if err == nil {
-		d.setTicket(ticketOutdated, nil)
+		d.setTicket(ticketVoided, nil)
 	}
 	return err
 }

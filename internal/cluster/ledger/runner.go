@@ -57,6 +57,7 @@ type Runner struct {
 	messages    chan struct{}
 	hasMessages atomic.Bool
 	hasEvents   chan struct{}
+	hasIntents  chan struct{}
 	writer      sync.WaitGroup
 	gatherer    gatherer // the writer's
 	// writeBegan is the Instant.Mono at which the store's current write began, or 0.
@@ -83,7 +84,10 @@ func Start(o Options, store Store, clock *base.Clock) (*Runner, error) {
 
 // Load reads the entries of store. A node whose store is nil replicates in memory, and decides no call.
 func Load(store Store, clock *base.Clock) (r *Runner, err error) {
-	r = &Runner{clock: clock, store: store, messages: make(chan struct{}, 1), hasEvents: make(chan struct{}, 1), machine: New(Options{Partitions: ring.Partitions})}
+	r = &Runner{
+		clock: clock, store: store, machine: New(Options{Partitions: ring.Partitions}),
+		messages: make(chan struct{}, 1), hasEvents: make(chan struct{}, 1), hasIntents: make(chan struct{}, 1),
+	}
 	if store != nil {
 		r.damaged, err = store.Load(r.machine.Load)
 	}
@@ -150,6 +154,9 @@ func (r *Runner) Step(step func(m *Machine, now limiter.Instant)) {
 	if m.events.count > 0 {
 		base.Signal(r.hasEvents)
 	}
+	if m.Intents() > 0 {
+		base.Signal(r.hasIntents)
+	}
 	if len(m.outbox) > 0 && !r.hasMessages.Swap(true) {
 		base.Signal(r.messages)
 	}
@@ -201,6 +208,9 @@ func (r *Runner) retryLaterLocked() {
 		r.retry.Reset(retryWriteAfter)
 	}
 }
+
+// HasIntents returns a channel that receives a value after each step that leaves the node with intents.
+func (r *Runner) HasIntents() <-chan struct{} { return r.hasIntents }
 
 // Messages returns a channel that receives a value when TakeMessages has some.
 func (r *Runner) Messages() <-chan struct{} { return r.messages }

@@ -64,7 +64,8 @@ func (d *draft) settle() error {
 		return err
 	}
 	d.closeReceipt(r, corrections)
-	if fromCaller && state == ticketNew {
+	needsTicket := fromCaller || d.stamp.Intent.Calls != ""
+	if needsTicket && state == ticketNew {
 		d.setTicket(ticketApplied, nil)
 	}
 	return nil

@@ -125,16 +125,20 @@ func (m *Machine) shedFrom(now limiter.Instant, h *holding, w worth, n int) (dro
 	keys := h.firstToShed(now.Wall, w, max(n, h.calls.total()/shedDivisor))
 	droppedUntil := make(map[uint64]int64)
 	for _, key := range keys {
-		if w == needed && key.Algorithm == kindReceipt {
+		if w == needed && key.Algorithm == kindReceipt || key.Algorithm == kindTicket {
 			lo := key.Subject.Lo
-			droppedUntil[lo] = max(droppedUntil[lo], madeAt(kindReceipt, d.get(key))+int64(time.Millisecond))
+			droppedUntil[lo] = max(droppedUntil[lo], min(madeAt(key.Algorithm, d.get(key)), now.Wall+clockMargin)+int64(time.Millisecond))
 		}
 		d.set(key, Value{})
+	}
+	life := receiptLife
+	if w == guardsRepeats {
+		life = ticketLife
 	}
 	for lo, until := range droppedUntil {
 		key := droppedKey(lo)
 		until = max(until, d.get(key).Units)
-		d.set(key, Value{End: now.Wall + receiptLife, Units: until})
+		d.set(key, Value{End: now.Wall + life, Units: until})
 	}
 	d.publish()
 	return len(keys)
@@ -184,7 +188,7 @@ func (h *holding) firstToShed(now int64, w worth, n int) (first []Key) {
 		switch {
 		case e.End <= now, kind == kindReceipt && at+receiptLife+repeatWindow <= now:
 			group = shedExpired // only a share can still send its call
-		case kind == kindTicket && at+repeatWindow > now:
+		case kind == kindTicket && (at+repeatWindow > now || hasIntent(e.Value)):
 			// Its call may be in flight, and of any key.
 		case callsOf[e.Key.Subject.Lo] >= len(candidates)/len(callsOf):
 			group = shedOfBusyKey

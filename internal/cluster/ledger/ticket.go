@@ -7,7 +7,7 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A ticket's entry has the number of its slot's latest call in Units. Extra has that call's state and charges.
+// A ticket's entry has the number of its slot's latest call in Units. Extra has the rest; see ticketEntry.
 
 const (
 	// ticketLife is how long after a call its node may still retry or void it.
@@ -23,11 +23,51 @@ const (
 	// ticketNew is also the state of a call without a ticket.
 	ticketNew ticketState = iota
 	ticketApplied
-	// ticketOutdated means that the sender has voided the call, or has reused its slot.
-	ticketOutdated
+	ticketVoided
 	// ticketRepeat means that the call was admitted as a repeat, and is counted in the entry of its ID.
 	ticketRepeat
+	// ticketFinal is not stored. It means that the call's outcome can no longer change, because its
+	// slot is reused or forgotten.
+	ticketFinal
 )
+
+// isOver reports whether a call in this state must not be applied any more.
+func (s ticketState) isOver() bool { return s == ticketVoided || s == ticketFinal }
+
+// intentBit is added to a stored state if an intent follows the charges.
+const intentBit = 0x40
+
+// ticketEntry is what a book knows of a slot's latest call.
+type ticketEntry struct {
+	state   ticketState
+	charges []charge
+	intent  durable.Intent
+}
+
+func stateOf(v Value) ticketState { return ticketState((&fields{v.Extra}).next() &^ intentBit) }
+
+func hasIntent(v Value) bool { return v.Extra != "" && v.Extra[0]&intentBit != 0 }
+
+func ticketOf(v Value) ticketEntry {
+	f := fields{v.Extra}
+	t := ticketEntry{state: ticketState(f.next() &^ intentBit), charges: f.charges()}
+	if hasIntent(v) {
+		t.intent = durable.Intent{DueAt: int64(f.next()), Calls: f.text()}
+	}
+	return t
+}
+
+func (t *ticketEntry) encode() string {
+	var buf [64]byte
+	b := appendFields(buf[:0], uint64(t.state))
+	b = appendChargeFields(b, t.charges)
+	if t.intent.Calls != "" {
+		b[0] |= intentBit
+		b = appendFields(b, uint64(t.intent.DueAt), uint64(len(t.intent.Calls)))
+		b = append(b, t.intent.Calls...)
+	}
+	return string(b)
+}
 
 // ticket returns the call's ticket. A reconciled call has one in its Hold; see [limiter.ForReconcile].
 func (d *draft) ticket() durable.Ticket {
@@ -47,20 +87,25 @@ func (d *draft) ticketState() ticketState {
 		return ticketNew
 	}
 	switch latest := d.get(d.ticketKey()); {
+	case latest.Units < number && d.ticketMayBeLost():
+		return ticketFinal
 	case latest.Units < number:
 		return ticketNew
 	case latest.Units > number:
-		return ticketOutdated
+		return ticketFinal
 	default:
-		return ticketState((&fields{latest.Extra}).next())
+		return stateOf(latest)
 	}
 }
 
-// ticketCharges returns the charges of a call whose state is ticketApplied.
-func (d *draft) ticketCharges() []charge {
-	f := fields{d.get(d.ticketKey()).Extra}
-	f.next()
-	return f.charges()
+// lostTicketsKey returns the key of the entry that says up to when a partition may lack tickets.
+func (m *Machine) lostTicketsKey(p int) Key { return m.partitionKey(p, kindDroppedUntil, 0) }
+
+// ticketMayBeLost reports whether the call completes a check whose ticket may have been dropped to make
+// room, or damaged. That check was probably acknowledged, so it must be neither voided nor charged again.
+func (d *draft) ticketMayBeLost() bool {
+	completes := d.stamp.Probe || d.call.Purpose == limiter.ForReconcile && d.stamp.Intent.Calls != ""
+	return completes && d.stamp.CheckedAt <= d.live(d.m.lostTicketsKey(d.h.partition)).Units+clockMargin
 }
 
 // setTicket records the state of the call, if it has a ticket.
@@ -70,10 +115,13 @@ func (d *draft) setTicket(state ticketState, charges []charge) {
 		return
 	}
 	life := ticketLife
-	if d.call.Purpose == limiter.ForReconcile {
+	if d.stamp.Ticket == (durable.Ticket{}) { // it is a share's number
 		life = shareLife
 	}
-	var buf [64]byte
-	extra := encodeCharges(appendFields(buf[:0], uint64(state)), charges)
-	d.set(d.ticketKey(), Value{End: d.now.Wall + life, Units: number, Extra: extra})
+	t := ticketEntry{state: state, charges: charges}
+	// Release 0.3 charges without storing a ticket. A completion would take that check for missing.
+	if !d.m.keepsMarks {
+		t.intent = d.stamp.Intent
+	}
+	d.set(d.ticketKey(), Value{End: d.now.Wall + life, Units: number, Extra: t.encode()})
 }

@@ -2,6 +2,6 @@
 // it has admitted from its share.
 //
 // A [Source] keeps each call until an owner has answered it, and numbers it with [Numbers], so that the
-// owner applies it once. [Run] decides when the sources send. A node has two: package fallback for
-// ordinary limits, and package durableshare for durable ones.
+// owner applies it once. [Run] decides when the sources send. A node has three: package fallback for
+// ordinary limits, package durableshare for durable ones, and package intent for interrupted requests.
 package reconcile

@@ -45,6 +45,7 @@ const (
 // Take or a confirmation gets no answer, instead is called with a Take. If it denies, the
 // charges of the other calls are taken back as by [Router.Undo]. So are they if a hold
 // has expired and its limits have no room left.
+// Durable calls also count all or none if this node dies between them (joint.go).
 // Ask.Taken marks the calls that may occupy slots, which the caller should release.
 func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	if len(asks) == 0 {
@@ -93,6 +94,7 @@ type transaction struct {
 	instead  func(i int)
 	// stamped holds the calls whose tickets the transaction returns.
 	stamped []*limiter.Call
+	joint   joint
 }
 
 // returnTickets ends the transaction. Until then, any of its charges may have to be voided.
@@ -106,7 +108,11 @@ func (t *transaction) returnTickets() {
 func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 	for _, a := range asks {
 		a.Call.Op = op
-		t.router.ReturnTicket(a.Call) // what a share admits is an independent call
+		if !isJoined(a.Call) {
+			t.router.ReturnTicket(a.Call) // what a share admits is an independent call
+		} else if op == t.op {
+			t.prepareHold(a) // the share must not store it before the other owners have answered
+		}
 		for i := range t.asks {
 			if &t.asks[i] == a {
 				t.instead(i)
@@ -123,7 +129,9 @@ func (t *transaction) takeAll(asks []*Ask) bool {
 	} else {
 		t.holdAndTake(slices.SortedFunc(slices.Values(asks), compareAsks))
 	}
-	return !slices.ContainsFunc(asks, denied)
+	admitted := !slices.ContainsFunc(asks, denied)
+	t.endJoint(admitted)
+	return admitted
 }
 
 // holdAndTake holds every ask but the last in the given order, charges the last, and then
@@ -137,6 +145,7 @@ func (t *transaction) holdAndTake(order []*Ask) {
 		step, op := order[i:i+1], limiter.Hold
 		if i == last {
 			op = t.op
+			t.join(order)
 		} else if i > 0 && time.Now().After(serialUntil) {
 			// Only slow requests overlap their holds, because a hold that follows a denied one
 			// keeps units from other requests until it is canceled.
@@ -154,8 +163,21 @@ func (t *transaction) holdAndTake(order []*Ask) {
 		a.Call.Receipt = first
 	}
 	t.confirm(order[:last])
-	if slices.ContainsFunc(order, denied) {
-		t.undo(order)
+	t.conclude(order)
+}
+
+// conclude follows the owners' last answers. It confirms what the failure modes hold of the joint, or
+// takes back all asks if one was denied.
+func (t *transaction) conclude(asks []*Ask) {
+	t.joint.leaveOwners()
+	_, held := splitByDecider(t.joint.asks)
+	for len(held) > 0 && !slices.ContainsFunc(asks, denied) {
+		t.fallBack(t.confirmOp(), held[0])
+		held = held[1:]
+	}
+	if slices.ContainsFunc(asks, denied) {
+		t.cancel(held)
+		t.undo(slices.DeleteFunc(asks, func(a *Ask) bool { return slices.Contains(held, a) }))
 	}
 }
 
@@ -164,7 +186,7 @@ func (t *transaction) undo(asks []*Ask) {
 	for _, a := range asks {
 		call := a.Call
 		if a.Err != nil && call.Stamp != nil {
-			// The owner's attempt is voided already, and the durable share undoes its own part.
+			// A void takes back the owner's attempt, and the durable share undoes its own part.
 			call = withoutDurableCosts(call)
 		}
 		if a.Results[0].Source <= limiter.SourceShare {
@@ -210,11 +232,16 @@ func (t *transaction) reserve(asks []*Ask, op limiter.Op, deadline time.Time) []
 func (t *transaction) reserveOnce(asks []*Ask, op limiter.Op, deadline time.Time) {
 	if op == limiter.Hold {
 		for _, a := range asks {
-			a.Call.Hold = token.RandomID[limiter.HoldID]()
-			a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
+			t.prepareHold(a)
 		}
 	}
 	t.decideEach(asks, op, deadline)
+}
+
+func (t *transaction) prepareHold(a *Ask) {
+	a.Call.Op = limiter.Hold
+	a.Call.Hold = token.RandomID[limiter.HoldID]()
+	a.Call.Lapse = min(max(time.Until(t.deadline), 0)+lapseSlack, limiter.MaxLapse)
 }
 
 // pause waits as long as the last attempt took, so that other requests can finish their holds.
@@ -241,14 +268,12 @@ func (t *transaction) pause(took time.Duration, deadline time.Time) bool {
 // After a stall or a failover a hold may be gone, and other requests may have taken its units. So
 // a confirmation can be denied.
 func (t *transaction) confirm(held []*Ask) {
-	op := limiter.Confirm
-	if t.op == limiter.Acquire {
-		op = limiter.Occupy
-	}
+	op := t.confirmOp()
 	for _, a := range held {
 		a.Taken = true
 	}
 	owners, modes := splitByDecider(held)
+	modes = slices.DeleteFunc(modes, func(a *Ask) bool { return isJoined(a.Call) }) // see conclude
 	t.fallBack(op, modes...)
 	heldDelays := delays(owners)
 	for _, a := range owners {
@@ -264,6 +289,13 @@ func (t *transaction) confirm(held []*Ask) {
 			}
 		}
 	}
+}
+
+func (t *transaction) confirmOp() limiter.Op {
+	if t.op == limiter.Acquire {
+		return limiter.Occupy
+	}
+	return limiter.Confirm
 }
 
 // confirmDeadline returns the deadline for confirmations. If this node has stalled beyond the request's,
@@ -325,6 +357,7 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 		<-done
 	}
 	for _, a := range asks {
+		t.joint.noteAttempt(a)
 		if a.Err != nil {
 			failed = append(failed, a)
 		}

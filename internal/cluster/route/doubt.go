@@ -72,6 +72,8 @@ func (rt *retrier) undoAttempts(err error) {
 	// A denial does not end the doubt: a delayed attempt can arrive once there is room again.
 	admitted := err == nil && !slices.ContainsFunc(rt.job.Results, base.Denied)
 	switch {
+	case isJoined(call):
+		call.Stamp.InDoubt = true
 	case ops.Of(call.Op).Charges && !admitted:
 		rt.router.voidCharge(call)
 	case err != nil:

@@ -10,6 +10,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/hotkey"
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -65,6 +66,8 @@ type Options struct {
 	// Void receives the Refund that takes back a durable check whose outcome is unknown, or whose
 	// request was denied. It must not block. It is required if calls have stamps.
 	Void func(*limiter.Call)
+	// NewIntent is intent.New. Without it, a crash can separate the durable calls of a transaction.
+	NewIntent func(calls []*limiter.Call, deadline int64) durable.Intent
 	// Clock is the clock that Local uses. Required.
 	Clock *base.Clock
 	// Hot is the hot-key cache, shared with Local. It may be nil.
@@ -82,17 +85,18 @@ type Options struct {
 
 // Router sends each call to the owner of its subject.
 type Router struct {
-	view     func() *base.View
-	local    Local
-	locator  Locator
-	share    Share
-	void     func(*limiter.Call)
-	tickets  ticketPool
-	clock    *base.Clock
-	hot      *hotkey.Cache // nil if the cache is disabled
-	deadline time.Duration
-	observe  func(Forwarded)
-	export   func(*base.UnreachableError) error
+	view      func() *base.View
+	local     Local
+	locator   Locator
+	share     Share
+	void      func(*limiter.Call)
+	newIntent func([]*limiter.Call, int64) durable.Intent
+	tickets   ticketPool
+	clock     *base.Clock
+	hot       *hotkey.Cache // nil if the cache is disabled
+	deadline  time.Duration
+	observe   func(Forwarded)
+	export    func(*base.UnreachableError) error
 	// hedgeUntil is the time (Instant.Mono) until which forwarded calls are hedged.
 	hedgeUntil atomic.Int64
 	// outageUntil is the time (Instant.Mono) until which programs do not wait for a failover.
@@ -112,7 +116,7 @@ func New(o Options) *Router {
 	}
 	return &Router{
 		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, void: o.Void, clock: o.Clock, hot: o.Hot,
-		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export,
+		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export, newIntent: o.NewIntent,
 	}
 }
 

@@ -127,10 +127,15 @@ func (r *Router) Undo(call *limiter.Call, results []limiter.Result, asked limite
 		}
 		return
 	}
-	// A repeat is voided too, because it keeps the first attempt's charge in place. A late Occupy can
-	// be charged although it gets no slot.
-	admitted := !slices.ContainsFunc(results, base.Denied)
-	if admitted || call.Op == limiter.Occupy {
+	if mayBeCharged(call, results) {
 		r.voidCharge(call)
 	}
+}
+
+// mayBeCharged reports whether a charge that an owner has answered leaves something to void. A repeat
+// does, because it keeps the first attempt's charge in place. A late Occupy can be charged although it
+// gets no slot.
+func mayBeCharged(call *limiter.Call, results []limiter.Result) bool {
+	admitted := !slices.ContainsFunc(results, base.Denied)
+	return admitted || call.Op == limiter.Occupy
 }

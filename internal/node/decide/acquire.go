@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/base/token"
@@ -58,7 +59,7 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	e.routeTogether(ctx, c, a.Asks)
 	err = e.finish(c, &r, &d)
 
-	if d.Allowed && r.ID != "" && cancelled(ctx) {
+	if d.Allowed && r.ID != "" && cancelled(ctx) && !slices.ContainsFunc(c.counted, (*part).isSharedWithOwners) {
 		e.refund(c, sent) // a release could take the slots away from a retry
 		denial := limiter.Result{Source: limiter.SourceFailClosed, RetryAfter: failClosedRetry}
 		d = policy.Decision{Policy: d.Policy, Result: denial}

@@ -117,6 +117,12 @@ func (p *part) allSoft() bool {
 // usesDurableShare reports whether p's failure mode is this node's share of a durable limit.
 func (p *part) usesDurableShare() bool { return p.mode == policy.Share && base.Durable(&p.call) }
 
+// isSharedWithOwners reports whether the durable share has admitted p for good, while owners have
+// charged other durable policies of its request. Those charges must stay too.
+func (p *part) isSharedWithOwners() bool {
+	return p.call.Stamp != nil && p.stamp.Intent.Calls != "" && p.results[0].Source == limiter.SourceShare
+}
+
 // setResults gives every limit the same result.
 func (p *part) setResults(r limiter.Result) {
 	for i := range p.results {

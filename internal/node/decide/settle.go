@@ -110,12 +110,16 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 		return policy.Decision{}, ErrClosed
 	}
 	parts := make([]settlement, len(r.Parts))
-	var asks []route.Ask
-	var asked []int // the index in parts of each ask
 	for i := range r.Parts {
 		parts[i].prepare(r, i, b.actual[i]...)
 		parts[i].call.Unawaited = b.unawaited
 		e.stampSettlement(&parts[i], r)
+	}
+	e.joinSettlements(parts)
+
+	var asks []route.Ask
+	var asked []int // the index in parts of each ask
+	for i := range r.Parts {
 		if r.Parts[i].Place == receipt.Owner {
 			asks = append(asks, route.Ask{Call: &parts[i].call, Results: parts[i].results})
 			asked = append(asked, i)
@@ -137,6 +141,7 @@ func (e *Engine) settleAll(ctx context.Context, b *bill) (policy.Decision, error
 	}
 	decisions := make([]policy.Decision, len(parts))
 	for i := range parts {
+		e.options.Router.ReturnTicket(&parts[i].call)
 		e.logCappedDebt(&parts[i], b.actual[i])
 		if r.HasFingerprints {
 			e.showCurrentCounters(ctx, &parts[i])

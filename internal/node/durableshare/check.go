@@ -14,7 +14,13 @@ var errNotHeld = errors.New("the share did not admit the hold")
 
 // Request collects what the share has admitted for the policies of one request, so that all of it
 // counts or none. The zero value is ready for use. It must be passed to [Share.End].
-type Request struct{ claims []*share.Claim }
+type Request struct{ claims []claim }
+
+// claim is a charge that the share has admitted in place of a call to the owner.
+type claim struct {
+	*share.Claim
+	attempt *limiter.Call
+}
 
 // Do decides a call that has a durable limit, and fills results. It charges nothing if it returns an
 // error, unless that is [base.ErrInDoubt] and the node crashes before its next write.
@@ -49,14 +55,15 @@ func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
 	if err := s.doRest(p, limiter.Peek); err != nil {
 		return err
 	}
-	claim, err := s.decide(&p.durable, share.Check{Copy: copied, Partial: p.isPartial()})
+	admitted, err := s.decide(&p.durable, share.Check{Copy: copied, Partial: p.isPartial()})
 	if err != nil || !p.durable.admitted() {
 		return err
 	}
 	skipsRest := p.repeatRest()
-	if claim == nil {
+	if admitted == nil {
 		return nil
 	}
+	own := claim{admitted, p.whole}
 	ctx, stop := context.WithTimeout(ctx, diskTimeout) // for the write and its undoing together
 	defer stop()
 	if !skipsRest && !p.rest.admitted() {
@@ -67,17 +74,17 @@ func (s *Share) check(ctx context.Context, r *Request, p *parts) error {
 
 	// A hold is not stored. A crash would make it a charge, although another policy may deny the request.
 	if err == nil && op != limiter.Hold && p.rest.admitted() {
-		err = s.keep(ctx, append([]*share.Claim{claim}, r.claims...))
+		err = s.keep(ctx, append([]claim{own}, r.claims...))
 	}
 	if err == nil && !skipsRest {
 		err = s.doRest(p, op)
 	}
 	if err != nil || !p.rest.admitted() {
-		s.cancel(ctx, claim)
+		s.cancel(ctx, own)
 		s.fillAdmitted(&p.durable, copied, false)
 		return err
 	}
-	r.claims = append(r.claims, claim)
+	r.claims = append(r.claims, own)
 	return nil
 }
 
@@ -110,30 +117,30 @@ func (s *Share) End(ctx context.Context, r *Request, admitted bool) {
 		return
 	}
 	s.step(func(m *share.Machine, _ limiter.Instant) {
-		for _, claim := range claims {
-			m.Admit(claim)
+		for _, c := range claims {
+			m.Admit(c.Claim)
 		}
 	})
 	base.Signal(s.wake)
 }
 
 // keep stores claims in one write.
-func (s *Share) keep(ctx context.Context, claims []*share.Claim) error {
-	s.step(func(m *share.Machine, _ limiter.Instant) {
-		for _, claim := range claims {
-			m.Keep(claim)
+func (s *Share) keep(ctx context.Context, claims []claim) error {
+	s.step(func(m *share.Machine, now limiter.Instant) {
+		for _, c := range claims {
+			m.Keep(now, c.Claim, c.attempt)
 		}
 	})
 	return s.Sync(ctx)
 }
 
 // cancel undoes claims, and waits until a crash cannot bring them back.
-func (s *Share) cancel(ctx context.Context, claims ...*share.Claim) {
+func (s *Share) cancel(ctx context.Context, claims ...claim) {
 	kept := false
 	s.step(func(m *share.Machine, _ limiter.Instant) {
-		for _, claim := range claims {
-			kept = kept || claim.Kept()
-			m.Cancel(claim)
+		for _, c := range claims {
+			kept = kept || c.Kept()
+			m.Cancel(c.Claim)
 		}
 	})
 	if kept {
@@ -142,7 +149,7 @@ func (s *Share) cancel(ctx context.Context, claims ...*share.Claim) {
 }
 
 // decide completes c, and has the machine decide p.
-func (s *Share) decide(p *part, c share.Check) (claim *share.Claim, err error) {
+func (s *Share) decide(p *part, c share.Check) (admitted *share.Claim, err error) {
 	v := s.o.View()
 	c.Call = &p.call
 	c.Paused = s.o.Rest.Paused(p.call.Subject)
@@ -150,8 +157,8 @@ func (s *Share) decide(p *part, c share.Check) (claim *share.Claim, err error) {
 	if v.Role == base.RoleClient {
 		c.Nodes += v.Clients
 	}
-	s.step(func(m *share.Machine, now limiter.Instant) { claim, err = m.Check(now, c, p.results) })
-	return claim, err
+	s.step(func(m *share.Machine, now limiter.Instant) { admitted, err = m.Check(now, c, p.results) })
+	return admitted, err
 }
 
 // fillAdmitted fills p's results for a call that cannot be denied.

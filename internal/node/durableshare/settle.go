@@ -35,6 +35,9 @@ func (s *Share) Settle(ctx context.Context, router *route.Router, call *limiter.
 	return err
 }
 
+// OwnersPart returns what [Share.Settle] sends to the owner for call.
+func OwnersPart(call *limiter.Call) *limiter.Call { return &split(call).durable.call }
+
 // hasReceipt reports whether a call with the receipt of a settlement is pending here. The settlement
 // must then go to [Share.Postpone], so that it does not overtake that call.
 func (s *Share) hasReceipt(call *limiter.Call) bool {

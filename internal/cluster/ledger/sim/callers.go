@@ -45,7 +45,10 @@ type purchase struct {
 	wantsReceipt     bool
 	estimate, actual int64
 	checks           []*check
-	settlements      []*operation
+	// settlements has the operations of each attempt, one for each key.
+	settlements [][]*operation
+	// givesUp is set if the caller does not repeat its open calls at the end.
+	givesUp bool
 }
 
 // attempt is a request to a node.
@@ -148,9 +151,12 @@ func (w *world) newPurchase() *purchase {
 	if !w.oneIn(3) { // the others are refunded in full
 		p.actual = w.rand.Int64N(maxCost)
 	}
-	if second := pick(w, w.keys); second != p.keys[0] && w.oneIn(4) {
-		p.keys = append(p.keys, second)
+	for w.oneIn(3) {
+		if further := pick(w, w.keys); !slices.Contains(p.keys, further) {
+			p.keys = append(p.keys, further)
+		}
 	}
+	p.givesUp = len(p.keys) > 1 && w.oneIn(2)
 	return p
 }
 
@@ -178,66 +184,18 @@ func (x *exchange) outcome() audit.Outcome {
 	}
 }
 
-// settle settles a purchase with the receipt of any of its admissions.
-func (n *node) settle(p *purchase) {
-	n.w.count("settlement")
-	c := pick(n.w, p.admissions())
-	for _, part := range c.parts {
-		stamp := durable.Stamp{CheckedAt: part.call.Stamp.CheckedAt, Recorded: part.claim == nil}
-		if p.hasID() {
-			stamp.CheckedAt = time.UnixMilli(int64(c.receipt.Lo)).Add(-limiter.ReceiptLife).UnixNano()
-		}
-		if part.claim != nil {
-			stamp.Estimates = []int64{p.estimate, p.estimate}
-		}
-		o := &operation{attempt: n.newAttempt(), key: part.key}
-		o.call = part.key.call(limiter.Settle, p.actual, stamp)
-		o.call.Receipt = c.receipt
-		o.call.Charged = p.estimate
-		p.settlements = append(p.settlements, o)
-		if part.claim != nil && n.share.HasReceipt(&o.call) {
-			n.postpone(o)
-			continue
-		}
-		o.call.Stamp.Ticket = n.takeTicket(o.key.subject)
-		n.route(&o.exchange, func() {
-			if o.err == nil {
-				n.returnTicket(&o.call)
-			}
-			if o.err != nil && o.key.shares {
-				n.postpone(o)
-			} else {
-				o.finish(o.outcome())
-			}
-		})
-	}
-}
-
-// postpone leaves a settlement to the share.
-func (n *node) postpone(o *operation) {
-	n.w.count("settlement by a share")
-	if _, err := n.share.Settle(n.now(), &o.call); err != nil {
-		n.w.failf("%s cannot store a settlement: %w", n.Name, err)
-	}
-	n.syncShare(func(err error) {
-		if err != nil {
-			o.finish(audit.Unanswered)
-		} else {
-			o.finish(audit.Shared)
-		}
-	})
-}
-
 // repeatOpenCalls repeats the checks and settlements that have failed, and reports whether none is left.
 func (w *world) repeatOpenCalls() (done bool) {
 	done = !slices.ContainsFunc(w.resets, (*operation).inFlight)
 	for _, p := range w.purchases {
 		last := p.checks[len(p.checks)-1]
 		switch {
-		case slices.ContainsFunc(p.checks, (*check).inFlight), slices.ContainsFunc(p.settlements, (*operation).inFlight):
+		case slices.ContainsFunc(p.checks, (*check).inFlight), slices.ContainsFunc(slices.Concat(p.settlements...), (*operation).inFlight):
+		case p.givesUp:
+			continue
 		case p.hasID() && last.Outcome == audit.Unanswered && len(p.admissions()) == 0:
 			w.atAnyNode(func(n *node) { n.check(p) })
-		case len(p.settlements) > 0 && slices.ContainsFunc(p.keys, p.unsettled):
+		case len(p.settlements) > 0 && !slices.ContainsFunc(p.settlements, allSucceeded):
 			w.atAnyNode(func(n *node) { n.settle(p) })
 		default:
 			continue
@@ -245,10 +203,4 @@ func (w *world) repeatOpenCalls() (done bool) {
 		done = false
 	}
 	return done
-}
-
-func (p *purchase) unsettled(k *key) bool {
-	return !slices.ContainsFunc(p.settlements, func(o *operation) bool {
-		return o.key == k && (o.Outcome == audit.Acknowledged || o.Outcome == audit.Shared)
-	})
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/durable"
@@ -9,13 +10,18 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// check is one attempt at a purchase. With two policies, its node holds the first, takes the second,
-// and confirms the first.
+// check is one attempt at a purchase. With several policies, its node holds all but the last, takes
+// that, and confirms the others.
 type check struct {
 	attempt
 	parts    []*part
 	receipt  limiter.ReceiptID
 	admitted bool
+	// intent is set once all but the last of several parts are held.
+	intent durable.Intent
+	// asked is set once a charge was requested. refused is set if a part was not admitted, and denied
+	// if an owner has found no room for it.
+	asked, refused, denied bool
 	// undone is set once a check that was not admitted has its voids on disk, or needs none.
 	undone bool
 }
@@ -26,10 +32,9 @@ type part struct {
 	key *key
 	// claim is set if the share has admitted the part.
 	claim *share.Claim
-	// held and charged say what the owner has answered, and denied that it has found no room.
-	held, charged, denied bool
-	// asked is set once a charge was requested, from the owner or the share.
-	asked, voided bool
+	// held and charged say what the owner has answered.
+	held, charged bool
+	voided        bool
 }
 
 func (n *node) check(p *purchase) {
@@ -44,36 +49,74 @@ func (n *node) check(p *purchase) {
 		c.receipt = limiter.ReceiptID{Hi: n.w.rand.Uint64(), Lo: n.w.rand.Uint64()}
 	}
 	for _, k := range p.keys {
-		call := k.call(limiter.Take, p.estimate, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: now})
+		call := k.call(limiter.Take, p.estimate, durable.Stamp{Ticket: n.takeTicket(k.subject), CheckedAt: now, FailsClosed: !k.shares})
 		call.ID = p.id
 		call.Receipt = c.receipt
 		c.parts = append(c.parts, &part{exchange: exchange{call: call}, key: k})
 	}
-	first := c.parts[0]
-	if len(c.parts) == 1 {
-		c.decide(first, limiter.Take, c.admit)
-		return
-	}
-	first.call.Hold = limiter.HoldID{Lo: n.w.rand.Uint64()}
-	first.call.Lapse = patience / 2
-	c.decide(first, limiter.Hold, func() {
-		c.decide(c.parts[1], limiter.Take, func() {
-			first.call.Receipt = c.receipt
-			first.call.Recheck = true
-			c.decide(first, limiter.Confirm, c.admit)
-		})
-	})
+	c.hold(0)
 }
 
-// decide has the owner or else the share decide a step. It calls next if that is admitted.
-func (c *check) decide(p *part, op limiter.Op, next func()) {
-	p.call.Op = op
-	charges := op != limiter.Hold
-	p.asked = charges
-	if p.claim != nil {
-		c.keep(next)
+// hold holds the parts from i on, and then takes the last.
+func (c *check) hold(i int) {
+	p := c.parts[i]
+	if i == len(c.parts)-1 {
+		c.take(p)
 		return
 	}
+	p.call.Hold = limiter.HoldID{Lo: c.node.w.rand.Uint64()}
+	p.call.Lapse = patience / 2
+	c.decide(p, limiter.Hold, c.unlessRefused(func() { c.hold(i + 1) }))
+}
+
+func (c *check) take(last *part) {
+	if len(c.parts) > 1 {
+		var calls []*limiter.Call
+		for _, p := range c.parts {
+			calls = append(calls, &p.call)
+		}
+		c.intent = c.node.newIntent(calls)
+		last.setIntent(c.intent)
+	}
+	c.decide(last, limiter.Take, c.unlessRefused(func() { c.confirm(last) }))
+}
+
+// confirm sends the confirmations together.
+func (c *check) confirm(last *part) {
+	in := c.intent
+	if last.charged {
+		in.Calls = ""
+	}
+	open := len(c.parts)
+	done := func() {
+		open--
+		if open == 0 {
+			c.unlessRefused(c.keep)()
+		}
+	}
+	for _, p := range c.parts {
+		if !p.held {
+			done()
+			continue
+		}
+		p.call.Receipt = c.receipt
+		p.call.Recheck = true
+		p.setIntent(in)
+		c.decide(p, limiter.Confirm, done)
+	}
+}
+
+// setIntent replaces the stamp, because earlier tries may still be under way.
+func (x *exchange) setIntent(in durable.Intent) {
+	x.call.Stamp = new(*x.call.Stamp)
+	x.call.Stamp.Intent = in
+}
+
+// decide has the owner or else the share decide a step.
+func (c *check) decide(p *part, op limiter.Op, done func()) {
+	p.call.Op = op
+	charges := op != limiter.Hold
+	c.asked = c.asked || charges
 	c.node.route(&p.exchange, func() {
 		p.doubtful = p.doubtful && charges // a hold lapses by itself
 		switch {
@@ -81,16 +124,26 @@ func (c *check) decide(p *part, op limiter.Op, next func()) {
 			p.held = !charges
 			p.charged = charges
 			c.noteResults(p)
-			next()
 		case p.err == nil:
-			p.denied = true
-			c.reject(true)
+			c.refused = true
+			c.denied = true
 		case p.key.shares:
-			c.useShare(p, next)
+			c.useShare(p)
 		default:
-			c.reject(false)
+			c.refused = true
 		}
+		done()
 	})
+}
+
+func (c *check) unlessRefused(next func()) func() {
+	return func() {
+		if c.refused {
+			c.reject()
+		} else {
+			next()
+		}
+	}
 }
 
 func (c *check) noteResults(p *part) {
@@ -102,44 +155,57 @@ func (c *check) noteResults(p *part) {
 	}
 }
 
-func (c *check) useShare(p *part, next func()) {
+func (c *check) useShare(p *part) {
 	n := c.node
-	c.void(p)
+	if len(c.parts) == 1 {
+		c.void(p)
+	}
 	p.results = make([]limiter.Result, len(p.call.Charges))
 	p.claim, p.err = n.share.Check(n.now(), share.Check{Call: &p.call, Nodes: len(n.config().Members)}, p.results)
 	n.traceCall("shares", &p.call, p.results, p.err)
-	switch {
-	case p.claim == nil:
-		c.reject(false)
-	case p.call.Op == limiter.Hold:
-		next()
-	default:
+	if p.claim == nil {
+		c.refused = true
+	} else {
 		c.noteResults(p)
-		c.keep(next)
 	}
 }
 
-// keep stores the check's claims in one write.
-func (c *check) keep(next func()) {
+// exposed reports whether an owner may have a charge of the check, and with it the intent.
+func (c *check) exposed() bool {
+	return slices.ContainsFunc(c.parts, func(p *part) bool { return p.doubtful || p.charged })
+}
+
+func (c *check) usesShare() bool {
+	return slices.ContainsFunc(c.parts, func(p *part) bool { return p.claim != nil })
+}
+
+// keep stores the check's claims in one write, and then admits it.
+func (c *check) keep() {
+	if !c.usesShare() {
+		c.admit()
+		return
+	}
+	var in durable.Intent
+	if c.exposed() {
+		in = c.intent
+	}
 	for _, p := range c.parts {
 		if p.claim != nil {
-			p.asked = true
-			c.node.share.Keep(p.claim)
+			p.setIntent(in)
+			c.node.share.Keep(c.node.now(), p.claim, &p.call)
 		}
 	}
 	c.node.syncShare(func(err error) {
-		if err != nil {
-			c.reject(false)
-			return
-		}
-		next()
+		c.refused = err != nil
+		c.unlessRefused(c.admit)()
 	})
 }
 
-// void takes back what the owner may have charged.
+// void takes back what the owner may have charged, or may yet charge because of the intent.
 func (c *check) void(p *part) {
-	if !p.voided && (p.doubtful || p.charged) {
+	if !p.voided && c.exposed() {
 		p.voided = true
+		p.setIntent(c.intent)
 		c.node.void(p.call)
 	}
 }
@@ -148,7 +214,7 @@ func (c *check) admit() {
 	n := c.node
 	n.w.count("admitted check")
 	if len(c.parts) > 1 {
-		n.w.count("admitted check of two policies")
+		n.w.count("admitted check of several policies")
 	}
 	for _, p := range c.parts {
 		if p.claim != nil {
@@ -162,8 +228,8 @@ func (c *check) admit() {
 	c.finish(audit.Acknowledged)
 }
 
-// reject undoes the check. denied says that an owner has found no room, so that the caller gives up.
-func (c *check) reject(denied bool) {
+// reject undoes the check.
+func (c *check) reject() {
 	n := c.node
 	c.undone = true
 	for _, p := range c.parts {
@@ -185,7 +251,7 @@ func (c *check) reject(denied bool) {
 	if !c.undone {
 		n.onceShareIsStored(func() { c.undone = true })
 	}
-	if denied {
+	if c.denied {
 		n.w.count("denial")
 		c.finish(audit.Denied)
 	} else {

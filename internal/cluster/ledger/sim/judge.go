@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -64,30 +63,25 @@ func (w *world) judge() {
 		}
 		books.Reset(o.Attempt, o.key.accounts[0], o.key.accounts[1])
 	}
+	reported := make(audit.Amounts)
 	for _, k := range w.keys {
-		if err := w.compare(books, k); err != nil {
-			w.failf("%w", err)
+		results := w.peek(k)
+		for i := range results {
+			reported[k.accounts[i]] = used(&results[i])
+		}
+		w.count("key")
+		daily := k.accounts[0]
+		if least, most := books.Bounds(w.wall(), daily); least == most {
+			w.count("key with one possible daily sum")
+		}
+		crossed := 100*reported[daily] >= thresholdPercent*results[0].Limit
+		if crossed && !w.notified[k.subject] {
+			w.failf("%v has crossed its threshold without an event", daily)
 		}
 	}
-}
-
-// compare returns what is wrong with a key's usage or its threshold event, or nil.
-func (w *world) compare(books *audit.Books, k *key) error {
-	results := w.peek(k)
-	daily := k.accounts[0]
-	w.count("key")
-	if least, most := books.Bounds(w.wall(), daily); least == most {
-		w.count("key with one possible daily sum")
+	for _, difference := range books.Compare(w.wall(), reported) {
+		w.failf("%s", difference)
 	}
-	reported := audit.Amounts{daily: used(&results[0]), k.accounts[1]: used(&results[1])}
-	if differences := books.Compare(w.wall(), reported); len(differences) > 0 {
-		return errors.New(differences[0].String())
-	}
-	crossed := 100*reported[daily] >= thresholdPercent*results[0].Limit
-	if crossed && !w.notified[k.subject] {
-		return fmt.Errorf("%v has crossed its threshold without an event", daily)
-	}
-	return nil
 }
 
 // peek returns the owner's results for a key, as they are once all holds have lapsed.
@@ -101,64 +95,6 @@ func (w *world) peek(k *key) []limiter.Result {
 		w.failf("%s cannot be read: %w", k.name(), err)
 	}
 	return results
-}
-
-// enter adds a purchase to the books, as one call for each policy. If it was admitted, it must count
-// in all of them. If its nodes have lived to undo every attempt, it must count in none.
-//
-// Otherwise each policy is in doubt by itself. That is a limit of the product: a node that crashes
-// between the charges of two owners leaves no record from which another could undo the first.
-func (w *world) enter(books *audit.Books, id string, p *purchase) {
-	rejected := len(p.admissions()) == 0
-	interrupted := slices.ContainsFunc(p.checks, func(c *check) bool {
-		return !c.undone && slices.ContainsFunc(c.parts, func(p *part) bool { return p.asked })
-	})
-	if rejected && interrupted && len(p.keys) > 1 {
-		w.count(mayBePartial)
-	}
-	for i, k := range p.keys {
-		var call *audit.Call
-		for _, c := range p.checks {
-			seen := c.seenFor(c.parts[i])
-			if rejected && !interrupted {
-				seen.Outcome = audit.Refused
-			}
-			call = books.Check(id+k.name(), k.amounts(p.estimate), seen)
-		}
-		for _, o := range p.settlements {
-			if o.key == k {
-				books.Settle(call, k.amounts(p.actual), o.Attempt)
-			}
-		}
-	}
-}
-
-const mayBePartial = "check of two policies that a crash may have left half charged"
-
-// seenFor returns what the check says about one of its policies.
-func (c *check) seenFor(p *part) audit.Attempt {
-	seen := c.Attempt
-	switch {
-	case c.admitted && p.claim != nil:
-		seen.Outcome = audit.Shared
-		if p.call.ID != (limiter.CallID{}) {
-			seen.End = latest(seen.End, p.lastSeen) // a late try can be the attempt that counts
-		}
-	case c.admitted:
-	case p.denied && !p.doubtful:
-		seen.Outcome = audit.Denied
-	case !p.asked && p.claim != nil && p.call.ID != (limiter.CallID{}):
-		seen.Outcome = audit.Unanswered // a concurrent repeat can complete the share's hold, which keeps its time
-	case !p.asked:
-		seen.Outcome = audit.Refused
-	case p.claim != nil:
-		seen.Outcome = audit.Unanswered
-		seen.End = time.Time{} // the share may deliver it after a restart
-	default:
-		seen.Outcome = audit.Unanswered
-		seen.End = latest(seen.Start, p.lastSeen)
-	}
-	return seen
 }
 
 func latest(a, b time.Time) time.Time {

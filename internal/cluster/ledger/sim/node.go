@@ -241,6 +241,7 @@ func (n *node) chores() {
 	n.watchDisk()
 	n.reconcile()
 	n.deliverEvents()
+	n.completeIntents()
 	n.w.after(choreInterval, n, n.chores)
 }
 

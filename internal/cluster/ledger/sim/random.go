@@ -133,6 +133,7 @@ func (w *world) settled() bool {
 func (w *world) delivered() bool {
 	return !slices.ContainsFunc(w.running(), func(h *host) bool {
 		n := h.node
-		return n.share.Pending() > 0 || len(n.waiters) > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
+		hasIntents := n.ledger.Intents() > 0 || n.completing > 0
+		return hasIntents || n.share.Pending() > 0 || len(n.waiters) > 0 || slices.ContainsFunc(n.ledger.EventPartitions(), n.table.Has)
 	})
 }

@@ -89,7 +89,9 @@ func (s *search) wantCoverage(t *testing.T) {
 		"lost disk", "damaged disk", "failed write", "round with a broken disk", "crash before a commit",
 		"crash after a commit, before its result", "lost request or reply", "late request or reply", "handoff", "merge",
 		"failed record", "retry of a call in doubt", "void", "recognized repeat", "denial", "reset", "settlement",
-		"admitted check of two policies", "admission by a share", "settlement by a share", "threshold event", "merge into a gap",
+		"admitted check of several policies", "check of several policies that a crash has interrupted",
+		"probe that found no charge", "settlement by an intent",
+		"admission by a share", "settlement by a share", "threshold event", "merge into a gap",
 	} {
 		if s.counts[what] < s.played/20 {
 			t.Errorf("%q occurred only %d times in %d runs", what, s.counts[what], s.played)
@@ -97,9 +99,6 @@ func (s *search) wantCoverage(t *testing.T) {
 	}
 	if exact := s.counts["key with one possible daily sum"]; exact < s.counts["key"]/2 {
 		t.Errorf("only %d of %d keys had one possible sum", exact, s.counts["key"])
-	}
-	if partial := s.counts[mayBePartial]; partial > s.counts["admitted check of two policies"]/10 {
-		t.Errorf("%d checks of two policies were not judged as a whole", partial)
 	}
 }
 

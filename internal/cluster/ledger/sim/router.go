@@ -122,6 +122,22 @@ func (n *node) ask(x *exchange, answer func([]limiter.Result, error)) {
 	}
 }
 
+// askEach makes one try at each job, and calls done after the last answer.
+func (n *node) askEach(jobs []limiter.Job, done func()) {
+	open := len(jobs)
+	for i := range jobs {
+		job := &jobs[i]
+		n.ask(&exchange{call: *job.Call}, func(results []limiter.Result, err error) {
+			copy(job.Results, results)
+			job.Err = err
+			open--
+			if open == 0 {
+				done()
+			}
+		})
+	}
+}
+
 // carry takes a request or a reply to another node.
 func (n *node) carry(to *node, arrive func()) {
 	w := n.w
@@ -191,6 +207,9 @@ func (n *node) traceCall(verb string, call *limiter.Call, results []limiter.Resu
 		limiter.Take: "take", limiter.Reset: "reset", limiter.Hold: "hold", limiter.Confirm: "confirm",
 		limiter.Cancel: "cancel", limiter.Settle: "settle", limiter.Refund: "void",
 	}[call.Op]
+	if call.Stamp.Probe {
+		op = "probe"
+	}
 	ticket := call.Stamp.Ticket
 	n.w.tracef("%s p%d k%d %s %s of %d (id %d, ticket %04x/%d, purpose %d): denied %t, repeated %t, used %d and %d, %v",
 		n.Name, partitionOf(call.Subject), call.Subject.Hi, verb, op, call.Charges[0].Cost, call.ID.Lo, uint16(ticket.Slot), ticket.Number,

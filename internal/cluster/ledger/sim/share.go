@@ -11,6 +11,8 @@ type sharing struct {
 	// shareWaiters wait for the share's next write.
 	shareWaiters              []func(error)
 	writingShare, reconciling bool
+	// completing counts the completions of intents that are under way.
+	completing int
 }
 
 func (n *node) openShare() {
@@ -86,21 +88,11 @@ func (n *node) reconcile() {
 			}
 		})
 	}
-	open := len(batch.Jobs)
-	n.reconciling = open > 0
-	for i := range batch.Jobs {
-		job := &batch.Jobs[i]
-		n.ask(&exchange{call: *job.Call}, func(results []limiter.Result, err error) {
-			copy(job.Results, results)
-			job.Err = err
-			open--
-			if open > 0 {
-				return
-			}
-			n.reconciling = false
-			if n.share.Answered(n.now(), batch) > 0 {
-				n.reconcile()
-			}
-		})
-	}
+	n.reconciling = len(batch.Jobs) > 0
+	n.askEach(batch.Jobs, func() {
+		n.reconciling = false
+		if n.share.Answered(n.now(), batch) > 0 {
+			n.reconcile()
+		}
+	})
 }

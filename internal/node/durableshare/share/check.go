@@ -32,12 +32,6 @@ type Check struct {
 	Partial bool
 }
 
-// Claim is one attempt's interest in a charge. It must be passed once to Admit or Cancel.
-type Claim struct{ e *entry }
-
-// Kept reports whether the charge has been added to a write.
-func (c *Claim) Kept() bool { return c.e.write != 0 }
-
 // Check decides a call and fills results. It returns a Claim if it admits a call that is no Peek.
 // The repeat of a check charges nothing, but has a Claim too, because the first attempt may yet be canceled.
 func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) (*Claim, error) {
@@ -56,7 +50,7 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 			return nil, nil
 		}
 		first.claims++
-		return &Claim{first}, nil
+		return &Claim{e: first}, nil
 	case call.Op == limiter.Peek:
 		return nil, nil
 	case first != nil:
@@ -85,7 +79,7 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	for i := range results {
 		results[i].Remaining = max(results[i].Remaining-call.Charges[i].Cost, 0)
 	}
-	return &Claim{e}, nil
+	return &Claim{e: e}, nil
 }
 
 // evaluate returns the result of limit i before any charge, and what the call would take from its share.
@@ -178,41 +172,6 @@ func refuseReusedID(results []limiter.Result) {
 		results[i].Allowed = false
 		results[i].Repeated = true
 		results[i].RetryAfter = limiter.Never
-	}
-}
-
-// Keep adds a claimed check to the next write. It counts after a crash once that write has succeeded.
-func (m *Machine) Keep(c *Claim) {
-	if !c.Kept() {
-		m.save(c.e)
-	}
-}
-
-// Admit makes a check final. It must be kept, and on disk.
-func (m *Machine) Admit(c *Claim) {
-	e := c.e
-	e.claims--
-	if e.final {
-		return
-	}
-	m.enqueue(e)
-	if e.call.ID != (limiter.CallID{}) || e.call.Receipt != (limiter.ReceiptID{}) {
-		return
-	}
-	if earlier := m.mergeable[e.call.Subject]; earlier != nil && m.canMerge(earlier, e) {
-		m.merge(earlier, e)
-		e = earlier
-	}
-	m.mergeable[e.call.Subject] = e
-}
-
-// Cancel undoes a check, unless another attempt has claimed it too. If it was kept, a crash before the
-// next write brings it back.
-func (m *Machine) Cancel(c *Claim) {
-	e := c.e
-	e.claims--
-	if e.claims == 0 && !e.final {
-		m.remove(e)
 	}
 }
 

@@ -2,8 +2,8 @@ package share
 
 import (
 	"github.com/murmurate/murmurate/internal/base/codec"
+	"github.com/murmurate/murmurate/internal/node/storedcall"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/transport"
 )
 
 // Release 0.3 wrote these records. The first write replaces all of them at once. Their numbers
@@ -28,7 +28,7 @@ const (
 )
 
 // convertEntry adds the check and the settlement of an old entry, as far as they are pending.
-func (m *Machine) convertEntry(now limiter.Instant, key, value *codec.Reader, limits *transport.LimitReader) {
+func (m *Machine) convertEntry(now limiter.Instant, key, value *codec.Reader) {
 	call := &limiter.Call{Subject: readPair(key)}
 	id := readPair(key)
 	flags := value.Uint8()
@@ -44,7 +44,7 @@ func (m *Machine) convertEntry(now limiter.Instant, key, value *codec.Reader, li
 	for len(value.Rest) > 0 {
 		c := limiter.Charge{Tag: value.Uint64(), Cost: int64(value.Uint64())}
 		difference := usage{units: int64(value.Uint64()), end: int64(value.Uint64())}
-		c.Limit = m.readLimit(value, limits)
+		c.Limit = storedcall.ReadLimit(value)
 		call.Charges = append(call.Charges, c)
 		estimates = append(estimates, usage{c.Cost, difference.end})
 		differences = append(differences, difference)

@@ -95,7 +95,8 @@ func (m *Machine) ready(e *entry) bool {
 	case limiter.Settle:
 		return m.withReceipt(limiter.Confirm, &e.call) == nil // release 0.3 needs the check first
 	default:
-		return true
+		// A crash must not bring back the share's part of a request that the owners have taken back.
+		return intentOf(&e.call) == "" || m.disk.cancellation <= m.disk.stored
 	}
 }
 

@@ -18,6 +18,8 @@ type disk struct {
 	changes, writing map[string][]byte
 	// started is the latest write, and stored the latest that has succeeded.
 	started, stored uint64
+	// cancellation is the latest write that removes a kept check whose request has an intent.
+	cancellation uint64
 }
 
 // Dirty reports whether there are changes for another write.
@@ -72,9 +74,16 @@ func (m *Machine) save(e *entry) {
 	e.write = m.disk.started + 1
 }
 
+func (m *Machine) unsave(e *entry) {
+	if e.write != 0 {
+		m.disk.changes[e.key()] = nil
+		e.write = 0
+	}
+}
+
 func (m *Machine) saveCount(id limiter.CounterID, c count) {
 	m.known.stored[id] = c
-	m.disk.changes[countKey(id)] = appendVarints(nil, c.units, c.end, c.heardAt)
+	m.disk.changes[countKey(id)] = codec.AppendVarints(nil, c.units, c.end, c.heardAt)
 }
 
 func (m *Machine) dropCount(id limiter.CounterID) {
@@ -89,7 +98,6 @@ func (m *Machine) load(now limiter.Instant, records map[string][]byte) error {
 	m.disk.started = 1
 	m.disk.stored = 1
 
-	var limits transport.LimitReader
 	keys := slices.Sorted(maps.Keys(records))
 
 	// New serials must follow the stored ones, and an old counter is read against the pending usage.
@@ -102,14 +110,14 @@ func (m *Machine) load(now limiter.Instant, records map[string][]byte) error {
 			v := &codec.Reader{Rest: records[key]}
 			switch kind {
 			case kindCall:
-				m.loadEntry(k, v, &limits)
+				m.loadEntry(k, v)
 			case kindCount:
 				m.known.stored[readCounterID(k)] = count{usage{v.Varint(), v.Varint()}, v.Varint()}
 			case kindOldCounter:
 				m.convertCounter(now, k, v)
 				m.disk.changes[key] = nil
 			default:
-				m.convertEntry(now, k, v, &limits)
+				m.convertEntry(now, k, v)
 				m.disk.changes[key] = nil
 			}
 			if !k.Done() || !v.Done() {
@@ -120,8 +128,8 @@ func (m *Machine) load(now limiter.Instant, records map[string][]byte) error {
 	return nil
 }
 
-func (m *Machine) loadEntry(key, value *codec.Reader, limits *transport.LimitReader) {
-	e := m.readEntry(value, limits)
+func (m *Machine) loadEntry(key, value *codec.Reader) {
+	e := m.readEntry(value)
 	e.serial = key.BigUint64()
 	e.write = m.disk.stored
 	m.lastSerial = e.serial

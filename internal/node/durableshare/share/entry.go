@@ -30,6 +30,8 @@ type entry struct {
 	// claims counts the unanswered attempts of a check. It is final once one of them is admitted.
 	claims int
 	final  bool
+	// keptClaims counts those that want it on disk.
+	keptClaims int
 	// write is the number of the write that has the entry's latest change, or 0.
 	write uint64
 	// queue and place say where the entry is listed. A check is listed only once it is final.
@@ -137,9 +139,7 @@ func (m *Machine) remove(e *entry) {
 	}
 	deleteIf(m.byID, idKey{e.call.Subject, e.call.ID}, e)
 	e.unlist()
-	if e.write != 0 {
-		m.disk.changes[e.key()] = nil
-	}
+	m.unsave(e)
 }
 
 func deleteIf[K, V comparable](index map[K]V, key K, value V) {

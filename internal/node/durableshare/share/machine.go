@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxRecords bounds the checks, settlements and stored counts together.
+	// maxRecords bounds the checks, settlements and stored counts together, and the voids beyond maxVoids.
 	maxRecords = 1 << 18
 	// maxLimits bounds the limits of which entries share a copy.
 	maxLimits = 1 << 10
@@ -52,6 +52,8 @@ type Machine struct {
 	byID      map[idKey]*entry
 	byReceipt map[receiptKey]*entry
 	voidsOf   map[limiter.Subject]int
+	// keptFor has the claims that are kept but have not ended, by the Calls of their intent.
+	keptFor map[string][]*Claim
 	// mergeable has each key's latest check that has no ID, receipt or number.
 	mergeable map[limiter.Subject]*entry
 
@@ -90,6 +92,7 @@ func Open(now limiter.Instant, o Options, records map[string][]byte) (*Machine, 
 		byID:      make(map[idKey]*entry),
 		byReceipt: make(map[receiptKey]*entry),
 		voidsOf:   make(map[limiter.Subject]int),
+		keptFor:   make(map[string][]*Claim),
 		mergeable: make(map[limiter.Subject]*entry),
 		spent:     make(map[limiter.CounterID]spending),
 		known:     knowledge{stored: make(map[limiter.CounterID]count)},
@@ -105,7 +108,7 @@ func (m *Machine) Pending() int { return m.pending }
 
 // makeRoom reports whether another check or settlement fits. It forgets a delivered ID if it must.
 func (m *Machine) makeRoom() bool {
-	for m.pending-m.voids+m.delivered.Len()+len(m.known.stored) >= maxRecords {
+	for m.pending-min(m.voids, maxVoids)+m.delivered.Len()+len(m.known.stored) >= maxRecords {
 		if m.delivered.Len() == 0 {
 			return false
 		}

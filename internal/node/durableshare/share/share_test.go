@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
@@ -83,7 +84,7 @@ func (s *trial) claim(call *limiter.Call) (*Claim, limiter.Result) {
 }
 
 func (s *trial) admit(claim *Claim) {
-	s.Keep(claim)
+	s.Keep(s.now, claim, new(limiter.Call))
 	s.write()
 	s.Admit(claim)
 }
@@ -314,9 +315,9 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 	s := newTrial(t)
 	end := uint64(periodEnd(&daily, s.now.Wall))
 	put := func(kind, flags byte, id, number uint64, cost, extra int64) {
-		value, err := transport.AppendLimit(appendWords([]byte{flags}, number, number, daily.Tag(), uint64(cost), uint64(extra), end), &daily)
+		value, err := transport.AppendLimit(codec.AppendWords([]byte{flags}, number, number, daily.Tag(), uint64(cost), uint64(extra), end), &daily)
 		s.must(err)
-		s.records[string(appendWords([]byte{kind}, 1, 2, id, id))] = value
+		s.records[string(codec.AppendWords([]byte{kind}, 1, 2, id, id))] = value
 	}
 	deliver := func(receipt, number uint64, cost int64) {
 		call := callFor(limiter.Confirm, cost)
@@ -332,7 +333,7 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 	deliver(4, 64, 6)
 	put('e', 0, 5, 65, 3, 0) // sent, but not answered
 	deliver(0, 65, 3)
-	s.records[string(appendWords([]byte{'c'}, 1, 2, daily.Tag(), uint64(limiter.Quota)))] = appendWords(nil, 18, end)
+	s.records[string(codec.AppendWords([]byte{'c'}, 1, 2, daily.Tag(), uint64(limiter.Quota)))] = codec.AppendWords(nil, 18, end)
 
 	s.restart()
 	s.restart() // before the converted records are written

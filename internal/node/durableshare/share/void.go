@@ -3,6 +3,7 @@ package share
 import (
 	"time"
 
+	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -16,18 +17,29 @@ const (
 
 // Void adds a Refund that has the ticket of its check, or returns ErrFull. The void joins the next
 // write, but is sent whether or not that succeeds.
+//
+// A void with an intent takes back its whole request, and so cancels the claims that are kept for that.
 func (m *Machine) Void(now limiter.Instant, call *limiter.Call) error {
+	for _, c := range m.keptFor[intentOf(call)] {
+		m.Cancel(c)
+	}
 	if m.voids >= maxVoids {
 		return ErrFull
 	}
-	e := m.newEntry(limiter.Refund, call, now.Wall)
-	e.call.Lease = call.Lease
+	m.enqueue(m.newVoid(now, call, call.Stamp.Intent))
+	return nil
+}
+
+// newVoid adds the void of a check to the next write. It is not sent before it is enqueued.
+func (m *Machine) newVoid(now limiter.Instant, check *limiter.Call, in durable.Intent) *entry {
+	e := m.newEntry(limiter.Refund, check, now.Wall)
+	e.call.Lease = check.Lease
+	e.call.Stamp.Intent = in
 	m.add(e)
-	m.enqueue(e)
 
 	// A lone node may use a time zone that cannot be stored.
-	if checkLimits(call) == nil && !m.disk.backlogged() {
+	if checkLimits(check) == nil && !m.disk.backlogged() {
 		m.save(e)
 	}
-	return nil
+	return e
 }
