@@ -10,7 +10,8 @@
 //     repeat ends the doubt.
 //   - Usage belongs to the period of its check, and a reset erases the checks before it, however
 //     late they are settled. A check that overlaps a reset or the start of a period counts in
-//     that account whole or not at all.
+//     that account whole or not at all. In each policy, a repeated check has the time of the first
+//     attempt that may have reached it.
 //
 // The package does not judge whether a check should have been admitted.
 package audit

@@ -116,24 +116,61 @@ func (c *Call) contributions(accounts []Account, openings []opening) []vector {
 	if !slices.ContainsFunc(c.checks, Attempt.succeeded) {
 		all = append(all, make(vector, len(accounts)))
 	}
-	for _, check := range c.effectiveChecks() {
-		for _, amounts := range c.finalAmounts() {
-			ways := []vector{make(vector, len(accounts))}
-			for i, account := range accounts {
-				if amounts[account] == 0 || check.end().Before(openings[i].earliest) {
-					continue
+	checks := c.effectiveChecks()
+	for _, amounts := range c.finalAmounts() {
+		ways := []vector{make(vector, len(accounts))}
+		for _, policy := range byPolicy(accounts) {
+			// An unanswered attempt may have reached only this policy, and its repeat the others.
+			var extended []vector
+			for _, check := range checks {
+				further := ways
+				for _, i := range policy {
+					further = withAmount(further, i, openings[i].counted(check, amounts[accounts[i]]))
 				}
-				overlaps := check.Start.Before(openings[i].latest)
-				for _, way := range ways {
-					if overlaps {
-						ways = append(ways, slices.Clone(way))
-					}
-					way[i] = amounts[account]
-				}
+				extended = append(extended, further...)
 			}
-			all = append(all, ways...)
+			ways = distinct(extended)
+		}
+		all = append(all, ways...)
+	}
+	return distinct(all)
+}
+
+// counted returns what a check for an amount may have added to the account.
+func (o opening) counted(check Attempt, amount int64) []int64 {
+	switch {
+	case amount == 0 || check.end().Before(o.earliest):
+		return []int64{0}
+	case check.Start.Before(o.latest):
+		return []int64{0, amount}
+	default:
+		return []int64{amount}
+	}
+}
+
+// byPolicy groups the indexes of accounts by their policy and key.
+func byPolicy(accounts []Account) map[Account][]int {
+	groups := make(map[Account][]int)
+	for i, account := range accounts {
+		policy := Account{Policy: account.Policy, Key: account.Key}
+		groups[policy] = append(groups[policy], i)
+	}
+	return groups
+}
+
+// withAmount returns a copy of each way for each of the amounts of account i.
+func withAmount(ways []vector, i int, amounts []int64) (extended []vector) {
+	for _, way := range ways {
+		for _, amount := range amounts {
+			next := slices.Clone(way)
+			next[i] = amount
+			extended = append(extended, next)
 		}
 	}
-	slices.SortFunc(all, slices.Compare)
-	return slices.CompactFunc(all, slices.Equal)
+	return extended
+}
+
+func distinct(ways []vector) []vector {
+	slices.SortFunc(ways, slices.Compare)
+	return slices.CompactFunc(ways, slices.Equal)
 }
