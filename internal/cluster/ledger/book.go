@@ -64,8 +64,8 @@ type storedBook struct {
 	kindBits limiter.Algorithm
 	// calls counts the entries of which isCall is true.
 	calls callCounts
-	// peak is the most entries that the map has had.
-	peak int
+	// inserted counts the entries of the map, including those that were deleted from it.
+	inserted int
 	// mayHaveSuperseded is set if the owner should look for counters that a policy's reset has left behind.
 	mayHaveSuperseded bool
 	// sweepAt is when to look for expired entries next, or 0 if none expires.
@@ -118,7 +118,7 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 		m.events.update(b.partition, key, added)
 	}
 	if value.Exists() {
-		b.peak = max(b.peak, b.entries.len())
+		b.inserted += added
 		m.sweepBy(b, value.End)
 	} else if b.isSparse() {
 		m.sweepBy(b, atOnce)

@@ -2,7 +2,7 @@ package ledger
 
 import (
 	"errors"
-	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -92,18 +92,23 @@ func TestDroppedReceiptIsNotAcknowledged(t *testing.T) {
 	}
 }
 
-// BenchmarkHourOfSettlements reports the live heap of a lone node's ledger and table after 1,000 settlements
+// BenchmarkHourOfSettlements reports the live heap of a node's ledger and table after 1,000 settlements
 // a second for an hour, with the Helm chart's memory. The policy has a durable and an ordinary limit.
+//
+// The node has every key, and the bounds of two nodes. So it holds as much as a member of a cluster of
+// two, which has the most: its own half, and a replica of the other.
 func BenchmarkHourOfSettlements(b *testing.B) {
 	b.Run("one key", func(b *testing.B) { settleForAnHour(b, 1, false) })
 	b.Run("one key with IDs", func(b *testing.B) { settleForAnHour(b, 1, true) })
-	b.Run("many keys", func(b *testing.B) { settleForAnHour(b, 100_000, false) })
-	b.Run("many keys with IDs", func(b *testing.B) { settleForAnHour(b, 100_000, true) })
+	b.Run("many keys", func(b *testing.B) { settleForAnHour(b, 200_000, false) })
+	b.Run("many keys with IDs", func(b *testing.B) { settleForAnHour(b, 200_000, true) })
 }
 
 func settleForAnHour(b *testing.B, keys uint64, withID bool) {
 	const settlements, perSweep = 3_600_000, 100
-	maxKeys := resources.Memory(230 << 20).DefaultMaxKeys(true)
+	const chartMemory = 230 << 20
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(chartMemory))
+	maxKeys := 2 * resources.Memory(chartMemory).DefaultMaxKeys(true)
 	table := limiter.NewTable(limiter.TableOptions{MaxKeys: maxKeys, Partitions: ring.Partitions})
 	d := newDesk(nil)
 	d.Machine = New(Options{Table: table, Partitions: ring.Partitions, Alone: true, MaxCalls: maxKeys / 2})
@@ -135,10 +140,7 @@ func settleForAnHour(b *testing.B, keys uint64, withID bool) {
 			d.TakeFinished()
 		}
 	}
-	runtime.GC()
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	b.ReportMetric(float64(memory.HeapAlloc)/(1<<20), "MiB")
+	b.ReportMetric(float64(liveHeap())/(1<<20), "MiB")
 	b.ReportMetric(float64(d.calls), "entries")
 	b.ReportMetric(sweeping.Seconds(), "s-sweeping")
 	if err := table.Do(d.now, first, results[1:]); err != nil || !results[1].Repeated {

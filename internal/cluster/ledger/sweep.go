@@ -130,12 +130,13 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 	}
 	if b.isSparse() || b.entries.len() == 0 {
 		b.entries = b.entries.clone() // a map does not shrink
-		b.peak = b.entries.len()
+		b.inserted = b.entries.len()
 	}
 }
 
-// isSparse reports whether a new map for the entries would save enough memory.
+// isSparse reports whether a new map for the entries would save enough memory. Deleted entries can keep
+// their slots, so even a map of constant length doubles in size if its entries keep changing.
 func (b *storedBook) isSparse() bool {
 	const smallMap = 8
-	return b.peak > smallMap && b.entries.len() < b.peak/2
+	return b.inserted > smallMap && b.entries.len() < b.inserted/2
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -44,4 +45,37 @@ func TestStoredSettlementOutlivesItsReceipt(t *testing.T) {
 	if d.calls != 0 {
 		t.Errorf("%d entries are left", d.calls)
 	}
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	return int64(memory.HeapAlloc)
+}
+
+func TestBookOfConstantSizeDoesNotGrow(t *testing.T) {
+	const books, entries, rounds = 128, 150, 15
+	d := newDesk(t)
+	m := New(Options{Table: d.o.Table, Partitions: books, Alone: true, MaxCalls: books * entries})
+	replaceEntries := func(round uint64) {
+		for i := round * entries; i < (round+1)*entries; i++ {
+			for p := range books {
+				b := &m.holding(p).storedBook
+				m.setInMemory(b, Key{Tag: i - entries, Algorithm: kindCallID}, Value{})
+				m.setInMemory(b, Key{Tag: i, Algorithm: kindCallID}, Value{End: never})
+			}
+			m.Sweep(d.now)
+		}
+	}
+	empty := liveHeap()
+	replaceEntries(0)
+	first := liveHeap() - empty
+	for round := range uint64(rounds) {
+		replaceEntries(round + 1)
+	}
+	if last := liveHeap() - empty; last > first*5/4 {
+		t.Errorf("the books have grown from %d to %d bytes", first, last)
+	}
+	runtime.KeepAlive(m)
 }
