@@ -106,13 +106,13 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	}
 
 	spans, own := m.spans(h, now.Wall)
-	resets := h.resetTimes()
+	resets := h.resets()
 	for key, value := range h.entries.all {
 		switch kind := key.Algorithm; {
 		case value.End <= now.Wall, !InBackups(kind), kind == limiter.Quota, kind == kindSavedSpans:
 		case kind.Windowed() && value.Units <= 0:
 		case kind == kindReceipt:
-			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets)})
+			entries = append(entries, Entry{key, exportReceipt(receiptOf(key, value), own, resets, now.Wall)})
 		default:
 			entries = append(entries, Entry{key, value})
 		}
@@ -125,10 +125,10 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	return entries, nil
 }
 
-func exportReceipt(r receipt, own span, resets map[keyLimit]int64) Value {
+func exportReceipt(r receipt, own span, resets map[keyLimit]Value, now int64) Value {
 	r.saved = cmp.Or(r.saved, own)
 	for i, c := range r.charges {
-		if resets[keyLimit{r.key.Subject.Lo, c.tag}] > c.resetAt {
+		if c.isErasedBy(resets[keyLimit{r.key.Subject.Lo, c.tag}], now) {
 			r.charges[i] = charge{tag: c.tag} // it belongs to no count of the backup
 		}
 	}
@@ -138,15 +138,15 @@ func exportReceipt(r receipt, own span, resets map[keyLimit]int64) Value {
 // keyLimit identifies a counter as far as a receipt's entry does.
 type keyLimit struct{ lo, tag uint64 }
 
-func (b *Book) resetTimes() map[keyLimit]int64 {
-	times := make(map[keyLimit]int64)
+func (b *Book) resets() map[keyLimit]Value {
+	resets := make(map[keyLimit]Value)
 	for key, value := range b.entries.all {
-		if key.Algorithm == kindReset {
-			counter := keyLimit{key.Subject.Lo, key.Tag}
-			times[counter] = max(times[counter], value.Units)
+		counter := keyLimit{key.Subject.Lo, key.Tag}
+		if key.Algorithm == kindReset && value.Units > resets[counter].Units {
+			resets[counter] = value
 		}
 	}
-	return times
+	return resets
 }
 
 // counterKeys returns the keys of the counters that have a tag, by their untagged form.

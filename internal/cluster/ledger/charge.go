@@ -45,7 +45,14 @@ func (d *draft) stillCounts(i int, earlier charge) bool {
 
 	// An earlier owner whose clock was ahead may have opened the next period already.
 	nextPeriod := d.limits[i].End > earlier.end && c.Limit.Align != limiter.AlignFirst
-	return earlier.end > d.now.Wall && !nextPeriod && d.resetAt(c) <= earlier.resetAt
+	return earlier.end > d.now.Wall && !nextPeriod && !earlier.isErasedBy(d.get(d.resetKey(c)), d.now.Wall)
+}
+
+// isErasedBy reports whether the entry of a reset, which may be absent, is later than the charge.
+func (c charge) isErasedBy(reset Value, now int64) bool {
+	// Each node sweeps by itself, so the owner that made the charge may have dropped this entry already.
+	ofEarlierPeriod := reset.End < c.end && reset.End <= now+clockMargin
+	return reset.Units > c.resetAt && !ofEarlierPeriod
 }
 
 func encodeCharges(b []byte, charges []charge) string { return string(appendChargeFields(b, charges)) }

@@ -70,12 +70,12 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 		m.takeBack(now, h)
 		m.open(h, op.Copy)
 	case ownership.OpInstall:
-		m.install(now, h, attached, hasStray)
+		m.install(now, h, attached, hasStray, op.Copy.Gap)
 	case ownership.OpLabel:
 		// A handoff has a book if there are no standbys. So has the label that follows the last merge
 		// of a gap, but that book is the stray, and must not replace the owner's.
 		if attached != nil && !h.version.isLedIn(op.Copy) {
-			m.install(now, h, attached, hasStray)
+			m.install(now, h, attached, hasStray, op.Copy.Gap)
 		}
 
 		// A snapshot is on the branch of its gap already. On a further one, it would not reach what
@@ -88,7 +88,7 @@ func (m *Machine) Apply(now limiter.Instant, op ownership.Op, attached *Book, ha
 			attached = h.stray(now.Wall) // the node's own
 		}
 		m.lead(h, chainID(op.Copy.Span.Chain), op.Copy.Term)
-		m.merge(now, h, attached)
+		m.merge(now, h, attached, op.Copy.Gap)
 	case ownership.OpDemote:
 		h.installed = false
 		m.seal(h, op.CompleteIn)
@@ -142,8 +142,8 @@ func (m *Machine) seal(h *holding, completeIn ownership.Version) {
 }
 
 // install replaces the book with an owner's.
-func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasStray bool) {
-	if hasStray && !h.installed && !snapshot.version.includes(&h.version) {
+func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasStray bool, gap ownership.Gap) {
+	if hasStray && !h.installed && snapshot.version.needs(&h.version, gap) {
 		m.replace(h.asideBook(), h.stray(now.Wall))
 	}
 	m.replace(&h.storedBook, m.rewindByJournal(now, snapshot))
@@ -151,8 +151,8 @@ func (m *Machine) install(now limiter.Instant, h *holding, snapshot *Book, hasSt
 }
 
 // merge adds a stray to the book of its owner.
-func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book) {
-	if !h.version.includes(&stray.version) {
+func (m *Machine) merge(now limiter.Instant, h *holding, stray *Book, gap ownership.Gap) {
+	if h.version.needs(&stray.version, gap) {
 		h.merged = true
 		m.forbidRollback(h.partition)
 	}

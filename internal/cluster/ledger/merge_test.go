@@ -46,6 +46,17 @@ func TestWhichBookWins(t *testing.T) {
 			apply(m, ownership.OpInstall, snapshot)
 			apply(m, ownership.OpMerge, nil)
 		}},
+		"so does the epoch until which it was complete": {10, func(m *Machine) {
+			snapshot := bookAt(2, 5, 50)
+			snapshot.version.fork(Position{Chain: snapshot.version.head.Chain, Opened: 6, Term: 6})
+			m.Apply(now, ownership.Op{Kind: ownership.OpDemote, CompleteIn: ownership.Version{Epoch: 2}}, nil, true)
+			m.Apply(now, ownership.Op{Kind: ownership.OpInstall, Copy: ownership.Copy{Gap: ownership.AllLost}}, snapshot, true)
+			apply(m, ownership.OpMerge, nil)
+			writeCount(m, 6, 3, 10)
+			deposed := bookAt(2, 9, 80)
+			deposed.version.head.Epoch = 1
+			apply(m, ownership.OpMerge, deposed)
+		}},
 		"an intact copy ignores a damaged book without a head": {50, func(m *Machine) {
 			damaged := restartedAt(1, true, Entry{mergedCounter, Value{End: never, Units: 80}})
 			apply(m, ownership.OpMerge, damaged.Stray(now, 0))
@@ -68,7 +79,7 @@ func TestWhichBookWins(t *testing.T) {
 
 func TestReplicaRefusesARecordThatSkipsOne(t *testing.T) {
 	m := restartedAt(1, false)
-	m.install(limiter.At(1), m.holding(0), bookAt(2, 5, 50), false)
+	m.install(limiter.At(1), m.holding(0), bookAt(2, 5, 50), false, ownership.Complete)
 	r := &Record{Position: bookAt(2, 7, 0).version.head, Changes: []Entry{{Key: mergedCounter}}}
 	if m.applyRecord(r) || !m.Has(0) {
 		t.Error("record 7 was applied after record 5")

@@ -102,7 +102,26 @@ func TestRollbackUndoesNoMerge(t *testing.T) {
 	waiting := d.begin(check)
 	stray := &Book{version: d.unorderedVersion()}
 	stray.put(check.Charges[0].ID(check.Subject), Value{End: periodEnd(&deskQuota, d.now.Wall), Units: 40})
-	d.merge(d.now, d.holding(d.partitionOf(check.Subject)), stray)
+	d.merge(d.now, d.holding(d.partitionOf(check.Subject)), stray, ownership.Complete)
 	d.Abandon(d.now, waiting)
 	d.wantUsed(40)
+}
+
+func TestResetOfAnEarlierPeriodBlocksNoRefund(t *testing.T) {
+	d := newDesk(t)
+	d.do(d.call(limiter.Reset, 0))
+	check := d.attempt(5)
+	key := Key{Subject: check.Subject, Tag: deskQuota.Tag(), Algorithm: kindReset}
+	reset := d.stored[key]
+	d.pass(31 * time.Minute)
+
+	// The owner has swept the reset, and its successor has not.
+	delete(d.stored, key)
+	d.restart()
+	check = d.attempt(5)
+	d.do(check)
+	d.stored[key] = reset
+	d.restart()
+	d.do(d.settlement(check, 2))
+	d.wantUsed(2)
 }

@@ -30,7 +30,7 @@ func (m *Machine) settledSince(entries []Entry) map[uint64][]receipt {
 func (d *draft) countAfter(counter Entry, settled []receipt) int64 {
 	const maxUnits = 1 << 61 // keeps the sum from overflowing
 	key := counter.Key
-	resetAt := d.get(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}).Units
+	reset := d.get(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset})
 	units := counter.Units
 	for _, r := range settled {
 		estimate, found := findCharge(r.charges, key.Tag)
@@ -42,7 +42,7 @@ func (d *draft) countAfter(counter Entry, settled []receipt) int64 {
 		correction, known := findCharge(own.charges, key.Tag)
 		if known {
 			units = min(units+correction.units, maxUnits)
-		} else if resetAt <= estimate.resetAt {
+		} else if !estimate.isErasedBy(reset, d.now.Wall) {
 			units -= estimate.units // the book's own count has the actual cost
 		}
 	}
