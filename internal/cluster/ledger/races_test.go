@@ -125,3 +125,18 @@ func TestResetOfAnEarlierPeriodBlocksNoRefund(t *testing.T) {
 	d.do(d.settlement(check, 2))
 	d.wantUsed(2)
 }
+
+func TestRollbackLeavesTheNextTicketOfItsSlot(t *testing.T) {
+	d := newDesk(t)
+	abandoned := d.call(limiter.Reset, 0)
+	abandoned.Subject.Hi++
+	check := d.call(limiter.Take, 5)
+	check.Stamp.Ticket = abandoned.Stamp.Ticket
+	check.Stamp.Ticket.Number++
+	waiting := d.begin(abandoned)
+	d.begin(check)
+	d.Abandon(d.now, waiting)
+	d.write(nil)
+	d.do(check) // its node retries
+	d.wantUsed(5)
+}

@@ -52,19 +52,23 @@ func (m *Machine) beginRollback(now limiter.Instant, p int) *draft {
 
 // undo puts back what a call has changed.
 func (d *draft) undo(c *Pending) {
+	d.setCall(c.Call, make([]limiter.Result, len(c.Call.Charges)))
 	if c.charged && c.Call.ID != (limiter.CallID{}) {
 		d.h.undoneIDs++
 	}
 	if c.charged {
 		// The table gives back the call's other limits and slots, and ends a cooldown that it has caused.
-		d.setCall(c.Call, make([]limiter.Result, len(c.Call.Charges)))
 		for i, charge := range c.Call.Charges {
 			d.limits[i].Units = -charge.Cost
 		}
 		_ = d.m.o.Table.DoPinned(d.now, d.refundCall(c.decidedAt), d.results, durable.First, d.limits) // it fails only in a handoff
 	}
 	for _, e := range slices.Backward(c.replaced) {
-		d.setAndPin(e.Key, e.Value)
+		// A sender that has given up on the call may have used its slot for another key since.
+		slotReused := e.Key.Algorithm == kindTicket && d.get(e.Key).Units > int64(d.ticket().Number)
+		if !slotReused {
+			d.setAndPin(e.Key, e.Value)
+		}
 	}
 }
 
