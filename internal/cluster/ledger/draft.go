@@ -87,7 +87,7 @@ func (d *draft) setAndPin(key Key, value Value) {
 // takes no number, and only asks them to confirm the earlier ones.
 func (d *draft) publish() {
 	h := d.h
-	h.version.head.Epoch = d.write.Version.Epoch
+	h.version.head.Epoch = max(h.version.head.Epoch, d.m.removalEpoch)
 	if len(d.changed) > 0 {
 		h.version.head.Sequence++
 		if h.version.damaged {

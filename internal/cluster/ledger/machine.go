@@ -41,6 +41,9 @@ type Machine struct {
 	// authority is the latest that Follow was given, and chain identifies its cluster.
 	authority *ownership.Authority
 	chain     uint64
+	// removalEpoch is the latest epoch that may have removed a voter. Records carry it instead of the
+	// current one, so that a replica covers them even if it has not heard of the epochs since.
+	removalEpoch uint64
 	// keepsMarks is set while a node of release 0.3 may inherit the receipts.
 	keepsMarks bool
 

@@ -123,10 +123,11 @@ func TestRecordsThatWaitedForTheStandbyAreNotMerged(t *testing.T) {
 	}
 }
 
-// writeCount makes a record as the owner in a term and an epoch.
+// writeCount makes a record as the owner in a term, after a voter was removed in an epoch.
 func writeCount(m *Machine, term, epoch uint64, units int64) {
 	m.chain = chainID(ownership.Chain{})
-	d := m.beginAs(limiter.At(1), ownership.Write{Term: term, Version: ownership.Version{Epoch: epoch}}, nil)
+	m.removalEpoch = epoch
+	d := m.beginAs(limiter.At(1), ownership.Write{Term: term}, nil)
 	d.set(mergedCounter, Value{End: never, Units: units})
 	d.publish()
 }
@@ -143,10 +144,7 @@ func reloaded(m *Machine, damaged bool) *Machine {
 // Sequence numbers start again on a new branch, so a late ack of an earlier term can have a higher one.
 func TestAckCountsOnlyInItsTerm(t *testing.T) {
 	voter := ownership.Process{ID: 1, Instance: 1}
-	core, err := ownership.New(1, ownership.Options{
-		Self: ownership.Identity{Process: voter, Name: "n1"}, Partitions: 1, Timing: ownership.NewTiming(time.Second, time.Hour),
-	})
-	testkit.Must(t, err)
+	core := newCore(t, voter)
 	core.Step(1, ownership.Bootstrap{Wall: 1})
 	m := restartedAt(1, false)
 	m.Follow(limiter.At(1), core.Authority())
@@ -165,5 +163,43 @@ func TestAckCountsOnlyInItsTerm(t *testing.T) {
 	m.receiveAck(limiter.At(1), voter, Ack{Term: 6, Sequence: 1})
 	if !c.Finished || c.Err != nil {
 		t.Errorf("an ack of its own term has not confirmed the record: %v", c.Err)
+	}
+}
+
+func newCore(t *testing.T, voter ownership.Process) *ownership.Machine {
+	t.Helper()
+	core, err := ownership.New(1, ownership.Options{
+		Self: ownership.Identity{Process: voter, Name: "n1"}, Partitions: 1, Timing: ownership.NewTiming(time.Second, time.Hour),
+	})
+	testkit.Must(t, err)
+	return core
+}
+
+func TestRecordsCarryTheEpochOfTheLatestRemoval(t *testing.T) {
+	self := ownership.Identity{Process: ownership.Process{ID: 1, Instance: 1}, Name: "n1"}
+	peer := ownership.Identity{Process: ownership.Process{ID: 2, Instance: 1}, Name: "n2"}
+	core := newCore(t, self.Process)
+	m := restartedAt(1, false)
+	for _, step := range []struct {
+		epoch uint64
+		peer  ownership.Status
+		want  uint64
+	}{
+		{2, ownership.Active, 2},
+		{3, ownership.Leaving, 2},
+		{4, ownership.Down, 4},
+		{5, ownership.Active, 4},
+		{7, ownership.Active, 7}, // epoch 6 may have had a further voter
+	} {
+		config := &ownership.Config{
+			Version: ownership.Version{Epoch: step.epoch}, Lease: time.Second,
+			Members: []ownership.Member{{Identity: self}, {Identity: peer, Status: step.peer}},
+		}
+		core.Step(1, &ownership.Message{From: peer.Process, To: self.Process, Config: config, Body: ownership.Refusal{}})
+		m.Follow(limiter.At(1), core.Authority())
+		m.beginAs(limiter.At(1), ownership.Write{Version: config.Version}, nil).publish()
+		if got := m.holding(0).version.head.Epoch; got != step.want {
+			t.Errorf("a record of epoch %d carries %d, want %d", step.epoch, got, step.want)
+		}
 	}
 }

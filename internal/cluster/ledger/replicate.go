@@ -58,8 +58,12 @@ func (m *Machine) TakeMessages() []*Message {
 
 // Follow passes the ownership machine's latest authority.
 func (m *Machine) Follow(now limiter.Instant, a *ownership.Authority) {
+	config := a.Config(ownership.Primary)
+	if m.authority == nil || !config.KeepsVotersOf(m.authority.Config(ownership.Primary)) {
+		m.removalEpoch = config.Epoch
+	}
 	m.authority = a
-	m.chain = chainID(a.Config(ownership.Primary).Chain)
+	m.chain = chainID(config.Chain)
 	for _, p := range m.waitingPartitions() {
 		m.failWhere(now, p, errDeposed, func(c *Pending) bool { return !a.Continues(c.write, c.write.From) })
 		m.followReplicas(now, p)

@@ -20,8 +20,8 @@ type Position struct {
 	Term uint64
 	// Sequence counts the records of the branch.
 	Sequence uint64
-	// Epoch is the latest in which the book is known to have been a complete copy, or 0. No owner
-	// has confirmed a record without it until that epoch ended.
+	// Epoch is one in which the book was a complete copy, or 0. Every copy of that epoch or a later one
+	// had to confirm the book's records.
 	Epoch uint64
 }
 

@@ -164,6 +164,16 @@ func (c *Config) removes(id ID) bool {
 	return m == nil || m.Status == Down
 }
 
+// KeepsVotersOf reports whether it is certain that no member has lost its vote between old and c.
+func (c *Config) KeepsVotersOf(old *Config) bool {
+	if c.Version == old.Version {
+		return true
+	}
+	isNext := c.Version == Version{old.Chain, old.Epoch + 1}
+	removed := func(m *Member) bool { return m.votes() && !continues(old, c, m.ID) }
+	return isNext && old.count(removed) == 0
+}
+
 func (c *Config) count(match func(*Member) bool) (n int) {
 	for i := range c.Members {
 		if match(&c.Members[i]) {

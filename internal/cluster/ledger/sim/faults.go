@@ -151,7 +151,8 @@ func (h *host) hasStoredCopy(p int) bool {
 		span := ownership.Span{Chain: latest.Chain, Since: latest.Member(h.ID).Since}
 		return c.Partition == p && c.Gap != ownership.AllLost && c.Span == span
 	}
-	return h.stays() && current(h.node.holdings[p].copy) && slices.ContainsFunc(h.disk.member.Copies, current)
+	keepsIt := h.stays() && !h.node.holdings[p].dismissed
+	return keepsIt && current(h.node.holdings[p].copy) && slices.ContainsFunc(h.disk.member.Copies, current)
 }
 
 // giveUp marks the host as expendable, provided that other members have every partition.

@@ -53,6 +53,8 @@ type holding struct {
 	backlog  []func()
 	// dropping counts the removals of a header that are not on disk yet.
 	dropping int
+	// dismissed is set while an owner's Drop may be on its way.
+	dismissed bool
 }
 
 func newNode(h *host) *node {
@@ -176,6 +178,8 @@ func (n *node) apply(op ownership.Op, book *ledger.Book) {
 	case ownership.OpDiscard:
 		h.stray = nil
 		n.dropHeader(p)
+	case ownership.OpInstall, ownership.OpOpen, ownership.OpLabel:
+		h.dismissed = false
 	case ownership.OpDrop:
 		n.dropHeader(p)
 	case ownership.OpMerge:

@@ -66,6 +66,9 @@ func (n *node) dispatch(m *ownership.Message) {
 	if s == nil {
 		return
 	}
+	if drop, ok := m.Body.(ownership.Drop); ok && m.Scope == ownership.Primary {
+		s.to.holdings[drop.Partition].dismissed = true
+	}
 	switch m.Body.(type) {
 	case ownership.Snapshot, ownership.Drop, ownership.Fetch, ownership.Merge, ownership.Discard:
 		s.sendLater(m)
