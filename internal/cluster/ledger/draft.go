@@ -88,7 +88,10 @@ func (d *draft) setAndPin(key Key, value Value) {
 func (d *draft) publish() {
 	h := d.h
 	h.version.head.Epoch = max(h.version.head.Epoch, d.m.removalEpoch)
-	if len(d.changed) > 0 {
+
+	// A merge is a change too. A repeat may rely on it, so the replicas must confirm that they have it.
+	bringsMerge := h.merged && len(d.replicas) > 0
+	if len(d.changed) > 0 || bringsMerge {
 		h.version.head.Sequence++
 		if h.version.damaged {
 			// The book is whole on its own branch. A book of an earlier one may still have more.
@@ -102,7 +105,7 @@ func (d *draft) publish() {
 		return
 	}
 	r := Record{Partition: h.partition, Position: h.version.head, Changes: slices.Clone(d.changed)}
-	if h.merged && len(d.changed) > 0 {
+	if h.merged {
 		r.Book = h.Append(nil)
 		h.merged = false
 	}

@@ -203,3 +203,24 @@ func TestRecordsCarryTheEpochOfTheLatestRemoval(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatBringsAMergeToTheReplicas(t *testing.T) {
+	now := limiter.At(1)
+	voter := ownership.Process{ID: 1, Instance: 1}
+	core := newCore(t, voter)
+	core.Step(1, ownership.Bootstrap{Wall: 1})
+	owner := restartedAt(1, false)
+	owner.Follow(now, core.Authority())
+	chain := owner.authority.Config(ownership.Primary).Chain
+	gap := ownership.Copy{Span: ownership.Span{Chain: chain}, Term: 6, Gap: ownership.AllLost}
+	owner.Apply(now, ownership.Op{Kind: ownership.OpOpen, Copy: gap}, nil, false)
+	replica := restartedAt(1, false)
+	replica.Apply(now, ownership.Op{Kind: ownership.OpInstall, Copy: gap}, owner.Snapshot(gap), false)
+	owner.Apply(now, ownership.Op{Kind: ownership.OpMerge, Copy: gap}, bookAt(2, 5, 50), false)
+
+	owner.beginAs(now, ownership.Write{Term: gap.Term}, []ownership.ID{voter.ID}).publish()
+	confirmed := replica.applyRecord(&owner.TakeMessages()[0].Records[0])
+	if got := replica.holding(0).entries.get(mergedCounter).Units; !confirmed || got != 50 {
+		t.Errorf("the replica has a count of %d, want 50; confirmed: %t", got, confirmed)
+	}
+}
