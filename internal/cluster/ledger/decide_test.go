@@ -247,3 +247,22 @@ func TestCountSurvivesChangesOfDurability(t *testing.T) {
 	d.do(d.call(limiter.Take, 1))
 	d.wantUsed(13)
 }
+
+func TestRecordAfterACopyHasALaterVersion(t *testing.T) {
+	d := newDesk(t)
+	first := d.call(limiter.Take, 1)
+	p := d.partitionOf(first.Subject)
+	d.begin(first)
+	d.write(nil)
+	d.begin(d.call(limiter.Take, 1))
+	if entries := len(d.TakeBatch()); entries != 2 {
+		t.Errorf("a lone node's second check writes %d entries, want its counter and its ticket", entries)
+	}
+	d.Written(d.now, nil)
+
+	copied := d.Stray(d.now, p).version
+	d.begin(d.call(limiter.Take, 1))
+	if copied.includes(&d.holding(p).version) {
+		t.Error("the copy's version claims a later record")
+	}
+}

@@ -92,7 +92,7 @@ func (d *draft) publish() {
 	// A merge is a change too. A repeat may rely on it, so the replicas must confirm that they have it.
 	bringsMerge := h.merged && len(d.replicas) > 0
 	if len(d.changed) > 0 || bringsMerge {
-		h.version.head.Sequence++
+		h.advance(len(d.replicas) > 0)
 		if h.version.damaged {
 			// The book is whole on its own branch. A book of an earlier one may still have more.
 			h.version = version{head: h.version.head}
@@ -113,6 +113,18 @@ func (d *draft) publish() {
 	for _, id := range d.replicas {
 		message := d.m.messageTo(config.Member(id).Process)
 		message.Records = append(message.Records, r)
+	}
+}
+
+// advance gives the book the position of a further record. Records that no other node sees can share
+// one, which saves a lone node a write of the version for each call.
+func (h *holding) advance(replicated bool) {
+	head := &h.version.head
+	if replicated || *head != h.unseen {
+		head.Sequence++
+	}
+	if !replicated {
+		h.unseen = *head
 	}
 }
 

@@ -15,6 +15,8 @@ type holding struct {
 	installed bool
 	// merged is set if a merge has changed the book, and no record has told the replicas yet.
 	merged bool
+	// unseen is a position of the book that no other node has been sent, or zero.
+	unseen Position
 	// undoneIDs counts the checks with an ID that were rolled back, and storedUndoneIDs those whose
 	// rollback is known to be on all disks.
 	undoneIDs, storedUndoneIDs uint64
@@ -187,6 +189,7 @@ func (m *Machine) Release(p int, hasCopy bool) {
 func (m *Machine) Snapshot(c ownership.Copy) *Book {
 	h := m.holding(c.Partition)
 	m.lead(h, chainID(c.Span.Chain), c.Term)
+	h.unseen = Position{}
 	return &h.Book
 }
 
@@ -194,6 +197,7 @@ func (m *Machine) Snapshot(c ownership.Copy) *Book {
 func (m *Machine) Stray(now limiter.Instant, p int) *Book {
 	h := m.holding(p)
 	m.admitEarlyEnds(now, h)
+	h.unseen = Position{}
 	return h.stray(now.Wall)
 }
 

@@ -127,7 +127,8 @@ func (m *Machine) shedFrom(now limiter.Instant, h *holding, w worth, n int) (dro
 	for _, key := range keys {
 		if w == needed && key.Algorithm == kindReceipt || key.Algorithm == kindTicket {
 			lo := key.Subject.Lo
-			droppedUntil[lo] = max(droppedUntil[lo], min(madeAt(key.Algorithm, d.get(key)), now.Wall+clockMargin)+int64(time.Millisecond))
+			made := min(madeAt(key.Algorithm, d.get(key)), now.Wall+clockMargin) // a share's ticket seems newer than it is
+			droppedUntil[lo] = max(droppedUntil[lo], made+int64(time.Millisecond))
 		}
 		d.set(key, Value{})
 	}

@@ -18,7 +18,7 @@ type Position struct {
 	Chain, Opened uint64
 	// Term is that of the latest owner.
 	Term uint64
-	// Sequence counts the records of the branch.
+	// Sequence numbers the records of the branch.
 	Sequence uint64
 	// Epoch is one in which the book was a complete copy, or 0. Every copy of that epoch or a later one
 	// had to confirm the book's records.

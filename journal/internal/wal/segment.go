@@ -16,6 +16,10 @@ const (
 	tailBytes = 256
 	// A segment is extended by twice the last commit, within these bounds.
 	minExtension, maxExtension = 32 << 10, 1 << 20
+	// The sync after an extension is slow. So an extension also makes room for about
+	// commitsPerExtension further commits, but for no more than maxSpare bytes.
+	commitsPerExtension = 64
+	maxSpare            = 256 << 10
 )
 
 var zeroPage [4096]byte
@@ -88,7 +92,8 @@ func (l *Log) commit(e *encoder) (err error) {
 		return err
 	}
 	if l.allocated < end+ahead*3/4 {
-		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+minExtension); err != nil {
+		spare := min(max(commitsPerExtension*int64(len(e.buf)), minExtension), maxSpare)
+		if l.allocated, err = writeZeros(l.active, l.allocated, end+ahead+spare); err != nil {
 			return err
 		}
 	}
