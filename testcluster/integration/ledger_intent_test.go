@@ -28,7 +28,7 @@ func runBudgets(t *testing.T, modes []policy.Unreachable, test func(*testing.T, 
 		rule.OnUnreachable = mode
 		rules = append(rules, rule)
 	}
-	t.Run(fmt.Sprint(modes), func(t *testing.T) { runRules(t, rules, test) })
+	t.Run(fmt.Sprintf("%v", modes), func(t *testing.T) { runRules(t, rules, test) })
 }
 
 // budgetsUsed returns a user's usage of the first count budgets.

@@ -30,7 +30,7 @@ type ElsewhereError struct {
 // Error names the member.
 func (e *ElsewhereError) Error() string {
 	if e.Holder == "" {
-		return "the counters of this key are nowhere yet"
+		return "no node has taken over this key yet"
 	}
 	return "the counters of this key are with " + e.Holder
 }

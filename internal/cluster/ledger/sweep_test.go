@@ -13,8 +13,8 @@ func TestStoredSettlementOutlivesItsReceipt(t *testing.T) {
 	lifetime := deskQuota
 	lifetime.Align = limiter.AlignCalendar
 	lifetime.Calendar = limiter.Lifetime
-	sweepAfter := func(days time.Duration) {
-		d.pass(days * 24 * time.Hour)
+	sweepAfter := func(days int) {
+		d.pass(time.Duration(days) * 24 * time.Hour)
 		d.o.Alone = false // only a cluster has shares
 		d.Sweep(d.now)
 		d.o.Alone = true

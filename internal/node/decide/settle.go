@@ -281,7 +281,7 @@ func settlementError(parts []settlement) error {
 	if done != nil {
 		also = fmt.Sprintf(" (settled for %s)", strings.Join(done, ", "))
 	}
-	cause := errors.Join(causes...)
+	cause := joinCauses(causes)
 	outcome := "not settled"
 	if errors.Is(cause, durable.ErrMaybeApplied) {
 		outcome = "possibly not settled"
@@ -291,4 +291,15 @@ func settlementError(parts []settlement) error {
 	}
 	return fmt.Errorf("murmurate: %s for %s%s; settle again with the same receipt: %w",
 		outcome, strings.Join(failed, ", "), also, cause)
+}
+
+// joinCauses is like errors.Join, but keeps the text on one line and gives each cause once.
+func joinCauses(causes []error) error {
+	joined := causes[0]
+	for _, cause := range causes[1:] {
+		if !strings.Contains(joined.Error(), cause.Error()) {
+			joined = fmt.Errorf("%w; %w", joined, cause)
+		}
+	}
+	return joined
 }
