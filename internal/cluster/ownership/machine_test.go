@@ -220,3 +220,24 @@ func TestADemotedCopySaysWhenItWasComplete(t *testing.T) {
 		t.Errorf("the copies were complete in epochs %v, want %v", got, want)
 	}
 }
+
+func TestAFormerOwnerBehindABrokenStreamGetsASnapshot(t *testing.T) {
+	t.Parallel()
+	d := newDriver(t, options())
+	g := d.primary
+	g.install(configOf(Active, Active))
+	g.receiveOrdered(2, Snapshot{Term: 2})
+	g.restartStream(2)
+	g.receiveOrdered(2, Transfer{})
+
+	next := configOf(Active, Active)
+	next.Epoch++
+	g.install(next)
+	isSnapshot := func(m Message) bool {
+		_, ok := m.Body.(Snapshot)
+		return ok
+	}
+	if !slices.ContainsFunc(d.out.Messages, isSnapshot) {
+		t.Error("n2 counts as in sync, although it has missed writes")
+	}
+}

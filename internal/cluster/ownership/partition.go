@@ -87,6 +87,8 @@ type holdings struct {
 	reports           map[ID]Report
 	// wantsEpoch is set if the reports must be repeated, as when strays were added.
 	wantsEpoch bool
+	// brokenStreams are the peers that are sent nothing more in this epoch.
+	brokenStreams []ID
 	// transfers counts the current batch of transfers, of which the latest was sent at lastTransfer.
 	transfers    int
 	lastTransfer Time

@@ -67,6 +67,7 @@ func (g *group) reviewReplicas(p *partition, old *Config) {
 // restartStream asks for a new epoch, in which a peer gets new snapshots.
 func (g *group) restartStream(id ID) {
 	g.wantsEpoch = true
+	g.brokenStreams = append(g.brokenStreams, id)
 	for i := range g.partitions {
 		if r := g.partitions[i].replica(id); r != nil {
 			r.state = lost
@@ -222,7 +223,11 @@ func (g *group) receiveOrdered(from ID, body Body) {
 			return
 		}
 		at(b.Partition, func(p *partition) {
-			p.replicas = append(staleReplicas(b.Replicas), replica{from, synced})
+			sender := replica{from, synced}
+			if slices.Contains(g.brokenStreams, from) {
+				sender.state = lost // it will miss the writes of this epoch
+			}
+			p.replicas = append(staleReplicas(b.Replicas), sender)
 			g.setCopy(OpLabel, b.Partition, Owner, transferTerm(g.config.Epoch), p.Gap)
 		})
 	case Drop:
