@@ -3,7 +3,6 @@ package latecall
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -79,20 +78,3 @@ func (e *Error) Error() string { return e.Cause.Error() }
 
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
-
-// Clone copies a call whose memory is about to be reused.
-func Clone(call *limiter.Call) *limiter.Call {
-	clone := *call
-	clone.Charges, clone.Counter = slices.Clone(call.Charges), slices.Clone(call.Counter)
-	for i := range clone.Charges {
-		clone.Charges[i].Limit = new(*call.Charges[i].Limit)
-		if e := call.Charges[i].Escalation; e != nil {
-			clone.Charges[i].Escalation = &limiter.Escalation{Then: slices.Clone(e.Then), ForgetAfter: e.ForgetAfter}
-		}
-	}
-	if call.Stamp != nil {
-		clone.Stamp = new(*call.Stamp)
-		clone.Stamp.Estimates = slices.Clone(call.Stamp.Estimates)
-	}
-	return &clone
-}

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"iter"
+	"sync"
 
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/limiter"
@@ -67,6 +68,8 @@ type Machine struct {
 
 	// draft is reused for each record.
 	draft draft
+	// callMemory is safe for concurrent use, unlike the other fields.
+	callMemory sync.Pool
 }
 
 // New returns a Machine without entries.
@@ -74,6 +77,7 @@ func New(o Options) *Machine {
 	return &Machine{
 		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions),
 		waiting: make(map[int][]*Pending), intents: make(map[Key]int64),
+		callMemory: sync.Pool{New: func() any { return new(callMemory) }},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/cluster/base"
@@ -32,6 +33,8 @@ type Pending struct {
 	Call *limiter.Call
 	// done is the Runner's.
 	done chan struct{}
+	// memory holds Call and replaced. It is nil without a call.
+	memory *callMemory
 
 	write    ownership.Write
 	sequence uint64
@@ -53,6 +56,14 @@ type Pending struct {
 	final bool
 }
 
+// callMemory is what a waiting call needs besides its Pending. It is reused after the call has succeeded.
+type callMemory struct {
+	call     latecall.Buffer
+	replaced []Entry
+	// timer is the Runner's, and may be nil.
+	timer *time.Timer
+}
+
 // await returns the Pending of a published record.
 func (d *draft) await() *Pending {
 	c := &Pending{
@@ -60,8 +71,10 @@ func (d *draft) await() *Pending {
 		charged: d.charged, decidedAt: d.now.Wall, final: d.call == nil, undoneIDs: d.h.undoneIDs,
 	}
 	if d.call != nil {
-		c.Call = latecall.Clone(d.call)
-		c.replaced = slices.Clone(d.replaced)
+		c.memory = d.m.callMemory.Get().(*callMemory)
+		c.memory.replaced = append(c.memory.replaced[:0], d.replaced...)
+		c.Call = c.memory.call.Copy(d.call)
+		c.replaced = c.memory.replaced
 	}
 	d.m.waiting[d.h.partition] = append(d.m.waiting[d.h.partition], c)
 	return c

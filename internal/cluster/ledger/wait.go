@@ -36,7 +36,11 @@ func (r *Runner) decide(call *limiter.Call, results []limiter.Result) (*Pending,
 func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Result, deadline time.Time) error {
 	for {
 		if c != nil {
-			if err := r.await(c, time.Until(deadline)); !errors.Is(err, ErrAgain) {
+			err := r.await(c, time.Until(deadline))
+			if err == nil {
+				r.recycle(c) // a call that has failed may still be rolled back
+			}
+			if !errors.Is(err, ErrAgain) {
 				return err
 			}
 		} else if err := r.Sync()(time.Until(deadline)); err != nil {
@@ -47,6 +51,13 @@ func (r *Runner) complete(c *Pending, call *limiter.Call, results []limiter.Resu
 		if c == nil && !errors.Is(err, ErrDiskSuspect) {
 			return err
 		}
+	}
+}
+
+func (r *Runner) recycle(c *Pending) {
+	if c.memory != nil {
+		r.machine.callMemory.Put(c.memory)
+		c.memory = nil
 	}
 }
 
@@ -122,7 +133,7 @@ func (c *Pending) wait(within time.Duration) bool {
 		return true
 	default:
 	}
-	timer := time.NewTimer(within)
+	timer := c.startTimer(within)
 	defer timer.Stop()
 	select {
 	case <-c.done:
@@ -130,4 +141,16 @@ func (c *Pending) wait(within time.Duration) bool {
 	case <-timer.C:
 		return false
 	}
+}
+
+func (c *Pending) startTimer(d time.Duration) *time.Timer {
+	switch {
+	case c.memory == nil:
+		return time.NewTimer(d) // several goroutines can wait for one Sync
+	case c.memory.timer == nil:
+		c.memory.timer = time.NewTimer(d)
+	default:
+		c.memory.timer.Reset(d)
+	}
+	return c.memory.timer
 }

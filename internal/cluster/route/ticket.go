@@ -24,7 +24,7 @@ import (
 // ticketPool holds the latest ticket of each free slot. The zero value is empty.
 type ticketPool struct {
 	mu   sync.Mutex
-	free map[int][]durable.Ticket // by partition
+	free [][]durable.Ticket // by partition; nil before the first durable call
 }
 
 // take returns an unused ticket. It prefers the slot that was used last, so that owners can forget
@@ -32,7 +32,7 @@ type ticketPool struct {
 func (p *ticketPool) take(partition int) durable.Ticket {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	free := p.free[partition]
+	free := *p.freeLocked(partition)
 	if len(free) == 0 {
 		return durable.Ticket{Slot: token.RandomID[limiter.CallID]().Hi, Number: 1}
 	}
@@ -45,10 +45,15 @@ func (p *ticketPool) take(partition int) durable.Ticket {
 func (p *ticketPool) put(partition int, ticket durable.Ticket) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	free := p.freeLocked(partition)
+	*free = append(*free, ticket)
+}
+
+func (p *ticketPool) freeLocked(partition int) *[]durable.Ticket {
 	if p.free == nil {
-		p.free = make(map[int][]durable.Ticket)
+		p.free = make([][]durable.Ticket, ring.Partitions)
 	}
-	p.free[partition] = append(p.free[partition], ticket)
+	return &p.free[partition]
 }
 
 // isStamped reports whether call is a durable call that a client waits for. Voids and reconciled calls
