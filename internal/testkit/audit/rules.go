@@ -21,6 +21,10 @@ func (a Attempt) succeeded() bool {
 
 // effectiveChecks returns the attempts that may be the one that charged the call.
 func (c *Call) effectiveChecks() []Attempt {
+	// A denial comes from one policy. Another can still have the charge of an earlier attempt, which
+	// it would take back, except that a further attempt is admitted and relies on it.
+	mayOutliveDenial := len(c.checks) > 2 && slices.ContainsFunc(c.checks, Attempt.succeeded) && c.hasSeveralPolicies()
+
 	var effective []Attempt
 	for _, attempt := range c.checks {
 		if !attempt.succeeded() && attempt.Outcome != Unanswered {
@@ -32,7 +36,7 @@ func (c *Call) effectiveChecks() []Attempt {
 				attempt.End = other.End
 			}
 			deniedLater := other.Outcome == Denied && !other.Start.Before(attempt.end())
-			if deniedLater && attempt.Outcome == Unanswered {
+			if deniedLater && attempt.Outcome == Unanswered && !mayOutliveDenial {
 				disproved = true
 			}
 		}
@@ -43,6 +47,8 @@ func (c *Call) effectiveChecks() []Attempt {
 	}
 	return effective
 }
+
+func (c *Call) hasSeveralPolicies() bool { return len(byPolicy(sortedAccounts(c.charges))) > 1 }
 
 // finalAmounts returns what the call may cost, given that it was charged.
 func (c *Call) finalAmounts() []Amounts {

@@ -10,7 +10,7 @@ import (
 type vector []int64
 
 // maxDeadEnds bounds the search for a sum, which takes exponential time at worst.
-const maxDeadEnds = 1 << 20
+const maxDeadEnds = 1 << 23
 
 // sums is the set of totals that result from choosing one contribution of each call.
 type sums struct {
