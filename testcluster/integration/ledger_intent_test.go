@@ -129,27 +129,24 @@ func TestIntentAgreesWithTheFailureModes(t *testing.T) {
 	}
 }
 
-// The node stalls between its two charges, and another caller spends the budget that it had held.
-func TestIntentAdmitsNothingBeyondALimit(t *testing.T) {
-	t.Parallel()
-	for _, mode := range []policy.Unreachable{policy.Local, policy.Share} {
-		runBudgets(t, []policy.Unreachable{mode, policy.Local}, func(t *testing.T, c *testcluster.Cluster) {
-			c.Delay(time.Millisecond, 0)
-			user := usersAt(c, 1, "n2", "n3")[0]
-			var stalled sync.WaitGroup
-			stalled.Go(func() {
-				ctx := &stallingContext{Context: t.Context(), after: time.Now(), stall: intentsDone}
-				if d, _ := c.Node("n1").Check(ctx, bothRules(user)); d.Allowed {
-					t.Error("the stalled request was admitted")
-				}
-			})
-			time.Sleep(time.Second)
-			estimated(t, c.Node("n2").Node, policy.Request{Policy: "a", Key: ruleKey(user), Cost: 1000})
-			stalled.Wait()
-			time.Sleep(intentsDone)
-			if used := budgetsUsed(t, c.Node("n2"), user, 2); !slices.Equal(used, []int64{1000, 0}) {
-				t.Errorf("the usage is %d, want 1000 and 0", used)
-			}
-		})
-	}
+func TestOwnersCompleteASettlement(t *testing.T) {
+	runTwoBudgets(t, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		user := usersAt(c, 1, "n2", "n3")[0]
+		r := bothRules(user)
+		r.Cost = 100
+		receipt := estimated(t, n.Node, r)
+
+		c.CutOneWay([]string{"n1"}, []string{"n3"})
+		var settling sync.WaitGroup
+		settling.Go(func() { _, _ = n.Settle(t.Context(), receipt, 30) })
+		time.Sleep(10 * time.Millisecond)
+		c.PowerOff("n1")
+		wantUsed(t, c.Node("n2"), "b", ruleKey(user), 100)
+		settling.Wait()
+
+		time.Sleep(intentsDone)
+		wantUsed(t, c.Node("n2"), "a", ruleKey(user), 30)
+		wantUsed(t, c.Node("n2"), "b", ruleKey(user), 30)
+	})
 }

@@ -152,17 +152,16 @@ func TestAcknowledgedRefundOutlivesItsOwner(t *testing.T) {
 	})
 }
 
-// stallingContext stops its request, when it is first consulted after a given time.
+// stallingContext stops its request for two seconds, when it is first consulted after a given time.
 type stallingContext struct {
 	context.Context
 	after   time.Time
-	stall   time.Duration
 	stalled atomic.Bool
 }
 
 func (c *stallingContext) Err() error {
 	if time.Now().After(c.after) && !c.stalled.Swap(true) {
-		time.Sleep(c.stall)
+		time.Sleep(2 * time.Second)
 	}
 	return c.Context.Err()
 }
@@ -179,7 +178,7 @@ func TestHoldLapsesAtAnotherNode(t *testing.T) {
 		}
 		var stalled sync.WaitGroup
 		for range 20 {
-			stalled.Go(func() { check(&stallingContext{Context: t.Context(), after: time.Now(), stall: 2 * time.Second}, "n1") })
+			stalled.Go(func() { check(&stallingContext{Context: t.Context(), after: time.Now()}, "n1") })
 		}
 		time.Sleep(100 * time.Millisecond)
 		wantUsed(t, c.Node("n2"), "a", ruleKey(user), 20)

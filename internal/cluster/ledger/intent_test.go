@@ -102,3 +102,24 @@ func TestProbeTrustsNoBookThatHasDroppedTickets(t *testing.T) {
 		t.Error("an acknowledged check would be voided")
 	}
 }
+
+// The node stalls until its hold has lapsed, other calls have spent the limit, and its intent is completed.
+func TestStalledConfirmationIsDeniedBeyondTheLimit(t *testing.T) {
+	for others, want := range map[int64]bool{95: true, 96: false} {
+		d := newDesk(t)
+		confirmation := d.joined(5)
+		confirmation.Op = limiter.Confirm
+		confirmation.Hold = limiter.HoldID{Hi: 1}
+		completion := *confirmation
+		completion.Purpose = limiter.ForReconcile
+		d.do(d.call(limiter.Take, others), &completion)
+
+		confirmation.Recheck = true
+		results := make([]limiter.Result, 1)
+		_, err := d.Decide(d.now, confirmation, results)
+		if err != nil || results[0].Allowed != want {
+			t.Errorf("after %d other units: %+v, %v", others, results[0], err)
+		}
+		d.wantUsed(others + 5)
+	}
+}

@@ -140,3 +140,24 @@ func TestRollbackLeavesTheNextTicketOfItsSlot(t *testing.T) {
 	d.do(check) // its node retries
 	d.wantUsed(5)
 }
+
+func TestRollbackSparesALaterCallThatHadToStay(t *testing.T) {
+	d := newDesk(t)
+	d.do(d.call(limiter.Take, 50))
+	first, second := d.call(limiter.Take, 1), d.call(limiter.Take, 10)
+	earlier := d.begin(first)
+	later := d.begin(second)
+
+	// The later call times out while the partition is closed for a merge.
+	p := d.partitionOf(first.Subject)
+	d.o.Alone = false
+	d.o.Table.Close(p)
+	d.Abandon(d.now, later)
+	d.o.Table.Open(p)
+	d.o.Alone = true
+
+	d.Abandon(d.now, earlier)
+	d.write(nil)
+	d.do(d.void(first), d.void(second))
+	d.wantUsed(50)
+}

@@ -13,7 +13,7 @@ import (
 func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) {
 	d := m.beginRollback(now, p)
 	var denials []*Pending
-	for _, c := range slices.Backward(m.waiting[p]) {
+	for i, c := range slices.Backward(m.waiting[p]) {
 		if !c.isOf(subject) {
 			continue
 		}
@@ -24,13 +24,17 @@ func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) 
 		if !c.Finished {
 			break
 		}
-		if d != nil && !c.final && c.write.Term == d.write.Term {
-			d.undo(c)
-			for _, denial := range denials {
-				m.finish(denial, ErrAgain) // there may be room for it now
-			}
+		if d == nil || c.final || c.write.Term != d.write.Term {
+			// This call stays, so the earlier ones must too. Their rollback would erase its charge
+			// but not its ticket, and its void would then refund it a second time.
+			makeFinal(m.waiting[p][:i+1])
+			break
 		}
+		d.undo(c)
 		c.final = true
+		for _, denial := range denials {
+			m.finish(denial, ErrAgain) // there may be room for it now
+		}
 	}
 	if d != nil && len(d.changed) > 0 {
 		d.publish()
@@ -38,13 +42,16 @@ func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) 
 }
 
 // beginRollback is like begin, but needs no lease: nobody waits for the record. It returns nil if
-// this node is not the owner.
+// this node is not the owner, or has closed the partition for a merge.
 func (m *Machine) beginRollback(now limiter.Instant, p int) *draft {
 	if m.o.Alone {
 		return m.beginAs(now, ownership.Write{Partition: p}, nil)
 	}
+	if !m.o.Table.Has(p) {
+		return nil
+	}
 	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)
-	if !owns || !m.o.Table.Has(p) {
+	if !owns {
 		return nil
 	}
 	return m.beginAs(now, write, replicas)
@@ -74,8 +81,10 @@ func (d *draft) undo(c *Pending) {
 
 // forbidRollback is called when a partition's entries change without a call. Putting back earlier
 // values would undo that change too.
-func (m *Machine) forbidRollback(p int) {
-	for _, c := range m.waiting[p] {
+func (m *Machine) forbidRollback(p int) { makeFinal(m.waiting[p]) }
+
+func makeFinal(calls []*Pending) {
+	for _, c := range calls {
 		c.final = true
 	}
 }
