@@ -41,6 +41,11 @@ func (n *Node) startReconciling() {
 	n.onClose("reconciliation", func(closing context.Context) error {
 		n.awaitReconciled(closing)
 		n.awaitDurableCalls(closing)
+		if n.durableShare.Pending() > 0 {
+			// This disk may never start again, so go on delivering during the handoff.
+			_ = n.Drain(closing) // the next step of closing reports its error
+			n.awaitDurableCalls(closing)
+		}
 		cancel()
 		running.Wait()
 

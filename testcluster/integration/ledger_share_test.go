@@ -7,6 +7,7 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/testcluster"
 )
@@ -208,5 +209,21 @@ func TestClientWithoutADiskVoidsItsChecks(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.Heal()
 		c.charged(59)
+	})
+}
+
+func TestLeavingNodeDeliversItsShareDuringTheHandoff(t *testing.T) {
+	t.Parallel()
+	runBudgets(t, []policy.Unreachable{policy.Share, policy.Share}, func(t *testing.T, c *testcluster.Cluster) {
+		key := ruleKey(usersAt(c, 1, "n2", "n2")[0])
+		c.Cut([]string{"n1"}, []string{"n2", "n3"})
+		d, _ := c.Node("n1").Allow(t.Context(), "a", key)
+		if !d.Allowed || d.Source != limiter.SourceShare {
+			t.Fatalf("got %+v, want an admission by the share", d)
+		}
+		time.AfterFunc(1200*time.Millisecond, c.Heal)
+		c.StopWithin("n1", 20*time.Second)
+		time.Sleep(intentsDone)
+		wantUsed(t, c.Node("n2"), "a", key, 1)
 	})
 }

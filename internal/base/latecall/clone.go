@@ -19,7 +19,8 @@ type Buffer struct {
 
 // Copy returns a deep copy of call, which is valid until the next Copy.
 func (b *Buffer) Copy(call *limiter.Call) *limiter.Call {
-	charges := append(b.call.Charges[:0], call.Charges...)
+	charges := b.call.Charges[:0]
+	charges = append(charges, call.Charges...)
 	b.limits = slices.Grow(b.limits[:0], len(charges))
 	for i, c := range charges {
 		b.limits = append(b.limits, *c.Limit)
