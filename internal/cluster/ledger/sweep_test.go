@@ -48,6 +48,8 @@ func TestStoredSettlementOutlivesItsReceipt(t *testing.T) {
 }
 
 func liveHeap() int64 {
+	// A sync.Pool keeps the machines of earlier tests alive until the second collection.
+	runtime.GC()
 	runtime.GC()
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
