@@ -177,7 +177,7 @@ func (h *health) update(now time.Time) error {
 func (h *health) disagreement() string {
 	owners := make(map[string][]string) // by label
 	for _, name := range slices.Sorted(slices.Values(h.run.names)) {
-		if m := h.run.members[name]; m.placed() && !m.leftUnnoticed {
+		if m := h.run.members[name]; m.placed() && !m.placeUncertain(m.options.Label) {
 			owners[m.options.Label] = append(owners[m.options.Label], name)
 		}
 	}
@@ -189,7 +189,8 @@ func (h *health) disagreement() string {
 		}
 		var known []string
 		for _, status := range m.node.Members() {
-			if m := h.run.members[status.ID]; status.Placed && (m == nil || !m.placeUncertain()) {
+			listed := h.run.members[status.ID]
+			if status.Placed && (listed == nil || !listed.placeUncertain(m.options.Label)) {
 				known = append(known, status.ID)
 			}
 		}

@@ -45,8 +45,15 @@ func (m *member) owner() bool { return m.options.Role != cluster.RoleClient }
 // placed reports whether the node should be on the ring. A crash removes it only if it has exited.
 func (m *member) placed() bool { return m.owner() && m.state != stopped && m.exit == notExited }
 
-// placeUncertain reports whether the others are free to keep the node on their ring or to drop it.
-func (m *member) placeUncertain() bool { return m.leftUnnoticed || m.exit == exitUncertain }
+// placeUncertain reports whether the cluster with the given label is free to keep the node on its
+// ring or to drop it.
+func (m *member) placeUncertain(label string) bool {
+	// A node that has moved must join its new cluster, whatever the old one makes of it.
+	if m.state == running && m.options.Label == label {
+		return false
+	}
+	return m.leftUnnoticed || m.exit == exitUncertain
+}
 
 // down reports whether the node is a dead owner that has not been dropped.
 func (m *member) down() bool { return m.owner() && m.state == killed && m.exit != exitComplete }
