@@ -19,9 +19,6 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit/audit/auditload"
 )
 
-// lastRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
-const lastRelease = "0464bef"
-
 // TestDeployRollingUpgrade replaces the nodes of lastRelease one at a time under load, and then
 // goes back to that release on empty directories. No call may fail, and after each step every
 // counter must have its exact value.

@@ -20,6 +20,9 @@ import (
 	"github.com/murmurate/murmurate/internal/testkit"
 )
 
+// lastRelease is 0.3. It replicates durable counts as marks, and cannot read today's data directories.
+const lastRelease = "0464bef"
+
 // firstRelease has another peer protocol, so an upgrade from it needs a full stop.
 const firstRelease = "475bc80"
 
