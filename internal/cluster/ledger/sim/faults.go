@@ -16,7 +16,7 @@ const maxHosts = 5
 var faults = []func(*host){
 	(*host).stall, (*host).isolate, (*host).splitNetwork, (*host).breakStream, (*host).holdStream,
 	(*host).crash, (*host).crashWithOthers, (*host).crashAll, (*host).addPeer, (*host).leave, (*host).evict,
-	(*host).fillDisk, (*host).loseDisk, (*host).damageDisk, (*host).isolateCopies,
+	(*host).fillDisk, (*host).loseDisk, (*host).damageDisk, (*host).isolateCopies, (*host).closePartitions,
 }
 
 func (h *host) note(fault string) {
@@ -96,6 +96,23 @@ func (h *host) holdStream() {
 		h.note("slow stream")
 		s.heldUntil = h.w.now + h.w.upTo(time.Second)
 	}
+}
+
+// closePartitions closes the host's partitions for a moment, again and again, while calls fail. A merge
+// does that too, but seldom just when a call has to be rolled back.
+func (h *host) closePartitions() {
+	const times = 20
+	h.note("closed partitions")
+	h.holdStream()
+	n := h.node
+	for range times {
+		p := h.w.rand.IntN(partitions)
+		n.within(time.Second, func() {
+			n.table.Close(p)
+			n.later(p, func() {}) // the end of the backlog opens it again
+		})
+	}
+	h.w.quietAt = max(h.w.quietAt, h.w.now+time.Second)
 }
 
 func (h *host) crash() {
