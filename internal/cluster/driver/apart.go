@@ -51,6 +51,19 @@ func (d *Driver) separateChanges(op ownership.Op) {
 		d.closePartition(op.Scope, op.Partition) // an open partition would report the merged counters as changes
 	case op.Kind == ownership.OpImport && op.Scope == ownership.Primary:
 		d.closePartition(ownership.Provisional, op.Partition)
+		d.closePartition(ownership.Primary, op.Partition) // until adoptChanges
+	}
+}
+
+// adoptChanges adds what this node's side has counted to a partition that it is about to decide. The
+// merge of the strays does that too, but can take seconds. Until then the copy from before the split
+// would admit each limit once more.
+func (d *Driver) adoptChanges(now limiter.Instant, p int) {
+	t := d.scopes[ownership.Primary]
+	h := &t.partitions[p]
+	if h.imported && h.copy.Role == ownership.Owner {
+		h.imported = false
+		_ = t.owned.Deposit(now, p, d.apartTable().State(now, p)) // it comes from a table, so it is valid
 	}
 }
 

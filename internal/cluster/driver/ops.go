@@ -37,6 +37,7 @@ func (d *Driver) catchUp(p int) {
 	for _, do := range work {
 		do(now)
 	}
+	d.adoptChanges(now, p)
 	for _, t := range d.scopes {
 		if t != nil && t.partitions[p].copy.Role == ownership.Owner {
 			t.owned.Open(p)
@@ -166,9 +167,11 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		t.addStray(now, p, t.withdraw(now, p))
 	case ownership.OpDiscard:
 		h.hasStray = false
+		h.imported = false
 		t.spare(&t.strays).Withdraw(now, p)
 	case ownership.OpImport:
 		other.export(now, p, t)
+		h.imported = true
 	}
 	return nil
 }

@@ -39,3 +39,41 @@ func returnAfterCut(m *mesh, a, b *meshNode) {
 }
 
 func TestReturningNodeWritesOnlyWhatChanged(t *testing.T) { inPair(t, returnAfterCut) }
+
+// Each of three sides uses up a limit. When they meet, the copy from before the split must not admit
+// it a fourth time, however long the merge takes.
+func TestSidesThatMeetGoOnFromTheirCounts(t *testing.T) {
+	t.Parallel()
+	inMesh(t, []string{"a", "b", "c"}, func(m *mesh) {
+		var counters []counter
+		for _, n := range m.nodes {
+			counters = append(counters, n.counter(m.t, ownership.Available))
+		}
+		m.cut.Store(true)
+		time.Sleep(20 * time.Second)
+		for _, n := range m.nodes {
+			for _, c := range counters {
+				n.mustTake(m.t, c, 100)
+			}
+		}
+		m.handling.Store(new(func(*meshNode, int) time.Duration { return 2 * time.Millisecond }))
+		m.cut.Store(false)
+		for range 1500 {
+			time.Sleep(2 * time.Millisecond)
+			for name, n := range m.nodes {
+				for _, c := range counters {
+					call, results := c.call(1)
+					_, err := n.owner.Do(call, results)
+					if r := results[0]; err == nil && r.Allowed && r.Source.Whole() {
+						m.t.Fatalf("%s admits a limit that its side has used up: %+v", name, r)
+					}
+				}
+			}
+		}
+		for name, n := range m.nodes {
+			if n.published.Load().Apart(ownership.Provisional) {
+				m.t.Errorf("%s has not met the others", name)
+			}
+		}
+	})
+}

@@ -29,6 +29,8 @@ type holding struct {
 	stray *ownership.Stray
 	// hasStray describes the tables, which lag while the partition has a backlog.
 	hasStray bool
+	// imported is set if the stray is from the other scope, and this node has not been the owner since.
+	imported bool
 }
 
 // location says which table has a copy.
