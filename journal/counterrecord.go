@@ -11,7 +11,7 @@ import (
 
 // The key of a counter's record is its ID: the subject and tag (big-endian), then the algorithm.
 // The value is a version byte, then the window's end in Unix ns and the mark (little-endian).
-// The entries of a node's ledger have the same form, followed by their ledger.Value.Extra.
+// The entries of a node's ledger have the same key, and a shorter value (entryvalue.go).
 const (
 	counterVersion    = 1
 	counterKeyBytes   = 8 + 8 + 8 + 1
@@ -44,11 +44,7 @@ func (r *counter) valueIn(b []byte) []byte {
 	if r.mark == 0 {
 		return nil
 	}
-	return r.appendValue(b[:0])
-}
-
-func (r *counter) appendValue(b []byte) []byte {
-	b = append(b, counterVersion)
+	b = append(b[:0], counterVersion)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.end))
 	return binary.LittleEndian.AppendUint64(b, uint64(r.mark))
 }
@@ -77,15 +73,15 @@ func decodeCounter(key, value []byte) (r counter, ok bool) {
 		Tag:       binary.BigEndian.Uint64(key[16:]),
 		Algorithm: limiter.Algorithm(key[24]),
 	}
-	if !isCounterValue(value) {
-		return r, false
-	}
-	r.end, r.mark = int64(binary.LittleEndian.Uint64(value[1:])), int64(binary.LittleEndian.Uint64(value[9:]))
+	stored, _ := decodeValue(value)
+	r.end = stored.End
+	r.mark = stored.Units
 	return r, r.mark > 0
 }
 
 func isCounterValue(value []byte) bool {
-	return len(value) >= counterValueBytes && value[0] == counterVersion
+	_, ok := decodeValue(value)
+	return ok
 }
 
 // logUnknown reports the records that could not be decoded, if there are any.

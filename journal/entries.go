@@ -91,13 +91,10 @@ func loadEntry(r wal.Record, visit func(ledger.Entry)) (known bool) {
 	if len(r.Key) != counterKeyBytes {
 		return r.Value == nil
 	}
-	c, _ := decodeCounter(r.Key, r.Value)
-	if !isCounterValue(r.Value) {
-		visit(ledger.Entry{Key: c.id})
-		return r.Value == nil
-	}
-	visit(ledger.Entry{Key: c.id, Value: ledger.Value{End: c.end, Units: c.mark, Extra: string(r.Value[counterValueBytes:])}})
-	return true
+	c, _ := decodeCounter(r.Key, nil)
+	value, ok := decodeValue(r.Value)
+	visit(ledger.Entry{Key: c.id, Value: value})
+	return ok || r.Value == nil
 }
 
 // loadPeriod passes a record of historyBucket to visit, unless its period has ended, as nearly all have.
@@ -158,8 +155,7 @@ func (c *entryEncoder) record(e ledger.Entry) wal.Record {
 	}
 	r := wal.Record{Bucket: c.bucket, Key: appendCounterKey(c.key[:0], e.Key)}
 	if e.Exists() {
-		fixed := counter{end: e.End, mark: e.Units}
-		r.Value = append(fixed.appendValue(c.value[:0]), e.Extra...)
+		r.Value = appendValue(c.value[:0], e.Value)
 	}
 	return r
 }

@@ -144,6 +144,7 @@ func (l *Log) rotate() (sealed []file, err error) {
 func (l *Log) merge(files []file, add func(Record) error) error {
 	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 	read := 0
+	var name []byte // the bucket and key, which are not always stored alike
 	scan := func(f file, visit func(id [2]uint64, e *entry) error) error {
 		_, err := f.scanIn(l.dir, func(e *entry) error {
 			if read++; read%pauseEvery == 0 {
@@ -155,7 +156,9 @@ func (l *Log) merge(files []file, add func(Record) error) error {
 			if len(e.Bucket) == 0 || !e.intact() {
 				return nil
 			}
-			id := [2]uint64{maphash.Bytes(seeds[0], e.identifier), maphash.Bytes(seeds[1], e.identifier)}
+			name = append(le.AppendUint32(name[:0], uint32(len(e.Bucket))), e.Bucket...)
+			name = append(name, e.Key...)
+			id := [2]uint64{maphash.Bytes(seeds[0], name), maphash.Bytes(seeds[1], name)}
 			return visit(id, e)
 		})
 		return err

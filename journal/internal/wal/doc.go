@@ -14,6 +14,8 @@
 //	body sum    xxHash64 of the body; low 32 bits
 //	body        the bucket and the key, each after its length as a uvarint; then the value
 //
+// The bytes 0x80 and 0 stand for the bucket "counters" and its length.
+//
 // A reader finds the next record after damage by trying every offset. A header is valid at
 // only one offset, so a value that contains a record is not mistaken for one. A segment ends
 // with at least 256 zeros, unless it was truncated. Records without a bucket are the log's own:

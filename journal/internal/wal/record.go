@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -26,6 +27,13 @@ const (
 )
 
 var le = binary.LittleEndian
+
+// Nearly all records are in commonBucket, so shortName stands for its length and name. That is a length
+// of 0 in two bytes, which no other bucket has. Format 3 spells the name out.
+var (
+	commonBucket = []byte("counters")
+	shortName    = []byte{0x80, 0}
+)
 
 func (r *Record) check() error {
 	switch {
@@ -65,7 +73,11 @@ type encoder struct {
 func (e *encoder) add(r Record) {
 	at, b := len(e.buf), e.buf
 	b = append(b, make([]byte, headerBytes)...)
-	b = append(binary.AppendUvarint(b, uint64(len(r.Bucket))), r.Bucket...)
+	if bytes.Equal(r.Bucket, commonBucket) {
+		b = append(b, shortName...)
+	} else {
+		b = append(binary.AppendUvarint(b, uint64(len(r.Bucket))), r.Bucket...)
+	}
 	b = append(binary.AppendUvarint(b, uint64(len(r.Key))), r.Key...)
 	b = append(b, r.Value...)
 	body := b[at+headerBytes:]
@@ -95,23 +107,27 @@ type entry struct {
 	offset     int64
 	size, sum  uint32
 	body       []byte
-	Record            // parts of body
-	identifier []byte // the part of body that has the bucket and the key
+	Record     // parts of body
+	wellFormed bool
 }
 
 func (e *entry) end() int64 { return e.offset + headerBytes + int64(len(e.body)) }
 
-func (e *entry) intact() bool { return e.identifier != nil && uint32(xxhash.Sum64(e.body)) == e.sum }
+func (e *entry) intact() bool { return e.wellFormed && uint32(xxhash.Sum64(e.body)) == e.sum }
 
-// parse splits the body. It leaves identifier nil if that is malformed.
+// parse splits the body. It leaves Record empty if that is malformed.
 func (e *entry) parse() {
-	e.Record, e.identifier = Record{}, nil
+	e.Record = Record{}
 	bucket, rest := cutField(e.body)
 	key, value := cutField(rest)
-	if value == nil {
+	e.wellFormed = value != nil
+	if !e.wellFormed {
 		return
 	}
-	e.Record, e.identifier = Record{bucket, key, value}, e.body[:len(e.body)-len(value)]
+	if bytes.HasPrefix(e.body, shortName) {
+		bucket = commonBucket
+	}
+	e.Record = Record{bucket, key, value}
 	if e.size&flagDelete != 0 {
 		e.Value = nil
 	}
