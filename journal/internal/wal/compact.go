@@ -13,7 +13,7 @@ import (
 const (
 	// minDirtyBytes is the smallest total size of the segments that triggers a compaction.
 	minDirtyBytes = 1 << 20
-	// Within busyFor of compacting a small base, that size is busyDirtyBytes. A few busy keys would
+	// Within busyFor of compacting a small base that hardly grows, that size is busyDirtyBytes. A few busy keys would
 	// otherwise cause several compactions a second, whose syncs delay the commits.
 	busyFor        = 5 * time.Second
 	busyDirtyBytes = 16 << 20
@@ -28,6 +28,8 @@ const (
 type compaction struct {
 	running bool
 	begunAt time.Time
+	// previousBase is the size of the base when the last compaction began.
+	previousBase int64
 	// failedAt is the size of the segments when the last compaction failed, or 0.
 	failedAt int64
 }
@@ -49,7 +51,8 @@ func (l *Log) sizes() (base, dirty int64) {
 func (l *Log) compactIfDue() {
 	base, dirty := l.sizes()
 	least := int64(minDirtyBytes)
-	if base/2 < least && time.Since(l.begunAt) < busyFor {
+	beingFilled := base-l.previousBase > minDirtyBytes/4
+	if base/2 < least && !beingFilled && time.Since(l.begunAt) < busyFor {
 		least = busyDirtyBytes
 	}
 	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, least) {
@@ -57,6 +60,7 @@ func (l *Log) compactIfDue() {
 	}
 	l.running = true
 	l.begunAt = time.Now()
+	l.previousBase = base
 	l.compactors.Go(func() {
 		err := l.compact(nil)
 		l.mu.Lock()
