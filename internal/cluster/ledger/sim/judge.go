@@ -28,9 +28,26 @@ func (w *world) noteConfig(c *ownership.Config) {
 	}
 }
 
+// noteReleasedReplicas records the replicas that the node's next authority no longer lists.
+func (n *node) noteReleasedReplicas(next *ownership.Authority) {
+	for p := range n.holdings {
+		h := &n.holdings[p]
+		if h.released == nil {
+			h.released = make(map[ownership.ID]time.Duration)
+		}
+		_, before, _ := n.authority.Header(ownership.Primary, p, ownership.Durable)
+		_, after, _ := next.Header(ownership.Primary, p, ownership.Durable)
+		for _, id := range before {
+			if !slices.Contains(after, id) {
+				h.released[id] = n.w.now
+			}
+		}
+	}
+}
+
 // checkStored requires that a call which has just succeeded is on the disks of its owner and of the
 // replicas that it still has. The books would show a breach only if a crash followed at once.
-func (n *node) checkStored(call *limiter.Call, d *ownership.Decision) {
+func (n *node) checkStored(call *limiter.Call, d *ownership.Decision, decidedAt time.Duration) {
 	w := n.w
 	p := d.Write.Partition
 	w.confirmed[p] = true
@@ -38,9 +55,10 @@ func (n *node) checkStored(call *limiter.Call, d *ownership.Decision) {
 		return // a repeated one stores no ticket
 	}
 	ticket := call.Stamp.Ticket
-	_, replicas, _ := n.authority.Header(ownership.Primary, p, ownership.Durable)
 	for _, h := range w.hosts {
-		needed := h == n.host || slices.Contains(d.Replicas, h.ID) && slices.Contains(replicas, h.ID)
+		// A replica that has dropped its copy since can only return with a snapshot, which has the call.
+		stayedReplica := slices.Contains(d.Replicas, h.ID) && n.holdings[p].released[h.ID] < decidedAt
+		needed := h == n.host || stayedReplica
 		if needed && h.disk.highest[ticket.Slot] < int64(ticket.Number) {
 			w.failf("%s confirms a call of p%d that is not on the disk of %s", n.Name, p, h.Name)
 		}

@@ -55,6 +55,8 @@ type holding struct {
 	dropping int
 	// dismissed is set while an owner's Drop may be on its way.
 	dismissed bool
+	// released has the time at which this node, as the owner, last stopped waiting for each replica.
+	released map[ownership.ID]time.Duration
 }
 
 func newNode(h *host) *node {
@@ -123,6 +125,7 @@ func (n *node) step(e ownership.Event, book *ledger.Book) {
 		book = nil
 	}
 	before := n.config()
+	n.noteReleasedReplicas(n.machine.Authority())
 	n.authority = n.machine.Authority()
 	n.ledger.Follow(n.now(), n.authority)
 	if n.config() != before {

@@ -178,6 +178,7 @@ func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Resu
 	case c == nil:
 		reply(results, err)
 	default:
+		decidedAt := n.w.now
 		n.awaitRecord(c, func(err error) {
 			n.traceCall("finishes", call, results, err)
 			if errors.Is(err, ledger.ErrAgain) {
@@ -187,7 +188,7 @@ func (n *node) decide(x *exchange, call *limiter.Call, reply func([]limiter.Resu
 			if err != nil {
 				n.w.count("failed record")
 			} else if !slices.ContainsFunc(results, base.Denied) {
-				n.checkStored(call, &decision)
+				n.checkStored(call, &decision, decidedAt)
 			}
 			reply(results, err)
 		})
