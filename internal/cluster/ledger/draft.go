@@ -87,7 +87,7 @@ func (d *draft) setAndPin(key Key, value Value) {
 // takes no number, and only asks them to confirm the earlier ones.
 func (d *draft) publish() {
 	h := d.h
-	h.version.head.Epoch = max(h.version.head.Epoch, d.m.removalEpoch)
+	h.version.head.Epoch = max(h.version.head.Epoch, d.m.removalEpochs[h.partition])
 
 	// A merge is a change too. A repeat may rely on it, so the replicas must confirm that they have it.
 	bringsMerge := h.merged && len(d.replicas) > 0

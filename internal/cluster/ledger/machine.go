@@ -42,9 +42,9 @@ type Machine struct {
 	// authority is the latest that Follow was given, and chain identifies its cluster.
 	authority *ownership.Authority
 	chain     uint64
-	// removalEpoch is the latest epoch that may have removed a voter. Records carry it instead of the
-	// current one, so that a replica covers them even if it has not heard of the epochs since.
-	removalEpoch uint64
+	// removalEpochs has, by partition, the latest epoch that may have removed a voter with a copy. Records carry
+	// it instead of the current one, so that a replica covers them even if it has not heard of the epochs since.
+	removalEpochs []uint64
 	// keepsMarks is set while a node of release 0.3 may inherit the receipts.
 	keepsMarks bool
 
@@ -76,7 +76,7 @@ type Machine struct {
 func New(o Options) *Machine {
 	return &Machine{
 		o: o, keepsMarks: o.StoresOnlyMarks, holdings: make([]*holding, o.Partitions),
-		waiting: make(map[int][]*Pending), intents: make(map[Key]int64),
+		waiting: make(map[int][]*Pending), intents: make(map[Key]int64), removalEpochs: make([]uint64, o.Partitions),
 		callMemory: sync.Pool{New: func() any { return new(callMemory) }},
 	}
 }

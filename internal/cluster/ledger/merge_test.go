@@ -126,7 +126,7 @@ func TestRecordsThatWaitedForTheStandbyAreNotMerged(t *testing.T) {
 // writeCount makes a record as the owner in a term, after a voter was removed in an epoch.
 func writeCount(m *Machine, term, epoch uint64, units int64) {
 	m.chain = chainID(ownership.Chain{})
-	m.removalEpoch = epoch
+	m.removalEpochs[0] = epoch
 	d := m.beginAs(limiter.At(1), ownership.Write{Term: term}, nil)
 	d.set(mergedCounter, Value{End: never, Units: units})
 	d.publish()

@@ -60,7 +60,11 @@ func (m *Machine) TakeMessages() []*Message {
 func (m *Machine) Follow(now limiter.Instant, a *ownership.Authority) {
 	config := a.Config(ownership.Primary)
 	if m.authority == nil || !config.KeepsVotersOf(m.authority.Config(ownership.Primary)) {
-		m.removalEpoch = config.Epoch
+		for p := range m.removalEpochs {
+			if !m.keepsCopies(a, p) {
+				m.removalEpochs[p] = config.Epoch
+			}
+		}
 	}
 	m.authority = a
 	m.chain = chainID(config.Chain)
@@ -68,6 +72,21 @@ func (m *Machine) Follow(now limiter.Instant, a *ownership.Authority) {
 		m.failWhere(now, p, errDeposed, func(c *Pending) bool { return !a.Continues(c.write, c.write.From) })
 		m.followReplicas(now, p)
 	}
+}
+
+// keepsCopies reports whether it is certain that all members with a copy of a partition are still voters
+// under the next authority. Only the owner knows who they are.
+func (m *Machine) keepsCopies(next *ownership.Authority, p int) bool {
+	if m.authority == nil {
+		return false
+	}
+	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)
+	if !owns || !next.Continues(write, write.From) {
+		return false
+	}
+	config := m.authority.Config(ownership.Primary)
+	removed := func(id ownership.ID) bool { return !next.Continues(write, config.Member(id).Process) }
+	return !slices.ContainsFunc(replicas, removed)
 }
 
 // followReplicas makes a partition's waiting calls wait for its current replicas. The calls of a

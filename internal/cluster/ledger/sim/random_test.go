@@ -113,3 +113,14 @@ func TestASeedIsOneRun(t *testing.T) {
 		}
 	}
 }
+
+// In these runs a standby is cut off and misses the removal of a third member. The owner writes records
+// that wait for it, and then damages its disk. The standby's book must win whole.
+func TestStandbyThatMissedARemovalOverrulesADamagedBook(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{16520, 33123} {
+		if err := Random(seed, nil).Err; err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
