@@ -99,6 +99,32 @@ func TestUnansweredCallsCountInAllAccountsOrNone(t *testing.T) {
 	}
 }
 
+// A check of two policies is unanswered in one period, and denied in the next. Only a third attempt
+// can make it count, and whether that attempt's answer arrives does not change how.
+func TestAttemptAfterDenialDecides(t *testing.T) {
+	for third, want := range map[Outcome][][2]int64{
+		Acknowledged: {{0, 5}, {5, 5}},
+		Unanswered:   {{0, 0}, {0, 5}, {5, 5}},
+		Refused:      {{0, 0}},
+		Denied:       {{0, 0}},
+	} {
+		var books Books
+		for _, attempt := range []Attempt{at(-5, Unanswered), at(1, Denied), at(5, third)} {
+			books.Check("a", Amounts{user: 5, team: 5}, attempt)
+		}
+		var accepted [][2]int64
+		for i := range int64(400) {
+			sum := [2]int64{i / 20, i % 20}
+			if books.Compare(now, Amounts{user: sum[0], team: sum[1]}) == nil {
+				accepted = append(accepted, sum)
+			}
+		}
+		if !slices.Equal(accepted, want) {
+			t.Errorf("third attempt %v: accepted %v, want %v", third, accepted, want)
+		}
+	}
+}
+
 func TestDifferenceShowsTheHistory(t *testing.T) {
 	var books Books
 	call := books.Check("a", Amounts{user: 5}, Attempt{Start: time.Unix(101, 0), Note: "timeout"})

@@ -22,30 +22,34 @@ func (a Attempt) succeeded() bool {
 // effectiveChecks returns the attempts that may be the one that charged the call.
 func (c *Call) effectiveChecks() []Attempt {
 	// A denial comes from one policy. Another can still have the charge of an earlier attempt, which
-	// it would take back, except that a further attempt is admitted and relies on it.
-	mayOutliveDenial := len(c.checks) > 2 && slices.ContainsFunc(c.checks, Attempt.succeeded) && c.hasSeveralPolicies()
+	// it would take back, except that a further attempt is admitted and relies on it. The caller
+	// need not have received that attempt's answer.
+	mayOutliveDenial := c.hasSeveralPolicies() && slices.ContainsFunc(c.checks, c.mayBeAdmitted)
 
 	var effective []Attempt
 	for _, attempt := range c.checks {
-		if !attempt.succeeded() && attempt.Outcome != Unanswered {
-			continue
-		}
-		disproved := false
 		for _, other := range c.checks {
 			if other.Outcome == Acknowledged && other.end().Before(attempt.end()) {
 				attempt.End = other.End
 			}
-			deniedLater := other.Outcome == Denied && !other.Start.Before(attempt.end())
-			if deniedLater && attempt.Outcome == Unanswered && !mayOutliveDenial {
-				disproved = true
-			}
 		}
 		alreadyCharged := attempt.end().Before(attempt.Start)
-		if !disproved && !alreadyCharged {
+		leftCharge := mayOutliveDenial && attempt.Outcome == Unanswered
+		if !alreadyCharged && (leftCharge || c.mayBeAdmitted(attempt)) {
 			effective = append(effective, attempt)
 		}
 	}
 	return effective
+}
+
+// mayBeAdmitted reports whether an attempt succeeded, or is unanswered and no later denial disproves it.
+func (c *Call) mayBeAdmitted(attempt Attempt) bool {
+	if attempt.Outcome != Unanswered {
+		return attempt.succeeded()
+	}
+	return !slices.ContainsFunc(c.checks, func(other Attempt) bool {
+		return other.Outcome == Denied && !other.Start.Before(attempt.end())
+	})
 }
 
 func (c *Call) hasSeveralPolicies() bool { return len(byPolicy(sortedAccounts(c.charges))) > 1 }
