@@ -27,7 +27,11 @@ func TestDeployRollingUpgrade(t *testing.T) {
 	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), strict: true, plans: true})
 	r.roll(program, r.restart)
 	r.audited.settleOpen(r.nodes)
+
+	// These receipts are opened while no node needs them in the old format.
+	r.withAudit("between the upgrade and the return", r.nodes, func() { time.Sleep(2 * time.Second) })
 	r.roll(r.old, r.goBack)
+	r.audited.settleOpen(r.nodes)
 }
 
 // TestLongRollingUpgrade has the other ways to upgrade one node at a time; see long/upgrade.

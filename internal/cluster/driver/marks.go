@@ -83,7 +83,7 @@ func (d *Driver) sendableMessages() []*ledger.Message {
 
 // attachMarks adds a book to counters in the form that release 0.3 reads.
 func (p *payload) attachMarks(now limiter.Instant, book *ledger.Book) {
-	for e := range book.Marks {
+	for _, e := range book.Marks(now) {
 		if e.Units > 0 && e.End > now.Wall {
 			p.State = e.AppendToState(p.State, now)
 			p.Marks = append(p.Marks, markOf(e))

@@ -67,6 +67,9 @@ func (d *Driver) attachBook(message *ownership.Message, counters *payload) {
 		if _, isStray := message.Body.(ownership.Merge); isStray {
 			book = m.Stray(now, counters.Partition)
 		} else {
+			if !d.speaksRecords(message.To) {
+				m.MarkReceipts(now, counters.Partition)
+			}
 			header := d.scopes[ownership.Primary].partitions[counters.Partition].copy
 			header.Partition = counters.Partition
 			book = m.Snapshot(header)

@@ -44,6 +44,22 @@ func (m *Machine) begin(now limiter.Instant, p int) (*draft, error) {
 	return m.beginAs(now, decision.Write, decision.Replicas), nil
 }
 
+// beginWithoutLease is like begin for a record that nobody waits for. It returns nil if
+// this node is not the owner, or has closed the partition for a merge.
+func (m *Machine) beginWithoutLease(now limiter.Instant, p int) *draft {
+	if m.o.Alone {
+		return m.beginAs(now, ownership.Write{Partition: p}, nil)
+	}
+	if !m.o.Table.Has(p) {
+		return nil
+	}
+	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)
+	if !owns {
+		return nil
+	}
+	return m.beginAs(now, write, replicas)
+}
+
 func (m *Machine) beginAs(now limiter.Instant, write ownership.Write, replicas []ownership.ID) *draft {
 	d := &m.draft
 	*d = draft{

@@ -16,12 +16,61 @@ func IsMark(key Key) bool { return key.Algorithm.Windowed() || key.IsCallRecord(
 // KeepMarks says whether to record receipts as marks too, because a node of release 0.3 may inherit them.
 func (m *Machine) KeepMarks(keep bool) { m.keepsMarks = keep || m.o.StoresOnlyMarks }
 
-// Marks yields the entries that release 0.3 knows.
-func (b *Book) Marks(yield func(Entry) bool) {
+// Marks returns the book in the form that release 0.3 knows.
+func (b *Book) Marks(now limiter.Instant) []Entry {
+	marks := b.missingMarks(now.Wall)
 	for key, value := range b.entries.all {
-		if IsMark(key) && !yield(Entry{key, value}) {
-			return
+		if IsMark(key) {
+			marks = append(marks, Entry{key, value})
 		}
+	}
+	return marks
+}
+
+// missingMarks returns the marks of the receipts that were opened or settled while no node needed marks.
+func (b *Book) missingMarks(now int64) (marks []Entry) {
+	add := func(key Key, units, end int64) {
+		if units > 0 && end > now && !b.entries.get(key).Exists() {
+			marks = append(marks, Entry{key, Value{End: end, Units: units}})
+		}
+	}
+	resets := b.resets()
+	for key, value := range b.entries.all {
+		if key.Algorithm != kindReceipt {
+			continue
+		}
+		r := receiptOf(key, value)
+		if r.markHi == 0 {
+			continue
+		}
+		subject := limiter.Subject{Hi: r.markHi, Lo: key.Subject.Lo}
+		end := r.checkedAt + receiptLife
+		if r.flags&receiptSettled != 0 {
+			add(Key{Subject: subject, Algorithm: kindMarkedSettlement}, 1, end)
+			continue
+		}
+		for _, c := range r.charges {
+			if !c.isErasedBy(resets[keyLimit{subject.Lo, c.tag}], now) {
+				add(Key{Subject: subject, Tag: c.tag, Algorithm: kindMarkedCharge}, c.units, min(c.end, end))
+			}
+		}
+	}
+	return marks
+}
+
+// MarkReceipts precedes an owner's snapshot for release 0.3. It adds the missing marks in a record, so
+// that later calls update them, and the other replicas keep them if that release becomes the owner.
+func (m *Machine) MarkReceipts(now limiter.Instant, p int) {
+	d := m.beginWithoutLease(now, p)
+	if d == nil {
+		return
+	}
+	for _, mark := range d.h.missingMarks(now.Wall) {
+		d.set(mark.Key, mark.Value)
+	}
+	if len(d.changed) > 0 {
+		m.forbidRollback(p) // which would leave the marks behind
+		d.publish()
 	}
 }
 

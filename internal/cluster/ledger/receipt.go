@@ -12,6 +12,8 @@ const (
 	receiptLife = int64(limiter.ReceiptLife + time.Minute)
 	// clockMargin exceeds the difference between the clocks of two members.
 	clockMargin = int64(5 * time.Second)
+	// retryTime is how long a caller is expected to go on repeating a settlement that got no answer.
+	retryTime = int64(30 * time.Second)
 )
 
 // The flags of a receipt. A merge prefers the entry with the higher sum.
@@ -38,6 +40,8 @@ type receipt struct {
 	scope durable.Scope
 	// saved is the span of the book that had the receipt, if it is from a backup.
 	saved span
+	// markHi is the Subject.Hi of the receipt's marks, which the key does not reveal. It is 0 if unknown.
+	markHi uint64
 }
 
 func (r *receipt) isRestored() bool { return r.saved != span{} }
@@ -48,17 +52,17 @@ func receiptOf(key Key, v Value) receipt {
 	f := fields{v.Extra}
 	return receipt{
 		key: key, end: v.End, flags: v.Units, lo: f.next(), checkedAt: int64(f.next()), charges: f.charges(),
-		scope: durable.Scope{Policy: f.next(), Generation: f.next()}, saved: f.span(),
+		scope: durable.Scope{Policy: f.next(), Generation: f.next()}, saved: f.span(), markHi: f.next(),
 	}
 }
 
 func (d *draft) setReceipt(r receipt) { d.set(r.key, r.value()) }
 
 func (r *receipt) value() Value {
-	var buf [96]byte
+	var buf [128]byte
 	extra := appendFields(buf[:0], r.lo, uint64(r.checkedAt))
 	extra = appendChargeFields(extra, r.charges)
-	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until))
+	extra = appendFields(extra, r.scope.Policy, r.scope.Generation, uint64(r.saved.since), uint64(r.saved.until), r.markHi)
 	return Value{End: r.end, Units: r.flags, Extra: string(extra)}
 }
 
@@ -101,6 +105,7 @@ func (d *draft) findReceipt() receipt {
 
 func (d *draft) newReceipt() receipt {
 	r := receipt{key: d.receiptKey(), end: d.now.Wall + receiptLife, lo: d.call.Receipt.Lo, checkedAt: d.stamp.CheckedAt}
+	r.markHi = d.call.ReceiptSubject().Hi
 	if hasExpiry(d.call.Receipt) {
 		r.end += repeatWindow // a later attempt's receipt lasts longer
 	}
@@ -129,7 +134,7 @@ func (d *draft) openReceipt(charges []charge) {
 }
 
 // hadReceipt reports whether the book has certainly had an entry for the receipt of a settlement. If
-// that is gone, the receipt is settled. So the usual settled receipt takes no memory.
+// that is gone, the receipt is settled. So the usual settled receipt can be deleted.
 func (d *draft) hadReceipt() bool {
 	since := d.get(d.m.partitionKey(d.h.partition, kindReceiptsSince, 0))
 	return d.stamp.Recorded && since.Exists() && d.stamp.CheckedAt > since.Units
@@ -148,11 +153,11 @@ func (d *draft) closeReceipt(r receipt, corrections []charge) {
 	// Only its entry keeps another restore from opening a restored receipt again.
 	implied := d.hadReceipt() && !r.isRestored()
 	if implied && !hasExpiry(d.call.Receipt) {
-		d.set(r.key, Value{})
-		return
+		// Only a node of release 0.3 that takes over before the caller's repeat needs this entry.
+		r.end = min(r.end, d.now.Wall+retryTime)
 	}
 	if implied {
-		// The entry stays while there is room, in case a share has admitted another attempt of the check.
+		// With an ID, the entry stays while there is room, in case a share has admitted another attempt.
 		r.flags |= receiptSpare
 		corrections = nil
 	}

@@ -3,7 +3,6 @@ package ledger
 import (
 	"slices"
 
-	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -11,7 +10,7 @@ import (
 // rollBack undoes a subject's latest calls as far as they have failed. A failed call stays if a later
 // one still waits, because that one was decided on top of it. The node that sent it voids it then.
 func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) {
-	d := m.beginRollback(now, p)
+	d := m.beginWithoutLease(now, p)
 	var denials []*Pending
 	for i, c := range slices.Backward(m.waiting[p]) {
 		if !c.isOf(subject) {
@@ -39,22 +38,6 @@ func (m *Machine) rollBack(now limiter.Instant, p int, subject limiter.Subject) 
 	if d != nil && len(d.changed) > 0 {
 		d.publish()
 	}
-}
-
-// beginRollback is like begin, but needs no lease: nobody waits for the record. It returns nil if
-// this node is not the owner, or has closed the partition for a merge.
-func (m *Machine) beginRollback(now limiter.Instant, p int) *draft {
-	if m.o.Alone {
-		return m.beginAs(now, ownership.Write{Partition: p}, nil)
-	}
-	if !m.o.Table.Has(p) {
-		return nil
-	}
-	write, replicas, owns := m.authority.Header(ownership.Primary, p, ownership.Durable)
-	if !owns {
-		return nil
-	}
-	return m.beginAs(now, write, replicas)
 }
 
 // undo puts back what a call has changed.
