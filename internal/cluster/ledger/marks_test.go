@@ -103,3 +103,43 @@ func (d *desk) anonymousCheck(cost int64) *limiter.Call {
 	c.Receipt = limiter.ReceiptID{Hi: 3, Lo: uint64(d.now.Wall)}
 	return c
 }
+
+func TestMarksOfSettlementsDisplaceNoOpenReceipt(t *testing.T) {
+	d := newDesk(t)
+	d.do(d.anonymousCheck(0))
+	d.pass(time.Minute)
+	open := d.anonymousCheck(5)
+	d.do(open)
+	for range d.o.MaxCalls {
+		check := d.anonymousCheck(1)
+		check.Stamp.Ticket.Slot = 1
+		check.Stamp.Ticket.Number = uint64(d.now.Wall)
+		d.do(check, d.settlement(check, 0))
+	}
+
+	d.MarkReceipts(d.now, d.partitionOf(open.Subject))
+	for range 10 {
+		d.Sweep(d.now)
+	}
+	if d.calls > d.o.MaxCalls {
+		t.Errorf("%d entries are left, want at most %d", d.calls, d.o.MaxCalls)
+	}
+	d.do(d.settlement(open, 2))
+	d.wantUsed(2)
+}
+
+func TestSettledReceiptLingersOnlyWithAnID(t *testing.T) {
+	d := newDesk(t)
+	d.do(d.anonymousCheck(0))
+	d.pass(time.Minute)
+	withID := d.attempt(5)
+	anonymous := d.anonymousCheck(5)
+	d.do(withID, anonymous, d.settlement(withID, 1), d.settlement(anonymous, 1))
+
+	d.pass(2 * time.Hour)
+	h := d.holding(d.partitionOf(withID.Subject))
+	d.sweepBook(&h.storedBook, d.now.Wall, linger, true)
+	if h.calls[spare] != 1 {
+		t.Errorf("%d settled receipts are left, want 1", h.calls[spare])
+	}
+}

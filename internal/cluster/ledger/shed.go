@@ -24,7 +24,7 @@ type worth uint8
 const (
 	// Without a spare receipt, a repeat that a share has admitted can count twice.
 	spare worth = iota
-	// Without an ID or a ticket, any repeat can.
+	// Without an ID, a ticket or the mark of a settlement, any repeat can.
 	guardsRepeats
 	// Without any other receipt, its settlement fails.
 	needed
@@ -32,7 +32,7 @@ const (
 
 func worthOf(kind limiter.Algorithm, value Value) worth {
 	switch {
-	case kind == kindCallID || kind == kindTicket:
+	case kind == kindCallID || kind == kindTicket || kind == kindMarkedSettlement:
 		return guardsRepeats
 	case kind == kindReceipt && value.Units&receiptSpare != 0:
 		return spare

@@ -106,6 +106,16 @@ func (m *Machine) keepsReceipts() bool {
 	return !m.o.Alone && receipts <= fewCalls
 }
 
+// shareMayRepeat reports whether an entry is of a call of which a share could bring another attempt.
+func shareMayRepeat(kind limiter.Algorithm, value Value) bool {
+	if worthOf(kind, value) != spare {
+		return isCall(kind)
+	}
+	f := fields{value.Extra}
+	hasID := hasExpiry(limiter.ReceiptID{Lo: f.next()})
+	return hasID
+}
+
 // shareMaySettle reports whether an entry is a receipt that a stored settlement could still need.
 func shareMaySettle(kind limiter.Algorithm, value Value, now int64) bool {
 	return kind == kindReceipt && worthOf(kind, value) == needed && now < madeAt(kind, value)+shareLife
@@ -115,7 +125,7 @@ func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts b
 	var next int64
 	for key, value := range b.entries.all {
 		expiredFor := now - value.End
-		lingers := isCall(key.Algorithm) && expiredFor < lingerFor
+		lingers := expiredFor < lingerFor && shareMayRepeat(key.Algorithm, value)
 		awaited := keepsReceipts && shareMaySettle(key.Algorithm, value, now)
 		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
