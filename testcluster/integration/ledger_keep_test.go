@@ -31,15 +31,20 @@ func settleOnPlan(t *testing.T, n *testcluster.Node, receipt string, cost int64)
 	testkit.Must(t, err)
 }
 
+// outlastSettledReceipts advances the virtual time until the entries of settled receipts have expired
+// and were swept, which takes up to 30 seconds each.
+func outlastSettledReceipts() { time.Sleep(65 * time.Second) }
+
 func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source := startSettled(t, 1, plans(true)).Node("n1")
 		target := startSettled(t, 3, plans(true))
 		first := estimateOnPlan(t, source, "k", "", 100)
-		time.Sleep(10 * time.Second) // from now on, a settled receipt leaves no entry
+		time.Sleep(10 * time.Second) // from now on, a settled receipt's entry can be deleted
 		settled := estimateOnPlan(t, source, "k", "", 1)
 		settleOnPlan(t, source, settled, 7)
+		outlastSettledReceipts()
 		plain := estimateOnPlan(t, source, "k", "", 100)
 		withID := estimateOnPlan(t, source, "k", "order-1", 100)
 		file := backUp(t, source)
@@ -64,6 +69,7 @@ func TestRestoredReceiptsAreSettledOnce(t *testing.T) {
 				wantUsed(t, n, "plan", "k", want)
 				wantTally(t, "receipts", restore(t, n, file).Receipts, 0, 3, 0)
 				wantUsed(t, n, "plan", "k", want)
+				outlastSettledReceipts()
 			}
 		}
 	})
@@ -150,6 +156,7 @@ func TestReceiptSettledBetweenTwoBackupsStaysSettled(t *testing.T) {
 		open := estimateOnPlan(t, source, "k", "", 100)
 		older := backUp(t, source)
 		settleOnPlan(t, source, between, 30)
+		outlastSettledReceipts()
 		newer := backUp(t, source)
 
 		for _, files := range [][][]byte{{older, newer}, {newer, older}} {
