@@ -71,6 +71,9 @@ func (k *key) amounts(units int64) audit.Amounts {
 
 // judge compares the callers' books with the usage that the owners report.
 func (w *world) judge() {
+	if w.Err != nil {
+		return
+	}
 	books := &audit.Books{Skew: w.skew + time.Millisecond} // a receipt has its time in milliseconds
 	for number, p := range w.purchases {
 		w.enter(books, strconv.Itoa(number+1), p)

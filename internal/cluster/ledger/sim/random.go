@@ -40,9 +40,9 @@ func Random(seed uint64, tracer io.Writer) Report {
 	w.form(pick(w, []int{2, 2, 3, 3, 3, 3, 3, 3, 4, 5}))
 	w.disturb()
 	w.mend()
-	if w.Err == nil {
-		w.judge()
-	}
+	w.judge() // before the repeats, which would make up for a lost settlement
+	w.settleAgain()
+	w.judge()
 	return w.Report
 }
 
@@ -92,6 +92,21 @@ func (w *world) mend() {
 		w.evictLost()
 		return w.settled() && w.repeatOpenCalls() && w.delivered()
 	})
+}
+
+// settleAgain repeats the settlements that have succeeded, so much later that the owners have deleted
+// the entries of their receipts.
+func (w *world) settleAgain() {
+	const later = 2 * time.Minute
+	w.began = w.began.Add(later)
+	w.run(2 * choreInterval)
+	for _, p := range w.purchases {
+		if slices.ContainsFunc(p.settlements, allSucceeded) {
+			w.count("late repeat of a settlement")
+			w.atAnyNode(func(n *node) { n.settle(p) })
+		}
+	}
+	w.mend()
 }
 
 // evictLost is an operator who gives up on lost members if the cluster does not recover without that.

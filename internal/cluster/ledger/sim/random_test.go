@@ -90,7 +90,7 @@ func (s *search) wantCoverage(t *testing.T) {
 		"crash after a commit, before its result", "lost request or reply", "late request or reply", "handoff", "merge",
 		"failed record", "retry of a call in doubt", "void", "recognized repeat", "denial", "reset", "settlement",
 		"admitted check of several policies", "check of several policies that a crash has interrupted",
-		"probe that found no charge", "settlement by an intent",
+		"probe that found no charge", "settlement by an intent", "late repeat of a settlement",
 		"admission by a share", "settlement by a share", "threshold event", "merge into a gap",
 	} {
 		if s.counts[what] < s.played/20 {
