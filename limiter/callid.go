@@ -128,7 +128,7 @@ func (s *shard) renewHeld(now Instant, call *Call) {
 		if c := &call.Charges[i]; c.occupies() {
 			holders := s.holdersOf(now, call.Subject, c)
 			if at := holderIndex(holders, call.Lease); at >= 0 {
-				s.addHolder(now, call, c, slices.Delete(holders, at, at+1), c.Origin == OriginInline)
+				s.renewHolder(now, call, c, holders, at)
 			}
 		}
 	}

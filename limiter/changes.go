@@ -23,8 +23,9 @@ type changes struct {
 
 // otherChanges lists the changes to everything but slots. Most shards have none.
 type otherChanges struct {
-	lists   map[counterKey]struct{} // counters whose holders or open charges changed
-	holds   map[Subject]struct{}    // subjects whose open holds changed
+	lists   map[counterKey]struct{} // counters whose lists are sent whole, whatever their edits
+	edits   []counterEdit
+	holds   map[Subject]struct{} // subjects whose open holds changed
 	ended   []endedHold
 	settled []settledCharge
 	batches map[batchKey]struct{}
@@ -69,7 +70,7 @@ func (c *changes) other() *otherChanges {
 	return c.others
 }
 
-// addList records a change to a counter's holders or open charges.
+// addList records a change to a counter's log, holders or open charges that no edit describes.
 func (c *changes) addList(of counterKey) {
 	if c != nil {
 		addToSet(&c.other().lists, of)
@@ -167,6 +168,7 @@ func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 	maps.DeleteFunc(c.lists, func(id counterKey, _ struct{}) bool { return match(id.lo) })
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return match(on.Lo) })
 	maps.DeleteFunc(c.values, func(key Subject, _ struct{}) bool { return match(key.Lo) })
+	c.edits = slices.DeleteFunc(c.edits, func(e counterEdit) bool { return match(e.counter.lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return match(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return match(s.lo) })
 	c.ids = slices.DeleteFunc(c.ids, func(key slotKey) bool { return match(key.lo) })
@@ -180,8 +182,15 @@ func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 // subject, and clears the list.
 func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 	c := s.changes
+	if c.others != nil {
+		c.packEdits(snapshotOf)
+	}
 	for _, id := range c.counters {
-		s.packChanged(now, id, snapshotOf(id.lo))
+		if id.algorithm == SlidingLog {
+			s.packChangedLog(now, id, snapshotOf(id.lo))
+		} else {
+			s.packChanged(now, id, snapshotOf(id.lo))
+		}
 	}
 	if c.others != nil {
 		s.packOthers(now, c.others, snapshotOf)
@@ -195,11 +204,7 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 // packOthers adds each change in c to the snapshot that snapshotOf returns for its subject.
 func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint64) *snapshot) {
 	for id := range c.lists {
-		if p := snapshotOf(id.lo); id.algorithm == Concurrency {
-			s.packHolders(now, id, p)
-		} else {
-			s.packCharges(id, p)
-		}
+		s.packLists(now, id, snapshotOf(id.lo))
 	}
 	for subject := range c.holds {
 		s.packHolds(now, subject, snapshotOf(subject.Lo))

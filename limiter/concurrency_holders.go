@@ -34,19 +34,24 @@ func insertHolder(holders []holder, h holder) []holder {
 
 // holderIndex returns the index of a lease in holders, or -1.
 func holderIndex(holders []holder, id LeaseID) int {
-	return slices.IndexFunc(holders, func(h holder) bool { return h.lease == id })
+	for i := range holders {
+		if holders[i].lease.Lo == id.Lo && holders[i].lease.Hi == id.Hi {
+			return i
+		}
+	}
+	return -1
 }
 
 // holdersOf returns the holders of c's limit, after removing expired ones.
 func (s *shard) holdersOf(now Instant, subject Subject, c *Charge) []holder {
+	return s.liveHolders(now, c.counterOf(subject))
+}
+
+// liveHolders removes a counter's expired holders and returns the rest.
+func (s *shard) liveHolders(now Instant, id counterKey) []holder {
 	if s.holders == nil {
 		return nil
 	}
-	return s.dropExpiredHolders(now, c.counterOf(subject))
-}
-
-// dropExpiredHolders removes a counter's expired holders and returns the rest.
-func (s *shard) dropExpiredHolders(now Instant, id counterKey) []holder {
 	holders, expired := s.holders.byCounter[id], 0
 	for expired < len(holders) && holders[expired].expires <= now.Mono {
 		expired++
@@ -56,6 +61,16 @@ func (s *shard) dropExpiredHolders(now Instant, id counterKey) []holder {
 	}
 	s.budget.release(expired)
 	return s.setHolders(id, slices.Delete(holders, 0, expired))
+}
+
+// removeHolder frees the slot of a lease, if it has one.
+func (s *shard) removeHolder(now Instant, id counterKey, lease LeaseID) {
+	holders := s.liveHolders(now, id)
+	if at := holderIndex(holders, lease); at >= 0 {
+		s.budget.release(1)
+		s.setHolders(id, slices.Delete(holders, at, at+1))
+		recordEdit(s.changes, id, holderRemoved(lease))
+	}
 }
 
 // dropHolders frees all slots of a limit.
@@ -122,7 +137,7 @@ func (s *shard) sweepHolders(now Instant) (dropped int) {
 	}
 	visited := 0
 	for id, holders := range s.holders.byCounter {
-		dropped += len(holders) - len(s.dropExpiredHolders(now, id))
+		dropped += len(holders) - len(s.liveHolders(now, id))
 		if visited++; visited == maxVisit {
 			break
 		}

@@ -105,13 +105,16 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 			} else {
 				p.deleted = append(p.deleted, id)
 			}
+		case recordEdited:
+			id := r.counter(Algorithm(r.Uint8()))
+			p.edits = append(p.edits, counterEdit{id, r.edit(id.algorithm)})
 		case recordChanges:
 			p.incremental = true
 		default:
 			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
 		}
 	}
-	if r.Bad {
+	if r.Bad || len(p.edits) > 0 && !p.incremental {
 		return nil, ErrState
 	}
 	p.earlierCounters = r.earlierCounters
@@ -209,10 +212,12 @@ func (r *reader) holders() limitHolders {
 	if h.algorithm != Concurrency {
 		r.Fail()
 	}
-	h.holders = readList(r, func() holder {
-		return holder{lease: LeaseID{r.Uint64(), r.Uint64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
-	})
+	h.holders = readList(r, r.holder)
 	return h
+}
+
+func (r *reader) holder() holder {
+	return holder{lease: LeaseID{r.Uint64(), r.Uint64()}, inline: r.flagged(), expires: r.deadline(maxPeriod)}
 }
 
 // charges reads the open charges of one counter.
@@ -221,8 +226,10 @@ func (r *reader) charges() counterCharges {
 	if !c.algorithm.known() || c.algorithm == Concurrency { // also rejects cooldowns
 		r.Fail()
 	}
-	c.open = readList(r, func() openCharge {
-		return openCharge{id: ReceiptID{r.Uint64(), r.Uint64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(c.algorithm)}
-	})
+	c.open = readList(r, func() openCharge { return r.charge(c.algorithm) })
 	return c
+}
+
+func (r *reader) charge(a Algorithm) openCharge {
+	return openCharge{id: ReceiptID{r.Uint64(), r.Uint64()}, until: r.deadline(refundableFor(ReceiptLife)), cost: r.number(math.MaxInt64), position: r.state(a)}
 }

@@ -29,6 +29,7 @@ const (
 	recordGone
 	recordChanges // marks the state as incremental; has no body
 	recordBatch
+	recordEdited // only in changes for a peer that is known to read it
 )
 
 // slotBytes is the approximate encoded size of a token bucket.
@@ -114,6 +115,9 @@ func (p *snapshot) append(b []byte, now Instant) []byte {
 	}
 	for i := range p.annexes {
 		w.annex(&p.annexes[i])
+	}
+	if len(p.edits) > 0 {
+		return appendEdits(w.buf, now, p.edits)
 	}
 	return w.buf
 }
@@ -206,9 +210,13 @@ func (w *writer) holders(h *limitHolders) {
 	w.counter(h.counterKey)
 	w.number(int64(len(h.holders)))
 	for _, one := range h.holders {
-		w.fixed64(one.lease.Hi, one.lease.Lo)
-		w.buf = codec.AppendFlagged(w.buf, uint64(max(one.expires-w.now, 0)), one.inline)
+		w.holder(one)
 	}
+}
+
+func (w *writer) holder(h holder) {
+	w.fixed64(h.lease.Hi, h.lease.Lo)
+	w.buf = codec.AppendFlagged(w.buf, uint64(max(h.expires-w.now, 0)), h.inline)
 }
 
 // charges writes the record of one counter's open charges.
@@ -217,10 +225,13 @@ func (w *writer) charges(c *counterCharges) {
 	w.counter(c.counterKey)
 	w.number(int64(len(c.open)))
 	for i := range c.open {
-		o := &c.open[i]
-		w.fixed64(o.id.Hi, o.id.Lo)
-		w.deadline(o.until)
-		w.number(o.cost)
-		w.state(c.algorithm, o.position)
+		w.charge(c.algorithm, &c.open[i])
 	}
+}
+
+func (w *writer) charge(a Algorithm, o *openCharge) {
+	w.fixed64(o.id.Hi, o.id.Lo)
+	w.deadline(o.until)
+	w.number(o.cost)
+	w.state(a, o.position)
 }

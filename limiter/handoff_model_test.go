@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -126,14 +127,22 @@ const replicaTable = 2
 func (m *handoffModel) copy(p int) error {
 	fmt.Fprintf(&m.log, "%d is copied\n", p)
 	m.copied[p] = true
-	state := m.tables[m.owner[p]].Copy(m.at(m.owner[p]), p)
+	owner := m.tables[m.owner[p]]
+	state := pick(m, owner.Copy, owner.State)(m.at(m.owner[p]), p)
 	return m.tables[replicaTable].Update(m.at(replicaTable), p, state)
 }
 
-// update applies pending changes to the replicas, sometimes twice.
+// update applies pending changes to the replicas: as edits, or whole and sometimes twice.
 func (m *handoffModel) update() (err error) {
 	m.log.WriteString("copies are updated\n")
 	for i := range replicaTable {
+		if m.choose(3) > 0 {
+			m.tables[i].Flush(m.at(i), asEdits(func(p int, state []byte) {
+				if m.copied[p] && m.tables[replicaTable].Update(m.at(replicaTable), p, state) != nil {
+					err = errors.Join(err, m.copy(p)) // the replica has swept a charge that the edits refund
+				}
+			}))
+		}
 		m.tables[i].Changed(m.at(i), func(p int, state []byte) {
 			for n := int64(0); m.copied[p] && n <= m.choose(2); n++ {
 				err = errors.Join(err, m.tables[replicaTable].Update(m.at(replicaTable), p, state))
@@ -141,6 +150,10 @@ func (m *handoffModel) update() (err error) {
 		})
 	}
 	return err
+}
+
+func asEdits(visit func(p int, state []byte)) replication.Flush {
+	return replication.Flush{Visit: visit, TakesEdits: func(int) bool { return true }}
 }
 
 // call returns a new call, or a follow-up to an earlier one.

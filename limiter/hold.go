@@ -1,6 +1,10 @@
 package limiter
 
-import "time"
+import (
+	"slices"
+	"sort"
+	"time"
+)
 
 // HoldID identifies a hold. The caller generates it from 128 random bits. The zero value
 // means no hold.
@@ -104,6 +108,13 @@ func (b *holdStore) end(id HoldID, subject Subject, now int64) {
 	}
 	b.ended[id] = struct{}{}
 	b.order = append(b.order, endedHold{id, subject.Lo, now})
+}
+
+// insertEnded remembers a hold that has ended in another table.
+func (b *holdStore) insertEnded(h endedHold) {
+	at := sort.Search(len(b.order), func(i int) bool { return b.order[i].at > h.at })
+	b.order = slices.Insert(b.order, at, h)
+	b.ended[h.id] = struct{}{}
 }
 
 // forget drops the oldest n ended holds.

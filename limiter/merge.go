@@ -68,6 +68,7 @@ func (s *shard) mergeSlot(now Instant, e *slot, p *snapshot) {
 		if s.logs == nil {
 			s.logs = new(logSlab)
 		}
+		s.changes.addList(e.counter())
 		used := s.logs.used()
 		to.state = p.logs.copyTo(loadLog(e.state), s.logs).state()
 		s.budget.add(s.logs.used() - used)
@@ -127,12 +128,10 @@ func (s *shard) mergeHolds(p *snapshot) {
 	b := s.holds
 	for _, h := range p.ended {
 		if !b.hasEnded(h.id) {
-			b.ended[h.id] = struct{}{}
-			b.order = append(b.order, h)
+			b.insertEnded(h)
 			s.changes.addEnded(h)
 		}
 	}
-	slices.SortStableFunc(b.order, func(a, b endedHold) int { return cmp.Compare(a.at, b.at) })
 	for _, h := range p.holds {
 		open := b.open[h.subject]
 		for _, one := range h.open {

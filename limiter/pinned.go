@@ -153,16 +153,6 @@ func (s *shard) readPinned(call *Call, changes []durable.Change) {
 	}
 }
 
-func (s *shard) dropOpenCharge(counter counterKey, id ReceiptID) {
-	if s.receipts == nil {
-		return
-	}
-	if at := s.receipts.indexOf(counter, id); at >= 0 {
-		s.receipts.drop(counter, at)
-		s.budget.release(1)
-	}
-}
-
 // adjustPinned applies a Settle or a Refund. A full table does not stop it, because the units are spent already.
 func (s *shard) adjustPinned(now Instant, call *Call, results []Result, changes []durable.Change) {
 	if call.Op == Refund {

@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"bytes"
 	"encoding/binary"
 	"sync/atomic"
 	"unsafe"
@@ -24,8 +25,10 @@ func (t *Table) Prefetch(subject Subject, tag uint64) {
 // PrefetchChanges prefetches the first counter in a state from [Table.Changed], ahead of
 // [Table.Update]. Such a state seldom has more than one. Malformed input is harmless.
 func (t *Table) PrefetchChanges(state []byte) {
-	if len(state) >= 3+16 && state[0] == stateVersion && state[1] == recordChanges && Algorithm(state[2]).known() {
-		key := state[3:] // already includes the tag
+	record, incremental := bytes.CutPrefix(state, []byte{stateVersion, recordChanges})
+	record = bytes.TrimPrefix(record, []byte{recordEdited})
+	if incremental && len(record) >= 1+16 && Algorithm(record[0]).known() {
+		key := record[1:] // already includes the tag
 		t.Prefetch(Subject{Lo: binary.LittleEndian.Uint64(key), Hi: binary.LittleEndian.Uint64(key[8:])}, 0)
 	}
 }

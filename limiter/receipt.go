@@ -50,19 +50,11 @@ func newReceiptStore() *receiptStore {
 	return &receiptStore{open: make(map[counterKey][]openCharge)}
 }
 
-// add appends an open charge. It drops the oldest charges that have expired or exceed
-// maxOpenCharges, and returns their number.
-func (b *receiptStore) add(counter counterKey, o openCharge, now int64) (gone int) {
-	list := b.open[counter]
-	for gone < len(list) && (list[gone].until <= now || len(list)-gone >= maxOpenCharges) {
-		gone++
-	}
-	b.open[counter] = append(list[gone:], o)
-	return gone
-}
-
-// indexOf returns the index of a receipt among a counter's open charges, or -1.
+// indexOf returns the index of a receipt among a counter's open charges, or -1. b may be nil.
 func (b *receiptStore) indexOf(counter counterKey, id ReceiptID) int {
+	if b == nil {
+		return -1
+	}
 	list := b.open[counter]
 	for i := range list {
 		if list[i].id == id {
@@ -70,11 +62,6 @@ func (b *receiptStore) indexOf(counter counterKey, id ReceiptID) int {
 		}
 	}
 	return -1
-}
-
-// drop forgets a counter's open charge.
-func (b *receiptStore) drop(counter counterKey, i int) {
-	b.set(counter, slices.Delete(b.open[counter], i, i+1))
 }
 
 // set replaces a counter's open charges.

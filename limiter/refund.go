@@ -34,13 +34,7 @@ func (s *shard) refundNewest(now Instant, subject Subject, c *Charge) {
 		w = w.reduce(max(units-w.current, 0), w.start-period, period).reduce(units, w.start, period)
 		e.state = state{w.start, w.current, w.previous}
 	case SlidingLog:
-		log := loadLog(e.state)
-		for want := max(log.units-units, 0); log.units > want; {
-			var freed int
-			log, freed = s.logs.reduce(log, log.units-want, s.logs.newestAt(log))
-			s.budget.free(e.origin(), freed)
-		}
-		e.state = log.state()
+		s.refundNewestOfLog(e, units)
 	default:
 		if now.Wall < e.state.b {
 			e.state.a -= min(units, e.state.a)

@@ -1,8 +1,11 @@
 package limiter
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/replication"
 )
 
 // Copy returns a partition's encoded state like [Table.Withdraw], but leaves the partition
@@ -20,7 +23,9 @@ func (t *Table) State(now Instant, partition int) (state []byte) {
 // StateWithout is like [Table.State], but omits the given windowed counters. The receiver
 // must already know them and pass them to [Table.UpdateWith].
 func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (state []byte) {
-	return t.encodePartition(now, partition, counters, func(*shard, func(uint64) bool) {})
+	return t.encodePartition(now, partition, counters, func(s *shard, match func(lo uint64) bool) {
+		s.changes.replaceEdits(match) // a replica that gets this state would apply them a second time
+	})
 }
 
 // Changed calls visit with an incremental state for each open partition that has changed
@@ -30,6 +35,16 @@ func (t *Table) StateWithout(now Instant, partition int, counters []CounterID) (
 // Changed is cheap when nothing has changed. It must not be called concurrently with
 // itself. It holds no lock while it calls visit, which may retain the state.
 func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
+	t.Flush(now, replication.Flush{Visit: visit})
+}
+
+// Flush is like [Table.Changed] or [Table.CloseChanged], but can report edits in place of whole
+// lists and values. It is for the node's replication, and cannot be used outside this module.
+func (t *Table) Flush(now Instant, f replication.Flush) {
+	if f.Closes {
+		t.flushAndClose(now, &f)
+		return
+	}
 	var buffers changeBuffers
 	for i := range t.changed {
 		if t.changed[i].Load() == 0 {
@@ -44,7 +59,7 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 		for group := range slices.Chunk(shards, shardsPerPrefetch) {
 			prefetchChanged(group)
 			for _, s := range group {
-				t.flushChanges(now.clamp(), s, -1, &buffers, visit)
+				t.flushChanges(now.clamp(), s, &f, &buffers)
 			}
 		}
 	}
@@ -54,13 +69,17 @@ func (t *Table) Changed(now Instant, visit func(partition int, state []byte)) {
 // [Table.Changed]. It may also report changes of other partitions. It must not be called
 // concurrently with Changed or Track.
 func (t *Table) CloseChanged(now Instant, partition int, visit func(partition int, state []byte)) {
-	if !t.partitions.exists(partition) {
+	t.Flush(now, replication.Flush{Visit: visit, Closes: true, Partition: partition})
+}
+
+func (t *Table) flushAndClose(now Instant, f *replication.Flush) {
+	if !t.partitions.exists(f.Partition) {
 		return
 	}
-	if s := t.shard(uint(partition)); s.changes != nil {
-		t.flushChanges(now.clamp(), s, partition, new(changeBuffers), visit)
+	if s := t.shard(uint(f.Partition)); s.changes != nil {
+		t.flushChanges(now.clamp(), s, f, new(changeBuffers))
 	} else {
-		t.Close(partition)
+		t.Close(f.Partition)
 	}
 }
 
@@ -121,17 +140,18 @@ func (r *changeBuffers) next(partition uint, open bool) *snapshot {
 // encode returns the encoding of p. It uses the unused end of r.states, so that many states
 // share one allocation. The caller may retain the result.
 func (r *changeBuffers) encode(p *snapshot, now Instant) []byte {
-	if cap(r.states) < 2*slotBytes*(1+len(p.slots)) {
-		r.states = make([]byte, 0, slotBytes*(32+len(p.slots)))
+	records := len(p.slots) + len(p.edits)
+	if cap(r.states) < 2*slotBytes*(1+records) {
+		r.states = make([]byte, 0, slotBytes*(32+records))
 	}
 	state := p.append(r.states, now)
 	r.states = state[len(state):]
 	return slices.Clip(state)
 }
 
-// flushChanges passes a shard's pending changes to visit. Unless closing is -1, it closes
-// that partition under the same lock that collects the changes.
-func (t *Table) flushChanges(now Instant, s *shard, closing int, buffers *changeBuffers, visit func(partition int, state []byte)) {
+// flushChanges passes a shard's pending changes to f.Visit. If f closes a partition, that happens
+// under the same lock that collects the changes.
+func (t *Table) flushChanges(now Instant, s *shard, f *replication.Flush, buffers *changeBuffers) {
 	s.mu.Lock()
 	now = t.advance(s, now)
 	buffers.used = 0
@@ -142,15 +162,18 @@ func (t *Table) flushChanges(now Instant, s *shard, closing int, buffers *change
 				return &p.snapshot
 			}
 		}
-		return buffers.next(partition, t.partitions.isOpen(partition))
+		p := buffers.next(partition, t.partitions.isOpen(partition))
+		p.takesEdits = f.TakesEdits != nil && f.TakesEdits(int(partition))
+		p.final = f.Closes && f.Partition == int(partition)
+		return p
 	})
-	if closing >= 0 {
-		t.partitions.set(uint(closing), false)
+	if f.Closes {
+		t.partitions.set(uint(f.Partition), false)
 	}
 	s.mu.Unlock()
 	for _, p := range buffers.partitions[:buffers.used] {
-		if p.open && visit != nil {
-			visit(int(p.partition), buffers.encode(&p.snapshot, now))
+		if p.open && f.Visit != nil {
+			f.Visit(int(p.partition), buffers.encode(&p.snapshot, now))
 		}
 	}
 }
@@ -192,8 +215,15 @@ func (t *Table) UpdateWith(now Instant, partition int, state []byte, counters []
 		s.discard(t.partitions.matcher(partition))
 	}
 	s.merge(now, uint(partition), p)
+	s.applyEdits(now, p)
+	if p.missed {
+		return errMissed
+	}
 	return nil
 }
+
+// errMissed is returned only for the edits of [Table.Flush]. The rest of such a state has been applied.
+var errMissed = fmt.Errorf("%w: it edits something that the replica lacks", ErrState)
 
 // Look evaluates call as a [Peek], whatever its Op. Unlike [Table.Do] it also works on a
 // closed partition, so it can read a replica. Any error is a [*CallError].

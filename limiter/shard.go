@@ -153,11 +153,7 @@ func (s *shard) takeUntracked(now Instant, call *Call, r *Result) error {
 // insert adds an unused slot and returns its index. The caller must have made room.
 func (s *shard) insert(id slotKey, a Algorithm, o Origin) int {
 	if s.receipts != nil && a.isBucket() {
-		// The previous bucket has drained, so its open charges have nothing left to refund.
-		open := s.receipts.open[counterKey{id, a}]
-		for i := range open {
-			open[i].position.a, open[i].position.b = 0, 0
-		}
+		s.drainCharges(counterKey{id, a}) // the previous bucket has drained
 	}
 	i := s.slots.insert(id, a)
 	s.slots.at(i).flags = slotFlags(o)
@@ -297,37 +293,14 @@ func (s *shard) chargeOne(subject Subject, c *Charge, q *request, r *Result) {
 	}
 	e := s.slots.at(i)
 	if c.Limit.Algorithm == SlidingLog {
-		log := s.appendToLog(e, q)
-		s.logs.slidingLog(log, q, r)
+		s.pushToLog(e, q.now.Mono, q.cost)
+		s.logs.slidingLog(loadLog(e.state), q, r)
 		r.admit(0) // the call is in the log already
 	} else {
 		seen := s.load(e, q)
 		s.store(e, q, seen, evaluateWithHolds(seen, q, r))
 	}
 	s.updateExpiry(e, q, r)
-}
-
-// appendToLog appends q's units to the log at e.
-func (s *shard) appendToLog(e *slot, q *request) callLog {
-	if s.logs == nil {
-		s.logs = new(logSlab)
-	}
-	used := s.logs.used()
-	log := s.logs.push(loadLog(e.state), q.now.Mono, q.cost)
-	e.state = log.state()
-	if added := s.logs.used() - used; added > 0 {
-		s.budget.entries[e.origin()].Add(int64(added))
-	}
-	return log
-}
-
-// trimLog removes the entries that are at least one period old from the log at e, and
-// returns the log.
-func (s *shard) trimLog(e *slot, q *request) callLog {
-	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.params().period))
-	e.state = log.state()
-	s.budget.free(e.origin(), freed)
-	return log
 }
 
 // remove deletes the counter at i.
@@ -358,15 +331,4 @@ func (s *shard) rebuild(now Instant, n int) (dropped int) {
 	s.slots = s.slots.rebuilt(n)
 	s.addresses.set(&s.slots)
 	return dropped
-}
-
-// compactLogs copies the logs to a slab of just their size.
-func (s *shard) compactLogs() {
-	fresh := new(logSlab)
-	for i := range s.slots.len() {
-		if e := s.slots.at(i); s.slots.full(i) && e.algorithm == SlidingLog {
-			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()
-		}
-	}
-	s.logs = fresh
 }

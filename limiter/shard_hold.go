@@ -197,7 +197,7 @@ func (s *shard) forceCharge(now Instant, call *Call, c *Charge) {
 func (s *shard) forceChargeSlot(e *slot, q *request) {
 	switch t := q.limit.params(); {
 	case e.algorithm == SlidingLog:
-		s.appendToLog(e, q)
+		s.pushToLog(e, q.now.Mono, q.cost)
 	case q.late && e.algorithm.isBucket():
 		s.chargeLate(e, q, t)
 	default:

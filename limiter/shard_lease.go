@@ -62,8 +62,16 @@ func (s *shard) occupyOne(now Instant, call *Call, c *Charge, r *Result) {
 func (s *shard) addHolder(now Instant, call *Call, c *Charge, holders []holder, inline bool) {
 	ttl := min(int64(call.TTL), int64(c.Limit.params().period))
 	id := c.counterOf(call.Subject)
-	s.setHolders(id, insertHolder(holders, holder{call.Lease, now.Mono + ttl, inline}))
-	s.changes.addList(id)
+	h := holder{call.Lease, now.Mono + ttl, inline}
+	s.setHolders(id, insertHolder(holders, h))
+	recordEdit(s.changes, id, holderAdded(h))
+}
+
+// renewHolder restarts the TTL of holders[at], which is the call's lease.
+func (s *shard) renewHolder(now Instant, call *Call, c *Charge, holders []holder, at int) {
+	inline := holders[at].inline // a renewal does not carry the origin
+	recordEdit(s.changes, c.counterOf(call.Subject), holderRemoved(call.Lease))
+	s.addHolder(now, call, c, slices.Delete(holders, at, at+1), inline)
 }
 
 // peekConcurrency evaluates c's concurrency limit without occupying a slot.
@@ -91,8 +99,7 @@ func (s *shard) renew(now Instant, call *Call, results []Result) {
 		holders := s.holdersOf(now, call.Subject, c)
 		at := holderIndex(holders, call.Lease)
 		if whole {
-			inline := holders[at].inline // a renewal does not carry the origin
-			s.addHolder(now, call, c, slices.Delete(holders, at, at+1), inline)
+			s.renewHolder(now, call, c, holders, at)
 		}
 		s.peekConcurrency(now, call, c, r)
 		if r.admit(0); at < 0 {
@@ -104,14 +111,7 @@ func (s *shard) renew(now Instant, call *Call, results []Result) {
 // releaseLease frees the slots of the call's lease, and then peeks.
 func (s *shard) releaseLease(now Instant, call *Call, results []Result) {
 	for i := range call.Charges {
-		c := &call.Charges[i]
-		holders := s.holdersOf(now, call.Subject, c)
-		if at := holderIndex(holders, call.Lease); at >= 0 {
-			s.budget.release(1)
-			id := c.counterOf(call.Subject)
-			s.setHolders(id, slices.Delete(holders, at, at+1))
-			s.changes.addList(id)
-		}
+		s.removeHolder(now, call.Charges[i].counterOf(call.Subject), call.Lease)
 	}
 	s.peek(now, call, results)
 }

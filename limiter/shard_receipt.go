@@ -1,6 +1,9 @@
 package limiter
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // counterOf returns the key of the counter that c charges for subject.
 func (c *Charge) counterOf(subject Subject) counterKey {
@@ -43,8 +46,54 @@ func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 			o.position = s.load(e, &request{limit: c.Limit, late: true})
 			o.partial = o.position != e.state
 		}
-		s.budget.release(s.receipts.add(c.counterOf(call.Subject), o, now.Mono))
-		s.changes.addList(c.counterOf(call.Subject))
+		s.addOpenCharge(now, c.counterOf(call.Subject), o)
+	}
+}
+
+// addOpenCharge appends an open charge. It drops the oldest ones that have expired or exceed maxOpenCharges.
+func (s *shard) addOpenCharge(now Instant, counter counterKey, o openCharge) {
+	list := s.receipts.open[counter]
+	for len(list) > 0 && (list[0].until <= now.Mono || len(list) >= maxOpenCharges) {
+		recordEdit(s.changes, counter, chargeClosed(list[0].id))
+		s.budget.release(1)
+		list = list[1:]
+	}
+	s.receipts.open[counter] = append(list, o)
+	recordEdit(s.changes, counter, chargeOpened(o))
+}
+
+// closeCharge removes the open charge at index i. The caller must release its entry.
+func (s *shard) closeCharge(counter counterKey, i int) {
+	list := s.receipts.open[counter]
+	recordEdit(s.changes, counter, chargeClosed(list[i].id))
+	if i < len(list)/2 {
+		// Old charges are usually settled first, so few precede this one.
+		copy(list[1:], list[:i])
+		s.receipts.set(counter, list[1:])
+	} else {
+		s.receipts.set(counter, slices.Delete(list, i, i+1))
+	}
+}
+
+// dropOpenCharge removes the open charge of a receipt, if the counter has one.
+func (s *shard) dropOpenCharge(counter counterKey, id ReceiptID) {
+	if at := s.receipts.indexOf(counter, id); at >= 0 {
+		s.closeCharge(counter, at)
+		s.budget.release(1)
+	}
+}
+
+// drainCharges leaves the open charges of a bucket nothing to refund.
+func (s *shard) drainCharges(counter counterKey) {
+	if s.receipts == nil {
+		return
+	}
+	open := s.receipts.open[counter]
+	for i := range open {
+		open[i].position.a, open[i].position.b = 0, 0
+	}
+	if len(open) > 0 {
+		recordEdit(s.changes, counter, chargesDrained{})
 	}
 }
 
@@ -87,8 +136,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 			s.refundOpenCharge(now, call, &c, at)
 		}
 		if at >= 0 {
-			s.receipts.drop(c.counterOf(call.Subject), at)
-			s.changes.addList(c.counterOf(call.Subject))
+			s.closeCharge(c.counterOf(call.Subject), at)
 		}
 	}
 	s.peek(now, call, results)
@@ -147,8 +195,11 @@ func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
 			drain = t
 		}
 		debt := mul128(uint64(units), t.period).atMost(bucketOf(o.position).debtAt(now.Mono, drain))
-		for j := at + 1; j < len(list); j++ {
-			list[j].position = bucketOf(list[j].position).reduce(debt, t).state()
+		if later := list[at+1:]; len(later) > 0 && !debt.isZero() {
+			amount := bucketWithDebt(debt, 0, t)
+			refund := chargeRefunded{o.id, amount.spent, amount.fraction, int64(t.period)}
+			refund.subtractFrom(later)
+			recordEdit(s.changes, e.counter(), refund)
 		}
 		s.refundBucket(e, now.Mono, t, debt, partial)
 	case SlidingWindow:
@@ -156,9 +207,7 @@ func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
 		w = w.reduce(units, o.position.a, int64(t.period))
 		e.state = state{w.start, w.current, w.previous}
 	case SlidingLog:
-		log, freed := s.logs.reduce(loadLog(e.state), units, o.position.a)
-		e.state = log.state()
-		s.budget.free(e.origin(), freed)
+		s.refundLogEntry(e, o, units)
 	default:
 		if o.position.b == e.state.b && now.Wall < e.state.b {
 			e.state.a -= min(units, e.state.a)

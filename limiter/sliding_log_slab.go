@@ -136,26 +136,82 @@ func (s *logSlab) trim(g callLog, upTo int64) (trimmed callLog, freed int) {
 	return g, freed
 }
 
+// keepNewest drops the oldest units of g until it has no more than the given number, which
+// must be positive. It returns how many blocks that freed.
+func (s *logSlab) keepNewest(g callLog, units int64) (kept callLog, freed int) {
+	if g.units <= units {
+		return g, 0
+	}
+	oldestKept := s.timeOfUnit(g, g.units-units+1)
+	g, freed = s.trim(g, oldestKept-1)
+	s.block(g.oldest).units[g.first] -= uint16(g.units - units)
+	g.units = units
+	return g, freed
+}
+
+// logPlace is the place of an entry in a log, or the end of the log if block is 0.
+type logPlace struct {
+	block, previous blockRef
+	index           uint8
+}
+
+// next returns the place that follows p in g.
+func (s *logSlab) next(g callLog, p logPlace) logPlace {
+	p.index++
+	if p.index == g.endIn(p.block) {
+		return logPlace{block: s.block(p.block).next, previous: p.block}
+	}
+	return p
+}
+
+// seek returns the place of the first entry that is not older than at.
+func (s *logSlab) seek(g callLog, at int64) logPlace {
+	p := logPlace{block: g.oldest, index: g.first}
+	for p.block != 0 && s.block(p.block).at[g.endIn(p.block)-1] < at {
+		p = logPlace{block: s.block(p.block).next, previous: p.block}
+	}
+	for p.block != 0 && s.block(p.block).at[p.index] < at {
+		p.index++
+	}
+	return p
+}
+
 // reduce subtracts units from the entry with time at, if there is one, and removes the
 // entry if it becomes empty. It returns the updated log and the number of blocks freed.
 func (s *logSlab) reduce(g callLog, units, at int64) (left callLog, freed int) {
-	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
-		b := s.block(h)
-		for ; i < g.endIn(h); i++ {
-			if b.at[i] != at {
-				continue
-			}
-			units = min(units, int64(b.units[i]))
-			b.units[i] -= uint16(units)
-			g.units -= units
-			if b.units[i] > 0 {
-				return g, 0
-			}
-			used := s.used()
-			left = s.copyTo(g, s)
-			s.drop(g)
-			return left, used - s.used()
-		}
+	p := s.seek(g, at)
+	if p.block == 0 || s.block(p.block).at[p.index] != at {
+		return g, 0
+	}
+	entry := &s.block(p.block).units[p.index]
+	units = min(units, int64(*entry))
+	*entry -= uint16(units)
+	g.units -= units
+	if *entry == 0 {
+		return s.closeGap(g, p)
+	}
+	return g, 0
+}
+
+// closeGap removes the empty entry at gap, by moving each newer one a place back.
+func (s *logSlab) closeGap(g callLog, gap logPlace) (left callLog, freed int) {
+	for p := s.next(g, gap); p.block != 0; p = s.next(g, p) {
+		from, to := s.block(p.block), s.block(gap.block)
+		to.at[gap.index] = from.at[p.index]
+		to.units[gap.index] = from.units[p.index]
+		gap = p
+	}
+	g.end--
+	switch {
+	case g.units == 0:
+		s.freeBlock(g.newest)
+		return callLog{}, 1
+	case g.end == 0:
+		s.freeBlock(g.newest)
+		g.newest = gap.previous
+		g.end = blockEntries
+		s.block(g.newest).next = 0
+		return g, 1
 	}
 	return g, 0
 }
@@ -181,10 +237,14 @@ func (s *logSlab) drop(g callLog) (freed int) {
 // timeOfUnit returns the time of the entry at which the running total, oldest first,
 // reaches units.
 func (s *logSlab) timeOfUnit(g callLog, units int64) int64 {
+	if units >= g.units {
+		return s.newestAt(g)
+	}
 	for h, i := g.oldest, g.first; ; h, i = s.block(h).next, 0 {
 		b := s.block(h)
 		for ; i < g.endIn(h); i++ {
-			if units -= int64(b.units[i]); units <= 0 || h == g.newest && i == g.end-1 {
+			units -= int64(b.units[i])
+			if units <= 0 {
 				return b.at[i]
 			}
 		}
@@ -197,15 +257,13 @@ func (s *logSlab) used() int { return len(s.blocks) - s.unused }
 // sparse reports whether enough of the slab is free to make compacting it worthwhile.
 func (s *logSlab) sparse() bool { return len(s.blocks) > 64 && s.unused > len(s.blocks)/4*3 }
 
-// copyTo copies g's nonempty entries to a slab, which may be s, and returns the copy.
+// copyTo copies g to another slab, and returns the copy.
 func (s *logSlab) copyTo(g callLog, to *logSlab) callLog {
 	moved := callLog{}
 	for h, i := g.oldest, g.first; h != 0; h, i = s.block(h).next, 0 {
 		b := s.block(h)
 		for ; i < g.endIn(h); i++ {
-			if b.units[i] > 0 {
-				moved = to.push(moved, b.at[i], int64(b.units[i]))
-			}
+			moved = to.push(moved, b.at[i], int64(b.units[i]))
 		}
 	}
 	return moved

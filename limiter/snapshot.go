@@ -22,6 +22,14 @@ type snapshot struct {
 	ids         []idRecord
 	annexes     []annex
 	values      []keyedValue
+	edits       []counterEdit // in the order in which they were made
+
+	// takesEdits is set while changes are packed for replicas that can apply edits.
+	takesEdits bool
+	// final is set while the last changes of a partition are packed.
+	final bool
+	// missed is set once a replica has failed to apply an edit.
+	missed bool
 
 	earlierCounters bool // see reader.earlierCounters
 }
@@ -29,11 +37,11 @@ type snapshot struct {
 // snapshotPool holds empty snapshots. A replica decodes one for nearly every replicated call.
 var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
-// reset empties p, keeping only the capacity of p.slots and p.values.
+// reset empties p, keeping only the capacity of p.slots, p.values and p.edits.
 func (p *snapshot) reset() {
-	slots, values := p.slots[:0], p.values[:0]
+	slots, values, edits := p.slots[:0], p.values[:0], p.edits[:0]
 	*p = snapshot{} // in place; a literal with fields would be built and then copied
-	p.slots, p.values = slots, values
+	p.slots, p.values, p.edits = slots, values, edits
 }
 
 // recycle returns p to the pool.
@@ -158,11 +166,7 @@ func (s *shard) packHolds(now Instant, subject Subject, p *snapshot) {
 
 // packHolders adds the unexpired holders of a concurrency limit to p.
 func (s *shard) packHolders(now Instant, id counterKey, p *snapshot) {
-	var holders []holder
-	if s.holders != nil {
-		holders = slices.Clone(s.dropExpiredHolders(now, id))
-	}
-	p.holders = append(p.holders, limitHolders{id, holders})
+	p.holders = append(p.holders, limitHolders{id, slices.Clone(s.liveHolders(now, id))})
 }
 
 // packReceipts adds the open charges and settled receipts of the subjects that match selects to p.

@@ -38,6 +38,7 @@ func (d *Driver) noteLastChanges(previous, next *routing) {
 		return
 	}
 	d.o.Table.Changed(d.o.Clock.Now(), func(p int, changes []byte) {
+		d.scopes[ownership.Primary].lastChange[p]++ // the replicas miss this one
 		d.noteChanges(previous, ownership.Primary, p, changes)
 	})
 }

@@ -23,6 +23,8 @@ const (
 type handoff struct {
 	// deferred are the messages that wait for a batch. Their counters are read only then.
 	deferred []*ownership.Message
+	// missed are the full copies that the peer has asked for. They follow the deferred messages.
+	missed []missedItem
 	// lastBatch and lastTransfer are the parcels in which the latest batch and Transfer end.
 	lastBatch, lastTransfer *parcel
 }
@@ -40,6 +42,14 @@ func (d *Driver) enqueueBatch(s *stream, l *link) {
 		m := s.deferred[0]
 		s.deferred = s.deferred[1:]
 		if d.enqueueDeferred(s, m) {
+			s.lastBatch = s.queue[len(s.queue)-1]
+			room--
+		}
+	}
+	for room > 0 && len(s.missed) > 0 && s.bytes < batchBytes {
+		m := s.missed[0]
+		s.missed = s.missed[1:]
+		if d.enqueueCopy(s, m) {
 			s.lastBatch = s.queue[len(s.queue)-1]
 			room--
 		}

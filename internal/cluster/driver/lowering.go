@@ -55,16 +55,16 @@ func survivesFailover(call *limiter.Call) bool {
 	return awaited && slices.ContainsFunc(call.Charges, inMemory)
 }
 
-// flushTimePerByte limits the flushes that such calls cause to about 10 MB a second. A change sends all of a
-// counter's open receipts or slots, so the calls of a key that has thousands must share their flushes.
-const flushTimePerByte = 100 * time.Nanosecond
+// A replica that takes no edits gets all of a counter's open receipts or slots with each change. The calls
+// of a key that has thousands must then share their flushes, which are limited to about 10 MB a second.
+const (
+	flushTimePerByte = 100 * time.Nanosecond
+	worthAPause      = 2 << 10 // bytes
+)
 
-// noteFlushed records that a partition has sent so many bytes of changes.
+// noteFlushed records that a partition has sent so many bytes of whole lists.
 func (d *Driver) noteFlushed(bytes int) {
-	const worthAPause = 2 << 10
-	if bytes >= worthAPause {
-		d.flushPaidAt.Store(int64(d.now() + min(time.Duration(bytes)*flushTimePerByte, flushAfter)))
-	}
+	d.flushPaidAt.Store(int64(d.now() + min(time.Duration(bytes)*flushTimePerByte, flushAfter)))
 }
 
 // awaitReplicas extends the wait for a decided call, which may be nil, to the replicas.

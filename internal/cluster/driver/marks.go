@@ -139,7 +139,7 @@ func countsOf(now limiter.Instant, write ownership.Write, entries []ledger.Entry
 	for _, e := range entries {
 		state := e.AppendToState(nil, now)
 		if state != nil {
-			counts.Changes = append(counts.Changes, change{write.Partition, write.Term, state})
+			counts.Changes = append(counts.Changes, change{Partition: write.Partition, Term: write.Term, State: state})
 		}
 	}
 	return counts

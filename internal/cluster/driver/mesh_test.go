@@ -37,11 +37,15 @@ type mesh struct {
 	tap atomic.Pointer[func(from *meshNode, it item)]
 	// handling returns how long a node takes to handle a parcel with that many items.
 	handling atomic.Pointer[func(to *meshNode, items int) time.Duration]
+	// network decides how often and when a parcel is delivered, and what its sender learns.
+	network atomic.Pointer[func(deliver func() []byte) ([]byte, error)]
 }
 
 type meshNode struct {
 	*Driver
 	disk *memoryDisk
+	// takesNoEdits hides that capability from the node's peers.
+	takesNoEdits atomic.Bool
 }
 
 // inMesh runs test in a bubble with a cluster of the named nodes.
@@ -82,12 +86,17 @@ func (m *mesh) add(name string, strays ...ownership.Stray) *meshNode {
 	})
 	share := fallback.NewShare(limiter.NewTable(limiter.TableOptions{}), clock, d.view.Load)
 	NewOwner(OwnerOptions{Table: table, Clock: clock, Driver: d, Share: share})
-	m.nodes[name] = &meshNode{d, disk}
+	m.nodes[name] = &meshNode{Driver: d, disk: disk}
 	return m.nodes[name]
 }
 
 // connect tells all nodes of each other, and gives them time to settle.
 func (m *mesh) connect() {
+	m.introduce()
+	time.Sleep(time.Second)
+}
+
+func (m *mesh) introduce() {
 	names := slices.Sorted(maps.Keys(m.nodes))
 	for _, self := range names {
 		sessions := make(map[string]base.Peer)
@@ -100,7 +109,6 @@ func (m *mesh) connect() {
 		v.Self = self
 		m.nodes[self].Follow(v)
 	}
-	time.Sleep(time.Second)
 }
 
 type meshPeer struct {
@@ -125,7 +133,19 @@ func (p *meshPeer) Post(_ context.Context, _ time.Time, parcel []byte) ([]byte, 
 	if handling := p.mesh.handling.Load(); handling != nil {
 		time.Sleep((*handling)(p.to, count))
 	}
-	return p.to.Receive(p.name, parcel), nil
+	if network := p.mesh.network.Load(); network != nil {
+		return (*network)(func() []byte { return p.deliver(parcel) })
+	}
+	return p.deliver(parcel), nil
+}
+
+func (p *meshPeer) deliver(parcel []byte) []byte {
+	var a answer
+	decode(p.to.Receive(p.name, parcel), a.code)
+	if p.to.takesNoEdits.Load() {
+		a.Capabilities &^= canApplyEdits
+	}
+	return encode(nil, a.code)
 }
 
 // watch has see called for each message of the machine as it leaves a node.

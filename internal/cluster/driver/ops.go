@@ -153,6 +153,7 @@ func (t *tables) apply(now limiter.Instant, op ownership.Op, counters *payload, 
 		}
 	case ownership.OpInstall:
 		t.move(now, p, inReplicas)
+		t.noteCopy(p, counters.LastChange)
 		return t.replicas.Update(now, p, counters.State)
 	case ownership.OpMerge:
 		if counters != nil {
@@ -205,7 +206,7 @@ func (d *Driver) attachment(m *ownership.Message) *payload {
 	} else if isMerge {
 		table = t.spare(&t.strays)
 	}
-	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p)}
+	counters := &payload{Partition: p, State: table.State(d.o.Clock.Now(), p), LastChange: t.lastChange[p]}
 	if d.published.Load().Apart(m.Scope) {
 		counters.ChangedApart = d.apartTable().State(d.o.Clock.Now(), p)
 	}

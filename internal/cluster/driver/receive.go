@@ -75,6 +75,8 @@ func (d *Driver) deliver(from ownership.Process, in *inbox, items []byte) {
 			d.receiveRecords(from, it)
 		case *changesItem:
 			d.receiveChanges(from, it)
+		case *missedItem:
+			d.receiveMissed(from, it)
 		case *requestItem:
 			if answered := d.receiveRequest(from, it); !answered {
 				marks = append(marks, it)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/replication"
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 )
@@ -15,7 +16,7 @@ var errUnconfirmed = fmt.Errorf("%w: the standby has not confirmed the change", 
 // flush queues the changed counters of a scope for their replicas.
 func (d *Driver) flush(scope ownership.Scope) {
 	if r, t := d.authority(), d.scopes[scope]; t != nil && t.tracking {
-		d.sendChanges(r, scope, func(visit func(int, []byte)) { t.owned.Changed(d.o.Clock.Now(), visit) })
+		d.sendChanges(r, scope, replication.Flush{})
 	}
 }
 
@@ -26,7 +27,7 @@ func (d *Driver) closePartition(scope ownership.Scope, p int) {
 	if !t.owned.Has(p) {
 		return
 	}
-	d.sendChanges(d.published.Load(), scope, func(visit func(int, []byte)) { t.owned.CloseChanged(d.o.Clock.Now(), p, visit) })
+	d.sendChanges(d.published.Load(), scope, replication.Flush{Closes: true, Partition: p})
 }
 
 // changeBatch collects the changes for one replica.
@@ -37,7 +38,23 @@ type changeBatch struct {
 
 var changeBatches = sync.Pool{New: func() any { return new(changeBatch) }}
 
-func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(visit func(p int, state []byte))) {
+// takesEdits reports whether the changes of a partition may be sent as edits.
+func (d *Driver) takesEdits(r *routing, scope ownership.Scope, p int) bool {
+	if r.Apart(scope) {
+		return false // the apartTable has nothing to apply them to
+	}
+	_, replicas, _ := r.Header(scope, p, ownership.Available)
+	for _, id := range replicas {
+		if s := d.streams[id]; s == nil || !d.can(s, canApplyEdits) {
+			return false
+		}
+	}
+	return true
+}
+
+// sendChanges runs a flush of a scope's table, and queues the changes for the replicas.
+func (d *Driver) sendChanges(r *routing, scope ownership.Scope, flush replication.Flush) {
+	t := d.scopes[scope]
 	batches := make(map[ownership.ID]*changeBatch)
 	enqueue := func(id ownership.ID, b *changeBatch) {
 		if s := d.replicaStream(r, scope, id); s != nil {
@@ -48,9 +65,13 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 		b.Changes, b.bytes = b.Changes[:0], 0
 		changeBatches.Put(b)
 	}
-	changed(func(p int, state []byte) {
+	flush.TakesEdits = func(p int) bool { return d.takesEdits(r, scope, p) }
+	flush.Visit = func(p int, state []byte) {
+		t.lastChange[p]++
 		d.noteChanges(r, scope, p, state)
-		d.noteFlushed(len(state))
+		if len(state) >= worthAPause && !d.takesEdits(r, scope, p) {
+			d.noteFlushed(len(state))
+		}
 		w, replicas, _ := r.Header(scope, p, ownership.Available)
 		for _, id := range replicas {
 			b := batches[id]
@@ -58,12 +79,13 @@ func (d *Driver) sendChanges(r *routing, scope ownership.Scope, changed func(vis
 				b = changeBatches.Get().(*changeBatch)
 				b.Scope, b.Version, batches[id] = scope, w.Version, b
 			}
-			b.Changes = append(b.Changes, change{p, w.Term, state})
+			b.Changes = append(b.Changes, change{Partition: p, Term: w.Term, Number: t.lastChange[p], State: state})
 			if b.bytes += len(state); b.bytes >= parcelBytes {
 				enqueue(id, b)
 			}
 		}
-	})
+	}
+	t.owned.Flush(d.o.Clock.Now(), flush)
 	for id, b := range batches {
 		enqueue(id, b)
 	}
@@ -93,7 +115,9 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 		if r.Follows(it.Scope, c.Partition, c.Term) {
 			d.catchUp(c.Partition)
 			t.move(now, c.Partition, inReplicas)
-			d.noteChanges(r, it.Scope, c.Partition, c.State)
+			if !it.Full {
+				d.noteChanges(r, it.Scope, c.Partition, c.State)
+			}
 			current = append(current, c)
 		}
 	}
@@ -101,10 +125,8 @@ func (d *Driver) receiveChanges(from ownership.Process, it *changesItem) {
 		for _, c := range changes {
 			t.replicas.PrefetchChanges(c.State)
 		}
-		for _, c := range changes {
-			if err := t.replicas.Update(now, c.Partition, c.State); err != nil {
-				d.log.Error("cannot read the counters that a peer has sent", "partition", c.Partition, "error", err)
-			}
+		for i := range changes {
+			d.applyChange(now, from, it, &changes[i])
 		}
 	}
 }

@@ -20,6 +20,11 @@ type tables struct {
 	// in lags while a partition has a backlog. It is apart from holding so that it stays in the CPU
 	// cache: a replica reads it for every change.
 	in [ring.Partitions]location
+	// lastChange is the number of the last change that a copy has sent, or has applied without a gap.
+	// A new owner goes on from there.
+	lastChange [ring.Partitions]uint64
+	// repairs has the replicas that wait for a full copy.
+	repairs map[int]repair
 }
 
 // holding is what a node has of one partition.

@@ -24,8 +24,10 @@ const (
 	_
 	// canStoreRecords means that the peer has a ledger. Otherwise it needs marks.
 	canStoreRecords
+	// canApplyEdits means that the peer's replicas take edits in place of whole lists and values.
+	canApplyEdits
 
-	capabilities = canJoinPieces | canStoreRecords
+	capabilities = canJoinPieces | canStoreRecords | canApplyEdits
 )
 
 // header begins a parcel.
@@ -89,6 +91,7 @@ const (
 	kindConfirm
 	kindPiece
 	kindRecords
+	kindMissed
 )
 
 func appendItem(b []byte, it item) []byte {
@@ -112,6 +115,8 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 				it = new(confirmItem)
 			case kindRecords:
 				it = new(recordsItem)
+			case kindMissed:
+				it = new(missedItem)
 			case kindPiece:
 				it = new(pieceItem)
 			}
@@ -151,6 +156,9 @@ func (m *messageItem) code(c *coder) {
 		if c.appended() {
 			number(c, &p.LoweredIn)
 			c.bytes(&p.ChangedApart)
+		}
+		if c.appended() {
+			number(c, &p.LastChange)
 		}
 		if c.reading && len(p.Book) > 0 {
 			var ok bool
@@ -206,6 +214,8 @@ type payload struct {
 	LoweredIn uint64
 	// ChangedApart is the state in the sender's apartTable, if the scope is apart.
 	ChangedApart []byte
+	// LastChange is the number of the last change that was sent before State.
+	LastChange uint64
 }
 
 // recordsItem is a message of the ledger.
@@ -236,13 +246,17 @@ type changesItem struct {
 	Scope   ownership.Scope
 	Version ownership.Version
 	Changes []change
+	// Full is set if the states are full copies, which answer a missedItem.
+	Full bool
 }
 
-// change is what limiter.Table.Changed has told of one partition.
+// change is what limiter.Table.Flush has told of one partition.
 type change struct {
 	Partition int
 	Term      uint64
-	State     []byte
+	// Number counts the changes of the partition, from 1. Release 0.3 sends none.
+	Number uint64
+	State  []byte
 }
 
 func (*changesItem) kind() itemKind { return kindChanges }
@@ -263,16 +277,35 @@ func (w *changesItem) code(c *coder) {
 			codeValues(c, &w.Changes[i].State)
 		}
 	}
+	if c.appended() {
+		c.flag(&w.Full)
+		for i := range w.Changes {
+			number(c, &w.Changes[i].Number)
+		}
+	}
 }
 
 // usualSize estimates the bytes that code writes.
 func (w *changesItem) usualSize() int {
-	const perItem, perChange = 32, 7
+	const perItem, perChange = 32, 11
 	size := perItem
 	for i := range w.Changes {
 		size += perChange + len(w.Changes[i].State)
 	}
 	return size
+}
+
+// missedItem asks an owner for a full copy of a partition.
+type missedItem struct {
+	Scope     ownership.Scope
+	Partition int
+}
+
+func (*missedItem) kind() itemKind { return kindMissed }
+
+func (m *missedItem) code(c *coder) {
+	upTo(c, &m.Scope, ownership.Provisional)
+	codePartition(c, &m.Partition)
 }
 
 // requestItem asks a replica to confirm that it has what came before, and Mark on its disk.

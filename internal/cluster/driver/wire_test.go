@@ -76,7 +76,7 @@ func sampleItems() []item {
 	request.From = ownership.Process{} // the parcel's header has it
 	records := filled[recordsItem]()
 	records.To = ownership.Process{} // likewise
-	items := []item{records, filled[changesItem](), request, filled[confirmItem](), filled[pieceItem]()}
+	items := []item{records, filled[changesItem](), request, filled[confirmItem](), filled[pieceItem](), filled[missedItem]()}
 	for _, f := range bodies {
 		m, body := filled[messageItem](), reflect.New(f.of).Elem()
 		new(filler).fill(body)

@@ -1,0 +1,83 @@
+package driver
+
+import (
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/cluster/ownership"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// An edit is right only on top of all earlier changes. So the changes of a partition are numbered,
+// and a replica that has missed one, or cannot apply one, asks the owner for a full copy.
+
+// repair says when a replica has asked for a full copy. It asks again in a later epoch or term,
+// because the request may have ended with its stream or its owner.
+type repair struct {
+	version ownership.Version
+	term    uint64
+}
+
+// applyChange applies a change to this node's replica.
+func (d *Driver) applyChange(now limiter.Instant, from ownership.Process, it *changesItem, c *change) {
+	t := d.scopes[it.Scope]
+	p := c.Partition
+
+	// A change after a gap still brings the replica closer to its owner, which may fail before the repair.
+	err := t.replicas.Update(now, p, c.State)
+	unnumbered := c.Number == 0 // release 0.3 sends no edits, and no copy on request
+	switch {
+	case err != nil && (it.Full || unnumbered):
+		d.log.Error("cannot read the counters that a peer has sent", "partition", p, "error", err)
+	case it.Full, unnumbered:
+		t.noteCopy(p, c.Number)
+	case err == nil && c.Number == t.lastChange[p]+1:
+		t.lastChange[p] = c.Number
+	default:
+		d.askForCopy(from, it.Scope, p, repair{it.Version, c.Term})
+	}
+}
+
+// noteCopy records that the copy of a partition has all changes up to the given one.
+func (t *tables) noteCopy(p int, lastChange uint64) {
+	t.lastChange[p] = lastChange
+	delete(t.repairs, p)
+}
+
+func (d *Driver) askForCopy(owner ownership.Process, scope ownership.Scope, p int, request repair) {
+	t := d.scopes[scope]
+	s := d.streamTo(owner)
+	if s == nil || t.repairs[p] == request {
+		return
+	}
+	if t.repairs == nil {
+		t.repairs = make(map[int]repair)
+	}
+	t.repairs[p] = request
+	d.log.Debug("a replica has missed a change; asking for a full copy", "partition", p)
+	d.enqueue(s, &missedItem{scope, p})
+}
+
+// receiveMissed schedules the copy that a replica asks for. It is paced like a snapshot.
+func (d *Driver) receiveMissed(from ownership.Process, it *missedItem) {
+	if s := d.streamTo(from); s != nil && !slices.Contains(s.missed, *it) {
+		s.missed = append(s.missed, *it)
+	}
+}
+
+// enqueueCopy queues the full copy that a replica has asked for. It reports false if either node
+// no longer has its role.
+func (d *Driver) enqueueCopy(s *stream, m missedItem) bool {
+	r := d.authority()
+	w, replicas, _ := r.Header(m.Scope, m.Partition, ownership.Available)
+	if !slices.Contains(replicas, s.to.ID) || d.replicaStream(r, m.Scope, s.to.ID) != s {
+		return false
+	}
+	d.catchUp(m.Partition)
+	t := d.scopes[m.Scope]
+	state := t.owned.State(d.o.Clock.Now(), m.Partition)
+	d.enqueue(s, &changesItem{
+		Scope: m.Scope, Version: w.Version, Full: true,
+		Changes: []change{{Partition: m.Partition, Term: w.Term, Number: t.lastChange[m.Partition], State: state}},
+	})
+	return true
+}

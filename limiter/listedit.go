@@ -1,0 +1,188 @@
+package limiter
+
+// A counter can have thousands of log entries, holders or open charges. So its owner records each
+// change to those lists as an edit, and a replica applies the edits in the same order.
+//
+// An edit does not find an element by its index or its time. A replica expires elements by itself,
+// and each message shifts the times in it by its own delay.
+
+// listEdit is one change to the lists of a counter.
+type listEdit interface {
+	// apply makes the change in a replica, even if that exceeds the table's bounds. It reports
+	// false if the replica lacks something that the edit needs.
+	apply(s *shard, now Instant, id counterKey) bool
+	// write encodes the kind and the fields of the edit.
+	write(w *writer, a Algorithm)
+}
+
+// counterEdit is an edit and the counter that it applies to.
+type counterEdit struct {
+	counter counterKey
+	listEdit
+}
+
+// logPushed appends an entry to a log.
+type logPushed struct {
+	at, units int64
+	origin    Origin
+}
+
+func (e logPushed) apply(s *shard, now Instant, id counterKey) bool {
+	i := s.slots.find(id.slotKey, SlidingLog)
+	if i < 0 {
+		s.rebuildIfFull(now)
+		s.budget.add(1)
+		i = s.insert(id.slotKey, SlidingLog, e.origin)
+	}
+	to := s.slots.at(i)
+	to.expires = never // until the logKept that ends these edits, so that no rebuild drops the slot
+
+	// An earlier message may have been slower than this one.
+	if log := loadLog(to.state); log.units > 0 {
+		e.at = max(e.at, s.logs.newestAt(log))
+	}
+	s.budget.add(s.pushToLog(to, e.at, e.units))
+	return true
+}
+
+// logRefunded removes units from the entry of an open charge. Without a receipt, it removes the newest units.
+type logRefunded struct {
+	receipt ReceiptID
+	units   int64
+}
+
+func (e logRefunded) apply(s *shard, _ Instant, id counterKey) bool {
+	i := s.slots.find(id.slotKey, SlidingLog)
+	if i < 0 {
+		return true // all of its entries have expired here
+	}
+	if e.receipt == (ReceiptID{}) {
+		s.refundNewestOfLog(s.slots.at(i), e.units)
+		return true
+	}
+	at := s.receipts.indexOf(id, e.receipt)
+	if at < 0 {
+		return false
+	}
+	s.refundLogEntry(s.slots.at(i), &s.receipts.open[id][at], e.units)
+	return true
+}
+
+// logKept takes the place of a log's slot in a flush. The log keeps only its newest units, and is
+// deleted if that leaves none.
+type logKept struct {
+	units   int64
+	expires tick
+}
+
+func (e logKept) apply(s *shard, _ Instant, id counterKey) bool {
+	i := s.slots.find(id.slotKey, SlidingLog)
+	if i < 0 {
+		return true // all of its entries have expired here
+	}
+	if e.units == 0 {
+		s.remove(i)
+		return true
+	}
+	to := s.slots.at(i)
+	log, freed := s.logs.keepNewest(loadLog(to.state), e.units)
+	to.state = log.state()
+	to.expires = e.expires
+	s.budget.free(to.origin(), freed)
+	return true
+}
+
+// holderAdded gives a lease a slot. A renewal is a holderRemoved followed by a holderAdded.
+type holderAdded holder
+
+func (e holderAdded) apply(s *shard, now Instant, id counterKey) bool {
+	s.budget.add(1)
+	s.setHolders(id, insertHolder(s.liveHolders(now, id), holder(e)))
+	return true
+}
+
+// holderRemoved frees the slot of a lease.
+type holderRemoved LeaseID
+
+func (e holderRemoved) apply(s *shard, now Instant, id counterKey) bool {
+	s.removeHolder(now, id, LeaseID(e))
+	return true
+}
+
+// chargeOpened appends an open charge.
+type chargeOpened openCharge
+
+func (e chargeOpened) apply(s *shard, _ Instant, id counterKey) bool {
+	if id.algorithm == SlidingLog {
+		// The charge's entry has just been pushed, and may have got a later time.
+		i := s.slots.find(id.slotKey, SlidingLog)
+		if i < 0 || s.slots.at(i).unused() {
+			return false
+		}
+		e.position.a = s.logs.newestAt(loadLog(s.slots.at(i).state))
+	}
+	if s.receipts == nil {
+		s.receipts = newReceiptStore()
+	}
+	s.budget.add(1)
+	s.receipts.open[id] = append(s.receipts.open[id], openCharge(e))
+	return true
+}
+
+// chargeClosed removes an open charge.
+type chargeClosed ReceiptID
+
+func (e chargeClosed) apply(s *shard, _ Instant, id counterKey) bool {
+	s.dropOpenCharge(id, ReceiptID(e))
+	return true
+}
+
+// chargeRefunded takes the refund of a bucket's open charge off the positions of the later ones.
+type chargeRefunded struct {
+	receipt ReceiptID
+	// The refund is units + fraction/period.
+	units, fraction, period int64
+}
+
+func (e chargeRefunded) apply(s *shard, _ Instant, id counterKey) bool {
+	at := s.receipts.indexOf(id, e.receipt)
+	if at < 0 {
+		return false
+	}
+	e.subtractFrom(s.receipts.open[id][at+1:])
+	return true
+}
+
+// subtractFrom is bucket.reduce for many positions, without a division for each.
+func (e chargeRefunded) subtractFrom(later []openCharge) {
+	for i := range later {
+		position := &later[i].position
+		units := position.a - e.units
+		fraction := position.b - e.fraction
+		if fraction < 0 {
+			units--
+			fraction += e.period
+		}
+		if units < 0 {
+			units, fraction = 0, 0
+		}
+		position.a, position.b = units, fraction
+	}
+}
+
+// chargesDrained leaves the open charges of a bucket nothing to refund.
+type chargesDrained struct{}
+
+func (chargesDrained) apply(s *shard, _ Instant, id counterKey) bool {
+	s.drainCharges(id)
+	return true
+}
+
+// applyEdits applies the edits of an incremental snapshot, after its other contents.
+func (s *shard) applyEdits(now Instant, p *snapshot) {
+	for _, e := range p.edits {
+		if !e.apply(s, now, e.counter) {
+			p.missed = true
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package limiter
+
+// pushToLog appends units to the log at e, and returns the number of blocks that this has added.
+func (s *shard) pushToLog(e *slot, at, units int64) (added int) {
+	if s.logs == nil {
+		s.logs = new(logSlab)
+	}
+	used := s.logs.used()
+	before := loadLog(e.state)
+	after := s.logs.push(before, at, units)
+	e.state = after.state()
+	if pushed := after.units - before.units; pushed > 0 { // an entry can be saturated
+		recordEdit(s.changes, e.counter(), logPushed{at, pushed, e.origin()})
+	}
+	added = s.logs.used() - used
+	if added > 0 {
+		s.budget.entries[e.origin()].Add(int64(added))
+	}
+	return added
+}
+
+// trimLog removes the entries that are at least one period old from the log at e, and
+// returns the log.
+func (s *shard) trimLog(e *slot, q *request) callLog {
+	log, freed := s.logs.trim(loadLog(e.state), q.now.Mono-int64(q.limit.params().period))
+	e.state = log.state()
+	s.budget.free(e.origin(), freed)
+	return log
+}
+
+// refundLogEntry removes up to units from the entry of an open charge, if the log at e still has it.
+func (s *shard) refundLogEntry(e *slot, o *openCharge, units int64) {
+	if removed := s.reduceLog(e, o.position.a, units); removed > 0 {
+		recordEdit(s.changes, e.counter(), logRefunded{o.id, removed})
+	}
+}
+
+// refundNewestOfLog removes the newest units from the log at e, or all if it has fewer.
+func (s *shard) refundNewestOfLog(e *slot, units int64) {
+	recordEdit(s.changes, e.counter(), logRefunded{units: units})
+	for units > 0 && !e.unused() {
+		units -= s.reduceLog(e, s.logs.newestAt(loadLog(e.state)), units)
+	}
+}
+
+// reduceLog removes up to units from the entry with time at, and returns their number.
+func (s *shard) reduceLog(e *slot, at, units int64) (removed int64) {
+	before := loadLog(e.state)
+	after, freed := s.logs.reduce(before, units, at)
+	e.state = after.state()
+	s.budget.free(e.origin(), freed)
+	return before.units - after.units
+}
+
+// compactLogs copies the logs to a slab of just their size.
+func (s *shard) compactLogs() {
+	fresh := new(logSlab)
+	for i := range s.slots.len() {
+		if e := s.slots.at(i); s.slots.full(i) && e.algorithm == SlidingLog {
+			e.state = s.logs.copyTo(loadLog(e.state), fresh).state()
+		}
+	}
+	s.logs = fresh
+}
