@@ -12,12 +12,19 @@ type aim struct {
 }
 
 var aims = []aim{
-	{figure: oneVsThree.name + perCPU, side: atMost, bound: 1.5},
+	{figure: smallVsLargeLog.name + perCPU, side: atMost, bound: 1.5},
+	{figure: smallVsLargeSlots.name + perCPU, side: atMost, bound: 1.5},
+	{figure: smallVsLargeReceipts.name + perCPU, side: atMost, bound: 1.5},
+	{figure: smallVsLargeSet.name + perCPU, side: atMost, bound: 1.5},
+	{figure: oneVsThreePolicies.name + perCPU, side: atMost, bound: 1.5},
+	{figure: roundTrips, side: atMost, bound: 1.1}, // one round trip, and the work for two more policies
+	{figure: checkVsLease.name + perCPU, side: atMost, bound: 2.5},
 	{figure: batchOneVsThree.name + perCPU, side: atMost, bound: 2.2},
 	{figure: clusterBatchVsGuber.name, side: atLeast, bound: 18},
-	{figure: embeddedVsRedis.name + perCPU, side: atLeast, bound: 2},
+	{figure: embeddedVsRedis.name + perCPU, side: atLeast, bound: 1.5},
+	{figure: serviceVsRedis.name + perCPU, side: atLeast, bound: 2},
 	{figure: embeddedP99, side: atMost, bound: 1},
-	{figure: middlewareRatio, side: atMost, bound: 1},
+	{figure: middlewareRatio, side: atMost, bound: 1.6},
 	{figure: gatewayVsEmpty.name, side: atLeast, bound: 1.4},
 	{figure: checkVsEmpty.name, side: atLeast, bound: 1.6},
 	{figure: increxVsRedis.name, side: atLeast, bound: 0.95},

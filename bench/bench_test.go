@@ -93,3 +93,11 @@ func TestEachStartGivesOneValueAndNoFailureIsLost(t *testing.T) {
 		t.Errorf("got %#v, want %#v", got, want)
 	}
 }
+
+func TestOnlyFiguresOutsideTheirEarlierIntervalHaveMoved(t *testing.T) {
+	earlier := figures{"down": {3, 5}, "same": {3, 5}, "up": {3, 5}}
+	got := figures{"down": {2}, "same": {5, 9}, "up": {6}, "new": {1}}.movedFrom(earlier)
+	if want := "moved: down = 2, was 4 (3 to 5)\nmoved: up = 6, was 4 (3 to 5)\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}

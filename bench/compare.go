@@ -106,8 +106,17 @@ func comparing(all ...comparison) func(*lab) error {
 				l.figures.add(c.name+perCPU, got[1].microsPerCheck()/got[0].microsPerCheck())
 			}
 		}
-		return nil
+		return l.audit()
 	}
+}
+
+func (l *lab) audit() error {
+	for _, verify := range l.audits {
+		if err := verify(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // prepare starts r's contender unless it is running, connects, and warms both sides up.

@@ -28,6 +28,22 @@ func (f figures) String() string {
 	return b.String()
 }
 
+// movedFrom lists the figures whose confidence intervals do not overlap the earlier ones.
+func (f figures) movedFrom(earlier figures) string {
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		if len(f[name]) == 0 || len(earlier[name]) == 0 || strings.HasSuffix(name, checks) {
+			continue
+		}
+		low, high := f[name].interval()
+		earlierLow, earlierHigh := earlier[name].interval()
+		if low > earlierHigh || high < earlierLow {
+			fmt.Fprintf(&b, "moved: %s = %v, was %v\n", name, f[name], earlier[name])
+		}
+	}
+	return b.String()
+}
+
 // series holds a figure's value in each round, or in each start. It is empty if the figure was not measured.
 type series []float64
 

@@ -46,6 +46,13 @@ var (
 	}
 )
 
+// checkOf returns the protocol of single checks of another policy.
+func checkOf(policy string) *jsonAPI {
+	check := *single
+	check.before = `{"policy":"` + policy + `","key":"`
+	return &check
+}
+
 func (a *jsonAPI) appendBody(b []byte, next func() int64) []byte {
 	b = append(b, a.open...)
 	for i := range a.size {
@@ -58,11 +65,13 @@ func (a *jsonAPI) appendBody(b []byte, next func() int64) []byte {
 }
 
 func (a *jsonAPI) appendRequest(b []byte, next func() int64) []byte {
-	// The body is written first, to learn its length, and then moved behind the headers.
-	start := len(b)
-	b = a.appendBody(b, next)
+	return wrapInPost(a.appendBody(b, next), len(b), a.path)
+}
+
+// wrapInPost turns the body b[start:] into a request. The body is written first, to learn its length.
+func wrapInPost(b []byte, start int, path string) []byte {
 	end := len(b)
-	b = append(append(append(b, "POST "...), a.path...), " HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\nContent-Length: "...)
+	b = append(append(append(b, "POST "...), path...), " HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\nContent-Length: "...)
 	b = append(append(strconv.AppendInt(b, int64(end-start), 10), "\r\n\r\n"...), b[start:end]...)
 	return append(b[:start], b[end:]...)
 }
@@ -108,7 +117,7 @@ func (gateway) appendRequest(b []byte, next func() int64) []byte {
 
 func (gateway) readAnswer(in *bufio.Reader) (tally, error) {
 	r, err := readResponse(in)
-	if err == nil && (r.status != http.StatusOK || !r.limited || r.degraded) {
+	if err == nil && !r.admitted() {
 		err = fmt.Errorf("not admitted by a limit: status %d: %.400s", r.status, r.body)
 	}
 	return tally{admitted: 1}, err
@@ -118,9 +127,13 @@ func (gateway) readAnswer(in *bufio.Reader) (tally, error) {
 type response struct {
 	status   int
 	limited  bool   // it has RateLimit-Remaining
+	policies int    // in RateLimit-Policy
 	degraded bool   // it has X-RateLimit-Status
 	body     []byte // valid until the next read
 }
+
+// admitted reports whether a limit has counted and admitted the request.
+func (r response) admitted() bool { return r.status == http.StatusOK && r.limited && !r.degraded }
 
 // readResponse reads a response that has a Content-Length and fits in's buffer.
 // http.ReadResponse would cost more than the fastest server.
@@ -145,6 +158,8 @@ func readResponse(in *bufio.Reader) (r response, err error) {
 			}
 		case "Ratelimit-Remaining":
 			r.limited = true
+		case "Ratelimit-Policy":
+			r.policies += bytes.Count(value, []byte(";q="))
 		case "X-Ratelimit-Status":
 			r.degraded = true
 		}

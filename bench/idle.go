@@ -19,7 +19,7 @@ const (
 // idle measures a cluster without load, and one of idleBaseline during the same time.
 func (l *lab) idle() error {
 	const count, calmDown, length = 3, 2 * time.Second, 2 * time.Second
-	program, err := l.programAt(idleBaseline)
+	program, err := l.programAt(idleBaseline, "cmd/murmurate")
 	if err != nil {
 		return err
 	}

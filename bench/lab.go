@@ -28,6 +28,7 @@ type lab struct {
 	profiles string // a directory; if set, profiles are taken instead of figures
 	against  string // a commit; if set, it is the baseline, and no group is measured
 	pgo      bool   // if set, the release profile is written, and no group is measured
+	prebuilt bool   // if set, the programs in bin are used as they are
 
 	figures   figures       // of the current start
 	lastStart bool          // long runs are made only in a group's last start
@@ -40,6 +41,8 @@ type lab struct {
 	cpus     []string        // the servers', and the load's
 	systems  map[*contender]*system
 	cleanups []func()
+	audits   []func() error // verify the servers' state after the rounds of a comparison
+	commit   string         // if set, the nodes that start are built from it
 }
 
 func (l *lab) open(ctx context.Context) (err error) {
@@ -90,7 +93,7 @@ func (l *lab) pinned(cpus string, command []string) *exec.Cmd {
 // program builds a package as seen from a directory, once, and returns the program's path.
 func (l *lab) program(dir, pkg string) (string, error) {
 	name, _, _ := strings.Cut(filepath.Base(pkg), "@")
-	if !l.built[pkg] {
+	if !l.built[pkg] && !l.prebuilt {
 		began := time.Now()
 		if _, err := l.output("go", "-C", dir, "install", pkg); err != nil {
 			return "", err
@@ -136,6 +139,7 @@ func (l *lab) stopAll() {
 		cleanup()
 	}
 	l.cleanups = nil
+	l.audits = nil
 	clear(l.systems)
 }
 

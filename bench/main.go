@@ -3,11 +3,11 @@
 // redis-server 8.8 or later, the git history, and npm ci in e2e/testdata/redis. It builds the other
 // programs into .bin. From this directory:
 //
-//	go run .                          # everything, in about ten minutes
+//	go run .                          # everything, in about fifteen minutes
 //	go run . -groups http,redis       # the page keeps the other groups' figures
 //	go run . -groups hot -rounds 4    # one start; fewer than six are printed, not written
 //	go run . -groups ''               # only write the page, after a change to page.md
-//	go run . -against 069f779         # INCR and INCREX as ratios to an earlier commit
+//	go run . -against HEAD -only INCR # some runs as ratios to an earlier commit
 //	go run . -pgo                     # write the profile for release builds
 //	go run . -groups http -only gateway -profile /tmp/profiles
 package main
@@ -34,6 +34,11 @@ type group struct {
 }
 
 var groups = []group{
+	{"service", (*lab).service},
+	{"policies", comparing(oneVsThreePolicies)},
+	{"roundtrips", (*lab).roundTrips},
+	{"leases", comparing(checkVsLease)},
+	{"large", comparing(smallVsLargeLog, smallVsLargeSlots, smallVsLargeReceipts, smallVsLargeSet)},
 	{"embedded", (*lab).embedded},
 	{"cluster", comparing(oneVsThree, batchOneVsThree)},
 	{"http", comparing(checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC)},
@@ -64,8 +69,9 @@ func main() {
 	flag.DurationVar(&l.length, "length", 150*time.Millisecond, "the length of one run")
 	flag.TextVar(&l.only, "only", regexp.MustCompile(""), "measure only the comparisons and latencies whose names match, and write nothing")
 	flag.StringVar(&l.profiles, "profile", "", "instead of measuring, write a CPU profile of each node under each load to this `directory`")
-	flag.StringVar(&l.against, "against", "", "instead of the groups, compare INCR, INCREX and quotas with those of this `commit`, and write nothing")
+	flag.StringVar(&l.against, "against", "", "instead of the groups, compare Murmurate's runs with those of this `commit`, and write nothing")
 	flag.BoolVar(&l.pgo, "pgo", false, "instead of measuring, write "+releaseProfile+", the profile for release builds")
+	flag.BoolVar(&l.prebuilt, "prebuilt", false, "use the programs that are in .bin, instead of building them")
 	flag.Parse()
 	if l.starts = max(1, *rounds/roundsPerStart); l.profiles != "" {
 		l.starts = 1

@@ -20,8 +20,7 @@ import (
 var (
 	limitYAML     = fmt.Sprintf("limits: [{algorithm: token_bucket, rate: %d/%.0fh}]", limitCount, limitPeriod.Hours())
 	checkConfig   = "policies: [{name: default, " + limitYAML + "}]\n"
-	apiKeyConfig  = "policies: [{name: default, key: ['header:X-Api-Key'], " + limitYAML + "}]\n"
-	gatewayConfig = "http: {trusted_proxies: [127.0.0.1]}\n" + apiKeyConfig
+	gatewayConfig = "http: {trusted_proxies: [127.0.0.1]}\n" + policiesConfig(1)
 	envoyRules    = fmt.Sprintf("domain: bench\ndescriptors: [{key: user, rate_limit: {unit: month, requests_per_unit: %d}}]\n", limitCount)
 )
 
@@ -29,10 +28,11 @@ var (
 type nodes struct {
 	count    int
 	config   string
-	listener string // the flag of a further listener, whose address becomes system.other
-	tls      bool   // for HTTP and between the nodes
-	disks    bool   // each node has a data directory
-	embedded bool   // each node is part of an instance of ./app
+	listener string        // the flag of a further listener, whose address becomes system.other
+	tls      bool          // for HTTP and between the nodes
+	disks    bool          // each node has a data directory
+	embedded bool          // each node is part of an instance of ./app
+	delay    time.Duration // of each direction between the nodes
 	env      []string
 	program  string // if it is not the one built from this tree
 }
@@ -59,11 +59,20 @@ func (n nodes) start(l *lab) (*system, error) {
 		// With a secret, the nodes derive certificates and use TLS between them.
 		n.env = append(n.env, "MURMURATE_HTTP_TLS_CERT="+cert, "MURMURATE_HTTP_TLS_KEY="+key, "MURMURATE_CLUSTER_SECRET="+rand.Text()+rand.Text())
 	}
+	if n.delay > 0 {
+		n.env = append(n.env, "MURMURATE_CLUSTER_ADVERTISE="+relayHost)
+	}
 	var seeds []string
 	for i := range n.count {
 		at, err := l.addresses(1, 4)
 		if err != nil {
 			return nil, err
+		}
+		if n.delay > 0 {
+			if err := l.relay(onRelayHost(at[2]), at[2], n.delay); err != nil {
+				return nil, err
+			}
+			at[1] = onRelayHost(at[1]) // gossip needs no relay
 		}
 		own, env := slices.Clone(command), slices.Concat(n.env, []string{
 			fmt.Sprint("MURMURATE_NODE_NAME=n", i), "MURMURATE_HTTP_LISTEN=" + at[0],
@@ -102,6 +111,12 @@ func (n nodes) start(l *lab) (*system, error) {
 // command builds the nodes' program, and returns the start of their command line.
 func (n nodes) command(l *lab) ([]string, error) {
 	switch {
+	case n.embedded && l.commit != "":
+		program, err := l.programAt(l.commit, "bench/app")
+		return []string{program}, err
+	case l.commit != "":
+		program, err := l.programAt(l.commit, "cmd/murmurate")
+		return []string{program, "serve"}, err
 	case n.embedded:
 		program, err := l.program(".", "./app")
 		return []string{program}, err

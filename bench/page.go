@@ -38,6 +38,11 @@ func publish(measured map[string]record) error {
 	if err := os.MkdirAll(dataDir, 0o750); err != nil {
 		return err
 	}
+	earlier, err := readRecords(dataFile)
+	if err != nil {
+		return err
+	}
+	fmt.Print(merge(measured).movedFrom(merge(earlier)))
 	records, err := update(dataFile, measured)
 	if err != nil {
 		return err
@@ -134,7 +139,7 @@ func parsePage(records map[string]record) (*template.Template, error) {
 		"results":    f.resultsTable,
 		"throughput": f.throughputTable,
 		"latency":    func() *table { return f.latencyTable(halfLoad, latencyRuns...) },
-		"embedded":   func() *table { return f.latencyTable(fixedLoad, embeddedVsRedis.ours, embeddedVsRedis.baseline) },
+		"embedded":   func() *table { return f.latencyTable(fixedLoad, appRuns...) },
 		"overload":   f.overloadTable,
 		"middleware": f.middlewareTable,
 		"setups":     func() string { return listSetups(records) },

@@ -24,6 +24,7 @@ func TestOnlyAdmissionsCount(t *testing.T) {
 	from := func(source string) string { return strings.Replace(admittedByOwner, "owner", source, 1) }
 	const denial = `{"allowed":false,"source":"owner","shadow":false,"denied_by":["default"]}`
 	const incremented, bounded = "*2\r\n:7\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n"
+	const twoPolicies = "Ratelimit-Remaining: 1\r\nRatelimit-Policy: \"a\";q=2;w=1, \"b\";q=2;w=1\r\n"
 	script := &evalsha{admitted: []string{"*2\r", ":", ":1\r"}}
 	pair := *batch
 	pair.size = 2
@@ -46,6 +47,17 @@ func TestOnlyAdmissionsCount(t *testing.T) {
 		{gateway{}, response("200 OK", "Ratelimit-Remaining: 1\r\n", ""), tally{admitted: 1}},
 		{gateway{}, response("429 Too Many Requests", "Ratelimit-Remaining: 0\r\n", ""), tally{}},
 		{gateway{}, ok(""), tally{}},
+		{described{2}, ok(admittedByOwner + `"name":"a","name":"b"`), tally{admitted: 1}},
+		{described{3}, ok(admittedByOwner + `"name":"a","name":"b"`), tally{}},
+		{described{1}, ok(denial + `"name":"a"`), tally{}},
+		{appRequest{2}, response("200 OK", twoPolicies, ""), tally{admitted: 1}},
+		{appRequest{3}, response("200 OK", twoPolicies, ""), tally{}},
+		{leases("a"), ok(`{"released":true}`), tally{admitted: 1}},
+		{leases("a"), ok(`{"released":false}`), tally{}},
+		{leases("a"), ok(from("fail_open") + `"lease":"x"`), tally{}},
+		{settlements("a", 2, 1), ok(denial), tally{}},
+		{&sliding{reply: ":10000\r\n"}, ":10000\r\n", tally{admitted: 1}},
+		{&sliding{reply: ":10000\r\n"}, ":1\r\n", tally{}},
 		{increx{2}, incremented + incremented, tally{admitted: 2}},
 		{increx{2}, bounded + incremented, tally{}},
 		{increx{2}, incremented + bounded, tally{}},

@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 const (
 	connections = 32
 	uniformKeys = 100_000
@@ -87,8 +89,21 @@ var (
 
 // comparisons is the order of the page's tables.
 var comparisons = []comparison{
-	embeddedVsRedis, oneVsThree, batchOneVsThree,
+	serviceVsRedis, embeddedVsRedis, oneVsThree, batchOneVsThree, oneVsThreePolicies, checkVsLease,
+	smallVsLargeLog, smallVsLargeSlots, smallVsLargeReceipts, smallVsLargeSet,
 	checkVsEmpty, gatewayVsEmpty, checkVsRedisRate, checkVsGuberHTTP, checkVsGuberGRPC, tlsVsPlain,
 	batchVsGuber, clusterBatchVsGuber, clientVsRequests, increxVsRedis, pipelineVsRedis,
 	expressScriptVsRedis, gcraScriptVsRedis, envoyVsEmpty, quotaVsRedis, quotaVsOrdinary, ordinaryVsSettled,
+}
+
+// comparedRuns returns each run of the comparisons once.
+func comparedRuns() (runs []run) {
+	for _, c := range comparisons {
+		for _, r := range []run{c.ours, c.baseline} {
+			if !slices.ContainsFunc(runs, func(listed run) bool { return listed.name == r.name }) {
+				runs = append(runs, r)
+			}
+		}
+	}
+	return runs
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"regexp"
@@ -96,6 +98,13 @@ func (s *system) get(addr, path string) ([]byte, error) {
 		err = fmt.Errorf("%s%s: %s: %s", addr, path, response.Status, page)
 	}
 	return page, err
+}
+
+// tableEntries returns how many entries the nodes hold as owners.
+func (s *system) tableEntries() (int, error) {
+	filled, err1 := s.metric("murmurate_table_fill_ratio", `table="owned"`)
+	room, err2 := s.metric("murmurate_table_max_keys", "")
+	return int(math.Round(filled * room / float64(len(s.http)))), errors.Join(err1, err2)
 }
 
 // metric sums, over all nodes, the series of a metric whose labels contain label.

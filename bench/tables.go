@@ -64,12 +64,8 @@ func (f figures) runsTable(runs []string) *table {
 
 func (f figures) throughputTable() *table {
 	var runs []string
-	for _, c := range comparisons {
-		for _, name := range []string{c.ours.name, c.baseline.name} {
-			if !slices.Contains(runs, name) {
-				runs = append(runs, name)
-			}
-		}
+	for _, r := range comparedRuns() {
+		runs = append(runs, r.name)
 	}
 	return f.runsTable(runs)
 }

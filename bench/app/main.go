@@ -1,4 +1,4 @@
-// App is a net/http application that limits its requests by API key: with an embedded node,
+// App is a net/http application that limits its requests by their headers: with an embedded node,
 // or with redis_rate if -redis is set. Both send the same headers and the same body.
 package main
 
@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-redis/redis_rate/v10"
@@ -25,12 +26,13 @@ func main() {
 	addr := flag.String("redis", "", "address of Redis")
 	count := flag.Int("count", 100, "with -redis, requests of a key in a period")
 	period := flag.Duration("period", time.Minute, "with -redis, the period of the limit")
+	headers := flag.String("headers", "X-Api-Key", "with -redis, the headers that each have a limit")
 	flag.Parse()
 
 	var app http.Handler = http.HandlerFunc(search)
 	if *addr != "" {
 		client := redis.NewClient(&redis.Options{Addr: *addr, PoolSize: 32})
-		app = limitWithRedis(redis_rate.NewLimiter(client), redis_rate.Limit{Rate: *count, Burst: *count, Period: *period}, app)
+		app = limitWithRedis(redis_rate.NewLimiter(client), redis_rate.Limit{Rate: *count, Burst: *count, Period: *period}, strings.Split(*headers, ","), app)
 	} else {
 		limits, err := server.Start(context.Background(), server.Options{File: *config, Profiler: http.HandlerFunc(pprof.Profile)})
 		if err != nil {
@@ -46,22 +48,38 @@ func search(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"results":[]}`)
 }
 
-func limitWithRedis(limiter *redis_rate.Limiter, limit redis_rate.Limit, next http.Handler) http.HandlerFunc {
+// limitWithRedis asks for one header after another, because a call of redis_rate takes one key. It stops at a denial.
+func limitWithRedis(limiter *redis_rate.Limiter, limit redis_rate.Limit, headers []string, next http.Handler) http.HandlerFunc {
 	count := strconv.Itoa(limit.Rate)
-	policy := `"default";q=` + count + ";w=" + seconds(limit.Period)
+	var policies []string
+	for _, name := range headers {
+		policies = append(policies, `"`+name+`";q=`+count+";w="+seconds(limit.Period))
+	}
+	policy := strings.Join(policies, ", ")
 	return func(w http.ResponseWriter, r *http.Request) {
-		got, err := limiter.Allow(r.Context(), r.Header.Get("X-Api-Key"), limit)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
+		var closest *redis_rate.Result
+		states := make([]string, 0, 3)
+		for _, name := range headers {
+			got, err := limiter.Allow(r.Context(), name+r.Header.Get(name), limit)
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusServiceUnavailable)
+				return
+			}
+			states = append(states, `"`+name+`";r=`+strconv.Itoa(got.Remaining)+";t="+seconds(got.ResetAfter))
+			if closest == nil || got.Remaining <= closest.Remaining {
+				closest = got
+			}
+			if got.Allowed == 0 {
+				break
+			}
 		}
-		h, remaining, reset := w.Header(), strconv.Itoa(got.Remaining), seconds(got.ResetAfter)
-		h.Set("Ratelimit", `"default";r=`+remaining+";t="+reset)
+		h := w.Header()
+		h.Set("Ratelimit", strings.Join(states, ", "))
 		h.Set("Ratelimit-Limit", count)
 		h.Set("Ratelimit-Policy", policy)
-		h.Set("Ratelimit-Remaining", remaining)
-		h.Set("Ratelimit-Reset", reset)
-		if got.Allowed == 0 {
+		h.Set("Ratelimit-Remaining", strconv.Itoa(closest.Remaining))
+		h.Set("Ratelimit-Reset", seconds(closest.ResetAfter))
+		if closest.Allowed == 0 {
 			w.WriteHeader(http.StatusTooManyRequests)
 			return
 		}
