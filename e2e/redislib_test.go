@@ -34,6 +34,7 @@ func TestRedisLibraries(t *testing.T) {
 		f, b := balancedRedisFleet(t)
 		apps, first := startApps(t, commands, b.addr), slices.Clone(f.nodes)
 		onAnyServer(t, apps)
+		t.Run("long logs", func(t *testing.T) { librariesKeepLongLogs(t, apps, f) })
 		librariesAreExactInARollingRestart(t, apps, f, b)
 		librariesSurviveAKill(t, apps, f)
 
@@ -71,6 +72,26 @@ func librariesAreExactInParallel(t *testing.T, apps map[string][]appInstance) {
 			t.Errorf("%s admitted %d of %d calls, and lost %d", k.name, k.admitted, k.decided, k.broken)
 		}
 	})
+}
+
+// Both logs grow beyond 512 KiB.
+func librariesKeepLongLogs(t *testing.T, apps map[string][]appInstance, f *fleet) {
+	expect := func(program, library string, limit, calls, want int) {
+		k := &libraryKey{libraryRate: libraryRate{limit, 3600}, t: t, name: "long", library: redisLibrary{name: library}, instances: apps[program][:1]}
+		k.call(calls)
+		if k.admitted != want || k.broken > 0 {
+			t.Errorf("%s admitted %d of %d calls, want %d, and lost %d", library, k.admitted, k.decided, want, k.broken)
+		}
+	}
+	expect("node", "ratelimiter", 20_000, 30_000, 20_000)
+
+	// Python is slow, so most of its calls are written for it.
+	client := f.redisClients()[0]
+	earlier := slices.Repeat([]any{fmt.Sprint(time.Now().Unix(), ".1234567")}, 2990)
+	for range 10 {
+		testkit.Must(t, client.LPush(t.Context(), "LIMITS:LIMITER/long/30000/3600/second", earlier...).Err())
+	}
+	expect("python", "limits/moving", 30_000, 200, 100)
 }
 
 // Calls in two windows in a row reach the code that shifts and trims windows. After two idle

@@ -31,6 +31,7 @@ type otherChanges struct {
 	batches map[batchKey]struct{}
 	ids     []slotKey
 	values  map[Subject]struct{}
+	bases   map[Subject][]storedValue // of the values that can be sent as deltas, oldest first
 }
 
 // maxReusedChanges is the largest capacity of changes.counters that is reused after a flush.
@@ -115,10 +116,11 @@ func (c *changes) addID(key slotKey) {
 	}
 }
 
-// addValue records that a value was written or removed.
+// addValue records that a value was written or removed, and must be sent whole.
 func (c *changes) addValue(key Subject) {
 	if c != nil {
 		addToSet(&c.other().values, key)
+		delete(c.others.bases, key)
 	}
 }
 
@@ -168,6 +170,7 @@ func (s *shard) forgetOthers(c *otherChanges, match func(lo uint64) bool) {
 	maps.DeleteFunc(c.lists, func(id counterKey, _ struct{}) bool { return match(id.lo) })
 	maps.DeleteFunc(c.holds, func(on Subject, _ struct{}) bool { return match(on.Lo) })
 	maps.DeleteFunc(c.values, func(key Subject, _ struct{}) bool { return match(key.Lo) })
+	maps.DeleteFunc(c.bases, func(key Subject, _ []storedValue) bool { return match(key.Lo) })
 	c.edits = slices.DeleteFunc(c.edits, func(e counterEdit) bool { return match(e.counter.lo) })
 	c.ended = slices.DeleteFunc(c.ended, func(h endedHold) bool { return match(h.lo) })
 	c.settled = slices.DeleteFunc(c.settled, func(s settledCharge) bool { return match(s.lo) })
@@ -192,16 +195,21 @@ func (s *shard) packChanges(now Instant, snapshotOf func(lo uint64) *snapshot) {
 			s.packChanged(now, id, snapshotOf(id.lo))
 		}
 	}
+	var postponed []Subject
 	if c.others != nil {
 		s.packOthers(now, c.others, snapshotOf)
+		postponed = s.packValues(now, c.others, snapshotOf)
 	}
 	if len(c.counters) <= len(c.initial) || cap(c.counters) > maxReusedChanges {
 		c.counters = c.initial[:]
 	}
 	c.counters, c.others = c.counters[:0], nil
+	for _, key := range postponed {
+		c.addValue(key)
+	}
 }
 
-// packOthers adds each change in c to the snapshot that snapshotOf returns for its subject.
+// packOthers adds each change in c, except those of values, to the snapshot that snapshotOf returns for its subject.
 func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint64) *snapshot) {
 	for id := range c.lists {
 		s.packLists(now, id, snapshotOf(id.lo))
@@ -232,9 +240,6 @@ func (s *shard) packOthers(now Instant, c *otherChanges, snapshotOf func(lo uint
 		}
 		p := snapshotOf(key.lo)
 		p.ids = append(p.ids, *r)
-	}
-	for key := range c.values {
-		s.packValue(key, snapshotOf(key.Lo))
 	}
 }
 

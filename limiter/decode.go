@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"math"
+	"slices"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 )
@@ -114,7 +115,8 @@ func decode(now Instant, encoded []byte, partitions *partitions, partition uint)
 			p.slots = append(p.slots, r.slot(Algorithm(kind), &p.logs))
 		}
 	}
-	if r.Bad || len(p.edits) > 0 && !p.incremental {
+	hasEdits := len(p.edits) > 0 || slices.ContainsFunc(values, keyedValue.isDelta)
+	if r.Bad || hasEdits && !p.incremental {
 		return nil, ErrState
 	}
 	p.earlierCounters = r.earlierCounters

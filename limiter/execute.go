@@ -14,6 +14,9 @@ func (s *shard) execute(now Instant, call *Call, results []Result) error {
 	p, tag := call.Program, call.Subject.Lo
 	results[0] = Result{Allowed: true}
 	p.Step(now.Wall, func(key uint64) keyspace.Value { return s.loadKey(now, Subject{Hi: key, Lo: tag}) })
+	if p.Status != keyspace.Busy {
+		defer p.ReleaseTrees()
+	}
 	if p.Status != keyspace.Done {
 		return nil
 	}
@@ -45,16 +48,20 @@ func (s *shard) loadKey(now Instant, key Subject) keyspace.Value {
 	return keyspace.FromCounter(c).At(now.Wall)
 }
 
-// readValues answers an Execute with the encoded values of its keys, as far as they fit in a reply.
+// readValues answers an Execute with the encoded values of its keys. A value that does not fit in
+// the reply is reported as missing.
 func (s *shard) readValues(now Instant, call *Call, results []Result) {
 	p := call.Program
 	results[0], p.Status, p.Reply = Result{Allowed: true}, keyspace.Done, p.Reply[:0]
+	const maxHeaderBytes = 24 // of an encoded value
+	room := keyspace.MaxReplyBytes - len(p.Keys)*maxHeaderBytes
 	for _, key := range p.Keys {
-		longer := s.loadKey(now, Subject{Hi: key, Lo: call.Subject.Lo}).Append(p.Reply)
-		if len(longer) > keyspace.MaxReplyBytes {
-			return
+		v := s.loadKey(now, Subject{Hi: key, Lo: call.Subject.Lo})
+		if v.Size() > room {
+			v = keyspace.Value{}
 		}
-		p.Reply = longer
+		room -= v.Size()
+		p.Reply = v.Append(p.Reply)
 	}
 }
 

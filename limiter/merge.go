@@ -38,7 +38,7 @@ func (s *shard) merge(now Instant, partition uint, p *snapshot) {
 	}
 	s.mergeIDs(now, p)
 	for i := range p.values {
-		s.mergeValue(now, &p.values[i], p.incremental)
+		s.mergeValue(now, &p.values[i], p)
 	}
 }
 

@@ -121,9 +121,10 @@ func (s *shard) pack(now Instant, match func(lo uint64) bool) *snapshot {
 	}
 	s.packBatches(now, match, p)
 	p.ids = s.liveIDs(now, match)
+	s.addBases(match)
 	for key, v := range s.allValues() {
 		if match(key.Lo) && !v.ended(now) {
-			p.values = append(p.values, keyedValue{key, *v})
+			p.values = append(p.values, keyedValue{key: key, storedValue: v})
 		}
 	}
 	return p

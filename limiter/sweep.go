@@ -95,7 +95,7 @@ func (s *shard) sweep(m *tableClock, now Instant, from, n int) (dropped, next in
 	s.sweepHolds(s.clock)
 	dropped += s.sweepHolders(s.clock)
 	dropped += s.sweepReceipts(s.clock)
-	next += slotsPerValue * min(len(s.allValues()), valueSample) // so that they count toward the budget
+	next += slotsPerValue * min(s.valueCount(), valueSample) // so that they count toward the budget
 	dropped += s.sweepValues(s.clock)
 	s.sweepSketches(s.clock)
 	s.sweepIDs(s.clock)

@@ -106,7 +106,7 @@ func applyOps(now Instant, call *Call, results []Result, c counter.State) counte
 
 // updateCounter runs the operations of call. It changes nothing if it returns ErrFull.
 func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
-	if v := s.findValue(call.Subject); v != nil && v.At(now.Wall).Kind != keyspace.Missing {
+	if v, found := s.findValue(call.Subject); found && v.At(now.Wall).Kind != keyspace.Missing {
 		s.updateValue(now, call, results, v.Value)
 		return nil
 	}

@@ -2,7 +2,7 @@ package limiter
 
 import (
 	"cmp"
-	"maps"
+	"iter"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/counter"
@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// A value takes entriesPerValue of MaxKeys, and one more for every bytesPerEntry of its data.
+	// A value takes entriesPerValue of MaxKeys, and one more for every bytesPerEntry of its contents.
 	entriesPerValue = 2
 	bytesPerEntry   = 64
 	// tombstoneLife is the longest that a deletion is remembered, in ms.
@@ -24,7 +24,18 @@ const (
 type storedValue struct {
 	keyspace.Value
 	// written is the Instant.Wall of the last write. Each write raises it, whatever the clock says.
+	// It is a multiple of writtenStep.
 	written int64
+	// database is the number of the key's Redis database plus one, or 0 if that is unknown.
+	database uint8
+}
+
+// writtenStep leaves room for the database in the encoding of storedValue.written.
+const writtenStep = 32
+
+// nextWritten returns the storedValue.written of a write that follows the given one.
+func nextWritten(now Instant, previous int64) int64 {
+	return max(now.Wall, previous+writtenStep) &^ (writtenStep - 1)
 }
 
 func (v *storedValue) ended(now Instant) bool { return v.End <= now.Wall/int64(time.Millisecond) }
@@ -40,49 +51,46 @@ func entriesOf(v *keyspace.Value) int {
 	if v.End == 0 {
 		return 0
 	}
-	return entriesPerValue + len(v.Data)/bytesPerEntry
+	return entriesPerValue + v.Memory()/bytesPerEntry
 }
 
-// valueStore holds the values of a shard. A live value hides a plain counter of its key.
-type valueStore struct {
-	byKey map[Subject]*storedValue
-	// peak is the most keys that byKey has had. A map never shrinks.
-	peak int
-}
-
-// findValue returns the value or tombstone of key, which may have ended, or nil.
-func (s *shard) findValue(key Subject) *storedValue {
+// findValue returns a copy of the value or tombstone of key, which may have ended.
+func (s *shard) findValue(key Subject) (v storedValue, found bool) {
 	if s.values == nil {
-		return nil
+		return v, false
 	}
-	return s.values.byKey[key]
+	r := s.values.byKey[key]
+	if r == nil {
+		return v, false
+	}
+	return s.values.unpack(key, r), true
 }
 
 // liveValue returns the value of key, which is missing if key is a plain counter.
 func (s *shard) liveValue(now Instant, key Subject) keyspace.Value {
-	if v := s.findValue(key); v != nil {
-		return v.At(now.Wall)
-	}
-	return keyspace.Value{}
+	v, _ := s.findValue(key)
+	return v.At(now.Wall)
 }
 
 // writeValue replaces the value or plain counter of key with v, even if that exceeds the table's
 // bound. If touched is set, only the end of its maximum life has changed.
 func (s *shard) writeValue(now Instant, key Subject, v keyspace.Value, touched bool) {
-	next := storedValue{v, now.Wall}
-	switch old := s.findValue(key); {
-	case old == nil:
+	old, found := s.findValue(key)
+	next := storedValue{Value: v, written: nextWritten(now, old.written), database: old.database}
+	switch {
+	case !found:
 	case touched:
 		next.written = old.written
-	default:
-		next.written = max(now.Wall, old.written+1)
-		if v.Kind == keyspace.Missing && s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2 { // tombstones never fill a table
-			next.End = min(old.End, now.Wall/int64(time.Millisecond)+tombstoneLife)
-		}
+	case v.Kind == keyspace.Missing && s.budget.used.Load() < s.budget.limitOf(OriginRedis)/2: // tombstones never fill a table
+		next.End = min(old.End, now.Wall/int64(time.Millisecond)+tombstoneLife)
 	}
 	s.removeCounter(key)
 	s.setValue(key, next)
-	s.changes.addValue(key)
+	if old.Tree != nil && v.Tree != nil && old.Kind == v.Kind && !old.ended(now) {
+		s.changes.addValueEdit(key, &old)
+	} else {
+		s.changes.addValue(key)
+	}
 }
 
 // removeCounter deletes the plain counter of key, if it has one.
@@ -95,23 +103,19 @@ func (s *shard) removeCounter(key Subject) {
 
 // setValue stores v, or removes key if v.End is 0, and accounts for the change in size.
 func (s *shard) setValue(key Subject, v storedValue) {
-	old, growth := s.findValue(key), entriesOf(&v.Value)
-	if old != nil {
+	growth := entriesOf(&v.Value)
+	if v.End != 0 {
+		if s.values == nil {
+			s.values = &valueStore{byKey: make(map[Subject]*valueRecord)}
+		}
+		growth -= s.values.put(key, &v)
+	} else if old, found := s.findValue(key); found {
 		growth -= entriesOf(&old.Value)
-	}
-	switch {
-	case old != nil && v.End == 0:
-		if delete(s.values.byKey, key); len(s.values.byKey) == 0 {
+		delete(s.values.byKey, key)
+		delete(s.values.large, key)
+		if len(s.values.byKey) == 0 {
 			s.values = nil
 		}
-	case old != nil:
-		*old = v
-	case v.End != 0:
-		if s.values == nil {
-			s.values = &valueStore{byKey: make(map[Subject]*storedValue)}
-		}
-		s.values.byKey[key] = new(v)
-		s.values.peak = max(s.values.peak, len(s.values.byKey))
 	}
 	if growth != 0 {
 		s.budget.add(growth)
@@ -119,17 +123,38 @@ func (s *shard) setValue(key Subject, v storedValue) {
 	}
 }
 
-// allValues returns the shard's values and tombstones, for iteration.
-func (s *shard) allValues() map[Subject]*storedValue {
+// valueCount returns the number of the shard's values and tombstones.
+func (s *shard) valueCount() int {
 	if s.values == nil {
-		return nil
+		return 0
 	}
-	return s.values.byKey
+	return len(s.values.byKey)
 }
 
-// mergeValue stores v unless the shard has a later write. An incremental state always overwrites.
-func (s *shard) mergeValue(now Instant, v *keyedValue, incremental bool) {
-	if old := s.findValue(v.key); !incremental && old != nil && !old.ended(now) && !v.outranks(old) {
+// allValues yields the shard's values and tombstones. The caller may change or remove them meanwhile.
+func (s *shard) allValues() iter.Seq2[Subject, storedValue] {
+	return func(yield func(Subject, storedValue) bool) {
+		b := s.values
+		if b == nil {
+			return
+		}
+		for key, r := range b.byKey {
+			if !yield(key, b.unpack(key, r)) {
+				return
+			}
+		}
+	}
+}
+
+// mergeValue stores v, a value of p, unless the shard has a later write. An incremental state always overwrites.
+func (s *shard) mergeValue(now Instant, v *keyedValue, p *snapshot) {
+	if v.isDelta() {
+		if !s.applyDelta(now, v) {
+			p.missed = true
+		}
+		return
+	}
+	if old, found := s.findValue(v.key); !p.incremental && found && !old.ended(now) && !v.outranks(&old) {
 		return
 	}
 	if v.At(now.Wall).Kind != keyspace.Missing {
@@ -154,8 +179,8 @@ func (s *shard) sweepValues(now Instant) (dropped int) {
 			break
 		}
 	}
-	if b := s.values; b != nil && len(b.byKey) < b.peak/4 {
-		b.byKey, b.peak = maps.Collect(maps.All(b.byKey)), len(b.byKey)
+	if s.values != nil {
+		s.values.shrink()
 	}
 	return dropped
 }

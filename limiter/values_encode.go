@@ -10,28 +10,24 @@ import (
 type keyedValue struct {
 	key Subject
 	storedValue
+	// base is set if only the delta from that version is sent. Once decoded, it has only its
+	// written, and Data holds the delta.
+	base *storedValue
 }
 
-// packValue adds the current value of key, or its removal, to p.
-func (s *shard) packValue(key Subject, p *snapshot) {
-	packed := keyedValue{key: key}
-	if v := s.findValue(key); v != nil {
-		packed.storedValue = *v
-	}
-	p.values = append(p.values, packed)
-}
+func (v keyedValue) isDelta() bool { return v.base != nil }
 
-// values writes the section that [keyspace.CutSection] finds. Each value is preceded by its key
-// and the time of its last write.
+// deltaKind is the kind of an encoded value whose data is a delta. The time at which its base was
+// written follows it.
+const deltaKind keyspace.Kind = 0x7f
+
+// values writes the section that [keyspace.CutSection] finds.
 func (w *writer) values(values []keyedValue) {
 	w.byte(keyspace.SectionMark)
 	w.fixed64(0)
 	start := len(w.buf)
 	for i := range values {
-		v := &values[i]
-		w.fixed64(v.key.Lo, v.key.Hi)
-		w.wall(v.written)
-		w.buf = v.Append(w.buf)
+		w.value(&values[i])
 	}
 	binary.LittleEndian.PutUint64(w.buf[start-8:], uint64(len(w.buf)-start))
 }
@@ -44,11 +40,39 @@ func (r *reader) values() (all []keyedValue) {
 	}
 	r.Rest = section
 	for r.Take(keyspace.SectionHeaderBytes); len(r.Rest) > 0; {
-		key, written := Subject{Lo: r.lo(), Hi: r.Uint64()}, r.wall()
-		all = append(all, keyedValue{key, storedValue{keyspace.ReadValue(&r.Reader), written}})
+		all = append(all, r.value())
 	}
 	if !r.Bad {
 		r.Rest = rest
 	}
 	return all
+}
+
+// value writes a key, the time of its last write, and its value. If the value is flagged, the low
+// bits of the time are the database. Release 0.3 ignores the flag.
+func (w *writer) value(v *keyedValue) {
+	w.fixed64(v.key.Lo, v.key.Hi)
+	w.wall(v.written | int64(v.database))
+	if !v.isDelta() {
+		w.buf = v.AppendFlagged(w.buf, v.database != 0)
+		return
+	}
+	delta := keyspace.Value{Kind: deltaKind, Expires: v.Expires, End: v.End, Data: v.Tree.DeltaFrom(v.base.Tree)}
+	w.buf = delta.AppendFlagged(w.buf, v.database != 0)
+	w.wall(v.base.written)
+}
+
+func (r *reader) value() (v keyedValue) {
+	v.key = Subject{Lo: r.lo(), Hi: r.Uint64()}
+	written := r.wall()
+	v.written = written &^ (writtenStep - 1)
+	var hasDatabase bool
+	v.Value, hasDatabase = keyspace.ReadFlaggedValue(&r.Reader)
+	if hasDatabase {
+		v.database = uint8(written - v.written)
+	}
+	if v.Kind == deltaKind {
+		v.base = &storedValue{written: r.wall()}
+	}
+	return v
 }

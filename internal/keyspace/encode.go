@@ -11,29 +11,48 @@ import (
 const expiresFlag = 0x80
 
 // Append appends the stored form of v: its kind (uint8), End (uvarint), and then Int (varint) or
-// the length (uvarint) and bytes of Data.
-func (v Value) Append(b []byte) []byte {
+// the length (uvarint) and bytes of Data. A Tree is written as the Data with the same elements.
+func (v Value) Append(b []byte) []byte { return v.AppendFlagged(b, false) }
+
+// AppendFlagged is like [Value.Append], and adds a flag that only [ReadFlaggedValue] sees.
+func (v Value) AppendFlagged(b []byte, flag bool) []byte {
 	kind := byte(v.Kind)
 	if v.Expires {
 		kind |= expiresFlag
 	}
-	b = binary.AppendUvarint(append(b, kind), uint64(v.End))
+	b = codec.AppendFlagged(append(b, kind), uint64(v.End), flag)
 	if v.Kind == Integer {
 		return binary.AppendVarint(b, v.Int)
 	}
-	return append(binary.AppendUvarint(b, uint64(len(v.Data))), v.Data...)
+	b = binary.AppendUvarint(b, uint64(v.Size()))
+	if v.Tree != nil {
+		return v.Tree.root.appendChunk(b)
+	}
+	return append(b, v.Data...)
 }
 
 // ReadValue reads what [Value.Append] has written. It accepts kinds that a later release may add.
 func ReadValue(r *codec.Reader) Value {
+	v, _ := ReadFlaggedValue(r)
+	return v
+}
+
+// ReadFlaggedValue reads what [Value.AppendFlagged] has written.
+func ReadFlaggedValue(r *codec.Reader) (Value, bool) {
 	kind := r.Uint8()
-	v := Value{Kind: Kind(kind &^ expiresFlag), Expires: kind&expiresFlag != 0, End: int64(min(r.Uvarint(), counter.MaxExpiry))}
+	end, flag := r.Flagged()
+	v := Value{Kind: Kind(kind &^ expiresFlag), Expires: kind&expiresFlag != 0, End: int64(min(end, counter.MaxExpiry))}
 	if v.Kind == Integer {
 		v.Int = r.Varint()
-	} else {
-		v.Data = string(r.Bytes(len(r.Rest)))
+		return v, flag
 	}
-	return v
+	data := r.Bytes(len(r.Rest))
+	if c := viewChunk(data); len(c) > maxFlatBytes && c.isCollection(v.Kind) {
+		v.setRoot(buildTree(c))
+	} else {
+		v.Data = string(data)
+	}
+	return v, flag
 }
 
 // The encoded state of a partition that has values begins with a section for them: SectionMark,

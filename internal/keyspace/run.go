@@ -34,6 +34,17 @@ func (p *Program) run(within time.Duration) (finished bool) {
 	return p.Runner.Run(p, within)
 }
 
+// ReleaseTrees drops the references to large collections once p has its outcome. Connections reuse
+// their programs, so each idle one would otherwise keep an old version in memory.
+func (p *Program) ReleaseTrees() {
+	for i := range p.Values {
+		p.Values[i].Tree = nil
+	}
+	for i := range p.Loaded {
+		p.Loaded[i].Tree = nil
+	}
+}
+
 // Turns lets slow programs with the same tag run one after another, so that they do not keep
 // discarding each other's work. The zero value is ready for use.
 type Turns struct {
@@ -51,6 +62,7 @@ type turn struct {
 // which p has changed nothing.
 func (t *Turns) Finish(p *Program, tag uint64, within time.Duration, step func() error) error {
 	deadline := time.Now().Add(within)
+	defer p.ReleaseTrees()
 	turn := t.join(tag)
 	defer t.leave(tag, turn)
 	select {

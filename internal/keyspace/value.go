@@ -18,10 +18,32 @@ const (
 	Hash
 	List
 	SortedSet
+	Set
 )
 
-// MaxValueBytes bounds [Value.Data].
-const MaxValueBytes = 512 << 10
+// Width returns the number of elements for each entry of a collection: a field, item or member.
+func (k Kind) Width() int {
+	if k == Hash {
+		return 2
+	}
+	return 1
+}
+
+// prefix returns the number of bytes before the text of an element.
+func (k Kind) prefix() int {
+	if k == SortedSet {
+		return scoreBytes
+	}
+	return 0
+}
+
+const (
+	// MaxValueBytes bounds a string, and the text of each element of a collection.
+	MaxValueBytes = 512 << 10
+	// MaxEntries and MaxCollectionBytes bound a collection, which a handoff sends in one piece.
+	MaxEntries         = 500_000
+	MaxCollectionBytes = 32 << 20
+)
 
 // Value is what a key holds. The zero value is a missing key.
 type Value struct {
@@ -33,9 +55,11 @@ type Value struct {
 	End int64
 	// Int is the value of an Integer, and 0 for other kinds.
 	Int int64
-	// Data is the bytes of a String, or the encoded elements of a collection. It must not share
-	// memory with a larger or reused buffer.
+	// Data is the bytes of a String, or the encoded elements of a small collection. It must not
+	// share memory with a larger or reused buffer.
 	Data string
+	// Tree holds the elements of a large collection, in place of Data.
+	Tree *Tree
 }
 
 // FromCounter returns the value that equals a plain counter.

@@ -88,6 +88,10 @@ func (s *service) Samples() (samples []metrics.Sample) {
 			Counter: true, Label: "command", LabelValue: name, Value: float64(failed),
 		})
 	}
+	samples = append(samples, metrics.Sample{
+		Name: "murmurate_redis_refused_writes_total", Help: "Redis writes that failed because a value or the table was full.",
+		Counter: true, Value: float64(s.server.RefusedWrites()),
+	})
 	unsupported := s.server.Unsupported()
 	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
 		samples = append(samples, metrics.Sample{

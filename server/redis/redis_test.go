@@ -116,6 +116,8 @@ func TestMetricsAndTopKeys(t *testing.T) {
 		`murmurate_decisions_total{policy="redis:counter",result="denied",source="owner"} 1`)
 	s.Expect("/v1/top?policy=redis:counter", `"key":"user:1","count":2`)
 	s.Expect("/metrics", `murmurate_redis_unsupported_commands_total{command="xadd"} 1`)
+	c.expect(`EVAL "redis.pcall('SADD', KEYS[1], string.rep('x', 2^20)) return 1" 1 user:3`, ":1\r")
+	s.Expect("/metrics", "murmurate_redis_refused_writes_total 1")
 	s.Expect("/v1/top?policy=redis:script", `"key":"user:2","count":1`)
 	s.Expect("/v1/top?policy=redis:throttle", `"keys":[]`)
 	s.Expect("/ui/api/activity", `"listeners":["redis"]`)

@@ -39,7 +39,7 @@ const (
 	scripted
 	// inProgram commands always need the values of their keys.
 	inProgram
-	// scans means that the work of a command grows with its key's value.
+	// scans means that the work of a command depends on its key's value; see datatype.Work.
 	scans
 	// stringsOnly commands refuse a key that holds a collection.
 	stringsOnly
@@ -133,7 +133,7 @@ func init() {
 
 // indexed are the commands of package datatype that read little more than they reply.
 var indexed = []string{
-	"getrange", "strlen", "hlen", "lindex", "llen", "lrange",
+	"getrange", "strlen", "hlen", "lindex", "llen", "lrange", "scard", "smembers",
 	"zcard", "zcount", "zrange", "zrangebyscore", "zrevrange", "zrevrangebyscore",
 }
 

@@ -11,7 +11,8 @@ import (
 )
 
 // valueCommands are templates, in which K is a key, T a text, F a float and I an index. Package
-// datatype compares the options of its commands with Redis in more detail.
+// datatype compares the options of its commands with Redis in more detail. A set begins with a word,
+// because Redis sorts one that has only integers.
 var valueCommands = strings.Split(`
 	set K T, set K T get, set K T keepttl, set K T nx, setnx K T, getset K T, mset K T, mset K T K T K T,
 	set K T ifeq T, set K T IFNE T get, set K T ifeq T xx, set K T nx ifne T, delex K, delex K ifeq T, delex K ifne T, delex K T T,
@@ -21,6 +22,7 @@ var valueCommands = strings.Split(`
 	hmset K T T T T, hset K T T, hsetnx K T T, hvals K,
 	lindex K I, llen K, lpop K, lpush K T T, lpushx K T, lrange K I I, lrem K I T, lset K I T,
 	ltrim K I I, rpop K I, rpush K T, rpushx K T,
+	sadd K word T, scard K, sismember K T, smembers K, srem K T word,
 	zadd K F T F T, zcard K, zcount K F F, zincrby K F T, zpopmax K, zpopmin K I, zrange K I I withscores, zrangebyscore K F F,
 	zrank K T, zrem K T, zremrangebyrank K I I, zremrangebyscore K F F, zrevrange K I I, zrevrangebyscore K F F withscores,
 	zrevrank K T, zscore K T`, ",")

@@ -2,9 +2,11 @@ package resp
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
@@ -58,8 +60,15 @@ func (h *host) call(out *protocol.Writer, args []string) protocol.Failure {
 	if !h.resolve(keys, 1) {
 		return errUndeclared
 	}
-	if h.scanned += arithmeticWork(cmd, args); cmd.flags&scans != 0 {
-		h.scanned += len(h.machine.program.Values[h.slots[0]].Data)
+	h.scanned += arithmeticWork(cmd, args)
+	if cmd.flags&scans != 0 {
+		h.scanned += datatype.Work(&h.machine.program.Values[h.slots[0]], cmd.name, args)
+	}
+	if h.machine.quick && h.scanned > quickWork {
+		// A script pays after a command, which is too late if that holds the table's lock for long.
+		// This charge ends the quick run before the script can see the error.
+		h.scanned = math.MaxInt32 / 2
+		return errBusy
 	}
 	return h.machine.invoke(out, cmd, args, h.slots)
 }

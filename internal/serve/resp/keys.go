@@ -69,7 +69,7 @@ func delex(c *call, args []string) protocol.Failure {
 	return ""
 }
 
-var collectionNames = map[keyspace.Kind]string{keyspace.Hash: "hash", keyspace.List: "list", keyspace.SortedSet: "zset"}
+var collectionNames = map[keyspace.Kind]string{keyspace.Hash: "hash", keyspace.List: "list", keyspace.Set: "set", keyspace.SortedSet: "zset"}
 
 func typeOf(c *call, _ []string) protocol.Failure {
 	return c.apply(counter.Op{}, func(c *call) protocol.Failure {

@@ -8,6 +8,7 @@ import (
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/internal/serve/resp/script"
 	"github.com/murmurate/murmurate/internal/serve/resp/scriptcache"
@@ -140,7 +141,9 @@ func (m *machine) step(body *bodyReader) progress {
 	m.out.Buf, m.host.notices = appendRecord(m.out.Buf, kind, ""), m.host.notices[:0]
 	if cmd.flags&scripted != 0 {
 		end = m.evaluate(cmd, keys)
-	} else if f := m.invoke(&m.out, cmd, m.args, m.slots); f != "" {
+	} else if f := m.invoke(&m.out, cmd, m.args, m.slots); f == datatype.ErrRangeTooLarge {
+		end = outOfRoom // as if it had written the reply, so that its transaction fails as a whole
+	} else if f != "" {
 		m.out.Fail(f)
 	} else if m.call.denied {
 		kind = recordDenial
@@ -149,7 +152,7 @@ func (m *machine) step(body *bodyReader) progress {
 	m.out.Buf = append(m.out.Buf, m.host.notices...)
 	m.work += len(m.out.Buf) - start
 	for i, slot := range m.slots {
-		m.grown += len(m.program.Values[slot].Data) - len(m.saved[i].Data)
+		m.grown += m.program.Values[slot].Size() - m.saved[i].Size()
 	}
 	if end == completed && (len(m.out.Buf)-len(m.program.Reply)+recordHeader > m.room || m.grown > maxGrowth) {
 		end = outOfRoom
@@ -190,7 +193,7 @@ func (m *machine) estimate(cmd *command) int {
 	case cmd.flags&scripted != 0:
 		work += scriptWork
 	case cmd.flags&scans != 0:
-		work += len(m.saved[0].Data)
+		work += datatype.Work(&m.saved[0], cmd.name, m.args)
 	}
 	return work
 }
@@ -216,7 +219,11 @@ func (m *machine) invoke(out *protocol.Writer, cmd *command, args []string, slot
 	if len(slots) > 0 {
 		m.call.value, m.call.target = &m.program.Values[slots[0]], &m.program.Values[slots[len(slots)-1]]
 	}
-	return cmd.run(&m.call, args)
+	f := cmd.run(&m.call, args)
+	if datatype.IsRefusedWrite(f) {
+		m.host.notify(recordRefused, string(f))
+	}
+	return f
 }
 
 // evaluate runs the current command, which is a script.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
@@ -19,7 +20,7 @@ func (c *conn) logged(f protocol.Failure) protocol.Failure {
 	return f
 }
 
-// notice logs a problem that the script of t met at its owner.
+// notice logs a problem that t met at its owner.
 func (c *conn) notice(t *task, kind record, content string) {
 	switch kind {
 	case recordUnsupported:
@@ -28,9 +29,20 @@ func (c *conn) notice(t *task, kind record, content string) {
 		c.warn("a Redis script used a key that is not in KEYS", "script", t.sha)
 	case recordStopped: // its reply names the limit, and has none of the client's text
 		c.warn("a Redis script was stopped", "script", t.sha, "error", strings.Trim(string(t.reply), "-\r\n"))
+	case recordRefused:
+		c.noteRefusedWrite(protocol.Failure(content))
 	default:
 	}
 }
+
+// noteRefusedWrite counts and logs a write for which a value or the table had no room.
+func (c *conn) noteRefusedWrite(f protocol.Failure) {
+	c.server.refused.writes.Add(1)
+	c.warn("a Redis command could not store its data; its rate limit may not work", "error", string(f), "database", c.database)
+}
+
+// RefusedWrites returns how many writes have failed because a value or the table was full.
+func (s *Server) RefusedWrites() int64 { return s.refused.writes.Load() }
 
 // noteScriptError logs that a script has ended with an error. It omits the error, which can quote keys.
 func (c *conn) noteScriptError(t *task) {
@@ -62,8 +74,10 @@ const (
 	maxNameLength = 24
 )
 
-// refusals counts unsupported commands by name.
+// refusals counts unsupported commands by name, and refused writes.
 type refusals struct {
+	writes atomic.Int64
+
 	mu     sync.Mutex
 	counts map[string]int64
 	others int

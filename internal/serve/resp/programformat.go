@@ -70,6 +70,8 @@ const (
 	recordUndeclared
 	// recordStopped means that the latest script exceeded a limit.
 	recordStopped
+	// recordRefused holds the error of a write of the latest command that would have made a value too large.
+	recordRefused
 )
 
 const recordHeader = 5

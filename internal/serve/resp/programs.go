@@ -77,7 +77,7 @@ func (b *batch) runPrograms(spare int) {
 		e := &r.executions[:n+1][n]
 		switch e.Err, e.Source = nil, limiter.SourceOwner; {
 		case b.conn.ctx.Err() != nil: // slow scripts must not delay Close
-			b.fail(first, failureOf(b.conn.ctx.Err()))
+			b.fail(first, b.conn.failureOf(b.conn.ctx.Err()))
 		case !b.build(&e.Program, i, spare):
 			b.fail(first, errTooLarge)
 		case len(first.keys) == 0:
@@ -209,7 +209,7 @@ func (b *batch) receive(first *task, e *decide.Execution) {
 	case errors.Is(e.Err, errors.ErrUnsupported):
 		b.fail(first, c.logged(errUpgrading))
 	case e.Err != nil:
-		b.fail(first, failureOf(e.Err))
+		b.fail(first, c.failureOf(e.Err))
 	case e.Program.Status == keyspace.Busy:
 		b.fail(first, c.logged(errBusy))
 	case e.Program.Status == keyspace.NoRunner:

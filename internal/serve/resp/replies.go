@@ -64,7 +64,7 @@ func (b *batch) writeNext() (f protocol.Failure) {
 func (b *batch) writeResult(p *pending, op *decide.Command) (f protocol.Failure) {
 	c := &b.call
 	if op.Err != nil {
-		f = failureOf(op.Err)
+		f = b.conn.failureOf(op.Err)
 	} else {
 		c.out, c.Command, c.interval, c.denied = &b.out, op, p.interval, false
 		f = p.reply(c)
@@ -91,9 +91,13 @@ func (b *batch) writeTask(p *pending, t *task) protocol.Failure {
 	return t.failure
 }
 
-func failureOf(err error) protocol.Failure {
+const errTableFull protocol.Failure = "OOM no room for a new counter; raise the node's limit on keys, or add nodes"
+
+// failureOf returns the reply to a command that the node could not run, and notes a refused write.
+func (c *conn) failureOf(err error) protocol.Failure {
 	if errors.Is(err, limiter.ErrFull) {
-		return "OOM no room for a new counter; raise the node's limit on keys, or add nodes"
+		c.noteRefusedWrite(errTableFull)
+		return errTableFull
 	}
 	return "ERR the node is shutting down; retry on another node"
 }

@@ -23,8 +23,8 @@ var alternatives = func() map[string]string {
 			bitcount bitfield bitfield_ro bitop bitpos copy digest dump getbit lcs migrate move object restore setbit
 			setrange sort sort_ro substr swapdb touch hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
 			hpexpireat hpexpiretime hpttl hrandfield hscan hsetex hstrlen httl blmove blmpop blpop brpop brpoplpush
-			linsert lmove lmpop lpos rpoplpush sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember
-			smembers smismember smove spop srandmember srem sscan sunion sunionstore bzmpop bzpopmax bzpopmin zdiff
+			linsert lmove lmpop lpos rpoplpush sdiff sdiffstore sinter sintercard sinterstore
+			smismember smove spop srandmember sscan sunion sunionstore bzmpop bzpopmax bzpopmin zdiff
 			zdiffstore zinter zintercard zinterstore zlexcount zmpop zmscore zrandmember zrangebylex zrangestore
 			zremrangebylex zrevrangebylex zscan zunion zunionstore xack xadd xautoclaim xclaim xdel xgroup xinfo xlen
 			xpending xrange xread xreadgroup xrevrange xsetid xtrim geoadd geodist geohash geopos georadius

@@ -34,7 +34,7 @@ var Commands = []Command{
 	{"strlen", 2, reads, strlen},
 
 	{"hdel", -3, writes, removeNamed(keyspace.Hash)},
-	{"hexists", 3, reads, hexists},
+	{"hexists", 3, reads, contains(keyspace.Hash)},
 	{"hget", 3, reads, hget},
 	{"hgetall", 2, reads, hgetall},
 	{"hincrby", 4, writes, hincrby},
@@ -59,6 +59,12 @@ var Commands = []Command{
 	{"rpop", -2, writes, pop(backward)},
 	{"rpush", -3, writes, push(backward)},
 	{"rpushx", -3, writes, ifExists(push(backward))},
+
+	{"sadd", -3, writes, sadd},
+	{"scard", 2, reads, length(keyspace.Set)},
+	{"sismember", 3, reads, contains(keyspace.Set)},
+	{"smembers", 2, reads, smembers},
+	{"srem", -3, writes, removeNamed(keyspace.Set)},
 
 	{"zadd", -4, writes, zadd(addOptions{})},
 	{"zcard", 2, reads, length(keyspace.SortedSet)},
@@ -88,23 +94,52 @@ const (
 var (
 	errTooLarge      = protocol.Failure(fmt.Sprintf("ERR the value would exceed the limit of %d KiB; store less in one key", keyspace.MaxValueBytes>>10))
 	errReplyTooLarge = protocol.Failure(fmt.Sprintf("ERR the reply would exceed the limit of %d KiB; ask for fewer fields", keyspace.MaxReplyBytes>>10))
+
+	errCollectionTooLarge = protocol.Failure(fmt.Sprintf(
+		"ERR the value would exceed the limit of %d entries or %d MiB; store less in one key", keyspace.MaxEntries, keyspace.MaxCollectionBytes>>20))
+
+	// ErrRangeTooLarge is the error of a command that would return too much of a collection.
+	ErrRangeTooLarge = protocol.Failure(fmt.Sprintf("ERR the reply would exceed the limit of %d KiB; read the value in parts", keyspace.MaxReplyBytes>>10))
 )
+
+// IsRefusedWrite reports whether f means that a value would have become too large.
+func IsRefusedWrite(f protocol.Failure) bool { return f == errTooLarge || f == errCollectionTooLarge }
+
+// Work estimates the bytes that a command scans or copies to find or edit elements of v. name is in lower case.
+func Work(v *keyspace.Value, name string, args []string) int {
+	if name == "lrem" {
+		return v.Size()
+	}
+	return v.Work(max(len(args)-2, 1))
+}
 
 func errArity(args []string) protocol.Failure { return protocol.ErrArity(strings.ToLower(args[0])) }
 
-// length returns HLEN, LLEN or ZCARD.
+// length returns HLEN, LLEN, SCARD or ZCARD.
 func length(kind keyspace.Kind) handler {
 	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
 		s, fail := open(v, kind)
 		if fail != "" {
 			return fail
 		}
-		out.Integer(int64(s.n / s.width()))
+		out.Integer(int64(s.Len() / s.width()))
 		return ""
 	}
 }
 
-// removeNamed returns HDEL or ZREM.
+// contains returns HEXISTS or SISMEMBER.
+func contains(kind keyspace.Kind) handler {
+	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
+		s, fail := open(v, kind)
+		if fail != "" {
+			return fail
+		}
+		out.Flag(s.Find(args[2]) >= 0)
+		return ""
+	}
+}
+
+// removeNamed returns HDEL, SREM or ZREM.
 func removeNamed(kind keyspace.Kind) handler {
 	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
 		s, fail := open(v, kind)

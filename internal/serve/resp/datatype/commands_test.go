@@ -70,6 +70,7 @@ func TestReplies(t *testing.T) {
 		{"zadd 2 b 2 a 1 c; zadd gt ch 1 a 3 c; zrange 0 -1 withscores", ":3; :1; *6 a 2 b 2 c 3"},
 		{"zadd 1 a 2 b 3 c; zcount (1 +inf; zrange 3 1 byscore rev limit 1 1; zremrangebyscore -inf (3; zrank c", ":3; :2; *1 b; :2; :0"},
 		{"zadd 0 a 0 b 0 c; zrange (a [c bylex; zpopmax; zadd xx incr 1 c", ":3; *2 b c; *2 c 0; $-1"},
+		{"sadd b a b; sadd a c; srem a a x; sismember a; sismember c; scard; smembers", ":2; :1; :1; :0; :1; :2; *2 b c"},
 		{"zincrby inf a; zincrby -inf a", "inf; -ERR resulting score is not a number (NaN)"},
 		{"zincrby 1e23 a; zincrby 5e18 b; zincrby .00001234 c; zincrby 1e-320 d", "99999999999999990000000; 5e+18; 1.234e-5; 1e-320"},
 		{"lpush a; zcount x y; zcard", ":1; -ERR min or max is not a float; -" + string(protocol.ErrWrongType)},
@@ -80,6 +81,7 @@ func TestReplies(t *testing.T) {
 	}
 	for _, c := range [][2]string{
 		{"hset a 1; hgetall; hget b", ":1; %1 a 1; _"},
+		{"smembers; sadd a; smembers", "~0; :1; ~1 a"},
 		{"zadd 1.5 a; zrange 0 0 withscores; zpopmin", ":1; *1 *2 a ,1.5; *2 a ,1.5"},
 	} {
 		if got := (&key{t: t, resp3: true}).run(c[0]); got != c[1] {
@@ -94,6 +96,7 @@ func TestEncoding(t *testing.T) {
 		"append -12":    {Kind: keyspace.Integer, Int: -12},
 		"append 012":    {Kind: keyspace.String, Data: "012"},
 		"lpush a bc":    {Kind: keyspace.List, Data: "\x08\x00\x00\x00\x0a\x00\x00\x00" + "bca"},
+		"sadd bc a":     {Kind: 6, Data: "\x08\x00\x00\x00\x0a\x00\x00\x00" + "bca"},
 		"hset b 10 a 2": {Kind: keyspace.Hash, Data: "\x10\x00\x00\x00\x11\x00\x00\x00\x13\x00\x00\x00\x14\x00\x00\x00" + "b10a2"},
 		"zadd 1.5 x -2 y -0 z": {Kind: keyspace.SortedSet, Data: "\x0c\x00\x00\x00\x15\x00\x00\x00\x1e\x00\x00\x00" +
 			"\x3f\xff\xff\xff\xff\xff\xff\xffy" + "\x80\x00\x00\x00\x00\x00\x00\x00z" + "\xbf\xf8\x00\x00\x00\x00\x00\x00x"},
@@ -110,6 +113,7 @@ func TestLifeOfAValue(t *testing.T) {
 		{"hset a 1", "hset a 2 a 1; hincrby a 0; hdel b; hsetnx a 2", "hset b 1", "hdel a b"},
 		{"lpush a", "ltrim 0 9; lrem 0 b; lpop 0", "lpush b", "ltrim 1 0"},
 		{"zadd 1 a", "zadd 2 a 1 a; zrem b; zremrangebyscore 2 3", "zadd 2 a", "zpopmin"},
+		{"sadd a", "sadd a; srem b", "sadd b", "srem a b"},
 		{"append 1.5", "incrbyfloat 0", "incrbyfloat .5", ""},
 	} {
 		k := key{t: t}
@@ -132,12 +136,12 @@ func TestLifeOfAValue(t *testing.T) {
 }
 
 func TestSizeLimits(t *testing.T) {
-	for command, overhead := range map[string]int{"append ": 0, "lpush ": 4, "hset a ": 9, "hsetnx a ": 9, "zadd 1 ": 12} {
-		k, largest := key{t: t}, command+strings.Repeat("x", keyspace.MaxValueBytes-overhead)
+	for command, overhead := range map[string]int{"append ": 0, "lpush ": 4, "sadd ": 4, "hset a ": 9, "hsetnx a ": 9, "zadd 1 ": 12} {
+		k, largest := key{t: t}, command+strings.Repeat("x", keyspace.MaxValueBytes)
 		if got := k.run(largest + "x"); !strings.Contains(got, "limit of 512 KiB") {
 			t.Errorf("%swith a byte too many: %s", command, got)
 		}
-		if got := k.run(largest); len(k.Data) != keyspace.MaxValueBytes {
+		if got := k.run(largest); k.Size() != keyspace.MaxValueBytes+overhead {
 			t.Errorf("%sat the limit: %s", command, got)
 		}
 	}
@@ -145,6 +149,19 @@ func TestSizeLimits(t *testing.T) {
 	k.do("hset", "a", strings.Repeat("x", 500_000))
 	if got := k.run("hmget" + strings.Repeat(" a", 4094)); got != "-"+string(errReplyTooLarge) {
 		t.Errorf("HMGET of 2 GB: %.80s", got)
+	}
+}
+
+func TestCollectionLimits(t *testing.T) {
+	const offsetBytes = 4
+	for item, most := range map[string]int{"x": keyspace.MaxEntries, strings.Repeat("x", 1024-offsetBytes): keyspace.MaxCollectionBytes / 1024} {
+		k := key{t: t}
+		k.do(append([]string{"rpush"}, slices.Repeat([]string{item}, most)...)...)
+		got := k.run("lpush y; lrange 0 -1; lpop 999999; ltrim 1 -1; lpush y")
+		want := fmt.Sprintf("-%s; -%s; -%[2]s; +OK; :%d", errCollectionTooLarge, ErrRangeTooLarge, most)
+		if got != want {
+			t.Errorf("got %.500s, want %s", got, want)
+		}
 	}
 }
 

@@ -31,6 +31,7 @@ var forms = map[keyspace.Kind][]string{
 		"lrange|ltrim INT INT", "lrem INT NAME",
 		"lset -9|-2|-1|0|1|5|x NAME", // Redis wraps an index beyond 32 bits; TestReplies has that case
 	},
+	keyspace.Set: {"sadd|sadd|srem NAME 1...", "sismember NAME", "scard|smembers"},
 	keyspace.SortedSet: {
 		"zadd FLOAT NAME 2...", "zadd ADD FLOAT NAME 2...", "zadd ADD ADD FLOAT NAME 2...", "zincrby FLOAT NAME",
 		"zcard|zpopmin|zpopmax", "zpopmin|zpopmax INT", "zrem NAME 1...", "zscore|zrank|zrevrank NAME",
@@ -40,7 +41,7 @@ var forms = map[keyspace.Kind][]string{
 	},
 }
 
-var kinds = []keyspace.Kind{keyspace.String, keyspace.Hash, keyspace.List, keyspace.SortedSet}
+var kinds = []keyspace.Kind{keyspace.String, keyspace.Hash, keyspace.List, keyspace.SortedSet, keyspace.Set}
 
 var oddNumbers = []string{
 	"", " ", " 1", "1 ", "+1", "+-1", "01", "-0", "0.0e99999999999", ".5", "5.", ".", "1e", "1E+2", "1_0", "0x_1", "1\x00", "x",
@@ -68,6 +69,11 @@ func (g generator) word(word string) string {
 		return fmt.Sprint(g.IntN(8)-3, g.pick("", "", "", ".1"))
 	case "NAME":
 		return g.pick("", "a", "b", "1", "\x00\xff\r\n") + g.pick("", "a", "0")
+	case "WIDE":
+		return strconv.Itoa(g.IntN(800) - 400)
+	case "LONG":
+		n := g.IntN(450)
+		return fmt.Sprint(n, strings.Repeat("x", n%90))
 	case "BOUND":
 		return g.pick("", "(") + g.word("FLOAT|FLOAT|-inf|+inf")
 	case "LEX":
@@ -120,9 +126,19 @@ func (k *twin) compare(args ...string) {
 		return // this Redis has another long double
 	}
 	before := k.Value
-	if got, want := k.do(args...), k.redis.Do(withKey(args)...); got != want {
+	got, want := k.do(args...), k.redis.Do(withKey(args)...)
+	if args[0] == "smembers" { // whose order is unspecified
+		got, want = sortBulks(got), sortBulks(want)
+	}
+	if got != want {
 		k.t.Fatalf("%.40q on %.200q:\n       got %.400q\nRedis says %.400q", args, Text(&before), got, want)
 	}
+}
+
+func sortBulks(reply string) string {
+	parts := strings.Split(reply, "$")
+	slices.Sort(parts[1:])
+	return strings.Join(parts, "$")
 }
 
 func (k *twin) clear() {
@@ -137,18 +153,21 @@ func eachSeed(t *testing.T, test func(*twin)) {
 			k := &twin{key{t: t, resp3: seed%2 == 1}, newGenerator(seed), redistest.Dial(t, address)}
 			k.redis.Do("hello", strconv.Itoa(2+seed%2))
 			// Redis keeps the order of fields only in small hashes.
-			k.redis.Do("config", "set", "hash-max-listpack-value", "10000")
+			k.redis.Do("config", "set", "hash-max-listpack-value", "10000", "hash-max-listpack-entries", "10000")
 			k.clear()
 			test(k)
 		})
 	}
 }
 
+// contents has the command that reads all of a value.
+var contents = map[keyspace.Kind]string{
+	keyspace.Missing: "llen", keyspace.Integer: "getrange 0 -1", keyspace.String: "getrange 0 -1",
+	keyspace.Hash: "hgetall", keyspace.List: "lrange 0 -1", keyspace.SortedSet: "zrange 0 -1 withscores",
+	keyspace.Set: "smembers",
+}
+
 func TestSameRepliesAsRedis(t *testing.T) {
-	contents := map[keyspace.Kind]string{
-		keyspace.Missing: "llen", keyspace.Integer: "getrange 0 -1", keyspace.String: "getrange 0 -1",
-		keyspace.Hash: "hgetall", keyspace.List: "lrange 0 -1", keyspace.SortedSet: "zrange 0 -1 withscores",
-	}
 	eachSeed(t, func(k *twin) {
 		for _, kind := range slices.Repeat(kinds, 5) {
 			k.clear()
@@ -165,6 +184,28 @@ func TestSameRepliesAsRedis(t *testing.T) {
 		k.clear()
 		for range 100 {
 			k.compare(k.command("zadd 0 NAME", "zrange LEX LEX bylex RANGE", "zrange LEX LEX RANGE bylex RANGE")...)
+		}
+	})
+}
+
+func TestLargeCollectionsGiveTheSameRepliesAsRedis(t *testing.T) {
+	fill := map[keyspace.Kind][2]string{
+		keyspace.Hash: {"hset", " LONG WIDE"}, keyspace.List: {"rpush", " LONG"},
+		keyspace.Set: {"sadd", " LONG"}, keyspace.SortedSet: {"zadd", " WIDE|1 LONG"},
+	}
+	widen := strings.NewReplacer("NAME", "LONG", "INT", "INT|WIDE", "FLOAT", "FLOAT|WIDE", "BOUND", "BOUND|WIDE")
+	eachSeed(t, func(k *twin) {
+		for _, kind := range kinds[1:] {
+			k.clear()
+			for i := range 200 {
+				if k.Tree == nil {
+					k.compare(k.expand(fill[kind][0] + strings.Repeat(fill[kind][1], 600))...)
+				}
+				k.compare(k.command(widen.Replace(k.pick(forms[kind]...)))...)
+				if i%10 == 9 {
+					k.compare(strings.Fields(contents[kind])...)
+				}
+			}
 		}
 	})
 }

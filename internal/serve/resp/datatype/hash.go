@@ -14,7 +14,7 @@ func hget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 	if fail != "" {
 		return fail
 	}
-	s.writeValue(out, s.find(args[2]))
+	s.writeValue(out, s.Find(args[2]))
 	return ""
 }
 
@@ -36,21 +36,12 @@ func hmget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fail
 }
 
 // writeValue writes the value of the field at an index, or null for -1.
-func (s sequence) writeValue(out *protocol.Writer, at int) {
+func (s *sequence) writeValue(out *protocol.Writer, at int) {
 	if at < 0 {
 		out.Null()
 	} else {
-		out.Bulk(s.text(at + 1))
+		out.Bulk(s.Text(at + 1))
 	}
-}
-
-func hexists(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
-		return fail
-	}
-	out.Flag(s.find(args[2]) >= 0)
-	return ""
 }
 
 func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
@@ -58,9 +49,9 @@ func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failu
 	if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
 		return fail
 	}
-	out.Pairs(s.n / 2)
-	for i := range s.n {
-		out.Bulk(s.text(i))
+	out.Pairs(s.Len() / 2)
+	for i := range s.Len() {
+		out.Bulk(s.Text(i))
 	}
 	return ""
 }
@@ -69,12 +60,17 @@ func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failu
 func hashColumn(column int) handler {
 	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
 		s, fail := open(v, keyspace.Hash)
-		if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
+		if fail != "" {
 			return fail
 		}
-		out.Array(s.n / 2)
-		for i := column; i < s.n; i += 2 {
-			out.Bulk(s.text(i))
+		start := len(out.Buf)
+		out.Array(s.Len() / 2)
+		for i := column; i < s.Len(); i += 2 {
+			out.Bulk(s.Text(i))
+			if len(out.Buf)-start > keyspace.MaxReplyBytes {
+				out.Buf = out.Buf[:start]
+				return ErrRangeTooLarge
+			}
 		}
 		return ""
 	}
@@ -114,7 +110,7 @@ func setFields(v *keyspace.Value, args []string) (added int64, fail protocol.Fai
 		if value := pairs[2*m.last+1]; m.at >= 0 {
 			edits = append(edits, replace(m.at+1, value))
 		} else {
-			edits = append(edits, insert(s.n, pairs[2*i]), insert(s.n, value))
+			edits = append(edits, insert(s.Len(), pairs[2*i]), insert(s.Len(), value))
 			added++
 		}
 	}
@@ -122,9 +118,9 @@ func setFields(v *keyspace.Value, args []string) (added int64, fail protocol.Fai
 }
 
 // setField stores the value of the field at an index, or adds the field for -1.
-func (s sequence) setField(v *keyspace.Value, at int, field, value string) protocol.Failure {
+func (s *sequence) setField(v *keyspace.Value, at int, field, value string) protocol.Failure {
 	if at < 0 {
-		return s.store(v, insert(s.n, field), insert(s.n, value))
+		return s.store(v, insert(s.Len(), field), insert(s.Len(), value))
 	}
 	return s.store(v, replace(at+1, value))
 }
@@ -134,7 +130,7 @@ func hsetnx(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fai
 	if fail != "" {
 		return fail
 	}
-	at := s.find(args[2])
+	at := s.Find(args[2])
 	if at < 0 {
 		if fail := s.setField(v, at, args[2], args[3]); fail != "" {
 			return fail
@@ -145,11 +141,11 @@ func hsetnx(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fai
 }
 
 // findNumber returns the index and the value of a field, or -1 and "0".
-func (s sequence) findNumber(field string) (at int, value string) {
-	if at = s.find(field); at < 0 {
+func (s *sequence) findNumber(field string) (at int, value string) {
+	if at = s.Find(field); at < 0 {
 		return at, "0"
 	}
-	return at, s.text(at + 1)
+	return at, s.Text(at + 1)
 }
 
 func hincrby(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {

@@ -22,13 +22,13 @@ func push(d direction) handler {
 			if d == forward {
 				edits = append(edits, insert(0, items[len(items)-1-i]))
 			} else {
-				edits = append(edits, insert(s.n, items[i]))
+				edits = append(edits, insert(s.Len(), items[i]))
 			}
 		}
 		if fail := s.store(v, edits...); fail != "" {
 			return fail
 		}
-		out.Integer(int64(s.n + len(items)))
+		out.Integer(int64(s.Len() + len(items)))
 		return ""
 	}
 }
@@ -55,14 +55,14 @@ func pop(d direction) handler {
 			return fail
 		}
 		switch counted := len(args) == 3; {
-		case counted && s.n == 0:
+		case counted && s.Len() == 0:
 			out.NullArray()
 		case counted:
 			s.writeTexts(out, r, d)
-		case s.n == 0:
+		case s.Len() == 0:
 			out.Null()
 		default:
-			out.Bulk(s.text(r.from))
+			out.Bulk(s.Text(r.from))
 		}
 		return ""
 	}
@@ -70,14 +70,14 @@ func pop(d direction) handler {
 
 // openItem returns the items of v, and the index that arg names, or -1.
 func openItem(v *keyspace.Value, arg string) (s sequence, at int, fail protocol.Failure) {
-	if s, fail = open(v, keyspace.List); s.n == 0 {
+	if s, fail = open(v, keyspace.List); s.Len() == 0 {
 		return s, -1, fail
 	}
 	i, ok := protocol.ParseInt(arg)
 	if !ok {
 		return s, -1, protocol.ErrInteger
 	}
-	if i = absolute(i, s.n); i < 0 || i >= int64(s.n) {
+	if i = absolute(i, s.Len()); i < 0 || i >= int64(s.Len()) {
 		return s, -1, ""
 	}
 	return s, int(i), ""
@@ -91,7 +91,7 @@ func lindex(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fai
 	if at < 0 {
 		out.Null()
 	} else {
-		out.Bulk(s.text(at))
+		out.Bulk(s.Text(at))
 	}
 	return ""
 }
@@ -101,7 +101,7 @@ func lset(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 	switch {
 	case fail != "":
 		return fail
-	case s.n == 0:
+	case s.Len() == 0:
 		return "ERR no such key"
 	case at < 0:
 		return "ERR index out of range"
@@ -127,7 +127,7 @@ func ltrim(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fail
 	if fail != "" {
 		return fail
 	}
-	if fail := s.store(v, remove(span{0, r.from}), remove(span{r.to, s.n})); fail != "" {
+	if fail := s.store(v, remove(span{0, r.from}), remove(span{r.to, s.Len()})); fail != "" {
 		return fail
 	}
 	out.OK()
@@ -152,14 +152,14 @@ func lrem(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 	}
 	// Count first, so that the edits are in order and take one allocation.
 	found, searched := 0, 0
-	for ; searched < s.n && (most == 0 || int64(found) < most); searched++ {
-		if s.text(s.all().index(d, searched)) == args[3] {
+	for ; searched < s.Len() && (most == 0 || int64(found) < most); searched++ {
+		if s.Text(s.all().index(d, searched)) == args[3] {
 			found++
 		}
 	}
 	edits := slices.Grow(make([]edit, 0, few), found)
 	for i := s.all().limit(d, 0, int64(searched)).from; len(edits) < found; i++ {
-		if s.text(i) == args[3] {
+		if s.Text(i) == args[3] {
 			edits = append(edits, remove(span{i, i + 1}))
 		}
 	}

@@ -12,7 +12,7 @@ func zscore(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fai
 	if fail != "" {
 		return fail
 	}
-	if at := s.find(args[2]); at < 0 {
+	if at := s.Find(args[2]); at < 0 {
 		out.Null()
 	} else {
 		out.Double(s.score(at))
@@ -34,7 +34,7 @@ func zrank(d direction) handler {
 		if fail != "" {
 			return fail
 		}
-		at := s.find(args[2])
+		at := s.Find(args[2])
 		switch rank := int64(s.all().index(d, at)); {
 		case withScore && at < 0:
 			out.NullArray()
@@ -155,7 +155,7 @@ func zrange(preset rangeOptions) handler {
 }
 
 // writeScored writes the members of r and their scores, as an array of pairs or a flat array.
-func (s sequence) writeScored(out *protocol.Writer, r span, d direction, pairs bool) {
+func (s *sequence) writeScored(out *protocol.Writer, r span, d direction, pairs bool) {
 	if pairs {
 		out.Array(r.len())
 	} else {
@@ -165,7 +165,7 @@ func (s sequence) writeScored(out *protocol.Writer, r span, d direction, pairs b
 		if pairs {
 			out.Array(2)
 		}
-		out.Bulk(s.text(r.index(d, i)))
+		out.Bulk(s.Text(r.index(d, i)))
 		out.Double(s.score(r.index(d, i)))
 	}
 }

@@ -2,7 +2,6 @@ package datatype
 
 import (
 	"cmp"
-	"sort"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -20,7 +19,7 @@ const (
 	backward
 )
 
-func (s sequence) all() span { return span{0, s.n} }
+func (s *sequence) all() span { return span{0, s.Len()} }
 
 func (r span) len() int { return r.to - r.from }
 
@@ -44,13 +43,13 @@ func (r span) limit(d direction, offset, count int64) span {
 }
 
 // ranks returns the span from start to stop inclusive. Negative ranks count from the other end.
-func (s sequence) ranks(d direction, start, stop string) (span, protocol.Failure) {
+func (s *sequence) ranks(d direction, start, stop string) (span, protocol.Failure) {
 	first, ok1 := protocol.ParseInt(start)
 	last, ok2 := protocol.ParseInt(stop)
 	if !ok1 || !ok2 {
 		return span{}, protocol.ErrInteger
 	}
-	first, last = max(absolute(first, s.n), 0), min(absolute(last, s.n), int64(s.n))
+	first, last = max(absolute(first, s.Len()), 0), min(absolute(last, s.Len()), int64(s.Len()))
 	if first > last {
 		return span{}, ""
 	}
@@ -66,7 +65,7 @@ func absolute(i int64, n int) int64 {
 }
 
 // scores returns the span of a sorted set between two bounds such as 1, (1 or -inf.
-func (s sequence) scores(low, high string) (span, protocol.Failure) {
+func (s *sequence) scores(low, high string) (span, protocol.Failure) {
 	from, ok1 := s.scoreBound(low, false)
 	to, ok2 := s.scoreBound(high, true)
 	if !ok1 || !ok2 {
@@ -75,18 +74,18 @@ func (s sequence) scores(low, high string) (span, protocol.Failure) {
 	return span{from, max(from, to)}, ""
 }
 
-func (s sequence) scoreBound(bound string, upper bool) (int, bool) {
+func (s *sequence) scoreBound(bound string, upper bool) (int, bool) {
 	bound, exclusive := strings.CutPrefix(bound, "(")
-	limit, ok := parseBound(bound)
-	return sort.Search(s.n, func(i int) bool {
-		score := s.score(i)
+	number, ok := parseBound(bound)
+	limit := keyspace.ScoreOf(number)
+	return s.Search(func(score keyspace.Score, _ string) bool {
 		return score > limit || score == limit && exclusive == upper
 	}), ok
 }
 
 // members returns the span of a sorted set between two bounds such as [a, (a, - or +.
 // As in Redis, it is unspecified unless all scores are equal.
-func (s sequence) members(low, high string) (span, protocol.Failure) {
+func (s *sequence) members(low, high string) (span, protocol.Failure) {
 	from, ok1 := s.memberBound(low, false)
 	to, ok2 := s.memberBound(high, true)
 	if !ok1 || !ok2 {
@@ -95,18 +94,17 @@ func (s sequence) members(low, high string) (span, protocol.Failure) {
 	return span{from, max(from, to)}, ""
 }
 
-func (s sequence) memberBound(bound string, upper bool) (int, bool) {
+func (s *sequence) memberBound(bound string, upper bool) (int, bool) {
 	exclusive := strings.HasPrefix(bound, "(")
 	switch {
 	case bound == "-":
 		return 0, true
 	case bound == "+":
-		return s.n, true
+		return s.Len(), true
 	case !exclusive && !strings.HasPrefix(bound, "["):
 		return 0, false
 	}
-	return sort.Search(s.n, func(i int) bool {
-		member := s.text(i)
+	return s.Search(func(_ keyspace.Score, member string) bool {
 		return member > bound[1:] || member == bound[1:] && exclusive == upper
 	}), true
 }
@@ -153,13 +151,14 @@ func take(v *keyspace.Value, kind keyspace.Kind, d direction, args []string) (s 
 	if fail = cmp.Or(fail, s.check(r)); fail != "" {
 		return s, r, fail
 	}
-	return s, r, s.store(v, remove(r))
+	fail = s.store(v, remove(r))
+	return s, r, fail
 }
 
 // writeTexts writes the elements of r as an array.
-func (s sequence) writeTexts(out *protocol.Writer, r span, d direction) {
+func (s *sequence) writeTexts(out *protocol.Writer, r span, d direction) {
 	out.Array(r.len())
 	for i := range r.len() {
-		out.Bulk(s.text(r.index(d, i)))
+		out.Bulk(s.Text(r.index(d, i)))
 	}
 }

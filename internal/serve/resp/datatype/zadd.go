@@ -3,7 +3,6 @@ package datatype
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
@@ -78,7 +77,7 @@ func zadd(preset addOptions) handler {
 			return fail
 		}
 		matches := s.findAll(make([]match, 0, few), pairs[1:], 2)
-		count := o.accept(s, matches, additions)
+		count := o.accept(&s, matches, additions)
 		if math.IsNaN(additions[0].score) {
 			return "ERR resulting score is not a number (NaN)"
 		}
@@ -104,7 +103,7 @@ func zadd(preset addOptions) handler {
 }
 
 // accept applies the options to each addition in turn, and returns the count for the reply.
-func (o *addOptions) accept(s sequence, matches []match, additions []addition) (count int64) {
+func (o *addOptions) accept(s *sequence, matches []match, additions []addition) (count int64) {
 	for i, m := range matches {
 		score := additions[i].score
 		old, exists := additions[m.first].score, additions[m.first].accepted
@@ -126,17 +125,14 @@ func (o *addOptions) accept(s sequence, matches []match, additions []addition) (
 }
 
 // appendMove appends the edits that give a score to the member at an index, or add it for -1.
-func (s sequence) appendMove(edits []edit, at int, score float64, member string) []edit {
+func (s *sequence) appendMove(edits []edit, at int, score float64, member string) []edit {
 	if at >= 0 {
 		if s.score(at) == score {
 			return edits
 		}
 		edits = append(edits, remove(span{at, at + 1}))
 	}
-	e := insert(sort.Search(s.n, func(i int) bool {
-		other := s.score(i)
-		return other > score || other == score && s.text(i) > member
-	}), member)
-	e.score = score
-	return append(edits, e)
+	encoded := keyspace.ScoreOf(score)
+	rank := s.Rank(encoded, member)
+	return append(edits, edit{From: rank, To: rank, Inserts: true, Scored: true, Score: encoded, Text: member})
 }

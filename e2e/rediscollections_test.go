@@ -1,0 +1,89 @@
+//go:build full
+
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/murmurate/murmurate/internal/testkit"
+)
+
+// addCalls adds the calls from first to just before end to a sliding log.
+func addCalls(t *testing.T, c *redis.Client, key string, first, end int) {
+	t.Helper()
+	var calls []redis.Z
+	for i := first; i < end; i++ {
+		calls = append(calls, redis.Z{Score: float64(i), Member: fmt.Sprintf("%016d", i)})
+	}
+	for batch := range slices.Chunk(calls, 2000) {
+		testkit.Must(t, c.ZAdd(t.Context(), key, batch...).Err())
+	}
+}
+
+// mustHaveCalls checks that a log has exactly the first n calls.
+func mustHaveCalls(t *testing.T, c *redis.Client, key string, n int) {
+	t.Helper()
+	rank, err := c.ZRank(t.Context(), key, fmt.Sprintf("%016d", n-1)).Result()
+	count := c.ZCard(t.Context(), key).Val()
+	if err != nil || rank != int64(n-1) || count != int64(n) {
+		t.Fatalf("%s has %d of %d calls, and the last has rank %d (%v)", key, count, n, rank, err)
+	}
+}
+
+func TestLargeRedisValueSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	f := newFleet(t, 1, func(string) setup {
+		return setup{args: []string{"--redis", "127.0.0.1:0", "--data-dir", dir}, env: []string{"GOMEMLIMIT=230MiB"}} // as in the Helm chart
+	})
+	addCalls(t, f.redisClients()[0], "log", 0, 250_000)
+	f.end(f.nodes[0])
+	f.begin("n1")
+	f.agree()
+	mustHaveCalls(t, f.redisClients()[0], "log", 250_000)
+}
+
+// Release 0.3 knows neither sets nor values above 512 KiB, but must keep them and hand them back.
+func TestDeployLargeRedisValuesBesideRelease03(t *testing.T) {
+	deployment(t)
+	old := buildCommit(t, lastRelease)
+	f := newFleet(t, 1, func(name string) setup {
+		s := setup{args: []string{"--redis", "127.0.0.1:0"}}
+		if name != "new" {
+			s.program = old
+		}
+		return s
+	})
+	addCalls(t, f.redisClients()[0], "early", 0, 10_000)
+	upgraded := f.begin("new")
+	f.agree()
+
+	c, tag, tries := f.redisClients()[1], "", 0
+	testkit.Eventually(t, "a key that the new node owns", func() bool {
+		tries++
+		tag = fmt.Sprintf("{%d}", tries)
+		err := c.SAdd(t.Context(), tag+"set", "member").Err()
+		if err != nil && !strings.Contains(err.Error(), "same release") {
+			t.Fatal(err)
+		}
+		return err == nil
+	})
+	addCalls(t, c, tag+"log", 0, 100_000)
+	f.end(upgraded)
+	mustHaveCalls(t, f.redisClients()[0], tag+"log", 100_000)
+
+	f.begin("new")
+	f.agree()
+	f.end(f.nodes[0])
+	c = f.redisClients()[0]
+	mustHaveCalls(t, c, "early", 10_000)
+	mustHaveCalls(t, c, tag+"log", 100_000)
+	if !c.SIsMember(t.Context(), tag+"set", "member").Val() {
+		t.Error("the set is lost")
+	}
+}
