@@ -83,7 +83,7 @@ cluster:
 
 redis:                      # for Redis clients, with the tokens and TLS of http; see docs/reference/redis.md
   listen: ""                # such as 127.0.0.1:6379; "" is off
-  max_life: 24h             # of a counter that never gets an expiry; other keys may be unused for this long
+  max_life: 0s              # of keys without an expiry; 0s keeps them while there is room
   single_owner_databases: [] # such as [1]; one node owns all their keys, so scripts can mix hash tags
 
 grpc:                       # Envoy's rate limit service, with the tokens and TLS of http; see docs/reference/envoy.md

@@ -234,7 +234,6 @@ func Default() *Config {
 			DeniedCache: true,
 			EvictAfter:  5 * time.Minute,
 		},
-		Redis: Redis{MaxLife: 24 * time.Hour},
 		GRPC: GRPC{
 			MaxConnectionAge: 24 * time.Hour,
 			LimitHeader:      "RateLimit-Limit",

@@ -150,7 +150,7 @@ var settingFields = map[string]about{
 	"PeerTLS.ca":   {text: "PEM file of the authorities that signed the certificates of all nodes."},
 
 	"Redis.listen":                 {text: "The address for Redis clients, as HOST:PORT. If empty, the listener is off.", pattern: orEmpty(endpointPattern)},
-	"Redis.max_life":               {text: "How long a counter that never gets an expiry is kept: 1s to 366d. Other keys without an expiry, including all that scripts write, are deleted after this long without use.", pattern: durationPattern},
+	"Redis.max_life":               {text: "How long a counter that never gets an expiry is kept: 1s to 366d. Other keys without an expiry, including all that scripts write, are deleted after this long without use. With 0, keys without an expiry are kept while there is room.", pattern: durationPattern},
 	"Redis.single_owner_databases": {text: "The databases, 0 to 15, in which one node owns all keys, so that a script can use keys with different hash tags. Use the same list on all nodes. The keys of a database start empty when it is added or removed.", max: lastRedisDatabase},
 
 	"GRPC.listen":                {text: "The address for Envoy, as HOST:PORT. It requires domains_dir or xds.address, and adds /json and /healthcheck to the HTTP API. If empty, the service is off.", pattern: orEmpty(endpointPattern)},

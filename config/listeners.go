@@ -12,7 +12,7 @@ type Redis struct {
 	// Listen is the address, as HOST:PORT. Empty: off.
 	Listen string `yaml:"listen"`
 	// MaxLife is how long a counter without an expiry is kept, and how long any other key
-	// without one may be unused.
+	// without one may be unused. 0: they are kept while there is room.
 	MaxLife time.Duration `yaml:"max_life"`
 	// SingleOwnerDatabases lists the databases, 0 to 15, in which all keys have the same owner.
 	// Nil: none. It is a pointer so that Redis is comparable.
@@ -108,8 +108,8 @@ const (
 const lastRedisDatabase = 15
 
 func (v *validator) redis() {
-	if d := v.Redis.MaxLife; d < minMaxLife || d > maxMaxLife {
-		v.report("redis.max_life", "must be 1s to 366d, got %v", d)
+	if d := v.Redis.MaxLife; d != 0 && (d < minMaxLife || d > maxMaxLife) {
+		v.report("redis.max_life", "must be 1s to 366d, or 0 to keep keys while there is room, got %v", d)
 	}
 	for i, n := range v.Redis.SingleOwner() {
 		if n < 0 || n > lastRedisDatabase {

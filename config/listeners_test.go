@@ -12,7 +12,7 @@ func TestBadListenerSettings(t *testing.T) {
 		"redis: {listen: 6379}":                                           "redis.listen: must be HOST:PORT",
 		"redis: {listen: ':7380'}":                                        "redis.listen: :7380 is already used by http.listen",
 		"redis: {single_owner_databases: [0, 16]}":                        "redis.single_owner_databases[1]: must be a database number from 0 to 15, got 16",
-		"redis: {max_life: 0s}":                                           "redis.max_life: must be 1s to 366d",
+		"redis: {max_life: 5ms}":                                          "redis.max_life: must be 1s to 366d",
 		"grpc: {listen: ':8081'}":                                         "grpc.listen: needs rules",
 		"{redis: {listen: ':81'}, grpc: {listen: ':81', domains_dir: d}}": "grpc.listen: :81 is already used by redis.listen",
 		"grpc: {listen: ':81', domains_dir: d, xds: {address: 'x:1'}}":    "grpc.xds.address: cannot be combined",

@@ -34,8 +34,8 @@ func TestRedisClients(t *testing.T) {
 		"go-redis":       goRedis,
 		"node-redis":     nodeScript("node-redis.mjs"),
 		"ioredis":        nodeScript("ioredis.mjs"),
-		"redis-py":       pythonScript(),
-		"redis-py-resp3": pythonScript("RESP3=1"),
+		"redis-py":       pythonScript("redis_py.py"),
+		"redis-py-resp3": pythonScript("redis_py.py", "RESP3=1"),
 	}
 	for name, password := range map[string]string{"open": "", "password": "a-check-token-that-is-long-enough"} {
 		t.Run(name, func(t *testing.T) {
@@ -161,9 +161,9 @@ func nodeScript(script string) redisClient {
 	}
 }
 
-func pythonScript(env ...string) redisClient {
+func pythonScript(script string, env ...string) redisClient {
 	return func(t *testing.T, addr, prefix, password string) string {
-		out := runClient(t, env, "", find(t, "python3"), scriptArguments("redis_py.py", addr, prefix, password)...)
+		out := runClient(t, env, "", find(t, "python3"), scriptArguments(script, addr, prefix, password)...)
 		if what, missing := strings.CutPrefix(out, "missing: "); missing {
 			notInstalled(t, strings.TrimSpace(what))
 		}

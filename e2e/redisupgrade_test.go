@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/murmurate/murmurate/internal/testkit"
+	"github.com/murmurate/murmurate/internal/testkit/redistest"
 )
 
 // TestDeployRedisUpgrade runs beside secondRelease, which knows no hash tags, scripts or values.
@@ -25,7 +26,7 @@ func TestDeployRedisUpgrade(t *testing.T) {
 	t.Run("scripts", func(t *testing.T) { testScriptsBesideOldNodes(newRedisUpgrade(t, old, 2, false)) })
 }
 
-// redisUpgrade is a cluster that starts with secondRelease.
+// redisUpgrade is a cluster that starts with an earlier release.
 type redisUpgrade struct {
 	*fleet
 	binary string // of the nodes that start from now on
@@ -159,4 +160,29 @@ func testScriptsBesideOldNodes(u *redisUpgrade) {
 
 func allEqual(values *redis.SliceCmd, want string) bool {
 	return values.Err() == nil && !slices.ContainsFunc(values.Val(), func(v any) bool { return v != want })
+}
+
+// testWatchBesideOldNode runs beside release 0.3, which must never commit a watched transaction.
+func testWatchBesideOldNode(u *redisUpgrade) {
+	upgraded := u.begin("new")
+	u.agree()
+	client := redistest.Dial(u.t, upgraded.address("redis"))
+	refused := 0
+	for _, key := range numbered(60) {
+		wantExec := "*-1"
+		if strings.Contains(client.Do("WATCH", key), "finish the upgrade") {
+			refused++
+			wantExec = "-EXECABORT"
+		}
+		client.Do("INCR", key)
+		client.Do("APPEND", key, "x")
+		client.Do("MULTI")
+		client.Do("DEL", key)
+		if exec, value := client.Do("EXEC"), client.Do("GET", key); !strings.HasPrefix(exec, wantExec) || value != "$2\r\n1x\r\n" {
+			u.t.Fatalf("EXEC replies %q, want %s; the value is %q", exec, wantExec, value)
+		}
+	}
+	if flush := client.Do("FLUSHDB"); refused == 0 || !strings.Contains(flush, "finish the upgrade") {
+		u.t.Errorf("%d WATCH commands were refused, and FLUSHDB replies %q", refused, flush)
+	}
 }

@@ -24,7 +24,10 @@ import (
 // counter must have its exact value.
 func TestDeployRollingUpgrade(t *testing.T) {
 	deployment(t)
-	r := newRollout(t, rolloutOptions{old: buildCommit(t, lastRelease), strict: true, plans: true})
+	old := buildCommit(t, lastRelease)
+	t.Run("watch", func(t *testing.T) { testWatchBesideOldNode(newRedisUpgrade(t, old, 1, false)) })
+
+	r := newRollout(t, rolloutOptions{old: old, strict: true, plans: true})
 	r.roll(program, r.restart)
 	r.audited.settleOpen(r.nodes)
 

@@ -19,6 +19,7 @@ const reclaimBudget = 512
 // Sweep removes expired state, scanning about budget slots from where the last sweep
 // stopped. It returns the number of counters, receipts and concurrency slots removed. It
 // also shrinks mostly empty shards, each of which is locked while its counters move.
+// If room is short, it evicts idle Redis keys that have no expiry.
 //
 // The table's owner must call Sweep regularly. It stops after one pass over the table, so a
 // large budget means a full sweep.
@@ -66,7 +67,10 @@ func (t *Table) sweepLocked(now Instant, budget int) (dropped int) {
 	// Allow one extra shard, because the first visit may start mid-shard.
 	for finished := 0; budget > 0 && finished <= len(t.shards); {
 		from := t.sweep.slot
-		n, next, done := t.shards[t.sweep.shard].sweep(&t.clock, now, from, min(budget, maxVisit))
+		s := &t.shards[t.sweep.shard]
+		evicted := t.evictIdle(s, now, from, min(budget, maxVisit))
+		n, next, done := s.sweep(&t.clock, now, from, min(budget, maxVisit))
+		n += evicted
 		dropped += n
 		budget -= max(next-from, minVisit)
 		t.sweep.slot = next

@@ -204,7 +204,7 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 		return s.update(now, partition, call, results)
 	}
 	if call.Op == Execute {
-		return s.execute(now, call, results)
+		return t.execute(s, now, call, results)
 	}
 	if s.holds != nil {
 		s.expireLoans(call.Subject, now)

@@ -108,11 +108,12 @@ func applyOps(now Instant, call *Call, results []Result, c counter.State) counte
 func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	if v, found := s.findValue(call.Subject); found && v.At(now.Wall).Kind != keyspace.Missing {
 		s.updateValue(now, call, results, v.Value)
+		s.labelValue(call.Subject, call.Counter[0].Database)
 		return nil
 	}
 	id := slotKeyOf(call.Subject, counter.Tag)
 	before, at := s.loadCounter(now, id)
-	after := applyOps(now, call, results, before)
+	after := applyOps(now, call, results, before).Used(now.Wall, call.Counter[0].MaxLife)
 	switch {
 	case after == before:
 		return nil
@@ -128,10 +129,12 @@ func (s *shard) updateCounter(now Instant, call *Call, results []Result) error {
 	}
 	e := s.slots.at(at)
 	e.state = packCounter(after)
+	e.labelCounter(call.Counter[0].Database)
 	s.setOrigin(e, max(e.origin(), call.origin())) // an older node forwards Envoy's calls as Redis calls
 	if after.End != before.End {                   // otherwise a clock that was set back would prolong it
 		rest := min(after.End-now.Wall/int64(time.Millisecond), math.MaxInt64/int64(time.Millisecond))
 		e.expires = expiry(now.Mono, time.Duration(rest)*time.Millisecond)
+		s.noteCounterWritten(now, call.Subject)
 	}
 	s.markDirty(e)
 	return nil

@@ -1,5 +1,7 @@
 package limiter
 
+import "github.com/murmurate/murmurate/internal/counter"
+
 // HadEarlierCounters reports whether the table has received a plain counter that release 0.2 encoded.
 func (t *Table) HadEarlierCounters() bool { return t.earlierCounters.Load() }
 
@@ -18,7 +20,11 @@ func (s *shard) lastCounterEnd(o Origin) (end int64) {
 	defer s.mu.Unlock()
 	for i := range s.slots.len() {
 		if e := s.slots.at(i); s.slots.full(i) && e.origin() == o && e.algorithm == counterAlgorithm && isCounter(&e.state) {
-			end = max(end, unpackCounter(e.state).End)
+			c := unpackCounter(e.state)
+			if lastUse, kept := c.LastUse(s.clock.Wall); kept {
+				c.End = lastUse + counter.DefaultMaxLife // or an upgrade from 0.2 would never end
+			}
+			end = max(end, c.End)
 		}
 	}
 	return end

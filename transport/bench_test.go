@@ -97,13 +97,13 @@ func BenchmarkEncodeCall(b *testing.B) {
 	ca := call(1, 1)
 	var buf []byte
 	for b.Loop() {
-		buf, _ = appendCall(buf[:0], ca)
+		buf, _ = appendCall(buf[:0], ca, maxProtocol)
 	}
 	b.SetBytes(int64(len(buf)))
 }
 
 func BenchmarkDecodeCall(b *testing.B) {
-	body, err := appendCall(nil, call(1, 1))
+	body, err := appendCall(nil, call(1, 1), maxProtocol)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -43,7 +43,7 @@ const (
 // encodeCall appends call to buf in the given protocol version. It omits the optional fields
 // that the version lacks.
 func encodeCall(buf []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
-	b, err := appendCall(buf[len(buf):], call) // a slice of its own, because flags are set in b[0]
+	b, err := appendCall(buf[len(buf):], call, protocol) // a slice of its own, because flags are set in b[0]
 	if err != nil {
 		return buf, err
 	}
@@ -97,8 +97,8 @@ func hasReceipt(call *limiter.Call) bool {
 	return call.Op == limiter.Settle || call.Receipt != limiter.ReceiptID{}
 }
 
-// appendCall appends the fields of a call that do not depend on the protocol version.
-func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
+// appendCall appends the fields of a call that precede its optional end.
+func appendCall(b []byte, call *limiter.Call, protocol uint8) ([]byte, error) {
 	if n := len(call.Charges); n == 0 || n > limiter.MaxCharges {
 		return b, fmt.Errorf("transport: a call has 1 to %d limits, not %d", limiter.MaxCharges, n)
 	}
@@ -110,10 +110,10 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Hi)
 	b = binary.LittleEndian.AppendUint64(b, call.Subject.Lo)
 	if call.Op == limiter.Update {
-		return appendUpdate(b, call), nil
+		return appendUpdate(b, call, protocol), nil
 	}
 	if call.Op == limiter.Execute {
-		return appendProgram(b, call.Program)
+		return appendProgram(b, call.Program, protocol)
 	}
 	if call.Op.OfHold() || call.Op == limiter.Refund {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
@@ -154,6 +154,9 @@ func appendCall(b []byte, call *limiter.Call) ([]byte, error) {
 // optional fields that encodeCall can omit, and what callFeature finds.
 func requiredProtocol(call *limiter.Call) uint8 {
 	if needsTicket(call) {
+		return protocolV10
+	}
+	if call.Program != nil && !call.Program.Optional() {
 		return protocolV10
 	}
 	required := ops.Of(call.Op).Protocol

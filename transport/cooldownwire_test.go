@@ -31,7 +31,7 @@ func TestCooldownsSurviveTheWire(t *testing.T) {
 	var space callBuffer
 	var z zoneCache
 	for _, want := range append(sampleCooldowns(t), callOf(sampleLimits(t))) { // the last reuses the buffer of the others
-		body, err := appendCall(nil, want)
+		body, err := appendCall(nil, want, maxProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestCallWithoutCooldowns(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
 	c.Patient, c.Charges[0].Extend = true, true
-	body, err := appendCall(nil, c)
+	body, err := appendCall(nil, c, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestCallWithoutCooldowns(t *testing.T) {
 func TestInvalidCooldownsAreRejected(t *testing.T) {
 	t.Parallel()
 	c := call(1, 1)
-	plain, err := appendCall(nil, c)
+	plain, err := appendCall(nil, c, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}

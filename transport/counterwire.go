@@ -11,16 +11,21 @@ import (
 )
 
 // An Update has no charges on the wire. Its subject is followed by its Hold (two uvarints), the
-// number of its operations (uint8) and the operations.
+// number of its operations (uint8) and the operations. From protocol 10 on, the flags of an operation
+// may be marked with codec.AppendFlagged. Its database (uint8) then follows them.
 
-func appendUpdate(b []byte, call *limiter.Call) []byte {
+func appendUpdate(b []byte, call *limiter.Call, protocol uint8) []byte {
 	b = binary.AppendUvarint(b, call.Hold.Hi)
 	b = binary.AppendUvarint(b, call.Hold.Lo)
 	b = append(b, byte(len(call.Counter)))
 	for i := range call.Counter {
 		op := &call.Counter[i]
 		b = append(b, byte(op.Kind), byte(op.Expiry.When))
-		b = binary.AppendUvarint(b, uint64(op.Flags))
+		hasDatabase := protocol >= protocolV10 && op.Database != counter.NoDatabase
+		b = codec.AppendFlagged(b, uint64(op.Flags), hasDatabase)
+		if hasDatabase {
+			b = append(b, byte(op.Database))
+		}
 		for _, n := range [...]int64{op.Value, op.Min, op.Max, op.Expiry.Millis, op.MaxLife} {
 			b = binary.AppendVarint(b, n)
 		}
@@ -38,7 +43,12 @@ func (s *callBuffer) decodeUpdate(d *codec.Reader, subject limiter.Subject) bool
 	for i := range s.ops[:n] {
 		op := &s.ops[i]
 		op.Kind, op.Expiry.When = counter.Kind(d.Uint8()), counter.When(d.Uint8())
-		op.Flags = counter.Flags(min(d.Uvarint(), math.MaxUint16))
+		flags, hasDatabase := d.Flagged()
+		op.Flags = counter.Flags(min(flags, math.MaxUint16))
+		op.Database = counter.NoDatabase
+		if hasDatabase {
+			op.Database = counter.Database(d.Uint8())
+		}
 		op.Value, op.Min, op.Max, op.Expiry.Millis, op.MaxLife = d.Varint(), d.Varint(), d.Varint(), d.Varint(), d.Varint()
 		if !op.Valid() {
 			return false

@@ -15,19 +15,49 @@ import (
 // of keys (uvarint), the keys (uint64), and the length (uvarint) and bytes of the body. A reply
 // with CodeOK is followed by the status (uint8), and the length (uvarint) and bytes of the
 // program's reply.
+//
+// From protocol 10 on, the number of keys is marked with codec.AppendFlagged, and a keyspace.Control
+// follows it: action and database (uint8), the number of versions (uvarint), and the versions (uint64).
 
 var errProgram = errors.New("transport: the program is missing or too large")
 
-func appendProgram(b []byte, p *keyspace.Program) ([]byte, error) {
+func appendProgram(b []byte, p *keyspace.Program, protocol uint8) ([]byte, error) {
 	if p == nil || len(p.Keys) > keyspace.MaxKeys || len(p.Body) > keyspace.MaxBodyBytes {
 		return b, errProgram
 	}
 	b = binary.AppendUvarint(b, uint64(p.MaxLife))
-	b = binary.AppendUvarint(b, uint64(len(p.Keys)))
+	hasControl := protocol >= protocolV10
+	b = codec.AppendFlagged(b, uint64(len(p.Keys)), hasControl)
+	if hasControl {
+		b = appendControl(b, &p.Control)
+	}
 	for _, key := range p.Keys {
 		b = binary.LittleEndian.AppendUint64(b, key)
 	}
 	return append(binary.AppendUvarint(b, uint64(len(p.Body))), p.Body...), nil
+}
+
+func appendControl(b []byte, c *keyspace.Control) []byte {
+	b = append(b, byte(c.Action), byte(c.Database))
+	b = binary.AppendUvarint(b, uint64(len(c.Versions)))
+	for _, version := range c.Versions {
+		b = binary.LittleEndian.AppendUint64(b, version)
+	}
+	return b
+}
+
+// readControl reads the Control of a program with so many keys, and reports whether it is valid.
+func readControl(d *codec.Reader, c *keyspace.Control, keys uint64) bool {
+	c.Action = keyspace.Action(d.Uint8())
+	c.Database = counter.Database(d.Uint8())
+	versions := d.Uvarint()
+	if c.Action > keyspace.Flush || c.Database > counter.LastDatabase || versions > keys {
+		return false
+	}
+	for range versions {
+		c.Versions = append(c.Versions, d.Uint64())
+	}
+	return true
 }
 
 // decodeProgram reads the fields after the subject of an Execute, and reports whether they are valid.
@@ -37,8 +67,12 @@ func (s *callBuffer) decodeProgram(d *codec.Reader, subject limiter.Subject) boo
 	}
 	p := s.program
 	p.MaxLife, p.Keys, p.Reply = int64(min(d.Uvarint(), counter.MaxExpiry)), p.Keys[:0], reuse(p.Reply)
-	n := d.Uvarint()
+	n, hasControl := d.Flagged()
 	if n > keyspace.MaxKeys {
+		return false
+	}
+	p.Control = keyspace.Control{}
+	if hasControl && !readControl(d, &p.Control, n) {
 		return false
 	}
 	for range n {

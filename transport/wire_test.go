@@ -50,7 +50,7 @@ func callOf(limits []limiter.Limit) *limiter.Call {
 func TestCallsSurviveTheWire(t *testing.T) {
 	t.Parallel()
 	want := callOf(sampleLimits(t))
-	body, err := appendCall(nil, want)
+	body, err := appendCall(nil, want, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestHoldsLeasesAndReceiptsSurviveTheWire(t *testing.T) {
 	take.Op, take.Hold, take.Lapse = limiter.Take, limiter.HoldID{}, 0
 	all := slices.Concat(sampleHolds(), sampleLeases(), sampleReceipts())
 	for _, want := range append(all, take) { // the last reuses the buffer of another
-		body, err := appendCall(nil, want)
+		body, err := appendCall(nil, want, maxProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +156,7 @@ func TestLapseIsBounded(t *testing.T) {
 	t.Parallel()
 	c := sampleHolds()[0]
 	c.Lapse = -1 // as uvarint: the largest number
-	body, err := appendCall(nil, c)
+	body, err := appendCall(nil, c, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func TestTheLargestEntriesFitAFrame(t *testing.T) {
 		results = append(results, limiter.Result{Limit: -1, Remaining: -1, RetryAfter: math.MinInt64,
 			NextUnit: math.MinInt64, ResetAfter: math.MinInt64, Delay: math.MinInt64, Excess: -1})
 	}
-	body, err := appendCall(nil, c)
+	body, err := appendCall(nil, c, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestInvalidCallsAreRejected(t *testing.T) {
 	change := func(f func(*limiter.Call)) []byte {
 		c := good()
 		f(c)
-		b, err := appendCall(nil, c)
+		b, err := appendCall(nil, c, maxProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -275,7 +275,7 @@ func TestCallsThatCannotBeEncoded(t *testing.T) {
 		tests[name] = c
 	}
 	for name, c := range tests {
-		if _, err := appendCall(nil, c); err == nil {
+		if _, err := appendCall(nil, c, maxProtocol); err == nil {
 			t.Errorf("%s: encoded", name)
 		}
 	}
@@ -352,7 +352,7 @@ func TestNumbersOnTheWire(t *testing.T) {
 		t.Errorf("an unknown code is called %q", got)
 	}
 	body, err := appendCall(nil, &limiter.Call{Op: limiter.Take, Subject: limiter.Subject{Hi: 1, Lo: 2},
-		Charges: []limiter.Charge{{Tag: 3, Cost: 4, Limit: &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Millisecond, Burst: 6}}}})
+		Charges: []limiter.Charge{{Tag: 3, Cost: 4, Limit: &limiter.Limit{Algorithm: limiter.TokenBucket, Count: 5, Period: time.Millisecond, Burst: 6}}}}, maxProtocol)
 	if err != nil {
 		t.Fatal(err)
 	}

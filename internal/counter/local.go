@@ -17,6 +17,8 @@ type Local struct {
 	expiry int64
 	flags  Flags // replaces and drains
 	dirty  bool
+	// database is that of the latest Op.
+	database Database
 }
 
 // NewLocal returns a copy that starts from a replica's answer to a Get at now.
@@ -83,6 +85,7 @@ func (l *Local) Apply(op Op, now int64, unsure bool) Result {
 	if l.state, r = op.Apply(l.state, now); op.Kind != Get {
 		l.record(&op, &r, now, unsure)
 	}
+	l.database = op.Database
 	return r
 }
 
@@ -162,7 +165,7 @@ func (l *Local) Pending(now int64) (Op, bool) {
 	case !l.dirty:
 		return Op{}, false
 	case l.state.exists(now):
-		return Op{Kind: Merge, Flags: l.flags, Value: l.added, Min: l.initial, Expiry: expiry}, true
+		return Op{Kind: Merge, Database: l.database, Flags: l.flags, Value: l.added, Min: l.initial, Expiry: expiry}, true
 	case l.state.End == 0 && l.flags&replaces != 0:
 		return Op{Kind: Delete}, true
 	}

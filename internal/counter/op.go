@@ -86,16 +86,30 @@ const Tag = 0x636f756e74657231
 // MaxExpiry is the latest expiry, in Unix ms: some 30 million years ahead. Later ones become this.
 const MaxExpiry = 1_000_000_000_000_000_000
 
+// Database identifies the Redis database of a key. The numbers are stored, and travel between nodes.
+type Database uint8
+
+const (
+	// NoDatabase is that of Envoy's counters, and of keys that release 0.3 or earlier has written.
+	NoDatabase Database = 0
+	// LastDatabase is the highest valid Database.
+	LastDatabase Database = 16
+)
+
+// DatabaseOf returns the Database that SELECT chooses by index.
+func DatabaseOf(index int) Database { return Database(index + 1) }
+
 // Op is one operation on a counter. The zero value is a Get.
 type Op struct {
 	Kind     Kind
+	Database Database
 	Flags    Flags
 	Value    int64
 	Min, Max int64
 	Expiry   Expiry
 	// MaxLife is how long, in ms, a counter lives if this Op leaves it without an expiry by
 	// creating it, setting it or removing its expiry. Additions do not prolong that.
-	// 0 is [DefaultMaxLife].
+	// 0 is [DefaultMaxLife]. See also [Forever].
 	MaxLife int64
 }
 
@@ -105,7 +119,7 @@ const DefaultMaxLife = 24 * 60 * 60 * 1000
 // Valid reports whether this version knows what op means.
 func (op *Op) Valid() bool {
 	return op.Kind <= Merge && op.Flags <= allFlags && op.Expiry.When <= MonthEnd && op.MaxLife >= 0 &&
-		(op.Expiry.When != WindowEnd || op.Expiry.Millis > 0)
+		op.Database <= LastDatabase && (op.Expiry.When != WindowEnd || op.Expiry.Millis > 0)
 }
 
 // The values of [Result.TTL] that are not durations. They are those of Redis.

@@ -11,6 +11,7 @@ const (
 
 // Program is one atomic step on keys that have the same limiter.Subject.Lo.
 type Program struct {
+	Control
 	// Keys holds the Subject.Hi of each key, without duplicates.
 	Keys []uint64
 	// Body is what the Runner runs.
@@ -44,6 +45,8 @@ const (
 	Busy
 	// NoRunner means that the program has changed nothing, because its owner has no Runner.
 	NoRunner
+	// Changed means that the program has not run, because of [Control.Versions].
+	Changed
 	// computed means that a run without the table's lock has finished, and is not yet stored.
 	computed
 )

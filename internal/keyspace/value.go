@@ -84,13 +84,11 @@ func (v Value) At(now int64) Value {
 }
 
 // Used returns v after a use at now, in Unix ns. A value without an expiry then lives for at least
-// maxLife ms. It gets a sixteenth more, so that most reads change nothing.
+// maxLife ms.
 func (v Value) Used(now, maxLife int64) Value {
 	if maxLife == 0 {
 		maxLife = counter.DefaultMaxLife
 	}
-	if end := now/int64(time.Millisecond) + maxLife; !v.Expires && v.End < end {
-		v.End = end + maxLife/16
-	}
+	v.End = v.Counter().Prolonged(now, maxLife).End
 	return v.At(now)
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 	"github.com/murmurate/murmurate/limiter"
@@ -148,6 +149,7 @@ func (b *batch) add(args []string) protocol.Failure {
 	f := cmd.run(c, args)
 	if f == "" {
 		c.Key, c.Op.MaxLife = b.conn.subject(keys[0]), b.conn.server.maxLife.Load()
+		c.Op.Database = counter.DatabaseOf(b.conn.database)
 		if len(b.tasks.list) > 0 && b.tasks.use(c.Key) {
 			f = needsValue // an operation would overtake that task
 		}

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/murmurate/murmurate/internal/serve/resp/datatype"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
@@ -49,6 +48,8 @@ const (
 	immediate
 	// verbose commands have replies much longer than themselves.
 	verbose
+	// sequential commands reach owners from their handlers, so earlier commands must have run.
+	sequential
 )
 
 var (
@@ -84,6 +85,8 @@ func init() {
 		{name: "delex", arity: -2, flags: writes, run: delex},
 		{name: "rename", arity: 3, flags: writes | twoKeys | inProgram, run: rename},
 		{name: "renamenx", arity: 3, flags: writes | twoKeys | inProgram, run: renamenx},
+		{name: "flushdb", arity: -1, flags: sequential, handle: flushdb},
+		{name: "flushall", arity: -1, flags: sequential, handle: flushall},
 
 		{name: "expire", arity: -3, flags: writes, run: expire(inSeconds)},
 		{name: "pexpire", arity: -3, flags: writes, run: expire(inMillis)},
@@ -105,6 +108,7 @@ func init() {
 		{name: "multi", arity: 1, flags: immediate, handle: multi},
 		{name: "exec", arity: 1, flags: immediate, handle: exec},
 		{name: "discard", arity: 1, flags: immediate, handle: discard},
+		{name: "watch", arity: -2, flags: immediate | sequential, handle: watch},
 		{name: "unwatch", arity: 1, handle: unwatch},
 
 		{name: "hello", arity: -1, flags: public | verbose, handle: hello},
@@ -121,6 +125,9 @@ func init() {
 		{name: "info", arity: -1, flags: verbose, handle: info},
 		{name: "config", arity: -2, flags: verbose, handle: config},
 		{name: "command", arity: -1, flags: verbose, handle: describeCommands},
+		{name: "cluster", arity: -2, flags: verbose, handle: describeCluster},
+		{name: "readonly", arity: 1, handle: acknowledge},
+		{name: "readwrite", arity: 1, handle: acknowledge},
 	}
 	for _, d := range datatype.Commands {
 		commands = append(commands, fromDatatype(d))
@@ -198,8 +205,9 @@ func lookup(name string) *command {
 	return byName[string(folded[:len(name)])]
 }
 
-// dispatch handles one command. text is the command as it was sent.
-func (b *batch) dispatch(args []string, text string) {
+// dispatch handles one command. text is the command as it was sent. It reports false, and does
+// nothing, if the command must begin a new batch.
+func (b *batch) dispatch(args []string, text string) (handled bool) {
 	c, cmd := b.conn, b.command
 	if cmd == nil || !protocol.Is(args[0], cmd.name) { // most clients repeat one command
 		cmd = lookup(args[0])
@@ -218,21 +226,28 @@ func (b *batch) dispatch(args []string, text string) {
 		b.reject(cmd, protocol.ErrArity(cmd.name))
 	case !c.authenticated && cmd.flags&public == 0:
 		b.reject(cmd, "NOAUTH Authentication required.")
+	case c.tx.open && cmd.flags&(sequential|immediate) == sequential:
+		b.reject(cmd, "ERR Command not allowed inside a transaction")
+	case cmd.flags&sequential != 0 && len(b.pending) > 0:
+		return false
 	case c.tx.open && cmd.flags&immediate == 0:
 		b.queue(cmd, args, text)
 	default:
 		b.translate(cmd, args, text)
 	}
+	return true
 }
 
 // reject refuses a command before it runs or is queued, which fails an open transaction.
 func (b *batch) reject(cmd *command, f protocol.Failure) {
 	if c := b.conn; cmd.name == "exec" {
 		c.endTransaction()
-		f = errDiscarded + protocol.Failure(strings.TrimPrefix(string(f), "ERR "))
+		f = discarded(f)
 	} else if c.tx.open {
 		c.endTransaction()
 		c.tx.open, c.tx.failed = true, true
+	} else if cmd.name == "watch" {
+		c.watched.refused = true
 	}
 	b.answered(cmd, f)
 }

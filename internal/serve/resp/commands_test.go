@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -42,6 +43,7 @@ func TestReplies(t *testing.T) {
 			{"multi; incr m; expire m 5; exec", "+OK; +QUEUED; +QUEUED; *2 :1 :1"},
 			{"multi; incr m; incr; exec; get m", "+OK; +QUEUED; -ERR wrong number of arguments for 'incr' command; -EXECABORT Transaction discarded because of previous errors.; $1"},
 			{"get no; hello 3; get no; reset; get no", "nil; %7 $server $redis $version $8.8.0 $proto :3 $id :1 $mode $standalone $role $master $modules *0; _; +RESET; nil"},
+			{"eval return(server.call('incr',KEYS[1])) 1 valkey", ":1"},
 			{"client setname x; client getname; config get d*", "+OK; $x; *2 $databases $16"},
 			{"command info mget no", "*2 *10 $mget :-2 *1 +readonly :1 :-1 :1 *0 *0 *0 *0 nil"},
 			{"info persistence", "$# Persistence\r\nloading:0\r\n"},
@@ -55,8 +57,8 @@ func TestReplies(t *testing.T) {
 func TestErrorsNameTheAlternative(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, _ *Server, _ *pipes, p *peer) {
 		for command, want := range map[string]string{
-			"FCALL x 0": "EVAL", "watch k": "INCREX", "xadd k * a b": "XADD is not supported", "rename k other": "redis.single_owner_databases",
-			"keys *": "murmurate top", "cluster slots": "single Redis", "config set a b": "configuration file", "set k 1 ifdeq 0": "IFEQ",
+			"FCALL x 0": "EVAL", "xadd k * a b": "XADD is not supported", "rename k other": "redis.single_owner_databases",
+			"keys *": "murmurate top", "cluster nodes": "single Redis", "config set a b": "configuration file", "set k 1 ifdeq 0": "IFEQ",
 			"cl.throttle k": "Usage", "cl.throttle k 9223372036854775807 1 1": "200 years", "cl.throttle k 1 1 9999999999": "200 years",
 		} {
 			if got := p.do(command); got[0] != '-' || !strings.Contains(got, want) {
@@ -212,7 +214,7 @@ func TestLongTransactions(t *testing.T) {
 			t.Errorf("increments: got %s", got)
 		}
 		got := last("incr before; multi; select 1;" + strings.Repeat("incr a; expire a 9;", 17) + "exec; get a; select 1; get a")
-		if want := "-" + string(errNotAtomic) + "; $99; +OK; nil"; got != want {
+		if want := "-" + string(discarded(errNotAtomic)) + "; $99; +OK; nil"; got != want {
 			t.Errorf("34 commands on a key: got %s, want %s", got, want)
 		}
 		many := "del" + strings.Repeat(" k", 4000) + ";"
@@ -301,4 +303,28 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 			t.Errorf("docs/reference/redis.md lacks %s`", name)
 		}
 	}
+}
+
+func TestKeysWithoutAnExpiryAreKept(t *testing.T) {
+	bubble(t, Options{MaxLife: time.Hour}, func(_ *testing.T, s *Server, _ *pipes, p *peer) {
+		p.do("set a 1; set b text")
+		s.SetMaxLife(0)
+		p.do("mget a b; set c 1; set d text")
+		time.Sleep(26 * time.Hour)
+		p.expect("mget a b c d; ttl c; ttl d", "*4 $1 $text $1 $text; :-1; :-1")
+
+		s.SetMaxLife(time.Minute)
+		p.expect("exists a b c d", ":4")
+		time.Sleep(2 * time.Minute)
+		p.expect("exists a b c d", ":0")
+	})
+}
+
+func TestInfoMemory(t *testing.T) {
+	want := regexp.MustCompile(`^\$# Memory\r\nused_memory:[1-9]\d+\r\n.*\nmaxmemory:\d{1,13}\r\n.*\nmaxmemory_policy:noeviction\r\n$`)
+	bubble(t, Options{}, func(t *testing.T, _ *Server, _ *pipes, p *peer) {
+		if got := p.do("info memory"); !want.MatchString(got) {
+			t.Errorf("got %q", got)
+		}
+	})
 }

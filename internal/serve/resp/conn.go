@@ -24,7 +24,8 @@ type conn struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	session
-	tx transaction
+	tx      transaction
+	watched watched
 
 	// in[parsed:] has been read and not yet executed.
 	in         []byte
@@ -116,7 +117,7 @@ func (c *conn) serve() {
 }
 
 // execute answers the buffered commands into b.out. It reports whether it stopped early because
-// the batch was full.
+// the batch could take no more.
 func (c *conn) execute(b *batch) (more bool) {
 	if len(b.pending) > 0 && !b.reply() {
 		return true
@@ -145,7 +146,11 @@ func (c *conn) execute(b *batch) (more bool) {
 		c.parsed += size
 		if len(args) > 0 {
 			c.blankLines, c.commandBy = 0, time.Time{}
-			b.dispatch(args, text)
+			if !b.dispatch(args, text) {
+				c.parsed -= size
+				more = true
+				break
+			}
 		} else if c.blankLines++; c.blankLines > maxBlankLines {
 			c.refuse(b, protocolError("too many empty requests"))
 		}
@@ -186,9 +191,14 @@ func (c *conn) await() {
 			deadline, reason = c.authBy, errAuthTimeout
 		}
 	}
+	// A pool may leave a WATCH open for ever, and that must not hold up a shutdown.
+	awaitsMulti := deadline.IsZero() && c.watched.active() && !c.tx.open
+	if awaitsMulti {
+		deadline = c.drainBy
+	}
 	switch err := c.read(deadline); {
 	case err == nil:
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, os.ErrDeadlineExceeded) && !awaitsMulti:
 		c.closeWith(reason)
 	case errors.Is(err, errNoRoom):
 		c.closeWith(errMemory)
@@ -278,6 +288,9 @@ func (c *conn) closeIfAtRest() (more bool) {
 	}
 	if c.closing = now.After(c.drainBy); c.closing || c.parsed < len(c.in) {
 		return false
+	}
+	if c.watched.active() {
+		return false // a client that reconnects may send its transaction without the WATCH
 	}
 	c.closing = c.read(now.Add(drainPause)) != nil
 	return !c.closing

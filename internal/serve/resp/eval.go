@@ -83,7 +83,7 @@ func manageScripts(b *batch, args []string) protocol.Failure {
 			w.Flag(c.findScript(sha) != nil)
 		}
 	case sub == "flush":
-		if len(args) > 3 || len(args) == 3 && !protocol.Is(args[2], "sync") && !protocol.Is(args[2], "async") {
+		if !validFlushOptions(args[2:]) {
 			return "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
 		}
 		scripts.Flush(c.ctx)

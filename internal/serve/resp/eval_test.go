@@ -137,17 +137,17 @@ func TestLongScriptsReachEveryOwner(t *testing.T) {
 func TestHiddenErrorsAreLoggedAndCounted(t *testing.T) {
 	var log strings.Builder
 	bubble(t, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *Server, _ *pipes, p *peer) {
-		if p.do("client maint_notifications on; command docs; cluster slots"); log.Len() > 0 {
+		if p.do("client maint_notifications on; command docs; cluster nodes"); log.Len() > 0 {
 			t.Errorf("a handshake logged %s", &log)
 		}
-		p.do("watch secret; WATCH secret; json.get secret; secret:1; rename secret secret2")
+		p.do("dump secret; DUMP secret; json.get secret; secret:1; rename secret secret2")
 		p.call("eval", `for i = 1, 50 do redis.pcall("PUBLISH", "secret") end pcall(redis.call, "GET", "secret")`, "1", "k")
 		p.call("eval", `string.rep("secret", 2^28)`, "0")
-		want := map[string]int64{"cluster": 1, "watch": 2, "json.get": 1, "unknown": 1, "publish": 1}
+		want := map[string]int64{"cluster": 1, "dump": 2, "json.get": 1, "unknown": 1, "publish": 1}
 		if got := s.Unsupported(); !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
-		for text, n := range map[string]int{"command=watch": 1, "command=publish": 1, "CROSSSLOT": 1, "not in KEYS": 1, "stopped": 1, "MiB of memory": 1, "returned an error": 1, "secret": 0} {
+		for text, n := range map[string]int{"command=dump": 1, "command=publish": 1, "CROSSSLOT": 1, "not in KEYS": 1, "stopped": 1, "MiB of memory": 1, "returned an error": 1, "secret": 0} {
 			if strings.Count(log.String(), text) != n {
 				t.Errorf("want %q %d times in:\n%s", text, n, &log)
 			}

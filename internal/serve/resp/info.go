@@ -2,12 +2,15 @@ package resp
 
 import (
 	"fmt"
+	"math"
 	"path"
+	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/resources"
 	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
@@ -38,6 +41,7 @@ func info(b *batch, args []string) protocol.Failure {
 		{"Server", fmt.Sprintf("redis_version:%s\r\nredis_mode:standalone\r\nserver_name:murmurate\r\nmurmurate_version:%s\r\nuptime_in_seconds:%d",
 			redisVersion, s.options.Version, time.Since(s.started)/time.Second)},
 		{"Clients", "connected_clients:" + strconv.Itoa(clients)},
+		{"Memory", memoryInfo()},
 		{"Persistence", "loading:0"},
 		{"Replication", "role:master\r\nconnected_slaves:0"},
 		{"Cluster", "cluster_enabled:0"},
@@ -51,6 +55,21 @@ func info(b *batch, args []string) protocol.Failure {
 	}
 	b.early.Verbatim(strings.Join(text, "\r\n"))
 	return ""
+}
+
+// memoryInfo describes the memory of this process. The policy is noeviction, because a full node
+// refuses new keys rather than drop those in use.
+func memoryInfo() string {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	used := heap[0].Value.Uint64()
+	limit := resources.MemoryLimit()
+	if limit == math.MaxInt64 {
+		limit = 0 // Redis's way to say that there is none
+	}
+	const mebibyte = 1 << 20
+	return fmt.Sprintf("used_memory:%d\r\nused_memory_human:%.2fM\r\nmaxmemory:%d\r\nmaxmemory_human:%.2fM\r\nmaxmemory_policy:noeviction",
+		used, float64(used)/mebibyte, limit, float64(limit)/mebibyte)
 }
 
 // settings are those that tools ask for with CONFIG GET.
@@ -90,13 +109,15 @@ func describeCommands(b *batch, args []string) protocol.Failure {
 		describe(w, all)
 	case protocol.Is(args[1], "info"):
 		describe(w, args[2:])
+	case protocol.Is(args[1], "getkeys") && len(args) > 2:
+		return writeKeys(w, args[2:])
 	case protocol.Is(args[1], "count"):
 		w.Integer(int64(len(all)))
 	case protocol.Is(args[1], "list") && len(args) == 2:
 		w.Array(len(all))
 		w.Bulk(all...)
 	case protocol.Is(args[1], "help"):
-		help(w, "COMMAND", "COUNT", "INFO", "LIST")
+		help(w, "COMMAND", "COUNT", "GETKEYS", "INFO", "LIST")
 	default: // given an error for DOCS, redis-cli uses its built-in help
 		return errSubcommand(args)
 	}
@@ -115,30 +136,63 @@ func describe(w *protocol.Writer, names []string) {
 		w.Array(10)
 		w.Bulk(cmd.name)
 		w.Integer(int64(cmd.arity))
-		firstKey := int64(1)
 		switch {
 		case cmd.flags&scripted != 0:
 			w.Raw("*1\r\n+movablekeys\r\n")
-			firstKey = 0
 		case cmd.flags&reads != 0:
 			w.Raw("*1\r\n+readonly\r\n")
 		case cmd.flags&writes != 0:
 			w.Raw("*1\r\n+write\r\n")
 		default:
 			w.Array(0)
-			firstKey = 0
 		}
-		lastKey, step := firstKey, firstKey
-		if cmd.join != nil {
-			lastKey, step = -1, int64(cmd.keyStep())
-		} else if cmd.flags&twoKeys != 0 {
-			lastKey = 2
-		}
-		w.Integer(firstKey)
-		w.Integer(lastKey)
-		w.Integer(step)
+		first, last, step := cmd.keyPositions()
+		w.Integer(int64(first))
+		w.Integer(int64(last))
+		w.Integer(int64(step))
 		w.Raw("*0\r\n*0\r\n*0\r\n*0\r\n")
 	}
+}
+
+// keyPositions tells a client in cluster mode which arguments are keys. A last of -1 means that they
+// go on to the end. All are 0 if the command has no keys at fixed positions.
+func (cmd *command) keyPositions() (first, last, step int) {
+	switch {
+	case cmd.join != nil, cmd.name == "watch":
+		return 1, -1, cmd.keyStep()
+	case cmd.name == "murmurate.check":
+		return 2, 2, 1
+	case cmd.flags&twoKeys != 0:
+		return 1, 2, 1
+	case cmd.flags&scripted == 0 && cmd.flags&(reads|writes) != 0:
+		return 1, 1, 1
+	}
+	return 0, 0, 0
+}
+
+// writeKeys handles COMMAND GETKEYS, with which redis-py routes EVAL_RO and EVALSHA_RO.
+func writeKeys(w *protocol.Writer, args []string) protocol.Failure {
+	cmd := lookup(args[0])
+	if cmd == nil {
+		return "ERR Invalid command specified"
+	}
+	if !cmd.accepts(args) {
+		return "ERR Invalid number of arguments specified for command"
+	}
+	var keys []string
+	switch first, last, step := cmd.keyPositions(); {
+	case cmd.flags&scripted != 0:
+		keys, _ = scriptKeys(args) // an invalid number means none
+	case first == 0:
+		return "ERR The command has no key arguments"
+	default:
+		for i := first; i < len(args) && (last < 0 || i <= last); i += step {
+			keys = append(keys, args[i])
+		}
+	}
+	w.Array(len(keys))
+	w.Bulk(keys...)
+	return ""
 }
 
 func help(w *protocol.Writer, name string, subcommands ...string) {

@@ -50,7 +50,7 @@ func (c *conn) noteScriptError(t *task) {
 }
 
 // probes are commands with which clients find out, when they connect, what kind of server this is.
-var probes = []string{"cluster", "sentinel", "readonly", "readwrite", "module"}
+var probes = []string{"cluster", "sentinel", "module"}
 
 // noteUnsupported counts and logs a command that cannot run.
 func (c *conn) noteUnsupported(name string, args ...any) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
@@ -37,15 +38,15 @@ type round struct {
 	members []int
 }
 
-// runRound runs a program for each tag among the next unanswered commands, of which the first
-// must be a task.
+// runRound runs a program for each tag among the unanswered commands from b.pending[from] on.
+// That one must be a task.
 //
 // The size of a reply is unknown until its command has run. So the programs share a small amount
 // of room, and one that needs more changes nothing. It runs again when it is the first in line.
-func (b *batch) runRound() {
+func (b *batch) runRound(from int) {
 	c, r := b.conn, &b.round
-	r.ready = append(r.ready[:0], b.written)
-	if first := b.task(b.written); first.needsRoom {
+	r.ready = append(r.ready[:0], from)
+	if first := b.task(from); first.needsRoom {
 		b.starved = b.starved || b.held > trusted.unread || !c.transfer.Take(c.ctx, keyspace.MaxReplyBytes)
 		if b.starved {
 			b.fail(first, errReplyMemory)
@@ -55,7 +56,7 @@ func (b *batch) runRound() {
 		c.transfer.Grow(-keyspace.MaxReplyBytes)
 		return
 	}
-	for i := b.written + 1; i < min(len(b.pending), b.written+roundTasks); i++ {
+	for i := from + 1; i < min(len(b.pending), from+roundTasks); i++ {
 		if t := b.task(i); t != nil && !t.done && !t.blocked && !t.needsRoom {
 			r.ready = append(r.ready, i)
 		}
@@ -130,6 +131,11 @@ func (s *Server) runHere(p *keyspace.Program) {
 func (b *batch) build(p *keyspace.Program, first, spare int) bool {
 	members := b.members(first)
 	p.Keys, p.Reply, p.MaxLife = p.Keys[:0], p.Reply[:0], b.conn.server.maxLife.Load()
+	p.Control = keyspace.Control{Database: counter.DatabaseOf(int(b.pending[first].database))}
+	if b.atomic && len(b.task(first).keys) > 0 {
+		p.Keys = append(p.Keys, b.conn.watched.keys...)
+		p.Versions = b.conn.watched.versions
+	}
 	p.Body = appendNumber(appendFlag(p.Body[:0], b.atomic), min(spare+len(members)*replyBytes, keyspace.MaxReplyBytes))
 	if b.task(first).needsSource {
 		p.Body = b.appendSources(p.Body, members)
@@ -206,10 +212,14 @@ func (b *batch) receive(first *task, e *decide.Execution) {
 	switch c := b.conn; {
 	case errors.Is(e.Err, limiter.ErrFull) && !b.atomic && !first.alone && first.next != 0:
 		first.alone = true // a later command may be the one without room
+	case errors.Is(e.Err, errors.ErrUnsupported) && !e.Program.Optional():
+		b.fail(first, c.logged(errOldOwner))
 	case errors.Is(e.Err, errors.ErrUnsupported):
 		b.fail(first, c.logged(errUpgrading))
 	case e.Err != nil:
 		b.fail(first, c.failureOf(e.Err))
+	case e.Program.Status == keyspace.Changed:
+		b.fail(first, errChanged)
 	case e.Program.Status == keyspace.Busy:
 		b.fail(first, c.logged(errBusy))
 	case e.Program.Status == keyspace.NoRunner:

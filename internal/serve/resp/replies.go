@@ -75,7 +75,7 @@ func (b *batch) writeResult(p *pending, op *decide.Command) (f protocol.Failure)
 
 func (b *batch) writeTask(p *pending, t *task) protocol.Failure {
 	for !t.done {
-		b.runRound()
+		b.runRound(b.written)
 		b.hold(b.tasks.unwritten + len(b.out.Buf))
 	}
 	var key limiter.Subject
@@ -119,8 +119,12 @@ const (
 	scriptLabel   = listenerlabel.RedisScript
 )
 
-// report adds a command with a label to the decision metrics, the dashboard and the top keys.
+// report notes who has answered a command. It adds one with a label to the decision metrics, the
+// dashboard and the top keys.
 func (b *batch) report(p *pending, key limiter.Subject, source limiter.Source, outcome decide.Outcome) {
+	if w := &b.conn.watched; len(w.keys) > 0 && key.Lo == w.tag {
+		w.noteSource(source)
+	}
 	if p.command.label == "" {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/logsample"
 	"github.com/murmurate/murmurate/internal/base/sched"
+	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
 	"github.com/murmurate/murmurate/internal/serve/budget"
 	"github.com/murmurate/murmurate/internal/serve/resp/keymap"
@@ -99,9 +100,12 @@ func New(o Options) *Server {
 func (s *Server) runner() *runner { return s.options.Engine.Runner().(*runner) }
 
 // SetMaxLife sets how long a new counter without an expiry lives, and how long such a value may
-// be unused. 0 is 24 hours.
+// be unused. With 0, both are kept while there is room.
 func (s *Server) SetMaxLife(d time.Duration) {
-	s.maxLife.Store(int64((max(d, 0) + time.Millisecond - 1) / time.Millisecond))
+	if d <= 0 {
+		d = counter.Forever * time.Millisecond
+	}
+	s.maxLife.Store(int64((d + time.Millisecond - 1) / time.Millisecond))
 }
 
 // Serve accepts connections on l until Shutdown or Close, and then returns [ErrServerClosed].

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -24,11 +25,17 @@ const errDiscarded protocol.Failure = "EXECABORT Transaction discarded because o
 
 var (
 	errQueueFull = protocol.Failure(fmt.Sprintf("ERR a transaction may have %d operations; split it, or use a pipeline without MULTI", maxQueued))
-	errNotAtomic = errDiscarded + protocol.Failure(fmt.Sprintf(
+	errNotAtomic = protocol.Failure(fmt.Sprintf(
 		"more than %d commands on one key cannot be atomic; split it, or use a pipeline without MULTI", decide.MaxAtomic))
 )
 
+// discarded returns the error of an EXEC that has run nothing because of cause.
+func discarded(cause protocol.Failure) protocol.Failure {
+	return errDiscarded + protocol.Failure(strings.TrimPrefix(string(cause), "ERR "))
+}
+
 func (c *conn) endTransaction() {
+	c.unwatch()
 	c.hold(-c.tx.held)
 	c.tx = transaction{}
 }
@@ -47,12 +54,6 @@ func discard(b *batch, _ []string) protocol.Failure {
 		return "ERR DISCARD without MULTI"
 	}
 	b.conn.endTransaction()
-	b.early.OK()
-	return ""
-}
-
-// unwatch has nothing to do. Connection pools send it to clean a connection.
-func unwatch(b *batch, _ []string) protocol.Failure {
 	b.early.OK()
 	return ""
 }
@@ -85,12 +86,15 @@ func (b *batch) queue(cmd *command, args []string, text string) {
 
 func exec(b *batch, _ []string) protocol.Failure {
 	c := b.conn
+	if !c.tx.open {
+		return "ERR EXEC without MULTI"
+	}
 	defer c.endTransaction()
 	switch {
-	case !c.tx.open:
-		return "ERR EXEC without MULTI"
 	case c.tx.failed:
 		return "EXECABORT Transaction discarded because of previous errors."
+	case c.watched.refused:
+		return errWatchRefused
 	}
 	if c.tx.held > freeBytes {
 		if !c.transfer.Run() {
@@ -108,16 +112,34 @@ func exec(b *batch, _ []string) protocol.Failure {
 		b.translate(lookup(b.args[0]), b.args, text[:size])
 		text = text[size:]
 	}
-	if len(b.tasks.list) > 0 {
+	f := b.commit()
+	if f == "" {
+		b.reply()
+		return ""
+	}
+	b.discard()
+	c.session = before
+	b.early.RESP3 = before.resp3
+	if f == errChanged {
+		b.early.NullArray()
+		return ""
+	}
+	return discarded(f)
+}
+
+// commit runs the part of a transaction that can fail as a whole. [batch.reply] runs the rest.
+func (b *batch) commit() protocol.Failure {
+	watching := b.conn.watched.active()
+	if watching || len(b.tasks.list) > 0 {
 		b.reroute(true)
 		b.ops = b.ops[:0]
 	}
 	if !b.sendAtomically() {
-		b.discard()
-		c.session, b.early.RESP3 = before, before.resp3
 		return errNotAtomic
 	}
-	b.reply()
+	if watching {
+		return b.runWatched()
+	}
 	return ""
 }
 

@@ -6,17 +6,18 @@ import (
 	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
 )
 
+const adviceSingleServer = "every node serves every key; connect as to a single Redis server"
+
 // alternatives says, for the Redis commands that are out of scope, what to do instead.
 var alternatives = func() map[string]string {
 	byCommand := map[string]string{}
 	for advice, names := range map[string]string{
 		"use EVAL or EVALSHA": `fcall fcall_ro function`,
-		"to check and change a key in one step, use a script, INCREX or SET IFEQ": `watch`,
 		"nodes store only fingerprints of keys, and cannot list them; use `murmurate top` to see the busiest, and DEL to remove one": `
-			dbsize flushall flushdb keys randomkey scan`,
+			dbsize keys randomkey scan`,
 		"use SET for each key, in a script or a pipeline": `msetex msetnx`,
-		"every node serves every key; connect as to a single Redis server": `
-			asking cluster failover psync readonly readwrite replconf replicaof sentinel slaveof sync wait waitaof`,
+		adviceSingleServer: `
+			asking failover psync replconf replicaof sentinel slaveof sync wait waitaof`,
 		"use Murmurate's configuration, metrics and command line": `
 			acl bgrewriteaof bgsave debug lastsave latency memory module monitor save shutdown slowlog`,
 		"Murmurate is not a general database; keep this data in Redis, or use a library that its migration guide lists": `

@@ -13,12 +13,14 @@ var globals, stringMeta *table
 func init() {
 	stringTable := stringLibrary().table()
 	stringMeta = library{"__index": stringTable}.table()
+	redisTable := redisLibrary().table()
 	all := baseLibrary()
 	maps.Copy(all, library{
 		"bit":    bitLibrary().table(),
 		"cjson":  jsonLibrary().table(),
 		"math":   mathLibrary().table(),
-		"redis":  redisLibrary().table(),
+		"redis":  redisTable,
+		"server": redisTable, // Valkey's name for it
 		"string": stringTable,
 		"struct": structLibrary().table(),
 		"table":  tableLibrary().table(),

@@ -17,12 +17,18 @@ const (
 	inUse = 8
 	// entryBytes is the memory of an entry and its places in the maps.
 	entryBytes = 160
+	// shortSource is the length up to which a script does not wait for long ones to be compiled.
+	shortSource = 4 << 10
 )
 
 // Cache is the scripts of one node. It is safe for concurrent use.
 type Cache struct {
 	calls    atomic.Pointer[peercall.Exchange] // nil until Serve
 	searches searchBudget
+
+	// Compiling takes hundreds of times the memory of the source, so one short and one long script
+	// are compiled at a time. Callers that wait hold only their sources.
+	compilingShort, compilingLong sync.Mutex
 
 	mu              sync.RWMutex
 	bySHA, bySource map[string]*entry
@@ -72,20 +78,26 @@ func (c *Cache) add(source string) (*entry, protocol.Failure) {
 	if e := c.lookUp(c.bySource, source); e != nil {
 		return e, ""
 	}
+	compiling := &c.compilingShort
+	if len(source) > shortSource {
+		compiling = &c.compilingLong
+	}
+	compiling.Lock()
+	defer compiling.Unlock()
+	if e := c.lookUp(c.bySource, source); e != nil { // compiled during the wait
+		return e, ""
+	}
 	s, f := script.Compile(source)
 	if f != "" {
 		return nil, f
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.bySource[source]
-	if e == nil {
-		e = &entry{script: s}
-		c.bySHA[s.SHA()], c.bySource[s.Source()] = e, e
-		c.trial.push(e)
-		c.trim(&c.trial, trialBytes, inUse)
-		c.trim(&c.kept, keptBytes, 1)
-	}
+	e := &entry{script: s}
+	c.bySHA[s.SHA()], c.bySource[s.Source()] = e, e
+	c.trial.push(e)
+	c.trim(&c.trial, trialBytes, inUse)
+	c.trim(&c.kept, keptBytes, 1)
 	return e, ""
 }
 

@@ -3,7 +3,11 @@ package scriptcache
 import (
 	"crypto/sha1"
 	"fmt"
+	"runtime"
+	"runtime/metrics"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -136,4 +140,32 @@ func TestHungMemberAndUnknownScriptsCostLittle(t *testing.T) {
 		b.Add("return 3")
 		within(5*time.Millisecond, "later finds", func(int) bool { return a.Find(ctx, sha("return 3")) != nil })
 	})
+}
+
+func TestManyLargeScriptsAtOnceTakeLittleMemory(t *testing.T) {
+	liveBytes := func() int64 {
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		metrics.Read(live)
+		return int64(live[0].Value.Uint64())
+	}
+	runtime.GC()
+	c := New()
+	before := liveBytes()
+	body := "local a, f = 1 " + strings.Repeat("f = function() return a+a+a+a+a+a+a+a+a+a+a+a end ", 990)
+	samples := make([]int64, 12)
+	var all sync.WaitGroup
+	for i := range samples {
+		all.Go(func() {
+			if _, f := c.Add(fmt.Sprint(body, "return ", i)); f != "" {
+				t.Error(f)
+			}
+			samples[i] = liveBytes()
+		})
+	}
+	all.Wait()
+	peak := (slices.Max(samples) - before) >> 20
+	t.Logf("%d MiB", peak)
+	if peak > 64 {
+		t.Error("want at most 64 MiB")
+	}
 }

@@ -1,0 +1,75 @@
+package resp
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
+	"github.com/murmurate/murmurate/internal/node/decide"
+	"github.com/murmurate/murmurate/internal/serve/resp/protocol"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/ring"
+)
+
+const (
+	// flushRound is how many partitions are flushed together. Their owners scan them within one deadline.
+	flushRound = 64
+
+	errPartlyFlushed protocol.Failure = "ERR some keys were not deleted, because their owner is unreachable; retry"
+)
+
+// partitionTags returns a limiter.Subject.Lo in each partition.
+var partitionTags = sync.OnceValue(func() []uint64 {
+	var tags []uint64
+	var found [ring.Partitions]bool
+	for tag := uint64(0); len(tags) < ring.Partitions; tag++ {
+		if p := ring.Partition(limiter.Subject{Lo: tag}.Point()); !found[p] {
+			found[p] = true
+			tags = append(tags, tag)
+		}
+	}
+	return tags
+})
+
+func flushdb(b *batch, args []string) protocol.Failure {
+	return b.flush(args[1:], counter.DatabaseOf(b.conn.database))
+}
+
+func flushall(b *batch, args []string) protocol.Failure {
+	return b.flush(args[1:], counter.NoDatabase)
+}
+
+// flush sends a program to each partition, rather than a message to each node. Like a DEL, it then
+// follows handoffs and failovers, and reaches the replicas in order with other writes.
+func (b *batch) flush(options []string, database counter.Database) protocol.Failure {
+	if !validFlushOptions(options) {
+		return protocol.ErrSyntax
+	}
+	program := keyspace.Program{Control: keyspace.Control{Action: keyspace.Flush, Database: database}}
+	executions := make([]decide.Execution, 0, flushRound)
+	for tags := range slices.Chunk(partitionTags(), flushRound) {
+		executions = executions[:0]
+		for _, tag := range tags {
+			executions = append(executions, decide.Execution{Tag: tag, Program: program})
+		}
+		b.engine.Execute(b.conn.server.ctx, executions)
+		for i := range executions {
+			if f := b.conn.controlFailure(&executions[i]); f != "" {
+				return b.conn.logged(f)
+			}
+			if executions[i].Source == limiter.SourceShare {
+				return b.conn.logged(errPartlyFlushed)
+			}
+		}
+	}
+	b.early.OK()
+	return ""
+}
+
+func validFlushOptions(options []string) bool {
+	if len(options) == 1 {
+		return protocol.Is(options[0], "sync") || protocol.Is(options[0], "async")
+	}
+	return len(options) == 0
+}

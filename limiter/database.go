@@ -1,0 +1,53 @@
+package limiter
+
+import (
+	"github.com/murmurate/murmurate/internal/counter"
+	"github.com/murmurate/murmurate/internal/keyspace"
+)
+
+// A fingerprint does not tell which Redis database a key is in, so each key is labeled for FLUSHDB.
+// A plain counter has no pace, and keeps its label in that field.
+
+func (e *slot) isRedisCounter() bool {
+	return e.origin() == OriginRedis && e.algorithm == counterAlgorithm && isCounter(&e.state)
+}
+
+// labelCounter records the database of a plain counter, if the caller knows it.
+func (e *slot) labelCounter(database counter.Database) {
+	if database != counter.NoDatabase {
+		e.pace = pace(database)
+	}
+}
+
+// labelValue records the database of a value, if the caller knows it.
+func (s *shard) labelValue(key Subject, database counter.Database) {
+	v, found := s.findValue(key)
+	if found && database != counter.NoDatabase && v.database != uint8(database) {
+		v.database = uint8(database)
+		s.setValue(key, v)
+		s.changes.addValue(key)
+	}
+}
+
+// flush deletes the Redis keys that match selects from one database, or from all.
+func (s *shard) flush(database counter.Database, match func(lo uint64) bool) {
+	all := database == counter.NoDatabase
+	for i := range s.slots.len() {
+		e := s.slots.at(i)
+		if s.slots.full(i) && e.isRedisCounter() && match(e.id.lo) && (all || e.pace == pace(database)) {
+			s.markDirty(e)
+			s.remove(i)
+		}
+	}
+	for key, v := range s.allValues() {
+		if v.Kind != keyspace.Missing && match(key.Lo) && (all || v.database == uint8(database)) {
+			s.evictValue(key)
+		}
+	}
+}
+
+// evictValue deletes a value here and on the replicas. It leaves no tombstone, which would take room.
+func (s *shard) evictValue(key Subject) {
+	s.setValue(key, storedValue{})
+	s.changes.addValue(key)
+}
