@@ -149,7 +149,7 @@ type Call struct {
 	Charges []Charge
 	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. See also [ForReconcile].
 	Hold HoldID
-	// Lapse is how long a Hold stays open, at most [MaxLapse]. Only Hold uses it.
+	// Lapse is how long a Hold stays open, at most [MaxLapse]. See also Tentative.
 	Lapse time.Duration
 	// Patient is set if the caller will wait and retry, so a denial starts no cooldown. A
 	// cooldown that is already active still denies the call.
@@ -167,6 +167,10 @@ type Call struct {
 	// expired. A denial charges nothing and starts no cooldown. Release 0.3 ignores it in a
 	// forwarded call.
 	Recheck bool
+	// Tentative is for the node's own use. It marks a Take or Acquire that a tentative Refund with
+	// the same Hold may take back within its Lapse. Such a call is charged only far from its limits.
+	// Otherwise it changes nothing, and its results are empty but for Contended.
+	Tentative bool
 	// Unawaited is set if no caller is told the outcome, so limits that are not durable need not
 	// reach a standby first. A Table ignores it, and it is not sent to peers.
 	Unawaited bool

@@ -140,8 +140,7 @@ func (e chargeClosed) apply(s *shard, _ Instant, id counterKey) bool {
 // chargeRefunded takes the refund of a bucket's open charge off the positions of the later ones.
 type chargeRefunded struct {
 	receipt ReceiptID
-	// The refund is units + fraction/period.
-	units, fraction, period int64
+	bucketRefund
 }
 
 func (e chargeRefunded) apply(s *shard, _ Instant, id counterKey) bool {
@@ -149,25 +148,8 @@ func (e chargeRefunded) apply(s *shard, _ Instant, id counterKey) bool {
 	if at < 0 {
 		return false
 	}
-	e.subtractFrom(s.receipts.open[id][at+1:])
+	e.subtractFromAll(s.receipts.open[id][at+1:])
 	return true
-}
-
-// subtractFrom is bucket.reduce for many positions, without a division for each.
-func (e chargeRefunded) subtractFrom(later []openCharge) {
-	for i := range later {
-		position := &later[i].position
-		units := position.a - e.units
-		fraction := position.b - e.fraction
-		if fraction < 0 {
-			units--
-			fraction += e.period
-		}
-		if units < 0 {
-			units, fraction = 0, 0
-		}
-		position.a, position.b = units, fraction
-	}
 }
 
 // chargesDrained leaves the open charges of a bucket nothing to refund.

@@ -95,7 +95,9 @@ func (r *reader) edit(a Algorithm) listEdit {
 	case kind == kindChargeClosed && hasCharges:
 		return chargeClosed{r.Uint64(), r.Uint64()}
 	case kind == kindChargeRefunded && a.isBucket():
-		e := chargeRefunded{receipt: ReceiptID{r.Uint64(), r.Uint64()}, period: r.number(maxPeriod), units: r.number(maxSpent)}
+		e := chargeRefunded{receipt: ReceiptID{r.Uint64(), r.Uint64()}}
+		e.period = r.number(maxPeriod)
+		e.units = r.number(maxSpent)
 		e.fraction = r.number(e.period)
 		return e
 	case kind == kindChargesDrained && a.isBucket():

@@ -52,15 +52,20 @@ func (h *hold) isLoanOf(c *Charge) bool {
 // takeWithLoan ends the loan that call returns, runs the take, and opens a new loan if the
 // take is admitted.
 func (s *shard) takeWithLoan(now Instant, call *Call, results []Result) error {
-	open := s.holdsOn(call.Subject, now)
-	if at := holdIndex(open, call.Loan.Back); at >= 0 && open[at].isLoan() {
-		s.endLoan(now, call.Subject, at, max(call.Loan.Unused, 0))
-	}
+	s.returnLoan(now, call)
 	err := s.take(now, call, results)
 	if err == nil && results[0].Allowed {
 		s.lend(now, call, results)
 	}
 	return err
+}
+
+// returnLoan ends the loan that call returns, if that is still open.
+func (s *shard) returnLoan(now Instant, call *Call) {
+	open := s.holdsOn(call.Subject, now)
+	if at := holdIndex(open, call.Loan.Back); at >= 0 && open[at].isLoan() {
+		s.endLoan(now, call.Subject, at, max(call.Loan.Unused, 0))
+	}
 }
 
 // lend opens the loan that an admitted call asks for, if there are enough tokens and room.

@@ -77,7 +77,7 @@ type Result struct {
 	// passes, and is charged, only if every limit admits it.
 	Allowed bool
 	// Contended is set on a denial if the limit would have admitted the call without the open holds
-	// of other calls.
+	// of other calls, or without their tentative charges.
 	Contended bool
 	// Cooling is set on a denial that starts a cooldown or happens during one or during a [Pause].
 	// Contended is then false.

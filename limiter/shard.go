@@ -31,11 +31,12 @@ type shardFields struct {
 
 	// A simple take of a known key reads none of the following fields, so they are not prefetched.
 
-	receipts *receiptStore          // nil while there are none
-	holders  *holderStore           // nil while there are no concurrency leases
-	logs     *logSlab               // nil until the first log
-	batches  map[uint][]batchRecord // by partition
-	ids      *idStore               // nil while there are none
+	receipts  *receiptStore          // nil while there are none
+	holders   *holderStore           // nil while there are no concurrency leases
+	logs      *logSlab               // nil until the first log
+	batches   map[uint][]batchRecord // by partition
+	tentative *tentativeStore        // nil while there are none
+	ids       *idStore               // nil while there are none
 }
 
 // peek evaluates every limit of call without charging it, and reports whether all admit it.
@@ -53,6 +54,9 @@ func (s *shard) peek(now Instant, call *Call, results []Result) bool {
 			s.peekUntracked(call.Subject, c, &q, &results[i])
 		} else {
 			s.peekSlot(at, &q, &results[i])
+		}
+		if !results[i].Allowed && s.tentative != nil {
+			s.noteTentative(now, call.Subject, c, q.held, &results[i])
 		}
 		if q.held > 0 {
 			delayRetryForLoans(now, open, c, &results[i])
@@ -121,6 +125,9 @@ func (s *shard) takeOne(now Instant, call *Call, r *Result) error {
 		q.lowPriority = c.LowPriority
 		seen := s.loadBucket(e, &q)
 		s.store(e, &q, seen, evaluate(seen, &q, r))
+	}
+	if !r.Allowed && s.tentative != nil {
+		s.noteTentative(now, call.Subject, c, 0, r)
 	}
 	s.updateExpiry(e, &q, r)
 	return nil
@@ -192,6 +199,7 @@ func (s *shard) reset(now Instant, call *Call, results []Result) error {
 		id := c.counterOf(call.Subject)
 		s.dropHolders(id)
 		s.dropOpenCharges(id)
+		s.resetTentative(id)
 		s.changes.addList(id)
 		if !s.resetUntracked(now, call.Subject, c) {
 			return ErrFull

@@ -208,7 +208,9 @@ func (s *shard) forceChargeSlot(e *slot, q *request) {
 }
 
 // sweepHolds removes expired holds, loans and records of ended holds, and frees an empty store.
+// It does the same for tentative charges.
 func (s *shard) sweepHolds(now Instant) {
+	s.sweepTentative(now)
 	if s.holds == nil {
 		return
 	}

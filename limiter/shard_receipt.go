@@ -38,16 +38,21 @@ func (s *shard) recordOpenCharges(now Instant, call *Call, results []Result) {
 		if !c.changesCounter() {
 			continue
 		}
-		o := openCharge{id: call.Receipt, until: now.Mono + refundableFor(results[i].ResetAfter), cost: c.Cost}
-		if c.Limit.Algorithm == SlidingLog {
-			o.position.a = now.Mono
-		} else {
-			e := s.slots.at(s.find(call.Subject, c))
-			o.position = s.load(e, &request{limit: c.Limit, late: true})
-			o.partial = o.position != e.state
-		}
+		o := s.latestCharge(now, call.Subject, c)
+		o.id = call.Receipt
+		o.until = now.Mono + refundableFor(results[i].ResetAfter)
 		s.addOpenCharge(now, c.counterOf(call.Subject), o)
 	}
+}
+
+// latestCharge returns the cost and the position of c, which has just been charged.
+func (s *shard) latestCharge(now Instant, subject Subject, c *Charge) openCharge {
+	if c.Limit.Algorithm == SlidingLog {
+		return openCharge{cost: c.Cost, position: state{a: now.Mono}}
+	}
+	e := s.slots.at(s.find(subject, c))
+	position := s.load(e, &request{limit: c.Limit, late: true})
+	return openCharge{cost: c.Cost, position: position, partial: position != e.state}
 }
 
 // addOpenCharge appends an open charge. It drops the oldest ones that have expired or exceed maxOpenCharges.
@@ -133,7 +138,7 @@ func (s *shard) settle(now Instant, call *Call, results []Result) error {
 			if o := &s.receipts.open[c.counterOf(call.Subject)][at]; o.until > now.Mono {
 				s.relieveCooldown(call.Subject, &c, min(-c.Cost, o.cost))
 			}
-			s.refundOpenCharge(now, call, &c, at)
+			s.refundOpenCharge(now, call.Subject, &c, at, -c.Cost)
 		}
 		if at >= 0 {
 			s.closeCharge(c.counterOf(call.Subject), at)
@@ -175,46 +180,6 @@ func (s *shard) makeRoomToSettle(now Instant, call *Call, open *[MaxCharges]int)
 func admitAll(results []Result) {
 	for i := range results {
 		results[i].admit(0)
-	}
-}
-
-// refundOpenCharge refunds up to -c.Cost units of the open charge at index at. Units that
-// have drained or left their window are not refunded.
-func (s *shard) refundOpenCharge(now Instant, call *Call, c *Charge, at int) {
-	i := s.find(call.Subject, c)
-	if i < 0 {
-		return // nothing is left to refund
-	}
-	e, list := s.slots.at(i), s.receipts.open[c.counterOf(call.Subject)]
-	o, t := &list[at], c.Limit.params()
-	units := min(-c.Cost, o.cost)
-	switch e.algorithm {
-	case TokenBucket, LeakyBucket:
-		partial, drain := o.partial && e.flags&lowered != 0, t.withPaceIfFaster(e.pace)
-		if partial {
-			drain = t
-		}
-		debt := mul128(uint64(units), t.period).atMost(bucketOf(o.position).debtAt(now.Mono, drain))
-		if later := list[at+1:]; len(later) > 0 && !debt.isZero() {
-			amount := bucketWithDebt(debt, 0, t)
-			refund := chargeRefunded{o.id, amount.spent, amount.fraction, int64(t.period)}
-			refund.subtractFrom(later)
-			recordEdit(s.changes, e.counter(), refund)
-		}
-		s.refundBucket(e, now.Mono, t, debt, partial)
-	case SlidingWindow:
-		w := slidingState{e.state.a, e.state.b, e.state.c}.at(epochStart(now.Wall, int64(t.period)), int64(t.period))
-		w = w.reduce(units, o.position.a, int64(t.period))
-		e.state = state{w.start, w.current, w.previous}
-	case SlidingLog:
-		s.refundLogEntry(e, o, units)
-	default:
-		if o.position.b == e.state.b && now.Wall < e.state.b {
-			e.state.a -= min(units, e.state.a)
-		}
-	}
-	if s.markDirty(e); e.unused() {
-		s.remove(i)
 	}
 }
 

@@ -234,6 +234,14 @@ func (s *shard) run(now Instant, partition uint, until int64, call *Call, result
 	if call.Recheck && s.lostHold(now, call) && !s.peek(now, call, results) {
 		return nil
 	}
+	if call.Tentative && (call.Op == Take || call.Op == Acquire) {
+		s.takeTentatively(now, call, results)
+		return nil
+	}
+	if call.Tentative && call.Op == Refund {
+		s.takeBack(now, call, results)
+		return nil
+	}
 	switch call.Op {
 	case Take:
 		var err error

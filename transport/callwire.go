@@ -197,6 +197,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	// Only the optional end of the call sets these.
 	s.call.Unpooled = false
 	s.call.Recheck = false
+	s.call.Tentative = false
 	s.call.Stamp = nil
 
 	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}

@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/durable"
@@ -10,7 +11,7 @@ import (
 )
 
 // flagTrailer is set in the purpose byte if the call ends with a trailer: a byte of the flags below,
-// and the stamp if there is one. It needs protocol version 10.
+// and the stamp, or the hold and lapse of a tentative call. It needs protocol version 10.
 const flagTrailer = 0x04
 
 const (
@@ -20,13 +21,14 @@ const (
 	trailerEstimates
 	trailerIntent
 	trailerProbe
+	trailerTentative
 	trailerFlags = 1<<iota - 1
 )
 
 // maxLabelBytes bounds a stamp's label. That leaves room for the longest key and the names of all limits.
 const maxLabelBytes = 16 << 10
 
-func hasTrailer(call *limiter.Call) bool { return call.Recheck || call.Stamp != nil }
+func hasTrailer(call *limiter.Call) bool { return call.Recheck || call.Tentative || call.Stamp != nil }
 
 // needsTicket reports whether only its ticket makes call safe to apply. A peer that does not know
 // tickets would refund other calls' units for a void, and would charge a completed check twice.
@@ -36,6 +38,12 @@ func needsTicket(call *limiter.Call) bool {
 }
 
 func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
+	if call.Tentative {
+		b = append(b, trailerTentative)
+		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
+		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
+		return binary.AppendUvarint(b, uint64(call.Lapse)), nil
+	}
 	var flags byte
 	if call.Recheck {
 		flags |= trailerRecheck
@@ -84,6 +92,12 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 // decodeTrailer reads the trailer of s.call and reports whether it is valid.
 func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 	flags := d.Uint8()
+	if flags&trailerTentative != 0 {
+		s.call.Tentative = true
+		s.call.Hold = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uint64()}
+		s.call.Lapse = time.Duration(min(d.Uvarint(), uint64(limiter.MaxLapse)))
+		return flags == trailerTentative
+	}
 	s.call.Recheck = flags&trailerRecheck != 0
 	if flags&trailerStamp == 0 {
 		return flags == trailerRecheck

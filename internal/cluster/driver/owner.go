@@ -116,6 +116,9 @@ func (o *Owner) Do(call *limiter.Call, results []limiter.Result) (kept base.Kept
 		kept, err = o.doDurable(call, results)
 	} else {
 		kept, err = o.doInMemory(call, results)
+		if err == nil && kept == nil && isContended(results) {
+			kept = o.reconsider(call, results)
+		}
 	}
 	if err == nil && o.driver != nil && survivesFailover(call) {
 		kept = o.driver.awaitReplicas(call, kept)
@@ -226,7 +229,7 @@ func (o *Owner) decide(r *routing, d *ownership.Decision, now limiter.Instant, c
 	switch {
 	case call.Purpose == limiter.ForReconcile && (d.UsesShare || d.Incomplete && call.Conserve):
 		return o.driver.cannotDecide() // a merge keeps only the higher count
-	case d.UsesShare && o.share == nil:
+	case d.UsesShare && (o.share == nil || call.Tentative):
 		return o.driver.cannotDecide()
 	case d.UsesShare && o.driver.shouldRetry(call):
 		return o.driver.tryAgain()

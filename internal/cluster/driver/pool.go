@@ -28,7 +28,7 @@ func poolable(call *limiter.Call) bool {
 	}
 	hasSlots := slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Limit.Algorithm == limiter.Concurrency })
 	hasReceipt := call.Receipt != limiter.ReceiptID{}
-	return call.Purpose == limiter.ForCheck && !call.Unpooled && !hasSlots && !hasReceipt
+	return call.Purpose == limiter.ForCheck && !call.Unpooled && !call.Tentative && !hasSlots && !hasReceipt
 }
 
 // spendPool decides a call from the shares of this side, but admits no more than a copy has left.

@@ -95,7 +95,8 @@ func (c *Cache) Answer(q *Question) bool {
 // filled. Learn clears the loan fields of the call and its results. If a loan was granted, the
 // caller must call [Lease.End] at l.Ends.
 func (c *Cache) Learn(q *Question, now int64, answered bool) (l Lease, granted bool) {
-	fromOwner := answered && q.Results[0].Source == limiter.SourceOwner
+	refused := q.Call.Tentative && !q.Results[0].Allowed // which says nothing about the counter
+	fromOwner := answered && !refused && q.Results[0].Source == limiter.SourceOwner
 	if k := q.borrower; k != nil {
 		k.mu.Lock()
 		granted = k.bucket.recordReply(q, now, fromOwner)

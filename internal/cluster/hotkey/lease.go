@@ -79,6 +79,24 @@ func (b *bucket) spend(q *Question) bool {
 	return true
 }
 
+// Unspend returns the tokens of a call that a loan has admitted, and corrects its result. It reports
+// false if no loan is open to take them.
+func (c *Cache) Unspend(call *limiter.Call, results []limiter.Result) bool {
+	k := c.find(call.Subject)
+	if k == nil {
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	b, charge := &k.bucket, &call.Charges[0]
+	if b.loan == (limiter.HoldID{}) || b.tag != charge.Tag || b.left+charge.Cost > int64(b.lastResult.Lent) {
+		return false
+	}
+	b.left += charge.Cost
+	results[0].Remaining += charge.Cost
+	return true
+}
+
 // borrow makes q request a new loan and return the current one. It returns false if the key is not
 // hot or another request is pending.
 func (b *bucket) borrow(q *Question) bool {

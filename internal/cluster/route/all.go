@@ -27,7 +27,9 @@ const (
 // none; other calls are independent. All asks must have the same Op. DoAll returns by the
 // deadline, with a result for every ask.
 //
-// DoAll holds the Takes one after the other, in the order of [CompareCalls]. It charges the last one
+// Far from the limits, DoAll charges the owners at once (atonce.go).
+//
+// Otherwise it holds the Takes one after the other, in the order of [CompareCalls]. It charges the last one
 // directly and then confirms the others concurrently. Acquires work the same way, with Occupy
 // as the confirmation. The first denial cancels all holds, and the results show the counters
 // after the cancellation. A call that is denied only because of other requests' holds is
@@ -54,7 +56,6 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 	t := &transaction{router: r, ctx: ctx, asks: asks, op: asks[0].Call.Op, began: r.clock.Now(), instead: instead}
 	t.deadline = r.callDeadline(ctx, time.Time{}, t.began.Mono)
 	defer t.returnTickets()
-	var enforced, shadow []*Ask
 	for i := range asks {
 		a := &asks[i]
 		a.Err = nil
@@ -62,25 +63,66 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 		if a.Call.Stamp != nil && !hasTicket(a.Call) {
 			t.stamped = append(t.stamped, a.Call)
 		}
-		if a.Shadow {
-			shadow = append(shadow, a)
-		} else {
-			enforced = append(enforced, a)
-		}
 	}
 	if !ops.Of(t.op).Charges {
+		enforced, shadow := t.untaken()
 		t.decideEach(append(enforced, shadow...), t.op, t.deadline)
 		return
 	}
-	if t.takeAll(enforced) {
-		t.decideEach(shadow, t.op, t.deadline)
-	} else {
-		t.decideEach(shadow, limiter.Peek, t.deadline)
+
+	if tentative := t.takeAtOnce(); len(tentative) < len(asks) {
+		t.takeRest(tentative)
 	}
 	for i := range asks {
+		r.forecast.learn(&asks[i])
 		c := asks[i].Call
 		c.Op, c.Hold, c.Lapse = t.op, limiter.HoldID{}, 0
 	}
+}
+
+// untaken returns the asks that are not charged yet.
+func (t *transaction) untaken() (enforced, shadow []*Ask) {
+	enforced = make([]*Ask, 0, len(t.asks))
+	for i := range t.asks {
+		switch a := &t.asks[i]; {
+		case a.Taken:
+		case a.Shadow:
+			shadow = append(shadow, a)
+		default:
+			enforced = append(enforced, a)
+		}
+	}
+	return enforced, shadow
+}
+
+// takeRest decides the asks other than the tentative ones, and takes those back if the request is denied.
+func (t *transaction) takeRest(tentative []*Ask) {
+	enforced, shadow := t.untaken()
+	switch {
+	case len(enforced) > 1:
+		slices.SortFunc(enforced, compareAsks)
+		t.holdAndTake(enforced)
+	case len(tentative) > 0:
+		t.reserve(enforced, t.op, t.reserveBy(time.Now()))
+	default:
+		t.decideEach(enforced, t.op, t.deadline)
+	}
+	admitted := !slices.ContainsFunc(enforced, denied)
+	t.endJoint(admitted)
+	if admitted {
+		t.decideEach(shadow, t.op, t.deadline)
+		return
+	}
+	t.takeBack(tentative)
+	t.decideEach(shadow, limiter.Peek, t.deadline)
+	for _, a := range slices.Concat(t.unanswered, t.unrefunded) {
+		a.Taken = true // it may have slots
+	}
+}
+
+// reserveBy returns the deadline for a step that another may have to follow.
+func (t *transaction) reserveBy(now time.Time) time.Time {
+	return t.deadline.Add(-t.deadline.Sub(now) / confirmDivisor)
 }
 
 // transaction holds the state of one DoAll call.
@@ -95,6 +137,14 @@ type transaction struct {
 	// stamped holds the calls whose tickets the transaction returns.
 	stamped []*limiter.Call
 	joint   joint
+
+	// tentativeID identifies the request's tentative charges.
+	tentativeID limiter.HoldID
+	// unanswered are the asks whose tentative call has failed. It may yet be charged, so they are
+	// left to their failure modes.
+	unanswered []*Ask
+	// unrefunded are the asks whose owners have not answered when their charges were taken back.
+	unrefunded []*Ask
 }
 
 // returnTickets ends the transaction. Until then, any of its charges may have to be voided.
@@ -122,25 +172,13 @@ func (t *transaction) fallBack(op limiter.Op, asks ...*Ask) {
 	}
 }
 
-// takeAll charges all asks or none, and reports whether all were admitted.
-func (t *transaction) takeAll(asks []*Ask) bool {
-	if len(asks) < 2 {
-		t.decideEach(asks, t.op, t.deadline)
-	} else {
-		t.holdAndTake(slices.SortedFunc(slices.Values(asks), compareAsks))
-	}
-	admitted := !slices.ContainsFunc(asks, denied)
-	t.endJoint(admitted)
-	return admitted
-}
-
 // holdAndTake holds every ask but the last in the given order, charges the last, and then
 // confirms the holds. It cancels them at the first denial.
 func (t *transaction) holdAndTake(order []*Ask) {
 	last := len(order) - 1
 	now := time.Now()
-	left := t.deadline.Sub(now)
-	serialUntil, holdBy := now.Add(left/serialDivisor), t.deadline.Add(-left/confirmDivisor)
+	serialUntil := now.Add(t.deadline.Sub(now) / serialDivisor)
+	holdBy := t.reserveBy(now)
 	for i := 0; i <= last; {
 		step, op := order[i:i+1], limiter.Hold
 		if i == last {
@@ -339,6 +377,9 @@ func (t *transaction) sendAll(ctx context.Context, asks []*Ask, op limiter.Op, d
 	var running []chan struct{}
 	for i, a := range asks {
 		a.Call.Op = op
+		if slices.Contains(t.unanswered, a) {
+			continue
+		}
 		if a.Call.Stamp != nil {
 			t.router.IssueTicket(a.Call)
 		}

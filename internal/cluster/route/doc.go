@@ -18,8 +18,8 @@
 // so that it does not delay the rest. Do is not a batch of one because a local check must
 // not pay for reading the clock, loading the view or setting up a batch.
 //
-// [Router.DoAll] charges several keys, all or none (all.go). It is a protocol of holds
-// and confirmations on top of [Router.DoBy], and does no routing of its own.
+// [Router.DoAll] charges several keys, all or none (all.go). It uses tentative charges
+// far from the limits (atonce.go), and holds near them. It does no routing of its own.
 //
 // The router knows ownership only through Local and Locator. It applies no failure
 // mode, and does not know whether a call that went unanswered was charged.

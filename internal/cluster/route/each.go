@@ -107,7 +107,7 @@ func (b *batch) prefetch(jobs []limiter.Job, i int) {
 // goroutine.
 func (b *batch) decideLocally(j *limiter.Job) {
 	r := b.router
-	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve { // such a call never waits
+	if r.contested(j.Call.Subject) && j.Call.Lendable() && !j.Call.Conserve { // such a call hardly ever waits
 		b.doSingle(j)
 		return
 	}

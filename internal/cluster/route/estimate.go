@@ -67,7 +67,7 @@ func (r *Router) estimate(ctx context.Context, deadline time.Time, holder string
 // decideFromShare decides a call from the share, starting from the holder's copy of the
 // counters. It is used when the holder may not decide; refusal is the holder's answer.
 func (r *Router) decideFromShare(ctx context.Context, deadline time.Time, holder string, j *limiter.Job, refusal error) error {
-	if r.sharable(j.Call) {
+	if r.sharable(j.Call) && !j.Call.Tentative {
 		if left := r.estimate(ctx, deadline, holder, peekOf(j.Call)); left != nil {
 			return r.share.DoFrom(j.Call, j.Results, left)
 		}

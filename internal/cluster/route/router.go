@@ -92,6 +92,7 @@ type Router struct {
 	void      func(*limiter.Call)
 	newIntent func([]*limiter.Call, int64) durable.Intent
 	tickets   ticketPool
+	forecast  *forecast
 	clock     *base.Clock
 	hot       *hotkey.Cache // nil if the cache is disabled
 	deadline  time.Duration
@@ -117,6 +118,7 @@ func New(o Options) *Router {
 	return &Router{
 		view: o.View, local: o.Local, locator: o.Locator, share: o.Share, void: o.Void, clock: o.Clock, hot: o.Hot,
 		deadline: cmp.Or(o.Deadline, latecall.Wait), observe: o.Observe, export: o.Export, newIntent: o.NewIntent,
+		forecast: new(forecast),
 	}
 }
 

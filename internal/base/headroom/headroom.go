@@ -1,0 +1,16 @@
+// Package headroom says when a counter is far enough from its limit for a tentative charge.
+// The owner enforces the rule, and a router uses it to predict the owner's answer.
+package headroom
+
+// No result depends on these numbers. They make it rare that a counter runs out while one of its
+// charges is tentative, because the denial must then wait.
+const (
+	spareCalls   = 8
+	spareDivisor = 8
+)
+
+// Enough reports whether a charge of cost leaves room for eight more, and an eighth of the capacity.
+func Enough(remaining, capacity, cost int64) bool {
+	left := remaining - cost
+	return cost == 0 || left/spareCalls >= cost && left >= capacity/spareDivisor
+}

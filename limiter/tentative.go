@@ -1,0 +1,202 @@
+package limiter
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/headroom"
+)
+
+// A tentative charge is an ordinary one that its request may still take back; see [Call.Tentative].
+// The shard remembers it for its Lapse, for two purposes: to take back exactly its units, and to tell
+// whether a denial depends on them. These records are neither replicated nor handed off.
+
+// maxTentative bounds the records of a shard. Beyond it, requests use holds.
+const maxTentative = 1 << 15
+
+// tentativeCharge is a tentative call's charge of one counter. Its id is the call's Hold, and its cost
+// is 0 once it is taken back.
+type tentativeCharge struct {
+	counter counterKey
+	openCharge
+}
+
+// tentativeStore has a shard's recent tentative charges.
+type tentativeStore struct {
+	charges []tentativeCharge // oldest first
+	// closedUntil is the Instant.Mono before which no more are accepted, because a call waits for them to lapse.
+	closedUntil int64
+}
+
+// takeTentatively runs a tentative Take or Acquire.
+func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
+	if s.tentative == nil {
+		s.tentative = &tentativeStore{closedUntil: minClock}
+	}
+	store := s.tentative
+	store.dropLapsed(now)
+	lends := call.Loan.isSet() && call.Lendable()
+	if lends {
+		s.returnLoan(now, call)
+	}
+
+	s.rebuildIfNeeded(now, call)
+	accepts := s.peek(now, call, results) && now.Mono >= store.closedUntil && len(store.charges) < maxTentative
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		accepts = accepts && headroom.Enough(results[i].Remaining, c.Limit.Capacity(), c.unitsToHold())
+	}
+	if !accepts || s.charge(now, call, results) != nil {
+		for i := range results {
+			results[i] = Result{Contended: true}
+		}
+		return
+	}
+
+	for i := range call.Charges {
+		c := &call.Charges[i]
+		var o openCharge
+		switch {
+		case c.changesCounter():
+			o = s.latestCharge(now, call.Subject, c)
+		case c.occupies() && call.Op == Acquire:
+			s.occupyOne(now, call, c, &results[i])
+			o.cost = 1
+		default:
+			continue
+		}
+		o.id = ReceiptID(call.Hold)
+		o.until = now.Mono + int64(min(call.Lapse, MaxLapse))
+		store.charges = append(store.charges, tentativeCharge{c.counterOf(call.Subject), o})
+	}
+	if lends {
+		s.lend(now, call, results)
+	}
+}
+
+// dropLapsed forgets the oldest charges, as far as they have lapsed.
+func (b *tentativeStore) dropLapsed(now Instant) {
+	lapsed := 0
+	for lapsed < len(b.charges) && b.charges[lapsed].until <= now.Mono {
+		lapsed++
+	}
+	if lapsed >= len(b.charges)/4 {
+		b.charges = slices.Delete(b.charges, 0, lapsed) // which keeps the memory
+	} else {
+		b.charges = b.charges[lapsed:]
+	}
+}
+
+func (s *shard) sweepTentative(now Instant) {
+	if s.tentative == nil {
+		return
+	}
+	s.tentative.dropLapsed(now)
+	if len(s.tentative.charges) == 0 && now.Mono >= s.tentative.closedUntil {
+		s.tentative = nil
+	}
+}
+
+// tentativeCharges returns the shard's records, some of which may have lapsed.
+func (s *shard) tentativeCharges() []tentativeCharge {
+	if s.tentative == nil {
+		return nil
+	}
+	return s.tentative.charges
+}
+
+// takeBack runs a tentative Refund.
+func (s *shard) takeBack(now Instant, call *Call, results []Result) {
+	s.peek(now, call, results) // trims the logs
+	for i := range call.Charges {
+		s.takeBackOne(now, call, &call.Charges[i])
+	}
+	s.releaseLease(now, call, results)
+	admitAll(results)
+}
+
+func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
+	counter := c.counterOf(call.Subject)
+	records := s.tentativeCharges()
+	record := slices.IndexFunc(records, func(t tentativeCharge) bool { return t.id == ReceiptID(call.Hold) && t.counter == counter })
+	open := s.receipts.indexOf(counter, call.Receipt)
+	switch {
+	case c.Limit.Algorithm == Concurrency: // releaseLease frees the slot
+	case open >= 0:
+		s.refundOpenCharge(now, call.Subject, c, open, maxSpent)
+		s.dropOpenCharge(counter, call.Receipt)
+	case record >= 0:
+		if c.Limit.Algorithm == SlidingLog {
+			s.changes.addList(counter) // a replica has no open charge by which to find the entry
+		}
+		refund := s.refundCharge(now, call.Subject, c, &records[record].openCharge, maxSpent)
+		for i := record + 1; i < len(records) && !refund.isZero(); i++ {
+			if records[i].counter == counter {
+				refund.subtractFrom(&records[i].position)
+			}
+		}
+	case c.Cost > 0:
+		// The charge has lapsed, or was made by the previous owner.
+		s.relieveCooldown(call.Subject, c, c.Cost)
+		s.refundNewest(now, call.Subject, c)
+	}
+	if record >= 0 {
+		records[record].cost = 0
+	}
+}
+
+// resetTentative leaves the tentative charges of a counter nothing to take back.
+func (s *shard) resetTentative(counter counterKey) {
+	records := s.tentativeCharges()
+	for i := range records {
+		if records[i].counter == counter {
+			records[i].cost = 0
+		}
+	}
+}
+
+// tentativeUnits returns the units of a counter that may still be taken back, and until when.
+func (s *shard) tentativeUnits(now Instant, counter counterKey) (units, until int64) {
+	until = now.Mono
+	records := s.tentativeCharges()
+	for i := range records {
+		if t := &records[i]; t.counter == counter && t.until > now.Mono && t.cost > 0 {
+			units += t.cost
+			until = max(until, t.until)
+		}
+	}
+	return units, until
+}
+
+// noteTentative marks a denial as Contended if c might fit without the tentative and the held units.
+func (s *shard) noteTentative(now Instant, subject Subject, c *Charge, held int64, r *Result) {
+	s.tentative.dropLapsed(now)
+	units, _ := s.tentativeUnits(now, c.counterOf(subject))
+	if units > 0 && r.RetryAfter != Never && r.Remaining+units+held >= c.unitsToHold() {
+		r.Contended = true
+	}
+}
+
+// AwaitTentative returns how long a denied call must wait until no tentative charge can have caused its
+// denial, or 0. It keeps new ones from prolonging that. It is for the node's own use.
+func (t *Table) AwaitTentative(now Instant, call *Call, results []Result) time.Duration {
+	s := t.shardOf(call.Subject)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var wait int64
+	for i := range results {
+		if results[i].Allowed {
+			continue
+		}
+		if !results[i].Contended {
+			return 0
+		}
+		_, until := s.tentativeUnits(now, call.Charges[i].counterOf(call.Subject))
+		wait = max(wait, until-now.Mono)
+	}
+	if wait > 0 {
+		// The caller may wake up late.
+		s.tentative.closedUntil = max(s.tentative.closedUntil, now.Mono+2*wait)
+	}
+	return time.Duration(wait)
+}
