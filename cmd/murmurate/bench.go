@@ -21,12 +21,20 @@ import (
 // maxConnections bounds --connections.
 const maxConnections = 10_000
 
+// maxBatch is the most checks that a node accepts in one request.
+const maxBatch = 1000
+
 // bench is one run of the command.
 type bench struct {
 	node       client
 	policy     string
 	rate, keys int64
+	batch      int64
 	load       load.Options
+
+	prefix string // of the keys
+	nodes  []client
+	report benchReport
 }
 
 func newBench(sh *shell) *cobra.Command {
@@ -38,12 +46,16 @@ func newBench(sh *shell) *cobra.Command {
 and how long they took. A check that has to wait for a free connection counts from
 when it was due. --server may name several nodes, with commas; they are asked in turn.
 
+With --batch, each request goes to /v1/check/batch and carries that many checks. --rate
+and the counts are still of checks, and the times are those of whole requests.
+
 The checks are real: they are counted under the policy, and show in the metrics. Their
 keys are made up for each run (bench-RANDOM-N), so nobody's limit is spent.
 Ctrl-C ends it early, with the figures so far. The exit code is 1 if any check
 got no decision.`,
 		Example: `  murmurate bench
   murmurate bench --rate 0 --duration 30s
+  murmurate bench --rate 0 --batch 100
   murmurate bench --policy api --keys 1 --server http://10.0.0.1:7380,http://10.0.0.2:7380`,
 		Args: arguments(),
 		RunE: action(func(cmd *cobra.Command, _ []string) error {
@@ -59,7 +71,8 @@ got no decision.`,
 	cmd.Flags().StringVar(&b.policy, "policy", policy.DefaultName, "`NAME` of the policy that applies")
 	cmd.Flags().Int64Var(&b.rate, "rate", 1000, "`N` checks a second; 0: as many as are answered")
 	cmd.Flags().Int64Var(&b.keys, "keys", 1000, "`N` keys, asked for in turn")
-	cmd.Flags().IntVar(&b.load.Callers, "connections", 32, "`N` checks under way at most")
+	cmd.Flags().Int64Var(&b.batch, "batch", 1, "`N` checks in each request; 1: no batches")
+	cmd.Flags().IntVar(&b.load.Callers, "connections", 32, "`N` requests under way at most")
 	cmd.Flags().DurationVar(&b.load.Duration, "duration", 10*time.Second, "`TIME` for which checks are sent")
 	return cmd
 }
@@ -70,6 +83,8 @@ func (b *bench) validate() error {
 		return usagef("--rate must be checks a second, or 0 for as many as are answered, got %d", b.rate)
 	case b.keys < 1:
 		return usagef("--keys must be at least 1, got %d", b.keys)
+	case b.batch < 1 || b.batch > maxBatch:
+		return usagef("--batch must be 1 to %d, got %d", maxBatch, b.batch)
 	case b.load.Callers < 1 || b.load.Callers > maxConnections:
 		return usagef("--connections must be 1 to %d, got %d", maxConnections, b.load.Callers)
 	case b.load.Duration <= 0:
@@ -82,8 +97,7 @@ func (b *bench) run(ctx context.Context, sh *shell) error {
 	if err := b.node.readToken(); err != nil {
 		return err
 	}
-	prefix := "bench-" + rand.Text()[:8] + "-"
-	var nodes []client
+	b.prefix = "bench-" + rand.Text()[:8] + "-"
 	for server := range strings.SplitSeq(b.node.server, ",") {
 		node := client{server: strings.TrimSpace(server), tokenFile: b.node.tokenFile, token: b.node.token}
 		var err error
@@ -92,27 +106,45 @@ func (b *bench) run(ctx context.Context, sh *shell) error {
 		}
 		defer func() { _ = node.shared.Close(ctx) }() // nothing is in flight
 		// What would fail every check is said once, and at once.
-		if _, err := node.do(ctx, http.MethodPost, "/v1/check", question{Policy: b.policy, Key: prefix, Peek: true}); err != nil {
+		if _, err := node.do(ctx, http.MethodPost, "/v1/check", question{Policy: b.policy, Key: b.prefix, Peek: true}); err != nil {
 			return err
 		}
-		nodes = append(nodes, node)
+		b.nodes = append(b.nodes, node)
 	}
-	report := &benchReport{Sources: make(map[string]int64)}
-	b.load.Rate = float64(b.rate)
+	b.report.Sources = make(map[string]int64)
+	b.load.Rate = float64(b.rate) / float64(b.batch)
 	done := sh.progress(b.load.Duration)
-	result := load.Run(ctx, b.load, func(_ int, n int64) error {
-		key, round := n%b.keys, n/b.keys // each key comes to every node
-		q := question{Policy: b.policy, Key: prefix + strconv.FormatInt(key, 10)}
-		a, err := nodes[(key+round)%int64(len(nodes))].do(context.WithoutCancel(ctx), http.MethodPost, "/v1/check", q)
+	result := load.Run(ctx, b.load, func(_ int, n int64) error { return b.send(context.WithoutCancel(ctx), n) })
+	done()
+	b.report.conclude(result, b.rate, b.batch)
+	if err := sh.print(&b.report); err != nil || result.Failed == 0 {
+		return err
+	}
+	return fmt.Errorf("%d checks got no decision, the first: %s", b.report.Failed, result.Err.Error())
+}
+
+// send makes the n-th request, and counts its decisions.
+func (b *bench) send(ctx context.Context, n int64) error {
+	first := n * b.batch
+	checks := make([]question, b.batch)
+	for i := range b.batch {
+		checks[i] = question{Policy: b.policy, Key: b.prefix + strconv.FormatInt((first+i)%b.keys, 10)}
+	}
+
+	// Each round through the keys begins at the next node, so that each key comes to every node.
+	perRound := max(b.keys/b.batch, 1)
+	node := &b.nodes[(n%perRound+n/perRound)%int64(len(b.nodes))]
+
+	if b.batch == 1 {
+		a, err := node.do(ctx, http.MethodPost, "/v1/check", checks[0])
 		if err != nil {
 			return err
 		}
-		return report.count(a)
-	})
-	done()
-	report.conclude(result, b.rate)
-	if err := sh.print(report); err != nil || result.Failed == 0 {
+		return b.report.countOne(a)
+	}
+	a, err := node.do(ctx, http.MethodPost, "/v1/check/batch", map[string]any{"checks": checks})
+	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%d checks got no decision, the first: %s", result.Failed, result.Err.Error())
+	return b.report.countBatch(a, len(checks))
 }

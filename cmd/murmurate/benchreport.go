@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,27 +35,59 @@ type benchReport struct {
 	wanted int64      // checks a second; 0: any number
 }
 
-// count takes in the answer to one check.
-func (r *benchReport) count(a answer) error {
-	var d struct {
-		Allowed bool   `json:"allowed"`
-		Source  string `json:"source"`
-	}
-	if err := json.Unmarshal(a.body, &d); err != nil || d.Source == "" {
-		return fmt.Errorf("the answer, of status %d, is not a decision", a.status)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.Sources[d.Source]++; d.Allowed {
-		r.Allowed++
-	} else {
-		r.Denied++
-	}
-	return nil
+// benchResult is what a report needs of the result of one check.
+type benchResult struct {
+	Allowed bool   `json:"allowed"`
+	Source  string `json:"source"` // empty if there is no decision
+	Error   struct {
+		Detail string `json:"detail"`
+	} `json:"error"`
 }
 
-func (r *benchReport) conclude(result *load.Result, wanted int64) {
-	r.Checks, r.Failed, r.Seconds, r.wanted = result.Calls, result.Failed, result.Took.Seconds(), wanted
+// countOne counts the answer to a single check.
+func (r *benchReport) countOne(a answer) error {
+	var result benchResult
+	if err := json.Unmarshal(a.body, &result); err != nil || result.Source == "" {
+		return fmt.Errorf("the answer, of status %d, is not a decision", a.status)
+	}
+	return r.count(result)
+}
+
+// countBatch counts the answer to a batch of the given size.
+func (r *benchReport) countBatch(a answer, size int) error {
+	var batch struct {
+		Results []benchResult `json:"results"`
+	}
+	if err := json.Unmarshal(a.body, &batch); err != nil || len(batch.Results) != size {
+		return fmt.Errorf("the answer, of status %d, does not have %d results", a.status, size)
+	}
+	return r.count(batch.Results...)
+}
+
+// count counts the decisions among results, and returns the error of the first that is none.
+func (r *benchReport) count(results ...benchResult) (err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, result := range results {
+		switch {
+		case result.Source == "":
+			err = cmp.Or(err, errors.New(cmp.Or(result.Error.Detail, "a result is not a decision")))
+			continue
+		case result.Allowed:
+			r.Allowed++
+		default:
+			r.Denied++
+		}
+		r.Sources[result.Source]++
+	}
+	return err
+}
+
+func (r *benchReport) conclude(result *load.Result, wanted, batch int64) {
+	r.Checks = result.Calls * batch
+	r.Failed = r.Checks - r.Allowed - r.Denied
+	r.Seconds = result.Took.Seconds()
+	r.wanted = wanted
 	if r.Checks > 0 {
 		r.Rate = float64(r.Checks) / r.Seconds
 	}
