@@ -32,6 +32,9 @@ func (t *tables) NonPolicyRoom() int {
 	return min(t.Owned.Room(limiter.OriginInline), t.Owned.Room(limiter.OriginRedis), t.Owned.Room(limiter.OriginEnvoy))
 }
 
+// PolicyKeys returns how many entries of the owned table belong to policies.
+func (n *Node) PolicyKeys() int { return n.tables.Owned.Entries(limiter.OriginPolicy) }
+
 // Full says for which origins Owned has less than 1% of room left, and what to do. It is empty if
 // there is room for all.
 func (t *tables) Full() string {

@@ -25,6 +25,7 @@ type Options struct {
 	Unheeded         func() uint64
 	Reload           func() Reload
 	Status           func() murmurate.Status
+	PolicyKeys       func() int // how many of Status.OwnedKeys belong to policies; may be nil
 	HTTPCertificates func() (cert, clientCA time.Time)
 	GRPCClientCA     func() time.Time
 	JWKS             func() jwtclaims.JWKSStatus
@@ -62,7 +63,7 @@ func New(o Options) *Metrics {
 		policyCollector{m},
 		&m.durations,
 		m.cancelled,
-		status{o.Status, o.HTTPCertificates, o.GRPCClientCA},
+		status{o.Status, o.PolicyKeys, o.HTTPCertificates, o.GRPCClientCA},
 		m.settlements.vec,
 		m.forwards.vec,
 		buildInfo(o.Version),

@@ -37,9 +37,10 @@ var (
 	expiryDesc  = statusDescs.add("murmurate_certificate_expiry_timestamp_seconds", "When a certificate in use expires, in Unix time.", "certificate")
 )
 
-// status collects what Options.Status, HTTPCertificates and GRPCClientCA return. Each may be nil.
+// status collects what Options.Status, PolicyKeys, HTTPCertificates and GRPCClientCA return. Each may be nil.
 type status struct {
 	node             func() murmurate.Status
+	policyKeys       func() int
 	httpCertificates func() (cert, clientCA time.Time)
 	grpcClientCA     func() time.Time
 }
@@ -50,7 +51,7 @@ func (status) Describe(ch chan<- *prometheus.Desc) { statusDescs.describe(ch) }
 // Collect implements prometheus.Collector.
 func (c status) Collect(ch chan<- prometheus.Metric) {
 	if c.node != nil {
-		collectStatus(ch, new(c.node()))
+		c.collectNode(ch, new(c.node()))
 	}
 	if c.httpCertificates != nil {
 		cert, clientCA := c.httpCertificates()
@@ -62,7 +63,7 @@ func (c status) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func collectStatus(ch sink, s *murmurate.Status) {
+func (c status) collectNode(ch sink, s *murmurate.Status) {
 	ch.flag(readyDesc, s.Ready)
 	ch.flag(majorityDesc, s.Majority)
 	ch.gauge(unreachableDesc, float64(s.UnreachableMembers))
@@ -83,7 +84,7 @@ func collectStatus(ch sink, s *murmurate.Status) {
 	ch.gauge(fillDesc, float64(s.OwnedKeys)/capacity, "owned")
 	ch.gauge(fillDesc, float64(s.ReplicaKeys)/capacity, "replicas")
 	ch.gauge(fillDesc, float64(s.ShareKeys)/capacity, "shares")
-	ch.gauge(fillDesc, nonPolicyFill(s), "non_policy")
+	ch.gauge(fillDesc, c.nonPolicyFill(s), "non_policy")
 	ch.gauge(maxKeysDesc, float64(s.MaxKeys))
 	collectExpiry(ch, "peer", s.PeerCertificateExpiry)
 	collectExpiry(ch, "peer_ca", s.PeerCAExpiry)
@@ -96,10 +97,20 @@ func collectExpiry(ch sink, certificate string, expiry time.Time) {
 }
 
 // nonPolicyFill returns how full the part of the owned table is that inline limits, Redis and
-// Envoy may use. It is 0 if they may use all that is free.
-func nonPolicyFill(s *murmurate.Status) float64 {
+// Envoy may use: 1 if one of them has no room. It is 0 if they may use all that is free.
+func (c status) nonPolicyFill(s *murmurate.Status) float64 {
 	if s.NonPolicyRoom >= s.MaxKeys-s.OwnedKeys {
 		return 0
 	}
-	return max(1-float64(s.NonPolicyRoom)/float64(s.MaxKeys-s.MaxKeys/2), 0)
+	entries := s.OwnedKeys
+	if c.policyKeys != nil {
+		entries -= c.policyKeys()
+	}
+	// Missing room is not always in use: the first Redis key, say, reserves an eighth of the half for Redis.
+	half := s.MaxKeys - s.MaxKeys/2
+	used := min(half-s.NonPolicyRoom, entries)
+	if used <= 0 {
+		return 0
+	}
+	return float64(used) / float64(used+s.NonPolicyRoom)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/monitor/dashboard"
 	"github.com/murmurate/murmurate/internal/monitor/metrics"
+	"github.com/murmurate/murmurate/internal/node"
 )
 
 // startNode starts the node together with its metrics.
@@ -23,6 +24,7 @@ func (s *Server) startNode(ctx context.Context, o murmurate.Options) (err error)
 		WithoutAddress:   s.client.Unknown,
 		Unheeded:         s.client.Unheeded,
 		Status:           s.nodeStatus,
+		PolicyKeys:       func() int { return (*node.Node)(s.node).PolicyKeys() },
 		HTTPCertificates: s.certificates.expiry,
 		GRPCClientCA:     s.certificates.grpcClientCAExpiry,
 		JWKS:             s.jwt.JWKSStatus,
