@@ -13,13 +13,12 @@ import (
 // document holds the configuration file and the files of policies_dir: what they
 // set, on which lines, and the errors found while decoding them.
 type document struct {
-	file     string
-	tree     configfile.Node
-	roots    map[string]*policyFile // by the path of the policy
-	config   *Config                // the defaults, overwritten by the files
-	env      *expander
-	faults   []Fault
-	warnings []Fault
+	sourceFile                        // the configuration file
+	roots      map[string]*sourceFile // by the path of the policy
+	config     *Config                // the defaults, overwritten by the files
+	env        *expander
+	faults     []Fault
+	warnings   []Fault
 	// unsound holds the paths that have an error, or that a misspelled name
 	// probably meant. Further errors about them would only confuse.
 	unsound map[string]bool
@@ -39,16 +38,11 @@ type document struct {
 	broken bool
 }
 
-// policyFile is a file of policies_dir.
-type policyFile struct {
-	name string
-	tree configfile.Node
-}
-
 // readDocument parses a configuration file; name is what errors call it.
 func readDocument(name string, data []byte) *document {
 	d := &document{
-		file: name, roots: make(map[string]*policyFile), config: Default(),
+		sourceFile: sourceFile{file: name, data: data},
+		roots:      make(map[string]*sourceFile), config: Default(),
 		unsound: make(map[string]bool), above: make(map[string]bool), unnamed: make(map[string]bool),
 		explicit: make(map[string]bool), ignored: make(map[string]bool),
 		indexes: make(map[*configfile.Node]map[string]*configfile.Node),
@@ -91,20 +85,24 @@ func (d *document) markUnsound(path string) {
 	}
 }
 
-// place returns the file that contains path, its content, and the path within it.
-func (d *document) place(path string) (file string, tree *configfile.Node, within string) {
+// place returns the file that contains path, and the path within it.
+func (d *document) place(path string) (source *sourceFile, within string) {
 	end := strings.IndexByte(path, ']') + 1
 	if p := d.roots[path[:end]]; p != nil {
-		return p.name, &p.tree, strings.TrimPrefix(path[end:], ".")
+		return p, strings.TrimPrefix(path[end:], ".")
 	}
-	return d.file, &d.tree, path
+	return &d.sourceFile, path
 }
 
 // find returns the node at path, or else the closest one that would contain it.
 // It returns nil if no file has any part of path.
 func (d *document) find(path string) (n *configfile.Node, exact bool) {
-	_, n, path = d.place(path)
-	for step := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' || r == '[' }) {
+	source, within := d.place(path)
+	n = &source.tree
+	if listOf(path) == "overrides" {
+		n = source.treeWithOverrides()
+	}
+	for step := range strings.FieldsFuncSeq(within, func(r rune) bool { return r == '.' || r == '[' }) {
 		next := d.child(n, step)
 		switch {
 		case next != nil:
@@ -168,8 +166,8 @@ func (d *document) faultBeside(line int, path, format string, args ...any) {
 }
 
 func (d *document) at(line int, path, detail string) Fault {
-	file, _, within := d.place(path)
-	return Fault{File: file, Line: line, Path: within, Detail: detail}
+	source, within := d.place(path)
+	return Fault{File: source.file, Line: line, Path: within, Detail: detail}
 }
 
 // indexed returns the path of the i-th element of the list at path.

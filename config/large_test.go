@@ -107,3 +107,23 @@ func benchmarkLoad(b *testing.B, file string, valid bool) {
 		}
 	}
 }
+
+// Validation runs after the trees of the overrides have been freed.
+func TestInvalidOverrideIsLocatedInEachPolicy(t *testing.T) {
+	t.Parallel()
+	_, err := Load(Source{File: write(t, "c.yaml", `policies:
+- name: a
+  limits: &limits [{algorithm: token_bucket, rate: 10/s}]
+  overrides: &overrides
+  - {key: first, blocked: true}
+  - key: second
+    limits:
+    - algorithm: token_bucket
+      rate: 5/x
+- {name: b, limits: *limits, overrides: *overrides}
+`)})
+	faults, ok := errors.AsType[*Faults](err)
+	if !ok || len(faults.List) != 2 || faults.List[0].Line != 9 || faults.List[1].Line != 9 {
+		t.Errorf("want two errors on line 9, got %v", err)
+	}
+}

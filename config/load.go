@@ -55,6 +55,7 @@ func load(d *document, s Source, f *files) (*Config, error) {
 			faults = append(faults, o.fault(problem{path: policiesDirPath, detail: err.Error()}))
 		}
 	}
+	d.pruneOverrides()
 	faults = slices.Concat(faults, d.faults, envFaults, flagFaults)
 	c, err := merge(d.config, set)
 	if err != nil { // the values are already typed, so this is a bug in the schema

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -102,6 +103,10 @@ func (b *builder) build(written *Policy) policy.Policy {
 		o := &written.Overrides[i]
 		limits := b.limits(indexed("overrides", i)+".limits", o.Limits, written.Durable, &p)
 		p.Overrides = append(p.Overrides, buildOverride(o, limits, &p))
+		// These maps are larger than the rest of an override, and nearly always the same.
+		if i > 0 && maps.EqualFunc(p.Overrides[i].Inherited, p.Overrides[i-1].Inherited, slices.Equal) {
+			p.Overrides[i].Inherited = p.Overrides[i-1].Inherited
+		}
 	}
 	if written.Durable != nil && *written.Durable && noneCanBeDurable(written) {
 		b.fault("durable", "none of the policy's limits can be durable: only fixed_window and quota can")
@@ -131,6 +136,9 @@ func buildOverride(written *Override, limits []limiter.Limit, p *policy.Policy) 
 	o := policy.Override{
 		Key: written.Key, KeyPrefix: written.KeyPrefix, CIDR: written.CIDR,
 		Unlimited: written.Unlimited, Blocked: written.Blocked,
+	}
+	if len(limits) > 0 {
+		o.Limits = limits[:0] // AddLimit puts each one back in its place
 	}
 	for i, l := range limits {
 		// These defaults say where the counts are stored, so they do not depend on the tier.
@@ -211,7 +219,7 @@ func (b *builder) limits(path string, specs []policy.LimitSpec, durable *bool, r
 	for i := range specs {
 		spec, at := &specs[i], indexed(path, i)
 		like := inherited(replaced, spec.Name)
-		limit, err := b.limit(*spec, &like)
+		limit, err := b.limit(spec, &like)
 		// If the burst could not be decoded, the capacity would be too low and cause more errors.
 		switch {
 		case err != nil, spec.Burst == nil && len(b.origin.doc.unsound) > 0 && b.origin.unsound(b.path+"."+at+".burst"):
@@ -257,13 +265,15 @@ func (b *builder) needsDataDir(at string, ofLimit, ofPolicy *bool) {
 
 // limit is spec.LimitLike, but it loads each time zone only once. Loading a zone
 // reads a file, and the result takes kilobytes.
-func (b *builder) limit(spec policy.LimitSpec, like *limiter.Limit) (limiter.Limit, error) {
+func (b *builder) limit(spec *policy.LimitSpec, like *limiter.Limit) (limiter.Limit, error) {
 	if spec.Algorithm == "" { // a file must give it, so report that
+		spec = new(*spec)
 		spec.Unit = cmp.Or(spec.Unit, like.UnitName)
 		return spec.Limit()
 	}
 	zone := b.zones[spec.Timezone]
 	if zone != nil {
+		spec = new(*spec)
 		spec.Timezone = "UTC" // needs no loading
 	}
 	limit, err := spec.LimitLike(like)

@@ -53,7 +53,7 @@ func (d *document) readPolicy(file string, data []byte, err error) {
 		return
 	}
 	path, line := indexed("policies", len(d.config.Policies)), int(tree.Line)
-	d.roots[path] = &policyFile{file, tree}
+	d.roots[path] = &sourceFile{file: file, data: data, tree: tree}
 	var p Policy
 	switch {
 	case err != nil:

@@ -18,6 +18,10 @@ func (p *Policy) clone() Policy {
 	c.Overrides = slices.Clone(p.Overrides)
 	for i := range c.Overrides {
 		c.Overrides[i] = p.Overrides[i].clone()
+		// These maps are large and nearly always the same. The copy is only read, so it can share them.
+		if o := &c.Overrides[i]; i > 0 && len(o.Inherited) > 0 && maps.EqualFunc(o.Inherited, c.Overrides[i-1].Inherited, slices.Equal) {
+			o.Inherited = c.Overrides[i-1].Inherited
+		}
 	}
 	c.Exempt = slices.Clone(p.Exempt)
 	for i := range c.Exempt {

@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"cmp"
-
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -12,13 +10,13 @@ import (
 // the first request. Thresholds, and the burst of an override, are inherited later, when the
 // limit is applied.
 func (s *LimitSpec) LimitLike(own *limiter.Limit) (limiter.Limit, error) {
+	if s.Algorithm != "" {
+		return s.parse(own)
+	}
 	spec := *s
-	spec.Algorithm = cmp.Or(s.Algorithm, own.Algorithm.String())
+	spec.Algorithm = own.Algorithm.String()
 	return spec.parse(own)
 }
-
-// has reports whether s gives the named setting.
-func (s *LimitSpec) has(setting string) bool { return s.value(setting) != nil }
 
 // inheritSettings copies the ttl and the settings of windows from own to l, unless l names them.
 func inheritSettings(l, own *limiter.Limit, named func(setting string) bool) {

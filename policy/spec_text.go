@@ -24,6 +24,44 @@ var specSettings = strings.Fields(`name algorithm rate count period ttl burst al
 
 // field returns a specNumber or a pointer for the named setting, or nil if there is no such setting.
 func (s *LimitSpec) field(name string) any {
+	if n, ok := s.number(name); ok {
+		return n
+	}
+	return s.pointer(name)
+}
+
+// has reports whether s gives the named setting. It runs many times for each override, so it avoids
+// field, which moves s to the heap.
+func (s *LimitSpec) has(name string) bool {
+	switch field := s.pointer(name).(type) {
+	case *string:
+		return *field != ""
+	case **bool:
+		return *field != nil
+	case **[]string:
+		return *field != nil
+	}
+	n, ok := s.number(name)
+	return ok && (*n.whole != nil || *n.text != "")
+}
+
+// number returns the named setting, if it is a number.
+func (s *LimitSpec) number(name string) (specNumber, bool) {
+	switch name {
+	case "count":
+		return specNumber{&s.Count, &s.text.count}, true
+	case "burst":
+		return specNumber{&s.Burst, &s.text.burst}, true
+	case "anchor":
+		return specNumber{&s.Anchor, &s.text.anchor}, true
+	case "max_count":
+		return specNumber{&s.MaxCount, &s.text.maxCount}, true
+	}
+	return specNumber{}, false
+}
+
+// pointer returns a pointer to the named setting, or nil if it is unknown or a number.
+func (s *LimitSpec) pointer(name string) any {
 	switch name {
 	case "name":
 		return &s.Name
@@ -31,28 +69,20 @@ func (s *LimitSpec) field(name string) any {
 		return &s.Algorithm
 	case "rate":
 		return &s.Rate
-	case "count":
-		return specNumber{&s.Count, &s.text.count}
 	case "period":
 		return &s.Period
 	case "ttl":
 		return &s.TTL
-	case "burst":
-		return specNumber{&s.Burst, &s.text.burst}
 	case "align":
 		return &s.Align
 	case "timezone":
 		return &s.Timezone
-	case "anchor":
-		return specNumber{&s.Anchor, &s.text.anchor}
 	case "unit":
 		return &s.Unit
 	case "durable":
 		return &s.Durable
 	case "count_from":
 		return &s.CountFrom
-	case "max_count":
-		return specNumber{&s.MaxCount, &s.text.maxCount}
 	case "counter":
 		return &s.Counter
 	case "soft":

@@ -95,6 +95,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		overridesChanged: make(chan struct{}, 1), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.policies.Store(o.Policies)
+	n.options.Policies = nil // or the first set would stay in memory after SetPolicies
 	n.calls.Handle(backup.ServiceName, n.backups.Handle)
 	if keyspace.NewRunner != nil {
 		n.runner = keyspace.NewRunner()

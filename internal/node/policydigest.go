@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"reflect"
 	"slices"
 	"strconv"
@@ -19,41 +20,44 @@ import (
 // are skipped, so a new field changes only the digests of the policies that use it.
 func policyDigest(set *policy.Set) uint64 {
 	hash, policies := sha256.New(), set.Policies()
-	var text []byte
 	for i := range policies {
-		text = appendValue(text[:0], reflect.ValueOf(&policies[i]))
-		hash.Write(text)
+		hash.Write(appendValue(hash, nil, reflect.ValueOf(&policies[i])))
 	}
 	return max(binary.BigEndian.Uint64(hash.Sum(nil)), 1)
 }
 
-// appendValue appends an unambiguous text form of v.
-func appendValue(b []byte, v reflect.Value) []byte {
+// appendValue appends an unambiguous text form of v. A list of overrides can take megabytes, so
+// after each element of a list it moves the text so far to out, unless that is nil.
+func appendValue(out io.Writer, b []byte, v reflect.Value) []byte {
 	switch kind := v.Kind(); {
 	case v.Type() == reflect.TypeFor[*time.Location]():
 		return strconv.AppendQuote(b, v.Interface().(*time.Location).String())
 	case kind == reflect.Pointer:
-		return appendValue(b, v.Elem())
+		return appendValue(out, b, v.Elem())
 	case kind == reflect.Struct:
 		b = append(b, '{')
 		for i := range v.NumField() {
 			if field := v.Field(i); !isEmpty(field) {
 				b = append(append(b, v.Type().Field(i).Name...), ':')
-				b = append(appendValue(b, field), ',')
+				b = append(appendValue(out, b, field), ',')
 			}
 		}
 		return append(b, '}')
 	case kind == reflect.Map:
 		var entries []string
 		for key, value := range v.Seq2() {
-			entries = append(entries, string(appendValue(append(appendValue(nil, key), ':'), value)))
+			entries = append(entries, string(appendValue(nil, append(appendValue(nil, nil, key), ':'), value)))
 		}
 		slices.Sort(entries)
 		return fmt.Append(b, entries)
 	case kind == reflect.Slice, kind == reflect.Array:
 		b = append(b, '[')
 		for i := range v.Len() {
-			b = append(appendValue(b, v.Index(i)), ',')
+			b = append(appendValue(out, b, v.Index(i)), ',')
+			if out != nil {
+				_, _ = out.Write(b) // a hash does not fail
+				b = b[:0]
+			}
 		}
 		return append(b, ']')
 	case v.CanInt(): // not by its String method, whose wording may change

@@ -77,7 +77,14 @@ func (c *converter) alias(y *yaml.Node) (Node, *Error) {
 }
 
 func (c *converter) sequence(y *yaml.Node, depth int) (Node, *Error) {
-	n := Node{Kind: List, Children: make([]Node, 0, len(y.Content))}
+	size := 0
+	for _, item := range y.Content {
+		size++
+		if item.Value == marker {
+			size += len(c.batches[item.Line].node.Children)
+		}
+	}
+	n := Node{Kind: List, Children: make([]Node, 0, size)}
 	for i := range y.Content {
 		if items, ok := c.takeBatch(y, y.Content[i]); ok {
 			n.Children = append(n.Children, items...)

@@ -87,7 +87,8 @@ func (f *reloader) reload(cause string) error {
 		return err
 	}
 	applyRules()
-	f.inForce, f.logged = next, ""
+	f.inForce = settingsOf(next)
+	f.logged = ""
 	f.reloads.succeeded(time.Now())
 	f.reloads.applied.Add(1)
 	f.log.Info("configuration reloaded", "cause", cause, "policies", len(next.Policies))
@@ -132,7 +133,7 @@ func (f *reloader) apply(next *config.Config) error {
 	f.webhook.Configure(receiver)
 	f.setAccess(&next.HTTP)
 	for _, v := range f.services {
-		v.Configure(next)
+		v.Configure(settingsOf(next))
 	}
 	f.top.Configure(topSettings(next))
 	f.level.Set(logLevel(next.Log))

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -85,5 +87,43 @@ func TestFaultsOfAReloadAreLoggedOnce(t *testing.T) {
 	}
 	if !strings.Contains(log.String(), "line=2 setting=policies[0].key") {
 		t.Errorf("no warning about the key in %s", log)
+	}
+}
+
+func TestServerKeepsOneCopyOfItsOverrides(t *testing.T) { //nolint:paralleltest // measures the heap of the process
+	const overrides, bytesEach = 5000, 600
+	const plain = "policies:\n- name: api\n  key: [header:X-Api-Key]\n  limits: [{algorithm: token_bucket, rate: 10/s}]\n"
+	var large strings.Builder
+	large.WriteString(plain + "  overrides:\n")
+	for i := range overrides {
+		fmt.Fprintf(&large, "  - {key: k%d, limits: [{algorithm: token_bucket, rate: %[1]d/s}]}\n", i+1)
+	}
+	f, _, put := followed(t, large.String())
+	heap := func() int64 {
+		runtime.GC()
+		runtime.GC() // empties the pools
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	heapWith := func(text string) int64 {
+		put(text)
+		if err := f.reload("test"); err != nil {
+			t.Fatal(err)
+		}
+		return heap()
+	}
+	started := heap()
+	reloaded := heapWith(large.String())
+	without := heapWith(plain)
+	runtime.KeepAlive(f)
+	// If the first configuration stayed in memory, removing its overrides would free nothing.
+	for when, size := range map[string]int64{"the start": started, "a reload": reloaded} {
+		if freed := (size - without) / overrides; freed < bytesEach/3 || freed > bytesEach {
+			t.Errorf("removing the overrides of %s freed %d bytes each, want %d to %d", when, freed, bytesEach/3, bytesEach)
+		}
+	}
+	if len(f.cfg.Policies) > 0 {
+		t.Error("the server keeps the policies of its first file")
 	}
 }

@@ -47,7 +47,7 @@ type Options struct {
 // for concurrent use.
 type Server struct {
 	options Options
-	cfg     *config.Config // at the start; some settings change only with a restart
+	cfg     *config.Config // the settings at the start; some change only with a restart
 	log     *slog.Logger
 	level   slog.LevelVar
 
@@ -112,7 +112,7 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 		return nil, err
 	}
 	s := &Server{
-		options: o, cfg: cfg, log: o.Logger,
+		options: o, cfg: settingsOf(cfg), log: o.Logger,
 		reloadRequests: make(chan reloadRequest), reloaderDone: make(chan struct{}),
 		failed: make(chan error, 1), stopping: make(chan struct{}), arrived: make(chan struct{}, 1),
 	}
@@ -129,21 +129,21 @@ func start(ctx context.Context, o Options) (*reloader, error) {
 	}
 	s.front = newFront(s.log, len(s.services))
 	s.front.deadline = s.cfg.Cluster.Deadline
-	if err := s.open(ctx); err != nil {
+	if err := s.open(ctx, cfg); err != nil {
 		s.abortListeners()
 		s.jwt.Close()
 		return nil, err
 	}
-	return &reloader{Server: s, watch: watch, inForce: cfg}, nil
+	return &reloader{Server: s, watch: watch, inForce: s.cfg}, nil
 }
 
 // open starts the parts. Listeners come before the node, so that an address in use is found
 // before other nodes hear of this one, and so that /livez answers while it joins.
-func (s *Server) open(ctx context.Context) (err error) {
+func (s *Server) open(ctx context.Context, cfg *config.Config) (err error) {
 	if s.client, err = fromconfig.ClientAddress(&s.cfg.HTTP); err != nil {
 		return err
 	}
-	policies, err := s.policies(s.cfg)
+	policies, err := s.policies(cfg)
 	if err != nil {
 		return err
 	}
@@ -175,6 +175,16 @@ func (s *Server) policies(cfg *config.Config) (*policy.Set, error) {
 		return s.options.Policies, nil
 	}
 	return cfg.PolicySet()
+}
+
+// settingsOf returns the part of cfg that a server keeps. It leaves out configured policies, which
+// can be very large, and which the node has in compiled form.
+func settingsOf(cfg *config.Config) *config.Config {
+	settings := *cfg
+	if !cfg.BuiltIn() { // the next reload asks this again, to detect an incomplete file
+		settings.Policies = nil
+	}
+	return &settings
 }
 
 // loaded reports a configuration that takes effect.
