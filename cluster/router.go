@@ -93,7 +93,10 @@ func (r *Router) DoEachBy(ctx context.Context, deadline time.Time, jobs []limite
 // and Acquires are all or nothing, and other calls are independent. It returns within the deadline,
 // with the results of every ask filled in.
 //
-// Takes are held one after another, the smallest capacity first. The last is taken, and then the
+// Between the nodes of this module, calls that are far from their limits are charged at once, and
+// taken back if another is denied.
+//
+// Other Takes are held one after another, the smallest capacity first. The last is taken, and then the
 // others are confirmed together; Acquires work the same way. The first denial cancels all holds, and
 // the results show the counters after that. A denial that is caused only by other callers' open
 // holds is retried once. A single Take needs no hold. Shadow asks are decided last. If the owners

@@ -14,6 +14,9 @@ import (
 // maxTentative bounds the records of a shard. Beyond it, requests use holds.
 const maxTentative = 1 << 15
 
+// closedFor is longer than the pauses of a call that waits for tentative charges to become final.
+const closedFor = int64(50 * time.Millisecond)
+
 // tentativeCharge is a tentative call's charge of one counter. Its id is the call's Hold, and its cost
 // is 0 once it is taken back.
 type tentativeCharge struct {
@@ -24,7 +27,7 @@ type tentativeCharge struct {
 // tentativeStore has a shard's recent tentative charges.
 type tentativeStore struct {
 	charges []tentativeCharge // oldest first
-	// closedUntil is the Instant.Mono before which no more are accepted, because a call waits for them to lapse.
+	// closedUntil is the Instant.Mono before which no more are accepted, because a call waits for these.
 	closedUntil int64
 }
 
@@ -34,7 +37,7 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 		s.tentative = &tentativeStore{closedUntil: minClock}
 	}
 	store := s.tentative
-	store.dropLapsed(now)
+	store.dropFinal(now)
 	lends := call.Loan.isSet() && call.Lendable()
 	if lends {
 		s.returnLoan(now, call)
@@ -74,16 +77,16 @@ func (s *shard) takeTentatively(now Instant, call *Call, results []Result) {
 	}
 }
 
-// dropLapsed forgets the oldest charges, as far as they have lapsed.
-func (b *tentativeStore) dropLapsed(now Instant) {
-	lapsed := 0
-	for lapsed < len(b.charges) && b.charges[lapsed].until <= now.Mono {
-		lapsed++
+// dropFinal forgets the oldest charges, as far as they are final.
+func (b *tentativeStore) dropFinal(now Instant) {
+	final := 0
+	for final < len(b.charges) && b.charges[final].until <= now.Mono {
+		final++
 	}
-	if lapsed >= len(b.charges)/4 {
-		b.charges = slices.Delete(b.charges, 0, lapsed) // which keeps the memory
+	if final >= len(b.charges)/4 {
+		b.charges = slices.Delete(b.charges, 0, final) // which keeps the memory
 	} else {
-		b.charges = b.charges[lapsed:]
+		b.charges = b.charges[final:]
 	}
 }
 
@@ -91,13 +94,13 @@ func (s *shard) sweepTentative(now Instant) {
 	if s.tentative == nil {
 		return
 	}
-	s.tentative.dropLapsed(now)
+	s.tentative.dropFinal(now)
 	if len(s.tentative.charges) == 0 && now.Mono >= s.tentative.closedUntil {
 		s.tentative = nil
 	}
 }
 
-// tentativeCharges returns the shard's records, some of which may have lapsed.
+// tentativeCharges returns the shard's records, some of which may be final.
 func (s *shard) tentativeCharges() []tentativeCharge {
 	if s.tentative == nil {
 		return nil
@@ -136,7 +139,7 @@ func (s *shard) takeBackOne(now Instant, call *Call, c *Charge) {
 			}
 		}
 	case c.Cost > 0:
-		// The charge has lapsed, or was made by the previous owner.
+		// The refund is late, or the charge was made by the previous owner.
 		s.relieveCooldown(call.Subject, c, c.Cost)
 		s.refundNewest(now, call.Subject, c)
 	}
@@ -155,48 +158,48 @@ func (s *shard) resetTentative(counter counterKey) {
 	}
 }
 
-// tentativeUnits returns the units of a counter that may still be taken back, and until when.
-func (s *shard) tentativeUnits(now Instant, counter counterKey) (units, until int64) {
-	until = now.Mono
+// tentativeUnits returns the units of a counter that may still be taken back.
+func (s *shard) tentativeUnits(now Instant, counter counterKey) (units int64) {
 	records := s.tentativeCharges()
 	for i := range records {
-		if t := &records[i]; t.counter == counter && t.until > now.Mono && t.cost > 0 {
+		if t := &records[i]; t.counter == counter && t.until > now.Mono {
 			units += t.cost
-			until = max(until, t.until)
 		}
 	}
-	return units, until
+	return units
 }
 
 // noteTentative marks a denial as Contended if c might fit without the tentative and the held units.
 func (s *shard) noteTentative(now Instant, subject Subject, c *Charge, held int64, r *Result) {
-	s.tentative.dropLapsed(now)
-	units, _ := s.tentativeUnits(now, c.counterOf(subject))
+	s.tentative.dropFinal(now)
+	units := s.tentativeUnits(now, c.counterOf(subject))
 	if units > 0 && r.RetryAfter != Never && r.Remaining+units+held >= c.unitsToHold() {
 		r.Contended = true
 	}
 }
 
-// AwaitTentative returns how long a denied call must wait until no tentative charge can have caused its
-// denial, or 0. It keeps new ones from prolonging that. It is for the node's own use.
-func (t *Table) AwaitTentative(now Instant, call *Call, results []Result) time.Duration {
+// MayYetFit reports whether a denied call lacks only units that other requests hold or have charged
+// tentatively. It also stops new tentative charges for a moment, so that the call does not wait for ever.
+// It is for the node's own use.
+func (t *Table) MayYetFit(now Instant, call *Call, results []Result) bool {
 	s := t.shardOf(call.Subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var wait int64
+	mayFit := false
 	for i := range results {
-		if results[i].Allowed {
-			continue
+		switch r := &results[i]; {
+		case r.Allowed:
+		case !r.Contended:
+			return false
+		case s.tentativeUnits(now, call.Charges[i].counterOf(call.Subject)) > 0:
+			s.tentative.closedUntil = now.Mono + closedFor
+			mayFit = true
+		default:
+			// A loan is no reason to wait, because its borrower is spending it. Any other cause is a hold,
+			// or has ended since the denial.
+			lends := slices.ContainsFunc(s.holdsOn(call.Subject, now), func(h hold) bool { return h.isLoan() })
+			mayFit = mayFit || !lends
 		}
-		if !results[i].Contended {
-			return 0
-		}
-		_, until := s.tentativeUnits(now, call.Charges[i].counterOf(call.Subject))
-		wait = max(wait, until-now.Mono)
 	}
-	if wait > 0 {
-		// The caller may wake up late.
-		s.tentative.closedUntil = max(s.tentative.closedUntil, now.Mono+2*wait)
-	}
-	return time.Duration(wait)
+	return mayFit
 }

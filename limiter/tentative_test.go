@@ -90,13 +90,14 @@ func TestDenialWaitsOnlyForTentativeUnitsThatItNeeds(t *testing.T) {
 		do(t, table, epoch, tentative(limiter.Take, l, 1, 5))
 		take(t, table, l, 0, 30)
 		for _, row := range []struct {
-			cost           int64
-			cooldown, wait time.Duration
-		}{{71, 0, 0}, {70, 0, testLapse}, {70, time.Minute, testLapse}} {
+			cost     int64
+			cooldown time.Duration
+			wait     bool
+		}{{71, 0, false}, {70, 0, true}, {70, time.Minute, true}} {
 			call := callOf(limiter.Take, testSubject, l, row.cost)
 			call.Charges[0].Cooldown = row.cooldown
 			r := do(t, table, epoch, call)
-			if wait := table.AwaitTentative(limiter.At(epoch), call, []limiter.Result{r}); r.Allowed || r.Cooling || wait != row.wait {
+			if wait := table.MayYetFit(limiter.At(epoch), call, []limiter.Result{r}); r.Allowed || r.Cooling || wait != row.wait {
 				t.Errorf("%v, %+v: waits %v after %+v", l.Algorithm, row, wait, r)
 			}
 		}

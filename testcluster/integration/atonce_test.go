@@ -22,6 +22,15 @@ func wideVisit(c *testcluster.Cluster, user, site int) visit {
 	return v
 }
 
+// takeUnits makes one of a visit's calls alone, and reports whether it was admitted.
+func takeUnits(t *testing.T, c *testcluster.Cluster, through string, call limiter.Call, units int64) bool {
+	t.Helper()
+	charge := call.Charges[0]
+	charge.Cost = units
+	call.Charges = []limiter.Charge{charge}
+	return doAll(t.Context(), c.Node(through).Node, call)[0].Admitted()
+}
+
 func TestPoliciesFarFromTheirLimitsTakeOneRoundTrip(t *testing.T) {
 	t.Parallel()
 	const roundTrip = 10 * time.Millisecond
@@ -48,15 +57,9 @@ func TestDeniedRequestsDenyNoOther(t *testing.T) {
 	t.Parallel()
 	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
 		c.Delay(2*time.Millisecond, time.Millisecond)
-		takeAll := func(through string, call limiter.Call) bool {
-			charge := call.Charges[0]
-			charge.Cost = charge.Limit.Count
-			call.Charges = []limiter.Charge{charge}
-			return doAll(t.Context(), c.Node(through).Node, call)[0].Admitted()
-		}
 		for round := range 20 {
 			v := wideVisit(c, round, round)
-			takeAll("n2", v.user)
+			takeUnits(t, c, "n2", v.user, 40)
 			var flood sync.WaitGroup
 			flood.Go(func() {
 				if admitted := sendAll(t, c, v, 300, "n1"); admitted > 0 {
@@ -64,11 +67,34 @@ func TestDeniedRequestsDenyNoOther(t *testing.T) {
 				}
 			})
 			time.Sleep(time.Duration(round) * time.Millisecond / 2)
-			if !takeAll([]string{"n2", "n3"}[round%2], v.site) {
+			if !takeUnits(t, c, []string{"n2", "n3"}[round%2], v.site, 200) {
 				t.Errorf("round %d: the call that fits was denied", round)
 			}
 			flood.Wait()
 		}
+	})
+}
+
+// A request holds its user's last unit while it waits to be denied by the site. The user's next call needs that unit.
+func TestHoldOfADeniedRequestDeniesNoOther(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		c.Delay(time.Millisecond, 0)
+		v := wideVisit(c, 0, 0)
+		sendAll(t, c, v, 1, "n1") // a tentative charge
+		takeUnits(t, c, "n1", v.user, 38)
+		takeUnits(t, c, "n1", v.site, 199)
+		var first sync.WaitGroup
+		first.Go(func() {
+			if sendAll(t, c, v, 1, "n1") > 0 {
+				t.Error("the site has admitted too many")
+			}
+		})
+		time.Sleep(30 * time.Millisecond)
+		if !takeUnits(t, c, "n3", v.user, 1) {
+			t.Error("the call that fits was denied")
+		}
+		first.Wait()
 	})
 }
 

@@ -14,10 +14,14 @@ import (
 // A failover may forget an owner's last charges of ordinary limits, which favors the caller. It must
 // not forget a refund, a reset or a release, so those are answered once the replicas have them.
 
-// lowers reports whether call is a reset, a release or a settlement that refunds an ordinary limit.
+// lowers reports whether call is a reset, a release, or the refund of an ordinary limit by a
+// settlement or a denied request.
 func lowers(call *limiter.Call) bool {
 	if call.Op == limiter.Settle {
 		return slices.ContainsFunc(call.Charges, func(c limiter.Charge) bool { return c.Cost < call.Charged && !ledger.IsDurable(c) })
+	}
+	if call.Op == limiter.Refund {
+		return call.Tentative
 	}
 	return call.Op == limiter.Reset || call.Op == limiter.Release
 }

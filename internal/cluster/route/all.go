@@ -114,8 +114,11 @@ func (t *transaction) takeRest(tentative []*Ask) {
 		return
 	}
 	t.takeBack(tentative)
+	for _, a := range tentative {
+		a.Err = nil // its owner did decide, even if the refund has failed
+	}
 	t.decideEach(shadow, limiter.Peek, t.deadline)
-	for _, a := range slices.Concat(t.unanswered, t.unrefunded) {
+	for _, a := range t.unanswered {
 		a.Taken = true // it may have slots
 	}
 }
@@ -140,11 +143,9 @@ type transaction struct {
 
 	// tentativeID identifies the request's tentative charges.
 	tentativeID limiter.HoldID
-	// unanswered are the asks whose tentative call has failed. It may yet be charged, so they are
-	// left to their failure modes.
+	// unanswered are the asks whose tentative charge or its refund has failed. Their owners may have
+	// the charge, so they are left to their failure modes.
 	unanswered []*Ask
-	// unrefunded are the asks whose owners have not answered when their charges were taken back.
-	unrefunded []*Ask
 }
 
 // returnTickets ends the transaction. Until then, any of its charges may have to be voided.

@@ -16,7 +16,7 @@ import (
 // sends nothing more. If one refuses, it takes the others back and starts again with holds.
 //
 // So a request that is denied can have units for two round trips. That denies nobody: an owner makes a
-// call that lacks just those units wait until the tentative charges have lapsed.
+// call that lacks just those units wait until the tentative charges are final or taken back.
 
 // mayBeTentative reports whether nobody would notice a charge of call that is taken back. A durable count
 // is billed, a threshold is reported only once, and a repeat would rely on the record of an ID.
@@ -79,7 +79,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 	}
 	r := t.router
 	t.tentativeID = limiter.HoldID{Hi: rand.Uint64(), Lo: rand.Uint64() | 1} //nolint:gosec // to be unique, not to be secret
-	lapse := r.forecast.lapse()
+	lapse := r.forecast.lapse(t.began.Mono, r.deadline)
 	jobs := make([]limiter.Job, len(asks))
 	for i, a := range asks {
 		a.Call.Tentative = true
@@ -88,7 +88,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 		jobs[i] = limiter.Job{Call: a.Call, Results: a.Results}
 	}
 	r.DoEachBy(t.ctx, t.reserveBy(r.clock.TimeAt(t.began.Mono)), jobs)
-	r.forecast.noteRound(time.Duration(r.clock.Now().Mono - t.began.Mono))
+	r.forecast.noteRound(t.began.Mono, r.clock.Now().Mono)
 
 	refused := false
 	taken = asks[:0]
@@ -140,7 +140,8 @@ func (t *transaction) takeBack(taken []*Ask) {
 	for i, a := range taken {
 		if err := jobs[i].Err; err != nil {
 			r.undoUnlessRefunded(latecall.Clone(a.Call), slices.Clone(a.Results), t.began, err)
-			t.unrefunded = append(t.unrefunded, a)
+			a.Err = err
+			t.unanswered = append(t.unanswered, a)
 			continue
 		}
 		copy(a.Results, jobs[i].Results)

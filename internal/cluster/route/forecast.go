@@ -8,21 +8,23 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// A tentative charge lapses after minLapse and lapseRounds times the slowest recent round. Taking it
-// back needs two rounds.
+// A tentative charge becomes final after minLapse and lapseRounds times the slowest round trip of the
+// last roundMemory. Taking it back needs two.
 const (
 	minLapse    = 100 * time.Millisecond
 	lapseRounds = 4
-	// The slowest round is forgotten by a part in roundDecay with each faster one.
-	roundDecay = 16
+	roundMemory = int64(2 * time.Second)
+	// lapseDivisor keeps that time below the part of the deadline for which other calls wait.
+	lapseDivisor = 3
 )
 
 // forecast predicts from earlier requests how tentative charges will fare. Concurrent updates may
 // overwrite each other. The zero value is ready for use.
 type forecast struct {
 	// near has a mark for each subject whose last answer lacked headroom, unless another has taken its place.
-	near         [1 << 14]atomic.Uint32
-	slowestRound atomic.Int64
+	near [1 << 14]atomic.Uint32
+	// slowestRound counts until slowestUntil, an Instant.Mono.
+	slowestRound, slowestUntil atomic.Int64
 }
 
 func (f *forecast) place(subject limiter.Subject) (cell *atomic.Uint32, mark uint32) {
@@ -68,13 +70,23 @@ func (f *forecast) set(subject limiter.Subject, near bool) {
 	}
 }
 
-// noteRound records how long the owners of a request took to answer.
-func (f *forecast) noteRound(took time.Duration) {
-	slowest := f.slowestRound.Load()
-	f.slowestRound.Store(max(int64(took), slowest-slowest/roundDecay))
+// noteRound records when the owners of a request were asked, and when all had answered.
+func (f *forecast) noteRound(asked, answered int64) {
+	if took := answered - asked; took >= f.recentRound(answered) {
+		f.slowestRound.Store(took)
+		f.slowestUntil.Store(answered + roundMemory)
+	}
+}
+
+func (f *forecast) recentRound(now int64) int64 {
+	if now >= f.slowestUntil.Load() {
+		return 0
+	}
+	return f.slowestRound.Load()
 }
 
 // lapse returns the time within which a request expects to take back a tentative charge.
-func (f *forecast) lapse() time.Duration {
-	return minLapse + lapseRounds*time.Duration(f.slowestRound.Load())
+func (f *forecast) lapse(now int64, deadline time.Duration) time.Duration {
+	longest := max(deadline/lapseDivisor, minLapse)
+	return min(minLapse+lapseRounds*time.Duration(f.recentRound(now)), longest)
 }

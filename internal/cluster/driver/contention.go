@@ -1,0 +1,51 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/base/latecall"
+	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/cluster/base"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+func isContended(results []limiter.Result) bool {
+	for i := range results {
+		if results[i].Contended {
+			return true
+		}
+	}
+	return false
+}
+
+// The pause between two decisions of a contended call doubles within these bounds.
+const (
+	minContentionPause = time.Millisecond
+	maxContentionPause = 16 * time.Millisecond
+)
+
+// reconsider follows a contended denial. If the missing units belong to requests that may yet be
+// denied elsewhere, it returns a wait that decides the call again until those have ended. Otherwise
+// it returns nil.
+func (o *Owner) reconsider(call *limiter.Call, results []limiter.Result) base.Kept {
+	if call.Tentative || !ops.Of(call.Op).Asks || !o.table.MayYetFit(o.clock.Now(), call, results) {
+		return nil
+	}
+	again := latecall.Clone(call)
+	return func(within time.Duration) error {
+		deadline := time.Now().Add(within)
+		giveUp := deadline.Add(-within / 2) // the request may have other owners to ask
+		for pause := minContentionPause; ; pause = min(2*pause, maxContentionPause) {
+			time.Sleep(min(pause, time.Until(giveUp)))
+			kept, err := o.doInMemory(again, results)
+			switch {
+			case err != nil:
+				return err
+			case kept != nil:
+				return kept(time.Until(deadline))
+			case time.Until(giveUp) <= 0 || !o.table.MayYetFit(o.clock.Now(), again, results):
+				return nil
+			}
+		}
+	}
+}
