@@ -99,16 +99,15 @@ func (s *Set) match(buf []Applied, a Attributes, o *MatchOptions) ([]Applied, er
 			}
 			return true
 		}
-		var applied Applied
-		if applied, err = r.apply(&v, o); err == nil {
-			found = append(found, applied)
-		}
+		found = append(found, Applied{})
+		err = r.apply(&found[len(found)-1], &v, o)
 		return err == nil
 	})
 	if err == nil {
 		err = o.Costs.checkApplied(found[len(buf):], s.rules...)
 	}
 	if err != nil {
+		clear(found[len(buf):]) // the caller may keep buf's memory, which must not hold keys
 		return buf, err
 	}
 	return found, nil
@@ -135,52 +134,62 @@ func (o *MatchOptions) validate() error {
 	return nil
 }
 
-// apply resolves the key, cost, tier and overrides of a request that matches the policy.
-func (r *rules) apply(v *view, o *MatchOptions) (Applied, error) {
+// apply resolves the key, cost, tier and overrides of a request that matches the policy. It fills
+// the zero value a, which is incomplete after an error.
+func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
+	a.Plan = r.plans[0]
 	if r.findExemption(v) >= 0 {
-		return Applied{Plan: r.plans[0], Exempt: true}, nil
+		a.Exempt = true
+		return nil
 	}
 	p := r.policy()
-	key, former, err := r.keyOf(v, o)
-	if err != nil {
-		return Applied{}, err
+	if a.Key, a.FormerKey, err = r.keyOf(v, o); err != nil {
+		return err
 	}
-	a := Applied{Plan: r.plans[0], Key: key, FormerKey: former, Cost: o.Cost, missingKey: v.missing}
+	a.Cost = o.Cost
+	a.missingKey = v.missing
 	if a.missingKey != 0 && p.RequireKey && !p.Shadow {
-		return Applied{}, missingKeyError(p.Name, a.MissingKey())
+		return missingKeyError(p.Name, a.MissingKey())
 	}
 	if a.Cost == 0 {
 		if a.Cost, err = p.Cost.forRequest(v); err != nil {
-			return Applied{}, err
+			return err
 		}
 	}
 	var tier int
 	if r.tiers != nil {
 		tier, a.Tier, a.UnknownTier, err = r.tierOf(v)
 		if err != nil && !p.Shadow {
-			return Applied{}, err
+			return err
 		}
 	}
 	a.Plan = r.plans[tier]
-	overridden := r.applyOverrides(&a, tier, o, r.overrideAddress(v, o))
+	var overridden []limiter.Limit
+	if r.mayBeOverridden(o) {
+		overridden = r.applyOverrides(a, tier, o, r.overrideAddress(v, o))
+	}
 	if v.ambiguous && o.Key == "" {
-		r.blockIfAnyReadingBlocked(&a, *v, o)
+		r.blockIfAnyReadingBlocked(a, *v, o)
 	}
 	if r.billed && o.Key == "" && !p.Shadow && !a.Blocked {
 		if err := r.checkBilledKey(v); err != nil {
-			return Applied{}, err
+			return err
 		}
 	}
 	if len(r.counts)+len(r.anchors) > 0 {
 		if a.Plan, err = r.withSupplied(a.Plan, v, overridden); err != nil {
-			return Applied{}, err
+			return err
 		}
 	}
 	if len(r.metered) > 0 {
 		a.missingCost = r.missingCost(a.Plan, v, o)
 	}
-	err = a.setCosts(r, v, o)
-	return a, err
+	return a.setCosts(r, v, o)
+}
+
+// mayBeOverridden reports whether the policy has configured overrides, or o has any from run time.
+func (r *rules) mayBeOverridden(o *MatchOptions) bool {
+	return o.Override != nil || o.NetworkOverride != nil || len(r.policy().Overrides) > 0
 }
 
 // withSupplied returns plan with the counts and anchors that v supplies.

@@ -53,8 +53,8 @@ func (s *Set) Apply(buf []Applied, r *Request, o MatchOptions) ([]Applied, error
 func (r *rules) applyToAttributes(buf []Applied, attributes Attributes, o *MatchOptions) ([]Applied, error) {
 	v := newView(attributes)
 	_ = r.match.mismatch(&v) // a named policy always applies; this only sets the path captures
-	a, err := r.apply(&v, o)
-	if err != nil {
+	var a Applied
+	if err := r.apply(&a, &v, o); err != nil {
 		return buf, err
 	}
 	return o.Costs.appendApplied(buf, &a, r)
@@ -91,7 +91,7 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	} else if o.Key == "" { // Apply has checked any other
 		return buf, CheckKey(o.Key)
 	}
-	if o.Override != nil || o.NetworkOverride != nil || len(p.Overrides) > 0 {
+	if r.mayBeOverridden(o) {
 		r.applyOverrides(a, plan, o, netip.Addr{})
 	}
 	if len(r.metered) > 0 {

@@ -1,5 +1,7 @@
 package policy
 
+import "slices"
+
 // Combine merges the decisions of several policies on one request.
 //
 // The result is based on the decision closest to denying (see [Closer]), and takes its
@@ -8,19 +10,37 @@ package policy
 // admission has the longest Delay and the weakest Source of all. Receipt is empty,
 // because each decision has its own.
 func Combine(first Decision, others ...Decision) Decision {
-	d, delay, source := first, first.Delay, first.Source
-	limits := first.Limits[:len(first.Limits):len(first.Limits)] // appending copies
+	closest := &first
+	delay := first.Delay
+	source := first.Source
+	added := 0
 	for i := range others {
 		other := &others[i]
-		if d.Shadow && !other.Shadow || d.Shadow == other.Shadow && closerOrHarder(&other.Result, &d.Result, other.allSoft(), d.allSoft()) {
-			d = *other
+		if other.closerThan(closest) {
+			closest = other
 		}
-		delay, source = max(delay, other.Delay), max(source, other.Source)
-		limits = append(limits, other.Limits...)
+		delay = max(delay, other.Delay)
+		source = max(source, other.Source)
+		added += len(other.Limits)
 	}
-	d.Limits, d.Receipt = limits, ""
+
+	d := *closest
+	d.Receipt = ""
+	d.Limits = slices.Grow(slices.Clip(first.Limits), added) // clipped, so that growing copies
+	for i := range others {
+		d.Limits = append(d.Limits, others[i].Limits...)
+	}
 	if d.Allowed {
-		d.Delay, d.Source = delay, source
+		d.Delay = delay
+		d.Source = source
 	}
 	return d
+}
+
+// closerThan reports whether d is closer to denying the request than other.
+func (d *Decision) closerThan(other *Decision) bool {
+	if d.Shadow != other.Shadow {
+		return other.Shadow
+	}
+	return closerOrHarder(&d.Result, &other.Result, d.allSoft(), other.allSoft())
 }

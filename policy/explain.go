@@ -52,7 +52,11 @@ func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 			e.KeyFrom = append(e.KeyFrom, taken.String())
 		}
 	}
-	if e.Applied, e.Err = r.apply(v, o); e.Err != nil || e.Applied.Exempt {
+	if e.Err = r.apply(&e.Applied, v, o); e.Err != nil {
+		e.Applied = Applied{}
+		return e
+	}
+	if e.Applied.Exempt {
 		return e
 	}
 	if found := r.findOverrides(nil, o, &e.Applied, v.address()); len(found) > 0 {

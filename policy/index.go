@@ -7,6 +7,7 @@ import "math/bits"
 // policies in the intersection need a full match.
 type index struct {
 	policies     int
+	conditional  int // how many of them have a condition that can be indexed
 	method, host dimension
 	segments     [indexedSegments]dimension
 	fields       []fieldDimension
@@ -18,7 +19,7 @@ const (
 	// minPoliciesPerField is how many policies must test a field's value before the field
 	// is indexed.
 	minPoliciesPerField = 4
-	// minIndexed is the number of policies from which the index is faster than trying each.
+	// minIndexed is the number of conditional policies from which the index is faster than trying each.
 	minIndexed = 4
 )
 
@@ -90,6 +91,9 @@ func newIndex(all []*rules) index {
 	}
 	for i, r := range all {
 		m := r.required()
+		if len(m.methods) > 0 || len(m.hosts) > 0 || len(m.fields) > 0 || !m.path.matchesAll() {
+			x.conditional++
+		}
 		x.method.add(i, m.methods...)
 		x.host.add(i, hostNames(m.hosts)...)
 		for at := range x.segments {
@@ -158,7 +162,7 @@ func (x *index) addFields(all []*rules) {
 // eachCandidate calls f with every policy that v may match, in order, until f returns
 // false.
 func (x *index) eachCandidate(v *view, f func(policy int) bool) {
-	if x.policies < minIndexed {
+	if x.conditional < minIndexed {
 		for i := range x.policies {
 			if !f(i) {
 				break

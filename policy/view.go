@@ -14,6 +14,7 @@ import (
 const (
 	methodGet     = "GET"
 	methodHead    = "HEAD"
+	methodPost    = "POST"
 	methodOptions = "OPTIONS"
 )
 
@@ -103,11 +104,16 @@ func (u *requestURL) addPaths(paths requestinfo.Paths) {
 func (v *view) paths() *pathReadings { return v.url().path(v.pathIndex) }
 
 // newView normalizes the method of a, which may be nil. Other values are read on demand.
-func newView(a Attributes) view {
+func newView(a Attributes) (v view) {
 	if a == nil {
 		a = emptyAttributes{}
 	}
-	return view{Attributes: a, method: strings.ToUpper(strings.TrimSpace(a.Method()))}
+	v.Attributes = a
+	v.method = a.Method()
+	if v.method != methodGet && v.method != methodPost {
+		v.method = strings.ToUpper(strings.TrimSpace(v.method))
+	}
+	return v
 }
 
 // address returns the client's address, which has no zone and is not IPv4-mapped.
