@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"hash"
+	"sync"
 )
 
 // Kind is what a token is good for, so that one is not taken for another. The
@@ -33,15 +35,22 @@ const macBytes = sha256.Size / 2
 const KeyBytes = 32
 
 // Signer makes and opens tokens. It is safe for concurrent use.
-type Signer struct{ key []byte }
+type Signer struct {
+	// hashes holds keyed HMACs, because preparing one costs more than signing with it.
+	hashes *sync.Pool
+}
 
 // NewSigner signs with key, which all nodes of a cluster share.
-func NewSigner(key []byte) Signer { return Signer{key} }
+func NewSigner(key []byte) Signer {
+	return Signer{&sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
+}
 
 // Sign returns a token that holds payload, in the alphabet of base64url
 // (RFC 4648, section 5) without padding.
 func (s Signer) Sign(k Kind, payload []byte) string {
-	signed := append([]byte{byte(k)}, payload...)
+	signed := make([]byte, 0, 1+len(payload)+sha256.Size)
+	signed = append(signed, byte(k))
+	signed = append(signed, payload...)
 	return base64.RawURLEncoding.EncodeToString(s.mac(signed, signed))
 }
 
@@ -63,7 +72,9 @@ func (s Signer) Open(k Kind, text string) ([]byte, error) {
 
 // mac appends the code of signed to b.
 func (s Signer) mac(b, signed []byte) []byte {
-	h := hmac.New(sha256.New, s.key)
+	h := s.hashes.Get().(hash.Hash)
+	defer s.hashes.Put(h)
+	h.Reset()
 	h.Write(signed)
-	return append(b, h.Sum(nil)[:macBytes]...)
+	return h.Sum(b)[:len(b)+macBytes]
 }
