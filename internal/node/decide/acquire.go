@@ -20,17 +20,30 @@ type Acquisition struct {
 	TTL   time.Duration
 	// Sent is a time just before the owners started the TTL.
 	Sent time.Time
-	// Asks holds the calls with their results, and Plans the plan of each.
-	Asks  []route.Ask
-	Plans []*policy.Plan
+	// Asks holds the calls with their results.
+	Asks []route.Ask
+
+	check *check // the memory of Asks
+}
+
+// Plan returns the plan of a.Asks[i].
+func (a *Acquisition) Plan(i int) *policy.Plan { return a.check.counted[i].applied.Plan }
+
+// Recycle lets another check use the memory of a.Asks, including their calls and results.
+func (a *Acquisition) Recycle() {
+	a.check.release()
+	a.check = nil
+	a.Asks = nil
 }
 
 // Acquire is like Check, and also takes a slot in each concurrency limit. If r is a peek with a
 // receipt, the other limits are charged at settlement. waiting is as for CheckWaiting.
+// The caller should recycle the Acquisition, even after an error.
 func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a Acquisition, d policy.Decision, err error) {
 	began := e.Stopwatch()
-	// The calls outlive this function, so c is not pooled.
-	c := &check{action: action{op: limiter.Acquire, waiting: waiting, payLater: r.Peek && r.Receipt}}
+	c := checkPool.Get().(*check)
+	c.action = action{op: limiter.Acquire, waiting: waiting, payLater: r.Peek && r.Receipt}
+	a.check = c
 	r.Peek = false
 	if err := e.resolve(c, &r); err != nil {
 		return a, d, err
@@ -53,9 +66,9 @@ func (e *Engine) Acquire(ctx context.Context, r policy.Request, waiting bool) (a
 	for _, p := range c.counted {
 		p.call.Lease, p.call.TTL = a.Lease, a.TTL
 		e.options.Router.IssueTicket(&p.call) // the refund below needs it
-		a.Plans = append(a.Plans, p.applied.Plan)
 	}
-	a.Asks, a.Sent = c.asks(), time.Now()
+	a.Asks = c.buildAsks()
+	a.Sent = time.Now()
 	e.routeTogether(ctx, c, a.Asks)
 	err = e.finish(c, &r, &d)
 

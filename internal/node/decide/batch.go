@@ -182,7 +182,7 @@ func (b *batch) decideMultiple(ctx context.Context, e *Engine, outcomes []policy
 	began := time.Now()
 	for _, i := range b.multiple {
 		r, c, o := &b.requests[i], &b.checks[i], &outcomes[i]
-		asks := c.asks()
+		asks := c.buildAsks()
 		decide := func() {
 			e.routeTogether(ctx, c, asks)
 			o.Err = e.finish(c, r, &o.Decision)

@@ -95,6 +95,11 @@ type check struct {
 	parts   []part
 	// counted holds the parts that make a call, in order.
 	counted []*part
+	// asks holds the calls of counted while they are routed together; see buildAsks.
+	asks []route.Ask
+	// decisions holds the decision of each part, unless there is only one. The next check reuses
+	// their Limits, so those must not reach the caller.
+	decisions []policy.Decision
 	// bans holds the results of the policies in applied that are CooldownOnly, in order.
 	bans [][]limiter.Result
 	// shared is what the durable share has admitted while the parts are routed together.
@@ -110,7 +115,8 @@ var checkPool = sync.Pool{New: func() any { return new(check) }}
 func (c *check) release() {
 	clear(c.applied)
 	c.prepaid = nil
-	c.unsampled, c.deadline = false, time.Time{}
+	c.unsampled = false
+	c.deadline = time.Time{}
 	checkPool.Put(c)
 }
 
@@ -170,10 +176,23 @@ func (e *Engine) resolve(c *check, r *policy.Request) (err error) {
 // resolveAtOwners completes c.applied with what only counters can tell: whether a former key is in
 // use, and whether a covering policy has banned the key. Most requests need no call for it.
 func (e *Engine) resolveAtOwners(ctx context.Context, c *check, r *policy.Request) {
+	if !c.dependsOnCounters() {
+		return
+	}
 	deadline := e.useFormerKeys(ctx, c.applied)
 	var covered coveredChecks
 	covered.add(e, c, r)
 	c.deadline = covered.findBans(ctx, e, deadline)
+}
+
+// dependsOnCounters reports whether a policy of c has a former key, or only covers the request.
+func (c *check) dependsOnCounters() bool {
+	for i := range c.applied {
+		if a := &c.applied[i]; a.FormerKey != "" || a.CooldownOnly {
+			return true
+		}
+	}
+	return false
 }
 
 // prepare builds the parts of c, with a call for each policy that counts r. It fails, with a
@@ -226,7 +245,7 @@ func isCounted(a *policy.Applied) bool {
 // route fills the results of c's calls, from their owners or else from the failure modes.
 func (e *Engine) route(ctx context.Context, c *check) {
 	if len(c.counted) != 1 {
-		e.routeTogether(ctx, c, c.asks())
+		e.routeTogether(ctx, c, c.buildAsks())
 		return
 	}
 	p := c.counted[0] // one call needs no transaction, and so no allocation
@@ -243,16 +262,16 @@ func (e *Engine) send(ctx context.Context, deadline time.Time, p *part) error {
 	return e.options.Router.DoBy(ctx, deadline, &p.call, p.results)
 }
 
-// asks returns the calls of c in the form that the router's transactions take.
-func (c *check) asks() []route.Ask {
-	asks := make([]route.Ask, len(c.counted))
-	for i, p := range c.counted {
-		asks[i] = route.Ask{Call: &p.call, Results: p.results, Shadow: p.applied.Plan.Policy().Shadow}
+// buildAsks returns the calls of c in the form that the router's transactions take.
+func (c *check) buildAsks() []route.Ask {
+	c.asks = c.asks[:0]
+	for _, p := range c.counted {
+		c.asks = append(c.asks, route.Ask{Call: &p.call, Results: p.results, Shadow: p.applied.Plan.Policy().Shadow})
 	}
-	return asks
+	return c.asks
 }
 
-// routeTogether routes asks, which are from c.asks, so that all are charged or none.
+// routeTogether routes asks, which are from c.buildAsks, so that all are charged or none.
 func (e *Engine) routeTogether(ctx context.Context, c *check, asks []route.Ask) {
 	if len(asks) == 0 {
 		return
@@ -292,15 +311,10 @@ func (e *Engine) DoAll(ctx context.Context, deadline time.Time, asks []route.Ask
 // finish builds the decision in d, signs its receipt, and reports it and its events. It returns the
 // error of the first call that its owner did not decide.
 func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err error) {
-	var each []policy.Decision
 	if len(c.parts) == 1 {
 		c.parts[0].buildDecision(d)
 	} else {
-		each = make([]policy.Decision, len(c.parts))
-		for i := range c.parts {
-			c.parts[i].buildDecision(&each[i])
-		}
-		*d = combine(r, each)
+		c.combineDecisions(r, d)
 	}
 	for _, p := range c.counted {
 		if p.err == nil {
@@ -323,7 +337,7 @@ func (e *Engine) finish(c *check, r *policy.Request, d *policy.Decision) (err er
 		d.Receipt = e.signReceipt(c)
 	}
 	if c.asksAdmission(r) {
-		e.observe(c, r, d, each)
+		e.observe(c, r, d)
 		if record := charged.RecordOf(r.Attributes); record != nil && d.Allowed {
 			c.recordCharges(record, d.Receipt)
 		}
@@ -344,15 +358,28 @@ func hasDetails(d *policy.Decision) bool {
 	return false
 }
 
-// combine merges the decisions of all policies that apply to r. Those of exempt and unlimited
+// combineDecisions fills c.decisions, and merges them into d. Those of exempt and unlimited
 // keys are left out, unless there are no others.
-func combine(r *policy.Request, each []policy.Decision) policy.Decision {
-	if len(each) == 0 {
-		return policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
+func (c *check) combineDecisions(r *policy.Request, d *policy.Decision) {
+	const usualPolicies = 4 // more need an allocation
+	limited := make([]policy.Decision, 0, usualPolicies)
+	c.decisions = slices.Grow(c.decisions[:0], len(c.parts))[:len(c.parts)]
+	for i := range c.parts {
+		own := &c.decisions[i]
+		c.parts[i].buildDecision(own)
+		if len(own.Limits) > 0 {
+			limited = append(limited, *own)
+		}
 	}
-	limited := slices.DeleteFunc(slices.Clone(each), func(d policy.Decision) bool { return len(d.Limits) == 0 })
-	if len(limited) == 0 {
-		return each[0]
+	switch {
+	case len(limited) > 1:
+		*d = policy.Combine(limited[0], limited[1:]...) // which copies the limits
+	case len(limited) == 1:
+		*d = limited[0]
+		d.Limits = slices.Clone(d.Limits)
+	case len(c.decisions) > 0:
+		*d = c.decisions[0]
+	default:
+		*d = policy.Decision{Result: limiter.Result{Allowed: true, Source: limiter.SourceNone}, Cost: max(r.Cost, 1)}
 	}
-	return policy.Combine(limited[0], limited[1:]...)
 }

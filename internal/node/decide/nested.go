@@ -143,7 +143,7 @@ func (c *check) addPrepaid() {
 
 // recordCharges notes what c has charged an admitted request, for middleware further in.
 func (c *check) recordCharges(record *charged.Record, receiptText string) {
-	record.Own = record.Own[:0]
+	record.Own = slices.Grow(record.Own[:0], len(c.counted))
 	for i := range c.prepaid { // the receipt covers these even if they needed no call
 		record.Own = append(record.Own, charged.Counter{Subject: c.prepaid[i].Subject, Receipt: receiptText})
 	}

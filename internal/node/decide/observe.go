@@ -14,9 +14,8 @@ func isCheck(r *policy.Request) bool { return !r.Peek || r.Receipt }
 // asksAdmission reports whether c is neither a plain peek nor a reset, which are not observed.
 func (c *check) asksAdmission(r *policy.Request) bool { return isCheck(r) && c.op != limiter.Reset }
 
-// observe reports a check with the decision d to the observer and the log. each holds the
-// decisions of its policies, and is nil if there is only one.
-func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision, each []policy.Decision) {
+// observe reports a check with the decision d to the observer and the log.
+func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision) {
 	// The caller acts on a final decision: it has not gone away, and will not retry.
 	final := (d.Allowed || !c.waiting) && !slices.ContainsFunc(c.counted, func(p *part) bool { return p.cancelled })
 	if final && e.checks != nil {
@@ -24,8 +23,8 @@ func (e *Engine) observe(c *check, r *policy.Request, d *policy.Decision, each [
 	}
 	for i := range c.parts {
 		p, own := &c.parts[i], d
-		if each != nil {
-			own = &each[i]
+		if len(c.parts) > 1 {
+			own = &c.decisions[i]
 		}
 		// A policy that admits what another denies has charged nothing, and is left out.
 		if d.Allowed || !own.Allowed || own.Denied() {
@@ -97,7 +96,10 @@ func (e *Engine) observeUsage(r *policy.Request, p *part, d *policy.Decision) {
 func (e *Engine) observeQuotas(plan *policy.Plan, d *policy.Decision) {
 	for i := range d.Limits {
 		l := &d.Limits[i]
-		if used, ok := l.Used(); ok && l.Algorithm == limiter.Quota && l.Capacity > 0 {
+		if l.Algorithm != limiter.Quota || l.Capacity <= 0 {
+			continue
+		}
+		if used, ok := l.Used(); ok {
 			e.options.Observer.QuotaUsed(d.Policy, plan.Policy().Limits[i].Name, float64(used)/float64(l.Capacity), l.ResetAfter)
 		}
 	}

@@ -36,6 +36,7 @@ func (k *Keeper) Grant(ctx context.Context, r policy.Request) (policy.Grant, err
 // acquire decides r, and returns the slots of its lease, or nil if it was not admitted.
 func (k *Keeper) acquire(ctx context.Context, r *policy.Request, waiting bool) (*holding, policy.Decision, error) {
 	a, d, err := k.engine.Acquire(ctx, *r, waiting)
+	defer a.Recycle()
 	held, unwanted := k.sortSlots(&a, d.Allowed, r.ID != "")
 	if len(unwanted) > 0 {
 		k.releaseSoon(&holding{id: a.Lease, ttl: a.TTL, renewed: a.Sent, parts: unwanted})
@@ -52,7 +53,7 @@ func (k *Keeper) acquire(ctx context.Context, r *policy.Request, waiting bool) (
 func (k *Keeper) sortSlots(a *decide.Acquisition, allowed, hasID bool) (held, unwanted []leasePart) {
 	for i := range a.Asks {
 		ask := &a.Asks[i]
-		p, ok := partOf(a.Plans[i], ask.Call)
+		p, ok := partOf(a.Plan(i), ask.Call)
 		if !ok || !ask.Taken {
 			continue
 		}

@@ -43,7 +43,8 @@ type Keeper struct {
 
 	mu        sync.Mutex
 	due       leaseHeap
-	releasing int // the leases in due that are being released
+	releasing int       // the leases in due that are being released
+	wakesAt   time.Time // when the goroutine looks at due again, at the latest
 	closed    bool
 }
 
@@ -79,13 +80,17 @@ func (k *Keeper) run() {
 	}
 }
 
-// takeDue removes the due leases from the heap, and returns them with the time until the next.
+// takeDue removes the due leases from the heap, and returns them with the time to sleep.
 func (k *Keeper) takeDue(now time.Time) (due []*lease, next time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if !k.wakesAt.After(now) {
+		k.wakesAt = now.Add(idleInterval)
+	}
 	for len(k.due) > 0 && len(due) < maxDue && !k.closed {
-		if wait := k.due[0].due.Sub(now); wait > 0 {
-			return due, wait
+		if first := k.due[0].due; first.After(now) {
+			k.wakesAt = earlier(k.wakesAt, first)
+			break
 		}
 		l := heap.Pop(&k.due).(*lease)
 		if l.state == leaseReleasing {
@@ -93,16 +98,21 @@ func (k *Keeper) takeDue(now time.Time) (due []*lease, next time.Duration) {
 		}
 		due = append(due, l)
 	}
-	return due, idleInterval
+	return due, k.wakesAt.Sub(now)
 }
 
 // schedule adds l to the heap, to be processed at the given time. The caller holds mu.
 func (k *Keeper) schedule(l *lease, due time.Time) {
-	if l.due = due; l.state == leaseReleasing {
+	l.due = due
+	if l.state == leaseReleasing {
 		k.releasing++
 	}
 	heap.Push(&k.due, l)
-	if l.index == 0 {
+
+	// Most leases are released long before they are due. The timer that was set for one of
+	// those serves the later ones too.
+	if due.Before(k.wakesAt) {
+		k.wakesAt = due
 		select {
 		case k.wake <- struct{}{}:
 		default:

@@ -81,7 +81,8 @@ func (k *Keeper) openToken(text string) (*holding, error) {
 }
 
 func (h *holding) encode() []byte {
-	b := []byte{leaseTokenVersion}
+	const usualBytes = 128
+	b := append(make([]byte, 0, usualBytes), leaseTokenVersion)
 	b = binary.LittleEndian.AppendUint64(b, h.id.Hi)
 	b = binary.LittleEndian.AppendUint64(b, h.id.Lo)
 	b = binary.AppendUvarint(b, uint64(h.ttl))
