@@ -46,7 +46,7 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) {
 		c.DefaultKey = policy.JoinKey(policy.KeyPart{Kind: policy.KeyIP, Value: described.IPKey()})
 	}
 	set := a.node.Policies()
-	applied := matchAhead(set, &c.Request)
+	applied := matchAhead(nil, set, &c.Request)
 	if described.needs != nil {
 		if described.needs.Body > 0 {
 			described.needs.Fields = set.BodyFields()

@@ -89,7 +89,7 @@ func (a *API) prepareCall(call *wire.Call, data []byte, set *policy.Set, reply *
 	if call.Snapshot == nil && call.Op != wire.Admit {
 		return true
 	}
-	applied := matchAhead(set, new(call.Request))
+	applied := matchAhead(nil, set, new(call.Request))
 	if call.Snapshot != nil {
 		reply.Missing = call.Snapshot.Missing()
 	}

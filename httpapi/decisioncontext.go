@@ -20,7 +20,7 @@ func DecisionFrom(ctx context.Context) (d policy.Decision, ok bool) {
 	return policy.Decision{}, false
 }
 
-// decisionContext is context.WithValue for a decision, in one allocation instead of two.
+// decisionContext is context.WithValue for a decision, without an allocation of its own.
 type decisionContext struct {
 	context.Context
 	decision policy.Decision

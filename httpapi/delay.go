@@ -27,8 +27,11 @@ func sleep(ctx context.Context, delay time.Duration) bool {
 // pastDeadline returns how far beyond the deadline of ctx a delay would end, or 0 or less if
 // it would not.
 func pastDeadline(ctx context.Context, delay time.Duration) time.Duration {
+	if delay <= 0 {
+		return 0
+	}
 	deadline, limited := ctx.Deadline()
-	if !limited || delay <= 0 {
+	if !limited {
 		return 0
 	}
 	return delay - time.Until(deadline)

@@ -23,7 +23,7 @@ const (
 // the limits of a denied decision count as violated. A limit that was checked under several
 // keys appears once, with the result that is closest to denying.
 func mergeLimits(buf []limitInfo, decisions ...*policy.Decision) []limitInfo {
-	if len(decisions) == 1 && len(decisions[0].Limits) == 1 && decisions[0].Limits[0].Allowed { // nothing to merge
+	if len(decisions) == 1 && !needsMerging(decisions[0].Limits) {
 		return appendLimitInfos(buf, decisions[0])
 	}
 	var room [usualLimits]policy.LimitResult
@@ -41,6 +41,21 @@ func mergeLimits(buf []limitInfo, decisions ...*policy.Decision) []limitInfo {
 		}
 	}
 	return appendLimitInfos(buf, &policy.Decision{Limits: all})
+}
+
+// needsMerging reports whether any of limits denies, or appears twice.
+func needsMerging(limits []policy.LimitResult) bool {
+	for i := range limits {
+		if !limits[i].Allowed {
+			return true
+		}
+		for earlier := range i {
+			if limits[earlier].Name == limits[i].Name {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // deny responds to a denied request. The rate limit headers are already set.

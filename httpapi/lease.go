@@ -90,7 +90,8 @@ func (a *API) release(w http.ResponseWriter, r *http.Request) {
 
 // leaseFields returns the JSON fields of a lease, to add to its decision.
 func leaseFields(g *policy.Grant) []byte {
-	b := appendString(nil, `"lease":`, g.Token)
+	const otherBytes = 48
+	b := appendString(make([]byte, 0, len(g.Token)+otherBytes), `"lease":`, g.Token)
 	return appendMillis(b, `,"expires_in_ms":`, g.TTL.Truncate(time.Millisecond)) // rounded down, so the client renews in time
 }
 

@@ -157,13 +157,28 @@ func isNil(v any) bool {
 // so it is never reused.
 type requestState struct {
 	attributes requestAttributes
-	request    http.Request // the request with the decision in its context
+	context    decisionContext
+	request    http.Request // a copy of the request, with that context
 
 	// These fields are for middleware further in.
 	middleware *middleware
 	charged    charged.Record
 	counter    [1]charged.Counter // the memory of charged.Own for a single limit
 	handedOn   atomic.Bool
+}
+
+// newRequestState returns the state of r before it is decided.
+func (m *middleware) newRequestState(r *http.Request) *requestState {
+	state := &requestState{middleware: m}
+	state.attributes.request = r
+	state.attributes.address = m.address
+	state.attributes.attr = m.attr
+	state.attributes.readers = m.readers
+	state.attributes.charged = &state.charged
+	state.context.state = state
+	state.charged.Enclosing = m.enclosingCharges(r)
+	state.charged.Own = state.counter[:0]
+	return state
 }
 
 // serve decides r, and then calls next or writes a refusal.
@@ -176,10 +191,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 		m.reportMisuse(w, r, m.misuse)
 		return
 	}
-	state := &requestState{attributes: requestAttributes{request: r, address: m.address, attr: m.attr, readers: m.readers}}
-	state.middleware = m
-	state.charged = charged.Record{Enclosing: m.enclosingCharges(r), Own: state.counter[:0]}
-	state.attributes.charged = &state.charged
+	state := m.newRequestState(r)
 	check := policy.Request{
 		Policy:        m.policy,
 		Attributes:    &state.attributes,
@@ -228,12 +240,15 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 // delay and calls next.
 func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next http.Handler, d *policy.Decision) {
 	r := state.attributes.request
-	ctx := &decisionContext{Context: r.Context(), decision: *d, state: state}
+	ctx := &state.context
+	ctx.Context = r.Context()
 	var room [usualLimits]limitInfo
 	var limits []limitInfo
 	if outer, nested := r.Context().Value(decisionKey{}).(*policy.Decision); nested {
-		ctx.decision, limits = combineNested(outer, d), mergeLimits(room[:0], outer, d)
+		ctx.decision = combineNested(outer, d)
+		limits = mergeLimits(room[:0], outer, d)
 	} else {
+		ctx.decision = *d
 		limits = mergeLimits(room[:0], d)
 	}
 	m.headers.writeLimits(w.Header(), limits)

@@ -60,18 +60,19 @@ func (m *middleware) chooseCalls(ctx context.Context, set *policy.Set, check *po
 	if !mayDelay && !set.Concurrency() {
 		return false, false
 	}
-	applied := matchAhead(set, check)
+	var room [usualLimits]policy.Applied
+	applied := matchAhead(room[:0], set, check)
 	peekFirst = mayDelay && slices.ContainsFunc(applied, func(p policy.Applied) bool { return !p.CooldownOnly && p.Plan.Delays() })
 	return peekFirst, set.Concurrency() && takesSlots(applied)
 }
 
-// matchAhead returns the policies that the node will apply to r, and reads the same parts of r. It
+// matchAhead appends the policies that the node will apply to r, and reads the same parts of r. It
 // leaves errors for the node to report. A missing price does not stop it, because a pause needs
 // none, and nor does a key that is unlimited by a run-time override.
-func matchAhead(set *policy.Set, r *policy.Request) []policy.Applied {
-	applied, err := set.Apply(nil, r, policy.MatchOptions{})
+func matchAhead(buf []policy.Applied, set *policy.Set, r *policy.Request) []policy.Applied {
+	applied, err := set.Apply(buf, r, policy.MatchOptions{})
 	if err != nil {
-		applied, _ = set.Apply(nil, r, policy.MatchOptions{Lookup: true})
+		applied, _ = set.Apply(buf, r, policy.MatchOptions{Lookup: true})
 	}
 	return applied
 }

@@ -44,7 +44,7 @@ func (m *middleware) mayHoldSlots(check *policy.Request) bool {
 	if !record.IsNested() {
 		return false
 	}
-	others := slices.DeleteFunc(matchAhead(m.policies(), check), func(a policy.Applied) bool {
+	others := slices.DeleteFunc(matchAhead(nil, m.policies(), check), func(a policy.Applied) bool {
 		return record.HasPolicy(a.Plan.Namespace())
 	})
 	return !takesSlots(others)

@@ -19,6 +19,7 @@ type requestAttributes struct {
 	address *ClientAddress                            // nil: the request has no address
 	attr    func(r *http.Request, name string) string // nil: there are none
 	readers requestReaders
+	addr    netip.Addr    // zero: not found yet
 	ipKey   addressKey    // empty: not computed yet
 	query   url.Values    // nil: not parsed yet
 	token   *requestToken // nil: not verified yet
@@ -64,11 +65,10 @@ func (a *requestAttributes) Paths() requestinfo.Paths {
 }
 
 func (a *requestAttributes) Addr() netip.Addr {
-	if a.address == nil {
-		return netip.Addr{}
+	if a.address != nil && !a.addr.IsValid() {
+		a.addr, _ = a.address.Of(a.request) // without one it is the zero Addr
 	}
-	addr, _ := a.address.Of(a.request) // without one it is the zero Addr
-	return addr
+	return a.addr
 }
 
 func (a *requestAttributes) IPKey() string {
