@@ -103,7 +103,7 @@ func (c *coder) text(v *string) {
 // record codes fields behind their length, so that later versions can append more.
 func (c *coder) record(code func(*coder)) {
 	if c.reading {
-		c.require(decode(c.in.Bytes(len(c.in.Rest)), code))
+		c.readRecord(code)
 		return
 	}
 	start := len(c.out)
@@ -112,6 +112,17 @@ func (c *coder) record(code func(*coder)) {
 	var length [binary.MaxVarintLen64]byte
 	n := binary.PutUvarint(length[:], uint64(len(c.out)-start-1))
 	c.out = slices.Replace(c.out, start, start+1, length[:n]...)
+}
+
+// readRecord lets code read one record, and skips the fields that it leaves.
+func (c *coder) readRecord(code func(*coder)) {
+	fields := c.in.Bytes(len(c.in.Rest))
+	after := c.in
+	c.in = codec.Reader{Rest: fields}
+	code(c)
+	valid := !c.in.Bad
+	c.in = after
+	c.require(valid)
 }
 
 // maxPresized bounds the elements that list allocates before it has read them.

@@ -277,10 +277,13 @@ func (d *Driver) exchange(peer base.Peer, h header, items func() []byte, within 
 	h.From = d.self
 	deadline := time.Now().Add(within)
 	d.running.Go(func() {
-		parcel, a := encode(nil, h.code), new(answer)
+		var body []byte
 		if items != nil {
-			parcel = append(parcel, items()...)
+			body = items()
 		}
+		parcel := encode(make([]byte, 0, usualHeaderBytes+len(body)), h.code)
+		parcel = append(parcel, body...)
+		a := new(answer)
 		if reply, err := peer.Post(d.ctx, deadline, parcel); err != nil || !decode(reply, a.code) {
 			a = nil
 		}

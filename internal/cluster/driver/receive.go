@@ -33,7 +33,7 @@ func (d *Driver) Receive(from string, parcel []byte) []byte {
 			l.greetAt = 0 // it has become active
 		}
 	})
-	return encode(nil, a.code)
+	return encode(make([]byte, 0, usualHeaderBytes), a.code)
 }
 
 // receiveForStream takes in a parcel of the sender's stream.

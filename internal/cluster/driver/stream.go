@@ -10,6 +10,8 @@ import (
 const (
 	// parcelBytes is where a parcel of a stream is closed, unless that would split a group of marks.
 	parcelBytes = 32 << 10
+	// smallParcelBytes is enough for a few confirmed calls. A parcel starts with that much room.
+	smallParcelBytes = 512
 	// window bounds the parcels that are sent and not acknowledged, and windowBytes their
 	// size. A heartbeat or a handoff can wait behind that much.
 	window      = 32
@@ -98,7 +100,7 @@ func (d *Driver) enqueue(s *stream, it item) {
 		full = windowBytes
 	}
 	if n := len(s.queue); n == 0 || s.queue[n-1].sealed || len(s.queue[n-1].items) >= full {
-		s.queue = append(s.queue, &parcel{number: s.next, queued: d.now()})
+		s.queue = append(s.queue, &parcel{number: s.next, items: make([]byte, 0, smallParcelBytes), queued: d.now()})
 		s.next++
 	}
 	last := s.queue[len(s.queue)-1]

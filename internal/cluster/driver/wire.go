@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/cluster/ownership"
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -29,6 +30,9 @@ const (
 
 	capabilities = canJoinPieces | canStoreRecords | canApplyEdits
 )
+
+// usualHeaderBytes is enough for most headers and answers.
+const usualHeaderBytes = 64
 
 // header begins a parcel.
 type header struct {
@@ -102,9 +106,10 @@ func appendItem(b []byte, it item) []byte {
 // Their counters alias b.
 func decodeItems(b []byte) iter.Seq2[item, bool] {
 	return func(yield func(item, bool) bool) {
-		for ok := true; ok && len(b) > 0; {
+		c := &coder{reading: true, in: codec.Reader{Rest: b}}
+		for !c.in.Bad && len(c.in.Rest) > 0 {
 			var it item
-			switch itemKind(b[0]) {
+			switch itemKind(c.in.Uint8()) {
 			case kindMessage:
 				it = new(messageItem)
 			case kindChanges:
@@ -124,7 +129,8 @@ func decodeItems(b []byte) iter.Seq2[item, bool] {
 			if it != nil {
 				code = it.code
 			}
-			b, ok = decodePrefix(b[1:], func(c *coder) { c.record(code) })
+			c.record(code)
+			ok := !c.in.Bad
 			if (it != nil || !ok) && !yield(it, ok) {
 				return
 			}
