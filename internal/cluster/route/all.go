@@ -216,7 +216,7 @@ func (t *transaction) conclude(asks []*Ask) {
 	}
 	if slices.ContainsFunc(asks, denied) {
 		t.cancel(held)
-		t.undo(slices.DeleteFunc(asks, func(a *Ask) bool { return slices.Contains(held, a) }))
+		t.undo(slices.DeleteFunc(slices.Clone(asks), func(a *Ask) bool { return slices.Contains(held, a) }))
 	}
 }
 
