@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"encoding/binary"
+	"sort"
 	"unsafe"
 )
 
@@ -72,6 +73,18 @@ func (c chunk) find(kind Kind, name string) int {
 		}
 	}
 	return -1
+}
+
+// rank returns the number of elements that sort before a score and member.
+func (c chunk) rank(score Score, member string) int {
+	n := c.count()
+	return sort.Search(n, func(i int) bool {
+		// The score mostly decides, and that does not need the end of the element.
+		if other, _ := cutScore(string(c[c.offset(i, n):])); other != score {
+			return other > score
+		}
+		return !sortsBefore(c.element(i, n), score, member)
+	})
 }
 
 // edited returns c with the parts of the edits that fall within it, given that its first element

@@ -70,17 +70,12 @@ func (e *Elements) SizeOf(from, to int) (size int, ok bool) {
 	return e.chunk.sizeOf(from, to), e.chunk.intact(from, to)
 }
 
-// Search returns the first position of a sorted set from which reached is true, as sort.Search does.
-func (e *Elements) Search(reached func(score Score, member string) bool) int {
-	if e.tree != nil {
-		return e.tree.root.search(reached)
-	}
-	return e.chunk.search(reached)
-}
-
 // Rank returns the position that a member with this score has, or would have, in a sorted set.
 func (e *Elements) Rank(score Score, member string) int {
-	return e.Search(func(s Score, m string) bool { return s > score || s == score && m >= member })
+	if e.tree != nil {
+		return e.tree.root.rank(score, member)
+	}
+	return e.chunk.rank(score, member)
 }
 
 // Find returns the position of a field or member, or -1.

@@ -63,7 +63,7 @@ func (x *index) find(e *Elements, name string) int {
 	if e.kind == SortedSet {
 		at = e.Rank(score, name)
 	} else {
-		at = e.kind.Width() * x.serials.search(func(serial Score, _ string) bool { return serial >= score })
+		at = e.kind.Width() * x.serials.rank(score, "")
 	}
 	if at == e.count || e.Text(at) != name {
 		return -1

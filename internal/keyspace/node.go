@@ -172,23 +172,18 @@ func (n *node) leafAt(i int) (leaf *node, start int) {
 // first returns the first element.
 func (n *node) first() string { return n.chunk.element(0, n.chunk.count()) }
 
-// search is like [sort.Search] for elements that have scores.
-func (n *node) search(reached func(Score, string) bool) (position int) {
+// rank returns the number of elements that sort before a score and member.
+func (n *node) rank(score Score, member string) (position int) {
 	for !n.isLeaf() {
 		// The answer is in, or just after, the last child that begins before it.
 		later := n.children[1:]
-		next := sort.Search(len(later), func(i int) bool { return reached(cutScore(later[i].first())) })
+		next := sort.Search(len(later), func(i int) bool { return !sortsBefore(later[i].first(), score, member) })
 		for _, child := range n.children[:next] {
 			position += child.count
 		}
 		n = n.children[next]
 	}
-	return position + n.chunk.search(reached)
-}
-
-func (c chunk) search(reached func(Score, string) bool) int {
-	n := c.count()
-	return sort.Search(n, func(i int) bool { return reached(cutScore(c.element(i, n))) })
+	return position + n.chunk.rank(score, member)
 }
 
 // sizeBefore returns the bytes of the first count elements, with their offsets.

@@ -33,3 +33,9 @@ func cutScore(element string) (score Score, member string) {
 	}
 	return Score(binary.BigEndian.Uint64([]byte(element[:scoreBytes]))), element[scoreBytes:]
 }
+
+// sortsBefore reports whether an element of a sorted set comes before a score and member.
+func sortsBefore(element string, score Score, member string) bool {
+	s, m := cutScore(element)
+	return s < score || s == score && m < member
+}

@@ -118,8 +118,8 @@ func errArity(args []string) protocol.Failure { return protocol.ErrArity(strings
 // length returns HLEN, LLEN, SCARD or ZCARD.
 func length(kind keyspace.Kind) handler {
 	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
-		s, fail := open(v, kind)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, kind); fail != "" {
 			return fail
 		}
 		out.Integer(int64(s.Len() / s.width()))
@@ -130,8 +130,8 @@ func length(kind keyspace.Kind) handler {
 // contains returns HEXISTS or SISMEMBER.
 func contains(kind keyspace.Kind) handler {
 	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-		s, fail := open(v, kind)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, kind); fail != "" {
 			return fail
 		}
 		out.Flag(s.Find(args[2]) >= 0)
@@ -142,8 +142,8 @@ func contains(kind keyspace.Kind) handler {
 // removeNamed returns HDEL, SREM or ZREM.
 func removeNamed(kind keyspace.Kind) handler {
 	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-		s, fail := open(v, kind)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, kind); fail != "" {
 			return fail
 		}
 		matches := s.findAll(make([]match, 0, few), args[2:], 1)

@@ -10,8 +10,8 @@ import (
 )
 
 func hget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return fail
 	}
 	s.writeValue(out, s.Find(args[2]))
@@ -19,8 +19,8 @@ func hget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 }
 
 func hmget(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return fail
 	}
 	start := len(out.Buf)
@@ -45,7 +45,8 @@ func (s *sequence) writeValue(out *protocol.Writer, at int) {
 }
 
 func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Hash)
+	var s sequence
+	fail := s.open(v, keyspace.Hash)
 	if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
 		return fail
 	}
@@ -59,8 +60,8 @@ func hgetall(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failu
 // hashColumn returns HKEYS for column 0, and HVALS for column 1.
 func hashColumn(column int) handler {
 	return func(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
-		s, fail := open(v, keyspace.Hash)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, keyspace.Hash); fail != "" {
 			return fail
 		}
 		start := len(out.Buf)
@@ -98,8 +99,8 @@ func setFields(v *keyspace.Value, args []string) (added int64, fail protocol.Fai
 	if len(pairs)%2 != 0 {
 		return 0, errArity(args)
 	}
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return 0, fail
 	}
 	edits := slices.Grow(make([]edit, 0, 2*few), len(pairs))
@@ -126,8 +127,8 @@ func (s *sequence) setField(v *keyspace.Value, at int, field, value string) prot
 }
 
 func hsetnx(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return fail
 	}
 	at := s.Find(args[2])
@@ -153,8 +154,8 @@ func hincrby(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Fa
 	if !ok {
 		return protocol.ErrInteger
 	}
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return fail
 	}
 	at, value := s.findNumber(args[2])
@@ -181,8 +182,8 @@ func hincrbyfloat(v *keyspace.Value, args []string, out *protocol.Writer) protoc
 	if by.IsInf() {
 		return "ERR value is NaN or Infinity"
 	}
-	s, fail := open(v, keyspace.Hash)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Hash); fail != "" {
 		return fail
 	}
 	at, value := s.findNumber(args[2])

@@ -12,8 +12,8 @@ import (
 // push returns LPUSH or RPUSH.
 func push(d direction) handler {
 	return func(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-		s, fail := open(v, keyspace.List)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, keyspace.List); fail != "" {
 			return fail
 		}
 		items := args[2:]
@@ -70,7 +70,7 @@ func pop(d direction) handler {
 
 // openItem returns the items of v, and the index that arg names, or -1.
 func openItem(v *keyspace.Value, arg string) (s sequence, at int, fail protocol.Failure) {
-	if s, fail = open(v, keyspace.List); s.Len() == 0 {
+	if fail = s.open(v, keyspace.List); s.Len() == 0 {
 		return s, -1, fail
 	}
 	i, ok := protocol.ParseInt(arg)
@@ -142,8 +142,8 @@ func lrem(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 	if most == math.MinInt64 {
 		return "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 	}
-	s, fail := open(v, keyspace.List)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.List); fail != "" {
 		return fail
 	}
 	d := forward

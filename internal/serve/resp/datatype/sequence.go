@@ -10,15 +10,15 @@ import (
 // sequence is the elements of a collection, as they were when a command began.
 type sequence struct{ keyspace.Elements }
 
-// open returns the elements of v. A missing key has none.
-func open(v *keyspace.Value, kind keyspace.Kind) (s sequence, fail protocol.Failure) {
+// open gives a zero sequence the elements of v. A missing key has none.
+func (s *sequence) open(v *keyspace.Value, kind keyspace.Kind) protocol.Failure {
 	switch {
 	case v.Kind != keyspace.Missing && v.Kind != kind:
-		return s, protocol.ErrWrongType
+		return protocol.ErrWrongType
 	case !s.Open(v, kind):
-		return s, errDamaged
+		return errDamaged
 	}
-	return s, ""
+	return ""
 }
 
 // width returns the number of elements for each field, item or member.

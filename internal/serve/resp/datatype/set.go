@@ -10,8 +10,8 @@ import (
 )
 
 func sadd(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Set)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.Set); fail != "" {
 		return fail
 	}
 	members := args[2:]
@@ -29,7 +29,8 @@ func sadd(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failu
 }
 
 func smembers(v *keyspace.Value, _ []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.Set)
+	var s sequence
+	fail := s.open(v, keyspace.Set)
 	if fail := cmp.Or(fail, s.check(s.all())); fail != "" {
 		return fail
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 func zscore(v *keyspace.Value, args []string, out *protocol.Writer) protocol.Failure {
-	s, fail := open(v, keyspace.SortedSet)
-	if fail != "" {
+	var s sequence
+	if fail := s.open(v, keyspace.SortedSet); fail != "" {
 		return fail
 	}
 	if at := s.Find(args[2]); at < 0 {
@@ -30,8 +30,8 @@ func zrank(d direction) handler {
 		if withScore && !protocol.Is(args[3], "withscore") {
 			return protocol.ErrSyntax
 		}
-		s, fail := open(v, keyspace.SortedSet)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, keyspace.SortedSet); fail != "" {
 			return fail
 		}
 		at := s.Find(args[2])

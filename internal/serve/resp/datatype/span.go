@@ -2,6 +2,7 @@ package datatype
 
 import (
 	"cmp"
+	"sort"
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/keyspace"
@@ -78,9 +79,10 @@ func (s *sequence) scoreBound(bound string, upper bool) (int, bool) {
 	bound, exclusive := strings.CutPrefix(bound, "(")
 	number, ok := parseBound(bound)
 	limit := keyspace.ScoreOf(number)
-	return s.Search(func(score keyspace.Score, _ string) bool {
-		return score > limit || score == limit && exclusive == upper
-	}), ok
+	if exclusive != upper {
+		limit++ // members with exactly that score come before the bound
+	}
+	return s.Rank(limit, ""), ok
 }
 
 // members returns the span of a sorted set between two bounds such as [a, (a, - or +.
@@ -104,7 +106,8 @@ func (s *sequence) memberBound(bound string, upper bool) (int, bool) {
 	case !exclusive && !strings.HasPrefix(bound, "["):
 		return 0, false
 	}
-	return s.Search(func(_ keyspace.Score, member string) bool {
+	return sort.Search(s.Len(), func(i int) bool {
+		member := s.Text(i)
 		return member > bound[1:] || member == bound[1:] && exclusive == upper
 	}), true
 }
@@ -120,7 +123,7 @@ const (
 
 // openRange returns the elements of v, and those from args[2] to args[3].
 func openRange(v *keyspace.Value, kind keyspace.Kind, by bounds, d direction, args []string) (s sequence, r span, fail protocol.Failure) {
-	s, badValue := open(v, kind)
+	badValue := s.open(v, kind)
 	low, high := args[2], args[3]
 	if d == backward {
 		low, high = high, low
@@ -146,7 +149,7 @@ func take(v *keyspace.Value, kind keyspace.Kind, d direction, args []string) (s 
 	if !ok || count < 0 {
 		return s, r, "ERR value is out of range, must be positive"
 	}
-	s, fail = open(v, kind)
+	fail = s.open(v, kind)
 	r = s.all().limit(d, 0, count)
 	if fail = cmp.Or(fail, s.check(r)); fail != "" {
 		return s, r, fail

@@ -72,8 +72,8 @@ func zadd(preset addOptions) handler {
 			}
 			additions = append(additions, addition{score: score})
 		}
-		s, fail := open(v, keyspace.SortedSet)
-		if fail != "" {
+		var s sequence
+		if fail := s.open(v, keyspace.SortedSet); fail != "" {
 			return fail
 		}
 		matches := s.findAll(make([]match, 0, few), pairs[1:], 2)
