@@ -14,7 +14,7 @@ import (
 )
 
 // addCalls adds the calls from first to just before end to a sliding log.
-func addCalls(t *testing.T, c *redis.Client, key string, first, end int) {
+func addCalls(t *testing.T, c *redis.Client, key string, first, end int64) {
 	t.Helper()
 	var calls []redis.Z
 	for i := first; i < end; i++ {

@@ -74,7 +74,7 @@ func librariesAreExactInParallel(t *testing.T, apps map[string][]appInstance) {
 	})
 }
 
-// Both logs grow beyond 512 KiB.
+// Both logs are larger than 512 KiB. To save time, all but the last 100 calls of each limit are written directly.
 func librariesKeepLongLogs(t *testing.T, apps map[string][]appInstance, f *fleet) {
 	expect := func(program, library string, limit, calls, want int) {
 		k := &libraryKey{libraryRate: libraryRate{limit, 3600}, t: t, name: "long", library: redisLibrary{name: library}, instances: apps[program][:1]}
@@ -83,10 +83,11 @@ func librariesKeepLongLogs(t *testing.T, apps map[string][]appInstance, f *fleet
 			t.Errorf("%s admitted %d of %d calls, want %d, and lost %d", library, k.admitted, k.decided, want, k.broken)
 		}
 	}
-	expect("node", "ratelimiter", 20_000, 30_000, 20_000)
-
-	// Python is slow, so most of its calls are written for it.
 	client := f.redisClients()[0]
+	minuteAgo := time.Now().Add(-time.Minute).UnixMicro()
+	addCalls(t, client, "limit:long", minuteAgo, minuteAgo+19_900)
+	expect("node", "ratelimiter", 20_000, 300, 100)
+
 	earlier := slices.Repeat([]any{fmt.Sprint(time.Now().Unix(), ".1234567")}, 2990)
 	for range 10 {
 		testkit.Must(t, client.LPush(t.Context(), "LIMITS:LIMITER/long/30000/3600/second", earlier...).Err())

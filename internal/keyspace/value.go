@@ -37,6 +37,7 @@ func (k Kind) prefix() int {
 	return 0
 }
 
+// The bounds of a [Value].
 const (
 	// MaxValueBytes bounds a string, and the text of each element of a collection.
 	MaxValueBytes = 512 << 10
