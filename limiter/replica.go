@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/murmurate/murmurate/internal/base/replication"
 )
@@ -45,7 +46,8 @@ func (t *Table) Flush(now Instant, f replication.Flush) {
 		t.flushAndClose(now, &f)
 		return
 	}
-	var buffers changeBuffers
+	buffers := changeBufferPool.Get().(*changeBuffers)
+	defer buffers.recycle()
 	for i := range t.changed {
 		if t.changed[i].Load() == 0 {
 			continue
@@ -59,7 +61,7 @@ func (t *Table) Flush(now Instant, f replication.Flush) {
 		for group := range slices.Chunk(shards, shardsPerPrefetch) {
 			prefetchChanged(group)
 			for _, s := range group {
-				t.flushChanges(now.clamp(), s, &f, &buffers)
+				t.flushChanges(now.clamp(), s, &f, buffers)
 			}
 		}
 	}
@@ -123,6 +125,17 @@ type changeBuffers struct {
 	used       int
 	// states is spare capacity for encoding. Bytes already returned are never overwritten.
 	states []byte
+}
+
+// changeBufferPool saves allocations for the calls that wait for a replica, each of which causes a flush.
+var changeBufferPool = sync.Pool{New: func() any { return new(changeBuffers) }}
+
+func (r *changeBuffers) recycle() {
+	for _, p := range r.partitions {
+		p.values = nil // the pool must not keep their contents alive
+		p.reset()
+	}
+	changeBufferPool.Put(r)
 }
 
 // next returns an empty incremental snapshot for a partition, reusing one if possible.
