@@ -171,6 +171,9 @@ type Call struct {
 	// the same Hold may take back within its Lapse. Such a call is charged only far from its limits.
 	// Otherwise it changes nothing, and its results are empty but for Contended.
 	Tentative bool
+	// Immediate is set if the caller must not wait for other nodes to end their holds. It is for the
+	// node's own use, and is not sent to peers.
+	Immediate bool
 	// Unawaited is set if no caller is told the outcome, so limits that are not durable need not
 	// reach a standby first. A Table ignores it, and it is not sent to peers.
 	Unawaited bool

@@ -194,7 +194,7 @@ func (t *Table) MayYetFit(now Instant, call *Call, results []Result) bool {
 		case s.tentativeUnits(now, call.Charges[i].counterOf(call.Subject)) > 0:
 			s.tentative.closedUntil = now.Mono + closedFor
 			mayFit = true
-		default:
+		case !call.Immediate:
 			// A loan is no reason to wait, because its borrower is spending it. Any other cause is a hold,
 			// or has ended since the denial.
 			lends := slices.ContainsFunc(s.holdsOn(call.Subject, now), func(h hold) bool { return h.isLoan() })

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -172,7 +173,9 @@ func TestHoldLapsesAtAnotherNode(t *testing.T) {
 		user := usersAt(c, 1, "n2", "n3")[0]
 		var admitted atomic.Int64
 		check := func(ctx context.Context, node string) {
-			if d, _ := c.Node(node).Check(ctx, bothRules(user)); d.Allowed {
+			request := bothRules(user)
+			request.ID = rand.Text() // a check with an ID uses holds even far from its limits
+			if d, _ := c.Node(node).Check(ctx, request); d.Allowed {
 				admitted.Add(1)
 			}
 		}

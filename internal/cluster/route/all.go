@@ -180,6 +180,11 @@ func (t *transaction) holdAndTake(order []*Ask) {
 	now := time.Now()
 	serialUntil := now.Add(t.deadline.Sub(now) / serialDivisor)
 	holdBy := t.reserveBy(now)
+	if t.router.Immediate(t.asks) {
+		// A batch decides such requests one after the other, so each only pauses once for a hold.
+		setImmediate(order, true)
+		defer setImmediate(order, false)
+	}
 	for i := 0; i <= last; {
 		step, op := order[i:i+1], limiter.Hold
 		if i == last {
@@ -203,6 +208,12 @@ func (t *transaction) holdAndTake(order []*Ask) {
 	}
 	t.confirm(order[:last])
 	t.conclude(order)
+}
+
+func setImmediate(asks []*Ask, immediate bool) {
+	for _, a := range asks {
+		a.Call.Immediate = immediate
+	}
 }
 
 // conclude follows the owners' last answers. It confirms what the failure modes hold of the joint, or
