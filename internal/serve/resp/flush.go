@@ -3,7 +3,9 @@ package resp
 import (
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/murmurate/murmurate/internal/base/latecall"
 	"github.com/murmurate/murmurate/internal/counter"
 	"github.com/murmurate/murmurate/internal/keyspace"
 	"github.com/murmurate/murmurate/internal/node/decide"
@@ -53,18 +55,32 @@ func (b *batch) flush(options []string, database counter.Database) protocol.Fail
 		for _, tag := range tags {
 			executions = append(executions, decide.Execution{Tag: tag, Program: program})
 		}
-		b.engine.Execute(b.conn.server.ctx, executions)
-		for i := range executions {
-			if f := b.conn.controlFailure(&executions[i]); f != "" {
-				return b.conn.logged(f)
-			}
-			if executions[i].Source == limiter.SourceShare {
-				return b.conn.logged(errPartlyFlushed)
-			}
+		if f := b.flushPartitions(executions); f != "" {
+			return b.conn.logged(f)
 		}
 	}
 	b.early.OK()
 	return ""
+}
+
+// flushPartitions runs the programs of one round. The router does not send a program again if its
+// connection breaks, as when the owner has just died. A flush is safe to repeat, and then finds the standby.
+func (b *batch) flushPartitions(executions []decide.Execution) protocol.Failure {
+	const attempts = 2
+	giveUp := time.Now().Add(latecall.Wait / 2) // a silent owner has been waited for already
+	for attempt := 0; attempt < attempts && time.Now().Before(giveUp); attempt++ {
+		b.engine.Execute(b.conn.server.ctx, executions)
+		for i := range executions {
+			if f := b.conn.controlFailure(&executions[i]); f != "" {
+				return f
+			}
+		}
+		executions = slices.DeleteFunc(executions, func(e decide.Execution) bool { return e.Source != limiter.SourceShare })
+		if len(executions) == 0 {
+			return ""
+		}
+	}
+	return errPartlyFlushed
 }
 
 func validFlushOptions(options []string) bool {
