@@ -149,6 +149,9 @@ type Call struct {
 	Charges []Charge
 	// Hold identifies the hold of a Hold, Confirm, Occupy or Cancel. See also [ForReconcile].
 	Hold HoldID
+	// FinalUpTo is for the node's own use. It says that no tentative charge will be taken back whose
+	// Hold has this Hi, and this Lo or less.
+	FinalUpTo HoldID
 	// Lapse is how long a Hold stays open, at most [MaxLapse]. See also Tentative.
 	Lapse time.Duration
 	// Patient is set if the caller will wait and retry, so a denial starts no cooldown. A

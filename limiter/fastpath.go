@@ -3,7 +3,10 @@ package limiter
 // isSimpleTake reports whether c can use the fast path: it is a valid Take of one simple
 // charge, without a receipt, loan, ID or thresholds.
 func (c *Call) isSimpleTake() bool {
-	if c.Op != Take || c.Tentative || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
+	if c.Tentative || c.FinalUpTo.Lo != 0 {
+		return false
+	}
+	if c.Op != Take || len(c.Charges) != 1 || c.Receipt != (ReceiptID{}) || c.Loan.isSet() || c.ID != (CallID{}) {
 		return false
 	}
 	only := &c.Charges[0]

@@ -210,6 +210,9 @@ func (t *Table) do(now Instant, until int64, call *Call, results []Result, useSk
 		s.expireLoans(call.Subject, now)
 		s.updateLoanRates(call)
 	}
+	if call.FinalUpTo.Lo != 0 && s.tentative != nil {
+		s.tentative.dropUpTo(call.FinalUpTo)
+	}
 	notifies := call.notifies() && call.Op.mayCharge()
 	if notifies {
 		s.armThresholds(now, call)

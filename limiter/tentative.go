@@ -90,6 +90,11 @@ func (b *tentativeStore) dropFinal(now Instant) {
 	}
 }
 
+// dropUpTo forgets the charges that their router has declared final.
+func (b *tentativeStore) dropUpTo(final HoldID) {
+	b.charges = slices.DeleteFunc(b.charges, func(t tentativeCharge) bool { return t.id.Hi == final.Hi && t.id.Lo <= final.Lo })
+}
+
 func (s *shard) sweepTentative(now Instant) {
 	if s.tentative == nil {
 		return

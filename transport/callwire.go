@@ -198,6 +198,7 @@ func (s *callBuffer) decode(body []byte, z *zoneCache) bool {
 	s.call.Unpooled = false
 	s.call.Recheck = false
 	s.call.Tentative = false
+	s.call.FinalUpTo = limiter.HoldID{}
 	s.call.Stamp = nil
 
 	s.call.Subject = limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}

@@ -18,7 +18,7 @@ import (
 // Conserve and token loans. Version 5 added a call's Purpose, version 6 the Update of a plain
 // counter, and version 7 Refund, call IDs and origins. Version 8 added what callFeature
 // lists, and a result's Excess and Crossed. Version 9 added Execute. Version 10 added Unpooled,
-// Recheck, Tentative, Stamp and CodeInDoubt.
+// Recheck, Tentative, FinalUpTo, Stamp and CodeInDoubt.
 const (
 	minProtocol, maxProtocol = 1, 10
 

@@ -11,7 +11,7 @@ import (
 )
 
 // flagTrailer is set in the purpose byte if the call ends with a trailer: a byte of the flags below,
-// and the stamp, or the hold and lapse of a tentative call. It needs protocol version 10.
+// and at most one of the stamp, the hold and lapse of a tentative call, and FinalUpTo. It needs protocol version 10.
 const flagTrailer = 0x04
 
 const (
@@ -22,13 +22,15 @@ const (
 	trailerIntent
 	trailerProbe
 	trailerTentative
-	trailerFlags = 1<<iota - 1
+	trailerFinal
 )
 
 // maxLabelBytes bounds a stamp's label. That leaves room for the longest key and the names of all limits.
 const maxLabelBytes = 16 << 10
 
-func hasTrailer(call *limiter.Call) bool { return call.Recheck || call.Tentative || call.Stamp != nil }
+func hasTrailer(call *limiter.Call) bool {
+	return call.Recheck || call.Tentative || call.FinalUpTo.Lo != 0 || call.Stamp != nil
+}
 
 // needsTicket reports whether only its ticket makes call safe to apply. A peer that does not know
 // tickets would refund other calls' units for a void, and would charge a completed check twice.
@@ -43,6 +45,11 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Hi)
 		b = binary.LittleEndian.AppendUint64(b, call.Hold.Lo)
 		return binary.AppendUvarint(b, uint64(call.Lapse)), nil
+	}
+	if !call.Recheck && call.Stamp == nil {
+		b = append(b, trailerFinal)
+		b = binary.LittleEndian.AppendUint64(b, call.FinalUpTo.Hi)
+		return binary.AppendUvarint(b, call.FinalUpTo.Lo), nil
 	}
 	var flags byte
 	if call.Recheck {
@@ -98,6 +105,10 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 		s.call.Lapse = time.Duration(min(d.Uvarint(), uint64(limiter.MaxLapse)))
 		return flags == trailerTentative
 	}
+	if flags&trailerFinal != 0 {
+		s.call.FinalUpTo = limiter.HoldID{Hi: d.Uint64(), Lo: d.Uvarint()}
+		return flags == trailerFinal && s.call.FinalUpTo.Lo != 0
+	}
 	s.call.Recheck = flags&trailerRecheck != 0
 	if flags&trailerStamp == 0 {
 		return flags == trailerRecheck
@@ -123,5 +134,5 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 			return false
 		}
 	}
-	return flags <= trailerFlags && s.stamp.CheckedAt >= 0 && int64(s.stamp.Ticket.Number) >= 0
+	return s.stamp.CheckedAt >= 0 && int64(s.stamp.Ticket.Number) >= 0
 }

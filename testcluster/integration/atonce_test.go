@@ -51,6 +51,21 @@ func TestPoliciesFarFromTheirLimitsTakeOneRoundTrip(t *testing.T) {
 	}, rules...)
 }
 
+func TestDenialAfterEndedRequestsDoesNotWait(t *testing.T) {
+	t.Parallel()
+	testcluster.Run(t, 3, func(t *testing.T, c *testcluster.Cluster) {
+		v := wideVisit(c, 0, 0)
+		began := time.Now()
+		admitted := 0
+		for i := range 50 {
+			admitted += sendAll(t, c, v, 1, fmt.Sprint("n", 1+i%3))
+		}
+		if took := time.Since(began); admitted != 40 || took > 0 {
+			t.Errorf("%d admitted in %v, want 40 at once", admitted, took)
+		}
+	})
+}
+
 // A user without units floods a site through a node that has not seen it yet. At each moment of that
 // flood, another call needs all that the site has.
 func TestDeniedRequestsDenyNoOther(t *testing.T) {

@@ -70,7 +70,11 @@ func (r *Router) DoAll(ctx context.Context, asks []Ask, instead func(i int)) {
 		return
 	}
 
-	if tentative := t.takeAtOnce(); len(tentative) < len(asks) {
+	tentative := t.takeAtOnce()
+	if len(tentative) > 0 {
+		defer r.undecided.end(t.tentativeID)
+	}
+	if len(tentative) < len(asks) {
 		t.takeRest(tentative)
 	}
 	for i := range asks {
@@ -377,8 +381,14 @@ func (t *transaction) cancel(asks []*Ask) {
 
 // decideEach decides op for each ask independently, with the failure mode as the fallback.
 func (t *transaction) decideEach(asks []*Ask, op limiter.Op, deadline time.Time) {
+	for _, a := range asks {
+		if len(t.asks) > 1 && a.Call.Stamp == nil {
+			a.Call.FinalUpTo = t.router.undecided.finalUpTo()
+		}
+	}
 	t.fallBack(op, t.sendAll(t.ctx, asks, op, deadline)...)
 	for _, a := range asks {
+		a.Call.FinalUpTo = limiter.HoldID{}
 		a.Taken = op == t.op && (a.Err != nil || a.Admitted())
 	}
 }

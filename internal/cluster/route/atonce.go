@@ -3,7 +3,6 @@ package route
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -78,7 +77,7 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 		return nil
 	}
 	r := t.router
-	t.tentativeID = limiter.HoldID{Hi: rand.Uint64(), Lo: rand.Uint64() | 1} //nolint:gosec // to be unique, not to be secret
+	t.tentativeID = r.undecided.begin()
 	lapse := r.forecast.lapse(t.began.Mono, r.deadline)
 	jobs := make([]limiter.Job, len(asks))
 	for i, a := range asks {
@@ -110,7 +109,10 @@ func (t *transaction) takeAtOnce() (taken []*Ask) {
 	}
 	if refused {
 		t.takeBack(taken)
-		return nil
+		taken = nil
+	}
+	if len(taken) == 0 {
+		r.undecided.end(t.tentativeID)
 	}
 	return taken
 }

@@ -92,6 +92,7 @@ type Router struct {
 	void      func(*limiter.Call)
 	newIntent func([]*limiter.Call, int64) durable.Intent
 	tickets   ticketPool
+	undecided undecided
 	forecast  *forecast
 	clock     *base.Clock
 	hot       *hotkey.Cache // nil if the cache is disabled
