@@ -36,7 +36,7 @@ func TestDeployReplicasBesideTheLastRelease(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 0))
 			base := configured(t, rolloutPolicies)
 			f := newFleet(t, 2, func(name string) setup {
-				s := setup{program: program, args: append(slices.Clone(base.args), "--redis", "127.0.0.1:0")}
+				s := setup{program: program, args: append(slices.Clone(base.args), "--redis", "127.0.0.1:0", "--data-dir", t.TempDir())}
 				if name == "n1" {
 					s.program = old
 				}
