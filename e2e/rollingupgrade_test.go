@@ -308,8 +308,8 @@ func postToOwner(n *node, path, body string) (token string, err error) {
 	defer resp.Body.Close()
 	var reply struct {
 		answer
-		Receipt, Lease, Detail string
-		Released               bool
+		Detail   string
+		Released bool
 	}
 	if err := json.NewDecoder(resp.Body).Decode(&reply); err != nil {
 		return "", err
