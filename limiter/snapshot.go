@@ -39,9 +39,13 @@ var snapshotPool = sync.Pool{New: func() any { return new(snapshot) }}
 
 // reset empties p, keeping only the capacity of p.slots, p.values and p.edits.
 func (p *snapshot) reset() {
-	slots, values, edits := p.slots[:0], p.values[:0], p.edits[:0]
+	slots := p.slots[:0]
+	values := p.values[:0]
+	edits := p.edits[:0]
 	*p = snapshot{} // in place; a literal with fields would be built and then copied
-	p.slots, p.values, p.edits = slots, values, edits
+	p.slots = slots
+	p.values = values
+	p.edits = edits
 }
 
 // recycle returns p to the pool.

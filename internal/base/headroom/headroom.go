@@ -1,5 +1,3 @@
-// Package headroom says when a counter is far enough from its limit for a tentative charge.
-// The owner enforces the rule, and a router uses it to predict the owner's answer.
 package headroom
 
 // No result depends on these numbers. They make it rare that a counter runs out while one of its

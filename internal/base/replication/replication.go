@@ -1,4 +1,3 @@
-// Package replication has the argument with which a node collects a table's changes for its replicas.
 package replication
 
 // Flush describes one collection of changes.

@@ -1,0 +1,2 @@
+// Package replication has the argument with which a node collects a table's changes for its replicas.
+package replication
