@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -97,6 +98,12 @@ type Policy struct {
 	Anchors []AnchorFrom
 	// Prices turn named costs into the amount that money limits are charged.
 	Prices Prices
+	// StoreKeys keeps each key's text with its durable counts, so that lists of usage can show it.
+	// Otherwise nodes store and exchange only fingerprints.
+	StoreKeys bool
+	// KeepUsage is how long after its end a period of a durable limit can be listed. The previous
+	// period always can.
+	KeepUsage time.Duration
 }
 
 // DefaultDenyStatus is the HTTP status of denials, Too Many Requests

@@ -1,0 +1,14 @@
+package policy
+
+import "encoding/json"
+
+// Settlement says what a call to a model's provider has really used. Each field is optional.
+type Settlement struct {
+	// Usage is the provider's usage object as it came, from OpenAI's Chat Completions or Responses, or
+	// from Anthropic's Messages.
+	Usage json.RawMessage
+	// Model selects the prices, in place of the name that the check gave.
+	Model string
+	// Costs has further named costs and amounts. They replace those of the same name from Usage.
+	Costs Costs
+}
