@@ -115,7 +115,7 @@ func firstInstantAt(local int64, zone *time.Location) int64 {
 	}
 }
 
-// dateBounds returns the start and end, as local times, of the day, week, month or year
+// dateBounds returns the start and end, as local times, of the day, week, month, quarter or year
 // that contains local.
 func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 	year, month, day := time.Unix(0, local).UTC().Date()
@@ -129,6 +129,13 @@ func dateBounds(local int64, c Calendar, anchor int) (from, to int64) {
 		}
 		return midnight(year, month, anchorDay(year, month, anchor)),
 			midnight(year, month+1, anchorDay(year, month+1, anchor))
+	case Quarter:
+		first := month - (month-time.January)%3
+		if month == first && day < anchorDay(year, first, anchor) {
+			first -= 3
+		}
+		return midnight(year, first, anchorDay(year, first, anchor)),
+			midnight(year, first+3, anchorDay(year, first+3, anchor))
 	case Year:
 		return midnight(year, time.January, 1), midnight(year+1, time.January, 1)
 	default:
@@ -142,7 +149,7 @@ func midnight(year int, month time.Month, day int) int64 {
 }
 
 // anchorDay returns the day on which a monthly window starts: anchor, or the last day of a
-// shorter month. month may be 0 or 13.
+// shorter month. month may lie in the previous or the next year.
 func anchorDay(year int, month time.Month, anchor int) int {
 	lastDay := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
 	return min(max(anchor, 1), lastDay)

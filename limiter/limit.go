@@ -85,8 +85,8 @@ type Align uint8
 const (
 	// AlignEpoch begins windows at multiples of the period since the Unix epoch.
 	AlignEpoch Align = iota
-	// AlignCalendar begins windows with the minute, hour, day, week, month
-	// or year of a time zone.
+	// AlignCalendar begins windows with the minute, hour, day, week, month,
+	// quarter or year of a time zone.
 	AlignCalendar
 	// AlignFirst begins a window with the first admitted call.
 	AlignFirst
@@ -107,6 +107,8 @@ const (
 	// Lifetime is the single window of a [Quota] that never resets. Raising its Count is a top-up.
 	// The waits in a [Result] run until [LifetimeEnd], and its Period has no effect.
 	Lifetime
+	// Quarter starts in January, April, July and October, on the day Limit.Anchor.
+	Quarter
 )
 
 // LifetimeEnd is the [Window.End] of a [Lifetime]: the last instant of a table's clock, in 2116.
@@ -139,7 +141,7 @@ type Limit struct {
 	// the number of slots. A Count of 0 denies every call, unless the limit is Soft.
 	Count int64
 	// Period is the interval that Count applies to, from MinPeriod to MaxPeriod. For a
-	// calendar window it is the nominal length (a month is 30 days, a year 365). For
+	// calendar window it is the nominal length (a month is 30 days, a quarter 90, a year 365). For
 	// Concurrency it is the longest TTL that a holder may ask for, up to MaxTTL.
 	Period time.Duration
 	// Burst is the capacity of a token bucket, where 0 means Count, or the number of units
@@ -152,7 +154,7 @@ type Limit struct {
 	Calendar Calendar
 	// Zone is the time zone of a calendar window. Nil means UTC.
 	Zone *time.Location
-	// Anchor is the day, 1 to 31, on which a monthly calendar window begins, or the last
+	// Anchor is the day, 1 to 31, on which a calendar month or quarter begins, or the last
 	// day in a shorter month. For a week it is 1 (Monday) to 7. Zero means 1. It must be 0 for
 	// other windows. After a change, an open window keeps its end, and the next ends on the new day.
 	Anchor int
@@ -170,8 +172,8 @@ type Limit struct {
 	// UnitName is the lower-case ISO 4217 code of a Money limit, or the label of a Custom unit.
 	// It must be empty for other units. A currency is part of the counter's identity.
 	UnitName string
-	// StartsAt is the local time of day, in whole minutes, at which a calendar day, week, month or
-	// year begins. If the clocks skip that time, the window begins when they do.
+	// StartsAt is the local time of day, in whole minutes, at which a calendar day, week, month,
+	// quarter or year begins. If the clocks skip that time, the window begins when they do.
 	StartsAt time.Duration
 	// NotifyAt lists the percentages of Count that [Result.Crossed] reports. It requires
 	// FixedWindow or Quota.
@@ -179,6 +181,9 @@ type Limit struct {
 	// Soft makes the limit admit and count every call; see [Result.Excess]. It requires
 	// FixedWindow or Quota.
 	Soft bool
+	// SpillTo names another limit of the same policy, which is charged only what this limit has no
+	// room for. Both must be durable quotas of one unit. A node applies it; [Table.Do] ignores it.
+	SpillTo string
 }
 
 // Errors from [Limit.Validate]. Each begins with the name of the field.
@@ -202,7 +207,7 @@ var (
 	errUnitName  = fmt.Errorf("unit: Money needs a UnitName of three lower-case letters, Custom one of 1 to %d bytes, and other units have none", maxUnitName)
 	errMoney     = errors.New("unit: a sliding_log cannot count money; use sliding_window")
 	errLifetime  = errors.New("period: only a quota can last a lifetime")
-	errStartsAt  = errors.New("starts_at: must be a time from 00:00 to 23:59 in whole minutes, and only calendar days, weeks, months and years have one")
+	errStartsAt  = errors.New("starts_at: must be a time from 00:00 to 23:59 in whole minutes, and only calendar days, weeks, months, quarters and years have one")
 	errSoft      = errors.New("soft: only fixed_window and quota can be soft")
 	errNoNotify  = errors.New("notify_at: only fixed_window and quota have thresholds")
 	errNotifyAt  = fmt.Errorf("notify_at: must be ascending percentages from 1 to 100, or to %d in a soft limit: to go above 100, add soft=true (soft: true in YAML)", maxPercent)
@@ -229,15 +234,15 @@ func (l *Limit) Validate() error {
 	check(l.Burst >= 0 && l.Burst <= MaxCount, errBurst)
 	check(l.Burst == 0 || l.Algorithm.isBucket(), errNoBurst)
 	check(l.Align == AlignEpoch || l.Algorithm.Windowed() && l.Align <= AlignFirst, errAlign)
-	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Lifetime, errCalendar)
+	check((l.Align == AlignCalendar) == (l.Calendar != 0) && l.Calendar <= Quarter, errCalendar)
 	check(l.Calendar != Lifetime || l.Algorithm == Quota, errLifetime)
 	check(l.Zone == nil || l.Align == AlignCalendar, errZone)
 	if l.Calendar == Week {
 		check(l.Anchor >= 0 && l.Anchor <= 7, errWeekday)
 	} else {
-		check(l.Anchor == 0 || l.Anchor >= 1 && l.Anchor <= 31 && l.Calendar == Month, errAnchor)
+		check(l.Anchor == 0 || l.Anchor >= 1 && l.Anchor <= 31 && (l.Calendar == Month || l.Calendar == Quarter), errAnchor)
 	}
-	check(l.StartsAt == 0 || l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar <= Year, errStartsAt)
+	check(l.StartsAt == 0 || l.StartsAt == l.timeOfDay().Truncate(time.Minute) && l.Calendar >= Day && l.Calendar != Lifetime, errStartsAt)
 	check(l.Unit <= Custom && l.Unit != ConcurrentRequests, errUnit)
 	check(l.hasValidUnitName(), errUnitName)
 	check(l.Unit != Money || l.Algorithm != SlidingLog, errMoney)

@@ -2,7 +2,7 @@ package transport
 
 import "github.com/murmurate/murmurate/limiter"
 
-// FeatureError is the [ErrOldPeer] of a call that uses a feature which release 0.2 lacks.
+// FeatureError is the [ErrOldPeer] of a call that uses a feature which the peer's release lacks.
 type FeatureError struct {
 	// Feature names what the peer lacks, such as "soft limits".
 	Feature string
@@ -28,6 +28,8 @@ func LimitFeature(l *limiter.Limit) string {
 		return "thresholds (notify_at)"
 	case l.Calendar == limiter.Lifetime:
 		return "lifetime quotas"
+	case l.Calendar == limiter.Quarter:
+		return "quarterly periods"
 	case l.Calendar == limiter.Week && l.Anchor != 0:
 		return "weekly anchors"
 	case l.StartsAt != 0:
@@ -51,6 +53,16 @@ func callFeature(call *limiter.Call) string {
 			return "growing cooldowns"
 		case feature != "":
 			return feature
+		}
+	}
+	return ""
+}
+
+// featureOfV10 names a feature of call that needs protocol version 10, or returns "".
+func featureOfV10(call *limiter.Call) string {
+	for i := range call.Charges {
+		if call.Charges[i].Limit.Calendar == limiter.Quarter {
+			return "quarterly periods"
 		}
 	}
 	return ""

@@ -43,6 +43,9 @@ func (g *callGroup) add(call *limiter.Call, results []limiter.Result, protocol u
 		p.progress, p.err = done, errResults
 	case err != nil:
 		p.progress, p.err = done, err
+	case protocol < protocolV10 && featureOfV10(call) != "":
+		p.progress = done
+		p.err = &FeatureError{featureOfV10(call)}
 	case protocol < protocolV8 && callFeature(call) != "":
 		p.progress, p.err = done, &FeatureError{callFeature(call)}
 	case protocol < requiredProtocol(call):

@@ -99,7 +99,10 @@ func begins(l *limiter.Limit, date time.Time) bool {
 	switch l.Calendar {
 	case limiter.Week:
 		return date.Weekday() == time.Weekday(max(l.Anchor, 1)%7)
-	case limiter.Month:
+	case limiter.Month, limiter.Quarter:
+		if l.Calendar == limiter.Quarter && date.Month()%3 != 1 {
+			return false
+		}
 		isLast := date.AddDate(0, 0, 1).Day() == 1
 		anchor := max(l.Anchor, 1)
 		return date.Day() == anchor || isLast && date.Day() < anchor

@@ -25,6 +25,7 @@ func TestCalendarAgainstSearch(t *testing.T) {
 				for _, l := range []*limiter.Limit{
 					{Calendar: limiter.Minute}, {Calendar: limiter.Hour}, {Calendar: limiter.Day},
 					{Calendar: limiter.Week}, {Calendar: limiter.Month, Anchor: 30}, {Calendar: limiter.Year},
+					{Calendar: limiter.Quarter, Anchor: 31},
 					{Calendar: limiter.Day, StartsAt: time.Duration(i%8) * 30 * time.Minute},
 					{Calendar: limiter.Week, Anchor: 1 + i%7, StartsAt: 150 * time.Minute},
 				} {
