@@ -290,3 +290,11 @@ policies:
         count: 3000
         period: 24h
         align: first                  # the window begins with the first call; epoch: at multiples of the period; calendar
+
+  # A billed plan. Set node.data_dir before you uncomment it.
+  # - name: plan
+  #   key: [attr:customer]
+  #   store_keys: true                # lists of usage show each key; default: only its fingerprint
+  #   keep_usage: 400d                # default: only the previous period
+  #   limits:
+  #     - {name: allowance, algorithm: quota, rate: 100k/month}

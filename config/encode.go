@@ -33,6 +33,7 @@ func (c *Config) yamlDocument() (*yaml.Node, error) {
 				errs = append(errs, valueAt(valueAt(set, "costs"), cost).Encode(price))
 			}
 		}
+		errs = append(errs, valueAt(n, "keep_usage").Encode(formatRetention(p.KeepUsage)))
 		if p.Cooldown.Then != nil {
 			steps := valueAt(valueAt(n, "cooldown"), "for")
 			errs = append(errs, steps.Encode(p.Cooldown.Steps()))

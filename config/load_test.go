@@ -267,6 +267,7 @@ func TestExampleEqualsTheDefaults(t *testing.T) {
 	}
 	shown := make(map[string]bool)
 	markUsed(reflect.ValueOf(got.Policies), shown)
+	markUsed(reflect.ValueOf(commentedExample(t)), shown)
 	for field, ok := range shown {
 		if !ok {
 			t.Errorf("the example shows no %s", field)
@@ -441,4 +442,23 @@ func TestJoinAndSecretOpenTheClusterPorts(t *testing.T) {
 			t.Errorf("%s %s: listens on %s and %s", c.cluster, c.env, got.Gossip, got.Peer)
 		}
 	}
+}
+
+// commentedExample returns the policies that the example has in a comment, because they need a data directory.
+func commentedExample(t *testing.T) []Policy {
+	t.Helper()
+	text, err := os.ReadFile("../config.example.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, commented, _ := strings.Cut(string(text), "before you uncomment it.")
+	file := "node: {data_dir: data}\npolicies:" + strings.ReplaceAll(commented, "\n  # ", "\n  ")
+	c, err := load(readDocument("example.yaml", []byte(file)), Source{}, newFiles())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings := c.Warnings(); warnings != nil {
+		t.Errorf("the commented example has warnings: %v", warnings)
+	}
+	return c.Policies
 }

@@ -108,6 +108,11 @@ func (b *builder) build(written *Policy) policy.Policy {
 			p.Overrides[i].Inherited = p.Overrides[i-1].Inherited
 		}
 	}
+	// These need a durable limit, and the stand-in for an invalid limit is not one.
+	if len(b.faults) == 0 {
+		p.StoreKeys = written.StoreKeys
+		p.KeepUsage = written.KeepUsage
+	}
 	if written.Durable != nil && *written.Durable && noneCanBeDurable(written) {
 		b.fault("durable", "none of the policy's limits can be durable: only fixed_window and quota can")
 	}

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"time"
+
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -43,6 +45,10 @@ type Policy struct {
 	Deny policy.Denial `yaml:"deny,omitempty"`
 	// Prices turn named costs into the amount that money limits are charged.
 	Prices Prices `yaml:"prices,omitempty"`
+	// StoreKeys keeps each key's text with its durable counts.
+	StoreKeys bool `yaml:"store_keys,omitempty"`
+	// KeepUsage is how long after its end a period of a durable limit can be listed.
+	KeepUsage time.Duration `yaml:"keep_usage,omitempty"`
 }
 
 // Prices are the prices of a policy. See [policy.Prices].

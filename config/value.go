@@ -20,7 +20,11 @@ func (s *schema) parse(written string) (value any, err error) {
 	case boolean:
 		value, err = parseBool(written)
 	case duration:
-		value, err = parseDuration(written)
+		if s.doc.pattern == retentionPattern {
+			value, err = parseRetention(written)
+		} else {
+			value, err = parseDuration(written)
+		}
 	case amount:
 		value, err = written, nil // decodePrices parses it
 	case ratio:

@@ -48,7 +48,7 @@ func (p *Policy) Warnings(bits AddressBits) []Warning {
 			"remove it, or use a per-client key"})
 	}
 	warnings = slices.Concat(warnings, p.costWarnings(), r.missingCostWarnings(), p.smallWindowWarnings(),
-		p.unitWarnings(), r.priceWarnings(), r.coversWarnings())
+		p.unitWarnings(), r.priceWarnings(), r.coversWarnings(), p.keepUsageWarnings())
 	warnings = append(warnings, p.redundantLimitWarnings(p.Limits, "limits", nil)...)
 	for i := range p.Tiers.Sets {
 		set := &p.Tiers.Sets[i]

@@ -47,6 +47,15 @@ func TestPolicyDigest(t *testing.T) {
 		func(p *policy.Policy) { p.Overrides = []policy.Override{{Key: "a", Unlimited: true}} },
 		func(p *policy.Policy) { p.Limits[0].NotifyAt[0] = 80 },
 		func(p *policy.Policy) { p.Limits[0].NotifyAt[0] = 90 },
+		func(p *policy.Policy) { p.Limits[0].Durable = true },
+		func(p *policy.Policy) {
+			p.Limits[0].Durable = true
+			p.StoreKeys = true
+		},
+		func(p *policy.Policy) {
+			p.Limits[0].Durable = true
+			p.KeepUsage = time.Hour
+		},
 		priced(2, 3),
 		priced(3, 2),
 		inZone("Europe/Berlin"),
