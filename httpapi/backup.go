@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -21,57 +20,11 @@ type backupNode interface {
 }
 
 const (
-	// transferIdle replaces the server's timeouts, which bound a whole request. A backup
-	// may take any time as long as each read and write takes less than this.
-	transferIdle = time.Minute
 	// progressInterval is the least time between two progress lines of a restore.
 	progressInterval = 200 * time.Millisecond
 
 	ndjsonType = "application/x-ndjson"
 )
-
-// transfer wraps the body and response of a long request, and extends the deadlines on each
-// read and write. If the ResponseWriter does not support deadlines, the server's timeouts
-// apply.
-type transfer struct {
-	w    http.ResponseWriter
-	body io.Reader
-	// contentType is sent with the first write.
-	contentType string
-	started     bool
-	// stalled is set if the body has paused for too long.
-	stalled bool
-}
-
-func (t *transfer) Read(b []byte) (int, error) {
-	control, now := http.NewResponseController(t.w), time.Now()
-	_ = control.SetReadDeadline(now.Add(transferIdle))
-	// The first read may write 100 Continue. In HTTP/2 this deadline resets the stream, so it
-	// must leave time to answer a stalled read.
-	_ = control.SetWriteDeadline(now.Add(2 * transferIdle))
-	defer t.setDeadlines(time.Time{})
-	n, err := t.body.Read(b)
-	t.stalled = t.stalled || errors.Is(err, os.ErrDeadlineExceeded)
-	return n, err
-}
-
-func (t *transfer) Write(b []byte) (int, error) {
-	if !t.started {
-		t.started = true
-		t.w.Header().Set("Content-Type", t.contentType)
-		t.w.Header()["Cache-Control"] = noStore
-	}
-	control := http.NewResponseController(t.w)
-	_ = control.SetWriteDeadline(time.Now().Add(transferIdle))
-	n, err := t.w.Write(b)
-	_ = control.Flush() // the next write reports a broken connection
-	return n, err
-}
-
-func (t *transfer) setDeadlines(at time.Time) {
-	control := http.NewResponseController(t.w)
-	_, _ = control.SetReadDeadline(at), control.SetWriteDeadline(at)
-}
 
 // backup serves GET /v1/backup.
 func (a *API) backup(w http.ResponseWriter, r *http.Request) {

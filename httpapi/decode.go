@@ -18,7 +18,7 @@ var (
 	checkNames  = []string{"policy", "key", "attributes", "limit", "cost", "peek", "receipt", "costs", "amounts", "id"}
 	limitNames  = []string{"name", "algorithm", "rate", "count", "period", "ttl", "burst", "align", "timezone", "anchor", "unit", "soft", "notify_at", "starts_at"}
 	batchNames  = []string{"checks"}
-	settleNames = []string{"receipt", "cost", "costs", "amounts", "skip_unpriced"}
+	settleNames = []string{"receipt", "cost", "costs", "amounts", "usage", "model", "skip_unpriced"}
 )
 
 // checkRequest is a decoded check.
@@ -129,11 +129,18 @@ func (r *reader) checkField(c *checkRequest, name string) (err error) {
 	case "receipt":
 		c.Receipt, err = r.boolean(name)
 	case "id":
-		if c.ID, err = r.text(name); err == nil && c.ID == "" {
-			err = inputError(name, "must not be empty: leave it out, or give a value that is unique to this call")
-		}
+		c.ID, err = r.id(name)
 	}
 	return err
+}
+
+// id reads the ID that makes a call safe to repeat.
+func (r *reader) id(field string) (string, error) {
+	id, err := r.text(field)
+	if err == nil && id == "" {
+		err = inputError(field, "must not be empty: leave it out, or give a value that is unique to this call")
+	}
+	return id, err
 }
 
 // policyName is like text, but reuses the previous name, which the checks of a batch often repeat.
@@ -196,9 +203,14 @@ type settlement struct {
 	receipt string
 	cost    int64
 	costs   *policy.Costs // nil: cost applies to every limit
+	usage   []byte        // the provider's object
+	model   string
 
 	skipUnpriced bool
 }
+
+// fromProvider reports whether s has a provider's usage object or model.
+func (s *settlement) fromProvider() bool { return s.usage != nil || s.model != "" }
 
 // decodeSettlement decodes the body of POST /v1/settle.
 func decodeSettlement(data []byte) (settlement, error) {
@@ -218,6 +230,10 @@ func decodeSettlement(data []byte) (settlement, error) {
 			s.cost, err = r.integer(name)
 		case "costs", "amounts":
 			s.costs, err = r.costs(name, s.costs)
+		case "usage":
+			s.usage = bytes.Clone(r.value()) // data is pooled
+		case "model":
+			s.model, err = r.text(name)
 		case "skip_unpriced":
 			s.skipUnpriced, err = r.boolean(name)
 		}
@@ -227,7 +243,9 @@ func decodeSettlement(data []byte) (settlement, error) {
 	case err != nil:
 	case costGiven && s.costs != nil:
 		err = errBothCosts
-	case !receiptGiven || !costGiven && s.costs == nil:
+	case costGiven && s.fromProvider():
+		err = inputError("cost", "cannot be combined with usage or model: leave it out, or give it a name in costs")
+	case !receiptGiven || !costGiven && s.costs == nil && !s.fromProvider():
 		err = inputError("", "must hold the receipt of a check, and the cost that it really had, as cost or costs")
 	}
 	return s, err

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -24,6 +25,8 @@ import (
 type reader struct {
 	data []byte
 	pos  int
+	// signed is set if costs and amounts may be negative.
+	signed bool
 	// policy is the last result of policyName, and quotedPolicy is its text in data.
 	policy       string
 	quotedPolicy []byte
@@ -172,6 +175,8 @@ func (r *reader) text(field string) (string, error) {
 func (r *reader) integer(field string) (int64, error) {
 	n, raw, err := r.number(field)
 	switch {
+	case errors.Is(err, strconv.ErrRange) && r.signed:
+		err = inputError(field, fmt.Sprintf("must be -%d to %[1]d, got %s", int64(limiter.MaxCount), clip(string(raw))))
 	case errors.Is(err, strconv.ErrRange) && n < 0:
 		err = inputError(field, "must not be negative, got "+clip(string(raw)))
 	case errors.Is(err, strconv.ErrRange):

@@ -18,7 +18,7 @@ func accessCalls(t *testing.T) []apiCall {
 		hasBody := r.method == "POST" || r.method == "PUT"
 		method := strings.Replace(r.method, anyMethod, "GET", 1)
 		add := func(status int, header ...string) {
-			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.path), status: status, header: header, refused: hasBody})
+			calls = append(calls, apiCall{api: h, method: method, path: concrete.Replace(r.path), status: status, header: header, refused: hasBody || r.path == usagePath})
 		}
 		if r.path == livePath || r.path == readyPath {
 			add(200)

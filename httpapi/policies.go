@@ -16,6 +16,8 @@ type policyJSON struct {
 	Match      policy.Match      `json:"match,omitzero"`
 	Key        []string          `json:"key,omitempty"`
 	RequireKey bool              `json:"require_key,omitempty"`
+	StoreKeys  bool              `json:"store_keys,omitempty"`
+	KeepUsage  string            `json:"keep_usage,omitempty"`
 	Limits     policy.LimitSpecs `json:"limits"`
 	Tiers      *tiersJSON        `json:"tiers,omitempty"`
 	// Overrides is only their number, because keys can be personal data.
@@ -91,11 +93,17 @@ func (a *API) writePolicies(w http.ResponseWriter, r *http.Request, caller role)
 
 // newPolicyJSON converts p for a response.
 func newPolicyJSON(p *policy.Policy) policyJSON {
+	keepUsage := ""
+	if p.KeepUsage > 0 {
+		keepUsage = policy.FormatPeriod(p.KeepUsage)
+	}
 	return policyJSON{
 		Name:          p.Name,
 		Match:         p.Match,
 		Key:           p.Key,
 		RequireKey:    p.RequireKey,
+		StoreKeys:     p.StoreKeys,
+		KeepUsage:     keepUsage,
 		Limits:        p.Specs(),
 		Tiers:         newTiersJSON(&p.Tiers),
 		Overrides:     len(p.Overrides),

@@ -18,6 +18,7 @@ var queryParameters = map[string][]string{
 	keyPath:       {tierQuery},
 	overridesPath: {"policy"},
 	topPath:       {"policy", "limit", "window"},
+	usagePath:     {"policy", "period", "key", "name", "only_excess", "sort", "page_size", "limit", "cursor", "format"},
 	memberPath:    {forceQuery},
 }
 
@@ -66,6 +67,8 @@ func unknownParameter(name, path string, known []string) error {
 		detail += ": ask for one check at a time, with POST " + checkPath + "?" + explainQuery + "=1"
 	case strings.HasSuffix(path, "/{key...}"):
 		detail += "; in a key write ? as %3F"
+	case len(known) > 3:
+		detail += ", which takes " + strings.Join(known, ", ")
 	case len(known) > 0:
 		detail += ", which takes " + strings.Join(known, " and ")
 	default:

@@ -55,6 +55,15 @@ func (a *API) routes() []route {
 			route{http.MethodPost, "/v1/peek", "the counters of a request, without charging: " + exampleTarget, false, a.peekTarget, nil},
 			route{http.MethodPost, "/v1/reset", `reset them, or with {"policy":"login","all":true} all counters of a policy (administration)`, true, a.resetTarget, nil})
 	}
+	if _, ok := a.node.(usageNode); ok {
+		routes = append(routes, route{http.MethodGet, usagePath, "what each key has used; ?policy=&period=previous&format=csv (administration)", true, a.listUsage, nil})
+	}
+	if _, ok := a.node.(adjustNode); ok {
+		routes = append(routes, route{http.MethodPost, adjustPath, "add usage, or subtract it (administration): " + exampleAdjust, false, a.adjust(a.requireAdmin), nil})
+	}
+	if _, ok := a.node.(eraseNode); ok {
+		routes = append(routes, route{http.MethodPost, "/v1/erase", `delete a key with its history: {"policy":"plan","key":"acme"} (administration)`, true, a.erase, nil})
+	}
 	if _, ok := a.node.(purgeNode); ok {
 		routes = append(routes, route{http.MethodDelete, purgePath, "delete all inline, redis or envoy counters (administration)", true, a.purge, nil})
 	}
@@ -107,6 +116,7 @@ func (a *API) Handler() http.Handler {
 // Public returns a handler that refuses administration and serves the other routes. Use it for
 // the main listener when administration has its own.
 func (a *API) Public() http.Handler {
+	refuse := func(http.HandlerFunc) http.HandlerFunc { return refuseAdmin }
 	return a.mux(func(r route) http.HandlerFunc {
 		if r.admin {
 			return refuseAdmin
@@ -114,7 +124,10 @@ func (a *API) Public() http.Handler {
 		if r.path == policiesPath {
 			return a.redactedPolicies
 		}
-		return r.orExplained(func(http.HandlerFunc) http.HandlerFunc { return refuseAdmin })
+		if r.path == adjustPath {
+			return a.adjust(refuse)
+		}
+		return r.orExplained(refuse)
 	})
 }
 

@@ -40,7 +40,8 @@ func (s *settlement) applySkipping(ctx context.Context, node Node) (d policy.Dec
 		return d, nil, err
 	}
 	skipped, err = unpriced.Skip(*s.costs, func(costs policy.Costs) (err error) {
-		attempt := settlement{receipt: s.receipt, costs: &costs}
+		attempt := *s
+		attempt.costs = &costs
 		d, err = attempt.apply(ctx, node)
 		return err
 	})
@@ -49,6 +50,9 @@ func (s *settlement) applySkipping(ctx context.Context, node Node) (d policy.Dec
 
 // apply settles s on node. Named costs need the SettleCosts method of murmurate.Node.
 func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, error) {
+	if s.fromProvider() {
+		return s.applyUsage(ctx, node)
+	}
 	if s.costs == nil {
 		return node.Settle(ctx, s.receipt, s.cost)
 	}
@@ -59,4 +63,22 @@ func (s *settlement) apply(ctx context.Context, node Node) (policy.Decision, err
 		return policy.Decision{}, inputError("costs", "this node cannot settle named costs: give cost instead")
 	}
 	return named.SettleCosts(ctx, s.receipt, *s.costs)
+}
+
+// usageSettler is a node that reads a provider's usage object, as murmurate.Node does.
+type usageSettler interface {
+	SettleUsage(ctx context.Context, receipt string, s policy.Settlement) (policy.Decision, error)
+}
+
+// applyUsage settles s, which has a usage object or a model.
+func (s *settlement) applyUsage(ctx context.Context, node Node) (policy.Decision, error) {
+	settler, ok := node.(usageSettler)
+	if !ok {
+		return policy.Decision{}, inputError("usage", "this node cannot read a usage object or a model: give cost or costs instead")
+	}
+	actual := policy.Settlement{Usage: s.usage, Model: s.model}
+	if s.costs != nil {
+		actual.Costs = *s.costs
+	}
+	return settler.SettleUsage(ctx, s.receipt, actual)
 }

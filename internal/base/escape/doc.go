@@ -1,0 +1,2 @@
+// Package escape makes text that a client chose safe to print on a terminal.
+package escape

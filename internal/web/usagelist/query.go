@@ -1,0 +1,106 @@
+package usagelist
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+// Path is the route that lists usage.
+const Path = "/v1/usage"
+
+// URL returns the path and query that ask for q.
+func URL(q *policy.UsageQuery) string {
+	values := url.Values{}
+	set := func(name, value string) {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	set("policy", q.Policy)
+	set("key", q.Key)
+	set("name", q.LimitName)
+	set("period", q.Period)
+	set("sort", q.Sort)
+	set("cursor", q.Cursor)
+	if q.OnlyExcess {
+		set("only_excess", "1")
+	}
+	if q.PageSize != 0 {
+		set("page_size", strconv.Itoa(q.PageSize))
+	}
+	return Path + "?" + values.Encode()
+}
+
+// ParseQuery checks the form of the parameters, and leaves their meaning to the node. An empty
+// parameter counts as left out, except for key. The error is a [policy.InputError].
+func ParseQuery(values url.Values) (policy.UsageQuery, error) {
+	q := policy.UsageQuery{
+		Policy:    values.Get("policy"),
+		Key:       values.Get("key"),
+		LimitName: values.Get("name"),
+		Period:    restorePlus(values.Get("period")),
+		Sort:      values.Get("sort"),
+		Cursor:    values.Get("cursor"),
+	}
+	for name, given := range values {
+		if len(given) > 1 {
+			return q, invalid(name, "must be given at most once")
+		}
+	}
+	if q.Policy == "" {
+		return q, invalid("policy", "is required: add policy=NAME; GET /v1/policies lists the names")
+	}
+	// A caller whose variable is empty by mistake would show one customer the usage of all.
+	if q.Key == "" && values.Has("key") {
+		return q, invalid("key", "is empty: give a key, or leave the parameter out to list all keys")
+	}
+	var err error
+	if text := values.Get("only_excess"); text != "" {
+		q.OnlyExcess, err = strconv.ParseBool(text)
+		if err != nil {
+			return q, invalid("only_excess", "must be 1, true, 0 or false")
+		}
+	}
+	q.PageSize, err = parsePageSize(values)
+	return q, err
+}
+
+// restorePlus repairs a time such as 2026-11-15T00:00:00+01:00 whose plus sign was not escaped,
+// and has therefore become a space.
+func restorePlus(period string) string {
+	clock, offset, found := strings.Cut(period, " ")
+	if found && strings.Contains(clock, "T") && len(offset) == len("01:00") {
+		return clock + "+" + offset
+	}
+	return period
+}
+
+// parsePageSize reads page_size, or limit, which is its name in /v1/top. It returns 0 for neither.
+func parsePageSize(values url.Values) (int, error) {
+	name := "page_size"
+	advice := ""
+	if values.Get("limit") != "" {
+		if values.Get(name) != "" {
+			return 0, invalid("limit", "is another name for page_size: give only one of them")
+		}
+		name = "limit"
+		advice = "; to select one of the policy's limits, use name="
+	}
+	text := values.Get(name)
+	if text == "" {
+		return 0, nil
+	}
+	size, err := strconv.Atoi(text)
+	if err != nil || size < 1 || size > policy.MaxUsagePage {
+		return 0, invalid(name, fmt.Sprintf("must be a number of rows from 1 to %d%s", policy.MaxUsagePage, advice))
+	}
+	return size, nil
+}
+
+func invalid(parameter, detail string) error {
+	return &policy.InputError{Field: parameter, Detail: detail}
+}
