@@ -85,6 +85,10 @@ func appendTrailer(b []byte, call *limiter.Call) ([]byte, error) {
 	b = binary.AppendUvarint(b, stamp.Scope.Generation)
 	b = binary.AppendUvarint(b, uint64(len(stamp.Label)))
 	b = append(b, stamp.Label...)
+	b = binary.AppendUvarint(b, uint64(len(stamp.Key)))
+	b = append(b, stamp.Key...)
+	b = binary.AppendUvarint(b, uint64(stamp.Keep))
+	b = binary.AppendUvarint(b, stamp.Salt)
 	if flags&trailerIntent != 0 {
 		b = binary.LittleEndian.AppendUint64(b, uint64(stamp.Intent.DueAt))
 		b = binary.AppendUvarint(b, uint64(len(stamp.Intent.Calls)))
@@ -118,6 +122,7 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 		CheckedAt: int64(d.Uint64()),
 		Scope:     durable.Scope{Policy: d.Uint64(), Generation: d.Uvarint()},
 		Label:     string(d.Bytes(maxLabelBytes)),
+		Listing:   durable.Listing{Key: string(d.Bytes(maxLabelBytes)), Keep: int64(d.Uvarint()), Salt: d.Uvarint()},
 		Recorded:  flags&trailerRecorded != 0,
 		Probe:     flags&trailerProbe != 0,
 	}
@@ -134,5 +139,5 @@ func (s *callBuffer) decodeTrailer(d *codec.Reader) bool {
 			return false
 		}
 	}
-	return s.stamp.CheckedAt >= 0 && int64(s.stamp.Ticket.Number) >= 0
+	return s.stamp.CheckedAt >= 0 && s.stamp.Keep >= 0 && int64(s.stamp.Ticket.Number) >= 0
 }

@@ -9,10 +9,12 @@ type Stamp struct {
 	CheckedAt int64
 	// Scope says which policy the counters belong to. It may be zero.
 	Scope Scope
+	Listing
 	// Label describes the policy and the key for threshold events. The ledger does not interpret it.
 	Label string
 
-	// Recorded is set in a settlement if its check took the receipt's ID to an owner.
+	// Recorded is set in a settlement if its check took the receipt's ID to an owner. In a peek, it
+	// asks the owner to record the receipt.
 	Recorded bool
 	// Estimates is set in a settlement if a share admitted its check, which the owner may not have
 	// yet. It holds what the check charged to each limit.
@@ -58,6 +60,16 @@ type Ticket struct {
 type Scope struct {
 	// Policy is a hash of the policy's name.
 	Policy uint64
-	// Generation identifies the policy's latest reset, and is 0 if there was none.
+	// Generation is the time of the policy's latest reset in Unix ms, and is 0 if there was none.
 	Generation uint64
+}
+
+// Listing is what an owner needs to list a call's usage later.
+type Listing struct {
+	// Key is the key's text. It is empty unless the policy stores keys.
+	Key string
+	// Keep is the policy's keep_usage, in ns.
+	Keep int64
+	// Salt is what a reset of the whole policy has XORed into the Hi of the key's fingerprint.
+	Salt uint64
 }

@@ -109,6 +109,8 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 	resets := h.resets()
 	for key, value := range h.entries.all {
 		switch kind := key.Algorithm; {
+		case kind.Windowed() && value.End <= now.Wall && now.Wall < m.o.Retention.KeptUntil(Entry{key, value}):
+			entries = append(entries, Entry{key, value})
 		case value.End <= now.Wall, !InBackups(kind), kind == limiter.Quota, kind == kindSavedSpans:
 		case kind.Windowed() && value.Units <= 0:
 		case kind == kindReceipt:
@@ -128,7 +130,8 @@ func (m *Machine) Export(now limiter.Instant, p int) ([]Entry, error) {
 func exportReceipt(r receipt, own span, resets map[keyLimit]Value, now int64) Value {
 	r.saved = cmp.Or(r.saved, own)
 	for i, c := range r.charges {
-		if c.isErasedBy(resets[keyLimit{r.key.Subject.Lo, c.tag}], now) {
+		// A closed period has its own record of resets.
+		if c.end > now && c.isErasedBy(resets[keyLimit{r.key.Subject.Lo, c.tag}], now) {
 			r.charges[i] = charge{tag: c.tag} // it belongs to no count of the backup
 		}
 	}

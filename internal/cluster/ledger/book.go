@@ -30,13 +30,28 @@ func combine(a, b *Book, now int64) *Book {
 		result.entries = a.entries.clone()
 		result.version.damaged = a.version.damaged || b.version.damaged
 		for key, value := range b.entries.all {
-			if outranks(key.Algorithm, value, a.entries.get(key), now) {
-				result.put(key, value)
-			}
+			result.mergeEntry(key, value, now)
 		}
 	}
 	result.version.join(&b.version)
 	return &result
+}
+
+// mergeEntry adds an entry of a book with other records. It keeps the closed periods of both.
+func (b *Book) mergeEntry(key Key, value Value, now int64) {
+	loser := Entry{key, value}
+	own := b.entries.get(key)
+	if key.Algorithm != kindUsage && outranks(key.Algorithm, value, own, now) {
+		b.put(key, value)
+		loser.Value = own
+	}
+	isEarlierPeriod := loser.End <= now && loser.End < b.entries.get(key).End
+	if !loser.IsUsage() && !isEarlierPeriod {
+		return
+	}
+	if merged, ok := b.mergedUsage(loser); ok {
+		b.put(merged.Key, merged.Value)
+	}
 }
 
 // overrules reports whether to drop the records that only the book with the version b has. They must be in
@@ -48,7 +63,8 @@ func overrules(a, b *version) bool {
 
 // outranks reports whether a merge prefers a to b, which may be absent.
 func outranks(kind limiter.Algorithm, a, b Value, now int64) bool {
-	ended := min(a.End, b.End) <= now
+	samePeriod := kind.Windowed() && a.End == b.End
+	ended := min(a.End, b.End) <= now && !samePeriod
 	if ended || kind == kindCallID || a.Units == b.Units {
 		return a.End > b.End
 	}
@@ -114,12 +130,15 @@ func (m *Machine) setInMemory(b *storedBook, key Key, value Value) Value {
 	if key.Algorithm == kindTicket && b.kindBits == 0 {
 		m.indexIntent(key, old, value)
 	}
+	if key.Algorithm == kindUsage && hasKeyText(value) {
+		m.hasSeenKeys = true
+	}
 	if key.Algorithm == kindEvent && b.kindBits == 0 {
 		m.events.update(b.partition, key, added)
 	}
 	if value.Exists() {
 		b.inserted += added
-		m.sweepBy(b, value.End)
+		m.sweepBy(b, m.expiryOf(key, value))
 	} else if b.isSparse() {
 		m.sweepBy(b, atOnce)
 	}

@@ -11,24 +11,37 @@ import (
 type charge struct {
 	tag   uint64
 	units int64
-	// end is that of the period. It is 0 if the period was over when the check arrived.
+	// end is that of the period. It is 0 if the check counts in none.
 	end int64
 	// resetAt is when the counter had last been reset, or 0.
 	resetAt int64
 }
 
-// appendCharges appends the charges of the check that the table has just decided.
+// appendCharges appends the charges of the check that the table has just decided. It makes those
+// that belong to closed periods.
 func (d *draft) appendCharges(charges []charge) []charge {
 	for i, c := range d.durableCharges {
-		end := d.limits[i].End
 		if d.call.Purpose == limiter.ForReconcile && !d.inPeriodOfCheck(c) {
-			end = 0
-		} else if end == 0 { // the check cost nothing
+			charges = append(charges, d.chargeClosed(c))
+			continue
+		}
+		end := d.limits[i].End
+		if end <= d.now.Wall { // the check cost nothing
 			end = periodEnd(c.Limit, d.now.Wall)
 		}
 		charges = append(charges, charge{tag: c.Tag, units: d.limits[i].Units, end: end, resetAt: d.resetAt(c)})
 	}
 	return charges
+}
+
+// chargeClosed charges a share's check whose period has ended or was reset.
+func (d *draft) chargeClosed(c *limiter.Charge) charge {
+	late := d.lateCharge(c)
+	late.units = c.Cost
+	if !d.addToClosed(c, late, late.units) {
+		return charge{tag: c.Tag}
+	}
+	return late
 }
 
 func findCharge(charges []charge, tag uint64) (c charge, found bool) {

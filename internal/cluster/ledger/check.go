@@ -55,6 +55,8 @@ func (d *draft) firstAttempt() error {
 		d.openReceipt(charges)
 	} else if ops.Of(call.Op).Charges && d.admitted() {
 		d.setTicket(ticketRepeat, nil) // the table knew the call, and a probe must find it too
+	} else if call.Op == limiter.Peek && d.stamp.Recorded && d.admitted() {
+		d.openReceipt(d.appendCharges(nil)) // its period is not final until it is settled
 	}
 	return nil
 }

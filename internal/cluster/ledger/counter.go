@@ -9,7 +9,7 @@ import (
 )
 
 // A counter's entry has its usage in Units and the end of its period in End. Extra has its reported
-// thresholds and its scope.
+// thresholds, its scope and its terms.
 
 // maxResetMemory is how long the reset of a lifetime quota is remembered. Other resets are until
 // their period ends.
@@ -34,9 +34,14 @@ func (b *Book) counter(key Key) Value {
 	return b.entries.get(key.Untagged())
 }
 
-func (d *draft) setCounter(key Key, c durable.Counter) {
+// setCounter records what the table has made of a charge's counter.
+func (d *draft) setCounter(of *limiter.Charge, change durable.Change) {
+	key := of.ID(d.call.Subject)
+	c := change.Counter
 	old := d.h.counter(key)
-	bothUnused := c.End == 0 && old.End <= d.now.Wall
+	// The table's clock can be a moment ahead. It has then found the counter unused, and not emptied it.
+	ended := old.End <= d.now.Wall || (old.Units > 0 && change.Units == 0)
+	bothUnused := c.End == 0 && ended
 
 	// A lifetime counter of an earlier release may never change again, and only its scope can free it.
 	gainsScope := c.End == never && scopeOf(old) == durable.Scope{} && d.stamp.Scope != durable.Scope{} && !d.m.disk.suspect
@@ -48,12 +53,14 @@ func (d *draft) setCounter(key Key, c durable.Counter) {
 		d.set(key.Untagged(), Value{})
 	}
 	if c.End == 0 {
+		d.releaseKey(Entry{key, old})
 		d.set(key, Value{})
 		return
 	}
 	scope := cmp.Or(d.stamp.Scope, scopeOf(old))
 	value := Value{End: c.End, Units: c.Used, Extra: old.Extra}
-	d.set(key, value.withFields(c.Reports, scope))
+	value = value.withFields(c.Reports, scope)
+	d.set(key, d.recordUsage(of, old, value))
 }
 
 // pin gives the table a counter of a partition that this node owns.
@@ -107,6 +114,7 @@ func (d *draft) reset() error {
 		end := max(ends[i], periodEnd(c.Limit, d.now.Wall), earlier.End)
 		at := max(d.now.Wall, earlier.Units+1) // the previous owner's clock may have been ahead
 		d.set(d.resetKey(c), Value{End: min(end, d.now.Wall+maxResetMemory), Units: at})
+		d.recordReset(c, end, at)
 		d.voidMarkedCharges(c)
 	}
 	d.setTicket(ticketApplied, nil)
@@ -121,5 +129,5 @@ func periodEnd(l *limiter.Limit, at int64) int64 { return at + int64(l.WindowEnd
 func (d *draft) inPeriodOfCheck(c *limiter.Charge) bool {
 	at := d.stamp.CheckedAt
 	resetSince := d.resetAt(c) > at && d.call.Stamp != nil
-	return periodEnd(c.Limit, at) > d.now.Wall && !resetSince
+	return d.endOfCheck(c) > d.now.Wall && !resetSince
 }

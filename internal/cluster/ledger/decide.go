@@ -150,7 +150,7 @@ func (d *draft) run(call limiter.Call, attempt durable.Attempt) error {
 		return err
 	}
 	for i, c := range d.durableCharges {
-		d.setCounter(c.ID(call.Subject), d.limits[i].Counter)
+		d.setCounter(c, d.limits[i])
 	}
 	return nil
 }

@@ -38,6 +38,8 @@ const (
 
 	// kindSavedSpans says of which checks restored backups had every open receipt (backup.go).
 	kindSavedSpans limiter.Algorithm = 0x50
+	// kindUsage has the closed periods of a counter, and its key (usageentry.go).
+	kindUsage limiter.Algorithm = 0x51
 
 	// asideBit is added on disk to the kinds of a book that is set aside (holding.go).
 	asideBit limiter.Algorithm = 0x80
@@ -77,6 +79,11 @@ func isCall(kind limiter.Algorithm) bool { return kind >= kindCallID && kind <= 
 type fields struct{ rest string }
 
 func (f *fields) next() uint64 {
+	if f.rest != "" && f.rest[0] < 0x80 { // most numbers take one byte
+		n := uint64(f.rest[0])
+		f.rest = f.rest[1:]
+		return n
+	}
 	var buf [binary.MaxVarintLen64]byte
 	length := copy(buf[:], f.rest)
 	n, size := binary.Uvarint(buf[:length])
@@ -86,6 +93,12 @@ func (f *fields) next() uint64 {
 	}
 	f.rest = f.rest[size:]
 	return n
+}
+
+func (f *fields) skip(n int) {
+	for range n {
+		f.next()
+	}
 }
 
 // text reads a string that follows its length.
@@ -102,6 +115,8 @@ func appendFields(b []byte, numbers ...uint64) []byte {
 	}
 	return b
 }
+
+func appendText(b []byte, s string) []byte { return append(appendFields(b, uint64(len(s))), s...) }
 
 // hashOf returns a hash that is the same on all nodes and in all releases.
 func hashOf(numbers ...uint64) uint64 {

@@ -95,7 +95,7 @@ func (d *draft) reportReconciled(c *limiter.Charge) limiter.Result {
 	if err := d.m.o.Table.DoPinned(d.now, &call, results, durable.Anonymous, changes); err != nil {
 		return limiter.Result{} // a handoff has begun
 	}
-	d.setCounter(key, changes[0].Counter)
+	d.setCounter(c, changes[0])
 	return results[0]
 }
 

@@ -68,6 +68,12 @@ func (m *Machine) isSuperseded(key Key, value Value) bool {
 	return g != nil && g.final && scope.Generation < g.number
 }
 
+// isResetBy reports whether the reset that began a generation has cleared a period that was counted in
+// scope. It leaves the periods that had ended.
+func isResetBy(generation uint64, scope durable.Scope, end int64) bool {
+	return scope.Generation < generation && uint64(end/int64(time.Millisecond)) > generation
+}
+
 // deleteSuperseded deletes such counters from some of the partitions that this node owns.
 func (m *Machine) deleteSuperseded(now limiter.Instant) {
 	if len(m.generations) == 0 {
@@ -89,11 +95,25 @@ func (m *Machine) deleteSupersededFrom(now limiter.Instant, h *holding) (examine
 	}
 	examined = h.entries.len()
 	h.mayHaveSuperseded = false
+	inUse := make(map[keyLimit]bool)
+	var superseded []Entry
 	for key, value := range h.entries.all {
 		if m.isSuperseded(key, value) {
-			d.setAndPin(key, Value{})
-			d.set(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}, Value{})
+			superseded = append(superseded, Entry{key, value})
+		} else if key.Algorithm.Windowed() {
+			inUse[keyLimit{key.Subject.Lo, key.Tag}] = true
 		}
+	}
+	for _, e := range superseded {
+		key := e.Key
+		scope := scopeOf(e.Value)
+		if !isResetBy(m.generations[scope.Policy].number, scope, e.End) {
+			d.mergeUsage(e)
+		} else if !inUse[keyLimit{key.Subject.Lo, key.Tag}] {
+			d.releaseKey(e)
+		}
+		d.setAndPin(key, Value{})
+		d.set(Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}, Value{})
 	}
 	if len(d.changed) > 0 {
 		d.publish()
@@ -115,9 +135,7 @@ func (v Value) withFields(reports int64, scope durable.Scope) Value {
 		return v
 	}
 	later := fields{v.Extra}
-	for range 3 {
-		later.next()
-	}
+	later.skip(counterFields)
 	var buf [32]byte
 	v.Extra = string(appendFields(buf[:0], uint64(reports), scope.Policy, scope.Generation)) + later.rest
 	return v

@@ -262,9 +262,10 @@ func (d *draft) choosePeriod(counter Key, past []Period) {
 
 // movePeriod makes current the period of a counter, and applies changes to its other periods.
 func (d *draft) movePeriod(counter Key, current limiter.Window, changes ...Period) {
-	scope := scopeOf(d.get(counter))
-	extra := appendFields(nil, 0, scope.Policy, scope.Generation) // the reported thresholds were of another period
-	d.setAndPin(counter, Value{End: current.End, Units: current.Used, Extra: string(extra)})
+	old := d.get(counter)
+	d.closePeriod(Entry{counter, old}, current.End)
+	moved := Value{End: current.End, Units: current.Used, Extra: old.Extra}
+	d.setAndPin(counter, moved.withFields(0, scopeOf(old))) // the reported thresholds were of another period
 	for _, p := range changes {
 		e := p.Entry(counter)
 		if p.Future {

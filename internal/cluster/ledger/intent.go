@@ -100,3 +100,13 @@ func (d *draft) probe() error {
 	}
 	return nil
 }
+
+// OldestIntent returns the earliest DueAt of the node's intents, or the end of time.
+func (m *Machine) OldestIntent() int64 {
+	oldest := never
+	for key := range m.intents {
+		value := m.holding(m.partitionOf(key.Subject)).entries.get(key)
+		oldest = min(oldest, ticketOf(value).intent.DueAt)
+	}
+	return oldest
+}

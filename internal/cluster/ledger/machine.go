@@ -26,6 +26,8 @@ type Options struct {
 	Nonce uint64
 	// MaxCalls bounds the IDs, receipts and tickets of the partitions that the node owns.
 	MaxCalls int
+	// Retention may be zero.
+	Retention Retention
 }
 
 // Machine is the ledger of one node. Each method is one step: it takes an event and the time, and
@@ -47,6 +49,8 @@ type Machine struct {
 	removalEpochs []uint64
 	// keepsMarks is set while a node of release 0.3 may inherit the receipts.
 	keepsMarks bool
+	// hasSeenKeys is set once an entry has had the text of a key.
+	hasSeenKeys bool
 
 	// holdings is by partition. An element is nil until it is needed.
 	holdings []*holding

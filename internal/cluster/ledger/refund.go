@@ -75,6 +75,11 @@ func (d *draft) takeBackCheck(earlier earlierCall, charges []charge, isVoid bool
 	if err := d.run(*d.refundCall(d.stamp.CheckedAt), durable.First); err != nil {
 		return err
 	}
+	for i, c := range d.durableCharges {
+		if charged, found := findCharge(charges, c.Tag); found && isVoid && d.limits[i].Units == 0 {
+			d.addToClosed(c, charged, -charged.units)
+		}
+	}
 	if earlier.id.Exists() {
 		d.set(earlier.id.Key, Value{})
 	}

@@ -34,7 +34,7 @@ func (d *draft) countAfter(counter Entry, settled []receipt) int64 {
 	units := counter.Units
 	for _, r := range settled {
 		estimate, found := findCharge(r.charges, key.Tag)
-		sameGeneration := r.scope.Generation == scopeOf(counter.Value).Generation
+		sameGeneration := counter.IsUsage() || r.scope.Generation == scopeOf(counter.Value).Generation
 		if !found || !sameGeneration || estimate.end != counter.End {
 			continue
 		}
@@ -77,6 +77,11 @@ func (m *Machine) Restore(now limiter.Instant, p int, entries []Entry, store boo
 	settled := m.settledSince(entries)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		switch e := entries[i]; {
+		case store && e.IsUsage():
+			d.restoreUsage(e, settled[e.Key.Subject.Lo])
+		case store && e.End <= now.Wall && now.Wall < m.o.Retention.KeptUntil(e):
+			e.Units = d.countAfter(e, settled[e.Key.Subject.Lo])
+			raised[i] = d.restoreClosed(e)
 		case e.End <= now.Wall || !InBackups(e.Key.Algorithm):
 		case e.Key.Algorithm.Windowed():
 			e.Units = d.countAfter(e, settled[e.Key.Subject.Lo])
@@ -123,9 +128,44 @@ func (d *draft) restoreCounter(e Entry, store bool) (raised bool, err error) {
 	if key != key.Untagged() {
 		d.set(key.Untagged(), Value{})
 	}
+	d.closePeriod(Entry{key, old}, count.End)
 	value := Value{End: count.End, Units: count.Used, Extra: cmp.Or(old.Extra, e.Extra)}
+	if old.End != count.End {
+		value.Extra = e.Extra // the book's terms are of another period
+	}
 	d.setAndPin(key, value.withFields(reports, cmp.Or(scopeOf(old), scopeOf(e.Value))))
 	return raised, nil
+}
+
+// restoreClosed is restoreCounter for a counter whose period has ended.
+func (d *draft) restoreClosed(e Entry) (raised bool) {
+	before := len(d.changed)
+	switch own := d.h.counter(e.Key); {
+	case e.Units <= 0:
+	case own.End > e.End:
+		d.mergeUsage(e)
+	case own.End < e.End || own.Units < e.Units:
+		d.closePeriod(Entry{e.Key, own}, e.End)
+		d.set(e.Key, e.Value)
+	}
+	return len(d.changed) > before
+}
+
+// restoreUsage gives each period of a usage entry the higher of its own count and the backup's.
+func (d *draft) restoreUsage(e Entry, settled []receipt) {
+	u := usageOf(e.Value, nil)
+	for i, p := range u.periods {
+		if p.Used > 0 {
+			u.periods[i].Used = max(d.countAfter(Entry{e.Key, Value{End: p.End, Units: p.Used}}, settled), 0)
+		}
+	}
+	d.mergeUsage(Entry{e.Key, d.m.withoutExpired(u.value(), d.now.Wall)})
+}
+
+// IsReceiptOfPeriodBefore reports whether e is an open receipt with a charge whose period ends by a time.
+func (e Entry) IsReceiptOfPeriodBefore(at int64) bool {
+	hasEnded := func(c charge) bool { return c.end <= at }
+	return isOpenReceipt(e.Key, e.Value) && slices.ContainsFunc(receiptOf(e.Key, e.Value).charges, hasEnded)
 }
 
 // tagged returns the key of a counter with its tag, if the book knows that.

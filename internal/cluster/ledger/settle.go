@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/limiter"
 )
@@ -35,33 +37,47 @@ func (d *draft) settle() error {
 	// The settlement of a share's check can overtake the check. It then charges for both, and the
 	// receipt's entry makes the check a repeat.
 	overtakes := !r.exists() && len(r.charges) == 0 && len(d.stamp.Estimates) == len(d.call.Charges)
+	d.stamp.Scope = cmp.Or(r.scope, d.stamp.Scope) // the policy may have been reset since the check
 	corrections := make([]charge, 0, 4)
+	var late []lateChange
 	for i, c := range d.durableCharges {
 		difference := c.Cost - d.call.Charged
 		earlier, found := findCharge(r.charges, c.Tag)
 		counts := found && d.stillCounts(i, earlier)
+		var units int64
 		switch {
 		case counts && d.stamp.Estimates != nil && !d.inPeriodOfCheck(c):
 			// A share admitted the check, and a delayed attempt has charged the next period. Its void
 			// will leave a settled receipt alone.
 			d.limits[i].Units = -earlier.units
+			late = append(late, lateChange{c, d.lateCharge(c), max(earlier.units+difference, 0), difference})
 			continue
-		case counts:
+		case found:
 			difference = max(difference, -earlier.units)
-			d.limits[i].Units = difference
-		case found || !d.inPeriodOfCheck(c):
-			// The usage belongs to a period that has ended or was reset.
-			continue
+			units = difference
 		case overtakes:
-			d.limits[i].Units = max(d.stamp.Estimates[i]+difference, 0)
+			units = max(d.stamp.Estimates[i]+difference, 0)
 		default:
-			d.limits[i].Units = max(difference, 0) // only a recorded estimate is refunded
+			units = max(difference, 0) // only a recorded estimate is refunded
 		}
+		if !found {
+			earlier = d.lateCharge(c)
+			counts = d.inPeriodOfCheck(c)
+		}
+		if !counts {
+			late = append(late, lateChange{c, earlier, units, difference})
+			continue
+		}
+		d.limits[i].Units = units
 		corrections = append(corrections, charge{tag: c.Tag, units: difference})
 	}
-	d.stamp.Scope = r.scope // the policy may have been reset since the check
 	if err := d.run(*d.call, durable.First); err != nil {
 		return err
+	}
+	for _, l := range late {
+		if d.addToClosed(l.of, l.earlier, l.units) {
+			corrections = append(corrections, charge{tag: l.of.Tag, units: l.difference})
+		}
 	}
 	d.closeReceipt(r, corrections)
 	needsTicket := fromCaller || d.stamp.Intent.Calls != ""
@@ -69,4 +85,12 @@ func (d *draft) settle() error {
 		d.setTicket(ticketApplied, nil)
 	}
 	return nil
+}
+
+// lateChange is one limit's part of a settlement whose period has ended or was reset.
+type lateChange struct {
+	of      *limiter.Charge
+	earlier charge
+	// units is what to add, and difference the actual cost less the estimate.
+	units, difference int64
 }

@@ -124,13 +124,22 @@ func shareMaySettle(kind limiter.Algorithm, value Value, now int64) bool {
 func (m *Machine) sweepBook(b *storedBook, now, lingerFor int64, keepsReceipts bool) {
 	var next int64
 	for key, value := range b.entries.all {
-		expiredFor := now - value.End
+		expiry := m.expiryOf(key, value)
+		if key.Algorithm == kindUsage && expiry <= now {
+			value = m.withoutExpired(value, now)
+			m.set(b, key, value)
+			if !value.Exists() {
+				continue
+			}
+			expiry = m.expiryOf(key, value)
+		}
+		expiredFor := now - expiry
 		lingers := expiredFor < lingerFor && shareMayRepeat(key.Algorithm, value)
 		awaited := keepsReceipts && shareMaySettle(key.Algorithm, value, now)
 		if expiredFor >= 0 && !lingers && !awaited && !m.mayReopen(key, value) {
 			m.set(b, key, Value{})
 		} else {
-			due := max(value.End, now+max(sweepPause, expiredFor))
+			due := max(expiry, now+max(sweepPause, expiredFor))
 			next = min(cmp.Or(next, due), due)
 		}
 	}

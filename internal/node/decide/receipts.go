@@ -38,8 +38,8 @@ func (c *check) recordPeek(r *policy.Request) {
 	}
 	hasDurable := slices.ContainsFunc(c.counted, func(p *part) bool { return p.applied.Plan.Durable() })
 
-	// A check that costs nothing tests only for one free unit. A peek that asks for more stays a peek,
-	// and its settlement finds the period by the receipt's time.
+	// A check that costs nothing tests only for one free unit. A peek that asks for more stays a peek.
+	// The owner records its receipt too, but answers without waiting for the disk.
 	needsPeriod := hasDurable && !slices.ContainsFunc(c.counted, costsSeveralUnits)
 	if r.ID != "" || needsPeriod {
 		c.op = limiter.Take
@@ -63,6 +63,9 @@ func (e *Engine) receiptPart(r *policy.Request, counted *part) receipt.Part {
 	}
 	if !recorded.Inline && recorded.Subject != counted.fingerprint {
 		recorded.Client.Fingerprint = counted.fingerprint
+	}
+	if key := storedKey(counted); key != "" { // the settlement may be the first call that counts
+		recorded.Client = receipt.Client{Fingerprint: counted.fingerprint, Key: key}
 	}
 	return recorded
 }

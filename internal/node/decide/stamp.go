@@ -1,6 +1,9 @@
 package decide
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/murmurate/murmurate/internal/cluster/base"
 	"github.com/murmurate/murmurate/internal/durable"
 	"github.com/murmurate/murmurate/internal/node/durableshare"
@@ -21,6 +24,7 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 	e.label(&p.call, p.applied.Plan.Policy(), e.eventClient(p))
 	if r.Limit == nil { // an inline limit may have a policy's name, and yet outlive its reset
 		p.stamp.Scope = e.options.Overrides.Scope(p.applied.Plan.Namespace())
+		p.stamp.Listing = e.listing(p.applied.Plan.Policy(), storedKey(p))
 	}
 	p.taken = false
 	if draft == nil {
@@ -32,6 +36,32 @@ func (e *Engine) stampCheck(p *part, r *policy.Request, draft *receipt.Receipt) 
 		// Even if the check charges nothing, the owner records the period that its settlement belongs to.
 		p.call.Receipt = draft.ID
 	}
+	// With an ID, only a request that is denied anyway stays a peek; see recordPeek.
+	if draft != nil && r.Peek && r.ID == "" && p.call.Op == limiter.Peek {
+		p.call.Receipt = draft.ID
+		p.stamp.Recorded = true
+	}
+}
+
+// listing returns the Stamp.Listing of a policy's calls.
+func (e *Engine) listing(of *policy.Policy, key string) durable.Listing {
+	l := durable.Listing{Keep: int64(of.KeepUsage), Salt: e.options.Overrides.Salt(of.Name)}
+	if of.StoreKeys {
+		l.Key = key
+	}
+	return l
+}
+
+// storedKey returns the key of p if its policy stores keys, and the call has not named it by its fingerprint.
+func storedKey(p *part) string {
+	a := p.applied
+	if !a.Plan.Policy().StoreKeys || !a.Plan.Durable() {
+		return ""
+	}
+	if named, ok := limiter.ParseSubject(a.Key); ok && named == p.fingerprint {
+		return ""
+	}
+	return strings.Clone(a.Key) // it may point into the caller's buffer
 }
 
 // stampSettlement stamps s's call if it has a durable limit. s settles a part of r.
@@ -41,6 +71,14 @@ func (e *Engine) stampSettlement(s *settlement, r *receipt.Receipt) {
 	}
 	s.stamp = durable.Stamp{CheckedAt: r.CheckedAt(), Recorded: s.part.Recorded}
 	s.call.Stamp = &s.stamp
+	if current, err := e.policies().Policy(s.part.Policy); err == nil {
+		s.stamp.Listing = e.listing(current, s.part.Client.Key)
+	}
+	s.stamp.Salt = s.part.Subject.Hi ^ cmp.Or(s.part.Client.Fingerprint, s.part.Subject).Hi
+	resetSince := s.stamp.Salt != e.options.Overrides.Salt(s.part.Policy)
+	if r.HasFingerprints && !resetSince {
+		s.stamp.Scope = e.options.Overrides.Scope(s.part.Policy) // in case the settlement overtakes its check
+	}
 	e.label(&s.call, s.plan.Policy(), s.part.Client)
 	if s.part.Place == receipt.Share {
 		for i := range s.call.Charges {

@@ -84,6 +84,12 @@ func (s *Share) Pending() int {
 	return s.machine.Pending()
 }
 
+// OldestPending is [share.Machine.OldestPending].
+func (s *Share) OldestPending() (checkedAt int64) {
+	s.step(func(m *share.Machine, now limiter.Instant) { checkedAt = m.OldestPending(now) })
+	return checkedAt
+}
+
 // Void has the owner take back a check, if it has charged it. call is a Refund with the check's
 // ticket. Void does not wait for the disk or the owner.
 func (s *Share) Void(call *limiter.Call) {

@@ -15,6 +15,7 @@ const (
 	flagConserve = 1 << iota
 	flagStamp
 	flagRecorded
+	flagListing
 )
 
 // The flags of a charge.
@@ -31,6 +32,7 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 	flags := codec.FlagIf(c.Conserve, flagConserve)
 	if c.Stamp != nil {
 		flags |= flagStamp | codec.FlagIf(c.Stamp.Recorded, flagRecorded)
+		flags |= codec.FlagIf(c.Stamp.Listing != durable.Listing{}, flagListing)
 	}
 	b = append(b, byte(c.Op), flags)
 	for _, pair := range [...]id{c.Subject, c.ID, c.Receipt, c.Lease, c.Hold} {
@@ -39,6 +41,10 @@ func Append(b []byte, c *limiter.Call) (_ []byte, err error) {
 	b = binary.AppendVarint(b, c.Charged)
 	if c.Stamp != nil {
 		b = appendStamp(b, c.Stamp)
+	}
+	if flags&flagListing != 0 {
+		b = appendString(b, c.Stamp.Key)
+		b = codec.AppendVarints(b, c.Stamp.Keep, int64(c.Stamp.Salt))
 	}
 	b = append(b, byte(len(c.Charges)))
 	for _, charge := range c.Charges {
@@ -65,6 +71,9 @@ func Read(r *codec.Reader) limiter.Call {
 	if flags&flagStamp != 0 {
 		c.Stamp = readStamp(r)
 		c.Stamp.Recorded = flags&flagRecorded != 0
+		if flags&flagListing != 0 {
+			c.Stamp.Listing = durable.Listing{Key: readString(r), Keep: r.Varint(), Salt: uint64(r.Varint())}
+		}
 	}
 	for range r.Uint8() {
 		flags := r.Uint8()

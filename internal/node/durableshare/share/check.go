@@ -68,6 +68,7 @@ func (m *Machine) Check(now limiter.Instant, c Check, results []limiter.Result) 
 	stamp := durable.Stamp{CheckedAt: now.Wall}
 	if call.Stamp != nil {
 		stamp.Scope = call.Stamp.Scope
+		stamp.Listing = call.Stamp.Listing
 		stamp.Label = call.Stamp.Label
 	}
 	e := m.newEntry(limiter.Confirm, call, now.Wall)

@@ -120,13 +120,13 @@ func (m *Machine) callOf(now limiter.Instant, e *entry) *limiter.Call {
 	}
 
 	// The owner finds the period from the stamp. That fails without one, and for a window that
-	// another call has opened.
+	// another call has opened, unless the owner keeps closed periods.
 	unstamped := oldOwner || call.Stamp == nil
 	ended := 0
 	for i, u := range e.usage {
 		c := &call.Charges[i]
 		mayArriveLate := unstamped && u.end <= now.Wall+int64(reconcile.SendTimeout)
-		windowOver := c.Limit.Align == limiter.AlignFirst && u.end <= now.Wall
+		windowOver := c.Limit.Align == limiter.AlignFirst && u.end <= now.Wall && e.listedFor() == 0
 		if c.Limit.Durable && (mayArriveLate || windowOver) {
 			c.Cost = call.Charged      // which changes nothing
 			call.ID = limiter.CallID{} // a repeat would not match these costs
@@ -174,6 +174,10 @@ func (m *Machine) applied(now limiter.Instant, e *entry, results []limiter.Resul
 	}
 	m.release(e)
 	e.delivered = true
+	if stamp := e.call.Stamp; stamp != nil { // only the ID is needed now, and the key may be erased
+		stamp.Key = ""
+		stamp.Label = ""
+	}
 	m.enqueue(e)
 	m.save(e)
 }
@@ -188,4 +192,20 @@ func (e *entry) refusedForGood(now limiter.Instant, err error) bool {
 	default:
 		return false
 	}
+}
+
+// OldestPending returns the earliest time of a check for which a call is pending, or now.
+func (m *Machine) OldestPending(now limiter.Instant) int64 {
+	oldest := now.Wall
+	for _, box := range m.outboxes {
+		if box == nil {
+			continue
+		}
+		for _, queue := range [...]*list.List{&box.voids, &box.settlements, &box.checks, &box.numbered} {
+			for _, e := range front(queue, queue.Len()) {
+				oldest = min(oldest, e.at, checkedAt(now, &e.call))
+			}
+		}
+	}
+	return oldest
 }

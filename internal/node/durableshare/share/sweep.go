@@ -21,7 +21,7 @@ func (e *entry) expired(now limiter.Instant) bool {
 		return age >= voidLife
 	default:
 		// After its period, a check still tells the owner that a later attempt is a repeat.
-		return !slices.ContainsFunc(e.usage, func(u usage) bool { return u.end > now.Wall-repeatWindow })
+		return !slices.ContainsFunc(e.usage, func(u usage) bool { return u.end > now.Wall-max(repeatWindow, e.listedFor()) })
 	}
 }
 
@@ -49,4 +49,20 @@ func (m *Machine) sweep(now limiter.Instant) {
 			}
 		}
 	}
+}
+
+// maxLateness is how long after the end of its period a call is still sent at most.
+const maxLateness = int64(35 * 24 * time.Hour)
+
+// listedFor returns about how long after their end the owner keeps the periods of e.
+func (e *entry) listedFor() int64 {
+	stamp := e.call.Stamp
+	if stamp == nil || stamp.Scope.Policy == 0 {
+		return 0
+	}
+	longest := stamp.Keep
+	for _, c := range e.call.Charges {
+		longest = max(longest, 2*int64(c.Limit.Period)) // a calendar period can be longer than its Period
+	}
+	return min(longest, maxLateness)
 }

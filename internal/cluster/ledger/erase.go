@@ -1,0 +1,40 @@
+package ledger
+
+import "github.com/murmurate/murmurate/limiter"
+
+// erasedKey returns the key of the entry that says when a key was erased. It is a reset without a limit.
+func erasedKey(subject limiter.Subject) Key {
+	return Key{Subject: limiter.Subject{Lo: subject.Lo}, Algorithm: kindReset}
+}
+
+// Erase deletes a key's counters, closed periods, text and undelivered events, and reports whether it had
+// any. Calls whose check was made earlier do not bring them back. The error is limiter.ErrElsewhere.
+func (m *Machine) Erase(now limiter.Instant, fingerprint limiter.Subject) (found bool, stored *Pending, err error) {
+	d, err := m.begin(now, m.partitionOf(fingerprint))
+	if err != nil {
+		return false, nil, err
+	}
+	erased := Value{End: now.Wall + shareLife, Units: now.Wall}
+	for key, value := range d.h.entries.all {
+		if key.Subject.Lo != fingerprint.Lo { // a reset of the policy changes only Hi
+			continue
+		}
+		switch kind := key.Algorithm; {
+		case kind.Windowed():
+			found = true
+			d.setAndPin(key, Value{})
+			reset := Key{Subject: key.Subject, Tag: key.Tag, Algorithm: kindReset}
+			d.set(reset, Value{End: erased.End, Units: max(now.Wall, d.get(reset).Units+1)})
+		case kind == kindUsage:
+			u := usageOf(value, nil)
+			found = found || u.key != "" || u.hasUsage()
+			d.set(key, Value{})
+		case kind == kindEvent:
+			d.set(key, Value{})
+		}
+	}
+	d.set(erasedKey(fingerprint), erased)
+	m.forbidRollback(d.h.partition)
+	d.publish()
+	return found, d.await(), nil
+}

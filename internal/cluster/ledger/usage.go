@@ -1,0 +1,226 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/ops"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// The end of a period causes no work. Its counter leaves the table, but stays in the book. The call that
+// opens the next period moves it to the counter's usage entry, in that call's record.
+
+// keepsUsage reports whether the call says enough for that. Calls from release 0.3 do not.
+func (d *draft) keepsUsage() bool { return d.stamp.Scope != durable.Scope{} }
+
+// isFreshCheck reports whether the call has the limits that are in force for its key.
+func (d *draft) isFreshCheck() bool {
+	return ops.Of(d.call.Op).Charges && d.call.Purpose == limiter.ForCheck
+}
+
+func currencyOf(l *limiter.Limit) string {
+	if l.Unit == limiter.Money {
+		return l.UnitName
+	}
+	return ""
+}
+
+// usage returns the usage entry of c's counter.
+func (d *draft) usage(c *limiter.Charge) usageEntry {
+	return usageOf(d.get(usageKey(c.ID(d.call.Subject), d.stamp.Salt)), nil)
+}
+
+func (d *draft) setUsage(c *limiter.Charge, u usageEntry) {
+	u.policy = d.stamp.Scope.Policy
+	u.currency = currencyOf(c.Limit)
+	d.set(usageKey(c.ID(d.call.Subject), d.stamp.Salt), u.value())
+}
+
+// newTerms returns the call's terms for a value of c's counter.
+func (d *draft) newTerms(c *limiter.Charge, counter Value) terms {
+	t := terms{UsagePeriod: NewUsagePeriod(c.Limit, counter.End), salt: d.stamp.Salt, currency: currencyOf(c.Limit)}
+	t.Used = counter.Units
+	t.keep = d.stamp.Keep
+	return t
+}
+
+// termsFor is termsOf, but the call supplies those that a counter of an earlier release lacks.
+func (d *draft) termsFor(c *limiter.Charge, counter Value) terms {
+	if t, found := termsOf(counter); found {
+		return t
+	}
+	return d.newTerms(c, counter)
+}
+
+// periods returns all known periods of c's counter, including the open one.
+func (d *draft) periods(c *limiter.Charge) []UsagePeriod {
+	u := d.usage(c)
+	if counter := d.h.counter(c.ID(d.call.Subject)); counter.Exists() {
+		u.add(d.termsFor(c, counter).UsagePeriod)
+	}
+	return u.periods
+}
+
+// latestPeriod returns the latest period in which c's counter has usage.
+func (d *draft) latestPeriod(c *limiter.Charge) (latest UsagePeriod, found bool) {
+	for _, p := range slices.Backward(d.periods(c)) {
+		if p.Used > 0 {
+			return p, true
+		}
+	}
+	return latest, false
+}
+
+// recordUsage precedes the change of c's counter from old to value, and returns value with its terms.
+func (d *draft) recordUsage(c *limiter.Charge, old, value Value) Value {
+	if !d.keepsUsage() {
+		d.closePeriod(Entry{c.ID(d.call.Subject), old}, value.End)
+		return value
+	}
+	var t terms
+	if value.End == old.End {
+		t = d.termsFor(c, value)
+	} else {
+		t = d.newTerms(c, value)
+		d.openPeriod(c, old)
+	}
+	if d.isFreshCheck() {
+		t.applyLimit(c.Limit)
+	}
+	keptLonger := d.stamp.Keep > t.keep
+	t.keep = max(t.keep, d.stamp.Keep)
+	if d.stamp.Key != "" && (!t.hasKey || keptLonger) {
+		d.storeKey(c, t.UsagePeriod)
+		t.hasKey = true
+	}
+	return value.withTerms(t)
+}
+
+// openPeriod moves the previous value of c's counter, which may be absent, to its usage entry.
+func (d *draft) openPeriod(c *limiter.Charge, previous Value) {
+	u := d.usage(c)
+	if previous.Units > 0 {
+		u.add(d.termsFor(c, previous).UsagePeriod)
+	}
+	if d.isFreshCheck() {
+		u.key = d.stamp.Key // which deletes it if store_keys was turned off
+	}
+	d.setUsage(c, u)
+}
+
+// closePeriod is openPeriod without a call. It precedes a change of the counter's End to newEnd.
+func (d *draft) closePeriod(counter Entry, newEnd int64) {
+	if counter.End < newEnd {
+		d.mergeUsage(counter)
+	}
+}
+
+func (d *draft) mergeUsage(e Entry) {
+	if merged, ok := d.h.mergedUsage(e); ok {
+		d.set(merged.Key, merged.Value)
+	}
+}
+
+// storeKey keeps the call's key for as long as the open period p.
+func (d *draft) storeKey(c *limiter.Charge, p UsagePeriod) {
+	u := d.usage(c)
+	u.key = d.stamp.Key
+	p.Used = 0
+	u.add(p)
+	d.setUsage(c, u)
+}
+
+// releaseKey precedes the deletion of a counter. A lifetime period would otherwise keep its key for good.
+func (d *draft) releaseKey(counter Entry) {
+	t, _ := termsOf(counter.Value)
+	if t.hasKey && counter.End == never {
+		d.set(usageKey(counter.Key, t.salt), Value{})
+	}
+}
+
+// recordReset remembers a reset for as long as its period is kept. The entry of kindReset ends sooner.
+func (d *draft) recordReset(c *limiter.Charge, end, at int64) {
+	if !d.keepsUsage() || end == never {
+		return
+	}
+	u := d.usage(c)
+	p := u.add(d.newTerms(c, Value{End: end}).UsagePeriod)
+	p.Used = 0
+	p.resetAt = at
+	d.setUsage(c, u)
+}
+
+// endOfCheck returns the end of the period in which the call's check was made. That need not follow from
+// c's limit, because the anchor may have changed, or the period may have begun with its first call.
+func (d *draft) endOfCheck(c *limiter.Charge) int64 {
+	at := d.stamp.CheckedAt
+	if d.keepsUsage() {
+		for _, p := range d.periods(c) {
+			if p.Used > 0 && p.Start <= at && at < p.End {
+				return p.End
+			}
+		}
+	}
+	return periodEnd(c.Limit, at)
+}
+
+// lateCharge stands for the charge of a check that the book has no record of.
+func (d *draft) lateCharge(c *limiter.Charge) charge {
+	return charge{tag: c.Tag, end: d.endOfCheck(c), resetAt: d.stamp.CheckedAt}
+}
+
+// addToClosed adds units, which may be negative, to the period of an earlier charge. It reports false if
+// that period is still open, or if the charge no longer counts in it.
+//
+// It must follow the call's run, because a call that fails there must have changed nothing.
+func (d *draft) addToClosed(c *limiter.Charge, earlier charge, units int64) bool {
+	key := c.ID(d.call.Subject)
+	counter := d.get(key)
+	// An earlier owner whose clock was ahead may have opened the next period already.
+	nextPeriod := counter.End > earlier.end && c.Limit.Align != limiter.AlignFirst
+	closed := earlier.end != 0 && (earlier.end <= d.now.Wall || nextPeriod)
+	if !closed || !d.keepsUsage() {
+		return false
+	}
+	u := d.usage(c)
+	if d.wasErased(earlier, u.periods) {
+		return false
+	}
+	if units == 0 {
+		return true
+	}
+	const maxUsed = 1 << 61 // keeps the sums from overflowing
+	inCounter := counter.End == earlier.end
+	if inCounter {
+		counter.Units = min(max(counter.Units+units, 0), maxUsed)
+		d.set(key, counter)
+	}
+	// After a restore or a merge, the period can be in both places.
+	i, listed := u.find(earlier.end)
+	if !inCounter || (listed && u.periods[i].Used > 0) {
+		p := u.add(d.newTerms(c, Value{End: earlier.end}).UsagePeriod)
+		if p.Used == 0 {
+			p.applyLimit(c.Limit) // a reset may have listed the period, without knowing the key's tier
+		}
+		p.Used = min(max(p.Used+units, 0), maxUsed)
+		u.key = cmp.Or(d.stamp.Key, u.key)
+		d.setUsage(c, u)
+	}
+	return true
+}
+
+// wasErased reports whether a charge was removed from its period by a reset of the key or the policy in
+// that period, or by an erasure at any time.
+func (d *draft) wasErased(earlier charge, periods []UsagePeriod) bool {
+	checkedAt := d.stamp.CheckedAt
+	keyWasReset := slices.ContainsFunc(periods, func(p UsagePeriod) bool {
+		// A reset does not know the key's billing day, and so can be listed with another end.
+		inPeriod := p.End == earlier.end || (checkedAt < p.resetAt && p.resetAt < earlier.end)
+		return inPeriod && p.resetAt > earlier.resetAt
+	})
+	g := d.m.generations[d.stamp.Scope.Policy]
+	policyWasReset := g != nil && isResetBy(g.number, d.stamp.Scope, earlier.end)
+	return keyWasReset || policyWasReset || checkedAt <= d.get(erasedKey(d.call.Subject)).Units
+}

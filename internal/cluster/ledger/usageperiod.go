@@ -1,0 +1,145 @@
+package ledger
+
+import (
+	"time"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// UsagePeriod is what a key has used of one limit in one period. Times are in Unix ns.
+type UsagePeriod struct {
+	Start, End int64
+	Used       int64
+	// Count and Anchor are those of the limit at the period's latest check.
+	Count, Anchor int64
+	// Following is the length of the next period, during which this is the previous one.
+	Following int64
+	// keep is the longest keep_usage of the period's calls.
+	keep int64
+	// resetAt is when the key was last reset in the period, or 0.
+	resetAt int64
+}
+
+// NewUsagePeriod returns the unused period of l that has the given end.
+func NewUsagePeriod(l *limiter.Limit, end int64) UsagePeriod {
+	p := UsagePeriod{End: end}
+	p.applyLimit(l)
+	switch {
+	case end == never:
+	case l.Align == limiter.AlignCalendar:
+		for start := end - 2*int64(l.Period); start < end; start = periodEnd(l, start) {
+			p.Start = start
+		}
+	default:
+		p.Start = end - int64(l.Period)
+	}
+	return p
+}
+
+func (p *UsagePeriod) applyLimit(l *limiter.Limit) {
+	if p.End != never && (p.Following == 0 || p.Anchor != int64(l.Anchor)) {
+		p.Following = periodEnd(l, p.End) - p.End
+	}
+	p.Count = l.Count
+	p.Anchor = int64(l.Anchor)
+}
+
+// mergedWith combines two records of one period. The one with more usage has seen the later check.
+func (p UsagePeriod) mergedWith(other UsagePeriod) UsagePeriod {
+	merged := p
+	if other.Used > p.Used {
+		merged = other
+	}
+	merged.keep = max(p.keep, other.keep)
+	merged.resetAt = max(p.resetAt, other.resetAt)
+	return merged
+}
+
+// terms is what a counter's entry says about its period, so that it can be listed without its limit.
+// The counters of earlier releases have none.
+type terms struct {
+	UsagePeriod
+	// salt is that of the stamp.
+	salt     uint64
+	currency string
+	// hasKey is set if the counter's usage entry keeps the key for this period.
+	hasKey bool
+}
+
+// counterFields is the number of fields before the terms: the reported thresholds and the scope.
+const counterFields = 3
+
+func termsOf(counter Value) (t terms, found bool) {
+	f := fields{counter.Extra}
+	f.skip(counterFields)
+	t = f.terms(counter)
+	return t, t.Start < t.End
+}
+
+func (f *fields) terms(counter Value) (t terms) {
+	t.End = counter.End
+	t.Used = counter.Units
+	t.Start = t.End - unpackDuration(f.next())
+	t.Following = unpackDuration(f.next())
+	t.keep = unpackDuration(f.next())
+	t.Count = int64(f.next())
+	t.Anchor = int64(f.next())
+	t.salt = f.next()
+	t.hasKey = f.next() != 0
+	t.currency = f.text()
+	return t
+}
+
+// withTerms replaces the terms of a counter that has a scope.
+func (v Value) withTerms(t terms) Value {
+	f := fields{v.Extra}
+	var buf [96]byte
+	b := appendFields(buf[:0], f.next(), f.next(), f.next())
+	if f.terms(v) == t {
+		return v
+	}
+	b = appendFields(b, packDuration(t.End-t.Start), packDuration(t.Following), packDuration(t.keep))
+	b = appendFields(b, uint64(t.Count), uint64(t.Anchor), t.salt)
+	b = appendFlag(b, t.hasKey)
+	b = appendText(b, t.currency)
+	v.Extra = string(b) + f.rest
+	return v
+}
+
+// MovedTo returns a counter for another scope, in which shift is XORed into its subject.
+func (v Value) MovedTo(scope durable.Scope, shift uint64) Value {
+	v = v.WithScope(scope)
+	t, found := termsOf(v)
+	if !found {
+		return v
+	}
+	t.salt ^= shift
+	return v.withTerms(t)
+}
+
+// packDuration returns a small number for the usual durations, which are whole days or seconds.
+// The low bits name the unit: 1 for nanoseconds, 00 for days, and 10 for seconds.
+func packDuration(d int64) uint64 {
+	switch {
+	case d%day == 0:
+		return uint64(d/day) << 2
+	case d%int64(time.Second) == 0:
+		return uint64(d/int64(time.Second))<<2 | 0b10
+	default:
+		return uint64(d)<<1 | 1
+	}
+}
+
+const day = int64(24 * time.Hour)
+
+func unpackDuration(n uint64) int64 {
+	switch n & 0b11 {
+	case 0b00:
+		return int64(n>>2) * day
+	case 0b10:
+		return int64(n>>2) * int64(time.Second)
+	default:
+		return int64(n >> 1)
+	}
+}

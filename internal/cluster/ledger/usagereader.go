@@ -1,0 +1,147 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+)
+
+// UsageReader lists the usage of one policy, a partition at a time. Only Copy needs the ledger's lock.
+type UsageReader struct {
+	// Scope and Salt are those of the policy's latest reset.
+	Scope durable.Scope
+	Salt  uint64
+	// Limits has the policy's limits by tag. Only they identify the counters of earlier releases.
+	Limits map[uint64]*limiter.Limit
+
+	entries []Entry
+	// unsettled has the periods that a receipt or a call in progress can still change.
+	unsettled map[keyPeriod]bool
+	periods   []UsagePeriod
+}
+
+type keyPeriod struct {
+	keyLimit
+	end int64
+}
+
+// Account is what a key has used of one limit.
+type Account struct {
+	Fingerprint   limiter.Subject
+	Tag           uint64
+	Key, Currency string
+	// Periods has those with usage, the oldest first. They do not overlap.
+	Periods []UsagePeriod
+}
+
+// Copy takes what the reader needs from the book of a partition.
+func (r *UsageReader) Copy(m *Machine, now limiter.Instant, p int) {
+	r.entries = r.entries[:0]
+	if r.unsettled == nil {
+		r.unsettled = make(map[keyPeriod]bool)
+	}
+	clear(r.unsettled)
+	for key, value := range m.Entries(p) {
+		if key.Algorithm.Windowed() || key.Algorithm == kindUsage {
+			r.entries = append(r.entries, Entry{key, value})
+		}
+		r.noteReceipt(now, key, value)
+	}
+	for _, c := range m.waiting[p] {
+		for _, e := range c.replaced {
+			r.noteReceipt(now, e.Key, e.Value) // its settlement may yet be rolled back
+		}
+	}
+}
+
+func (r *UsageReader) noteReceipt(now limiter.Instant, key Key, value Value) {
+	if !isOpenReceipt(key, value) {
+		return
+	}
+	// The entry of a share's receipt outlasts the time in which a caller can settle it.
+	if min(value.End, madeAt(kindReceipt, value)+receiptLife+repeatWindow) <= now.Wall {
+		return
+	}
+	for _, c := range receiptOf(key, value).charges {
+		r.unsettled[keyPeriod{keyLimit{key.Subject.Lo, c.tag}, c.end}] = true
+	}
+}
+
+// IsUnsettled reports whether a receipt can still change a period of a.
+func (r *UsageReader) IsUnsettled(a *Account, p *UsagePeriod) bool {
+	return r.unsettled[keyPeriod{keyLimit{a.Fingerprint.Lo, a.Tag}, p.End}]
+}
+
+// compareAccounts ignores Subject.Hi, which differs between the entries of one account after a reset of the policy.
+func compareAccounts(a, b Entry) int {
+	if order := cmp.Compare(a.Key.Subject.Lo, b.Key.Subject.Lo); order != 0 {
+		return order
+	}
+	return cmp.Compare(a.Key.Tag, b.Key.Tag)
+}
+
+// Accounts yields the accounts of the latest Copy, sorted by Fingerprint.Lo and Tag. Each is valid until the next.
+func (r *UsageReader) Accounts(yield func(*Account) bool) {
+	slices.SortFunc(r.entries, compareAccounts)
+	var a Account
+	for rest := r.entries; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && compareAccounts(rest[0], rest[n]) == 0 {
+			n++
+		}
+		a = r.account(rest[:n])
+		rest = rest[n:]
+		if len(a.Periods) > 0 && !yield(&a) {
+			return
+		}
+	}
+}
+
+// account combines a usage entry and its counters. The result has no periods if they are of another policy.
+func (r *UsageReader) account(entries []Entry) Account {
+	a := Account{Tag: entries[0].Key.Tag}
+	u := usageEntry{periods: r.periods[:0]}
+	if i := slices.IndexFunc(entries, Entry.IsUsage); i >= 0 && uint64(entries[i].Units) == r.Scope.Policy {
+		a.Fingerprint = entries[i].Key.Subject
+		u = usageOf(entries[i].Value, u.periods)
+	}
+	for _, e := range entries {
+		if t, listed := r.termsOf(e); listed {
+			a.Fingerprint = usageKey(e.Key, t.salt).Subject
+			u.currency = t.currency
+			u.add(t.UsagePeriod)
+		}
+	}
+	r.periods = slices.DeleteFunc(u.periods, func(p UsagePeriod) bool { return p.Used <= 0 })
+	for i := 1; i < len(r.periods); i++ {
+		// After a change of the billing day, a period begins later than its calendar says.
+		r.periods[i].Start = max(r.periods[i].Start, r.periods[i-1].End)
+	}
+	a.Key = u.key
+	a.Currency = u.currency
+	a.Periods = r.periods
+	return a
+}
+
+// termsOf returns the terms of e, if it is a counter of the policy.
+func (r *UsageReader) termsOf(e Entry) (t terms, listed bool) {
+	if e.IsUsage() {
+		return t, false
+	}
+	scope := scopeOf(e.Value)
+	if scope != (durable.Scope{}) && (scope.Policy != r.Scope.Policy || isResetBy(r.Scope.Generation, scope, e.End)) {
+		return t, false
+	}
+	if t, found := termsOf(e.Value); found {
+		return t, true
+	}
+	l := r.Limits[e.Key.Tag]
+	if l == nil {
+		return t, false
+	}
+	t = terms{UsagePeriod: NewUsagePeriod(l, e.End), salt: r.Salt, currency: currencyOf(l)}
+	t.Used = e.Units
+	return t, true
+}
