@@ -33,7 +33,7 @@ type (
 )
 
 // Backup writes the quotas, durable counters and run-time overrides of the whole cluster to
-// w, while checks go on. Any node can do so. The file has fingerprints of keys, never keys.
+// w, while checks go on. Any node can do so. The file has the text of keys only for policies with StoreKeys.
 //
 // If an owner is unreachable or has no majority, Backup retries for ten seconds and then
 // fails. After an error, w has received nothing, or a file that Restore refuses.
@@ -42,8 +42,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupSummary, error) {
 }
 
 // Restore merges a backup into the cluster, which may have any size. Each counter gets the
-// higher of its count and the backup's. An override is added unless its key has one. Ended
-// periods and expired overrides are skipped. docs/guides/backup.md has the complete rules.
+// higher of its count and the backup's. An override is added unless its key has one. Periods
+// that are no longer kept and expired overrides are skipped. docs/guides/backup.md has the complete rules.
 //
 // Restore reads and verifies all of r before it changes anything. It keeps a file of more than
 // 1 MiB in Options.DataDir, or without one in os.TempDir. When it returns nil, the owners and

@@ -160,6 +160,9 @@ func (c *entryEncoder) record(e ledger.Entry) wal.Record {
 	return r
 }
 
+// CompactSoon implements ledger.Directory.
+func (s *entryStore) CompactSoon() { s.journal.log.CompactSoon() }
+
 // Syncs returns the number of writes so far.
 func (s *entryStore) Syncs() int64 { return s.syncs.Load() }
 

@@ -29,6 +29,8 @@ type UsageQuery struct {
 	Policy string
 	// Key selects one key, in any form that [Target.Key] accepts.
 	Key string
+	// AddressBits is as in a [Target].
+	AddressBits AddressBits
 	// LimitName selects one of the policy's limits.
 	LimitName string
 	// Period is [CurrentPeriod], [PreviousPeriod], [AllPeriods], a month (2026-11), a day (2026-11-15)

@@ -26,6 +26,7 @@ import (
 	"github.com/murmurate/murmurate/internal/node/lease"
 	"github.com/murmurate/murmurate/internal/node/overrideindex"
 	"github.com/murmurate/murmurate/internal/node/peercall"
+	"github.com/murmurate/murmurate/internal/node/usage"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
@@ -63,6 +64,7 @@ type Node struct {
 
 	calls   *peercall.Exchange
 	backups backup.Service
+	usage   *usage.Service
 
 	engine *decide.Engine
 	runner keyspace.Runner // nil unless the Redis listener is linked
@@ -146,6 +148,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		Calls: n.calls, Policies: n.Policies, Owner: n.owner, Overrides: n.overrides, Index: n.index, ErrClosed: decide.ErrClosed,
 	})
 	n.onClose("backups", n.backups.Close)
+	n.startUsage()
 	n.onClose("sweeper", n.tables.Sweep(n.clock, n.ledger, n.index))
 	n.watchForTwoOwners()
 	return nil
@@ -169,7 +172,9 @@ func (n *Node) startCounters() (err error) {
 	n.tables = newTables(sizes)
 	n.tables.ReserveFor(n.Policies())
 	n.calls.Handle(purgeService, n.servePurge)
-	n.ledger, err = n.data.StartLedger(ledger.Options{Table: n.tables.Owned, Replicas: n.tables.Replicas, Alone: o.Alone}, n.clock)
+	n.ledger, err = n.data.StartLedger(ledger.Options{
+		Table: n.tables.Owned, Replicas: n.tables.Replicas, Alone: o.Alone, Retention: usage.Retention(n.Policies()),
+	}, n.clock)
 	if err != nil {
 		return err
 	}

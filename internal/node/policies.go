@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/murmurate/murmurate/internal/cluster/base"
-
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/node/usage"
+	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,6 +30,8 @@ func (n *Node) SetPolicies(set *policy.Set) error {
 	n.policies.Store(set)
 	n.index.Compile(n.Policies)
 	n.tables.ReserveFor(set)
+	retention := usage.Retention(set)
+	n.ledger.Step(func(m *ledger.Machine, _ limiter.Instant) { m.SetRetention(retention) })
 	n.data.CheckLimits(set, n.options.Logger)
 	if n.members != nil {
 		n.members.SetConfigDigest(policyDigest(set))

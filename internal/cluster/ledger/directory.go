@@ -11,6 +11,8 @@ type Directory interface {
 	Loss() error
 	// ClearLoss ends that report.
 	ClearLoss()
+	// CompactSoon rewrites the files in the background, without the records that are deleted by now.
+	CompactSoon()
 	// Close ends the background work. It does not close the journal.
 	Close()
 }

@@ -27,9 +27,14 @@ func ListingTime(promised time.Duration) time.Duration {
 	return min(max(promised/24, time.Minute), 24*time.Hour)
 }
 
+// Promised returns for how long after its end p can be listed, if its policy has the given keep_usage now.
+func (p UsagePeriod) Promised(keep time.Duration) time.Duration {
+	longest := max(p.Following, p.keep, int64(keep))
+	return time.Duration(min(longest, never-p.End))
+}
+
 func (r *Retention) periodKeptUntil(policy uint64, p UsagePeriod) int64 {
-	promised := max(time.Duration(p.Following), time.Duration(p.keep), r.Keep[policy])
-	promised = min(promised, time.Duration(never-p.End))
+	promised := p.Promised(r.Keep[policy])
 	return p.End + int64(promised+ListingTime(promised))
 }
 

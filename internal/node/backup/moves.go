@@ -32,7 +32,7 @@ func (m moves) apply(c backupfile.Entry) (moved []backupfile.Entry) {
 	value := toLedger(c).Value
 	if move, found := m.byScope[value.Scope()]; found {
 		c.ID.Subject.Hi ^= move.shift
-		c.Extra = value.WithScope(move.to).Extra
+		c.Extra = value.MovedTo(move.to, move.shift).Extra
 		return []backupfile.Entry{c}
 	}
 	if value.Scope() != (durable.Scope{}) {

@@ -7,15 +7,18 @@ import (
 
 	"github.com/murmurate/murmurate/cluster"
 	"github.com/murmurate/murmurate/internal/backupfile"
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
 	"github.com/murmurate/murmurate/internal/node/identitykey"
+	"github.com/murmurate/murmurate/internal/node/usage"
 )
 
 // restorer runs one restore.
 type restorer struct {
 	coordinator
-	manifest *backupfile.Manifest
-	storage  storage
-	report   backupfile.RestoreReport
+	manifest  *backupfile.Manifest
+	storage   storage
+	retention ledger.Retention
+	report    backupfile.RestoreReport
 	// receipts has the encoded open receipts of the counts that are being restored, by Subject.Lo.
 	receipts        map[uint64][]byte
 	skippedReceipts bool
@@ -40,6 +43,7 @@ func (s *Service) Restore(ctx context.Context, in io.Reader, o backupfile.Restor
 		return backupfile.RestoreReport{}, err
 	}
 	r := &restorer{coordinator: coordinator{Service: s}, manifest: manifest, report: backupfile.RestoreReport{Created: manifest.Created}}
+	r.retention = usage.Retention(s.node.Policies())
 	if err := r.pullOverrides(ctx); err != nil {
 		return backupfile.RestoreReport{}, fmt.Errorf("cannot begin the restore: %w", err)
 	}

@@ -90,7 +90,7 @@ func (r *restorer) movesToCurrentResets() moves {
 
 func (r *restorer) restoreBatch(ctx context.Context, batch []backupfile.Entry, to moves) error {
 	now, size := r.node.Clock.Now().Wall, len(batch)
-	batch = slices.DeleteFunc(batch, func(c backupfile.Entry) bool { return c.End <= now })
+	batch = slices.DeleteFunc(batch, func(c backupfile.Entry) bool { return r.retention.KeptUntil(toLedger(c)) <= now })
 	raised, err := r.raise(ctx, batch, to)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/backupfile"
 	"github.com/murmurate/murmurate/ring"
@@ -21,12 +22,18 @@ func (r *restorer) restoreEntries(ctx context.Context, file *spool, summary back
 	if err := r.restoreCounts(ctx, file, summary, progress); err != nil {
 		return err
 	}
+	// A backup takes less than an hour, so these include the receipts of all its closed periods.
+	closedBy := r.manifest.Created.Add(time.Hour).UnixNano()
+	err = r.loadReceiptsWhere(file, func(e backupfile.Entry) bool { return toLedger(e).IsReceiptOfPeriodBefore(closedBy) })
+	if err != nil {
+		return err
+	}
 	isOther := func(e backupfile.Entry) bool { return !e.IsCount() && !e.IsOpenReceipt() }
 	if _, err := r.sendAll(ctx, file, isOther, progress); err != nil {
 		return err
 	}
 	if r.skippedReceipts {
-		r.warn("some receipts and IDs were not restored, because a node runs release 0.3: finish the upgrade and restore again")
+		r.warn("some receipts, IDs and closed periods were not restored, because a node runs release 0.3: finish the upgrade and restore again")
 	}
 	return nil
 }
@@ -38,6 +45,13 @@ func (r *restorer) loadReceipts(file *spool, counts []backupfile.Entry) error {
 		keys[i] = c.ID.Subject.Lo
 	}
 	slices.Sort(keys)
+	return r.loadReceiptsWhere(file, func(e backupfile.Entry) bool {
+		_, found := slices.BinarySearch(keys, e.ID.Subject.Lo)
+		return found
+	})
+}
+
+func (r *restorer) loadReceiptsWhere(file *spool, selects func(backupfile.Entry) bool) error {
 	r.receipts = make(map[uint64][]byte)
 	_, err := backupfile.Scan(file.reader(), backupfile.Visitor{Entries: func(entries []backupfile.Entry) {
 		for _, e := range entries {
@@ -45,7 +59,7 @@ func (r *restorer) loadReceipts(file *spool, counts []backupfile.Entry) error {
 			if !e.IsOpenReceipt() || len(r.receipts[key]) >= maxKeyReceiptBytes {
 				continue
 			}
-			if _, found := slices.BinarySearch(keys, key); found {
+			if selects(e) {
 				r.receipts[key] = backupfile.AppendEntry(r.receipts[key], e)
 			}
 		}
@@ -59,7 +73,8 @@ func (r *restorer) attachReceipts(requests map[string]*request, counts []backupf
 	for _, c := range counts {
 		key := c.ID.Subject.Lo
 		q := requests[r.owners[ring.Partition(c.ID.Subject.Point())]]
-		if q != nil && q.Op == opRestoreEntries && !attached[key] {
+		hasCount := c.IsCount() || toLedger(c).IsUsage()
+		if hasCount && q != nil && q.Op == opRestoreEntries && !attached[key] {
 			attached[key] = true
 			q.Data = append(q.Data, r.receipts[key]...)
 		}
@@ -120,6 +135,7 @@ func (r *restorer) sendBatch(ctx context.Context, batch []backupfile.Entry, tall
 			requests[name].Data = backupfile.AppendEntry(requests[name].Data, e)
 			sources[name] = append(sources[name], i)
 		}
+		r.attachReceipts(requests, batch)
 		return r.write(ctx, requests, sources, added)
 	})
 	if err != nil {

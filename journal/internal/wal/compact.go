@@ -27,6 +27,8 @@ const (
 // compaction is the state of a Log's compactions. Log.mu guards it.
 type compaction struct {
 	running bool
+	// requested is set from CompactSoon until a compaction begins.
+	requested bool
 	begunAt time.Time
 	// previousBase is the size of the base when the last compaction began.
 	previousBase int64
@@ -55,9 +57,12 @@ func (l *Log) compactIfDue() {
 	if base/2 < least && !beingFilled && time.Since(l.begunAt) < busyFor {
 		least = busyDirtyBytes
 	}
-	if l.running || l.ctx.Err() != nil || dirty-l.failedAt < max(base/2, least) {
+	hasGrown := dirty-l.failedAt >= max(base/2, least)
+	due := hasGrown || l.requested
+	if l.running || l.ctx.Err() != nil || !due {
 		return
 	}
+	l.requested = false
 	l.running = true
 	l.begunAt = time.Now()
 	l.previousBase = base
@@ -71,6 +76,15 @@ func (l *Log) compactIfDue() {
 		}
 		l.compactIfDue()
 	})
+}
+
+// CompactSoon starts a background compaction, after any that is running, unless the log has not changed.
+func (l *Log) CompactSoon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, dirty := l.sizes()
+	l.requested = dirty > 0
+	l.compactIfDue()
 }
 
 // Compact rewrites the log with only its live records, and waits for that. If drop is not nil,

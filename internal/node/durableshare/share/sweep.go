@@ -51,8 +51,8 @@ func (m *Machine) sweep(now limiter.Instant) {
 	}
 }
 
-// maxLateness is how long after the end of its period a call is still sent at most.
-const maxLateness = int64(35 * 24 * time.Hour)
+// MaxLateness is how long after the end of its period a call is still sent at most.
+const MaxLateness = 35 * 24 * time.Hour
 
 // listedFor returns about how long after their end the owner keeps the periods of e.
 func (e *entry) listedFor() int64 {
@@ -64,5 +64,5 @@ func (e *entry) listedFor() int64 {
 	for _, c := range e.call.Charges {
 		longest = max(longest, 2*int64(c.Limit.Period)) // a calendar period can be longer than its Period
 	}
-	return min(longest, maxLateness)
+	return min(longest, int64(MaxLateness))
 }

@@ -1,0 +1,106 @@
+package usage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/node/overrideindex"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// durableLimits returns one named limit for each durable counter that p configures, its own first. A tier
+// or an override has another counter if it changes a limit's algorithm or period.
+func durableLimits(p *policy.Policy) (all []limiter.Limit) {
+	seen := make(map[uint64]bool)
+	add := func(limits []limiter.Limit) {
+		for _, l := range limits {
+			own := p.LimitNamed(l.Name)
+			if own == nil || !l.Durable {
+				continue
+			}
+			l.Name = cmp.Or(own.Name, p.Name)
+			l.Counter = own.Counter
+			if tag := l.Tag(); !seen[tag] {
+				seen[tag] = true
+				all = append(all, l)
+			}
+		}
+	}
+	add(p.Limits)
+	for i := range p.Tiers.Sets {
+		add(p.Tiers.Sets[i].Limits)
+	}
+	for i := range p.Overrides {
+		add(p.Overrides[i].Limits)
+	}
+	return all
+}
+
+// Retention returns how long the policies keep closed periods.
+func Retention(set *policy.Set) ledger.Retention {
+	r := ledger.Retention{Keep: make(map[uint64]time.Duration), ByTag: make(map[uint64]time.Duration)}
+	for _, p := range set.Policies() {
+		r.Keep[overrideindex.Reset{}.Scope(p.Name).Policy] = p.KeepUsage
+		for _, l := range durableLimits(&p) {
+			longestPeriod := l.Period + l.Period/24 // a day can have 25 hours, and a month 31 days
+			promised := max(p.KeepUsage, longestPeriod)
+			r.ByTag[l.Tag()] = max(r.ByTag[l.Tag()], promised+ledger.ListingTime(promised))
+		}
+	}
+	return r
+}
+
+// listedLimit describes a limit to an owner, which need not have the policy.
+type listedLimit struct {
+	Name, Counter, Unit string
+	Tag                 uint64
+	// Encoded is the result of transport.AppendLimit.
+	Encoded []byte
+	// Dates is the query's date in the limit's time zone, or zero.
+	Dates span
+}
+
+const day = 24 * time.Hour
+
+// calendarPeriods has the Period of each limiter.Calendar.
+var calendarPeriods = map[limiter.Calendar]time.Duration{
+	limiter.Minute: time.Minute, limiter.Hour: time.Hour, limiter.Day: day, limiter.Week: 7 * day,
+	limiter.Month: 30 * day, limiter.Quarter: 90 * day, limiter.Year: 365 * day, limiter.Lifetime: 0,
+}
+
+// limitOf returns the limit that an account belongs to. The ledger has only a hash of the limit's name and
+// period, and the period may have changed since, or may be that of a run-time override.
+func limitOf(a *ledger.Account, limits []listedLimit) *listedLimit {
+	i := slices.IndexFunc(limits, func(l listedLimit) bool { return l.Tag == a.Tag })
+	if i < 0 {
+		i = slices.IndexFunc(limits, func(l listedLimit) bool { return hasCounterName(a, l.Counter) })
+	}
+	if i >= 0 {
+		return &limits[i]
+	}
+	return &listedLimit{Name: fmt.Sprintf("removed-%08x", uint32(a.Tag)), Unit: "unknown", Dates: limits[0].Dates}
+}
+
+func hasCounterName(a *ledger.Account, name string) bool {
+	for _, algorithm := range [...]limiter.Algorithm{limiter.Quota, limiter.FixedWindow} {
+		l := limiter.Limit{Name: name, Algorithm: algorithm, Period: time.Duration(a.Periods[0].Following), UnitName: a.Currency}
+		if a.Currency != "" {
+			l.Unit = limiter.Money
+		}
+		if l.Tag() == a.Tag {
+			return true
+		}
+		for calendar, period := range calendarPeriods {
+			l.Calendar = calendar
+			l.Period = period
+			if l.Tag() == a.Tag {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,155 @@
+package usage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+	"github.com/murmurate/murmurate/transport"
+)
+
+const defaultPageSize = 1000
+
+func inputError(field, format string, args ...any) error {
+	return &policy.InputError{Field: field, Detail: fmt.Sprintf(format, args...)}
+}
+
+// normalize fills in the defaults of q, and validates what does not depend on the policy.
+func normalize(q *policy.UsageQuery) error {
+	q.PageSize = cmp.Or(q.PageSize, defaultPageSize)
+	if q.Key != "" {
+		q.Period = cmp.Or(q.Period, policy.AllPeriods)
+	}
+	q.Period = cmp.Or(q.Period, policy.CurrentPeriod)
+	switch {
+	case q.Policy == "":
+		return inputError("policy", "is required: name the policy whose usage to list")
+	case q.PageSize < 0 || q.PageSize > policy.MaxUsagePage:
+		return inputError("page_size", "must be 1 to %d, got %d", policy.MaxUsagePage, q.PageSize)
+	case q.Sort != "" && q.Sort != policy.SortByUsed && q.Sort != policy.SortByPercent:
+		return inputError("sort", "must be used or percent, got %.40q", q.Sort)
+	case q.Sort != "" && q.Cursor != "":
+		return inputError("cursor", "a sorted list has only one page: remove sort or cursor")
+	}
+	return nil
+}
+
+// newSelection returns the selection for a normalized query, whose list began at the given time.
+func (s *Service) newSelection(set *policy.Set, q *policy.UsageQuery, began int64) (*selection, error) {
+	p, err := set.Policy(q.Policy)
+	if err != nil {
+		return nil, err
+	}
+	limits := durableLimits(p)
+	if err := checkLimitName(q, limits); err != nil {
+		return nil, err
+	}
+	selected := &selection{
+		Salt: s.node.Overrides.Salt(p.Name), Scope: s.node.Overrides.Scope(p.Name), Keep: p.KeepUsage, StoreKeys: p.StoreKeys,
+		At: began, Period: q.Period, LimitName: q.LimitName, Sort: q.Sort, OnlyExcess: q.OnlyExcess,
+	}
+	age := time.Duration(s.node.Clock.Now().Wall - began)
+	checked := make(map[string]bool)
+	for _, l := range limits {
+		dates, err := parseDates(q.Period, cmp.Or(l.Zone, time.UTC))
+		if err != nil {
+			return nil, err
+		}
+		selected.Limits = append(selected.Limits, describe(l, dates))
+
+		// One override with a short period must not refuse the lists of all other keys.
+		isListed := q.LimitName == "" || q.LimitName == l.Name
+		if !isListed || checked[l.Name] || l.Calendar == limiter.Lifetime {
+			continue
+		}
+		checked[l.Name] = true
+		if age > ledger.ListingTime(max(l.Period, p.KeepUsage)) {
+			return nil, inputError("cursor", "has expired, because periods of limit %q may have been deleted since: start again without it", l.Name)
+		}
+		if dates != (span{}) && !isKept(p, &l, dates, began) {
+			return nil, inputError("period", "limit %q does not keep usage as far back as %s: choose a later period or another limit; keep_usage sets how long it is kept", l.Name, q.Period)
+		}
+	}
+	if q.Key != "" {
+		selected.Fingerprints, err = s.fingerprints(set, &policy.Target{Policy: p.Name, Key: q.Key, AddressBits: q.AddressBits})
+	}
+	return selected, err
+}
+
+func checkLimitName(q *policy.UsageQuery, limits []limiter.Limit) error {
+	var names []string
+	for _, l := range limits {
+		if !slices.Contains(names, l.Name) {
+			names = append(names, l.Name)
+		}
+	}
+	switch {
+	case len(names) == 0:
+		return inputError("policy", "%q has no durable limit, so it keeps no usage: give it a quota, and its nodes a data directory", q.Policy)
+	case q.LimitName != "" && !slices.Contains(names, q.LimitName):
+		return inputError("name", "must be a durable limit of policy %q (%s), got %.70q", q.Policy, strings.Join(names, ", "), q.LimitName)
+	}
+	return nil
+}
+
+func describe(l limiter.Limit, dates span) listedLimit {
+	// Only a lone node can have a time zone that cannot be encoded. UTC is near enough to find a period's start.
+	encoded, err := transport.AppendLimit(nil, &l)
+	if err != nil {
+		l.Zone = nil
+		encoded, _ = transport.AppendLimit(nil, &l)
+	}
+	return listedLimit{Name: l.Name, Counter: cmp.Or(l.Counter, l.Name), Unit: l.UnitLabel(), Tag: l.Tag(), Encoded: encoded, Dates: dates}
+}
+
+// parseDates returns the time that a period's date stands for. That is zero for a period with a name.
+func parseDates(period string, zone *time.Location) (span, error) {
+	if period == policy.CurrentPeriod || period == policy.PreviousPeriod || period == policy.AllPeriods {
+		return span{}, nil
+	}
+	var from, to time.Time
+	if month, err := time.Parse("2006-01", period); err == nil {
+		from = startOfDay(month, zone)
+		to = startOfDay(month.AddDate(0, 1, 0), zone)
+	} else if date, err := time.Parse(time.DateOnly, period); err == nil {
+		from = startOfDay(date, zone)
+		to = startOfDay(date.AddDate(0, 0, 1), zone)
+	} else if instant, err := time.Parse(time.RFC3339, period); err == nil {
+		from = instant
+		to = instant.Add(time.Nanosecond)
+	} else {
+		return span{}, inputError("period", "must be current, previous, all, a month such as 2026-11, a day such as 2026-11-15, or a time such as 2026-11-15T09:00:00Z, got %.40q", period)
+	}
+	if from.Year() < 1970 || from.Year() > 2100 {
+		return span{}, inputError("period", "must be in the years 1970 to 2100, got %.40q", period)
+	}
+	return span{from.UnixNano(), to.UnixNano()}, nil
+}
+
+// startOfDay returns when a date begins in a zone.
+func startOfDay(date time.Time, zone *time.Location) time.Time {
+	start := time.Date(date.Year(), date.Month(), date.Day(), 0, 0, 0, 0, zone)
+	if start.Day() != date.Day() { // the clocks skip this midnight
+		_, start = start.ZoneBounds()
+	}
+	return start
+}
+
+// isKept reports whether every period of l that the dates select is still kept at a time.
+func isKept(p *policy.Policy, l *limiter.Limit, dates span, at int64) bool {
+	earliest := ledger.NewUsagePeriod(l, dates.From+int64(l.WindowEnd(limiter.At(dates.From))))
+	if !dates.selects(earliest) {
+		earliest = ledger.NewUsagePeriod(l, earliest.End+earliest.Following)
+	}
+	keysDiffer := len(p.Anchors) > 0 || l.Align == limiter.AlignFirst
+	if keysDiffer {
+		earliest.End = min(earliest.End, dates.To)
+	}
+	age := time.Duration(at - earliest.End)
+	return age < earliest.Promised(p.KeepUsage) && age/l.Period < ledger.MaxUsagePeriods
+}

@@ -1,0 +1,64 @@
+package usage
+
+import (
+	"slices"
+	"time"
+
+	"github.com/murmurate/murmurate/internal/cluster/ledger"
+	"github.com/murmurate/murmurate/internal/durable"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// selection is a query in the form that an owner needs. It has no key.
+type selection struct {
+	Scope durable.Scope
+	Salt  uint64
+	// Limits is not empty.
+	Limits    []listedLimit
+	Keep      time.Duration
+	StoreKeys bool
+	// At is when the list began. It decides which period is the current one, on all pages.
+	At int64
+
+	// Fingerprints is empty for all keys.
+	Fingerprints            []limiter.Subject
+	Period, LimitName, Sort string
+	OnlyExcess              bool
+}
+
+// span is the time from From until just before To, in Unix ns.
+type span struct{ From, To int64 }
+
+// selects reports whether p starts in s, or contains all of it.
+func (s span) selects(p ledger.UsagePeriod) bool {
+	return p.Start < s.To && (p.Start >= s.From || p.End >= s.To)
+}
+
+// clockSkew is how far the clock of an owner may be ahead.
+const clockSkew = int64(time.Second)
+
+// periods returns the selected periods of an account of l. It may change all.
+func (s *selection) periods(all []ledger.UsagePeriod, l *listedLimit) []ledger.UsagePeriod {
+	closed := 0
+	for closed < len(all) && all[closed].End <= s.At {
+		closed++
+	}
+	switch s.Period {
+	case policy.CurrentPeriod:
+		if closed < len(all) && all[closed].Start <= s.At+clockSkew {
+			return all[closed : closed+1]
+		}
+		return nil
+	case policy.PreviousPeriod:
+		if closed > 0 && s.At < all[closed-1].End+all[closed-1].Following {
+			return all[closed-1 : closed]
+		}
+		return nil
+	case policy.AllPeriods:
+		return slices.DeleteFunc(all, func(p ledger.UsagePeriod) bool { return p.End+int64(p.Promised(s.Keep)) <= s.At })
+	default:
+		// A lifetime quota does not know when its units were used.
+		return slices.DeleteFunc(all, func(p ledger.UsagePeriod) bool { return p.End == limiter.LifetimeEnd || !l.Dates.selects(p) })
+	}
+}
