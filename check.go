@@ -129,6 +129,18 @@ func (n *Node) SettleCosts(ctx context.Context, receiptText string, actual polic
 	return n.impl().Engine().Settle(ctx, receiptText, decide.NamedCosts(actual))
 }
 
+// SettleUsage is SettleCosts with the usage object of an OpenAI or Anthropic response, and the model
+// that has answered:
+//
+//	d, err = node.SettleUsage(ctx, d.Receipt, policy.Settlement{Usage: reply.Usage, Model: reply.Model})
+//
+// Each token is priced once: a kind without a price of its own, such as cached_input_tokens, has that
+// of the kind that includes it. An object that is not recognized, or has tokens without any price, is a
+// policy.ErrInput, and the receipt stays open. See docs/reference/plans.md for the names of the costs.
+func (n *Node) SettleUsage(ctx context.Context, receiptText string, s policy.Settlement) (policy.Decision, error) {
+	return n.impl().Engine().Settle(ctx, receiptText, decide.ProviderUsage(s))
+}
+
 // SettleSoon is Settle without waiting for other nodes. Counters on this node are settled when it
 // returns, and the others before the node closes. If 256 such settlements are in progress, it waits
 // as Settle does. A settlement that fails is repeated in the background for about 8 seconds, or
@@ -141,4 +153,9 @@ func (n *Node) SettleSoon(receiptText string, actual int64) {
 // price, it settles the others and logs the names. It does not keep actual.
 func (n *Node) SettleCostsSoon(receiptText string, actual policy.Costs) {
 	n.impl().Engine().SettleSoon(receiptText, decide.NamedCosts(actual))
+}
+
+// SettleUsageSoon is SettleCostsSoon with the settlement of SettleUsage. It does not keep s.
+func (n *Node) SettleUsageSoon(receiptText string, s policy.Settlement) {
+	n.impl().Engine().SettleSoon(receiptText, decide.ProviderUsage(s))
 }

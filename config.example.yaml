@@ -147,7 +147,7 @@ policies_dir: ""            # one more policy per .yaml, .yml, .json or .toml fi
 # Without policies there is one, called default: sliding_window, 100/min.
 #
 # rate is COUNT/PERIOD. A period is a duration (250ms, 20s, 5m, 24h, 7d) or one
-# of s, second, min, minute, h, hour, d, day, week, month, year. count and
+# of s, second, min, minute, h, hour, d, day, week, month, quarter, year. count and
 # period may also stand apart.
 policies:
   # Allow bursts, stop floods, and give paying customers more.
@@ -184,6 +184,7 @@ policies:
           limits:
             - {name: burst, algorithm: token_bucket, rate: 200/s, burst: 400}
             - {name: minute, algorithm: sliding_window, rate: 6000/min}
+        - {name: internal, unlimited: true}   # admitted without counting
     overrides:                        # of single keys; the whole key, or the value of the first of its sources
       - {key: partner-1, unlimited: true}
       - {key: leaked-key, blocked: true}
@@ -268,6 +269,10 @@ policies:
       sets:
         - {name: small, costs: {input_tokens: $0.15, output_tokens: $0.60}}
         - {name: large, costs: {input_tokens: 2.50, output_tokens: 10}}
+        - name: long-*                # * matches any text; an exact name wins
+          costs: {input_tokens: $3, cached_input_tokens: $0.30, output_tokens: $15}
+          above:                      # the prices of a whole call with a longer input
+            - {input_tokens: 200k, costs: {input_tokens: $6, cached_input_tokens: $0.60, output_tokens: $22.50}}
 
   # A client that probes for secrets is banned from the whole site, for longer each time.
   - name: probes
@@ -297,4 +302,5 @@ policies:
   #   store_keys: true                # lists of usage show each key; default: only its fingerprint
   #   keep_usage: 400d                # default: only the previous period
   #   limits:
-  #     - {name: allowance, algorithm: quota, rate: 100k/month}
+  #     - {name: allowance, algorithm: quota, rate: 100k/month, spill_to: credits}
+  #     - {name: credits, algorithm: quota, rate: 5000/lifetime}   # used once the allowance is spent

@@ -13,7 +13,7 @@ import (
 func (d *document) decodeSetting(n *configfile.Node, s *schema, path string, group reflect.Value) bool {
 	switch {
 	case s.kind == priceMap && n.Kind != configfile.Null:
-		return d.decodePrices(n, s, path, group.Addr().Interface().(*policy.PriceSet))
+		return d.decodePrices(n, s, path, group.Addr().Interface().(priceSetter))
 	case s.doc.steps && n.Kind == configfile.List:
 		return d.decodeSteps(n, s, path, group.Addr().Interface().(*policy.Cooldown))
 	case (s.doc.money || s.doc.weekday) && n.Scalar():
@@ -46,13 +46,17 @@ func (d *document) decodeSteps(n *configfile.Node, s *schema, path string, c *po
 	return true
 }
 
+// priceSetter is a *policy.PriceSet or a *policy.PriceStep.
+type priceSetter interface {
+	SetPrice(cost, written string) error
+}
+
 // decodePrices stores a map from cost names to prices in set.
-func (d *document) decodePrices(n *configfile.Node, s *schema, path string, set *policy.PriceSet) bool {
+func (d *document) decodePrices(n *configfile.Node, s *schema, path string, set priceSetter) bool {
 	if n.Kind != configfile.Map {
 		d.fault(int(n.Line), path, "expected a map such as {input_tokens: 0.15}, got %s", describe(n))
 		return false
 	}
-	set.Costs = make(map[string]policy.Amount, len(n.Children))
 	for i := range n.Children {
 		entry := &n.Children[i]
 		at := join(path, printable(entry.Key))

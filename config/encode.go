@@ -19,6 +19,11 @@ func (c *Config) yamlDocument() (*yaml.Node, error) {
 	setLimits := func(parent *yaml.Node, limits policy.LimitSpecs) {
 		errs = append(errs, valueAt(parent, "limits").Encode(limits))
 	}
+	setPrices := func(parent *yaml.Node, exact map[string]string) {
+		for cost, price := range exact {
+			errs = append(errs, valueAt(valueAt(parent, "costs"), cost).Encode(price))
+		}
+	}
 	for i, n := range valueAt(doc, "policies").Content {
 		p := &c.Policies[i]
 		setLimits(n, p.Limits)
@@ -29,8 +34,9 @@ func (c *Config) yamlDocument() (*yaml.Node, error) {
 			setLimits(override, p.Overrides[j].Limits)
 		}
 		for j, set := range valueAt(valueAt(n, "prices"), "sets").Content {
-			for cost, price := range p.Prices.Sets[j].Exact {
-				errs = append(errs, valueAt(valueAt(set, "costs"), cost).Encode(price))
+			setPrices(set, p.Prices.Sets[j].Exact)
+			for k, step := range valueAt(set, "above").Content {
+				setPrices(step, p.Prices.Sets[j].Above[k].Exact)
 			}
 		}
 		errs = append(errs, valueAt(n, "keep_usage").Encode(formatRetention(p.KeepUsage)))

@@ -28,7 +28,7 @@ const (
 
 var (
 	fixedUnits    = anyCase(`s|secs?|seconds?|mins?|minutes?|h|hrs?|hours?|hourly|d|days?|daily|w|wks?|weeks?|weekly`)
-	calendarUnits = anyCase(`mo|months?|monthly|y|yrs?|years?|yearly`)
+	calendarUnits = anyCase(`mo|months?|monthly|quarters?|quarterly|y|yrs?|years?|yearly`)
 	durations     = `([0-9]+(\.[0-9]+)?\s*(m|` + anyCase(`ns|us|µs|ms|msecs?|milliseconds?`) + `|` + fixedUnits + `)\s*)+`
 	period        = `(` + fixedUnits + `|(1\s*)?` + calendarUnits + `|` + durations + `)`
 	limitPeriod   = `(` + period + `|` + anyCase(`lifetime`) + `)`

@@ -165,7 +165,7 @@ func TestMistakesInPlans(t *testing.T) {
 		{"249.50", "0.0000001", "at most 6 decimal places"},
 		{"249.50/month, unit: usd", "249/month, unit: requests", "prices: need a limit that counts money"},
 		{"100k/month", "10.50/month", "needs a currency as the unit"},
-		{"100k/month", "100k/day", "anchor_from: needs a fixed_window or quota of a calendar month or week"},
+		{"100k/month", "100k/day", "anchor_from: needs a fixed_window or quota of a calendar month, quarter or week"},
 		{"attr:billing_day", "header:X-Day", "anchor_from: must be attr:NAME or jwt:CLAIM"},
 		{"attr:billing_day", "jwt:day", "anchor_from: uses jwt:CLAIM, but"},
 		{"[80%,", "[0.8,", "notify_at: must be whole percentages"},

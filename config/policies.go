@@ -96,7 +96,7 @@ func (b *builder) build(written *Policy) policy.Policy {
 	}
 	for i, set := range written.Tiers.Sets {
 		limits := b.limits(fmt.Sprintf("tiers.sets[%d].limits", i), set.Limits, written.Durable, &p)
-		p.Tiers.Sets = append(p.Tiers.Sets, policy.TierSet{Name: set.Name, Limits: limits})
+		p.Tiers.Sets = append(p.Tiers.Sets, policy.TierSet{Name: set.Name, Limits: limits, Unlimited: set.Unlimited})
 	}
 	p.Overrides = slices.Grow(p.Overrides, len(written.Overrides))
 	for i := range written.Overrides {

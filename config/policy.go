@@ -76,7 +76,9 @@ type TierSet struct {
 	// Name is the value of Tiers.By that selects the tier.
 	Name string `yaml:"name"`
 	// Limits replace those of the policy that have the same name.
-	Limits []policy.LimitSpec `yaml:"limits"`
+	Limits []policy.LimitSpec `yaml:"limits,omitempty"`
+	// Unlimited admits without counting.
+	Unlimited bool `yaml:"unlimited,omitempty"`
 }
 
 // Override changes the limits of one Key, of all keys that begin with KeyPrefix, or of

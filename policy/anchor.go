@@ -9,13 +9,13 @@ import (
 	"github.com/murmurate/murmurate/limiter"
 )
 
-// AnchorFrom lets a request supply the day on which a limit's calendar month or week starts, such
+// AnchorFrom lets a request supply the day on which a limit's calendar month, quarter or week starts, such
 // as a customer's billing day. The limit's own anchor is the default. It also applies to tiers, and
 // to overrides that set no other anchor. A window that is open keeps its end and its usage.
 type AnchorFrom struct {
 	// Limit names one of the policy's limits. It may be empty if that has no name.
 	Limit string
-	// From has the form of [CountFrom.From]. The value is 1 to 31 for a month. For a week it is a
+	// From has the form of [CountFrom.From]. The value is 1 to 31 for a month or quarter. For a week it is a
 	// weekday's name, or 1 (Monday) to 7. For both, it may be an ISO 8601 date or timestamp, or a
 	// Unix timestamp in seconds or milliseconds. A timestamp gives only its day in the limit's
 	// time zone, not the time of day.
@@ -57,8 +57,8 @@ func (r *rules) compileAnchors(p *Policy, report reportFunc) {
 		}
 		own, report := &r.policy().Limits[at], report.under(indexed("limits", at))
 		switch {
-		case own.Calendar != limiter.Month && own.Calendar != limiter.Week:
-			report("anchor_from", "needs a fixed_window or quota of a calendar month or week, such as 1000/month")
+		case own.Calendar != limiter.Month && own.Calendar != limiter.Quarter && own.Calendar != limiter.Week:
+			report("anchor_from", "needs a fixed_window or quota of a calendar month, quarter or week, such as 1000/month")
 		case slices.ContainsFunc(r.anchors, func(other anchorSource) bool { return other.own == own }):
 			report("anchor_from", "is given twice")
 		}

@@ -75,10 +75,11 @@ func parseDate(written string, zone *time.Location) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// anchorOn returns the anchor with which a calendar month or week starts on date.
+// anchorOn returns the anchor with which a calendar month or week starts on date. A quarter takes
+// only the day of the month.
 func anchorOn(date time.Time, calendar limiter.Calendar) int {
 	switch {
-	case calendar == limiter.Month:
+	case calendar != limiter.Week:
 		return date.Day()
 	case date.Weekday() == time.Sunday:
 		return 7

@@ -49,7 +49,7 @@ type Applied struct {
 	Cost int64
 	// Exempt is set if the request matches one of the policy's exemptions.
 	Exempt bool
-	// Unlimited is set if an override admits the key without counting.
+	// Unlimited is set if a tier or an override admits the key without counting.
 	Unlimited bool
 	// Blocked is set if an override denies the key.
 	Blocked bool
@@ -163,7 +163,7 @@ func (r *rules) apply(a *Applied, v *view, o *MatchOptions) (err error) {
 			return err
 		}
 	}
-	a.Plan = r.plans[tier]
+	r.useTier(a, tier)
 	var overridden []limiter.Limit
 	if r.mayBeOverridden(o) {
 		overridden = r.applyOverrides(a, tier, o, r.overrideAddress(v, o))

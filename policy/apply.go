@@ -82,7 +82,10 @@ func (r *rules) applyToKey(buf []Applied, o *MatchOptions, tier string) ([]Appli
 	}
 	found := append(buf, Applied{}) //nolint:gocritic // buf is the result after an error
 	a := &found[len(buf)]           // filled in place, because a copy measurably slows a check
-	a.Plan, a.Key, a.Cost, a.Tier = r.plans[plan], o.Key, o.Cost, tier
+	a.Key = o.Key
+	a.Cost = o.Cost
+	a.Tier = tier
+	r.useTier(a, plan)
 	if a.Cost == 0 {
 		a.Cost = p.defaultCost()
 	}

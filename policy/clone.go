@@ -31,8 +31,7 @@ func (p *Policy) clone() Policy {
 	c.Anchors = slices.Clone(p.Anchors)
 	c.Prices.Sets = slices.Clone(p.Prices.Sets)
 	for i := range c.Prices.Sets {
-		c.Prices.Sets[i].Costs = maps.Clone(p.Prices.Sets[i].Costs)
-		c.Prices.Sets[i].Exact = maps.Clone(p.Prices.Sets[i].Exact)
+		c.Prices.Sets[i] = p.Prices.Sets[i].clone()
 	}
 	if then := p.Cooldown.Then; then != nil {
 		c.Cooldown.Then = new(slices.Clone(*then))
@@ -43,6 +42,28 @@ func (p *Policy) clone() Policy {
 	c.Deny.Headers = slices.Clone(p.Deny.Headers)
 	c.Cost.ByMethod = slices.Clone(p.Cost.ByMethod)
 	return c
+}
+
+func (s *PriceSet) clone() PriceSet {
+	c := *s
+	c.Costs = maps.Clone(s.Costs)
+	c.Exact = maps.Clone(s.Exact)
+	c.Above = slices.Clone(s.Above)
+	for i, step := range s.Above {
+		c.Above[i].Costs = maps.Clone(step.Costs)
+		c.Above[i].Exact = maps.Clone(step.Exact)
+	}
+	return c
+}
+
+func (q *Quote) clone() *Quote {
+	c := *q
+	c.Items = slices.Clone(q.Items)
+	c.Above = slices.Clone(q.Above)
+	for i, step := range q.Above {
+		c.Above[i].Items = slices.Clone(step.Items)
+	}
+	return &c
 }
 
 func (m *Match) clone() Match {

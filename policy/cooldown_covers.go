@@ -29,7 +29,7 @@ func (r *rules) applyCovered(v *view, o *MatchOptions) (a Applied, ok bool) {
 	a = Applied{Key: key, FormerKey: former, CooldownOnly: true}
 	var tier int
 	tier, a.Tier, _, _ = r.tierOf(v)
-	a.Plan = r.plans[tier]
+	r.useTier(&a, tier)
 	overridden := r.applyOverrides(&a, tier, o, r.overrideAddress(v, o))
 	if a.Blocked || a.Unlimited {
 		return Applied{}, false

@@ -10,7 +10,7 @@ type Explanation struct {
 	// KeyFrom names what each part of the key was taken from, such as
 	// "header:X-Api-Key". Empty if the key was given with the check.
 	KeyFrom []string
-	// Rule is the exemption or override that decided, such as "exempt[0]" or
+	// Rule is the exemption, override or unlimited tier that decided, such as "exempt[0]" or
 	// "overrides[2]", or "override" for one that was set at run time.
 	Rule string
 	// Applied is what [Set.Match] would return. It is zero if NoMatch is set, unless the
@@ -63,6 +63,8 @@ func (r *rules) explain(v *view, o *MatchOptions) Explanation {
 		e.Rule = found[0].rule
 	} else if e.Applied.Blocked {
 		e.Rule = "the override of one of the request's differing values"
+	} else if e.Applied.Unlimited {
+		e.Rule = indexed("tiers.sets", r.tiers[e.Applied.Tier]-1)
 	}
 	return e
 }

@@ -110,6 +110,10 @@ const maxOverrideVariants = 100
 // findVariants sets k.variants to the forms that each limit can have under the tiers,
 // counts and overrides that the known facts do not rule out.
 func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, networks []limiter.Limit) {
+	if !k.applied.Blocked && r.isUnlimited(known.tier) {
+		r.useTier(&k.applied, known.tier)
+		r.applyOverrides(&k.applied, known.tier, o, known.addr)
+	}
 	if k.applied.Blocked || k.applied.Unlimited {
 		return
 	}
@@ -124,6 +128,9 @@ func (k *keyLookup) findVariants(r *rules, known *targetFacts, o *MatchOptions, 
 	k.variants = make([][]variant, len(k.applied.Plan.policy.Limits)) // overrides may leave fewer than p has
 	var overridden []limiter.Limit
 	for _, tier := range slices.Sorted(maps.Keys(tiers)) {
+		if tier != known.tier && r.isUnlimited(tier) {
+			continue // it has no counters that the policy's own limits do not show
+		}
 		a := k.applied
 		a.Plan = r.plans[tier]
 		overridden = r.applyOverrides(&a, tier, o, known.addr)

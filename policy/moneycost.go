@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -68,11 +69,8 @@ func (l *priceList) estimate(p *Policy, v *view, o *MatchOptions) (e estimate, e
 	if err != nil && !p.Shadow {
 		return e, err
 	}
-	shared, known := l.sets[name]
-	if !known {
-		shared = l.fallback
-	}
-	e.quote = &Quote{Set: shared.Set, Per: shared.Per, Items: slices.Clone(shared.Items)}
+	shared := cmp.Or(l.find(name), l.fallback)
+	e.quote = shared.clone()
 	for i := range e.quote.Items {
 		item := &e.quote.Items[i]
 		named := p.Cost.named(LimitCost{Name: item.Name})
@@ -82,14 +80,17 @@ func (l *priceList) estimate(p *Policy, v *view, o *MatchOptions) (e estimate, e
 		}
 		e.hasCosts = e.hasCosts || given
 		e.overMax = e.overMax || named != nil && named.Max != nil && item.Units > *named.Max
-		if p.Shadow { // must not fail the settlement of other policies
-			item.Price = max(item.Price, 0)
+	}
+	if p.Shadow { // must not fail the settlement of other policies
+		fillPrices(e.quote.Items)
+		for _, step := range e.quote.Above {
+			fillPrices(step.Items)
 		}
 	}
 	if shared.Set != "" {
 		e.amount, e.err = e.quote.total(nil)
 		// A look at the counters that names no set must still show that the budget is spent.
-		e.free = shared.isFree() && (name != "" || !o.onlyReads)
+		e.free = e.quote.isFree() && (name != "" || !o.onlyReads)
 	} else if name != "" || !o.onlyReads {
 		e.err = unpricedError(p, name)
 	}

@@ -3,6 +3,7 @@ package policy
 import (
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/murmurate/murmurate/limiter"
@@ -24,6 +25,8 @@ type CompiledOverride struct {
 	// successor applies once a result of over has expired. Nil: no override does.
 	successor    *CompiledOverride
 	combinations combinations
+	// overUnlimited caches the result of planOverUnlimited.
+	overUnlimited atomic.Pointer[Plan]
 }
 
 // Until returns a copy of c that expires at the given time. beneath, which is required, returns

@@ -122,6 +122,8 @@ func (a *Applied) limitUnder(c *CompiledOverride, l *limiter.Limit) *limiter.Lim
 			return nil
 		}
 		return c.plans[tier].policy.LimitNamed(l.Name)
+	case r.isUnlimited(tier):
+		return nil
 	case !slices.ContainsFunc(r.counts, func(s countSource) bool { return own == &p.Limits[s.limit] }):
 		return own
 	case a.expiring.effect.Unlimited || a.expiring.replaces(p, own):

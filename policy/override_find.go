@@ -17,7 +17,13 @@ func (r *rules) applyOverrides(a *Applied, tier int, o *MatchOptions, client net
 	}
 	c := combineOverrides(found)
 	a.Unlimited, a.Blocked = c.effect.Unlimited && c.plans == nil, c.effect.Blocked
-	if c.plans != nil {
+	switch {
+	case c.plans == nil:
+	case r.isUnlimited(tier):
+		plan := c.planOverUnlimited(r)
+		a.Unlimited = plan == nil
+		a.Plan = cmp.Or(plan, a.Plan)
+	default:
 		a.Plan = c.plans[tier]
 	}
 	if !c.expires.IsZero() {

@@ -27,7 +27,8 @@ type Prices struct {
 
 // PriceSet holds the prices of one model or product.
 type PriceSet struct {
-	// Name must equal the request's value exactly, such as "openai/gpt-4.1:mini".
+	// Name is the request's value, such as "openai/gpt-4.1:mini", or a pattern in which * matches any
+	// text. An exact name wins, then the pattern with the most other characters, then the first.
 	Name string `json:"name" yaml:"name"`
 	// Costs holds the price of [Prices.Per] units of each named cost. The cost "requests" is 1
 	// unless a check gives it, so its price is a fee for each call.
@@ -35,6 +36,8 @@ type PriceSet struct {
 	// Exact holds, as written, the prices that have a currency symbol or are finer than a millionth.
 	// Costs has them rounded up, but calls are charged by Exact. [PriceSet.SetPrice] fills both.
 	Exact map[string]string `json:"exact,omitempty" yaml:"-"`
+	// Above holds other prices for calls with a long input, in ascending order of its size.
+	Above []PriceStep `json:"above,omitempty" yaml:"above,omitempty"`
 }
 
 const (
@@ -49,6 +52,8 @@ type priceList struct {
 	by    keyEntry
 	costs []string          // the names that any set prices, sorted
 	sets  map[string]*Quote // each has an item for every one of costs
+	// patterns holds those of sets whose names have a *, in order of precedence.
+	patterns []pricePattern
 	// fallback is the quote for other names. Without a default its Set is empty, and it has no prices.
 	fallback *Quote
 }
@@ -94,6 +99,7 @@ func (p *Policy) compilePrices(captured []string, report reportFunc) *priceList 
 			report("name", "%q is already the name of another price set of this policy", clip(set.Name))
 		}
 		list.sets[set.Name] = list.newQuote(set, prices.Per)
+		list.addPattern(list.sets[set.Name])
 		if set.Name == prices.Default || prices.By == "" {
 			list.fallback = list.sets[set.Name]
 		}
@@ -108,6 +114,11 @@ func (l *priceList) newQuote(set *PriceSet, per int64) *Quote {
 	q := &Quote{Set: set.Name, Per: per * factor}
 	for _, name := range l.costs {
 		q.Items = append(q.Items, set.newQuoteItem(name, factor))
+	}
+	for i := range set.Above {
+		step := &set.Above[i]
+		prices := l.newQuote(step.asSet(), per)
+		q.Above = append(q.Above, QuoteStep{InputTokens: step.InputTokens, Per: prices.Per, Items: prices.Items})
 	}
 	return q
 }
@@ -140,6 +151,12 @@ func (s *PriceSet) validate(p *Policy, report reportFunc) {
 	if s.Name == "" || len(s.Name) > maxSetName || !printable || s.Name != strings.TrimSpace(s.Name) {
 		report("name", "must be 1 to %d bytes of printable text without space around it, got %q", maxSetName, clip(s.Name))
 	}
+	s.validateCosts(p, report)
+	s.validateSteps(p, report)
+}
+
+// validateCosts reports the errors in s.Costs and s.Exact.
+func (s *PriceSet) validateCosts(p *Policy, report reportFunc) {
 	if len(s.Costs) == 0 {
 		report("costs", "is required: the price of each cost, such as {input_tokens: 0.15}")
 	}
@@ -153,10 +170,7 @@ func (s *PriceSet) validate(p *Policy, report reportFunc) {
 			report("costs."+name, "must be 0 to %v, got %v", maxAmount, price)
 		}
 	}
-	currency := anyCurrency
-	if i := slices.IndexFunc(p.Limits, isMoney); i >= 0 {
-		currency = p.Limits[i].UnitName
-	}
+	currency := p.priceCurrency()
 	for _, name := range slices.Sorted(maps.Keys(s.Exact)) {
 		exact, err := parsePrice(s.Exact[name], currency)
 		switch {
@@ -166,6 +180,14 @@ func (s *PriceSet) validate(p *Policy, report reportFunc) {
 			report("costs."+name, "differs from its exact price %q: set both with SetPrice", clip(s.Exact[name]))
 		}
 	}
+}
+
+// priceCurrency returns the currency of p's prices, or anyCurrency if no limit counts money.
+func (p *Policy) priceCurrency() string {
+	if i := slices.IndexFunc(p.Limits, isMoney); i >= 0 {
+		return p.Limits[i].UnitName
+	}
+	return anyCurrency
 }
 
 // namesMoney reports whether name is that of a money limit of p, its currency or its amount.

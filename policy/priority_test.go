@@ -14,7 +14,7 @@ func TestOnlyATierWithASmallerBurstHasLowPriority(t *testing.T) {
 	daily := limitsFromJSON(t, `{"name":"daily","algorithm":"quota","rate":"9/day"}`)
 	s := validSet(t, Policy{
 		Name: "p", Limits: append(bucket(`"rate":"100/s","burst":80`), daily...),
-		Tiers:     Tiers{By: "attr:tier", Sets: []TierSet{{"high", bucket(`"rate":"100/s"`)}, {"slow", bucket(`"rate":"10/s"`)}}},
+		Tiers:     Tiers{By: "attr:tier", Sets: []TierSet{{Name: "high", Limits: bucket(`"rate":"100/s"`)}, {Name: "slow", Limits: bucket(`"rate":"10/s"`)}}},
 		Overrides: []Override{{Key: "other", Limits: daily}, {Key: "lowered", Limits: bucket(`"rate":"100/s","burst":5`)}},
 	})
 	for r, want := range map[[2]string]bool{{"k", ""}: true, {"k", "high"}: false, {"k", "slow"}: false, {"other", ""}: true, {"lowered", ""}: false} {

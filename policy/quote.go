@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+
+	"github.com/murmurate/murmurate/internal/base/tokenusage"
 )
 
 // Quote holds the prices that applied to one check, and the costs that it gave. A receipt carries
@@ -15,6 +17,8 @@ type Quote struct {
 	Per int64
 	// Items has an element for each cost that any set of the policy prices.
 	Items []QuoteItem
+	// Above holds the prices for calls with a long input, in ascending order of its size.
+	Above []QuoteStep
 }
 
 // QuoteItem is one named cost in a [Quote].
@@ -67,6 +71,9 @@ func (q *Quote) LimitCosts() []LimitCost {
 // total returns the price of q's items in millionths, with the units in actual where it has them.
 // It adds exact 128-bit products and rounds up once. Each factor is below 2^50.
 func (q *Quote) total(actual Costs) (int64, error) {
+	if len(q.Above) > 0 {
+		q = q.atSize(actual)
+	}
 	per := uint64(max(q.Per, 1))
 	hi, lo := uint64(0), per-1
 	for _, item := range q.Items {
@@ -106,7 +113,31 @@ func (item *QuoteItem) unitsIn(actual Costs) (int64, error) {
 	return units, nil
 }
 
-// isFree reports whether q is that of a set whose prices are all 0.
+// isFree reports whether q is that of a set whose prices are all 0 for the estimated input.
 func (q *Quote) isFree() bool {
+	if len(q.Above) > 0 {
+		q = q.atSize(nil)
+	}
 	return q.Set != "" && !slices.ContainsFunc(q.Items, func(item QuoteItem) bool { return item.Price > 0 })
+}
+
+// fillPrices gives each item without a price that of the kind of token that includes it, or else 0.
+func fillPrices(items []QuoteItem) {
+	indexOf := func(name string) int {
+		return slices.IndexFunc(items, func(item QuoteItem) bool { return item.Name == name && item.Price != NoPrice })
+	}
+	for i := range items {
+		item := &items[i]
+		if item.Name == requestsUnit {
+			continue // needs no price, and a settlement at another model must see that it had none
+		}
+		priced := tokenusage.Nearest(item.Name, func(kind string) bool { return indexOf(kind) >= 0 })
+		if priced == "" {
+			item.Price = 0
+			continue
+		}
+		source := items[indexOf(priced)]
+		item.Price = source.Price
+		item.Exact = source.Exact
+	}
 }

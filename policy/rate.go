@@ -21,7 +21,7 @@ type Rate struct {
 
 // Period is the length of time that a limit counts over.
 type Period struct {
-	// Length is positive. It is 30 days for a month, and 365 days for a year.
+	// Length is positive. It is 30 days for a month, 90 for a quarter, and 365 days for a year.
 	Length time.Duration
 	// Calendar is the calendar unit that the period was written as. It is 0 for a
 	// duration or a second.
@@ -46,6 +46,7 @@ var periodNames = []struct {
 	{"day", Period{day, limiter.Day}},
 	{"week", Period{7 * day, limiter.Week}},
 	{"month", Period{30 * day, limiter.Month}},
+	{"quarter", Period{90 * day, limiter.Quarter}},
 	{"year", Period{365 * day, limiter.Year}},
 }
 
@@ -59,6 +60,7 @@ var unitSpellings = map[string]string{
 	"d": "day", "days": "day", "daily": "day",
 	"w": "week", "wk": "week", "wks": "week", "weeks": "week", "weekly": "week",
 	"mo": "month", "months": "month", "monthly": "month",
+	"quarters": "quarter", "quarterly": "quarter",
 	"y": "year", "yr": "year", "yrs": "year", "years": "year", "yearly": "year",
 }
 
@@ -193,7 +195,7 @@ func cutSuffixFold(s, suffix string) (string, bool) {
 }
 
 // ParsePeriod parses the name of a unit (second, minute, hour, day, week,
-// month, year) or a duration ("250ms", "1h30m", "15min", "7 days"). Units may
+// month, quarter, year) or a duration ("250ms", "1h30m", "15min", "7 days"). Units may
 // be abbreviated or plural, in any letter case. It rejects "m" alone and "M",
 // which could mean minutes or months.
 //
@@ -216,6 +218,8 @@ func ParsePeriod(s string) (Period, error) {
 		return Period{}, fmt.Errorf("must not be negative, got %q", clip(s))
 	case named.Calendar >= limiter.Month && number == "1" && rest == "":
 		return named, nil
+	case named.Calendar == limiter.Month && number == "3" && rest == "":
+		return Period{}, fmt.Errorf("%q has no fixed length: write quarter, or a number of days such as 90d", clip(s))
 	}
 	length, err := parseDuration(s)
 	if err != nil {
@@ -262,7 +266,7 @@ func parseDuration(s string) (time.Duration, error) {
 			sum, symbol, factor = &days, "h", 24
 		case "week":
 			sum, symbol, factor = &days, "h", 7*24
-		case "month", "year":
+		case "month", "quarter", "year":
 			return 0, fmt.Errorf("%q has no fixed length: write %s, or a number of days such as 90d", clip(s), symbol)
 		default:
 			return 0, errNotPeriod(s)

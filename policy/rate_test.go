@@ -50,7 +50,7 @@ func TestParseRate(t *testing.T) {
 
 func TestParseRateRefuses(t *testing.T) {
 	t.Parallel()
-	const names = "s, second, min, minute, h, hour, d, day, week, month, year"
+	const names = "s, second, min, minute, h, hour, d, day, week, month, quarter, year"
 	for _, c := range []struct{ in, want string }{
 		{"", `must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got ""`},
 		{"100", `must be COUNT/PERIOD such as 100/1m, 20/s or 5000/day, got "100"`},
@@ -59,7 +59,7 @@ func TestParseRateRefuses(t *testing.T) {
 		{"5/M", `the period "M" could be a minute or a month: write min or month`},
 		{"5r/M", `the period "M" could be a minute or a month: write min or month`},
 		{"5/15M", `the period "15M" could be minutes or months: write 15min, or month`},
-		{"5/3 months", `the period "3 months" has no fixed length: write month, or a number of days such as 90d`},
+		{"5/3 months", `the period "3 months" has no fixed length: write quarter, or a number of days such as 90d`},
 		{"5/53w", `the period must be at most 366 days, got "53w"`},
 		{"5m/day", `the count "5m" is ambiguous: write 5M for millions`},
 		{"1,000/min", `the count "1,000" has an ambiguous separator: write a whole number without it, such as 1000`},

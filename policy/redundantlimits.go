@@ -97,6 +97,9 @@ func windowLengths(l *limiter.Limit) (shortest, longest time.Duration) {
 	case limiter.Day, limiter.Week:
 	case limiter.Month:
 		shortest, longest = 28*day, 31*day
+	case limiter.Quarter:
+		shortest = 89 * day
+		longest = 92 * day
 	case limiter.Year:
 		longest = 366 * day
 	default: // fixed length, including calendar minutes

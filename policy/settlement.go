@@ -7,7 +7,8 @@ type Settlement struct {
 	// Usage is the provider's usage object as it came, from OpenAI's Chat Completions or Responses, or
 	// from Anthropic's Messages.
 	Usage json.RawMessage
-	// Model selects the prices, in place of the name that the check gave.
+	// Model selects the prices, in place of the name that the check gave. A date at its end need not
+	// be in the name of the set. If the policy has no set for it, the prices of the check apply.
 	Model string
 	// Costs has further named costs and amounts. They replace those of the same name from Usage.
 	Costs Costs

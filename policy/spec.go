@@ -35,11 +35,11 @@ type LimitSpec struct {
 	Burst *int64 `json:"burst,omitempty" yaml:"burst,omitempty"`
 	// Align says where the windows of a fixed window or quota begin: "epoch",
 	// "calendar" or "first". Default: "calendar" if the period is named day,
-	// week, month or year, otherwise "epoch".
+	// week, month, quarter or year, otherwise "epoch".
 	Align string `json:"align,omitempty" yaml:"align,omitempty"`
 	// Timezone is the IANA name of a calendar window's zone. Default: UTC.
 	Timezone string `json:"timezone,omitempty" yaml:"timezone,omitempty"`
-	// Anchor is the day, 1 to 31, on which a calendar month begins, or for a week 1 (Monday)
+	// Anchor is the day, 1 to 31, on which a calendar month or quarter begins, or for a week 1 (Monday)
 	// to 7. Default: 1.
 	Anchor *int64 `json:"anchor,omitempty" yaml:"anchor,omitempty"`
 	// Unit is what is counted: "requests", "bytes", "tokens", a currency code such as "usd", or
@@ -61,9 +61,11 @@ type LimitSpec struct {
 	NotifyAt *[]string `json:"notify_at,omitempty" yaml:"notify_at,omitempty"`
 	// AnchorFrom is [AnchorFrom.From]. Only a policy's own limits may have it; see [SplitAnchors].
 	AnchorFrom string `json:"anchor_from,omitempty" yaml:"anchor_from,omitempty"`
-	// StartsAt is the local time, such as "09:00", at which a calendar day, week, month or year
+	// StartsAt is the local time, such as "09:00", at which a calendar day, week, month, quarter or year
 	// begins. Default: midnight.
 	StartsAt string `json:"starts_at,omitempty" yaml:"starts_at,omitempty"`
+	// SpillTo names the limit of the same policy that is charged what this one has no room for.
+	SpillTo string `json:"spill_to,omitempty" yaml:"spill_to,omitempty"`
 
 	text specText
 }
@@ -81,7 +83,7 @@ func (s *LimitSpec) Limit() (limiter.Limit, error) { return s.parse(nil) }
 
 // parse implements Limit and LimitLike. If own is not nil, omitted settings come from it.
 func (s *LimitSpec) parse(own *limiter.Limit) (limiter.Limit, error) {
-	r := specParser{spec: s, limit: limiter.Limit{Name: s.Name, Counter: s.Counter}}
+	r := specParser{spec: s, limit: limiter.Limit{Name: s.Name, Counter: s.Counter, SpillTo: s.SpillTo}}
 	r.parseAlgorithm()
 	r.limit.Unit, r.limit.UnitName = ParseUnit(s.Unit)
 	if own != nil && s.Unit == "" && !isConcurrency(r.limit) { // the unit says how to read the counts

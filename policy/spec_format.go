@@ -12,7 +12,7 @@ import (
 // SpecOf returns the spec whose Limit method gives l again. It has a count and a period, not a
 // rate. Use [LimitSpec.Get] or [LimitSpecs] to read the amounts of a money limit.
 func SpecOf(l *limiter.Limit) LimitSpec {
-	s := LimitSpec{Name: l.Name, Counter: l.Counter, Algorithm: l.Algorithm.String()}
+	s := LimitSpec{Name: l.Name, Counter: l.Counter, Algorithm: l.Algorithm.String(), SpillTo: l.SpillTo}
 	s.Count, s.text.count = writtenCount(l, l.Count)
 	if l.Algorithm == limiter.Concurrency {
 		s.TTL = FormatPeriod(l.Period)

@@ -7,7 +7,7 @@ import (
 // LimitLike is like [LimitSpec.Limit] for a limit that replaces own. Omitted settings are
 // inherited from own where they apply: algorithm, ttl, unit, durable, soft, time zone, anchor and
 // starts_at. The alignment is inherited if the periods are equal or own's windows start with
-// the first request. Thresholds, and the burst of an override, are inherited later, when the
+// the first request. Thresholds, spill_to, and the burst of an override, are inherited later, when the
 // limit is applied.
 func (s *LimitSpec) LimitLike(own *limiter.Limit) (limiter.Limit, error) {
 	if s.Algorithm != "" {

@@ -20,7 +20,7 @@ type specNumber struct {
 
 // specSettings are the names that LimitSpec.field knows.
 var specSettings = strings.Fields(`name algorithm rate count period ttl burst align timezone anchor unit durable
-	count_from max_count counter soft notify_at anchor_from starts_at`)
+	count_from max_count counter soft notify_at anchor_from starts_at spill_to`)
 
 // field returns a specNumber or a pointer for the named setting, or nil if there is no such setting.
 func (s *LimitSpec) field(name string) any {
@@ -93,6 +93,8 @@ func (s *LimitSpec) pointer(name string) any {
 		return &s.AnchorFrom
 	case "starts_at":
 		return &s.StartsAt
+	case "spill_to":
+		return &s.SpillTo
 	}
 	return nil
 }

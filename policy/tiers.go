@@ -28,9 +28,12 @@ type TierSet struct {
 	// Limits replace the policy's limits of the same name; the others remain. Only a
 	// concurrency limit can replace a concurrency limit. A replaced limit keeps its
 	// counter and usage unless the algorithm or period differs. A replacement must have the
-	// same currency. If it has no thresholds, Zone or Anchor, it takes those of the limit that it
+	// same currency. If it has no thresholds, Zone, Anchor or SpillTo, it takes those of the limit that it
 	// replaces.
 	Limits []limiter.Limit
+	// Unlimited admits the tier's requests without counting them, in place of Limits. An override
+	// still blocks a key, or applies the limits that it names.
+	Unlimited bool
 }
 
 // TierNames returns the names of p's tiers, in configured order.
@@ -65,8 +68,11 @@ func (r *rules) compileTiers(p *Policy, report reportFunc) {
 		if r.tiers[set.Name] > 0 {
 			report(path+".name", "%q is already the name of another tier of this policy", clip(set.Name))
 		}
-		if len(set.Limits) == 0 {
-			report(path+".limits", "a tier needs at least one limit that replaces one of the policy's")
+		switch {
+		case set.Unlimited && len(set.Limits) > 0:
+			report(path, "give either limits or unlimited: true, not both")
+		case !set.Unlimited && len(set.Limits) == 0:
+			report(path+".limits", "a tier needs at least one limit that replaces one of the policy's, or unlimited: true")
 		}
 		validateReplacements(set.Limits, p, report.under(path))
 		limits := replaceLimits(p, set.Limits)
@@ -201,6 +207,7 @@ func replacement(l limiter.Limit, own *limiter.Limit) limiter.Limit {
 	if l.Unit == limiter.Requests && own.Unit == limiter.Custom {
 		l.Unit, l.UnitName = own.Unit, own.UnitName
 	}
+	l.SpillTo = cmp.Or(l.SpillTo, own.SpillTo)
 	inheritThresholds(&l, own)
 	return l
 }

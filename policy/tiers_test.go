@@ -304,7 +304,7 @@ func TestInvalidTiersAndOverrides(t *testing.T) {
 	}
 	want := `tiers.by: must be header:NAME, attr:NAME or jwt:CLAIM, or several with | between them, got "ip"
 tiers.sets[0].name: ` + NameRule + `, got "a b"
-tiers.sets[0].limits: a tier needs at least one limit that replaces one of the policy's
+tiers.sets[0].limits: a tier needs at least one limit that replaces one of the policy's, or unlimited: true
 tiers.sets[1].limits[1].name: "burst" is listed twice
 tiers.sets[1].limits[2].count: must be 0 to 1000000000000000
 cost.default: 3 is more than limit "burst" can ever hold (2) in tier "low"

@@ -32,6 +32,9 @@ func Describe(l *limiter.Limit, whole func(int64) string, requests bool) string 
 	if l.Soft {
 		parts = append(parts, "soft")
 	}
+	if l.SpillTo != "" {
+		parts = append(parts, "spills to "+l.SpillTo)
+	}
 	if spec.NotifyAt != nil {
 		parts = append(parts, "notifies at "+strings.Join(*spec.NotifyAt, " "))
 	}
@@ -55,7 +58,7 @@ func start(l *limiter.Limit, timeOfDay string) (text string) {
 
 var calendarNames = map[limiter.Calendar]string{
 	limiter.Minute: "minute", limiter.Hour: "hour", limiter.Day: "day", limiter.Week: "week",
-	limiter.Month: "month", limiter.Year: "year", limiter.Lifetime: "lifetime",
+	limiter.Month: "month", limiter.Quarter: "quarter", limiter.Year: "year", limiter.Lifetime: "lifetime",
 }
 
 func period(l *limiter.Limit) string {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/murmurate/murmurate/internal/node/receipt"
@@ -13,6 +14,8 @@ type Actual struct {
 	named bool
 	cost  int64        // of every limit, unless named
 	costs policy.Costs // if named
+	usage []byte       // see policy.Settlement
+	model string
 	// skipsUnpriced is set if the caller cannot correct a cost that is unknown or has no price.
 	skipsUnpriced bool
 }
@@ -30,18 +33,25 @@ type bill struct {
 	cost    int64     // Actual.cost, for a receipt without parts
 	// unawaited is set by SettleSoon.
 	unawaited bool
+	usage     *usageCosts // nil without a usage object or a model
 }
 
 // newBill assigns the actual costs to the limits of r. The error is a policy.ErrInput.
 func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, error) {
-	b := &bill{receipt: r, actual: make([][]int64, len(r.Parts)), cost: actual.cost}
+	usage, err := newUsageCosts(actual, policies)
+	if err != nil {
+		return nil, err
+	}
+	b := &bill{receipt: r, usage: usage, actual: make([][]int64, len(r.Parts)), cost: actual.cost}
 	var named []policy.LimitCost
 	for i := range r.Parts {
 		p := &r.Parts[i]
 		b.actual[i] = make([]int64, len(p.Limits))
 		for j := range p.Limits {
-			c, err := actual.of(p, j, policies)
-			if err != nil {
+			c, err := actual.of(p, j, usage, policies)
+			if err != nil && p.Shadow { // a shadow policy must not fail the others
+				c.Units = p.Estimate(j)
+			} else if err != nil {
 				return nil, err
 			}
 			if b.actual[i][j] = c.Units; actual.named {
@@ -50,18 +60,21 @@ func newBill(r *receipt.Receipt, actual Actual, policies *policy.Set) (*bill, er
 		}
 		named = append(named, p.Quote.LimitCosts()...)
 	}
+	if usage != nil {
+		return b, cmp.Or(usage.checkTaken(), policies.CheckCosts(usage.costs, named))
+	}
 	return b, policies.CheckCosts(actual.costs, named)
 }
 
 // of returns the actual cost of limit i of p. The error is a policy.ErrInput.
-func (a Actual) of(p *receipt.Part, i int, policies *policy.Set) (c policy.LimitCost, err error) {
+func (a Actual) of(p *receipt.Part, i int, usage *usageCosts, policies *policy.Set) (c policy.LimitCost, err error) {
 	l := &p.Limits[i]
 	switch {
+	case usage != nil:
+		return usage.of(p, i)
 	case l.Unit == limiter.Money:
 		c = policy.LimitCost{Name: l.UnitLabel(), Units: p.Estimate(i)}
-		if c.Units, err = a.amount(p, c); err != nil && p.Shadow { // a shadow policy must not fail the others
-			c.Units, err = p.Estimate(i), nil
-		}
+		c.Units, err = a.amount(p, c)
 		return c, err
 	case a.named:
 		return settledCost(p, i, a.costs, policies), nil

@@ -24,6 +24,9 @@ type mistakes struct {
 	unpriced    logsample.Sampler[struct{}]
 	spellings   spellings
 
+	unknownModels logsample.Sampler[string] // by policy
+	ignoredUsage  logsample.Sampler[string] // by policy
+
 	mu           sync.RWMutex
 	missingCosts map[string]bool // the policies that have been reported
 }
@@ -33,6 +36,8 @@ func newMistakes(o *Options) *mistakes {
 	m.observer, _ = o.Observer.(MissingKeyObserver)
 	m.missingKeys.Interval, m.spellings.lines.Interval = mistakeInterval, mistakeInterval
 	m.estimates.Interval = mistakeInterval
+	m.unknownModels.Interval = mistakeInterval
+	m.ignoredUsage.Interval = mistakeInterval
 	return m
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// Settle implements murmurate.Node.Settle and SettleCosts.
+// Settle implements murmurate.Node.Settle, SettleCosts and SettleUsage.
 func (e *Engine) Settle(ctx context.Context, receiptText string, actual Actual) (policy.Decision, error) {
 	b, err := e.openReceipt(receiptText, actual)
 	if err != nil {
@@ -45,6 +45,8 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 	defer func() {
 		if err != nil {
 			e.observeSettlement(outcomeRefused)
+		} else if b.usage != nil {
+			e.mistakes.noteUsage(b.usage)
 		}
 	}()
 	if actual.cost < 0 || actual.cost > limiter.MaxCount {
@@ -62,7 +64,8 @@ func (e *Engine) openReceipt(receiptText string, actual Actual) (b *bill, err er
 		return newBill(r, actual, set)
 	}
 	skipped, err := unpriced.Skip(actual.costs, func(costs policy.Costs) (err error) {
-		b, err = newBill(r, NamedCosts(costs), set)
+		actual.costs = costs
+		b, err = newBill(r, actual, set)
 		return err
 	})
 	if err == nil && len(skipped) > 0 {

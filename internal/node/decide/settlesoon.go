@@ -21,7 +21,7 @@ const (
 	settlePause   = 250 * time.Millisecond
 )
 
-// SettleSoon implements murmurate.Node.SettleSoon and SettleCostsSoon.
+// SettleSoon implements murmurate.Node.SettleSoon, SettleCostsSoon and SettleUsageSoon.
 func (e *Engine) SettleSoon(receiptText string, actual Actual) {
 	actual.skipsUnpriced = true
 	b, err := e.openReceipt(receiptText, actual)

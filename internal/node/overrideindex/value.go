@@ -90,7 +90,7 @@ func effectOf(o *policy.Override) effect {
 
 // isExtended reports whether release 0.2 cannot express v.
 func isExtended(v limitValue) bool {
-	return v.extensions != extensions{} || v.Calendar == limiter.Lifetime || v.Calendar == limiter.Week && v.Anchor != 0
+	return v.extensions != extensions{} || v.Calendar >= limiter.Lifetime || v.Calendar == limiter.Week && v.Anchor != 0
 }
 
 // limitValue is the JSON form of a limiter.Limit. Enums have the same numbers as in the peer
@@ -116,6 +116,7 @@ type extensions struct {
 	Soft     bool               `json:"soft,omitempty"`
 	NotifyAt limiter.Thresholds `json:"notify_at,omitzero"`
 	StartsAt time.Duration      `json:"starts_at,omitempty"` // in nanoseconds
+	SpillTo  string             `json:"spill_to,omitempty"`
 }
 
 // Encode returns the value that is stored and replicated for the override o. base is what
@@ -166,7 +167,7 @@ func valueOf(l *limiter.Limit) limitValue {
 	v := limitValue{
 		Name: l.Name, Algorithm: l.Algorithm, Count: l.Count, Period: l.Period, Burst: l.Burst,
 		Align: l.Align, Calendar: l.Calendar, Anchor: l.Anchor, Unit: l.Unit, Durable: l.Durable,
-		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt},
+		extensions: extensions{UnitName: l.UnitName, Soft: l.Soft, NotifyAt: l.NotifyAt, StartsAt: l.StartsAt, SpillTo: l.SpillTo},
 	}
 	if l.Zone != nil {
 		v.Zone = l.Zone.String()
@@ -178,7 +179,7 @@ func (v *limitValue) limit() (limiter.Limit, error) {
 	l := limiter.Limit{
 		Name: v.Name, Algorithm: v.Algorithm &^ extendedFlag, Count: v.Count, Period: v.Period, Burst: v.Burst,
 		Align: v.Align, Calendar: v.Calendar, Anchor: v.Anchor, Unit: v.Unit, Durable: v.Durable,
-		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt,
+		UnitName: v.UnitName, Soft: v.Soft, NotifyAt: v.NotifyAt, StartsAt: v.StartsAt, SpillTo: v.SpillTo,
 	}
 	if v.Zone != "" {
 		zone, err := time.LoadLocation(v.Zone)

@@ -79,10 +79,13 @@ type Part struct {
 	// Costs has one element for each limit if the check used named costs, and
 	// takes the place of Charged. Otherwise it is nil.
 	Costs []Cost
-	// Quote holds the prices of the check, and is nil if the policy has none. Its Set is not encoded.
+	// Quote holds the prices of the check, and is nil if the policy has none. Its Set is empty after
+	// Open; see IsPricedBy.
 	Quote *policy.Quote
 	// Client is zero unless the settlement can cause threshold events, or the policy had been reset.
 	Client Client
+
+	setChecksum uint32 // of Quote.Set, after Open; 0 if unknown
 }
 
 // Client is what a threshold event says about a key.

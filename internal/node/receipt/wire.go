@@ -8,7 +8,6 @@ import (
 
 	"github.com/murmurate/murmurate/internal/base/codec"
 	"github.com/murmurate/murmurate/limiter"
-	"github.com/murmurate/murmurate/policy"
 	"github.com/murmurate/murmurate/transport"
 )
 
@@ -23,16 +22,11 @@ import (
 //	output of transport.AppendLimit, in which the first limit's count is flagged for Recorded
 //	after the limits of a part with flagCosts, for each limit: two cost names,
 //	charged (uvarint)
-//	with flagQuote: per (uvarint), items (uint8), and for each item: name, price
-//	(varint), units (uvarint); exactMark and the exact price may precede the price
+//	with flagQuote: the quote; see quote.go
 //	with flagClient: fingerprint (2 x uint64), the key's length (uvarint), key
 //
 // A node refuses a receipt with a flag or a unit that it does not know.
 const version = 1
-
-// exactMark announces an exact price. Release 0.3 reads it as an invalid price, and so refuses the
-// receipt instead of charging a rounded one.
-const exactMark = -2
 
 // Flags that share a byte with a part's Place.
 const (
@@ -100,7 +94,7 @@ func (p *Part) append(b []byte) ([]byte, error) {
 		b = binary.AppendUvarint(codec.AppendShort(codec.AppendShort(b, c.Name), c.Unit), uint64(c.Charged))
 	}
 	if place&flagQuote != 0 {
-		b = appendQuote(b, p.Quote)
+		b = p.appendQuote(b)
 	}
 	if c := &p.Client; place&flagClient != 0 {
 		b = appendPair(b, c.Fingerprint.Hi, c.Fingerprint.Lo)
@@ -129,20 +123,6 @@ func hasFlaggedCount(limit []byte) bool {
 
 // hasName reports whether a limit with the unit u has a UnitName.
 func hasName(u limiter.Unit) bool { return u == limiter.Money || u == limiter.Custom }
-
-func appendQuote(b []byte, q *policy.Quote) []byte {
-	b = append(binary.AppendUvarint(b, uint64(q.Per)), byte(len(q.Items)))
-	for _, item := range q.Items {
-		b = codec.AppendShort(b, item.Name)
-		if item.Exact != "" {
-			b = binary.AppendVarint(b, exactMark)
-			b = codec.AppendShort(b, item.Exact)
-		}
-		b = binary.AppendVarint(b, int64(item.Price))
-		b = binary.AppendUvarint(b, uint64(item.Units))
-	}
-	return b
-}
 
 func appendPair(b []byte, hi, lo uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, hi), lo)
@@ -202,25 +182,9 @@ func readPart(d *codec.Reader, p *Part, limits *transport.LimitReader) {
 		p.Costs = append(p.Costs, c)
 	}
 	if place&flagQuote != 0 {
-		p.Quote = readQuote(d)
+		p.readQuote(d)
 	}
 	if place&flagClient != 0 {
 		p.Client = Client{Fingerprint: limiter.Subject{Hi: d.Uint64(), Lo: d.Uint64()}, Key: string(d.Bytes(maxBytes))}
 	}
-}
-
-// readQuote reads what appendQuote wrote. It sets d.Bad if the quote is invalid.
-func readQuote(d *codec.Reader) *policy.Quote {
-	q := &policy.Quote{Per: int64(d.Uvarint())}
-	for range d.Uint8() {
-		item := policy.QuoteItem{Name: string(d.Short()), Price: policy.Amount(d.Varint())}
-		if item.Price == exactMark {
-			item.Exact = string(d.Short())
-			item.Price = policy.Amount(d.Varint())
-		}
-		item.Units = int64(d.Uvarint())
-		d.Bad = d.Bad || item.Price < policy.NoPrice || item.Units < 0
-		q.Items = append(q.Items, item)
-	}
-	return q
 }

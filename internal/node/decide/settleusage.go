@@ -1,0 +1,248 @@
+package decide
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/murmurate/murmurate/internal/base/tokenusage"
+	"github.com/murmurate/murmurate/internal/node/receipt"
+	"github.com/murmurate/murmurate/limiter"
+	"github.com/murmurate/murmurate/policy"
+)
+
+// maxModelBytes is the longest model name in a settlement.
+const maxModelBytes = 2048
+
+// ProviderUsage settles by a provider's usage object and the model that has answered.
+func ProviderUsage(s policy.Settlement) Actual {
+	return Actual{named: true, costs: s.Costs, usage: s.Usage, model: s.Model}
+}
+
+// usageCosts works out what each limit of one receipt is charged for a usage object and a model.
+type usageCosts struct {
+	policies      *policy.Set
+	usage         tokenusage.Usage // nil if the settlement has only a model
+	model         string
+	costs         policy.Costs // those that are not in usage
+	skipsUnpriced bool
+
+	taken        bool     // some limit has taken the usage
+	unpriced     []string // the costs that were left out
+	ignoring     []string // the policies with a limit of tokens or money that has taken nothing
+	withoutModel []string // the policies that have no prices for the model
+}
+
+// newUsageCosts returns nil if a has neither a usage object nor a model. The error is a policy.ErrInput.
+func newUsageCosts(a Actual, policies *policy.Set) (*usageCosts, error) {
+	usage, invalid := tokenusage.Parse(a.usage)
+	switch {
+	case invalid != nil:
+		return nil, &policy.InputError{Field: invalid.Field, Detail: invalid.Detail}
+	case len(a.model) > maxModelBytes:
+		return nil, &policy.InputError{Field: "model", Detail: fmt.Sprintf("must be at most %d bytes, got %d", maxModelBytes, len(a.model))}
+	case usage == nil && a.model == "":
+		return nil, nil
+	}
+	if err := (&policy.Request{Costs: &a.costs}).Validate(); err != nil {
+		return nil, err
+	}
+	u := &usageCosts{
+		policies:      policies,
+		usage:         usage,
+		model:         strings.TrimSpace(a.model),
+		costs:         make(policy.Costs),
+		skipsUnpriced: a.skipsUnpriced,
+	}
+	for name, units := range a.costs {
+		if _, reported := usage[name]; reported {
+			usage[name] = units // it stays a part of its parent, and so is not priced twice
+		} else {
+			u.costs[name] = units
+		}
+	}
+	return u, nil
+}
+
+// of returns the actual cost of limit i of p. The error is a policy.ErrInput.
+func (u *usageCosts) of(p *receipt.Part, i int) (policy.LimitCost, error) {
+	l := &p.Limits[i]
+	if l.Unit == limiter.Money {
+		return u.amount(p, policy.LimitCost{Name: l.UnitLabel(), Units: p.Estimate(i)}, l.UnitName)
+	}
+	c := settledCost(p, i, u.costs, u.policies)
+	for _, name := range [...]string{c.Name, c.Unit} {
+		if _, given := u.costs[name]; given || u.usage == nil {
+			return c, nil
+		}
+		if tokenusage.IsKind(name) {
+			c.Units = min(u.usage.Count(name, p.Estimate(i)), limiter.MaxCount)
+			u.taken = true
+			return c, nil
+		}
+	}
+	if l.Unit == limiter.Tokens {
+		u.noteIgnoring(p)
+	}
+	return c, nil
+}
+
+// amount returns c, the estimate of a money limit of p, with the actual amount as its units.
+func (u *usageCosts) amount(p *receipt.Part, c policy.LimitCost, currency string) (policy.LimitCost, error) {
+	if amount, given := u.costs.Of(c); given {
+		c.Units = amount
+		return c, nil
+	}
+	if p.Quote == nil {
+		u.noteIgnoring(p)
+		return c, nil
+	}
+	quote := u.quoteFor(p, currency)
+	costs := make(policy.Costs)
+	if isPriceOfEstimates(p.Quote, c) {
+		costs = estimatesOf(quote) // another model changes their price, even if nothing else is reported
+	}
+	maps.Copy(costs, u.split(p, quote))
+	maps.Copy(costs, u.costs)
+
+	for _, name := range unpricedCosts(quote, costs, u.costs) {
+		if !u.skipsUnpriced && !p.Shadow {
+			return c, u.unpricedError(p, name)
+		}
+		u.unpriced = append(u.unpriced, name)
+		costs[name] = 0
+	}
+	if !slices.ContainsFunc(quote.Items, hasPrice) {
+		return c, nil // the check gave an amount in place of a known model, and that must not be refunded
+	}
+	var err error
+	c.Units, err = quote.Settle(c, costs)
+	return c, err
+}
+
+// quoteFor returns the prices of the model that has answered, with the estimates of p. They are those
+// of the check unless the model has another set.
+func (u *usageCosts) quoteFor(p *receipt.Part, currency string) *policy.Quote {
+	if u.model == "" {
+		return p.Quote
+	}
+	quote := u.policies.ModelQuote(p.Policy, u.model, currency)
+	if quote == nil {
+		if current, err := u.policies.Policy(p.Policy); err == nil && current.Prices.By != "" {
+			u.withoutModel = append(u.withoutModel, p.Policy)
+		}
+		return p.Quote
+	}
+	if p.IsPricedBy(quote.Set) {
+		return p.Quote
+	}
+	estimates := make(policy.Costs)
+	for _, item := range p.Quote.Items {
+		name := cmp.Or(tokenusage.Nearest(item.Name, pricedIn(quote)), item.Name)
+		estimates[name] += item.Units
+	}
+	if fee := limiter.Requests.String(); !pricedIn(p.Quote)(fee) {
+		estimates[fee] = max(estimates[fee], 1)
+	}
+	for i := range quote.Items {
+		quote.Items[i].Units = estimates[quote.Items[i].Name]
+	}
+	return quote
+}
+
+// split returns the usage as costs of quote, which belongs to p.
+func (u *usageCosts) split(p *receipt.Part, quote *policy.Quote) policy.Costs {
+	if u.usage == nil {
+		return nil
+	}
+	var takesUsage, awaitsCost bool
+	for _, item := range quote.Items {
+		_, given := u.costs[item.Name]
+		takesUsage = takesUsage || tokenusage.IsKind(item.Name)
+		awaitsCost = awaitsCost || !given && item.Name != limiter.Requests.String()
+	}
+	if !takesUsage {
+		if awaitsCost {
+			u.noteIgnoring(p)
+		}
+		return nil
+	}
+	u.taken = true
+	return u.usage.Split(pricedIn(quote), estimatesOf(quote)[tokenusage.Tokens])
+}
+
+func (u *usageCosts) noteIgnoring(p *receipt.Part) {
+	if u.usage != nil && !p.Shadow {
+		u.ignoring = append(u.ignoring, p.Policy)
+	}
+}
+
+// checkTaken returns an InputError if the settlement would close the receipt and count nothing, although
+// a limit counts tokens or money.
+func (u *usageCosts) checkTaken() error {
+	if u.taken || len(u.costs) > 0 || len(u.ignoring) == 0 {
+		return nil
+	}
+	return &policy.InputError{Field: "usage", Detail: fmt.Sprintf(
+		"no limit or price of policy %q takes it: name its costs input_tokens and output_tokens, or give costs or amounts instead", u.ignoring[0])}
+}
+
+func (u *usageCosts) unpricedError(p *receipt.Part, name string) error {
+	field := "model"
+	if _, given := u.costs[name]; given {
+		field = "costs." + name
+	} else if u.usage != nil {
+		field = "usage"
+	}
+	return &policy.InputError{Field: field, Detail: fmt.Sprintf(
+		"policy %q has no price for the %s of this call: give the amount in amounts, and add the price to the model's set (0 if it is free)", p.Policy, name)}
+}
+
+// unpricedCosts returns the costs that have units and need a price that quote lacks. given holds those
+// of costs that the caller has named.
+func unpricedCosts(quote *policy.Quote, costs, given policy.Costs) (names []string) {
+	units := estimatesOf(quote)
+	maps.Copy(units, costs)
+	pricesTokens := false
+	for _, item := range quote.Items {
+		pricesTokens = pricesTokens || tokenusage.IsWithin(item.Name, tokenusage.Tokens)
+		if !hasPrice(item) && units[item.Name] > 0 && item.Name != limiter.Requests.String() {
+			names = append(names, item.Name)
+		}
+		delete(units, item.Name)
+	}
+
+	// No set has the remaining costs. A policy that prices some tokens must not miss the others.
+	for _, side := range [...]string{tokenusage.Input, tokenusage.Output} {
+		if pricesTokens && units[side] > given[side] {
+			names = append(names, side)
+		}
+	}
+	return names
+}
+
+// isPriceOfEstimates reports whether c, the estimate of a money limit, is 0 or came from quote. Otherwise
+// the check gave an amount.
+func isPriceOfEstimates(quote *policy.Quote, c policy.LimitCost) bool {
+	price, err := quote.Settle(c, estimatesOf(quote))
+	return c.Units == 0 || err == nil && price == c.Units
+}
+
+func estimatesOf(quote *policy.Quote) policy.Costs {
+	costs := make(policy.Costs, len(quote.Items))
+	for _, item := range quote.Items {
+		costs[item.Name] = item.Units
+	}
+	return costs
+}
+
+func hasPrice(item policy.QuoteItem) bool { return item.Price != policy.NoPrice }
+
+// pricedIn returns a function that reports whether quote has a price for a cost.
+func pricedIn(quote *policy.Quote) func(name string) bool {
+	return func(name string) bool {
+		return slices.ContainsFunc(quote.Items, func(item policy.QuoteItem) bool { return item.Name == name && hasPrice(item) })
+	}
+}
