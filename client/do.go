@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/murmurate/murmurate/internal/web/remote"
 )
@@ -30,13 +31,18 @@ type Response struct {
 // A GET moves on to the next address after any failure, including the statuses 502, 503 and 504.
 // Other methods do so only if the request was not sent.
 func (c *Client) Do(ctx context.Context, method, target string, body any) (*Response, error) {
+	return c.doWithin(ctx, c.options.Timeout, method, target, body)
+}
+
+// doWithin is Do with a timeout that may be longer than the client's.
+func (c *Client) doWithin(ctx context.Context, timeout time.Duration, method, target string, body any) (*Response, error) {
 	switch {
 	case !strings.HasPrefix(target, "/"):
 		return nil, errors.New("client: the target must begin with /")
 	case c.life.Err() != nil:
 		return nil, ErrClosed
 	}
-	r := &remote.Request{Method: method, Target: target, Header: c.header(""), Idempotent: method == http.MethodGet, Redirects: true}
+	r := &remote.Request{Method: method, Target: target, Header: c.header(""), Idempotent: method == http.MethodGet, Redirects: true, Timeout: timeout}
 	if body != nil {
 		var err error
 		if r.Body, err = json.Marshal(body); err != nil {

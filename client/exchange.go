@@ -41,7 +41,7 @@ type exchange struct {
 
 // mayHaveChanged reports whether an earlier attempt of x may have changed a count.
 func (x *exchange) mayHaveChanged() bool {
-	return x.resent && (x.call.Request.ID != "" || x.call.Op == wire.Settle)
+	return x.resent && (x.call.Request.ID != "" || x.call.Op == wire.Settle || x.call.Op == wire.SettleUsage)
 }
 
 // batcherOf returns the batcher that sends x.
@@ -197,11 +197,16 @@ func (c *Client) sendBatch(calls [][]byte, withIDs bool) ([][]byte, error) {
 	return answer.Replies, unavailable(err)
 }
 
-// expectAnswer makes r accept only an answer with the given number of replies, and decode it.
-func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answer) {
+// nameKnownOutlines tells the node which outlines its answer to r can leave out.
+func (c *Client) nameKnownOutlines(r *remote.Request) {
 	if versions := c.outlines.versions.Load(); versions != nil {
 		r.Header.Set(wire.KnownHeader, *versions)
 	}
+}
+
+// expectAnswer makes r accept only an answer with the given number of replies, and decode it.
+func (c *Client) expectAnswer(r *remote.Request, replies int, answer *wire.Answer) {
+	c.nameKnownOutlines(r)
 	r.Accept = func(response *remote.Response) (bool, error) {
 		if response.Status != http.StatusOK || response.Header.Get("Content-Type") != wire.MediaType {
 			return notExecuted(response), unexpected(response)

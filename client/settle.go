@@ -49,6 +49,27 @@ func (c *Client) SettleCostsSoon(receipt string, actual policy.Costs) {
 	c.settleSoon(settlement(receipt, 0, new(maps.Clone(actual))))
 }
 
+// SettleUsage is Settle with the usage object and the model of a provider's response.
+func (c *Client) SettleUsage(ctx context.Context, receipt string, s policy.Settlement) (policy.Decision, error) {
+	reply, err := c.do(ctx, usageSettlement(receipt, s))
+	return reply.Decision, err
+}
+
+// SettleUsageSoon is SettleCostsSoon with the usage object and the model of a provider's response.
+// It does not keep s.
+func (c *Client) SettleUsageSoon(receipt string, s policy.Settlement) {
+	c.settleSoon(usageSettlement(receipt, s))
+}
+
+// usageSettlement returns a call with a copy of s.
+func usageSettlement(receipt string, s policy.Settlement) wire.Call {
+	call := wire.Call{Op: wire.SettleUsage, Token: receipt, Usage: string(s.Usage), Model: s.Model}
+	if s.Costs != nil {
+		call.Request.Costs = new(maps.Clone(s.Costs))
+	}
+	return call
+}
+
 func settlement(receipt string, cost int64, costs *policy.Costs) wire.Call {
 	return wire.Call{Op: wire.Settle, Token: receipt, Request: policy.Request{Cost: cost, Costs: costs}}
 }
@@ -74,7 +95,9 @@ func (c *Client) settlePriced(call wire.Call) error {
 		return c.persist(call)
 	}
 	skipped, err := unpriced.Skip(*call.Request.Costs, func(costs policy.Costs) error {
-		return c.persist(settlement(call.Token, 0, &costs))
+		attempt := call
+		attempt.Request.Costs = &costs
+		return c.persist(attempt)
 	})
 	if err == nil && len(skipped) > 0 {
 		if _, due := c.unpricedLog.Due(struct{}{}, time.Now()); due {

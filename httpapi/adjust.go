@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/murmurate/murmurate/internal/web/wire"
 	"github.com/murmurate/murmurate/limiter"
 	"github.com/murmurate/murmurate/policy"
 )
@@ -30,32 +32,44 @@ func (a *API) adjust(protect func(http.HandlerFunc) http.HandlerFunc) http.Handl
 	return func(w http.ResponseWriter, r *http.Request) {
 		buf := getBuffers()
 		defer buf.release()
-		adjustment, ok := decodeBody(buf, w, r, a.decodeAdjustment)
+		adjustment, ok := a.readAdjustment(buf, w, r)
 		if !ok {
 			return
 		}
 		restricted := adjustment.Subtracts() || a.namesFingerprint(&adjustment.Target)
 		apply := func(w http.ResponseWriter, r *http.Request) {
 			d, err := a.node.(adjustNode).Adjust(r.Context(), adjustment)
-			if writeIfInputError(w, err) {
-				return
-			}
-			if restricted {
+			if restricted && !errors.Is(err, policy.ErrInput) {
 				a.auditAdjustment(r, &adjustment, d.Repeated, err)
 			}
-			if err != nil {
-				writeProblem(w, problemOf(err))
-				return
-			}
-			a.writeDecisionHead(w, &d, http.StatusOK)
-			buf.response = appendDecisionWith(buf.response, &d, false, appendLimit)
-			buf.response = append(buf.response, '\n')
-			_, _ = w.Write(buf.response) // fails only if the client has gone
+			a.writeAdjusted(w, r, &d, err)
 		}
 		if restricted {
 			apply = protect(apply)
 		}
 		apply(w, r)
+	}
+}
+
+// readAdjustment reads the body of r. If ok is false, it has answered.
+func (a *API) readAdjustment(buf *buffers, w http.ResponseWriter, r *http.Request) (_ policy.Adjustment, ok bool) {
+	if fromGoClient(r) {
+		return a.readClientAdjustment(buf, w, r)
+	}
+	return decodeBody(buf, w, r, a.decodeAdjustment)
+}
+
+// writeAdjusted answers with the result of an adjustment.
+func (a *API) writeAdjusted(w http.ResponseWriter, r *http.Request, d *policy.Decision, err error) {
+	switch {
+	case fromGoClient(r):
+		a.writeReply(w, r, &wire.Reply{Grant: policy.Grant{Decision: *d}, Err: err})
+	case err != nil:
+		writeProblem(w, problemOf(err))
+	default:
+		a.writeDecisionHead(w, d, http.StatusOK)
+		body := appendDecisionWith(nil, d, false, appendLimit)
+		_, _ = w.Write(append(body, '\n')) // fails only if the client has gone
 	}
 }
 

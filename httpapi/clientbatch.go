@@ -25,16 +25,8 @@ var (
 func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
 	buf := getBuffers()
 	defer buf.release()
-	if _, err := buf.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); errors.Is(err, budget.ErrFull) {
-		writeProblem(w, problemOf(err))
-		return
-	} else if err != nil {
-		writeProblem(w, errClientBatch)
-		return
-	}
-	calls, err := wire.DecodeBatch(buf.request.Bytes())
-	if err != nil {
-		writeProblem(w, errClientBatch)
+	calls, ok := readClientCalls(buf, w, r)
+	if !ok {
 		return
 	}
 	replies := a.execute(r.Context(), buf, calls)
@@ -45,6 +37,23 @@ func (a *API) clientBatch(w http.ResponseWriter, r *http.Request) {
 		encoded[i] = buf.response[start:]
 	}
 	a.writeReplies(w, r, encoded)
+}
+
+// readClientCalls reads the encoded calls of a batch. If that fails, it has answered and ok is false.
+func readClientCalls(buf *buffers, w http.ResponseWriter, r *http.Request) (_ [][]byte, ok bool) {
+	if _, err := buf.request.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); errors.Is(err, budget.ErrFull) {
+		writeProblem(w, problemOf(err))
+		return nil, false
+	} else if err != nil {
+		writeProblem(w, errClientBatch)
+		return nil, false
+	}
+	calls, err := wire.DecodeBatch(buf.request.Bytes())
+	if err != nil {
+		writeProblem(w, errClientBatch)
+		return nil, false
+	}
+	return calls, true
 }
 
 // execute runs the calls of a client's batch: the checks together, and each other call in its
@@ -110,6 +119,9 @@ func (a *API) executeOther(ctx context.Context, call *wire.Call) (reply wire.Rep
 	case wire.Settle:
 		s := settlement{receipt: call.Token, cost: call.Request.Cost, costs: call.Request.Costs}
 		reply.Decision, reply.Err = s.apply(ctx, a.node)
+	case wire.SettleUsage:
+		s := settlement{receipt: call.Token, costs: call.Request.Costs, usage: []byte(call.Usage), model: call.Model}
+		reply.Decision, reply.Err = s.applyUsage(ctx, a.node)
 	case wire.Renew:
 		reply.Grant, reply.Err = a.node.Renew(ctx, call.Token, 0)
 	case wire.Release:

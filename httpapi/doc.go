@@ -9,7 +9,7 @@
 // A [Key] selects what a request is counted by, and a [Checker] decides it under every
 // matching policy. An admitted request reaches the handler with the rate limit headers set
 // and the decision in its context. A denied request gets Retry-After and a problem
-// (RFC 9457). [ReportCosts] charges a cost that is known only once the handler runs.
+// (RFC 9457). [ReportCosts] and [ReportUsage] charge a cost that is known only once the handler runs.
 // A misconfigured middleware admits nothing: it responds with 500 and says what to change.
 //
 // [ClientAddress] finds a client's address. It believes forwarding headers only from

@@ -17,15 +17,15 @@ type eraseNode interface {
 
 // erase serves POST /v1/erase.
 func (a *API) erase(w http.ResponseWriter, r *http.Request) {
-	t, ok := a.readTarget(w, r, eraseNames)
+	t, ok := a.readErasure(w, r)
 	if !ok || a.refuseAbandoned(w, r) {
 		return
 	}
-	found, err := a.node.(eraseNode).Erase(r.Context(), t.Target)
+	found, err := a.node.(eraseNode).Erase(r.Context(), t)
 	if writeIfInputError(w, err) {
 		return
 	}
-	attrs := a.targetLogAttrs(&t.Target)
+	attrs := a.targetLogAttrs(&t)
 	if err != nil {
 		a.audit(r, slog.LevelWarn, "erasure not confirmed", append(attrs, "error", err)...)
 		writeProblem(w, newProblem(http.StatusServiceUnavailable, "the erasure is not confirmed; repeat it after fixing the cause: "+err.Error()))
@@ -37,7 +37,19 @@ func (a *API) erase(w http.ResponseWriter, r *http.Request) {
 		Hint  string `json:"hint,omitempty"`
 	}{Found: found}
 	if !found {
-		response.Hint, _ = a.node.Policies().TargetHint(&t.Target)
+		response.Hint, _ = a.node.Policies().TargetHint(&t)
 	}
 	writeJSON(w, response)
+}
+
+// readErasure reads the body of r. If ok is false, it has answered.
+func (a *API) readErasure(w http.ResponseWriter, r *http.Request) (_ policy.Target, ok bool) {
+	if !fromGoClient(r) {
+		t, ok := a.readTarget(w, r, eraseNames)
+		return t.Target, ok
+	}
+	buf := getBuffers()
+	defer buf.release()
+	adjustment, ok := a.readClientAdjustment(buf, w, r)
+	return adjustment.Target, ok
 }

@@ -252,7 +252,7 @@ func (m *middleware) enforce(w http.ResponseWriter, state *requestState, next ht
 		limits = mergeLimits(room[:0], d)
 	}
 	m.headers.writeLimits(w.Header(), limits)
-	state.request = *r.WithContext(m.costs.withReport(ctx))
+	state.request = *r.WithContext(m.withReport(ctx))
 	r = &state.request
 	tooLate := pastDeadline(r.Context(), d.Delay)
 	switch {

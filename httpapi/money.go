@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"fmt"
-	"strings"
-
+	"github.com/murmurate/murmurate/internal/base/signedcost"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -28,27 +26,13 @@ func (r *reader) charge(currency string) (policy.Amount, error) {
 	}
 	parse := policy.ParseCharge
 	if r.signed {
-		parse = parseSignedCharge
+		parse = signedcost.ParseCharge
 	}
 	amount, err := parse(currency, text)
 	if err != nil {
 		return 0, inputError("", err.Error())
 	}
 	return amount, nil
-}
-
-// parseSignedCharge is policy.ParseCharge with an optional minus sign before the digits, as in -$5
-// or $-5. It rounds away from zero, so that subtracting a charge undoes it.
-func parseSignedCharge(currency, text string) (policy.Amount, error) {
-	before, after, hasMinus := strings.Cut(strings.Replace(text, "\u2212", "-", 1), "-")
-	if !hasMinus || strings.ContainsAny(before, "+.0123456789") { // as in 1.5e-07
-		return policy.ParseCharge(currency, text)
-	}
-	amount, err := policy.ParseCharge(currency, before+after)
-	if err != nil {
-		return 0, fmt.Errorf("after the minus sign, it %w", err)
-	}
-	return -amount, nil
 }
 
 // onlyAmounts reports whether costs has entries, and all are amounts of money.

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"sync"
@@ -14,8 +16,8 @@ var (
 	errLateReport = errors.New("httpapi: the cost is not charged, because the handler has already returned")
 )
 
-// WithReportedCosts lets handlers report what a request really cost, with [ReportCosts] or
-// [ReportCost]. The cost charged before the handler, from the policy, [WithCost] or
+// WithReportedCosts lets handlers report what a request really cost, with [ReportUsage],
+// [ReportCosts] or [ReportCost]. The cost charged before the handler, from the policy, [WithCost] or
 // [WithCosts], is then an estimate. It stays charged if the handler reports nothing, and is
 // refunded if the client leaves before the handler starts. The node must be a [CostsSettler].
 //
@@ -35,18 +37,56 @@ func WithReportedCosts() Option {
 // It returns an error if a cost is out of range, the handler has returned, or no middleware has
 // the option. For a request that no middleware has checked, it does nothing.
 func ReportCosts(ctx context.Context, costs policy.Costs) error {
-	return report(ctx, &policy.Request{Costs: &costs})
+	return report(ctx, &actualCosts{costs: costs})
 }
 
 // ReportCost is [ReportCosts] with one cost for all limits. It replaces all earlier reports.
 // A money limit needs ReportCosts, unless the cost is 0.
 func ReportCost(ctx context.Context, cost int64) error {
-	return report(ctx, &policy.Request{Cost: cost})
+	return report(ctx, &actualCosts{cost: cost, plain: true})
 }
 
-// report passes the Cost or Costs of actual to the middlewares of ctx.
-func report(ctx context.Context, actual *policy.Request) error {
-	if err := actual.Validate(); err != nil {
+// actualCosts is one report of a handler, or all its reports together.
+type actualCosts struct {
+	plain bool // cost applies to all limits, and costs and usage are empty
+	cost  int64
+	costs policy.Costs
+	usage map[string]json.RawMessage // the fields of a provider's object
+	model string
+}
+
+// named reports whether a has named costs, or a usage object that stands for them.
+func (a *actualCosts) named() bool { return len(a.costs) > 0 || len(a.usage) > 0 }
+
+// merge adds a later report to a. It does not retain that report's maps.
+func (a *actualCosts) merge(later *actualCosts) {
+	a.model = cmp.Or(later.model, a.model)
+	switch {
+	case later.plain:
+		*a = actualCosts{plain: true, cost: later.cost, model: a.model}
+	case later.named():
+		a.plain = false
+		a.costs = withEntries(a.costs, later.costs)
+		a.usage = withEntries(a.usage, later.usage)
+	}
+}
+
+// withEntries copies the entries of from into to, which may be nil.
+func withEntries[M ~map[string]V, V any](to, from M) M {
+	if to == nil {
+		return maps.Clone(from)
+	}
+	maps.Copy(to, from)
+	return to
+}
+
+// report passes actual to the middlewares of ctx.
+func report(ctx context.Context, actual *actualCosts) error {
+	numbers := policy.Request{Cost: actual.cost}
+	if !actual.plain {
+		numbers.Costs = &actual.costs
+	}
+	if err := numbers.Validate(); err != nil {
 		return err
 	}
 	c := costReportFrom(ctx)
@@ -55,21 +95,19 @@ func report(ctx context.Context, actual *policy.Request) error {
 	}
 	var err error
 	for ; c != nil; c = c.outer {
-		if !c.set(actual) {
-			err = errLateReport
-		}
+		err = cmp.Or(err, c.add(actual))
 	}
 	return err
 }
 
 // costReport collects what the handler of one request reports to one middleware.
 type costReport struct {
-	outer *costReport // that of the enclosing middleware, or nil
+	outer      *costReport // that of the enclosing middleware, or nil
+	takesUsage bool        // the node is a backgroundUsageSettler
 
-	mu            sync.Mutex
-	cost          int64
-	costs         policy.Costs // if not nil, it takes the place of cost
-	given, closed bool
+	mu     sync.Mutex
+	actual actualCosts
+	closed bool
 }
 
 type costReportKey struct{}
@@ -81,31 +119,26 @@ func costReportFrom(ctx context.Context) *costReport {
 }
 
 // withReport adds an empty report to ctx if the middleware takes reports.
-func (c *namedCosts) withReport(ctx context.Context) context.Context {
-	if !c.reported {
+func (m *middleware) withReport(ctx context.Context) context.Context {
+	if !m.costs.reported {
 		return ctx
 	}
-	return context.WithValue(ctx, costReportKey{}, &costReport{outer: costReportFrom(ctx)})
+	_, takesUsage := m.node.(backgroundUsageSettler)
+	return context.WithValue(ctx, costReportKey{}, &costReport{outer: costReportFrom(ctx), takesUsage: takesUsage})
 }
 
-// set records the Cost or Costs of actual. It returns false if the report is closed.
-func (c *costReport) set(actual *policy.Request) bool {
+// add records one report, or says why it cannot be charged.
+func (c *costReport) add(actual *actualCosts) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.closed:
-		return false
-	case actual.Costs == nil:
-		c.cost, c.costs = actual.Cost, nil
-	case len(*actual.Costs) == 0:
-		return true
-	case c.costs == nil:
-		c.costs = maps.Clone(*actual.Costs)
-	default:
-		maps.Copy(c.costs, *actual.Costs)
+		return errLateReport
+	case actual.fromProvider() && !c.takesUsage:
+		return errNoUsageReports
 	}
-	c.given = true
-	return true
+	c.actual.merge(actual)
+	return nil
 }
 
 // settleReported closes the report in ctx and settles receipt with it. It returns false if
@@ -114,15 +147,19 @@ func (m *middleware) settleReported(ctx context.Context, receipt string) bool {
 	if !m.costs.reported {
 		return false
 	}
-	c, node := costReportFrom(ctx), m.node.(CostsSettler)
+	c := costReportFrom(ctx)
 	c.mu.Lock()
 	c.closed = true // the other fields no longer change
 	c.mu.Unlock()
-	switch {
-	case c.costs != nil:
-		node.SettleCostsSoon(receipt, c.costs)
-	case c.given:
-		node.SettleSoon(receipt, c.cost)
+	switch actual := &c.actual; {
+	case actual.plain:
+		m.node.(CostsSettler).SettleSoon(receipt, actual.cost)
+	case !actual.named():
+		return false
+	case actual.fromProvider():
+		m.node.(backgroundUsageSettler).SettleUsageSoon(receipt, actual.settlement())
+	default:
+		m.node.(CostsSettler).SettleCostsSoon(receipt, actual.costs)
 	}
-	return c.given
+	return true
 }

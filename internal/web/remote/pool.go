@@ -90,7 +90,7 @@ var errTimeout = fmt.Errorf("no response in time: %w", context.DeadlineExceeded)
 
 // Do sends r until an endpoint gives a response that r accepts. The error is an [*Error].
 func (p *Pool) Do(ctx context.Context, r *Request) (*Response, error) {
-	deadline := time.Now().Add(p.options.Timeout)
+	deadline := time.Now().Add(max(p.options.Timeout, r.Timeout))
 	ctx, cancel := context.WithDeadlineCause(ctx, deadline, errTimeout)
 	defer cancel()
 	for {

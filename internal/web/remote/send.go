@@ -29,6 +29,8 @@ type Request struct {
 	Body   []byte
 	// Idempotent permits sending the request again after it may have been executed.
 	Idempotent bool
+	// Timeout replaces the pool's timeout if it is longer.
+	Timeout time.Duration
 	// Redirects permits following redirects.
 	Redirects bool
 	// Accept returns an error for a response that is a failure of the server. unread reports

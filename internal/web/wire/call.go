@@ -27,6 +27,8 @@ const (
 	Release
 	// Pause pauses the key of Request for Request.TTL.
 	Pause
+	// SettleUsage settles the receipt in Token at Usage, Model and Request.Costs.
+	SettleUsage
 )
 
 // withID is set in the Op of a call that ends with its request's ID. A node that knows no IDs
@@ -48,6 +50,8 @@ type Call struct {
 	Request  policy.Request
 	Snapshot *Snapshot
 	Token    string
+	// Usage and Model are those of a policy.Settlement.
+	Usage, Model string
 }
 
 // Idempotent reports whether executing the call twice has the effect of executing it once.
@@ -73,7 +77,7 @@ func (call *Call) Decode(data []byte) error {
 	if c.tooMany {
 		return errTooMany
 	}
-	if c.in.Bad || call.Op < Check || call.Op > Pause {
+	if c.in.Bad || call.Op < Check || call.Op > SettleUsage {
 		return &policy.InputError{Field: "call", Detail: "is malformed, or is from a newer client: upgrade the node"}
 	}
 	if call.Snapshot != nil {
@@ -121,6 +125,9 @@ func (call *Call) code(c *coder) error {
 	}
 	if spec != nil && op&withSettings != 0 {
 		c.settings(spec)
+	}
+	if call.Op == SettleUsage {
+		c.texts(&call.Usage, &call.Model)
 	}
 	if spec == nil || !c.reading {
 		return nil
