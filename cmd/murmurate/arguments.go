@@ -23,6 +23,17 @@ func arguments(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// refuseEmpty returns an error if one of the named flags was given an empty value. That usually
+// comes from an unset shell variable, and must not select the default.
+func refuseEmpty(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
+		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Changed && flag.Value.String() == "" {
+			return usagef("--%s must not be empty", name)
+		}
+	}
+	return nil
+}
+
 // checkKey refuses a key that no node would take; name says where it was
 // given. What is not UTF-8 must not even be sent: encoded as JSON it becomes
 // another key.

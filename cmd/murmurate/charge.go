@@ -6,7 +6,7 @@ import (
 	"github.com/murmurate/murmurate/policy"
 )
 
-// charge is the cost in the body of a check or a settlement.
+// charge is the cost in the body of a check, a settlement or an adjustment.
 type charge struct {
 	Cost    *int64      `json:"cost,omitempty"` // nil: not given
 	Costs   costsFlag   `json:"costs,omitempty"`
@@ -32,6 +32,9 @@ func (c *charge) read(cmd *cobra.Command) {
 		c.Cost = nil
 	}
 }
+
+// empty reports whether none of the flags was given.
+func (c *charge) empty() bool { return c.Cost == nil && c.Costs == nil && c.Amounts == nil }
 
 // named returns Costs and Amounts as a policy takes them.
 func (c *charge) named() policy.Costs {

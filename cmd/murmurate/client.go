@@ -217,6 +217,8 @@ func (p *problem) Error() string {
 		text += ": " + printable(detail)
 	}
 	switch {
+	case p.status == http.StatusNotFound && strings.HasPrefix(p.Detail, "there is no such path"):
+		text += "; check --server, and upgrade the node if it is older than this command"
 	case p.status == http.StatusForbidden && strings.Contains(p.Detail, "http.admin_listen"):
 		text += "; name its address with --server"
 	case p.status == http.StatusUnauthorized && p.tokenFile != "":

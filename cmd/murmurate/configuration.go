@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/murmurate/murmurate/config"
+	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/internal/serve/listeners"
 )
 
@@ -159,7 +160,7 @@ func firstFaults(all []config.Fault) (first []config.Fault, omitted int) {
 func (sh *shell) warn(warnings []config.Fault) {
 	first, omitted := firstFaults(warnings)
 	for _, w := range first {
-		_, _ = fmt.Fprintln(sh.stderr, "warning:", escapeText(fmt.Sprint(w)))
+		_, _ = fmt.Fprintln(sh.stderr, "warning:", escape.Text(fmt.Sprint(w)))
 	}
 	if omitted > 0 {
 		_, _ = fmt.Fprintf(sh.stderr, "... and %d more (%d warnings in total)\n", omitted, len(warnings))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/policy"
 )
 
@@ -123,7 +124,7 @@ func (e *existence) notes(notFound string) (text string) {
 		text += notFound + "\n"
 	}
 	if e.Hint != "" {
-		text += escapeLine(e.Hint) + "\n"
+		text += escape.Line(e.Hint) + "\n"
 	}
 	if flags := flagsFor(e.Needs); flags != "" {
 		text += "use: " + flags + "\n"

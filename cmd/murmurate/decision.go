@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/murmurate/murmurate/internal/base/escape"
 	"github.com/murmurate/murmurate/limiter"
 )
 
@@ -25,6 +26,7 @@ type decision struct {
 	DeniedBy     []string       `json:"denied_by"`
 	Limits       []limitOutcome `json:"limits"`
 	Receipt      string         `json:"receipt"`
+	Repeated     bool           `json:"repeated"`
 	Detail       string         `json:"detail"` // why no owner decided
 	// The following are only of /v1/keys.
 
@@ -103,7 +105,7 @@ func (d decision) unavailable(reason string) error {
 func (d decision) text(w *strings.Builder) {
 	switch {
 	case !d.Allowed && d.Detail != "":
-		w.WriteString("denied: " + escapeLine(d.Detail))
+		w.WriteString("denied: " + escape.Line(d.Detail))
 	case !d.Allowed && d.Source == limiter.SourceFailClosed.String():
 		fmt.Fprintf(w, "denied: the counter is unavailable because its owner is unreachable or cannot store it; retry %s", after(d.RetryAfterMS))
 	case !d.Allowed && d.blocked() && d.Limit > 0 && d.Remaining == 0: // not a limit of 0, or a cost above the limit

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/murmurate/murmurate/internal/base/escape"
 )
 
 // format is the value of -o.
@@ -43,19 +45,24 @@ type finding interface {
 // escapes in place of the characters that a terminal would act on or hide.
 func (sh *shell) print(f finding) error {
 	var text strings.Builder
-	escape := escapeText
+	makeSafe := escape.Text
 	if sh.output == formatJSON {
 		encoder := json.NewEncoder(&text)
 		encoder.SetEscapeHTML(false)
 		if err := encoder.Encode(f); err != nil {
 			return err
 		}
-		escape = escapeJSON
+		makeSafe = escape.JSON
 	} else {
 		f.text(&text)
 	}
-	_, err := io.WriteString(sh.stdout, escape(text.String()))
+	_, err := io.WriteString(sh.stdout, makeSafe(text.String()))
 	return err
+}
+
+// note writes a line on standard error, where it does not mix with a command's result.
+func (sh *shell) note(text string) {
+	_, _ = fmt.Fprintf(sh.stderr, "murmurate: %s\n", escape.Text(text))
 }
 
 // table writes rows in columns; the first row is the header.
@@ -64,7 +71,7 @@ func table(w *strings.Builder, rows [][]string) {
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i := range row {
-			cells[i] = escapeLine(row[i])
+			cells[i] = escape.Line(row[i])
 		}
 		_, _ = io.WriteString(columns, strings.Join(cells, "\t")+"\n") // memory takes all
 	}

@@ -1,35 +1,55 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/internal/base/configfile"
 )
 
 func newSettle(sh *shell) *cobra.Command {
 	var (
-		node client
-		body struct {
-			Receipt string `json:"receipt"`
+		node  client
+		usage string
+		body  struct {
+			Receipt string          `json:"receipt"`
+			Usage   json.RawMessage `json:"usage,omitempty"`
+			Model   string          `json:"model,omitempty"`
 			charge
 		}
 	)
 	cmd := &cobra.Command{
-		Use:   "settle RECEIPT (--cost N | --costs NAME=N,... | --amounts CURRENCY=AMOUNT,...)",
+		Use:   "settle RECEIPT (--cost N | --costs NAME=N,... | --amounts CURRENCY=AMOUNT,... | --usage JSON)",
 		Short: "Replace the estimated cost of a check with the real one",
 		Long: `Settle corrects a check that was made with --receipt: it charges or refunds the
 difference between that check's cost and the real one. A cost that you omit keeps
 its estimate, and --cost 0 refunds everything. Money limits use the prices of the
-check. Only the first settlement of a receipt counts, so it is safe to repeat.`,
+check. Only the first settlement of a receipt counts, so it is safe to repeat.
+
+After a call to OpenAI or Anthropic, give the response's usage object as it came,
+and with --model the model that answered.`,
 		Example: `  murmurate settle "$receipt" --cost 12
   murmurate settle "$receipt" --costs input_tokens=700,output_tokens=185
-  murmurate settle "$receipt" --amounts usd=0.25`,
+  murmurate settle "$receipt" --amounts usd=0.25
+  jq .usage response.json | murmurate settle "$receipt" --usage - --model gpt-4o`,
 		Args: arguments("RECEIPT"),
-		RunE: action(func(cmd *cobra.Command, args []string) error {
+		RunE: action(func(cmd *cobra.Command, args []string) (err error) {
 			body.Receipt = args[0]
-			if body.read(cmd); body.Cost == nil && body.Costs == nil && body.Amounts == nil {
-				return usagef("give the real cost with --cost, --costs or --amounts")
+			if err := refuseEmpty(cmd, "usage", "model"); err != nil {
+				return err
+			}
+			body.read(cmd)
+			if body.empty() && usage == "" && body.Model == "" {
+				return usagef("give the real cost with --cost, --costs or --amounts, or with --usage")
+			}
+			if body.Usage, err = readUsageObject(usage, cmd.InOrStdin()); err != nil {
+				return err
 			}
 			a, err := node.do(cmd.Context(), http.MethodPost, "/v1/settle", body)
 			if err != nil {
@@ -47,7 +67,38 @@ check. Only the first settlement of a receipt counts, so it is safe to repeat.`,
 	}
 	node.flags(sh, cmd)
 	body.flags(cmd, 0, "the real cost, `N` units")
+	cmd.Flags().StringVar(&usage, "usage", "", "the provider's usage object as `JSON`, a file that holds it, or - for standard input")
+	cmd.Flags().StringVar(&body.Model, "model", "", "`NAME` of the model that answered, which selects the prices")
 	return cmd
+}
+
+// readUsageObject returns the JSON that the value of --usage stands for, or nil if that is empty.
+func readUsageObject(value string, stdin io.Reader) (json.RawMessage, error) {
+	var data []byte
+	var err error
+	switch {
+	case value == "":
+		return nil, nil
+	case value == standardStream:
+		data, err = io.ReadAll(stdin)
+	case strings.HasPrefix(strings.TrimSpace(value), "{"):
+		data = []byte(value)
+	default:
+		data, err = os.ReadFile(strings.TrimPrefix(value, "@")) // curl marks a file with @
+	}
+	if err != nil {
+		return nil, usagef("--usage must be a JSON object, a file or -: %v", err)
+	}
+	text, invalid := configfile.DecodeText(data)
+	if invalid != nil {
+		return nil, fmt.Errorf("--usage: %w", invalid)
+	}
+	// jq prints null for a response without usage. Settling with that would use up the receipt.
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(text, &fields) != nil || fields == nil {
+		return nil, usagef(`--usage must be one JSON object, such as {"input_tokens":700,"output_tokens":185}`)
+	}
+	return text, nil
 }
 
 // settled is the state of a check's limits after its settlement.

@@ -58,10 +58,8 @@ func (f *targetFlags) addRequest(cmd *cobra.Command) {
 
 // target checks the flags and the optional KEY. The result's Policy is empty if --policy is not given.
 func (f *targetFlags) target(cmd *cobra.Command, args []string) (t target, err error) {
-	for _, name := range []string{"policy", "ip", "method", "host", "path", "cidr"} {
-		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Changed && flag.Value.String() == "" {
-			return t, usagef("--%s must not be empty", name)
-		}
+	if err := refuseEmpty(cmd, "policy", "ip", "method", "host", "path", "cidr"); err != nil {
+		return t, err
 	}
 	t = target{Policy: f.policyName, CIDR: f.cidr, All: f.all}
 	if t.Attributes, err = f.attributes(); err != nil {
@@ -90,6 +88,21 @@ func (f *targetFlags) target(cmd *cobra.Command, args []string) (t target, err e
 		}
 	}
 	return t, nil
+}
+
+// keyedTarget is a target for the routes that take the key in the body.
+type keyedTarget struct {
+	target
+	Key string `json:"key,omitempty"`
+}
+
+// keyedTarget is like target, and asks node for the policy if --policy is not given.
+func (f *targetFlags) keyedTarget(cmd *cobra.Command, args []string, node *client) (keyedTarget, error) {
+	t, err := f.target(cmd, args)
+	if err == nil {
+		err = t.implyPolicy(cmd.Context(), node)
+	}
+	return keyedTarget{target: t, Key: t.key}, err
 }
 
 // attributes returns the attributes object of the request that the flags describe.

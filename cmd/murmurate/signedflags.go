@@ -1,0 +1,42 @@
+package main
+
+import (
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/internal/base/signedcost"
+)
+
+// signedFlags is like flags for an adjustment, whose numbers may be negative.
+func (c *charge) signedFlags(cmd *cobra.Command) {
+	c.Cost = new(int64)
+	flags := cmd.Flags()
+	flags.Var((*signedCostFlag)(c.Cost), "cost", "add `N` units, or subtract them if N is negative")
+	flags.Var(signedCostsFlag{&c.Costs}, "costs", "change only the limits with these names or units, `NAME=N,...`")
+	flags.Var(signedAmountsFlag{&c.Amounts}, "amounts", "change money limits, `CURRENCY=AMOUNT,...`")
+}
+
+type signedCostFlag int64
+
+func (f *signedCostFlag) Type() string   { return "cost" }
+func (f *signedCostFlag) String() string { return strconv.FormatInt(int64(*f), 10) }
+
+func (f *signedCostFlag) Set(s string) error {
+	n, err := signedcost.ParseSize(s)
+	*f = signedCostFlag(n)
+	return err
+}
+
+type signedCostsFlag struct{ *costsFlag }
+
+func (f signedCostsFlag) Set(s string) error {
+	parse := func(_, written string) (int64, error) { return signedcost.ParseSize(written) }
+	return addPairs(f.costsFlag, s, parse, "write each cost as NAME=N, such as tokens=-500")
+}
+
+type signedAmountsFlag struct{ *amountsFlag }
+
+func (f signedAmountsFlag) Set(s string) error {
+	return addPairs(f.amountsFlag, s, signedcost.ParseCharge, "write each amount as CURRENCY=AMOUNT, such as usd=-2.50")
+}

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/murmurate/murmurate/policy"
+)
+
+func newUsage(sh *shell) *cobra.Command {
+	var node client
+	q := policy.UsageQuery{PageSize: policy.MaxUsagePage}
+	output := listFormat(formatTable)
+	cmd := &cobra.Command{
+		Use:   "usage [KEY]",
+		Short: "List what each key has used, or the history of KEY",
+		Long: `Usage lists what each key has used of a policy's quotas and other durable limits,
+in the whole cluster. Periods follow each key's own billing day. Keys are shown
+if the policy has store_keys, and otherwise their fingerprints.
+
+Bill only rows that are final. A row is final once its period has ended and no
+receipt or pending share can change it.
+
+A page of the list that fails is retried for 30 seconds. If the list is still
+incomplete, the exit code is not 0: discard the output.
+
+It needs an admin token, unless the node listens on loopback and has no tokens.`,
+		Example: `  murmurate usage --policy plan --period previous -o csv >usage.csv
+  murmurate usage --policy plan --period 2026-11 --only-excess
+  murmurate usage acme --policy plan`,
+		RunE: action(func(cmd *cobra.Command, args []string) (err error) {
+			if err := refuseEmpty(cmd, "policy", "period", "name"); err != nil {
+				return err
+			}
+			if len(args) > 1 {
+				return usagef("unexpected argument %q", args[1])
+			}
+			if len(args) == 1 {
+				q.Key = args[0]
+				if err := checkLookup("KEY", q.Key); err != nil {
+					return err
+				}
+			}
+			ctx := cmd.Context()
+			if node.shared, err = node.open(); err != nil {
+				return err
+			}
+			defer func() { _ = node.shared.Close(ctx) }() // nothing is in flight
+			if q.Policy == "" {
+				if q.Policy, err = impliedPolicy(ctx, &node); err != nil {
+					return err
+				}
+			}
+			return sh.printUsage(ctx, node.usagePage, q, output.encoder(q.Policy))
+		}),
+	}
+	node.flags(sh, cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&q.Policy, "policy", "", impliedPolicyUsage)
+	flags.StringVar(&q.Period, "period", "", "the `PERIOD`: current, previous, all, 2026-11 or 2026-11-15; unset: current, or all with KEY")
+	flags.StringVar(&q.LimitName, "name", "", "list only the limit with this `NAME`")
+	flags.BoolVar(&q.OnlyExcess, "only-excess", false, "list only the rows that are beyond their limit")
+	flags.VarP(&output, "output", "o", "how to print results: table, json or csv")
+	return cmd
+}
+
+// printUsage prints the list that q selects. It holds only one page at a time.
+func (sh *shell) printUsage(ctx context.Context, read pageReader, q policy.UsageQuery, encoder usageEncoder) error {
+	var bar progressBar
+	if !onTerminal(sh.stdout) { // or the bar would be drawn between the rows
+		bar = sh.newProgressBar()
+	}
+	defer bar.clear()
+	notify := func(text string) {
+		bar.clear()
+		sh.note(text)
+	}
+	var tally usageTally
+	var text []byte
+	for {
+		page, err := read.withRetries(ctx, q, notify)
+		if err != nil && q.Cursor == "" {
+			return err
+		}
+		if err != nil {
+			_, _ = fmt.Fprint(sh.stdout, encoder.end(false)) // err matters more
+			return fmt.Errorf("the list is incomplete after %s: %w", countRows(tally.rows), err)
+		}
+		text = encoder.appendRows(text[:0], page.Rows)
+		if page.NextCursor == "" {
+			text = append(text, encoder.end(true)...)
+		}
+		if _, err := sh.stdout.Write(text); err != nil {
+			return fmt.Errorf("the list is incomplete: %w", err)
+		}
+		tally.add(page.Rows, q.Period)
+		if page.NextCursor == "" {
+			break
+		}
+		bar.set(int64(page.Progress*progressSteps), progressSteps)
+		q.Cursor = page.NextCursor
+	}
+	for _, note := range tally.notes(&q) {
+		notify(note)
+	}
+	return nil
+}
+
+// usageTally counts the rows of a list that the user should know about before billing.
+type usageTally struct {
+	rows       int
+	unsettled  int // their period has ended, but they are not final
+	running    int // their period has not ended
+	withoutKey int
+}
+
+func (t *usageTally) add(rows []policy.UsageRow, period string) {
+	now := time.Now()
+	t.rows += len(rows)
+	for i := range rows {
+		row := &rows[i]
+		if row.Key == "" {
+			t.withoutKey++
+		}
+		switch {
+		case row.Final || row.End.IsZero():
+		case period == policy.PreviousPeriod || !row.End.After(now): // this machine's clock may be behind
+			t.unsettled++
+		default:
+			t.running++
+		}
+	}
+}
+
+// notes returns what to say on standard error after the list that q selects.
+func (t *usageTally) notes(q *policy.UsageQuery) (notes []string) {
+	switch {
+	case t.rows == 0 && q.OnlyExcess:
+		notes = append(notes, "no usage beyond a limit was found for this period")
+	case t.rows == 0:
+		notes = append(notes, "no usage was found for this period")
+	}
+	if t.unsettled > 0 {
+		notes = append(notes, fmt.Sprintf("not final yet: %s of ended periods, which a receipt or a pending share can still change; list again before you bill", countRows(t.unsettled)))
+	}
+	// With a late billing day, a past month selects a period that is still running.
+	byDate := q.Period != "" && '0' <= q.Period[0] && q.Period[0] <= '9'
+	if t.running > 0 && byDate {
+		notes = append(notes, fmt.Sprintf("not final yet: %s of periods that have not ended", countRows(t.running)))
+	}
+	if t.withoutKey > 0 && q.Key == "" {
+		notes = append(notes, fmt.Sprintf("the key is not stored for %s; with store_keys: true in policy %s, each key is stored when it is next charged", countRows(t.withoutKey), q.Policy))
+	}
+	return notes
+}
+
+func countRows(n int) string {
+	if n == 1 {
+		return "1 row"
+	}
+	return fmt.Sprintf("%d rows", n)
+}
